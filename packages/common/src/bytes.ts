@@ -53,8 +53,16 @@ export function bytesOf(value: Uint8Array | string, name: string): Uint8Array {
     return toBytes(value);
   }
   if (!isBytes(value)) throw notBytes(name, describeOther(value));
-  if (value.length === 0) checkPresent(value, name);
+  if (isEmpty(value)) checkPresent(value, name);
   return value;
+}
+
+/**
+ * Whether `bytes` are empty, or were transferred. `length` does not tell: in Node 20, optimized code
+ * that has seen a resizable buffer returns the length from before the transfer.
+ */
+export function isEmpty(bytes: Uint8Array): boolean {
+  return bytes[0] === undefined;
 }
 
 /** @throws DleError `DLE_INVALID_ARGUMENT`, as `bytesOf` does */

@@ -1,6 +1,7 @@
 /** Tools for the other packages of this repository. They may change in any release. */
 
 export { allowListeners } from './any-signal.js';
+export { isEmpty } from './bytes.js';
 export { countSleep } from './clock.js';
 export { closest } from './closest.js';
 export { FaultLog } from './fault-log.js';

@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { crc32 as zlibCrc32 } from 'node:zlib';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -83,6 +84,21 @@ describe('bytes', () => {
         expect.objectContaining({ code: 'DLE_INVALID_ARGUMENT' }),
       );
     }
+  });
+
+  it('are refused after a transfer also by optimized code that has seen resizable memory', () => {
+    const program = `
+      import { bytesOf } from '${new URL('../dist/index.js', import.meta.url)}';
+      const resizable = new Uint8Array(new ArrayBuffer(8, { maxByteLength: 64 }));
+      const [plain, gone] = [new Uint8Array(8), new Uint8Array(8)];
+      structuredClone(gone, { transfer: [gone.buffer] });
+      const isAccepted = (bytes) => {
+        try { return !!bytesOf(bytes, 'key'); } catch { return false; }
+      };
+      for (let n = 0; n < 100_000; n++) isAccepted(n % 1_000 ? (n % 2 ? plain : resizable) : gone);
+      console.log(isAccepted(gone));`;
+    const flags = ['--no-concurrent-recompilation', '--input-type=module', '--eval', program];
+    expect(execFileSync(process.execPath, flags, { encoding: 'utf8' })).toBe('false\n');
   });
 
   it('are decoded only if they are valid UTF-8', () => {
