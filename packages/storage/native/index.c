@@ -66,7 +66,7 @@ uint32_t *dle_search_next(dle_search *search) {
   }
 }
 
-static size_t entry_offset(const uint32_t *entry) {
+size_t dle_entry_offset(const uint32_t *entry) {
   return (size_t)(entry[0] & ((1u << OFFSET_BITS) - 1)) * OFFSET_STEP;
 }
 
@@ -78,7 +78,7 @@ const uint8_t *dle_entry_record(const dle_index *index, const uint32_t *entry, s
   uint32_t slot = dle_entry_slot(entry);
   if (slot >= index->map_count) return NULL;
   const dle_map *map = index->maps[slot];
-  size_t offset = entry_offset(entry);
+  size_t offset = dle_entry_offset(entry);
   if (map == NULL || offset >= map->size) return NULL;
   *available = map->size - offset;
   return map->base + offset;
@@ -91,7 +91,7 @@ const uint8_t *dle_entry_head(dle_index *index, const uint32_t *entry, dle_recor
     uint32_t slot = dle_entry_slot(entry);
     if (slot >= index->descriptor_count || index->descriptors[slot] < 0) return NULL;
     ssize_t count = pread(index->descriptors[slot], index->head, sizeof index->head,
-                          (off_t)entry_offset(entry));
+                          (off_t)dle_entry_offset(entry));
     if (count < RECORD_HEADER) return NULL;
     at = index->head;
     /* Only the key is needed, so the value may be longer than `head`. */

@@ -112,6 +112,7 @@ const uint8_t *dle_entry_head(dle_index *index, const uint32_t *entry, dle_recor
 /* Returns the record of an entry, or NULL if it is not mapped. */
 const uint8_t *dle_entry_record(const dle_index *index, const uint32_t *entry, size_t *available);
 uint32_t dle_entry_slot(const uint32_t *entry);
+size_t dle_entry_offset(const uint32_t *entry);
 
 /*
  * Finds and verifies the record of `key`. Returns the length of the value, DLE_ABSENT, or DLE_ASK.

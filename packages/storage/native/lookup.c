@@ -274,7 +274,10 @@ static napi_value create_lookup(napi_env env, napi_callback_info info) {
       {"stepRunMerge", dle_step_run_merge},   {"readCached", dle_read_cached},
       {"scanBytes", dle_scan_bytes},          {"beginScan", dle_begin_scan},
       {"fillScan", dle_fill_scan},            {"runScan", dle_run_scan},
-      {"release", release},
+      {"findCandidates", dle_find_candidates},
+      {"verifyCandidates", dle_verify_candidates},
+      {"verifyCandidatesInPool", dle_verify_candidates_in_pool},
+      {"copyValues", dle_copy_values},        {"release", release},
   };
   napi_value arguments[4];
   size_t given = 4, length, live_length;

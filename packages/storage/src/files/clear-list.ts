@@ -1,6 +1,7 @@
 import type { SegmentInfo } from '../key-files/read-log-segment.js';
 import type { Clear } from '../log/clears.js';
 import { includesAll, includesKey, isWhole } from '../log/key-span.js';
+import type { RecordView } from '../log/record.js';
 import { MAX_CLEARS } from '../shared/limits.js';
 import type { SealedFile } from './catalog.js';
 
@@ -21,7 +22,7 @@ export class ClearList {
     return this.all.length >= MAX_CLEARS;
   }
 
-  /** Clears whose keys are still in the key index. */
+  /** Clears whose keys are still in the key index. Each change creates a new array. */
   get pending(): readonly Clear[] {
     return this.#pending;
   }
@@ -40,11 +41,6 @@ export class ClearList {
     this.all = [...this.all.filter(isOther), clear];
     this.#setPending(this.#pending.filter(isOther));
     if (!isWhole(clear)) this.#setPending([...this.#pending, clear]);
-  }
-
-  /** Whether the record `index` of `key` is cleared, although the key index may still have it. */
-  hides(key: Uint8Array, index: number): boolean {
-    return this.#pending.some((clear) => index < clear.index && includesKey(clear, key));
   }
 
   /** The key index has no more keys of `clear`. `files` hold records that it deletes. */
@@ -80,4 +76,15 @@ export class ClearList {
     this.#pending = pending;
     this.isPending = pending.length > 0;
   }
+}
+
+/** Returns the record, or undefined if one of `clears` has deleted it. */
+export function unlessCleared(
+  record: RecordView,
+  clears: readonly Clear[],
+): RecordView | undefined {
+  for (const clear of clears) {
+    if (record.index < clear.index && includesKey(clear, record.key)) return undefined;
+  }
+  return record;
 }

@@ -2,6 +2,7 @@ import { equalBytes, isDleError } from '@dle/common';
 import { offsetOf, type Position, type SegmentSlots, slotOf } from '../key-index/position.js';
 import { RecordView } from '../log/record.js';
 import type { SegmentFiles } from '../log/segment-files.js';
+import { allEnded } from '../shared/all-ended.js';
 import { allocate } from '../shared/bytes.js';
 import type { Origin } from '../shared/errors.js';
 
@@ -11,8 +12,25 @@ import type { Origin } from '../shared/errors.js';
  */
 const FIRST_READ_BYTES = 256;
 
+/** Records this close to each other are read together: copying 4 KiB costs as much as a call. */
+const MAX_GAP_BYTES = 4 * 1024;
+const MAX_SPAN_BYTES = 256 * 1024;
+
+/** Reads in the thread pool at a time, for one caller. */
+const READS_AT_ONCE = 8;
+
+/** Positions of one segment that one read covers: those number `from` to `to` (exclusive). */
+interface Span {
+  readonly from: number;
+  readonly to: number;
+  readonly bytes: number;
+}
+
+/** Receives the record at the position number `place`. It is valid during the call. */
+type OnRecord = (place: number, record: RecordView) => void;
+
 /**
- * Reads single records at positions of the key index with `pread`, and verifies all checksums.
+ * Reads records at positions of the key index with `pread`, and verifies all checksums.
  * Throws `DLE_CORRUPT`, `DLE_FORMAT`, `DLE_IO`, `DLE_CLOSED`.
  */
 export class SegmentReader {
@@ -40,6 +58,44 @@ export class SegmentReader {
     if (isWhole(first, await this.#file(position).read(first.bytes, offset))) return first;
     const whole = new RecordView(allocate(first.end), first.origin);
     return verified(whole, await this.#file(position).read(whole.bytes, offset));
+  }
+
+  /** Reads the records at sorted `positions` in one pass over the files. */
+  readAllSync(positions: readonly Position[], onRecord: OnRecord): void {
+    for (const { from, to, bytes } of spansOf(positions)) {
+      const first = positions[from]!;
+      if (to === from + 1) {
+        onRecord(from, this.readSync(first));
+        continue;
+      }
+      const span = new RecordView(allocate(bytes), this.originOf(first));
+      span.bytes.fill(0, this.#file(first).readSync(span.bytes, offsetOf(first)));
+      for (let place = from; place < to; place++) {
+        const position = positions[place]!;
+        const isThere = holdsWhole(span, offsetOf(position) - offsetOf(first));
+        onRecord(place, isThere ? span : this.readSync(position));
+      }
+    }
+  }
+
+  /** Does the same in the thread pool. Settles after all its reads. */
+  async readAll(positions: readonly Position[], onRecord: OnRecord): Promise<void> {
+    const spans = spansOf(positions);
+    const readSpans = async (): Promise<void> => {
+      // All callers take from one generator. An error ends it for all.
+      for (const { from, to, bytes } of spans) {
+        const first = positions[from]!;
+        const span = new RecordView(allocate(bytes), this.originOf(first));
+        span.bytes.fill(0, await this.#file(first).read(span.bytes, offsetOf(first)));
+        for (let place = from; place < to; place++) {
+          const position = positions[place]!;
+          const isThere = holdsWhole(span, offsetOf(position) - offsetOf(first));
+          onRecord(place, isThere ? span : await this.read(position));
+        }
+      }
+    };
+    const length = Math.min(READS_AT_ONCE, positions.length);
+    await allEnded(Array.from({ length }, readSpans));
   }
 
   /** Size of the record for which `holds` last returned true. */
@@ -98,10 +154,28 @@ export class SegmentReader {
  */
 function isWhole(first: RecordView, count: number): boolean {
   if (count < first.bytes.length) first.bytes.fill(0, count);
-  first.readHeader(0);
-  if (first.end > first.bytes.length) return false;
-  first.verifyPayload();
+  return holdsWhole(first, 0);
+}
+
+/** As `isWhole`, for the record at `offset` of the bytes that were read. */
+function holdsWhole(read: RecordView, offset: number): boolean {
+  read.readHeader(offset);
+  if (read.end > read.bytes.length) return false;
+  read.verifyPayload();
   return true;
+}
+
+function* spansOf(positions: readonly Position[]): Generator<Span> {
+  for (let from = 0, to = 1; from < positions.length; from = to++) {
+    const first = positions[from]!;
+    let last = offsetOf(first);
+    for (; to < positions.length && slotOf(positions[to]!) === slotOf(first); to++) {
+      const offset = offsetOf(positions[to]!);
+      if (offset - last > MAX_GAP_BYTES || offset - offsetOf(first) > MAX_SPAN_BYTES) break;
+      last = offset;
+    }
+    yield { from, to, bytes: last - offsetOf(first) + FIRST_READ_BYTES };
+  }
 }
 
 function verified(record: RecordView, count: number): RecordView {

@@ -1,5 +1,6 @@
 import { DleError, equalBytes, isBytes, isDleError, readUint64, StoredBytes } from '@dle/common';
-import type { ClearList } from '../files/clear-list.js';
+import { isEmpty } from '@dle/common/internal';
+import { type ClearList, unlessCleared } from '../files/clear-list.js';
 import type { NativeIndex } from '../files/segment-maps.js';
 import type { SegmentReader } from '../files/segment-reader.js';
 import type { KeyIndex } from '../key-index/key-index.js';
@@ -41,13 +42,13 @@ export class KeyReader {
     this.#clears = clears;
   }
 
-  /** Returns the addon, unless it would find cleared keys. A private getter would take 8 ns more. */
-  #fast(): NativeIndex | undefined {
+  /** Returns the addon, unless it would find cleared keys. */
+  usableNative(): NativeIndex | undefined {
     return this.#clears.isPending ? undefined : this.#native;
   }
 
   has(key: Uint8Array): boolean {
-    const native = this.#fast();
+    const native = this.usableNative();
     if (native !== undefined) {
       const length = native.lookup.locate(key);
       if (length !== ASK) return length !== ABSENT;
@@ -58,7 +59,7 @@ export class KeyReader {
   /** Returns a copy of the value. */
   getSync(key: Uint8Array): StoredBytes | undefined {
     const pool = this.#pool;
-    const native = this.#fast();
+    const native = this.usableNative();
     if (native !== undefined) {
       const length = native.lookup.get(key, pool.bytes, pool.at);
       if (length >= 0) return pool.take(length);
@@ -73,7 +74,7 @@ export class KeyReader {
     if (!isBytes(target)) {
       throw new DleError('DLE_INVALID_ARGUMENT', 'the target must be a Uint8Array');
     }
-    const native = this.#fast();
+    const native = this.usableNative();
     if (native !== undefined) {
       const length = native.lookup.get(key, target, 0);
       if (length !== ASK) return length;
@@ -81,8 +82,9 @@ export class KeyReader {
     const record = this.find(key);
     if (record === undefined) return ABSENT;
     const { value } = record;
-    if (value.length > target.length) {
-      const message = `the value has ${value.length} bytes, and the target only ${target.length}`;
+    const room = isEmpty(target) ? 0 : target.length;
+    if (value.length > room) {
+      const message = `the value has ${value.length} bytes, and the target only ${room}`;
       const details = { valueLength: value.length };
       throw new DleError('DLE_INVALID_ARGUMENT', message, { details });
     }
@@ -96,7 +98,7 @@ export class KeyReader {
    * would be error-prone.
    */
   getView(key: Uint8Array): StoredBytes | undefined {
-    const native = this.#fast();
+    const native = this.usableNative();
     if (native === undefined) return this.getSync(key);
     const length = native.lookup.locate(key);
     if (length === ABSENT) return undefined;
@@ -109,7 +111,7 @@ export class KeyReader {
 
   /** As `LogStore.getEntry`. */
   getEntry(key: Uint8Array): StoredValue<StoredBytes> | undefined {
-    const native = this.#fast();
+    const native = this.usableNative();
     if (native !== undefined) {
       const length = native.lookup.locate(key);
       if (length === ABSENT) return undefined;
@@ -135,8 +137,9 @@ export class KeyReader {
 
   /** Returns the newest record of `key`, read in the thread pool. The caller owns its bytes. */
   async read(key: Uint8Array): Promise<RecordView | undefined> {
-    this.#checkOpen();
-    // Collect all candidates first, because later writes may change the index during the reads.
+    this.checkOpen();
+    // Collect clears and candidates first, because both may change during the reads.
+    const { pending } = this.#clears;
     const candidates: Position[] = [];
     let position = this.#index.firstCandidate(key);
     for (; position !== NO_POSITION; position = this.#index.nextCandidate()) {
@@ -146,7 +149,7 @@ export class KeyReader {
     for (const candidate of candidates) {
       try {
         const record = await this.#reader.read(candidate);
-        if (this.#isOf(key, record, candidate)) return this.#unlessCleared(record);
+        if (this.isOf(key, record, candidate)) return unlessCleared(record, pending);
       } catch (thrown) {
         if (!isDamage(thrown)) throw thrown;
         damage ??= thrown;
@@ -171,7 +174,8 @@ export class KeyReader {
    * belong to `key`, because the key would look absent otherwise.
    */
   find(key: Uint8Array): RecordView | undefined {
-    this.#checkOpen();
+    this.checkOpen();
+    const { pending } = this.#clears;
     let damage: unknown;
     let position = this.#index.firstCandidate(key);
     for (; position !== NO_POSITION; position = this.#index.nextCandidate()) {
@@ -179,7 +183,7 @@ export class KeyReader {
       this.#native?.maps.cover(position);
       try {
         const record = this.#reader.readSync(position);
-        if (this.#isOf(key, record, position)) return this.#unlessCleared(record);
+        if (this.isOf(key, record, position)) return unlessCleared(record, pending);
       } catch (thrown) {
         if (!isDamage(thrown)) throw thrown;
         damage ??= thrown;
@@ -193,7 +197,7 @@ export class KeyReader {
    * Whether the record at `position` belongs to `key`. Throws `DLE_CORRUPT` if it belongs to a key
    * that the index can distinguish from `key`.
    */
-  #isOf(key: Uint8Array, record: RecordView, position: Position): boolean {
+  isOf(key: Uint8Array, record: RecordView, position: Position): boolean {
     if (record.kind === RecordKind.put) {
       const { key: found } = record;
       if (equalBytes(found, key)) return true;
@@ -202,12 +206,8 @@ export class KeyReader {
     throw corrupt(this.#reader.originOf(position), 0, 'the record belongs to another key');
   }
 
-  #unlessCleared(record: RecordView): RecordView | undefined {
-    const { isPending } = this.#clears;
-    return isPending && this.#clears.hides(record.key, record.index) ? undefined : record;
-  }
-
-  #checkOpen(): void {
+  /** Throws `DLE_CLOSED`, or the error of `fail`. */
+  checkOpen(): void {
     if (this.#ended !== undefined) throw this.#ended;
   }
 }

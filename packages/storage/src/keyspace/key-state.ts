@@ -10,11 +10,13 @@ import type { SegmentFiles } from '../log/segment-files.js';
 import { nativeBinding } from '../native/native.js';
 import { KeyReader } from './key-reader.js';
 import { Keyspace } from './keyspace.js';
+import { ManyReader } from './many-reader.js';
 
 /** The keys of a store: the index, and the objects that read and update it. */
 export interface KeyState {
   readonly space: Keyspace;
   readonly reader: KeyReader;
+  readonly many: ManyReader;
   readonly index: KeyIndex;
   readonly live: LiveBytes;
   readonly segments: SegmentReader;
@@ -46,9 +48,11 @@ export function createKeyState(
     seed,
     native: native?.lookup,
   });
+  const reader = new KeyReader({ index, segments, native, clears });
   return {
     space: new Keyspace({ index, slots, live, segments, native, clears }),
-    reader: new KeyReader({ index, segments, native, clears }),
+    reader,
+    many: new ManyReader({ index, segments, native, clears, reader }),
     index,
     live,
     segments,

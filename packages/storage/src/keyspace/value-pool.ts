@@ -1,10 +1,11 @@
 import { StoredBytes, untransferable } from '@dle/common';
+import { isEmpty } from '@dle/common/internal';
 import { allocate } from '../shared/bytes.js';
 
 /** Size of a buffer. It fits into the first-level cache of a processor. */
 const POOL_BYTES = 16 * 1024;
 /** Longer values get their own memory, because only a few of them would fit into a buffer. */
-const MAX_POOLED_BYTES = 2 * 1024;
+export const MAX_POOLED_BYTES: number = 2 * 1024;
 
 const poolMemory = (): Uint8Array => untransferable(allocate(POOL_BYTES));
 
@@ -32,10 +33,14 @@ export class ValuePool {
   /** Returns a copy of `value`. */
   copy(value: Uint8Array): StoredBytes {
     if (value.length > MAX_POOLED_BYTES) return new StoredBytes(value);
-    // Before Node 24, a byte stream detaches the buffer of an enqueued value.
-    if (this.bytes.length === 0) this.#renew();
+    this.checkPresent();
     this.bytes.set(value, this.at);
     return this.take(value.length);
+  }
+
+  /** Replaces a detached buffer. Before Node 24, a byte stream detaches that of an enqueued value. */
+  checkPresent(): void {
+    if (isEmpty(this.bytes)) this.#renew();
   }
 
   #renew(): void {

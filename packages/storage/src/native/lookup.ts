@@ -103,6 +103,24 @@ export interface Lookup extends PageListener {
    */
   locate(key: Uint8Array): number;
   /**
+   * Looks up the keys of a `KeyTable` in the index, and sets each row to `ABSENT`, `CANDIDATE`, or
+   * `ASK` if there are several candidates. Reads no record.
+   */
+  findCandidates(keys: Uint8Array, rows: Int32Array, count: number): void;
+  /**
+   * Verifies the records of the candidates, and describes their values in the rows. A record that
+   * is not mapped, damaged or of another key stays a candidate.
+   */
+  verifyCandidates(keys: Uint8Array, rows: Int32Array, count: number): void;
+  /** Does the same in the thread pool. Does nothing if there is not enough memory. */
+  verifyCandidatesInPool(
+    keys: Uint8Array,
+    rows: Int32Array,
+    count: number,
+  ): Promise<void> | undefined;
+  /** Copies the verified values of the rows `from` to `count` (exclusive) into `target`. */
+  copyValues(rows: Int32Array, count: number, from: number, target: Uint8Array): void;
+  /**
    * Adds the puts between `from` and `to` of `bytes` to the index. Their offset in the segment is
    * higher by `shift`. Returns `to`, or the offset of the first record that TypeScript has to
    * apply. Sets `results[0]` to the number of new keys.

@@ -33,7 +33,6 @@ import {
 import { type ImportOptions, SnapshotImporter } from '../snapshot/snapshot-importer.js';
 import { absolutePath } from '../vfs/absolute-path.js';
 import { clear } from './clear.js';
-import type { GroupWriter } from './group-writer.js';
 import {
   BATCH,
   COMPACT,
@@ -44,7 +43,6 @@ import {
   givenToOpen,
   IMPORT,
   isFlush,
-  READ,
   SCRUB,
   snapshotOf,
   TASK,
@@ -52,13 +50,8 @@ import {
 } from './options.js';
 import { StoreSpace } from './space.js';
 import { StoreStates } from './states.js';
-import {
-  openParts,
-  type ReplicatedParts,
-  type StandaloneParts,
-  type StoreParts,
-  statsOf,
-} from './store-parts.js';
+import { refuseReadOnly, replicatedOf, standaloneOf, writableOf, writerOf } from './store-kinds.js';
+import { openParts, type StoreParts, statsOf } from './store-parts.js';
 import type {
   BatchOperation,
   Change,
@@ -184,7 +177,7 @@ export class LogStore {
    */
   put(key: BytesLike, value: BytesLike, options?: WriteOptions): Promise<void> {
     try {
-      return this.#writing().writeOne(
+      return writerOf(this.#parts).writeOne(
         this.#encoder.key(key),
         bytesOf(value, 'value'),
         this.#isDurable(options, 'put'),
@@ -198,7 +191,7 @@ export class LogStore {
   del(key: BytesLike, options?: WriteOptions): Promise<void> {
     try {
       const durable = this.#isDurable(options, 'del');
-      return this.#writing().writeOne(this.#encoder.key(key), undefined, durable);
+      return writerOf(this.#parts).writeOne(this.#encoder.key(key), undefined, durable);
     } catch (thrown) {
       return Promise.reject(thrown);
     }
@@ -222,13 +215,13 @@ export class LogStore {
     operations: readonly BatchOperation[],
     options?: Partial<ConditionalWriteOptions>,
   ): Promise<unknown> {
-    const writer = this.#writing();
+    const writer = writerOf(this.#parts);
     checkArray(operations, 'batch takes an array of operations');
     const checked = given(options, BATCH, 'batch', checkWriteOptions);
     const durable = isFlush(checked?.durability ?? this.#durability);
     const conditions = conditionsOf(checked);
     if (conditions === undefined) return writer.writeMany(operations, durable);
-    return this.#standalone().dependent.batch(operations, conditions, durable);
+    return writableOf(this.#parts).dependent.batch(operations, conditions, durable);
   }
 
   /**
@@ -244,7 +237,7 @@ export class LogStore {
     change: Change,
     options?: WriteOptions,
   ): Promise<StoredBytes | undefined> {
-    const { dependent } = this.#standalone();
+    const { dependent } = writableOf(this.#parts);
     const durable = this.#isDurable(options, 'update');
     return dependent.update(ownBytesOf(key, 'key'), change, durable);
   }
@@ -315,14 +308,51 @@ export class LogStore {
     return this.#parts.keys.reader.has(this.#encoder.key(key));
   }
 
-  /** Reads the values of several keys, in the order of `keys`. */
+  /**
+   * Returns the values of up to 500,000 keys as `get` does, in the order of `keys`. All are from
+   * the moment of the call.
+   */
   async getMany(
     keys: readonly BytesLike[],
     options?: ReadOptions,
   ): Promise<(StoredBytes | undefined)[]> {
     checkArray(keys, 'getMany takes an array of keys');
-    const checked = given(options, READ, 'getMany');
-    return Promise.all(keys.map((key) => this.get(key, checked)));
+    const snapshot = snapshotOf(options, 'getMany');
+    if (snapshot !== undefined) return Promise.all(keys.map((key) => this.get(key, { snapshot })));
+    const hold = this.#parts.catalog.hold();
+    try {
+      return await this.#parts.keys.many.get(keys);
+    } finally {
+      hold.release();
+    }
+  }
+
+  /**
+   * Does the same synchronously, as `getSync` does. This is several times as fast as a `getSync`
+   * for each key, because the reads wait for memory together.
+   */
+  getManySync(keys: readonly BytesLike[], options?: ReadOptions): (StoredBytes | undefined)[] {
+    checkArray(keys, 'getManySync takes an array of keys');
+    const snapshot = snapshotOf(options, 'getManySync');
+    if (snapshot !== undefined) return Array.from(keys, (key) => this.getSync(key, { snapshot }));
+    return this.#parts.keys.many.getSync(keys);
+  }
+
+  /**
+   * Copies the values of `keys` into `target`, one after the other, and returns their total length.
+   * Sets `places[2 * n]` to the offset of the value number `n`, and `places[2 * n + 1]` to its
+   * length, or to -1 if the key does not exist. Throws `DLE_INVALID_ARGUMENT` and copies nothing if
+   * `target` is too short; `details.valuesLength` is the total length.
+   */
+  getManyInto(keys: readonly BytesLike[], target: Uint8Array, places: Int32Array): number {
+    checkArray(keys, 'getManyInto takes an array of keys');
+    return this.#parts.keys.many.getInto(keys, target, places);
+  }
+
+  /** Returns for each key what `getEntry` returns. Reads them together, as `getManySync` does. */
+  getManyEntries(keys: readonly BytesLike[]): (StoredValue<StoredBytes> | undefined)[] {
+    checkArray(keys, 'getManyEntries takes an array of keys');
+    return this.#parts.keys.many.getEntries(keys);
   }
 
   /**
@@ -369,7 +399,7 @@ export class LogStore {
    * stay deleted.
    */
   async clear(options: ClearOptions = {}): Promise<void> {
-    return clear(this.#parts, this.#writing(), options, isFlush(this.#durability));
+    return clear(this.#parts, writerOf(this.#parts), options, isFlush(this.#durability));
   }
 
   /**
@@ -401,7 +431,7 @@ export class LogStore {
 
   /** Replicated mode: the last floor that was set. Its `index` is 0 if there is none. */
   get floor(): Floor {
-    return this.#replicated().floor.current;
+    return replicatedOf(this.#parts).floor.current;
   }
 
   /**
@@ -414,7 +444,7 @@ export class LogStore {
    * `DLE_IO`, `DLE_CLOSED`; then the old floor stays.
    */
   async setFloor(floor: Floor): Promise<void> {
-    this.#replicated();
+    replicatedOf(this.#parts);
     this.#checkOpen();
     this.log.checkWritable();
     const { manifestWriter, compactor } = this.#parts;
@@ -431,7 +461,7 @@ export class LogStore {
    * `DLE_TOO_MANY_SEGMENTS`, `DLE_CLOSED`.
    */
   reserve(bytes: number, need: WriteNeed): void {
-    this.#replicated();
+    replicatedOf(this.#parts);
     takeSpace(this.#parts.compactor.diskSpace, bytes, need, () => this.log.reserve(bytes));
   }
 
@@ -441,7 +471,7 @@ export class LogStore {
    * `DLE_INVALID_ARGUMENT` (nothing is applied yet).
    */
   exportSnapshot(state: Uint8Array): SnapshotExport {
-    this.#replicated();
+    replicatedOf(this.#parts);
     const index = this.appliedIndex;
     if (index === 0) throw new DleError('DLE_INVALID_ARGUMENT', 'nothing has been applied yet');
     const term = this.log.termAt(index);
@@ -503,7 +533,7 @@ export class LogStore {
    * not change.
    */
   async compact(options?: CompactOptions): Promise<void> {
-    this.#refuseReadOnly();
+    refuseReadOnly(this.#parts);
     return this.#parts.compactor.compact(given(options, COMPACT, 'compact'));
   }
 
@@ -519,7 +549,7 @@ export class LogStore {
    */
   async backup(directory: string | URL, options?: TaskOptions): Promise<BackupReport> {
     const checked = given(options, TASK, 'backup');
-    return this.#standalone(true).backups.make(absolutePath(directory, 'backup'), checked);
+    return standaloneOf(this.#parts).backups.make(absolutePath(directory, 'backup'), checked);
   }
 
   /**
@@ -553,31 +583,6 @@ export class LogStore {
 
   #checkOpen(): void {
     if (this.#closed !== undefined) throw new DleError('DLE_CLOSED', 'the store is closed');
-  }
-
-  #standalone(onlyReads = false): StandaloneParts {
-    const { standalone } = this.#parts;
-    if (!onlyReads) this.#refuseReadOnly();
-    if (standalone !== undefined) return standalone;
-    throw new DleError('DLE_INVALID_ARGUMENT', 'a replicated store cannot do that');
-  }
-
-  #replicated(): ReplicatedParts {
-    const { replicated } = this.#parts;
-    if (replicated !== undefined) return replicated;
-    throw new DleError('DLE_INVALID_ARGUMENT', 'a standalone store cannot do that');
-  }
-
-  #writing(): GroupWriter {
-    const { standalone } = this.#parts;
-    this.#refuseReadOnly();
-    if (standalone !== undefined) return standalone.writer;
-    throw new DleError('DLE_INVALID_ARGUMENT', 'a replicated store is written to by consensus');
-  }
-
-  /** Throws `DLE_READ_ONLY`. */
-  #refuseReadOnly(): void {
-    if (this.log.isReadOnly) this.log.checkWritable();
   }
 
   #isDurable(options: WriteOptions | undefined, call: string): boolean {

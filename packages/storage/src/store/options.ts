@@ -23,7 +23,7 @@ import type {
   WriteOptions,
 } from './types.js';
 
-export const READ: OptionNames<ReadOptions> = { snapshot: true };
+const READ: OptionNames<ReadOptions> = { snapshot: true };
 export const WRITE: OptionNames<WriteOptions> = { durability: true };
 export const BATCH: OptionNames<ConditionalWriteOptions> = { ...WRITE, if: true };
 export const TASK: OptionNames<TaskOptions> = { signal: true, onProgress: true };

@@ -42,6 +42,7 @@ interface SpaceStore {
   get(key: string, options?: ReadOptions): Promise<StoredBytes | undefined>;
   getSync(key: string, options?: ReadOptions): StoredBytes | undefined;
   getMany(keys: readonly string[], options?: ReadOptions): Promise<(StoredBytes | undefined)[]>;
+  getManySync(keys: readonly string[], options?: ReadOptions): (StoredBytes | undefined)[];
   has(key: string, options?: ReadOptions): boolean;
   put(key: string, value: BytesLike, options?: WriteOptions): Promise<void>;
   del(key: string, options?: WriteOptions): Promise<void>;
@@ -96,6 +97,12 @@ export class StoreSpace<Value> {
   async getMany(keys: readonly string[], options?: ReadOptions): Promise<(Value | undefined)[]> {
     checkArray(keys, 'getMany takes an array of keys');
     const values = await this.#store.getMany(keys.map(this.#records.keyOf), options);
+    return values.map((value, at) => this.#records.decode(keys[at]!, value));
+  }
+
+  getManySync(keys: readonly string[], options?: ReadOptions): (Value | undefined)[] {
+    checkArray(keys, 'getManySync takes an array of keys');
+    const values = this.#store.getManySync(keys.map(this.#records.keyOf), options);
     return values.map((value, at) => this.#records.decode(keys[at]!, value));
   }
 

@@ -274,6 +274,7 @@ export function closeParts({ standalone, log, keys, ...parts }: StoreParts): Pro
     // All files must be deleted before the directory is unlocked.
     () => fileRemover.idle(),
     () => log.close(),
+    () => keys.many.idle(),
     async () => keys.reader.close(),
     () => files.close(),
   );

@@ -40,6 +40,7 @@ const FORMS: Record<string, () => Promise<(Uint8Array | undefined)[]>> = {
   getView: async () => ['a', 'b', 'c'].map((key) => store.getView(key)),
   get: () => Promise.all(['a', 'b', 'c'].map((key) => store.get(key))),
   getMany: () => store.getMany(['a', 'b', 'c'], { snapshot: past() }),
+  getManySync: async () => store.getManySync(['a', 'b', 'c']),
   iterator: async () => (await store.iterator().all()).flat(),
   'iterator, one by one': async () => {
     const found = [];

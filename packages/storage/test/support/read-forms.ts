@@ -17,6 +17,13 @@ export const READ_FORMS: Readonly<
   },
   get: (store, key) => store.get(key),
   getMany: async (store, key) => (await store.getMany([key, key]))[1],
+  getManySync: (store, key) => store.getManySync([key, key])[1],
+  getManyEntries: (store, key) => store.getManyEntries([key])[0]?.value,
+  getManyInto: (store, key) => {
+    const places = new Int32Array(2);
+    store.getManyInto([key], target, places);
+    return places[1]! < 0 ? undefined : target.subarray(0, places[1]);
+  },
 };
 
 /** Throws, naming the method, unless every method returns `expected`. */

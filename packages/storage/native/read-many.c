@@ -1,0 +1,217 @@
+/*
+ * Reads many keys in one call. A read waits for memory twice: for a bucket of the index, and for
+ * the record. Here, each loop prefetches the memory of later keys, so that these waits overlap.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "lookup.h"
+
+/* Distance between the key whose memory is prefetched and the key that is processed. */
+enum { AHEAD = 16 };
+
+/* The index has one candidate for the key. Its record is not verified yet. */
+enum { CANDIDATE = -3 };
+
+/* What is known about one key. src/keyspace/key-table.ts describes the fields. */
+typedef struct {
+  uint32_t key_end;
+  int32_t length;
+  uint32_t slot;
+  uint32_t offset;
+  uint32_t value_offset;
+  uint32_t index_low;
+  uint32_t index_high;
+  uint32_t target_offset;
+} row;
+
+typedef struct {
+  const uint8_t *keys;
+  row *rows;
+  uint32_t count;
+} key_table;
+
+static const uint8_t *key_of(const key_table *table, uint32_t at, size_t *length) {
+  uint32_t start = at == 0 ? 0 : table->rows[at - 1].key_end;
+  *length = table->rows[at].key_end - start;
+  return table->keys + start;
+}
+
+static dle_map *map_at(const dle_index *index, uint32_t slot) {
+  return slot < index->map_count ? index->maps[slot] : NULL;
+}
+
+/* Reads the arguments `rows, count`. Throws an error and returns 0 if they are invalid. */
+static int rows_of(napi_env env, const napi_value *arguments, row **rows, uint32_t *count) {
+  size_t words;
+  if (!dle_column_of(env, arguments[0], rows, &words)) return 0;
+  if (!dle_number_of(env, arguments[1], count)) return 0;
+  if (*count <= words / (sizeof(row) / sizeof(uint32_t))) return 1;
+  napi_throw_range_error(env, NULL, "the table has too few rows");
+  return 0;
+}
+
+/* Reads the arguments `keys, rows, count`, as rows_of does. */
+static int table_of(napi_env env, const napi_value *arguments, key_table *table) {
+  size_t length;
+  if (!dle_column_of(env, arguments[0], &table->keys, &length)) return 0;
+  if (!rows_of(env, arguments + 1, &table->rows, &table->count)) return 0;
+  if (table->count == 0 || table->rows[table->count - 1].key_end <= length) return 1;
+  napi_throw_range_error(env, NULL, "the table has too few bytes");
+  return 0;
+}
+
+static void take_candidate(dle_search *search, row *row) {
+  const uint32_t *entry = dle_search_next(search);
+  if (entry == NULL) {
+    row->length = DLE_ABSENT;
+    return;
+  }
+  row->length = dle_search_next(search) == NULL ? CANDIDATE : DLE_ASK;
+  row->slot = dle_entry_slot(entry);
+  row->offset = (uint32_t)dle_entry_offset(entry);
+}
+
+static void find_candidates(const dle_index *index, const key_table *table) {
+  dle_search searches[AHEAD];
+  for (uint32_t at = 0; at < table->count + AHEAD; at++) {
+    dle_search *search = &searches[at % AHEAD];
+    if (at >= AHEAD) take_candidate(search, &table->rows[at - AHEAD]);
+    if (at >= table->count) continue;
+    size_t length;
+    const uint8_t *key = key_of(table, at, &length);
+    dle_search_begin(index, dle_hash(index, key, length), search);
+    __builtin_prefetch(search->bucket);
+  }
+}
+
+static void prefetch_record(const dle_map *map, const row *row) {
+  if (map == NULL || row->length != CANDIDATE) return;
+  for (int line = 0; line < 4; line++) __builtin_prefetch(map->base + row->offset + 64 * line);
+}
+
+/* A record that is damaged, not mapped, or of another key stays a candidate. */
+static void verify_record(const dle_map *map, const key_table *table, uint32_t at) {
+  row *row = &table->rows[at];
+  if (map == NULL || row->length != CANDIDATE || row->offset >= map->size) return;
+  const uint8_t *start = map->base + row->offset;
+  dle_record record;
+  if (!dle_read_header(start, map->size - row->offset, &record)) return;
+  if (!dle_payload_is_intact(start, &record)) return;
+  size_t length;
+  const uint8_t *key = key_of(table, at, &length);
+  if (record.key_length != length || memcmp(record.key, key, length) != 0) return;
+  row->length = (int32_t)record.value_length;
+  row->value_offset = (uint32_t)(record.value - map->base);
+  row->index_low = (uint32_t)record_index(start);
+  row->index_high = (uint32_t)(record_index(start) >> 32);
+}
+
+/* findCandidates(keys, rows, count) */
+napi_value dle_find_candidates(napi_env env, napi_callback_info info) {
+  napi_value arguments[3];
+  dle_lookup *self = dle_begin(env, info, 3, arguments);
+  key_table table;
+  if (self == NULL || !table_of(env, arguments, &table)) return NULL;
+  if (self->index.page_table != NULL) find_candidates(&self->index, &table);
+  return NULL;
+}
+
+/* verifyCandidates(keys, rows, count) */
+napi_value dle_verify_candidates(napi_env env, napi_callback_info info) {
+  napi_value arguments[3];
+  dle_lookup *self = dle_begin(env, info, 3, arguments);
+  key_table table;
+  if (self == NULL || !table_of(env, arguments, &table)) return NULL;
+  const dle_index *index = &self->index;
+  const row *rows = table.rows;
+  for (uint32_t at = 0; at < table.count + AHEAD; at++) {
+    if (at < table.count) prefetch_record(map_at(index, rows[at].slot), &rows[at]);
+    if (at >= AHEAD) verify_record(map_at(index, rows[at - AHEAD].slot), &table, at - AHEAD);
+  }
+  return NULL;
+}
+
+/* A verification in the thread pool. It holds the map of each row, and the arrays of the table. */
+typedef struct {
+  key_table table;
+  napi_ref arrays[2];
+  napi_deferred promise;
+  napi_async_work work;
+  dle_map *maps[];
+} pool_job;
+
+static void verify_in_pool(napi_env env, void *data) {
+  (void)env;
+  const pool_job *job = data;
+  for (uint32_t at = 0; at < job->table.count + AHEAD; at++) {
+    if (at < job->table.count) prefetch_record(job->maps[at], &job->table.rows[at]);
+    if (at >= AHEAD) verify_record(job->maps[at - AHEAD], &job->table, at - AHEAD);
+  }
+}
+
+static void end_job(napi_env env, napi_status status, void *data) {
+  (void)status;
+  pool_job *job = data;
+  for (uint32_t at = 0; at < job->table.count; at++) {
+    if (job->maps[at] != NULL) dle_map_release(job->maps[at]);
+  }
+  for (int at = 0; at < 2; at++) napi_delete_reference(env, job->arrays[at]);
+  napi_value nothing;
+  napi_get_undefined(env, &nothing);
+  napi_resolve_deferred(env, job->promise, nothing);
+  napi_delete_async_work(env, job->work);
+  free(job);
+}
+
+/* verifyCandidatesInPool(keys, rows, count) */
+napi_value dle_verify_candidates_in_pool(napi_env env, napi_callback_info info) {
+  napi_value arguments[3], name, promise;
+  dle_lookup *self = dle_begin(env, info, 3, arguments);
+  key_table table;
+  if (self == NULL || !table_of(env, arguments, &table)) return NULL;
+  pool_job *job = malloc(sizeof *job + table.count * sizeof *job->maps);
+  if (job == NULL) return NULL;
+  napi_create_string_utf8(env, "dle getMany", NAPI_AUTO_LENGTH, &name);
+  napi_status status =
+      napi_create_async_work(env, NULL, name, verify_in_pool, end_job, job, &job->work);
+  if (status != napi_ok) {
+    free(job);
+    return NULL;
+  }
+  job->table = table;
+  for (uint32_t at = 0; at < table.count; at++) {
+    const row *row = &table.rows[at];
+    job->maps[at] = row->length == CANDIDATE ? map_at(&self->index, row->slot) : NULL;
+    if (job->maps[at] != NULL) job->maps[at]->holders++;
+  }
+  for (int at = 0; at < 2; at++) napi_create_reference(env, arguments[at], 1, &job->arrays[at]);
+  napi_create_promise(env, &job->promise, &promise);
+  napi_queue_async_work(env, job->work);
+  return promise;
+}
+
+/* copyValues(rows, count, from, target) */
+napi_value dle_copy_values(napi_env env, napi_callback_info info) {
+  napi_value arguments[4];
+  dle_lookup *self = dle_begin(env, info, 4, arguments);
+  row *rows;
+  uint32_t to, from;
+  uint8_t *target;
+  size_t room;
+  if (self == NULL || !rows_of(env, arguments, &rows, &to)) return NULL;
+  if (!dle_number_of(env, arguments[2], &from)) return NULL;
+  if (!dle_bytes_of(env, arguments[3], &target, &room)) return NULL;
+  for (const row *row = rows + from; row < rows + to; row++) {
+    if (row->length <= 0) continue;
+    const dle_map *map = map_at(&self->index, row->slot);
+    size_t length = (size_t)row->length;
+    int is_mapped = map != NULL && row->value_offset + length <= map->size;
+    if (!is_mapped || row->target_offset + length > room) {
+      napi_throw_range_error(env, NULL, "a value is outside of its map or of the target");
+      return NULL;
+    }
+    memcpy(target + row->target_offset, map->base + row->value_offset, length);
+  }
+  return NULL;
+}

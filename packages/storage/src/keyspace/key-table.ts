@@ -1,0 +1,129 @@
+import { TextEncoder } from 'node:util';
+import { bytesOf, checkWellFormed, DleError, MAX_KEY_BYTES } from '@dle/common';
+import { offsetOf, type Position, positionOf, slotOf } from '../key-index/position.js';
+import { ABSENT, ASK } from '../native/lookup.js';
+import { allocate, copyInto, copyRange } from '../shared/bytes.js';
+import type { BytesLike } from '../shared/types.js';
+
+/** Most keys in one call. All their bytes then have offsets below 2^31. */
+const MAX_KEYS = 500_000;
+
+/** A longer key is cut to this length. No stored key has it, so the key is absent. */
+const LONGEST = MAX_KEY_BYTES + 1;
+
+// The fields of a row, which `native/read-many.c` shares.
+const KEY_END = 0;
+/** The length of a value that C has verified. Otherwise `ABSENT`, `ASK`, `CANDIDATE` or `READ`. */
+export const LENGTH = 1;
+/** The position of the record. */
+export const SLOT = 2;
+const OFFSET = 3;
+/** The offset of a verified value in its segment, and the log index of its record. */
+export const VALUE_OFFSET = 4;
+export const INDEX_LOW = 5;
+export const INDEX_HIGH = 6;
+/** Where `copyValues` puts the value. */
+export const TARGET_OFFSET = 7;
+export const ROW = 8;
+
+/** The index has one candidate for the key. Its record is not verified yet. */
+export const CANDIDATE = -3;
+/** TypeScript has read the value. */
+export const READ = -4;
+
+const encoder = new TextEncoder();
+
+/** The keys of one read, and a row for each with what is known about its value. */
+export class KeyTable {
+  /** The keys, one after the other. */
+  bytes: Uint8Array = allocate(0);
+  rows: Int32Array = new Int32Array(0);
+  count = 0;
+
+  /** Replaces the keys. Each row begins as `ASK`. Throws `DLE_INVALID_ARGUMENT`. */
+  fill(keys: readonly BytesLike[]): this {
+    const count = keys.length;
+    if (count > MAX_KEYS) {
+      const message = `${count} keys in one call; at most ${MAX_KEYS} are allowed, so split them`;
+      throw new DleError('DLE_INVALID_ARGUMENT', message);
+    }
+    if (this.rows.length < count * ROW) this.rows = new Int32Array(count * ROW);
+    const { rows } = this;
+    let end = 0;
+    for (let at = 0; at < count; at++) {
+      const key = keys[at]!;
+      end = typeof key === 'string' ? this.#addText(key, end) : this.#add(bytesOf(key, 'key'), end);
+      rows[at * ROW + KEY_END] = end;
+      rows[at * ROW + LENGTH] = ASK;
+    }
+    this.count = count;
+    return this;
+  }
+
+  /** Size of the memory of the table. */
+  get byteLength(): number {
+    return this.bytes.length + this.rows.byteLength;
+  }
+
+  /** Whether each row has a length or is `ABSENT`. */
+  get isSettled(): boolean {
+    for (let at = 0; at < this.count; at++) if (this.lengthAt(at) < ABSENT) return false;
+    return true;
+  }
+
+  keyAt(at: number): Uint8Array {
+    const start = at === 0 ? 0 : this.rows[(at - 1) * ROW + KEY_END]!;
+    return this.bytes.subarray(start, this.rows[at * ROW + KEY_END]!);
+  }
+
+  lengthAt(at: number): number {
+    return this.rows[at * ROW + LENGTH]!;
+  }
+
+  setLength(at: number, length: number): void {
+    this.rows[at * ROW + LENGTH] = length;
+  }
+
+  positionAt(at: number): Position {
+    return positionOf(this.rows[at * ROW + SLOT]!, this.rows[at * ROW + OFFSET]!);
+  }
+
+  setCandidate(at: number, position: Position): void {
+    this.setLength(at, CANDIDATE);
+    this.rows[at * ROW + SLOT] = slotOf(position);
+    this.rows[at * ROW + OFFSET] = offsetOf(position);
+  }
+
+  /** Returns the numbers of the rows that have `state` in place of a length. */
+  where(state: number): number[] {
+    const found: number[] = [];
+    for (let at = 0; at < this.count; at++) if (this.lengthAt(at) === state) found.push(at);
+    return found;
+  }
+
+  #add(key: Uint8Array, start: number): number {
+    const length = Math.min(key.length, LONGEST);
+    copyRange(key, 0, length, this.#withRoom(start + length), start);
+    return start + length;
+  }
+
+  /** Copies ASCII in a loop, which is faster than a call of the encoder. */
+  #addText(key: string, start: number): number {
+    const length = Math.min(key.length, LONGEST);
+    const bytes = this.#withRoom(start + length);
+    for (let at = 0; at < length; at++) {
+      const code = key.charCodeAt(at);
+      if (code >= 0x80) {
+        checkWellFormed(key, 'key');
+        return this.#add(encoder.encode(key.slice(0, LONGEST)), start);
+      }
+      bytes[start + at] = code;
+    }
+    return start + length;
+  }
+
+  #withRoom(end: number): Uint8Array {
+    if (end > this.bytes.length) this.bytes = copyInto(allocate(2 * end + 2_048), this.bytes);
+    return this.bytes;
+  }
+}

@@ -1,0 +1,268 @@
+import { types } from 'node:util';
+import { DleError, isBytes, StoredBytes } from '@dle/common';
+import { isEmpty } from '@dle/common/internal';
+import { type ClearList, unlessCleared } from '../files/clear-list.js';
+import type { NativeIndex } from '../files/segment-maps.js';
+import type { SegmentReader } from '../files/segment-reader.js';
+import type { KeyIndex } from '../key-index/key-index.js';
+import { NO_POSITION } from '../key-index/position.js';
+import type { RecordView } from '../log/record.js';
+import { ABSENT, ASK } from '../native/lookup.js';
+import { allEnded } from '../shared/all-ended.js';
+import { copyOf } from '../shared/bytes.js';
+import type { BytesLike, StoredValue } from '../shared/types.js';
+import type { KeyReader } from './key-reader.js';
+import {
+  CANDIDATE,
+  INDEX_HIGH,
+  INDEX_LOW,
+  KeyTable,
+  LENGTH,
+  READ,
+  ROW,
+  SLOT,
+  TARGET_OFFSET,
+  VALUE_OFFSET,
+} from './key-table.js';
+import { MAX_POOLED_BYTES, ValuePool } from './value-pool.js';
+
+/** A larger table is not kept for the next call. */
+const MAX_KEPT_BYTES = 1024 * 1024;
+
+type Entries = (StoredValue<StoredBytes> | undefined)[];
+type Values = (StoredBytes | undefined)[];
+
+interface ManyReaderComponents {
+  readonly index: KeyIndex;
+  readonly segments: SegmentReader;
+  readonly native: NativeIndex | undefined;
+  readonly clears: ClearList;
+  readonly reader: KeyReader;
+}
+
+/**
+ * Reads many keys together, all as of the moment of the call:
+ *
+ * 1. The index gives each key its candidate.
+ * 2. The addon verifies the records of the candidates in the memory maps.
+ * 3. TypeScript reads the other candidates from the files, in the order of their positions.
+ *
+ * `KeyReader` reads the rare keys with several candidates.
+ */
+export class ManyReader {
+  readonly #index: KeyIndex;
+  readonly #segments: SegmentReader;
+  readonly #native: NativeIndex | undefined;
+  readonly #clears: ClearList;
+  readonly #reader: KeyReader;
+  readonly #pool = new ValuePool();
+  /** The table of synchronous reads. */
+  #table = new KeyTable();
+  readonly #pending = new Set<Promise<unknown>>();
+
+  constructor({ index, segments, native, clears, reader }: ManyReaderComponents) {
+    this.#index = index;
+    this.#segments = segments;
+    this.#native = native;
+    this.#clears = clears;
+    this.#reader = reader;
+  }
+
+  /** As `LogStore.getManySync`. */
+  getSync(keys: readonly BytesLike[]): Values {
+    const table = this.#tableOf(keys);
+    const pool = this.#pool;
+    const values: Values = new Array(table.count).fill(undefined);
+    this.#verifySync(table, (at, record) => {
+      values[at] = pool.copy(record.value);
+    });
+    const { rows, count } = table;
+    pool.checkPresent();
+    // The values from this row on have a place in the pool, and are not copied yet.
+    let from = 0;
+    for (let at = 0; at < count; at++) {
+      const length = rows[at * ROW + LENGTH]!;
+      if (length < 0) continue;
+      const { bytes } = pool;
+      if (length > MAX_POOLED_BYTES) {
+        values[at] = this.#ownValue(table, at);
+        continue;
+      }
+      rows[at * ROW + TARGET_OFFSET] = pool.at;
+      values[at] = pool.take(length);
+      if (pool.bytes === bytes) continue;
+      this.#native!.lookup.copyValues(rows, at + 1, from, bytes);
+      from = at + 1;
+    }
+    this.#native?.lookup.copyValues(rows, count, from, pool.bytes);
+    return values;
+  }
+
+  /** As `LogStore.getManyInto`. */
+  getInto(keys: readonly BytesLike[], target: Uint8Array, places: Int32Array): number {
+    checkTargets(keys.length, target, places);
+    const table = this.#tableOf(keys);
+    const read = new Map<number, Uint8Array>();
+    this.#verifySync(table, (at, record) => read.set(at, this.#pool.copy(record.value)));
+    const { rows, count } = table;
+    let end = 0;
+    for (let at = 0; at < count; at++) {
+      const state = rows[at * ROW + LENGTH]!;
+      const length = state === READ ? read.get(at)!.length : state;
+      rows[at * ROW + TARGET_OFFSET] = end;
+      places[2 * at] = end;
+      places[2 * at + 1] = length;
+      if (length > 0) end += length;
+    }
+    checkRoom(target, end);
+    this.#native?.lookup.copyValues(rows, count, 0, target);
+    for (const [at, value] of read) {
+      if (value.length > 0) target.set(value, rows[at * ROW + TARGET_OFFSET]!);
+    }
+    return end;
+  }
+
+  /** As `LogStore.getManyEntries`. */
+  getEntries(keys: readonly BytesLike[]): Entries {
+    const table = this.#tableOf(keys);
+    const entries: Entries = new Array(table.count).fill(undefined);
+    this.#verifySync(table, (at, { value, index }) => {
+      entries[at] = { value: copyOf(value), index };
+    });
+    const { rows, count } = table;
+    for (let at = 0, row = 0; at < count; at++, row += ROW) {
+      const length = rows[row + LENGTH]!;
+      if (length < 0) continue;
+      const offset = rows[row + VALUE_OFFSET]!;
+      const buffer = this.#native!.maps.bufferOf(rows[row + SLOT]!, offset + length);
+      const value = buffer ? new StoredBytes(buffer, offset, length) : this.#ownValue(table, at);
+      const index = (rows[row + INDEX_LOW]! >>> 0) + rows[row + INDEX_HIGH]! * 2 ** 32;
+      entries[at] = { value, index };
+    }
+    return entries;
+  }
+
+  /** As `LogStore.getMany`. The caller holds the files until the promise settles. */
+  async get(keys: readonly BytesLike[]): Promise<Values> {
+    const table = new KeyTable().fill(keys);
+    const native = this.#findCandidates(table);
+    const values: Values = new Array(table.count).fill(undefined);
+    const reads = table.where(ASK).map(async (at) => {
+      values[at] = await this.#reader.get(table.keyAt(at));
+    });
+    const all = allEnded([...reads, this.#readCandidates(table, native, values)]);
+    this.#pending.add(all);
+    await all.finally(() => this.#pending.delete(all));
+    return values;
+  }
+
+  /** Resolves when the asynchronous reads of this moment have ended. */
+  async idle(): Promise<void> {
+    await Promise.allSettled(this.#pending);
+  }
+
+  async #readCandidates(
+    table: KeyTable,
+    native: NativeIndex | undefined,
+    values: Values,
+  ): Promise<void> {
+    const { pending } = this.#clears;
+    if (native !== undefined) {
+      for (const at of table.where(CANDIDATE)) native.maps.cover(table.positionAt(at));
+      await native.lookup.verifyCandidatesInPool(table.bytes, table.rows, table.count);
+      this.#reader.checkOpen();
+      for (let at = 0; at < table.count; at++) {
+        if (table.lengthAt(at) >= 0) values[at] = this.#ownValue(table, at);
+      }
+    }
+    const { rest, positions } = candidatesOf(table);
+    await this.#segments.readAll(positions, (place, record) => {
+      const at = rest[place]!;
+      const isOfKey = this.#reader.isOf(table.keyAt(at), record, positions[place]!);
+      if (isOfKey && unlessCleared(record, pending)) values[at] = copyOf(record.value);
+    });
+  }
+
+  #tableOf(keys: readonly BytesLike[]): KeyTable {
+    const table = this.#table;
+    try {
+      return table.fill(keys);
+    } finally {
+      if (table.byteLength > MAX_KEPT_BYTES) this.#table = new KeyTable();
+    }
+  }
+
+  /** Sets each row to `ABSENT`, `CANDIDATE` or `ASK`. Returns the addon if it may verify them. */
+  #findCandidates(table: KeyTable): NativeIndex | undefined {
+    this.#reader.checkOpen();
+    const native = this.#reader.usableNative();
+    if (native !== undefined) {
+      native.lookup.findCandidates(table.bytes, table.rows, table.count);
+      return native;
+    }
+    for (let at = 0; at < table.count; at++) {
+      const position = this.#index.firstCandidate(table.keyAt(at));
+      if (position === NO_POSITION) table.setLength(at, ABSENT);
+      else if (this.#index.nextCandidate() === NO_POSITION) table.setCandidate(at, position);
+    }
+    return undefined;
+  }
+
+  /**
+   * Sets each row to `ABSENT`, to the length of a value in a memory map, or to `READ`. In the last
+   * case `onRead` gets the record, which is valid during that call.
+   */
+  #verifySync(table: KeyTable, onRead: (at: number, record: RecordView) => void): void {
+    const native = this.#findCandidates(table);
+    native?.lookup.verifyCandidates(table.bytes, table.rows, table.count);
+    if (table.isSettled) return;
+    const settle = (at: number, record: RecordView | undefined): void => {
+      table.setLength(at, record === undefined ? ABSENT : READ);
+      if (record !== undefined) onRead(at, record);
+    };
+    for (const at of table.where(ASK)) settle(at, this.#reader.find(table.keyAt(at)));
+    const { rest, positions } = candidatesOf(table);
+    // Map the segments, so that C can read there next time.
+    for (const position of positions) native?.maps.cover(position);
+    this.#segments.readAllSync(positions, (place, record) => {
+      const at = rest[place]!;
+      const isOfKey = this.#reader.isOf(table.keyAt(at), record, positions[place]!);
+      settle(at, isOfKey ? unlessCleared(record, this.#clears.pending) : undefined);
+    });
+  }
+
+  /** Copies a verified value into memory of its own. Later calls of `copyValues` skip its row. */
+  #ownValue(table: KeyTable, at: number): StoredBytes {
+    const value = new StoredBytes(table.lengthAt(at));
+    table.rows[at * ROW + TARGET_OFFSET] = 0;
+    this.#native!.lookup.copyValues(table.rows, at + 1, at, value);
+    table.setLength(at, READ);
+    return value;
+  }
+}
+
+/** Returns the rows that are still candidates, and their positions, in the order of the files. */
+function candidatesOf(table: KeyTable): { rest: number[]; positions: number[] } {
+  const rest = table.where(CANDIDATE).sort((a, b) => table.positionAt(a) - table.positionAt(b));
+  return { rest, positions: rest.map((at) => table.positionAt(at)) };
+}
+
+function checkTargets(keys: number, target: Uint8Array, places: Int32Array): void {
+  if (!isBytes(target)) {
+    throw new DleError('DLE_INVALID_ARGUMENT', 'the target must be a Uint8Array');
+  }
+  if (!types.isInt32Array(places) || (keys > 0 && places[2 * keys - 1] === undefined)) {
+    const message = `places needs two numbers for each key: pass new Int32Array(${2 * keys})`;
+    throw new DleError('DLE_INVALID_ARGUMENT', message);
+  }
+}
+
+/** The offsets in `places` are signed numbers of 32 bits. */
+const MAX_TARGET_BYTES = 2 ** 31 - 1;
+
+function checkRoom(target: Uint8Array, valuesLength: number): void {
+  const room = isEmpty(target) ? 0 : Math.min(target.length, MAX_TARGET_BYTES);
+  if (valuesLength <= room) return;
+  const message = `the values have ${valuesLength} bytes, and the target takes only ${room}`;
+  throw new DleError('DLE_INVALID_ARGUMENT', message, { details: { valuesLength } });
+}
