@@ -162,7 +162,7 @@ export class Player {
   next(): void {
     this.pause();
     const seen = this.#run.changes.length;
-    const until = this.#clock + QUIET_MS;
+    const until = Math.min(this.#clock + QUIET_MS, Math.max(this.#clock, LAST_MS));
     while (this.#run.changes.length === seen && this.#run.nextTime <= until && this.#step());
     this.#clock = this.#run.changes.length === seen ? until : this.#run.now;
   }

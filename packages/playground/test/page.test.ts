@@ -135,6 +135,14 @@ describe.skipIf(CHROMIUM === undefined)('in a browser, the page', () => {
     await page.close();
   });
 
+  it.concurrent('fits a phone when the logs have all kinds of entries', async () => {
+    const page = await open('#story=8', { viewport: PHONE });
+    await page.getByRole('slider').fill('750');
+    await page.getByText('only in the state').waitFor();
+    expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(PHONE.width);
+    await page.close();
+  });
+
   it.concurrent('stops at a broken rule of Raft, and asks for a report', async () => {
     const page = await (await browser.newContext()).newPage();
     // The checks remember entry 4 of term 3 wrongly.

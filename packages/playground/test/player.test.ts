@@ -65,6 +65,13 @@ describe('a player', () => {
     expect(run.next()).toBe(false);
   });
 
+  it('ends after a minute, however often the reader presses Next', () => {
+    const player = openStory(1);
+    player.toTime(LAST_MS - 500);
+    for (let press = 0; press < 3; press++) player.next();
+    expect(player.clock).toBe(LAST_MS);
+  });
+
   it('continues where it was after a long time in a hidden tab', () => {
     const player = openStory(1);
     const before = player.clock;

@@ -33,8 +33,8 @@ export class Logs extends Component<LogsProps> {
     return (
       <section>
         <h2>
-          What each node has <span class="key safe">safe</span>
-          <span class="key open">can still be replaced</span>
+          What each node has <span class="key safe">safe</span>{' '}
+          <span class="key open">can still be replaced</span>{' '}
           {hasGone && <span class="key gone">only in the state</span>}
         </h2>
         <section

@@ -42,7 +42,7 @@ export function Telling({ player, act }: TellingProps): JSX.Element {
             {beat.press}
           </button>
         )}
-        {beat?.ask && <b>{beat.ask.text}</b>}
+        {beat?.ask && <b class="question">{beat.ask.text}</b>}
         {beat?.ask?.choices.map((choice) => (
           <button type="button" key={choice} onClick={() => answer(choice)}>
             {choice}

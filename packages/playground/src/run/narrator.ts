@@ -41,7 +41,7 @@ export class Narrator {
         return this.#written(node, `${name} writes the start of its term.`);
       case 'appendProposed':
       case 'appendConfiguration':
-        return this.#written(node, `${name} writes ${labelOf(node.log.entries.at(-1)!)}.`);
+        return this.#written(node, `${name} writes ${namesOf(node.log.entries.slice(-1))}.`);
       case 'appendReceived': {
         const { entries, firstIndex } = effect.entries as TestBatch;
         const received = namesOf(entries.slice(effect.fromIndex - firstIndex));
@@ -88,6 +88,7 @@ export class Narrator {
   }
 }
 
-function namesOf(entries: readonly TestEntry[]): string {
-  return entries.map(labelOf).join(', ');
+/** Names entries in a sentence. */
+export function namesOf(entries: readonly TestEntry[]): string {
+  return entries.map((entry) => `“${labelOf(entry)}”`).join(', ');
 }

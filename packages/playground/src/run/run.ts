@@ -22,7 +22,7 @@ import {
 } from '@dle/raft/testing';
 import { Clients } from './clients.js';
 import { firstLogs } from './first-logs.js';
-import { labelOf, Narrator } from './narrator.js';
+import { labelOf, Narrator, namesOf } from './narrator.js';
 import { type Action, LAST_MS, type Plan } from './plan.js';
 import type { MessageView, NodeView, View } from './view.js';
 
@@ -365,8 +365,8 @@ export class Run implements TestEnvironment {
     for (const text of this.#narrator.stepped(node, effects)) this.#say(text);
     const before = this.#invariants.log.committed.length;
     this.#invariants.stepped(node, event, effects);
-    const committed = this.#invariants.log.committed.slice(before).map(labelOf);
-    if (committed.length > 0) this.#say(`A majority has ${committed.join(', ')}.`);
+    const committed = this.#invariants.log.committed.slice(before);
+    if (committed.length > 0) this.#say(`A majority has ${namesOf(committed)}.`);
     this.#clients.stepped(node, effects);
     this.#scheduleTick(this.#hosts[node.id - 1]!);
   }

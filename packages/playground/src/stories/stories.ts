@@ -16,10 +16,10 @@ const STOP: Story = {
     },
     {
       after: 'Node 3 asks for votes in term 3.',
-      say: 'The timer of node 3 ran out first. It begins a new term and asks for votes. It needs two of three.',
+      say: 'The timer of node 3 ran out first. It begins a new term, a period with at most one leader, and asks for votes. It needs two of three.',
     },
     {
-      after: 'A majority has start.',
+      after: 'A majority has “start”.',
       say: 'Node 3 voted for itself, and node 1 voted for it. So node 3 leads, 0.2 seconds after the old leader stopped. Nothing is lost: a=1 was on a majority of the nodes before its client was told that it is saved.',
       isAnswer: true,
     },
@@ -31,7 +31,7 @@ const SPLIT: Story = {
   plan: planOf({ voters: 5, seed: 41, actions: '500.stop.leader' }),
   beats: [
     {
-      after: 'A majority has setup, start.',
+      after: 'A majority has “setup”, “start”.',
       say: 'Five nodes: a leader needs three votes. Each node votes once in a term, for the first one that asks.',
       press: 'Stop the leader',
     },
@@ -50,7 +50,7 @@ const SPLIT: Story = {
       isAnswer: true,
     },
     {
-      after: 'A majority has start.',
+      after: 'A majority has “start”.',
       say: 'Three nodes had asked at once, so nobody won. In the next round one timer ended well before the others, and node 1 got all votes. There are never two leaders in a term, because nobody votes twice in it.',
     },
   ],
@@ -70,7 +70,7 @@ const CUT: Story = {
       press: 'Cut off the leader',
     },
     {
-      after: 'Node 2 writes a=2.',
+      after: 'Node 2 writes “a=2”.',
       say: 'A client that still reaches node 2 has written a=2 to it. Node 2 cannot copy it to any other node.',
       ask: { text: 'Will a=2 survive?', choices: ['Yes', 'No'], right: 'No' },
     },
@@ -79,12 +79,12 @@ const CUT: Story = {
       say: 'Node 2 heard nothing from a majority, so it gave up by itself. Its client is told the truth: the outcome of a=2 is unknown.',
     },
     {
-      after: 'A majority has start.',
+      after: 'A majority has “start”.',
       say: 'The other four are a majority, and elected node 3. Compare entry 4 in the logs: node 2 has a=2, and the others have the start of term 3.',
       press: 'Reconnect node 2',
     },
     {
-      after: 'Node 2 receives start, and drops a=2.',
+      after: 'Node 2 receives “start”, and drops “a=2”.',
       say: 'The cut-off leader gave up, the others elected a new one, and its log replaced a=2. No promise is broken: no client was told that a=2 is saved.',
       isAnswer: true,
     },
@@ -112,7 +112,7 @@ const FIGURE_8: Story = {
       say: 'Node 1 leads again, and copies its old entry x to the others.',
     },
     {
-      after: 'Node 3 receives x.',
+      after: 'Node 3 receives “x”.',
       say: 'Now x is on nodes 1, 2 and 3: three of five.',
       ask: { text: 'Is x safe?', choices: ['Yes', 'No'], right: 'No' },
     },
@@ -125,7 +125,7 @@ const FIGURE_8: Story = {
       say: 'Node 5 can win: y is of term 3, and x only of term 2. The node with the later last entry gets the votes.',
     },
     {
-      after: 'A majority has setup, y, start.',
+      after: 'A majority has “setup”, “y”, “start”.',
       say: 'x was on a majority, and it is gone. So a leader trusts a majority only for entries of its own term; these make all entries before them safe. No client was ever told that x is saved.',
       isAnswer: true,
     },
@@ -137,17 +137,17 @@ const DISK: Story = {
   plan: planOf({ voters: 3, seed: 3, actions: '400.slow.leader,450.write' }),
   beats: [
     {
-      after: 'A majority has setup, start.',
+      after: 'A majority has “setup”, “start”.',
       say: 'A node counts an entry only when it is on its disk. What if the disk of the leader hangs?',
       press: 'Let the disk hang',
     },
     {
-      after: 'Node 2 writes a=1.',
+      after: 'Node 2 writes “a=1”.',
       say: 'A client has written a=1 to the leader, whose disk does not answer.',
       ask: { text: 'Can a=1 become safe?', choices: ['Yes', 'No'], right: 'Yes' },
     },
     {
-      after: 'A majority has a=1.',
+      after: 'A majority has “a=1”.',
       say: 'Nodes 1 and 3 have a=1 on their disks. They are a majority without the leader.',
       isAnswer: true,
     },
@@ -156,7 +156,7 @@ const DISK: Story = {
       say: 'The disk has hung for too long, so node 2 hands over. It had not answered its client, which is told that the outcome is unknown.',
     },
     {
-      after: 'A majority has start.',
+      after: 'A majority has “start”.',
       say: 'Two other disks saved the write, and the leader with the bad disk handed over. Unknown did not mean lost: a=1 is on the new leader.',
     },
   ],
@@ -167,18 +167,18 @@ const MEMBERS: Story = {
   plan: planOf({ voters: 3, spares: 1, seed: 3, actions: '500.add.4,700.replace.1.4' }),
   beats: [
     {
-      after: 'A majority has setup, start.',
+      after: 'A majority has “setup”, “start”.',
       say: 'Nodes 1, 2 and 3 are the members. Node 4 is new, and shall take the place of node 1.',
       press: 'Add node 4',
     },
     {
-      after: 'Node 4 receives setup, start, 123+4.',
-      say: 'Node 4 receives the log first. It does not vote yet.',
+      after: 'Node 4 receives “setup”, “start”, “123+4”.',
+      say: 'Node 4 receives the log first. It does not vote yet, which is what the entry “123+4” says.',
       press: 'Replace node 1',
     },
     {
-      after: 'Node 2 writes 123&234.',
-      say: 'The change is an entry in the log, 123&234. The nodes learn of it one after the other.',
+      after: 'Node 2 writes “123&234”.',
+      say: 'The change is an entry in the log: “123&234” names the old and the new members. The nodes learn of it one after the other.',
       ask: {
         text: 'Which nodes decide meanwhile?',
         choices: ['1, 2, 3', '2, 3, 4', 'Both groups'],
@@ -186,16 +186,16 @@ const MEMBERS: Story = {
       },
     },
     {
-      after: 'Node 4 receives 123&234.',
+      after: 'Node 4 receives “123&234”.',
       say: 'Both: while this entry is on its way, every decision needs a majority of 1, 2, 3 and a majority of 2, 3, 4.',
       isAnswer: true,
     },
     {
-      after: 'A majority has 123&234.',
+      after: 'A majority has “123&234”.',
       say: 'Both groups have agreed. Node 2 writes the new members, who decide alone from here on.',
     },
     {
-      after: 'A majority has 234.',
+      after: 'A majority has “234”.',
       say: 'Node 4 votes in place of node 1. For a moment two majorities had to agree, so the old and the new members could never elect two leaders.',
     },
   ],
@@ -206,7 +206,7 @@ const FLAPPING: Story = {
   plan: planOf({ voters: 3, seed: 3, actions: '400.cut.1,700.heal' }),
   beats: [
     {
-      after: 'A majority has setup, start.',
+      after: 'A majority has “setup”, “start”.',
       say: 'The network of node 1 is unreliable. Nodes 2 and 3 are well.',
       press: 'Cut off node 1',
     },
@@ -235,7 +235,7 @@ const LATE: Story = {
   }),
   beats: [
     {
-      after: 'A majority has setup, start.',
+      after: 'A majority has “setup”, “start”.',
       say: 'Logs cannot grow for ever. What if a node is away while the others go on?',
       press: 'Stop node 1',
     },
