@@ -1,13 +1,13 @@
 import type { ClusterView } from '@dle/console';
 import type { JSX } from 'preact';
 import { useEffect } from 'preact/hooks';
-import { Cluster } from './cluster';
+import { Cluster, Silence } from './cluster';
 import { Keys } from './keys';
 import { Latency } from './latency';
 import { Login } from './login';
 import { learnConsoles, Refusal } from './node';
 import { usePlace } from './place';
-import { Trouble } from './trouble';
+import { IsTold, Trouble } from './trouble';
 import { useAnswer } from './use-answer';
 
 const REFRESH_MS = 2_000;
@@ -18,7 +18,7 @@ type Screen = keyof typeof SCREENS;
 
 export function App(): JSX.Element {
   const place = usePlace();
-  const screen = place.screen in SCREENS ? (place.screen as Screen) : 'cluster';
+  const screen = Object.hasOwn(SCREENS, place.screen) ? (place.screen as Screen) : 'cluster';
   const { answer: view, problem, again } = useAnswer<ClusterView>('cluster', REFRESH_MS);
   useEffect(() => view && learnConsoles(view.consoles), [view]);
   const name = view?.cluster?.slice(0, 8);
@@ -26,12 +26,13 @@ export function App(): JSX.Element {
     document.title = `${SCREENS[screen]} ${name ?? ''} - dle`;
   }, [screen, name]);
   const needsLogin = problem instanceof Refusal && problem.code === 'DLE_UNAUTHENTICATED';
+  const isSilent = screen === 'cluster' && problem !== undefined && !(problem instanceof Refusal);
   return (
     <>
       <header>
         {view && (
-          <span class={`name colour-${colourOf(view.cluster)}`} title="Id of the cluster">
-            {name ?? 'no cluster yet'}
+          <span class={`name colour-${colourOf(view.cluster)}`}>
+            {name === undefined ? 'no cluster yet' : `cluster ${name}`}
           </span>
         )}
         {view && <span>node {view.node}</span>}
@@ -45,10 +46,20 @@ export function App(): JSX.Element {
         </nav>
       </header>
       <main>
-        {needsLogin ? <Login done={again} /> : <Trouble problem={problem} />}
-        {view && !needsLogin && screen === 'cluster' && <Cluster view={view} />}
-        {view && !needsLogin && screen === 'keys' && <Keys place={place} />}
-        {view && !needsLogin && screen === 'latency' && <Latency node={view.node} />}
+        {needsLogin ? (
+          <Login done={again} />
+        ) : isSilent ? (
+          <Silence />
+        ) : (
+          <Trouble problem={problem} />
+        )}
+        {view && !needsLogin && (
+          <IsTold.Provider value={problem !== undefined}>
+            {screen === 'cluster' && problem === undefined && <Cluster view={view} />}
+            {screen === 'keys' && <Keys place={place} />}
+            {screen === 'latency' && <Latency node={view.node} />}
+          </IsTold.Provider>
+        )}
       </main>
     </>
   );

@@ -1,7 +1,8 @@
 /** Keys and values as text. They may hold any bytes. */
 
-const HIDDEN = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\\]/gu;
-const ESCAPE = /\\(?:x([0-9a-f]{2})|u\{([0-9a-f]+)\}|\\)/gi;
+/** What nobody can see or count. A single space between other characters is plain. */
+const HIDDEN = /[\p{Cc}\p{Cf}\p{DI}\\]|(?! )\p{Z}|(?<![^ ]) | (?![^ ])/gu;
+const ESCAPE = /\\(?:x([0-9a-f]{2})|u\{((?:10|[0-9a-f])?[0-9a-f]{1,4})\}|\\)/gi;
 
 function bytesOfHex(hex: string): Uint8Array {
   return Uint8Array.from(hex.match(/../g) ?? [], (pair) => Number.parseInt(pair, 16));
@@ -33,8 +34,13 @@ export function keyText(hex: string): string {
   if (text !== undefined) return text.replace(HIDDEN, escaped);
   return Array.from(bytes, (byte) => {
     const letter = String.fromCharCode(byte);
-    return /[ -[\]-~]/.test(letter) ? letter : `\\x${toHex(Uint8Array.of(byte))}`;
+    return /[!-[\]-~]/.test(letter) ? letter : `\\x${toHex(Uint8Array.of(byte))}`;
   }).join('');
+}
+
+/** As `keyText`, but never empty. */
+export function keyName(hex: string): string {
+  return keyText(hex) || '(empty key)';
 }
 
 function escaped(letter: string): string {
@@ -72,6 +78,7 @@ export function hexDump(bytes: Uint8Array): string {
   return lines.join('\n');
 }
 
+const MAX_INDENTS = 20;
 const TOKENS = /"(?:[^"\\]|\\.)*"|[{}[\],:]|[^\s{}[\],:"]+/g;
 
 /**
@@ -92,12 +99,21 @@ export function indentJson(text: string): string | undefined {
     if (isEnd) depth--;
     const isEmpty = isEnd && (before === '{' || before === '[');
     const breaks = before === '{' || before === '[' || before === ',' || isEnd;
-    if (breaks && !isEmpty) result += `\n${'  '.repeat(depth)}`;
+    if (breaks && !isEmpty) result += `\n${'  '.repeat(Math.min(depth, MAX_INDENTS))}`;
     result += token === ':' ? ': ' : token;
     if (token === '{' || token === '[') depth++;
     before = token;
   }
   return result;
+}
+
+/**
+ * Returns how the lines of a text end, or undefined if they do so in several ways. A field for text
+ * turns each way into a line feed.
+ */
+export function lineEndIn(text: string): string | undefined {
+  if (!text.includes('\r')) return '\n';
+  return /\r(?!\n)|(?<!\r)\n/.test(text) ? undefined : '\r\n';
 }
 
 /** Returns a size such as `8 MB`. */

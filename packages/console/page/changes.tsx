@@ -1,7 +1,7 @@
 import type { KeyChangesView, KeyChangeView } from '@dle/console';
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { keyText } from './bytes';
+import { keyName, keyText } from './bytes';
 import { ask } from './node';
 import { keysLink } from './place';
 import { Trouble } from './trouble';
@@ -15,7 +15,7 @@ interface ChangesProps {
   readonly begins: string;
 }
 
-/** Shows what is being written. A pause loses nothing: it continues where it stopped. */
+/** Shows what is being written. After a pause, it continues where it stopped. */
 export function Changes({ prefix, begins }: ChangesProps): JSX.Element {
   const [isPaused, setPaused] = useState(false);
   const [after, setAfter] = useState<number>();
@@ -55,11 +55,11 @@ export function Changes({ prefix, begins }: ChangesProps): JSX.Element {
         <span role="status">{isPaused ? 'Paused' : 'New changes appear here.'}</span>
       </p>
       <Trouble problem={problem} />
-      {hasGap && <p class="problem">Some older changes are missing.</p>}
+      {hasGap && <p class="quiet">Some changes are left out: there were too many.</p>}
       <ol class="changes">
         {changes.map(({ key, revision, start }) => (
           <li key={`${revision} ${key}`}>
-            <a href={keysLink({ begins, key })}>{keyText(key)}</a>{' '}
+            <a href={keysLink({ begins, key })}>{keyName(key)}</a>{' '}
             {start === undefined ? <em>deleted</em> : keyText(start)}
           </li>
         ))}

@@ -43,6 +43,16 @@ export function Cluster({ view }: { readonly view: ClusterView }): JSX.Element {
   );
 }
 
+/** Takes the place of the last answer, which may say that all is well. */
+export function Silence(): JSX.Element {
+  return (
+    <div role="alert">
+      <h1 class="bad">No node answers.</h1>
+      <p>The nodes are down, or this browser cannot reach them. The page tries again by itself.</p>
+    </div>
+  );
+}
+
 function Advice({ line }: { readonly line: string }): JSX.Element {
   const command = COMMAND.exec(line)?.[0];
   if (command === undefined) return <p class="problem">{line}</p>;

@@ -1,6 +1,7 @@
 import type { WrittenView } from '@dle/console';
 import type { JSX, TargetedEvent } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
+import { lineEndIn } from './bytes';
 import { Refusal, send } from './node';
 
 /** How long a person may edit before they have to switch it on again, in milliseconds. */
@@ -14,7 +15,7 @@ interface EditorProps {
   readonly id: string;
   /** The revision that the person sees. */
   readonly revision: number;
-  /** Undefined if the value cannot be edited as a text. */
+  /** Undefined if the value is no text, or too large. */
   readonly text: string | undefined;
 }
 
@@ -22,24 +23,16 @@ interface EditorProps {
 export function Editor({ id, revision, text }: EditorProps): JSX.Element {
   const isAllowed = useAllowed();
   const [draft, setDraft] = useState<{ readonly revision: number; readonly text: string }>();
-  const [isDeleting, setDeleting] = useState(false);
+  /** The revision that the person wants to delete. */
+  const [doomed, setDoomed] = useState<number>();
+  const isDeleting = doomed === revision;
   const [outcome, setOutcome] = useState<string>();
-  if (!isAllowed.now) {
-    return (
-      <p class="row">
-        Editing is off.
-        <button type="button" onClick={isAllowed.allow}>
-          Allow for 10 minutes
-        </button>
-      </p>
-    );
-  }
   const write = async (seen: number, value: string | undefined): Promise<void> => {
     try {
       await send<WrittenView>('write', JSON.stringify({ key: id, value, revision: seen }));
       setOutcome(value === undefined ? 'Deleted.' : 'Saved.');
       setDraft(undefined);
-      setDeleting(false);
+      setDoomed(undefined);
     } catch (thrown) {
       setOutcome(describeFailure(thrown));
     }
@@ -54,21 +47,30 @@ export function Editor({ id, revision, text }: EditorProps): JSX.Element {
         <Draft
           {...draft}
           isOutdated={draft.revision !== revision}
-          save={(value) => write(draft.revision, value)}
+          isAllowed={isAllowed.now}
+          save={(value) => write(draft.revision, value.replaceAll('\n', lineEndIn(draft.text)!))}
           cancel={() => setDraft(undefined)}
         />
       )}
-      {draft === undefined && (
+      {!isAllowed.now && (
         <p class="row">
-          {text === undefined ? (
-            'Only texts of up to 64 KB can be edited here.'
+          Editing is off.
+          <button type="button" onClick={isAllowed.allow}>
+            Allow for 10 minutes
+          </button>
+        </p>
+      )}
+      {isAllowed.now && draft === undefined && (
+        <p class="row">
+          {text === undefined || lineEndIn(text) === undefined ? (
+            'Only texts of up to 64 KB with one kind of line ends can be edited here.'
           ) : (
             <button type="button" onClick={begin}>
               {revision === 0 ? 'Create' : 'Edit'}
             </button>
           )}
           {revision > 0 && (
-            <button type="button" onClick={() => setDeleting(!isDeleting)}>
+            <button type="button" onClick={() => setDoomed(isDeleting ? undefined : revision)}>
               {isDeleting ? 'Keep it' : 'Delete'}
             </button>
           )}
@@ -85,7 +87,9 @@ export function Editor({ id, revision, text }: EditorProps): JSX.Element {
 }
 
 function describeFailure(thrown: unknown): string {
-  if (!(thrown instanceof Refusal)) return 'No answer. Look above whether the value has changed.';
+  if (!(thrown instanceof Refusal) || thrown.mayHaveEffect) {
+    return 'No answer. Look above whether the value has changed.';
+  }
   if (thrown.code !== 'DLE_CONFLICT') return `The node refuses: ${thrown.message}.`;
   return 'Nothing was changed: somebody has changed the key meanwhile.';
 }
@@ -94,11 +98,12 @@ interface DraftProps {
   readonly text: string;
   /** Somebody has changed the value since the person began. */
   readonly isOutdated: boolean;
+  readonly isAllowed: boolean;
   readonly save: (text: string) => void;
   readonly cancel: () => void;
 }
 
-function Draft({ text, isOutdated, save, cancel }: DraftProps): JSX.Element {
+function Draft({ text, isOutdated, isAllowed, save, cancel }: DraftProps): JSX.Element {
   const submit = (event: TargetedEvent<HTMLFormElement, SubmitEvent>): void => {
     event.preventDefault();
     const area = event.currentTarget.elements.namedItem('value') as HTMLTextAreaElement;
@@ -117,7 +122,7 @@ function Draft({ text, isOutdated, save, cancel }: DraftProps): JSX.Element {
         <textarea name="value" rows={10} spellcheck={false} defaultValue={text} />
       </label>
       <p class="row">
-        <button type="submit" disabled={isOutdated}>
+        <button type="submit" disabled={isOutdated || !isAllowed}>
           Save
         </button>
         <button type="button" onClick={cancel}>

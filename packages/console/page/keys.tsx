@@ -1,7 +1,7 @@
 import type { KeysView, KeyView } from '@dle/console';
 import type { JSX, TargetedEvent } from 'preact';
-import { useState } from 'preact/hooks';
-import { keyOfText, keyText } from './bytes';
+import { useEffect, useState } from 'preact/hooks';
+import { keyName, keyOfText } from './bytes';
 import { Changes } from './changes';
 import { keysLink, type Place } from './place';
 import { Trouble } from './trouble';
@@ -19,6 +19,8 @@ export function Keys({ place: { query } }: { readonly place: Place }): JSX.Eleme
   const prefix = keyOfText(begins);
   const path = `keys?prefix=${prefix}${after === undefined ? '' : `&after=${after}`}`;
   const { answer, problem } = useAnswer<KeysView>(path, REFRESH_MS);
+  const isNew = begins !== '' && after === undefined && answer && answer.keys[0]?.key !== prefix;
+  useEffect(() => window.scrollTo(0, 0), [after]);
   const show = (event: TargetedEvent<HTMLFormElement, SubmitEvent>): void => {
     event.preventDefault();
     const typed = `${new FormData(event.currentTarget).get('begins')}`;
@@ -31,7 +33,7 @@ export function Keys({ place: { query } }: { readonly place: Place }): JSX.Eleme
         <form class="row" onSubmit={show} key={begins}>
           <label>
             Keys that begin with
-            <input name="begins" value={begins} autocomplete="off" spellcheck={false} />
+            <input name="begins" defaultValue={begins} autocomplete="off" spellcheck={false} />
           </label>
           <button type="submit">Show</button>
         </form>
@@ -39,10 +41,7 @@ export function Keys({ place: { query } }: { readonly place: Place }): JSX.Eleme
           <button type="button" aria-pressed={isWatching} onClick={() => setWatching(!isWatching)}>
             Watch changes
           </button>
-          {!isWatching && after !== undefined && <a href={keysLink({ begins })}>First keys</a>}
-          {!isWatching && answer?.hasMore && (
-            <a href={keysLink({ begins, after: answer.keys.at(-1)?.key })}>Next 100 keys</a>
-          )}
+          {isNew && <a href={keysLink({ begins, key: prefix })}>Create the key {begins}</a>}
         </p>
         {isWatching ? (
           <Changes key={prefix} prefix={prefix} begins={begins} />
@@ -56,6 +55,12 @@ export function Keys({ place: { query } }: { readonly place: Place }): JSX.Eleme
                 linkTo={(key) => keysLink({ begins, after, key })}
               />
             )}
+            <p class="row pages">
+              {after !== undefined && <a href={keysLink({ begins })}>First keys</a>}
+              {answer?.hasMore && (
+                <a href={keysLink({ begins, after: answer.keys.at(-1)?.key })}>Next 100 keys</a>
+              )}
+            </p>
           </>
         )}
       </section>
@@ -82,7 +87,7 @@ function KeyList({ view: { keys }, selected, linkTo }: KeyListProps): JSX.Elemen
   const row = ({ key }: KeyView): JSX.Element => (
     <li key={key}>
       <a href={linkTo(key)} aria-current={key === selected ? 'true' : undefined}>
-        {keyText(key) || '(empty key)'}
+        <span>{keyName(key)}</span>
       </a>
     </li>
   );

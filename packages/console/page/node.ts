@@ -10,10 +10,12 @@ let consoles: readonly string[] = [''];
 /** The node has answered that it cannot do what was asked. */
 export class Refusal extends Error {
   readonly code: string;
+  readonly mayHaveEffect: boolean;
 
-  constructor({ code, message }: ProblemView) {
+  constructor({ code, message, mayHaveEffect = false }: ProblemView) {
     super(message);
     this.code = code;
+    this.mayHaveEffect = mayHaveEffect;
   }
 }
 

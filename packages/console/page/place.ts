@@ -19,6 +19,8 @@ export function usePlace(): Place {
 
 /** Returns a link to the screen Keys. */
 export function keysLink(query: Readonly<Record<string, string | undefined>>): string {
-  const given = Object.entries(query).filter((entry): entry is [string, string] => !!entry[1]);
+  const given = Object.entries(query).filter(
+    (entry): entry is [string, string] => entry[1] !== undefined,
+  );
   return `#keys?${new URLSearchParams(given)}`;
 }

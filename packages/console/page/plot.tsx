@@ -1,14 +1,14 @@
 import type { LatencyMinuteView } from '@dle/console';
 import type { JSX } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
-import UPlot, { type AlignedData, type Options } from 'uplot';
+import UPlot, { type AlignedData, type Options, type Series } from 'uplot';
 import { milliseconds } from './milliseconds';
 import 'uplot/dist/uPlot.min.css';
 
 const HEIGHT = 180;
 const LOGARITHMIC = 3;
 const HOUR_S = 3_600;
-const TICKS_MS = [0.1, 1, 10, 100, 1_000, 10_000];
+const TICKS_MS = [0.001, 0.01, 0.1, 1, 10, 100, 1_000, 10_000];
 const DARK = window.matchMedia('(prefers-color-scheme: dark)');
 
 interface PlotProps {
@@ -28,9 +28,10 @@ export function Plot({ minutes }: PlotProps): JSX.Element {
   newest.current = data;
   useEffect(() => {
     const parent = place.current!;
+    const last = (): number => newest.current[0][newest.current[0].length - 1]!;
     const draw = (): void => {
       plot.current?.destroy();
-      plot.current = new UPlot(optionsFor(parent), newest.current, parent);
+      plot.current = new UPlot(optionsFor(parent, last), newest.current, parent);
     };
     draw();
     const resized = new ResizeObserver(() => {
@@ -48,7 +49,8 @@ export function Plot({ minutes }: PlotProps): JSX.Element {
   return <div ref={place} class="plot" aria-hidden="true" />;
 }
 
-function optionsFor(parent: HTMLElement): Options {
+/** `last` returns the time of the last minute. uPlot would guess another one if there is no other. */
+function optionsFor(parent: HTMLElement, last: () => number): Options {
   const style = getComputedStyle(parent);
   const grid = { stroke: style.borderColor, width: 1 };
   const axis = { stroke: style.color, grid, ticks: grid };
@@ -57,8 +59,8 @@ function optionsFor(parent: HTMLElement): Options {
     width: parent.clientWidth,
     height: HEIGHT,
     scales: {
-      x: { range: (_, __, last) => [last - HOUR_S, last] },
-      y: { distr: LOGARITHMIC },
+      x: { range: () => [last() - HOUR_S, last()] },
+      y: { distr: LOGARITHMIC, range: (_, min, max) => UPlot.rangeLog(min, max, 10, true) },
     },
     axes: [
       { ...axis, space: 80, values: (_, ticks) => ticks.map(timeOf) },
@@ -71,10 +73,15 @@ function optionsFor(parent: HTMLElement): Options {
     ],
     series: [
       { value: (_, seconds) => (seconds === null ? '-' : timeOf(seconds)) },
-      { label: 'p50', stroke: '#4852fd', width: 2, value },
-      { label: 'p99', stroke: '#cb2c00', width: 2, dash: [6, 4], value },
+      { label: 'p50', ...lineIn('#4852fd'), value },
+      { label: 'p99', ...lineIn('#cb2c00'), dash: [6, 4], value },
     ],
   };
+}
+
+/** A minute between two quiet ones is no line, so each minute is a point as well. */
+function lineIn(colour: string): Series {
+  return { stroke: colour, width: 2, points: { show: true, size: 6, fill: colour } };
 }
 
 function timeOf(seconds: number): string {

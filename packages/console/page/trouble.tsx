@@ -1,16 +1,23 @@
-import type { JSX } from 'preact';
+import { createContext, type JSX } from 'preact';
+import { useContext } from 'preact/hooks';
 import { Refusal } from './node';
+
+/** Whether the top of the page already says that something is wrong. */
+export const IsTold = createContext(false);
 
 /** Says why there is no answer. */
 export function Trouble({ problem }: { readonly problem: Error | undefined }): JSX.Element | null {
-  if (problem === undefined) return null;
-  const text =
-    problem instanceof Refusal
-      ? `The node refuses: ${problem.message}.`
-      : 'No node answers. What you see may be old. The page tries again by itself.';
+  if (useContext(IsTold) || problem === undefined) return null;
   return (
     <p class="problem" role="alert">
-      {text}
+      {describe(problem)}
     </p>
   );
+}
+
+function describe(problem: Error): string {
+  const old = 'What you see may be old. The page tries again by itself.';
+  if (!(problem instanceof Refusal)) return `No node answers. ${old}`;
+  if (problem.code === 'DLE_TIMEOUT') return `The cluster does not answer in time. ${old}`;
+  return `The node refuses: ${problem.message}.`;
 }

@@ -9,22 +9,36 @@ export interface Answered<Answer> {
   readonly again: () => void;
 }
 
-/** Asks a node regularly while the tab is visible. */
-export function useAnswer<Answer>(path: string, everyMs: number): Answered<Answer> {
-  const [state, setState] = useState<{ path: string; answer?: Answer; problem?: Error }>({ path });
+/**
+ * Asks a node regularly while the tab is visible. `update` gets the next answer if it depends on
+ * the last one.
+ */
+export function useAnswer<Answer>(
+  path: string,
+  everyMs: number,
+  update?: (last: Answer) => Promise<Answer>,
+): Answered<Answer> {
+  const [state, setState] = useState<{
+    path: string;
+    answer?: Answer | undefined;
+    problem?: Error;
+  }>({ path });
   const [round, setRound] = useState(0);
   useEffect(() => {
     let timer: ReturnType<typeof setTimeout> | undefined;
     let isOver = false;
+    let answer = state.path === path ? state.answer : undefined;
     const look = async (): Promise<void> => {
       clearTimeout(timer);
       if (document.hidden) return;
       try {
-        const answer = await ask<Answer>(path);
+        answer = await (answer && update ? update(answer) : ask<Answer>(path));
         if (!isOver) setState({ path, answer });
       } catch (thrown) {
-        if (!isOver) setState((before) => ({ ...before, path, problem: thrown as Error }));
+        if (!isOver) setState({ path, answer, problem: thrown as Error });
       }
+      // Two requests are on their way if the tab was hidden and shown meanwhile.
+      clearTimeout(timer);
       if (!isOver) timer = setTimeout(look, everyMs);
     };
     void look();

@@ -1,9 +1,9 @@
 import type { ValueView } from '@dle/console';
 import type { JSX } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
-import { bytesOfBase64, hexDump, indentJson, keyText, sizeText, textIn } from './bytes';
+import { useState } from 'preact/hooks';
+import { bytesOfBase64, hexDump, indentJson, keyName, sizeText, textIn } from './bytes';
 import { Editor } from './editor';
-import { urlOf } from './node';
+import { ask, urlOf } from './node';
 import { Trouble } from './trouble';
 import { useAnswer } from './use-answer';
 
@@ -13,19 +13,26 @@ type Format = 'JSON' | 'Text' | 'Bytes';
 
 /** Shows the value of a key, and follows its changes. `id` is the key in hexadecimal. */
 export function Value({ id }: { readonly id: string }): JSX.Element {
-  const [shown, setShown] = useState<ValueView>();
-  const known = shown === undefined ? '' : `&known=${shown.revision}`;
-  const { answer, problem } = useAnswer<ValueView>(`value?key=${id}${known}`, REFRESH_MS);
-  useEffect(() => {
-    if (answer !== undefined && answer.revision !== shown?.revision) setShown(answer);
-  }, [answer, shown]);
+  const path = `value?key=${id}`;
+  const { answer, problem } = useAnswer<ValueView>(path, REFRESH_MS, async (last) => {
+    const next = await ask<ValueView>(`${path}&known=${last.revision}`);
+    return next.revision === last.revision ? last : next;
+  });
   return (
     <>
-      <h2 class="key">{keyText(id)}</h2>
+      <h2 class="key">{keyName(id)}</h2>
       <Trouble problem={problem} />
-      {shown && <Content id={id} view={shown} />}
+      {answer && <Content id={id} view={answer} />}
+      {answer && <Editor id={id} revision={answer.revision} text={wholeText(answer)} />}
     </>
   );
+}
+
+/** Returns the value if it is a text, and the page has all of it. A new key begins empty. */
+function wholeText({ value }: ValueView): string | undefined {
+  if (value === undefined) return '';
+  const bytes = bytesOfBase64(value.start);
+  return value.bytes > bytes.length ? undefined : textIn(bytes);
 }
 
 interface ContentProps {
@@ -35,19 +42,11 @@ interface ContentProps {
 
 function Content({ id, view: { revision, value } }: ContentProps): JSX.Element {
   const [wanted, setWanted] = useState<Format>();
-  const bytes = bytesOfBase64(value?.start ?? '');
-  const isCut = value !== undefined && value.bytes > bytes.length;
+  if (value === undefined) return <p>This key does not exist.</p>;
+  const bytes = bytesOfBase64(value.start);
+  const isCut = value.bytes > bytes.length;
   const text = textIn(bytes, isCut);
   const json = isCut || text === undefined ? undefined : indentJson(text);
-  const editor = <Editor id={id} revision={revision} text={isCut ? undefined : text} />;
-  if (value === undefined) {
-    return (
-      <>
-        <p>This key does not exist.</p>
-        {editor}
-      </>
-    );
-  }
   const formats: Partial<Record<Format, string | undefined>> = { JSON: json, Text: text };
   const best = json !== undefined ? 'JSON' : text !== undefined ? 'Text' : 'Bytes';
   const format = wanted !== undefined && (wanted === 'Bytes' || formats[wanted]) ? wanted : best;
@@ -75,9 +74,10 @@ function Content({ id, view: { revision, value } }: ContentProps): JSX.Element {
         </a>
       </p>
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: people scroll it with the keyboard */}
-      <pre tabIndex={0}>{formats[format] ?? hexDump(bytes)}</pre>
+      <pre tabIndex={0} class={format === 'Bytes' ? undefined : 'wraps'}>
+        {formats[format] ?? hexDump(bytes)}
+      </pre>
       {isCut && <p>These are the first 64 KB. Download the value to see the rest.</p>}
-      {editor}
     </>
   );
 }

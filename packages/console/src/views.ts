@@ -37,6 +37,8 @@ export interface ProblemView {
   /** Code of the error, such as `DLE_FORBIDDEN`. */
   readonly code: string;
   readonly message: string;
+  /** Whether a write may have been stored all the same. */
+  readonly mayHaveEffect?: boolean;
 }
 
 /** Keys and other bytes are sent as hexadecimal text, because they may be no text. */
@@ -81,7 +83,7 @@ export interface KeyChangesView {
   /** The next request asks for the changes after this revision. */
   readonly revision: number;
   readonly changes: readonly KeyChangeView[];
-  /** The cluster does not keep all changes for ever: some before these are missing. */
+  /** Some changes are missing: there were too many, or the cluster has forgotten them. */
   readonly hasGap: boolean;
 }
 

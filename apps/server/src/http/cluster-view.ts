@@ -58,6 +58,7 @@ function viewMember(
     state: status === undefined ? silence : isLearner ? 'learns' : ROLES[status.role],
     isLeader: id !== undefined && id === leader && status !== undefined,
     hasProblem: status === undefined || !HEALTHY.has(status.role) || status.reason !== undefined,
-    lag: id === leader ? undefined : member?.lag,
+    // A new leader believes that a silent member lacks the whole log.
+    lag: id === leader || status === undefined ? undefined : member?.lag,
   };
 }

@@ -8,6 +8,8 @@ import type { HttpRequest } from './http-port.js';
 
 /** Maximum number of sessions. A further one ends the oldest. */
 const MAX_SESSIONS = 100;
+/** Time-out of calls, in milliseconds. After six seconds, a page takes the node for dead. */
+const CALL_MS = 4_000;
 
 export interface ConsoleSessionsOptions {
   /** Id of the data directory. */
@@ -80,7 +82,10 @@ export class ConsoleSessions {
   #admit(token: string | undefined): Visitor {
     const { access, sockets = idleSockets } = this.#components;
     const endpoints = this.#options.endpoints();
-    const client = new Client({ ...this.#components, sockets }, { endpoints, token });
+    const client = new Client(
+      { ...this.#components, sockets },
+      { endpoints, token, requestTimeoutMs: CALL_MS },
+    );
     return { client, caller: access.callerWith(token) };
   }
 }

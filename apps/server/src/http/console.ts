@@ -118,8 +118,9 @@ export class Console {
     try {
       return await this.#serve(request);
     } catch (thrown) {
-      const { code, message } = DleError.from(thrown);
-      return json({ code, message } satisfies ProblemView, statusOf(thrown));
+      const { code, message, effect } = DleError.from(thrown);
+      const mayHaveEffect = effect === 'unknown';
+      return json({ code, message, mayHaveEffect } satisfies ProblemView, statusOf(thrown));
     }
   }
 

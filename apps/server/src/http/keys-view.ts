@@ -62,24 +62,34 @@ export async function listChanges(
   applied: number,
 ): Promise<KeyChangesView> {
   const after = query.has('after') ? Number(query.get('after')) : applied;
+  if (after >= applied) return { revision: after, changes: [], hasGap: false };
+  const prefix = hexIn(query, 'prefix');
   const changes: KeyChangeView[] = [];
-  if (after >= applied) return { revision: after, changes, hasGap: false };
-  let revision = after;
-  try {
-    const events = client.watch({ prefix: hexIn(query, 'prefix') }, { after, until: applied });
-    for await (const event of events) {
-      for (const { key, value, revision: at } of event.changes) {
-        const start = value && toHex(value.subarray(0, PREVIEW_BYTES));
-        changes.push({ key: toHex(key), revision: at, start });
+  let hasGap = false;
+  /** Reads until `isEnough`, and returns the revision that it has reached. */
+  const read = async (from: number, isEnough: () => boolean): Promise<number> => {
+    for await (const event of client.watch({ prefix }, { after: from, until: applied })) {
+      for (const { key, value, revision } of event.changes) {
+        changes.push({
+          key: toHex(key),
+          revision,
+          start: value && toHex(value.subarray(0, PREVIEW_BYTES)),
+        });
       }
-      revision = event.revision;
-      if (changes.length >= MAX_CHANGES) break;
+      if (changes.splice(0, changes.length - MAX_CHANGES).length > 0) hasGap = true;
+      if (isEnough()) return event.revision;
     }
-    return { revision, changes, hasGap: false };
+    return applied;
+  };
+  try {
+    const reached = await read(after, () => hasGap);
+    // People want to see what is being written, so the page must not fall behind.
+    if (reached < applied) await read(Math.max(reached, applied - MAX_CHANGES), () => false);
   } catch (thrown) {
     if (!isDleError(thrown, 'DLE_HISTORY_GONE')) throw thrown;
-    return { revision: applied, changes, hasGap: true };
+    hasGap = true;
   }
+  return { revision: applied, changes, hasGap };
 }
 
 /**

@@ -61,5 +61,18 @@ describe.runIf(CHROMIUM)('the screen Cluster', () => {
     const survey = await surveyCluster(client, cluster.endpoints, 2_000);
     expect(await linesIn(page)).toEqual(describeHealth(survey));
     expect(await accessibilityProblems(page)).toEqual([]);
+
+    // Without a majority, the last node says why it has no keys.
+    const [second, last] = [1, 2, 3].filter((id) => id !== leader) as [number, number];
+    const keys = tabs[1]!;
+    await Promise.all(tabs.slice(2).map((tab) => tab.close()));
+    await cluster.server(second).stop('SIGKILL');
+    await page.getByText('Clients cannot write').waitFor();
+    await keys.getByRole('link', { name: 'Keys' }).click();
+    await keys.getByText('The cluster does not answer').waitFor();
+
+    await cluster.server(last).stop('SIGKILL');
+    await page.getByRole('heading', { level: 1, name: 'No node answers.' }).waitFor();
+    expect(await page.getByText('Clients can').count()).toBe(0);
   });
 });

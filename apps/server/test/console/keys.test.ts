@@ -1,12 +1,15 @@
 import { readFileSync } from 'node:fs';
 import type { Client } from '@dle/client';
+import type { KeyChangesView } from '@dle/console';
 import type { Page } from 'playwright-core';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { accessibilityProblems, CHROMIUM, closeBrowser, openPage } from '../support/browser.js';
 import { type ConsoleCluster, startConsoles } from './console-cluster.js';
 
 const MARKUP = '<img src=x onerror="document.title=1">';
 const LARGE = 8 * 1024 * 1024;
+
+const hex = (key: string): string => Buffer.from(key).toString('hex');
 
 describe.runIf(CHROMIUM)('the screen Keys', () => {
   let cluster: ConsoleCluster;
@@ -19,7 +22,9 @@ describe.runIf(CHROMIUM)('the screen Keys', () => {
 
   async function openKeys(place: string = ''): Promise<{ client: Client; page: Page }> {
     const { client, urls } = cluster;
-    return { client, page: await openPage(`${urls[0]}#keys${place}`) };
+    const page = await openPage(`${urls[0]}#keys${place}`);
+    onTestFinished(() => page.context().close());
+    return { client, page };
   }
 
   it('lists 100 keys a page, and shows values as JSON, text and bytes', async () => {
@@ -64,7 +69,7 @@ describe.runIf(CHROMIUM)('the screen Keys', () => {
   });
 
   it('shows the start of a large value, and downloads all of it', async () => {
-    const { client, page } = await openKeys(`?key=${Buffer.from('large').toString('hex')}`);
+    const { client, page } = await openKeys(`?key=${hex('large')}`);
     await page.getByText('This key does not exist.').waitFor();
     const value = Buffer.alloc(LARGE, 'line\n');
     await client.put('large', value);
@@ -76,7 +81,7 @@ describe.runIf(CHROMIUM)('the screen Keys', () => {
   });
 
   it('changes keys only when that is switched on, and never over a newer value', async () => {
-    const { client, page } = await openKeys(`?key=${Buffer.from('note').toString('hex')}`);
+    const { client, page } = await openKeys(`?key=${hex('note')}`);
     await client.put('note', 'first', { ttlMs: 600_000 });
     await page.getByText('5 B, revision').waitFor();
     expect(await page.getByRole('button', { name: 'Edit' }).count()).toBe(0);
@@ -107,6 +112,11 @@ describe.runIf(CHROMIUM)('the screen Keys', () => {
     await page.getByRole('button', { name: 'Cancel' }).click();
     await page.getByText('16 B, revision').waitFor();
     await page.getByRole('button', { name: 'Delete' }).click();
+    await client.put('note', 'newer');
+    await page.getByText('5 B, revision').waitFor();
+    // The person has decided to delete another value.
+    expect(await page.getByRole('button', { name: 'for good' }).count()).toBe(0);
+    await page.getByRole('button', { name: 'Delete' }).click();
     await page.getByRole('button', { name: 'Delete this key for good' }).click();
     await page.getByText('This key does not exist.').waitFor();
     expect(await client.get('note')).toBeUndefined();
@@ -133,5 +143,70 @@ describe.runIf(CHROMIUM)('the screen Keys', () => {
     await page.getByRole('button', { name: 'Continue' }).click();
     await page.getByText('live/first deleted').waitFor();
     expect((await seen()).slice(0, 2)).toEqual(['live/first deleted', 'live/second <b>bold</b>']);
+  });
+
+  it('keeps what a person types while the page gets new answers', async () => {
+    const { client, page } = await openKeys('?begins=typed/');
+    await page.getByText('No key begins with this.').waitFor();
+    await page.getByLabel('Keys that begin with').fill('typed/half');
+    await client.put('typed/new', '');
+    await page.evaluate('document.dispatchEvent(new Event("visibilitychange"))');
+    await page.getByRole('link', { name: 'typed/new' }).waitFor();
+    expect(await page.getByLabel('Keys that begin with').inputValue()).toBe('typed/half');
+  });
+
+  it('creates a key, and keeps the draft when the time for editing is over', async () => {
+    const { client, page } = await openKeys('?begins=fresh');
+    await page.clock.install();
+    await page.getByRole('link', { name: 'Create the key fresh' }).click();
+    await page.getByRole('button', { name: 'Allow for 10 minutes' }).click();
+    await page.getByRole('button', { name: 'Create' }).click();
+    await page.getByLabel('New value').fill('much work');
+    await page.clock.fastForward('10:01');
+    await page.getByText('Editing is off.').waitFor();
+    expect(await page.getByRole('button', { name: 'Save' }).isDisabled()).toBe(true);
+    await page.getByRole('button', { name: 'Allow for 10 minutes' }).click();
+    await page.getByRole('button', { name: 'Save' }).click();
+    await page.getByText('Saved.').waitFor();
+    expect(String(await client.get('fresh'))).toBe('much work');
+  });
+
+  it('opens the empty key, and keeps the line ends of an edited value', async () => {
+    await cluster.client.put('', 'one\r\ntwo');
+    const { client, page } = await openKeys();
+    await page.getByRole('link', { name: '(empty key)' }).click();
+    await page.getByRole('button', { name: 'Allow for 10 minutes' }).click();
+    await page.getByRole('button', { name: 'Edit' }).click();
+    await page.getByLabel('New value').fill('one\ntwo\nthree');
+    await page.getByRole('button', { name: 'Save' }).click();
+    await page.getByText('Saved.').waitFor();
+    expect(String(await client.get(''))).toBe('one\r\ntwo\r\nthree');
+  });
+
+  it('pauses between two requests for a value that changes all the time', async () => {
+    const { client, page } = await openKeys();
+    const times: number[] = [];
+    await page.route('**/value?*', async (route) => {
+      times.push(performance.now());
+      if (times.length > 2) return;
+      await client.put('hot', `change ${times.length}`);
+      await route.continue();
+    });
+    await page.evaluate(`location.hash = 'keys?key=${hex('hot')}'`);
+    await page.getByText('change 2').waitFor();
+    expect(times[1]! - times[0]!).toBeGreaterThan(1_000);
+  });
+
+  it('does not fall behind a burst of changes, and says that it skips some', async () => {
+    const { client, urls } = cluster;
+    const { revision: after } = await client.put('burst', '');
+    let last = 0;
+    for (let round = 0; round < 10; round++) {
+      const puts = Array.from({ length: 100 }, (_, at) => ({ put: `burst/${at}`, value: '' }));
+      last = (await client.txn({ do: puts })).revision;
+    }
+    const answer = await fetch(`${urls[0]}console/changes?prefix=${hex('burst/')}&after=${after}`);
+    const { changes, hasGap } = (await answer.json()) as KeyChangesView;
+    expect([changes.length, changes.at(-1)?.revision, hasGap]).toEqual([200, last, true]);
   });
 });

@@ -2,6 +2,12 @@ import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { accessibilityProblems, CHROMIUM, closeBrowser, openPage } from '../support/browser.js';
 import { startConsoles } from './console-cluster.js';
 
+/** Whether a canvas has a point in the colour of p99. */
+const HAS_RED = `(canvas) => {
+  const { data } = canvas.getContext('2d').getImageData(0, 0, canvas.width, canvas.height);
+  return new Uint32Array(data.buffer).includes(0xff002ccb);
+}`;
+
 describe.runIf(CHROMIUM)('the screen Latency', () => {
   afterAll(closeBrowser);
 
@@ -17,6 +23,8 @@ describe.runIf(CHROMIUM)('the screen Latency', () => {
     const commits = page.getByRole('region', { name: 'Commits' });
     await commits.getByText(/half take up to [\d.]+ ms, 99\s% up to [\d.]+ ms/).waitFor();
     expect(await page.locator('canvas').count()).toBe(3);
+    // One minute is no line yet.
+    await page.waitForFunction(`[...document.querySelectorAll('canvas')].every(${HAS_RED})`);
     await commits.getByText('Table').focus();
     await page.keyboard.press('Enter');
     await commits.getByRole('cell', { name: / ms$/ }).first().waitFor();
