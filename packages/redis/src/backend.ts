@@ -36,7 +36,8 @@ export interface Backend {
   /**
    * Runs the steps in this order, each with `runStep` on the newest state. Other steps may run in
    * between. Calls `done` once, with the reply of each step, when all that they have written and
-   * read is durable. A step that fails is answered with `errorReply`.
+   * read is durable. A step that fails is answered with `errorReply`. When the replies reach
+   * `MAX_RUN_BYTES`, the other steps do not run and get no reply: the port sends them again.
    */
   run(
     steps: readonly Step[],
@@ -52,6 +53,8 @@ export interface Backend {
   ask(question: Command, node?: number): Promise<readonly Command[]>;
   /** Returns the caller with this password. @throws DleError if there is none */
   authenticate(user: string, password: string): Promise<Caller>;
+  /** Whether the password of the caller is still valid, and allows it to read `key`. */
+  mayRead(caller: Caller, key?: Uint8Array): boolean;
   /** The caller of a connection without a password. Undefined if a password is needed. */
   readonly anonymous: Caller | undefined;
   /**

@@ -4,5 +4,5 @@ export type * from './keyspace.js';
 export type { PortSocket } from './port/port-socket.js';
 export { RedisPort, type RedisPortOptions } from './port/redis-port.js';
 export { errorReply } from './protocol/errors.js';
-export { abortedReply } from './protocol/replies.js';
+export { abortedReply, MAX_RUN_BYTES } from './protocol/replies.js';
 export { decodeSteps, decodeWords, encodeSteps, encodeWords } from './protocol/steps.js';

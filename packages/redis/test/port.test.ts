@@ -189,6 +189,62 @@ test('a command that fails says whether clients may repeat it', async () => {
   ]);
 });
 
+test('a transaction does not run if its WATCH has failed', async () => {
+  const server = await start();
+  const client = await open(server);
+  server.backend.watch = async () => {
+    throw new DleError('DLE_UNAVAILABLE', 'no leader', { retryable: true });
+  };
+  const transaction = ['MULTI', 'INCR a', 'EXEC'];
+  expect((await send(client, 'WATCH a', ...transaction)).at(-1)).toBe('*-1');
+  expect((await send(client, ...transaction)).at(-1)).toBe('*1 :1');
+});
+
+test('a node that is cut off names no master, however a client asks', async () => {
+  const server = await start();
+  const client = await open(server);
+  const questions = ['GET-MASTER-ADDR-BY-NAME dle', 'MASTERS', 'MASTER dle'];
+  const ask = () => send(client, ...questions.map((question) => `SENTINEL ${question}`));
+  for (const reply of await ask()) expect(reply).toContain(`${server.port}`);
+  server.backend.isCutOff = true;
+  expect(await ask()).toEqual(['*-1', '*0', '-ERR No such master with that name']);
+});
+
+test('tools find what they look for in INFO, CLIENT and HELP', async () => {
+  const server = await start();
+  const [client, subscriber] = [await open(server), await open(server)];
+  const [id] = await send(client, 'CLIENT ID');
+  await send(subscriber, 'SUBSCRIBE news');
+  const [info, own, byType, byId, wrong, help] = await send(
+    client,
+    ...['INFO', 'CLIENT INFO', 'CLIENT LIST TYPE pubsub', `CLIENT LIST ID ${id!.slice(1)} 99`],
+    ...['CLIENT LIST ALL', 'CLIENT HELP'],
+  );
+  expect(info).toMatch(/uptime_in_seconds:\d+ .* used_memory:[1-9]\d+ /);
+  // redis-py fails without one of them.
+  const facts = 'id age idle db sub psub multi qbuf qbuf-free obl argv-mem oll omem tot-mem';
+  for (const fact of facts.split(' ')) expect(own).toMatch(new RegExp(` ${fact}=-?\\d`));
+  expect(byType!.match(/flags=./g)).toEqual(['flags=P']);
+  expect(byId!.match(/flags=./g)).toEqual(['flags=N']);
+  expect(wrong).toBe('-ERR syntax error');
+  expect(help).toContain('+SETNAME');
+});
+
+test('a transaction with too large a reply changes nothing', async () => {
+  const client = await open(await start());
+  await client.send([[...words('SET big'), Buffer.alloc(8 * 1024 * 1024)]]);
+  const replies = await send(
+    client,
+    'MULTI',
+    'INCR a',
+    ...Array(7).fill('GET big'),
+    'EXEC',
+    'GET a',
+  );
+  expect(replies.at(-2)!.slice(0, 44)).toBe('-ERR DLE_LIMIT the reply would be too large:');
+  expect(replies.at(-1)).toBe('$-1');
+});
+
 test('an unexpected error of the store ends one command, not the server', async () => {
   const server = await start();
   const client = await open(server);
@@ -257,8 +313,10 @@ test('a client that does not read its replies takes little memory', async () => 
   let runs = 0;
   const run = server.backend.run.bind(server.backend);
   server.backend.run = (steps, options, done) => {
-    runs += steps.length;
-    run(steps, options, done);
+    run(steps, options, (replies) => {
+      runs += replies.length;
+      done(replies);
+    });
   };
   const socket = connect(server.backend.own);
   await once(socket, 'connect');

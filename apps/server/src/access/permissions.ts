@@ -46,10 +46,14 @@ export class Permissions {
     start: number = 0,
     end: number = bytes.length,
   ): void {
+    if (!this.allowsKey(verb, bytes, start, end)) throw forbidden(`${verb} this key`);
+  }
+
+  allowsKey(verb: KeyVerb, bytes: Uint8Array, start: number, end: number): boolean {
     for (const prefix of this.#prefixes[verb]) {
-      if (prefix.length <= end - start && isAt(bytes, start, prefix)) return;
+      if (prefix.length <= end - start && isAt(bytes, start, prefix)) return true;
     }
-    throw forbidden(`${verb} this key`);
+    return false;
   }
 
   /** A single grant must cover the whole range. @throws DleError `DLE_FORBIDDEN` */

@@ -1,7 +1,18 @@
 import type { CommandsRequest, QuestionRequest } from '@dle/client/protocol';
 import { DleError } from '@dle/common';
 import { type Answer, DeferredAnswer } from '@dle/net';
-import { decodeWords, encodeWords, isReadOnly, type RedisPort, runStep } from '@dle/redis';
+import {
+  decodeWords,
+  encodeWords,
+  errorReply,
+  isReadOnly,
+  type Keyspace,
+  MAX_RUN_BYTES,
+  type Protocol,
+  type RedisPort,
+  runStep,
+  type Step,
+} from '@dle/redis';
 import type { Caller } from '../access/access.js';
 import type { Permissions } from '../access/permissions.js';
 import type { Consensus } from '../consensus/raft-runner.js';
@@ -102,9 +113,15 @@ export class Commands {
   #read(consensus: Consensus, call: StepsCall, settle: SettleSteps): void {
     const { raft, coordinator, replica } = consensus;
     const { steps, protocol, caller } = call;
+    const run = steps.length === 1 ? runStep : runAmongOthers;
     const read = (permissions?: Permissions): void => {
       const keyspace = coordinator.appliedKeys(permissions);
-      const replies = steps.map((step) => runStep(step, keyspace, protocol));
+      const replies: Uint8Array[] = [];
+      for (let size = 0; replies.length < steps.length && size < MAX_RUN_BYTES; ) {
+        const reply = run(steps[replies.length]!, keyspace, protocol);
+        replies.push(reply);
+        size += reply.length;
+      }
       if (keyspace.hasExpired) this.#write(consensus, call, settle);
       else settle(undefined, replies);
     };
@@ -159,5 +176,16 @@ export class Commands {
     const consensus = this.#components.consensus();
     requireCoordination(consensus);
     return consensus;
+  }
+}
+
+/** A refused step does not concern the others of its pipeline. */
+function runAmongOthers(step: Step, keyspace: Keyspace, protocol: Protocol): Uint8Array {
+  try {
+    return runStep(step, keyspace, protocol);
+  } catch (thrown) {
+    const error = DleError.from(thrown);
+    if (isUnreadable(error)) throw error;
+    return errorReply(error);
   }
 }

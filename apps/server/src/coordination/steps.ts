@@ -3,6 +3,7 @@ import { DleError } from '@dle/common';
 import {
   abortedReply,
   errorReply,
+  MAX_RUN_BYTES,
   type Protocol,
   runStep,
   type Step,
@@ -66,7 +67,7 @@ export interface StepsCall {
   readonly caller: Caller;
 }
 
-/** Called once, with the reply of each step or with an error. */
+/** Called once, with the reply of each step that has run, or with an error. */
 export type SettleSteps = (error: DleError | undefined, replies: readonly Uint8Array[]) => void;
 
 /** An entry gets no further step when its changes have more bytes than this. */
@@ -126,9 +127,18 @@ export class StepsWrite implements Write {
     } else {
       while (this.#ended < steps.length) this.#fail(error);
     }
-    if (this.#ended === steps.length && this.#rest === undefined) {
+    const isOver = this.#ended === steps.length || this.#replyBytes() >= MAX_RUN_BYTES;
+    if (isOver && this.#rest === undefined) {
+      this.#replies.length = this.#ended;
       this.#settle(undefined, this.#replies);
     } else this.#components.push(this);
+  }
+
+  /** Returns the size of the replies of the steps that have ended. */
+  #replyBytes(): number {
+    let bytes = 0;
+    for (let at = 0; at < this.#ended; at++) bytes += this.#replies[at]!.length;
+    return bytes;
   }
 
   #fail(error: DleError): void {
@@ -144,7 +154,9 @@ export class StepsWrite implements Write {
     const keyspace = new CommandKeyspace(this.#components, state, time, permissions);
     let next = this.#ended;
     if (this.#rest !== undefined) keyspace.clearFrom(this.#rest);
+    let replyBytes = this.#replyBytes();
     while (next < this.#limit && keyspace.rest === undefined && keyspace.bytes < MAX_ENTRY_BYTES) {
+      if (replyBytes >= MAX_RUN_BYTES) break;
       try {
         this.#replies[next] = this.#runStep(steps[next]!, state, keyspace);
       } catch (thrown) {
@@ -162,7 +174,7 @@ export class StepsWrite implements Write {
         this.#run(batch, permissions);
         return;
       }
-      next++;
+      replyBytes += this.#replies[next++]!.length;
     }
     const draft = new EntryDraft();
     keyspace.finish(draft, state, batch.index);

@@ -83,9 +83,8 @@ export class NodeBackend implements Backend {
     const since = clock.now();
     const settle = (error: DleError | undefined, replies: readonly Uint8Array[]): void => {
       if (error === undefined) done(replies);
-      else if (error.effect === 'none' && error.retryable && clock.now() - since < MAX_WAIT_MS) {
-        clock.setTimer(attempt, RETRY_MS);
-      } else {
+      else if (this.#triesAgain(error, since)) clock.setTimer(attempt, RETRY_MS);
+      else {
         const reply = errorReply(error);
         done(steps.map(() => reply));
       }
@@ -100,8 +99,38 @@ export class NodeBackend implements Backend {
     attempt();
   }
 
-  watch(keys: readonly Uint8Array[], caller: object): Promise<Watch> {
-    return this.#components.commands.watch(keys, caller as Caller);
+  async watch(keys: readonly Uint8Array[], caller: object): Promise<Watch> {
+    const { clock, commands } = this.#components;
+    for (const since = clock.now(); ; ) {
+      try {
+        return await commands.watch(keys, caller as Caller);
+      } catch (thrown) {
+        if (!this.#triesAgain(DleError.from(thrown), since)) throw thrown;
+        await new Promise<void>((resolve) => clock.setTimer(resolve, RETRY_MS));
+      }
+    }
+  }
+
+  /** Whether a command that began at `since` still waits for a leader. */
+  #triesAgain({ effect, retryable }: DleError, since: number): boolean {
+    return effect === 'none' && retryable && this.#components.clock.now() - since < MAX_WAIT_MS;
+  }
+
+  mayRead(caller: object, key?: Uint8Array): boolean {
+    const { access, state } = this.#components;
+    if (!access.isOn) return true;
+    const applied = state();
+    // The token was valid when the node last had its data.
+    if (applied === undefined) return key === undefined;
+    let mayRead = false;
+    try {
+      (caller as Caller).check(applied, (permissions) => {
+        mayRead = key === undefined || permissions.allowsKey('read', key, 0, key.length);
+      });
+    } catch {
+      // The token is revoked, or its record cannot be read.
+    }
+    return mayRead;
   }
 
   async ask(question: Command, node?: number): Promise<readonly Command[]> {

@@ -163,8 +163,58 @@ it('a token is the password, and its role limits the commands', async () => {
   expect(await reader.keys('public/*')).toEqual(['public/a']);
   await expect(reader.keys('*')).rejects.toThrow('NOPERM');
   await expect(reader.set('public/a', 'z')).rejects.toThrow('NOPERM');
+  // Each command of a pipeline has its own answer.
+  const [allowed, refused] = (await reader.pipeline().get('public/a').get('secret').exec())!;
+  expect([allowed, `${refused![0]}`]).toEqual([[null, 'x'], expect.stringContaining('NOPERM')]);
   const stranger = new Redis({ port: admin.options.port!, enableReadyCheck: false });
   onTestFinished(() => stranger.disconnect());
   stranger.on('error', () => {});
   await expect(stranger.get('public/a')).rejects.toThrow('NOAUTH');
+});
+
+it('a token hears only of keys that it may read, and nothing after it is revoked', async () => {
+  const { client, connect } = await start(1, { adminToken: 'an-administrators-token' });
+  await client.access.setRole('reader', { read: ['public/'] });
+  const { id, token } = await client.access.createToken({ role: 'reader' });
+  const [admin, subscriber, publisher] = [connect(0), connect(0, token), connect(0, token)];
+  await admin.config('SET', 'notify-keyspace-events', 'KEA');
+  const heard: string[] = [];
+  subscriber.on('pmessage', (_pattern, channel, message) => heard.push(`${channel} ${message}`));
+  await subscriber.psubscribe('*');
+  await admin.set('secret', 'x');
+  await admin.set('public/a', 'x');
+  await eventually('the events', async () => (heard.length >= 2 ? true : undefined));
+  expect(heard).toEqual(['__keyspace@0__:public/a set', '__keyevent@0__:set public/a']);
+  expect(await publisher.publish('news', 'hello')).toBe(1);
+  await client.access.revokeToken(id);
+  expect(await admin.publish('news', 'hello')).toBe(0);
+  await expect(publisher.publish('news', 'hello')).rejects.toThrow('NOAUTH');
+});
+
+it('a pipeline with writes gets more replies than one message of the leader holds', async () => {
+  const { nodes, clients } = await start(2);
+  const redis = clients[nodes.findIndex((node) => node.status().role !== 'leader')]!;
+  const value = Buffer.alloc(1024 * 1024, 'x');
+  await redis.set('large', value);
+  // A connection may begin with shorter runs.
+  for (let round = 0; round < 5; round++) await redis.get('count');
+  const pipeline = redis.pipeline();
+  for (let at = 0; at < 70; at++) pipeline.incr('count').getBuffer('large');
+  const replies = (await pipeline.exec())!;
+  const found = replies.map(([error, reply]) => error ?? (reply as Buffer).length ?? reply);
+  expect(found).toEqual(Array.from({ length: 70 }, (_, at) => [at + 1, value.length]).flat());
+});
+
+it('WATCH waits for a new leader, as other commands do', async () => {
+  const { nodes, clients } = await start(3);
+  const leader = nodes.findIndex((node) => node.status().role === 'leader');
+  const redis = clients[(leader + 1) % 3]!;
+  await redis.ping();
+  for (const at of [leader, (leader + 2) % 3]) {
+    clients[at]!.disconnect();
+    await nodes[at]!.close();
+  }
+  const began = performance.now();
+  await expect(redis.watch('a')).rejects.toThrow();
+  expect(performance.now() - began).toBeGreaterThan(1_400);
 });

@@ -1,7 +1,8 @@
+import { DleError } from '@dle/common';
 import type { Command, Protocol, Step } from '../backend.js';
 import type { Keyspace } from '../keyspace.js';
 import { unknownCommand, wrongArity } from '../protocol/errors.js';
-import { arrayReply } from '../protocol/replies.js';
+import { arrayReply, MAX_REPLY_BYTES } from '../protocol/replies.js';
 import { hasArity, type KeyCommand } from './command.js';
 import { GENERIC_COMMANDS } from './keys.js';
 import { NUMBER_COMMANDS } from './numbers.js';
@@ -21,12 +22,19 @@ export const KEY_COMMANDS: CommandTable<KeyCommand> = new CommandTable([
  * Runs the commands of a step, and returns the encoded reply: for a transaction, the array of the
  * replies. The caller checks the watches before.
  *
- * @throws DleError of the keyspace
+ * @throws DleError of the keyspace, or `DLE_LIMIT`
  */
 export function runStep(step: Step, keyspace: Keyspace, protocol: Protocol): Uint8Array {
   const { commands } = step;
   if (!step.isTransaction) return runCommand(commands[0]!, keyspace, protocol);
-  return arrayReply(commands.map((command) => runCommand(command, keyspace, protocol)));
+  let size = 0;
+  const replies = commands.map((command) => {
+    const reply = runCommand(command, keyspace, protocol);
+    size += reply.length;
+    if (size <= MAX_REPLY_BYTES) return reply;
+    throw new DleError('DLE_LIMIT', 'the reply would be too large: ask for fewer keys');
+  });
+  return arrayReply(replies);
 }
 
 function runCommand(command: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {

@@ -8,7 +8,13 @@ import type { Answer } from './answers.js';
 import { type Client, stepOf } from './client.js';
 import { COMMANDS } from './commands.js';
 import { NO_DATABASE } from './greeting.js';
-import { type AnyCommand, FREE, isKeyCommand, NOT_IN_TRANSACTION } from './port-command.js';
+import {
+  type AnyCommand,
+  FREE,
+  helpFor,
+  isKeyCommand,
+  NOT_IN_TRANSACTION,
+} from './port-command.js';
 import { withCursor, withPosition } from './scan-positions.js';
 
 const NO_PASSWORD = errorMessage('NOAUTH Authentication required.');
@@ -42,16 +48,16 @@ export function answer(words: Command, client: Client): Answer {
   }
   let { name } = command;
   if (!isKeyCommand(command) && command.subcommands !== undefined && words.length > 1) {
-    command = command.subcommands.find(words[1]!);
+    command = command.subcommands.find(words[1]!) ?? helpFor(command, words[1]!);
     if (command === undefined) {
       return refuse(client, unknownSubcommand(name, words[1]!));
     }
     name += `|${command.name}`;
     if (!hasArity(command, words)) return refuse(client, wrongArity(name));
   }
-  if (client.caller === undefined && !command.flags.includes(FREE)) {
-    return refuse(client, NO_PASSWORD);
-  }
+  // The backend checks the commands that it runs.
+  const isKnown = isKeyCommand(command) ? client.caller !== undefined : client.mayRead();
+  if (!isKnown && !command.flags.includes(FREE)) return refuse(client, NO_PASSWORD);
   if (client.subscriptionCount > 0 && client.protocol === 2) {
     if (!SUBSCRIBER_COMMANDS.has(command.name)) return refuse(client, onlySubscriptions(name));
   }

@@ -2,10 +2,13 @@ import type { Command } from '../backend.js';
 import { CommandTable } from '../commands/table.js';
 import { SYNTAX_ERROR } from '../protocol/errors.js';
 import { integerReply, nullReply, OK, textReply, verbatimReply } from '../protocol/replies.js';
-import { isWord } from '../protocol/words.js';
+import { isWord, latin1 } from '../protocol/words.js';
 import type { Client } from './client.js';
 import { setName } from './greeting.js';
 import { type PortCommand, portCommand } from './port-command.js';
+
+/** Some libraries fail without these facts. */
+const NOT_MEASURED = 'age=0 idle=0 qbuf=0 qbuf-free=0 argv-mem=0 obl=0 oll=0 omem=0 tot-mem=0';
 
 const SUBCOMMANDS = new CommandTable([
   portCommand('id', 2, (_words, client) => integerReply(client.id)),
@@ -19,10 +22,7 @@ const SUBCOMMANDS = new CommandTable([
   portCommand('info', 2, (_words, client) =>
     verbatimReply(`${describe(client)}\n`, client.protocol),
   ),
-  portCommand('list', -2, (_words, client) => {
-    const lines = [...client.port.clients.values()].map((one) => `${describe(one)}\n`);
-    return verbatimReply(lines.join(''), client.protocol);
-  }),
+  portCommand('list', -2, list),
 ]);
 
 /** `CLIENT` and what follows it. */
@@ -34,6 +34,21 @@ export const CLIENT_COMMAND: PortCommand = {
 /** Clients switch on what spares them in a cache. Here nothing is evicted. */
 function acceptSwitch(words: Command): Uint8Array {
   return isWord(words[2]!, 'on') || isWord(words[2]!, 'off') ? OK : SYNTAX_ERROR;
+}
+
+function list(words: Command, client: Client): Uint8Array {
+  const [filter, ...values] = words.slice(2).map((word) => latin1(word).toLowerCase());
+  const isByType = filter === 'type' && values.length === 1;
+  const isById = filter === 'id' && values.length > 0;
+  if (filter !== undefined && !isByType && !isById) return SYNTAX_ERROR;
+  const wanted = new Set(values);
+  const lines = [...client.port.clients.values()]
+    .filter((one) => {
+      if (isByType) return wanted.has(one.subscriptionCount > 0 ? 'pubsub' : 'normal');
+      return !isById || wanted.has(`${one.id}`);
+    })
+    .map((one) => `${describe(one)}\n`);
+  return verbatimReply(lines.join(''), client.protocol);
 }
 
 function describe(client: Client): string {
@@ -50,7 +65,6 @@ function describe(client: Client): string {
     multi: transaction?.commands.length ?? -1,
     resp: protocol,
   };
-  return Object.entries(facts)
-    .map(([fact, value]) => `${fact}=${value}`)
-    .join(' ');
+  const known = Object.entries(facts).map(([fact, value]) => `${fact}=${value}`);
+  return `${known.join(' ')} ${NOT_MEASURED}`;
 }

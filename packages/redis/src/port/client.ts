@@ -26,6 +26,8 @@ export class Client implements Subscriber {
   transaction: TransactionQueue | undefined;
   /** Whether the client has asked for another database than 0, and may not know that it has none. */
   hasWrongDatabase = false;
+  /** Whether a `WATCH` has failed. Some clients do not look at its reply. */
+  hasLostWatch = false;
   /** Whether the connection ends after the present replies. */
   isLeaving = false;
   readonly channels: Set<string> = new Set();
@@ -55,6 +57,10 @@ export class Client implements Subscriber {
     return this.channels.size + this.patterns.size;
   }
 
+  mayRead(key?: Uint8Array): boolean {
+    return this.caller !== undefined && this.port.backend.mayRead(this.caller, key);
+  }
+
   addWatch(watch: Watch): void {
     this.#watches.push(watch);
   }
@@ -67,6 +73,7 @@ export class Client implements Subscriber {
   }
 
   unwatch(): void {
+    this.hasLostWatch = false;
     for (const watch of this.takeWatches()) watch.close();
   }
 
@@ -93,7 +100,9 @@ export class Client implements Subscriber {
   run(steps: readonly Step[], done: (replies: readonly Uint8Array[]) => void): void {
     const { protocol, caller } = this;
     this.port.backend.run(steps, { protocol, caller: caller! }, (replies) => {
-      for (const { watches } of steps) for (const watch of watches) watch.close();
+      for (let at = 0; at < replies.length; at++) {
+        for (const watch of steps[at]!.watches) watch.close();
+      }
       done(replies);
     });
   }

@@ -14,10 +14,8 @@ const MAX_WAITING_BYTES = 1024 * 1024;
 const MAX_UNSENT_BYTES = 1024 * 1024;
 /** A subscriber that reads too slowly loses its connection, as in Redis. */
 const MAX_UNSENT_MESSAGES = 32 * 1024 * 1024;
-/** A run has at most so many steps. It begins with fewer, and has fewer while replies are large. */
+/** A run has at most so many steps. */
 const MAX_STEPS = 256;
-const FIRST_STEPS = 16;
-const LARGE_REPLIES = 4 * 1024 * 1024;
 /** Up to this size, replies are copied into one array: the socket has a cost for each. */
 const MAX_JOINED = 64 * 1024;
 
@@ -42,7 +40,6 @@ export class Connection {
   #nextMessage: Message | undefined;
   /** A command that runs when all before it are answered. */
   #later: Later | undefined;
-  #maxSteps = FIRST_STEPS;
 
   #isAdvancing = false;
   /** Whether commands are running. */
@@ -123,7 +120,7 @@ export class Connection {
       this.#nextMessage = undefined;
     }
     try {
-      while (this.#later === undefined && this.#replies.length < this.#maxSteps) {
+      while (this.#later === undefined && this.#replies.length < MAX_STEPS) {
         const words = this.#parser.next();
         if (words === undefined) return;
         const found = this.#answer(words);
@@ -172,15 +169,14 @@ export class Connection {
   readonly #finish = (results: readonly Uint8Array[]): void => {
     const replies = this.#replies;
     let next = 0;
-    for (let at = 0; at < replies.length; at++) {
+    for (let at = 0; next < results.length; at++) {
       if (replies[at] === PENDING) replies[at] = results[next++]!;
     }
-    this.#steps = [];
-    const size = this.#send(replies);
-    this.#maxSteps =
-      size > LARGE_REPLIES
-        ? Math.ceil(this.#maxSteps / 2)
-        : Math.min(this.#maxSteps * 2, MAX_STEPS);
+    // After large replies, steps are left. They run when the client has read these.
+    this.#steps = this.#steps.slice(next);
+    const left = this.#steps.length > 0 ? replies.splice(replies.indexOf(PENDING)) : undefined;
+    this.#send(replies);
+    if (left !== undefined) this.#replies = left;
     this.#isBusy = false;
     this.#advance();
   };
@@ -205,13 +201,12 @@ export class Connection {
     });
   }
 
-  /** Returns the number of bytes. */
-  #send(replies: readonly Uint8Array[]): number {
+  #send(replies: readonly Uint8Array[]): void {
     this.#replies = [];
     const socket = this.#socket;
     let size = 0;
     for (const reply of replies) size += reply.length;
-    if (socket.destroyed) return size;
+    if (socket.destroyed) return;
     if (size <= MAX_JOINED) {
       if (size > 0) socket.write(joinReplies(replies));
     } else {
@@ -222,7 +217,6 @@ export class Connection {
     this.#isFull = socket.writableLength > MAX_UNSENT_BYTES;
     // Whatever the client still sends, there is nobody to read it.
     if (this.#client.isLeaving) socket.end(() => socket.destroy());
-    return size;
   }
 }
 

@@ -1,6 +1,8 @@
 import type { Command } from '../backend.js';
 import { type CommandFacts, type KeyCommand, NO_KEYS } from '../commands/command.js';
 import type { CommandTable } from '../commands/table.js';
+import { arrayReply, statusReply } from '../protocol/replies.js';
+import { isWord } from '../protocol/words.js';
 import type { Answer } from './answers.js';
 import type { Client } from './client.js';
 
@@ -28,4 +30,12 @@ export function portCommand(
   ...flags: readonly string[]
 ): PortCommand {
   return { name, arity, keys: NO_KEYS, flags: ['loading', 'stale', ...flags], run };
+}
+
+/** Returns the subcommand `HELP`, which the error for an unknown one suggests, if `word` names it. */
+export function helpFor(command: PortCommand, word: Uint8Array): PortCommand | undefined {
+  if (!isWord(word, 'help')) return undefined;
+  const names = command.subcommands!.rows.map(({ name }) => name.toUpperCase());
+  const title = `${command.name.toUpperCase()} <subcommand> [<arg> ...]. Subcommands are:`;
+  return portCommand('help', 2, () => arrayReply([title, ...names].map(statusReply)));
 }

@@ -66,9 +66,10 @@ export class RedisPort {
     if (!includesEvent(flags, event)) return;
     const name = Buffer.from(event);
     if (flags.includes('K')) {
-      subscriptions.deliver(Buffer.concat([Buffer.from('__keyspace@0__:'), key]), name);
+      subscriptions.deliver(Buffer.concat([Buffer.from('__keyspace@0__:'), key]), name, key);
     }
-    if (flags.includes('E')) subscriptions.deliver(Buffer.from(`__keyevent@0__:${event}`), key);
+    if (flags.includes('E'))
+      subscriptions.deliver(Buffer.from(`__keyevent@0__:${event}`), key, key);
   }
 
   /** Answers a question that the port of another node has sent with `Backend.ask`. */

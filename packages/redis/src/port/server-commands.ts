@@ -19,6 +19,7 @@ import { type PortCommand, portCommand } from './port-command.js';
 import { VERSION } from './redis-version.js';
 
 const NO_CLUSTER = errorMessage('ERR This instance has cluster support disabled');
+const NO_MASTER = errorMessage('ERR No such master with that name');
 const MASTER = 'master';
 
 /** What clients ask about the server and its cluster. */
@@ -57,8 +58,12 @@ export const SERVER_COMMANDS: readonly PortCommand[] = [
         const { host, port } = backend.endpoints().own;
         return arrayReply([textReply(host), textReply(`${port}`)]);
       }),
-      portCommand('master', 3, (words, client) => master(latin1(words[2]!), client)),
-      portCommand('masters', 2, (_words, client) => arrayReply([master('dle', client)])),
+      portCommand('master', 3, (words, client) =>
+        client.port.backend.isCutOff ? NO_MASTER : master(latin1(words[2]!), client),
+      ),
+      portCommand('masters', 2, (_words, client) =>
+        client.port.backend.isCutOff ? EMPTY_ARRAY : arrayReply([master('dle', client)]),
+      ),
       portCommand('sentinels', 3, (_words, client) =>
         arrayReply(
           client.port.backend
@@ -102,6 +107,7 @@ function time(): Uint8Array {
 
 function info(words: Command, client: Client): Uint8Array {
   const { backend, clients } = client.port;
+  const memory = process.memoryUsage.rss();
   const sections: Readonly<Record<string, Readonly<Record<string, string | number>>>> = {
     Server: {
       redis_version: VERSION,
@@ -109,8 +115,17 @@ function info(words: Command, client: Client): Uint8Array {
       arch_bits: 64,
       process_id: process.pid,
       tcp_port: backend.endpoints().own.port,
+      uptime_in_seconds: Math.floor(process.uptime()),
+      uptime_in_days: Math.floor(process.uptime() / 86_400),
     },
     Clients: { connected_clients: clients.size },
+    Memory: {
+      used_memory: memory,
+      used_memory_human: `${(memory / 1024 ** 2).toFixed(2)}M`,
+      used_memory_rss: memory,
+      maxmemory: 0,
+      maxmemory_policy: 'noeviction',
+    },
     Persistence: { loading: 0 },
     Replication: { role: MASTER, connected_slaves: 0 },
     Cluster: { cluster_enabled: 0 },

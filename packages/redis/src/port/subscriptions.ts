@@ -7,6 +7,8 @@ import { latin1 } from '../protocol/words.js';
 export interface Subscriber {
   readonly protocol: Protocol;
   readonly push: (message: Uint8Array) => void;
+  /** Whether it may still get messages, and hear of `key`. */
+  mayRead(key?: Uint8Array): boolean;
 }
 
 /** Channels, or patterns of channels, with their subscribers. The names have one character a byte. */
@@ -50,15 +52,19 @@ export class Subscriptions {
     return this.channels.count === 0 && this.patterns.count === 0;
   }
 
-  /** Returns how many subscriptions the message has reached. */
-  deliver(channel: Uint8Array, message: Uint8Array): number {
+  /** Returns how many subscriptions the message has reached. `key`: what an event is about. */
+  deliver(channel: Uint8Array, message: Uint8Array, key?: Uint8Array): number {
     const name = latin1(channel);
     const content = [bulkReply(channel), bulkReply(message)];
-    let count = send(this.channels.of(name), [MESSAGE, ...content]);
+    let count = send(this.channels.of(name), [MESSAGE, ...content], key);
     for (const pattern of this.patterns.names) {
       const bytes = Buffer.from(pattern, 'latin1');
       if (!matchesGlob(bytes, channel)) continue;
-      count += send(this.patterns.of(pattern), [PATTERN_MESSAGE, bulkReply(bytes), ...content]);
+      count += send(
+        this.patterns.of(pattern),
+        [PATTERN_MESSAGE, bulkReply(bytes), ...content],
+        key,
+      );
     }
     return count;
   }
@@ -67,12 +73,17 @@ export class Subscriptions {
 function send(
   subscribers: ReadonlySet<Subscriber> | undefined,
   items: readonly Uint8Array[],
+  key: Uint8Array | undefined,
 ): number {
   if (subscribers === undefined) return 0;
   const encoded: Partial<Record<Protocol, Uint8Array>> = {};
-  for (const { protocol, push } of subscribers) {
+  let count = 0;
+  for (const subscriber of subscribers) {
+    if (!subscriber.mayRead(key)) continue;
+    const { protocol, push } = subscriber;
+    count++;
     encoded[protocol] ??= pushReply(items, protocol);
     push(encoded[protocol]);
   }
-  return subscribers.size;
+  return count;
 }

@@ -1,5 +1,5 @@
 import type { Command } from '../backend.js';
-import { arrayReply, errorMessage, OK } from '../protocol/replies.js';
+import { abortedReply, arrayReply, errorMessage, OK } from '../protocol/replies.js';
 import { splitArray } from '../protocol/split-array.js';
 import { type Answer, Message } from './answers.js';
 import type { Client } from './client.js';
@@ -40,8 +40,13 @@ function discard(_words: Command, client: Client): Uint8Array {
 function watch(words: Command, client: Client): Answer {
   if (client.transaction !== undefined) return WATCH_INSIDE;
   return async () => {
-    client.addWatch(await client.port.backend.watch(words.slice(1), client.caller!));
-    return OK;
+    try {
+      client.addWatch(await client.port.backend.watch(words.slice(1), client.caller!));
+      return OK;
+    } catch (thrown) {
+      client.hasLostWatch = true;
+      throw thrown;
+    }
   };
 }
 
@@ -52,6 +57,10 @@ function execute(_words: Command, client: Client): Answer {
   if (transaction.isBroken) {
     client.unwatch();
     return ABORTED;
+  }
+  if (client.hasLostWatch) {
+    client.unwatch();
+    return abortedReply(client.protocol);
   }
   const watches = client.takeWatches();
   const queued = transaction.commands;

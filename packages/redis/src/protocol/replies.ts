@@ -2,8 +2,10 @@ import { EMPTY_BYTES } from '@dle/common';
 import type { Protocol } from '../backend.js';
 import { copyBytes } from './copy-bytes.js';
 
-/** The longest reply, in bytes. Redis has the same limit for a string. */
-export const MAX_REPLY_BYTES: number = 512 * 1024 * 1024;
+/** A run of steps ends when its replies have this size, in bytes. */
+export const MAX_RUN_BYTES: number = 4 * 1024 * 1024;
+/** The longest reply of `MGET` or `EXEC`. With those before it, it fits one message of a leader. */
+export const MAX_REPLY_BYTES: number = 48 * 1024 * 1024;
 
 export const OK: Uint8Array = Buffer.from('+OK\r\n');
 export const QUEUED: Uint8Array = Buffer.from('+QUEUED\r\n');

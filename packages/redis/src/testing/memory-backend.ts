@@ -1,7 +1,7 @@
 import { DleError, timeOfDay } from '@dle/common';
 import type { Backend, Caller, Command, Endpoint, RunOptions, Step } from '../backend.js';
 import { errorReply } from '../protocol/errors.js';
-import { abortedReply } from '../protocol/replies.js';
+import { abortedReply, MAX_RUN_BYTES } from '../protocol/replies.js';
 import { MemoryKeyspace, type MemoryWatch, type Now } from './memory-keyspace.js';
 
 /** What a port does with the events of its backend. */
@@ -45,7 +45,13 @@ export class MemoryBackend implements Backend {
     options: RunOptions,
     done: (replies: readonly Uint8Array[]) => void,
   ): void {
-    done(steps.map((step) => this.#runStep(step, options)));
+    const replies: Uint8Array[] = [];
+    for (let size = 0; replies.length < steps.length && size < MAX_RUN_BYTES; ) {
+      const reply = this.#runStep(steps[replies.length]!, options);
+      replies.push(reply);
+      size += reply.length;
+    }
+    done(replies);
   }
 
   #runStep(step: Step, { protocol }: RunOptions): Uint8Array {
@@ -68,6 +74,10 @@ export class MemoryBackend implements Backend {
     throw new DleError('DLE_UNAUTHENTICATED', 'the password is wrong');
   }
 
+  mayRead(): boolean {
+    return true;
+  }
+
   async ask(_question?: Command): Promise<readonly Command[]> {
     return [];
   }
@@ -76,7 +86,7 @@ export class MemoryBackend implements Backend {
     this.eventFlags = flags;
   }
 
-  readonly isCutOff = false;
+  isCutOff = false;
 
   endpoints(): { readonly own: Endpoint; readonly others: readonly Endpoint[] } {
     return { own: this.own, others: [] };
