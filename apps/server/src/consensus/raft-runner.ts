@@ -12,6 +12,8 @@ import { Watches } from '../watches/watches.js';
 import { MemberChanges } from './member-changes.js';
 
 const MAX_PROPOSAL_BYTES = 64 * 1024 ** 2;
+/** A lost leader is then replaced after 1.15 election timeouts (median) instead of 1.3. */
+const FAILOVER_SPREAD_PERCENT = 50;
 
 export type CoreTuning = Partial<
   Omit<CoreOptions, 'id' | 'electionTimeoutMs' | 'heartbeatIntervalMs'>
@@ -114,6 +116,7 @@ export class RaftRunner {
         ...DEFAULT_RAFT_CONFIG,
         id: self.id,
         electionTimeoutMs,
+        failoverSpreadPercent: FAILOVER_SPREAD_PERCENT,
         heartbeatIntervalMs,
         // These timeouts must not be shorter than an election.
         requestTimeoutMs: Math.max(DEFAULT_RAFT_CONFIG.requestTimeoutMs, 2 * electionTimeoutMs),

@@ -66,9 +66,11 @@ export class Election {
    * this leader was elected.
    */
   heardFromLeader(): void {
-    const { now, options } = this.#state;
+    const { now, random, options } = this.#state;
     this.#withheldUntil = now + options.electionTimeoutMs;
-    this.resetTimeout();
+    const { electionTimeoutMs, failoverSpreadPercent = 100 } = options;
+    const spreadMs = (electionTimeoutMs * failoverSpreadPercent) / 100;
+    this.#deadline = this.#withheldUntil + randomBelow(random, spreadMs);
   }
 
   /**

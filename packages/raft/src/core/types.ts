@@ -290,6 +290,11 @@ export interface CoreOptions {
    */
   readonly electionTimeoutMs: number;
   /**
+   * The random part of the first timeout after a message of the leader, 10 to 100 percent of T.
+   * With less, a lost leader is replaced sooner, and votes are split more often. Default 100.
+   */
+  readonly failoverSpreadPercent?: number;
+  /**
    * Whether the leader may serve `lease` reads by lease. All members must then have the same
    * `electionTimeoutMs`. Default true.
    */

@@ -31,6 +31,7 @@ export const DEFAULT_RAFT_CONFIG: Omit<RaftConfig, 'id'> = {
 const NAMES: OptionNames<RaftConfig> = {
   id: true,
   electionTimeoutMs: true,
+  failoverSpreadPercent: true,
   leaseReads: true,
   maxClockDriftPercent: true,
   heartbeatIntervalMs: true,

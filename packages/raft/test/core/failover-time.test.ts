@@ -39,9 +39,10 @@ const HEALTHY: Omit<FaultPlan, 'voters'> = {
 };
 
 /** Returns the milliseconds from the crash of the leader until another node leads. */
-function leaderless(seed: number, voters: number): number {
+function leaderless(seed: number, voters: number, failoverSpreadPercent = 100): number {
+  const options = { ...HEALTHY.options, failoverSpreadPercent };
   const dice = new Dice(seed);
-  const cluster = new SimCluster({ dice, trace: undefined }, { ...HEALTHY, voters });
+  const cluster = new SimCluster({ dice, trace: undefined }, { ...HEALTHY, options, voters });
   const leader = () => cluster.nodes.find((node) => node.isUp && node.leads);
   let crashedAt = 0;
   for (const node of cluster.nodes) cluster.start(node);
@@ -66,4 +67,12 @@ describe('a cluster without its leader', () => {
       expect(inTime / LEADERS_LOST).toBeGreaterThanOrEqual(0.99);
     },
   );
+
+  it('elects another one sooner with half the spread', () => {
+    const times = Array.from({ length: 500 }, (_, at) => leaderless(at + 1, 3, 50));
+    const within = (timeouts: number): number =>
+      times.filter((ms) => ms <= timeouts * ELECTION_TIMEOUT_MS).length / times.length;
+    expect(within(1.2)).toBeGreaterThan(0.6);
+    expect(within(2)).toBeGreaterThan(0.98);
+  });
 });
