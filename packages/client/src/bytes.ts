@@ -1,4 +1,5 @@
 import { bytesOf, StoredBytes } from '@dle/common';
+import { transientBytesOf } from '@dle/common/internal';
 import { checkKeyLength } from './protocol/index.js';
 
 /**
@@ -16,6 +17,11 @@ export function keyOf(key: Bytes, name: string = 'key'): Uint8Array {
   const bytes = bytesOf(key, name);
   checkKeyLength(bytes.length);
   return bytes;
+}
+
+/** Does the same as `keyOf` for a key that only goes into a request. */
+export function transientKeyOf(key: Bytes): Uint8Array {
+  return keyOf(transientBytesOf(key, 'key'));
 }
 
 /**

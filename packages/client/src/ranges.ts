@@ -9,6 +9,7 @@ import {
   type ReadOptions,
 } from './client-options.js';
 import { boundsOf, type KeyRange } from './key-range.js';
+import { type Batch, oneByOne } from './one-by-one.js';
 import { PAGE_BYTES, pagesOf } from './pages.js';
 import {
   dumpRequest,
@@ -39,11 +40,19 @@ const OPTIONS: OptionNames<RangeOptions> = {
 };
 
 /** Returns the entries of a range in key order, all read at one revision. */
-export async function* readRange(
+export function readRange(
   calls: Calls,
   range: KeyRange,
   options: RangeOptions | undefined,
 ): AsyncGenerator<KeyEntry, void, undefined> {
+  return oneByOne(readPages(calls, range, options));
+}
+
+async function* readPages(
+  calls: Calls,
+  range: KeyRange,
+  options: RangeOptions | undefined,
+): AsyncGenerator<Batch<KeyEntry>, void, undefined> {
   checkOptions(options, OPTIONS, 'range');
   const { level = 'linearizable', limit, reverse = false, keysOnly = false } = options ?? {};
   checkLimit(limit);
@@ -59,12 +68,12 @@ export async function* readRange(
   });
   for await (const page of pages) {
     const entries = new RangeEntries(page);
-    for (let entry = entries.next(); entry !== undefined; entry = entries.next()) {
-      if (signal?.aborted === true) {
-        throw new DleError('DLE_ABORTED', 'the range was aborted', { cause: signal.reason });
-      }
-      yield entry;
-    }
+    const next = (): KeyEntry | undefined => {
+      const entry = entries.next();
+      if (entry === undefined || signal?.aborted !== true) return entry;
+      throw new DleError('DLE_ABORTED', 'the range was aborted', { cause: signal.reason });
+    };
+    yield { next };
   }
 }
 

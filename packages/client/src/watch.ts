@@ -12,6 +12,7 @@ import type { Calls, Request } from './calls.js';
 import { checkSignal } from './client-options.js';
 import { NO_TIMEOUT_MS } from './duration.js';
 import { boundsOf, type KeyRange } from './key-range.js';
+import { type Batch, oneByOne } from './one-by-one.js';
 import { PAGE_BYTES, pagesOf } from './pages.js';
 import {
   type KeyBounds,
@@ -144,7 +145,7 @@ export class Watches {
     const left = new AbortController();
     const stop = signal === undefined ? left.signal : anySignal([left.signal, signal]);
     const request = { range: boundsOf(range, 'watch'), after, initial, until, signal: stop };
-    const events = this.#events(request, left.signal);
+    const events = oneByOne(this.#events(request, left.signal));
     const end = events.return.bind(events);
     // Without this, `return` would wait for the next event.
     events.return = (value) => {
@@ -161,7 +162,7 @@ export class Watches {
   async *#events(
     { range, initial, until, signal, ...request }: WatchState,
     left: AbortSignal,
-  ): AsyncGenerator<WatchEvent, void, undefined> {
+  ): AsyncGenerator<Batch<WatchEvent>, void, undefined> {
     const { clock, pool } = this.#calls.components;
     const wasClosed = pool.closed;
     let { after } = request;
@@ -186,13 +187,12 @@ export class Watches {
         const { events, through } = found;
         after = through;
         isRepeated = true;
-        // Each event is removed first, because a waiting generator keeps its variables in memory.
-        while (events.length > 0) {
-          yield events.pop()!;
+        if (events.length > 0) {
+          yield batchOf(events);
           progressAt = clock.now() + PROGRESS_MS;
         }
         if (through === undefined || (clock.now() < progressAt && !isOver())) continue;
-        yield { revision: through, reset: false, changes: [] };
+        yield batchOf([{ revision: through, reset: false, changes: [] }]);
         progressAt = clock.now() + PROGRESS_MS;
       }
     } catch (thrown) {
@@ -327,6 +327,11 @@ function requestOf({ range, after, waitMs }: WatchQuery): Omit<Request<WatchPage
   return { name: 'watch', envelope, repeatable: true, waitMs: waitMs + ANSWER_DELAY_MS };
 }
 
+/** Removes each event that it returns, because a waiting generator keeps its variables in memory. */
+function batchOf(events: WatchEvent[]): Batch<WatchEvent> {
+  return { next: () => events.pop() };
+}
+
 /** Groups the changes by revision. The last event comes first. */
 function eventsOf(changes: readonly WrittenChange[]): WatchEvent[] {
   const events: WatchEvent[] = [];
@@ -343,9 +348,8 @@ function eventsOf(changes: readonly WrittenChange[]): WatchEvent[] {
 
 /** Copies the change, so that it does not keep the whole answer in memory. */
 function copyChange({ revision, key, value }: WrittenChange): Change {
-  const common = { revision, key: pooledCopy(key) };
-  if (value === undefined) return { ...common, type: 'del', value };
-  return { ...common, type: 'put', value: pooledCopy(value) };
+  if (value === undefined) return { revision, key: pooledCopy(key), type: 'del', value };
+  return { revision, key: pooledCopy(key), type: 'put', value: pooledCopy(value) };
 }
 
 function isRevision(value: number | undefined): boolean {

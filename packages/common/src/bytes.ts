@@ -65,6 +65,16 @@ export function isEmpty(bytes: Uint8Array): boolean {
   return bytes[0] === undefined;
 }
 
+/**
+ * Does the same as `bytesOf` in a quarter of the time, for bytes that no user gets and that are
+ * soon forgotten: the bytes of short strings share memory.
+ */
+export function transientBytesOf(value: Uint8Array | string, name: string): Uint8Array {
+  if (typeof value !== 'string') return bytesOf(value, name);
+  checkWellFormed(value, name);
+  return Buffer.from(value);
+}
+
 /** @throws DleError `DLE_INVALID_ARGUMENT`, as `bytesOf` does */
 export function checkWellFormed(text: string, name: string): void {
   if (!(text as WellFormed).isWellFormed()) throw notBytes(name, 'it holds half a surrogate pair');
@@ -132,7 +142,7 @@ export function toText(bytes: Uint8Array): string | undefined {
  * Writes a safe integer as an unsigned 64-bit little-endian number. A BigInt would allocate memory.
  */
 export function writeUint64(view: DataView, offset: number, value: number): void {
-  assert(Number.isSafeInteger(value) && value >= 0, `not an unsigned safe integer: ${value}`);
+  assert(Number.isSafeInteger(value) && value >= 0, 'not an unsigned safe integer');
   view.setUint32(offset, value >>> 0, true);
   view.setUint32(offset + 4, Math.floor(value / TWO_32), true);
 }

@@ -1,7 +1,7 @@
 /** Tools for the other packages of this repository. They may change in any release. */
 
 export { allowListeners } from './any-signal.js';
-export { isEmpty } from './bytes.js';
+export { isEmpty, transientBytesOf } from './bytes.js';
 export { countSleep } from './clock.js';
 export { closest } from './closest.js';
 export { FaultLog } from './fault-log.js';
@@ -14,6 +14,7 @@ export {
   PackedReader,
 } from './packed-entries.js';
 export { doubledDelay, endOfTurn, realSleep, sleep } from './sleep.js';
+export { pooledBytes } from './stored-bytes.js';
 export { TaskQueue } from './task-queue.js';
 export { TypedRecords } from './typed-records.js';
 export { VERSION } from './version.js';

@@ -1,5 +1,6 @@
 import { Buffer } from 'node:buffer';
 import { inspect } from 'node:util';
+import { markAsUntransferable } from 'node:worker_threads';
 
 type PlainBytes = ReturnType<Uint8Array['slice']>;
 
@@ -75,10 +76,31 @@ export function storedView({ buffer, byteOffset, length }: Uint8Array): StoredBy
   return new StoredBytes(buffer, byteOffset, length);
 }
 
+/** The size of the memory that small arrays share, as for the small Buffers of Node. */
+const POOL_BYTES = 8 * 1024;
+let pool = new ArrayBuffer(0);
+let poolFree = 0;
+
 /**
- * Returns a copy. Small copies share memory, which takes a fifth of the time, but they cannot be
- * transferred to another thread.
+ * Returns `length` zeros. Small arrays share memory, which takes a tenth of the time, but they
+ * cannot be transferred to another thread.
  */
+export function pooledBytes(length: number): StoredBytes {
+  if (length === 0 || length >= POOL_BYTES / 2) return new StoredBytes(length);
+  if (length > poolFree) {
+    pool = new ArrayBuffer(POOL_BYTES);
+    markAsUntransferable(pool);
+    poolFree = POOL_BYTES;
+  }
+  const bytes = new StoredBytes(pool, POOL_BYTES - poolFree, length);
+  // Each array is aligned, so that a program can view it as numbers.
+  poolFree -= (length + 7) & ~7;
+  return bytes;
+}
+
+/** Returns a copy in `pooledBytes`. */
 export function pooledCopy(bytes: Uint8Array): StoredBytes {
-  return storedView(Buffer.from(bytes));
+  const copy = pooledBytes(bytes.length);
+  copy.set(bytes);
+  return copy;
 }

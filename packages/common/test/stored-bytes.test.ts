@@ -6,6 +6,17 @@ import { pooledCopy, StoredBytes, storedView } from '../src/index.js';
 const stored = (text: string) => pooledCopy(Buffer.from(text));
 
 describe('stored bytes', () => {
+  it('that share memory do not overlap, and survive the transfer of another', () => {
+    const originals = Array.from({ length: 600 }, (_, at) => new Uint8Array(at * 7).fill(at));
+    const copies = originals.map(pooledCopy);
+    try {
+      structuredClone(copies[1], { transfer: [copies[1]!.buffer] });
+    } catch (thrown) {
+      expect(thrown).toMatchObject({ name: 'DataCloneError' });
+    }
+    expect(copies.every((copy, at) => Buffer.compare(copy, originals[at]!) === 0)).toBe(true);
+  });
+
   it('become their text wherever JavaScript asks for text', () => {
     const five = stored('5');
     expect(Number(five)).toBe(5);

@@ -27,8 +27,7 @@ const NO_BYTES: ViewedBytes = viewed(EMPTY_BYTES);
 
 /**
  * A raw part is returned as a view if it fills at least a quarter of its chunk. Smaller parts are
- * copied. Otherwise a receiver that keeps 20 bytes would keep a chunk of 64 KiB in memory. The
- * copies use the 8 KiB pool of Node, which is five times as fast as separate buffers.
+ * copied. Otherwise a receiver that keeps 20 bytes would keep a chunk of 64 KiB in memory.
  */
 const OWN_SHARE = 4;
 

@@ -96,9 +96,8 @@ export class PendingRequests {
     const deadline = Math.min(askedAt + patienceMs, lastDeadline);
     const onAbort = signal && this.#failOnAbort(id, signal);
     const slot = this.#slotOf(id);
-    assert(this.#slots[slot] === undefined, `request ${id} has no slot`);
-    const times = { deadline, lastDeadline, askedAt };
-    this.#slots[slot] = { id, waiter, frame, ...times, signal, onAbort };
+    assert(this.#slots[slot] === undefined, 'the request has no slot');
+    this.#slots[slot] = { id, waiter, frame, deadline, lastDeadline, askedAt, signal, onAbort };
     this.#size++;
     this.#watch(deadline);
   }

@@ -38,7 +38,7 @@ export interface RequestOptions {
    * being received: the response may be that frame, or may be after it. Default `timeoutMs`.
    */
   readonly patienceMs?: number;
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
   /**
    * Called with a successful response that arrives after the request was given up. The response may
    * refer to a resource that has to be released.

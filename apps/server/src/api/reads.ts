@@ -102,7 +102,7 @@ export class Reads {
         const staysHere = raft.isLeader || isLeaderOutdated(consensus, COORDINATION_LEVEL);
         const leader = staysHere ? undefined : transport.peer(raft.core.leader)?.member.address;
         // One change can complete thousands of polls.
-        responder.inTurn(() => later.answer(watchResult({ ...found, leader })));
+        responder.inTurn(() => later.answer(watchResult({ leader, ...found })));
       });
       later.wait();
     };

@@ -57,8 +57,6 @@ const REFUSALS = [
 ] as const;
 /** Number of digits of a revision in a key, so that the keys are in the order of the revisions. */
 const REVISION_DIGITS = 16;
-/** Operations that must be the only one in their transaction. */
-const SINGLE: readonly Operation['type'][] = ['openSession', 'closeSession', 'release'];
 
 export interface EvaluatorComponents {
   readonly lifetimes: Lifetimes;
@@ -395,10 +393,15 @@ function numberIn(value: Uint8Array): number {
   throw new DleError('DLE_INVALID_ARGUMENT', 'the value of the key is not a whole number');
 }
 
+/** Whether the operation must be the only one in its transaction. */
+function isSingle({ type }: Operation): boolean {
+  return type === 'openSession' || type === 'closeSession' || type === 'release';
+}
+
 /** @throws DleError `DLE_INVALID_ARGUMENT` */
 function checkSingle({ conditions, whenMet, otherwise }: Transaction): void {
   const count = conditions.length + whenMet.length + otherwise.length;
-  if (count === 1 || ![...whenMet, ...otherwise].some(({ type }) => SINGLE.includes(type))) return;
+  if (count === 1 || !(whenMet.some(isSingle) || otherwise.some(isSingle))) return;
   const message =
     'opening or closing a session, or releasing a lock, must be the only operation of a transaction';
   throw new DleError('DLE_INVALID_ARGUMENT', message);

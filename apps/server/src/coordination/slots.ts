@@ -3,8 +3,10 @@ import {
   encodeOutcome,
   type Outcome,
   type SessionCall,
+  writeUint32,
 } from '@dle/client/protocol';
-import { DleError, writeUint64 } from '@dle/common';
+import { DleError } from '@dle/common';
+import { pooledBytes } from '@dle/common/internal';
 import type { EntryDraft } from '../state/batch.js';
 import type { LatestState } from '../state/latest-state.js';
 import { decodeNumber, sessionKey, slotKey } from '../state/system-keys.js';
@@ -55,10 +57,10 @@ export function keepOutcome(
   if (isNew) draft.whenAccepted(() => sessions.slotAdded(call.session));
   const whole = encodeOutcome(outcome);
   const kept = whole.length <= MAX_KEPT_BYTES ? whole : encodeOutcome({ failed: outcome.failed });
-  const value = new Uint8Array(HEADER_BYTES + kept.length);
-  const view = new DataView(value.buffer);
-  writeUint64(view, 0, call.sequence);
-  view.setUint32(8, call.random, true);
+  const value = pooledBytes(HEADER_BYTES + kept.length);
+  writeUint32(value, 0, call.sequence);
+  writeUint32(value, 4, call.sequence / 2 ** 32);
+  writeUint32(value, 8, call.random);
   value.set(kept, HEADER_BYTES);
   draft.put(key, value);
 }

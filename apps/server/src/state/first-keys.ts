@@ -62,6 +62,7 @@ export class FirstKeys {
 
   /** To be called for each put. */
   added(key: Uint8Array): void {
+    if (this.isEmpty) return;
     for (const front of this.#fronts.values()) {
       const { range, keys, at, end } = front;
       if (compareBytes(key, range.gte) < 0) continue;

@@ -4,16 +4,9 @@ import type { LogStore, StoredValue } from '@dle/storage';
 import { RecordKind } from '@dle/storage/internal';
 import { unavailable } from '../shared/errors.js';
 import { FirstKeys } from './first-keys.js';
+import { PendingWrites } from './pending-writes.js';
 import { RecentDeletes } from './recent-deletes.js';
 import { isSystemKey, SYSTEM_KEYS } from './system-keys.js';
-
-/** A record that is in the log, or is about to be appended, and may not be applied yet. */
-interface PendingWrite {
-  readonly key: Uint8Array;
-  /** Undefined for a delete. */
-  readonly value: Uint8Array | undefined;
-  readonly index: number;
-}
 
 /** The leader evaluates no writes while more bytes of its log than this are not applied. */
 const MAX_TAIL_BYTES: number = 64 * 1024 * 1024;
@@ -29,8 +22,7 @@ const LISTED_AT_ONCE = 1_024;
  */
 export class LatestState {
   readonly #store: LogStore;
-  /** By key, in log order. */
-  readonly #pending = new Map<string, PendingWrite>();
+  readonly #pending = new PendingWrites();
   /** All entries up to this index are applied, or in `#pending`. */
   #index = 0;
   readonly #firstKeys: FirstKeys;
@@ -77,22 +69,15 @@ export class LatestState {
 
   /** Adds a put, or a delete if `value` is undefined. To be called in log order. */
   addPending(key: Uint8Array, value: Uint8Array | undefined, index: number): void {
-    const text = textOf(key);
-    this.#pending.delete(text);
-    this.#pending.set(text, { key, value, index });
+    this.#pending.add(key, value, index);
     this.#index = index;
-    if (value === undefined) this.#deletes?.add(text, index);
+    if (value === undefined) this.#deletes?.add(textOf(key), index);
     else this.#firstKeys.added(key);
   }
 
   /** To be called when more entries have been applied. The store contains their records. */
   applied(): void {
-    if (this.#pending.size === 0) return;
-    const { appliedIndex } = this.#store;
-    for (const [text, { index }] of this.#pending) {
-      if (index > appliedIndex) return;
-      this.#pending.delete(text);
-    }
+    this.#pending.removeUpTo(this.#store.appliedIndex);
   }
 
   /** Forgets all pending records, because the log did not accept them. */
@@ -105,7 +90,7 @@ export class LatestState {
 
   /** Returns the value of `key` and the index of its entry. @throws DleError `DLE_CORRUPT` */
   read(key: Uint8Array): StoredValue | undefined {
-    const pending = this.#pending.size === 0 ? undefined : this.#pending.get(textOf(key));
+    const pending = this.#pending.get(key);
     if (pending === undefined) return this.#store.getEntry(key);
     const { value, index } = pending;
     return value && { value, index };
@@ -133,13 +118,13 @@ export class LatestState {
   }
 
   has(key: Uint8Array): boolean {
-    const pending = this.#pending.size === 0 ? undefined : this.#pending.get(textOf(key));
+    const pending = this.#pending.get(key);
     return pending === undefined ? this.#store.has(key) : pending.value !== undefined;
   }
 
   /** Does the same as `read`, faster and without the index. */
   view(key: Uint8Array): Uint8Array | undefined {
-    const pending = this.#pending.size === 0 ? undefined : this.#pending.get(textOf(key));
+    const pending = this.#pending.get(key);
     return pending === undefined ? this.#store.getView(key) : pending.value;
   }
 
@@ -158,7 +143,7 @@ export class LatestState {
       while (found.length <= most) {
         const some = iterator.nextvSync(LISTED_AT_ONCE);
         if (some.length === 0) break;
-        for (const key of some) if (!this.#pending.has(textOf(key))) found.push(key);
+        for (const key of some) if (this.#pending.get(key) === undefined) found.push(key);
       }
     } finally {
       void iterator.close();

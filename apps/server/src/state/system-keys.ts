@@ -2,12 +2,12 @@ import { type KeyBounds, SESSION_ID_BYTES } from '@dle/client/protocol';
 import {
   compareBytes,
   concatBytes,
-  equalBytes,
   prefixEnd,
   readUint64,
   toBytes,
   writeUint64,
 } from '@dle/common';
+import { pooledBytes } from '@dle/common/internal';
 
 /*
  * The cluster stores its own records under keys with this prefix. It is not valid UTF-8, so text
@@ -34,7 +34,9 @@ export function clientKeysIn({ gte, lt }: KeyBounds): KeyBounds[] {
 }
 
 export function isSystemKey(key: Uint8Array): boolean {
-  return key[0] === 0xff && key.length >= PREFIX.length && equalBytes(key.subarray(0, 4), PREFIX);
+  return (
+    key[0] === PREFIX[0] && key[1] === PREFIX[1] && key[2] === PREFIX[2] && key[3] === PREFIX[3]
+  );
 }
 
 function tag(letter: string): Uint8Array {
@@ -51,8 +53,6 @@ const ROLE: Uint8Array = tag('g');
 const TOKEN: Uint8Array = tag('k');
 const TAG_BYTES = SESSION.length;
 const SLOT_NUMBER = new Uint8Array(2);
-/** Size of the shared key buffer. It must hold the longest key. */
-const POOL_BYTES = 16 * 1024;
 
 /** The newest stamp of the cluster clock, in milliseconds. */
 export const CLOCK_KEY: Uint8Array = tag('c');
@@ -230,19 +230,9 @@ function bigEndian(number: number): Uint8Array {
   return bytes;
 }
 
-/** Buffer that small keys share, because one allocation per key would be slow. */
-let pool: Uint8Array = new Uint8Array(POOL_BYTES);
-let poolUsed = 0;
-
 function joinKey(tagBytes: Uint8Array, first: Uint8Array, second?: Uint8Array): Uint8Array {
   const secondStart = tagBytes.length + first.length;
-  const length = secondStart + (second?.length ?? 0);
-  if (poolUsed + length > POOL_BYTES) {
-    pool = new Uint8Array(POOL_BYTES);
-    poolUsed = 0;
-  }
-  const key = pool.subarray(poolUsed, poolUsed + length);
-  poolUsed += length;
+  const key = pooledBytes(secondStart + (second?.length ?? 0));
   key.set(tagBytes);
   key.set(first, tagBytes.length);
   if (second !== undefined) key.set(second, secondStart);

@@ -10,12 +10,17 @@ export class ByteReader {
   readonly invalid: InvalidMessage;
   readonly #bytes: Uint8Array;
   readonly #view: DataView;
+  /** Of `#bytes`: to ask for them each time takes as long as to create a view. */
+  readonly #memory: ArrayBufferLike;
+  readonly #start: number;
   #at = 0;
 
   constructor(bytes: Uint8Array, invalid: InvalidMessage) {
     this.invalid = invalid;
     this.#bytes = bytes;
-    this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+    this.#memory = bytes.buffer;
+    this.#start = bytes.byteOffset;
+    this.#view = new DataView(this.#memory, this.#start, bytes.length);
   }
 
   /** Number of bytes read so far. */
@@ -51,7 +56,7 @@ export class ByteReader {
 
   bytes(length: number): StoredBytes {
     const at = this.#take(length);
-    return new StoredBytes(this.#bytes.buffer, this.#bytes.byteOffset + at, length);
+    return new StoredBytes(this.#memory, this.#start + at, length);
   }
 
   key(): StoredBytes {

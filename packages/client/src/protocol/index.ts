@@ -19,7 +19,7 @@ export * from './outcomes.js';
 export { checkPairs, type Pair, PairsWriter, pairBytes, readPairs } from './pairs.js';
 export { parseRequest } from './parse-request.js';
 export { checkKeyLength, checkValueLength, payloadChecksum } from './payload.js';
-export { MAX_PUTS, newPut, type Put, type Puts, putBytes } from './puts.js';
+export { MAX_PUTS, newPut, type Put, type Puts, putBytes, writeUint32 } from './puts.js';
 export * from './ranges.js';
 export * from './reads.js';
 export * from './requests.js';

@@ -1,4 +1,4 @@
-import { DleError, type DleErrorCode, isBytes, toBytes, toText } from '@dle/common';
+import { DleError, type DleErrorCode, isBytes, pooledCopy, toBytes, toText } from '@dle/common';
 import { EMPTY_CONTROL } from '@dle/net';
 import { ByteReader } from './byte-reader.js';
 import { ByteWriter } from './byte-writer.js';
@@ -106,7 +106,7 @@ export function encodeOutcome(outcome: Outcome): Uint8Array {
   scratch.restart();
   writeOutcome(scratch, outcome);
   const bytes = scratch.finish();
-  if (bytes.length <= MAX_SCRATCH_BYTES) return bytes.slice();
+  if (bytes.length <= MAX_SCRATCH_BYTES) return pooledCopy(bytes);
   scratch = new ByteWriter();
   return bytes;
 }
@@ -141,6 +141,11 @@ function readOutcome(reader: ByteReader): Outcome {
   const results: OperationResult[] = [];
   while (results.length < count) results.push(readResult(reader));
   return { failed, results };
+}
+
+/** Returns the number of bytes that `writeFound` writes. */
+export function foundBytes({ value }: FoundEntry): number {
+  return value === undefined ? 8 : 20 + value.length;
 }
 
 export function writeFound(writer: ByteWriter, { value, revision, ttlMs }: FoundEntry): void {

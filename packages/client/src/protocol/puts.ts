@@ -28,9 +28,6 @@ const FLAG_CALLER = 2;
  */
 export const MAX_PUTS = 1_024;
 
-/** From this length on, a native copy is faster than a loop. */
-const LONG_BYTES = 128;
-
 export interface Put {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
@@ -111,9 +108,9 @@ export function encodePuts(puts: readonly Put[]): Uint8Array {
     writeUint32(bytes, at, checksum);
     writeUint32(bytes, at + 4, key.length);
     writeUint32(bytes, at + 8, value.length);
-    copy(key, bytes, at + PUT_HEADER_BYTES);
+    bytes.set(key, at + PUT_HEADER_BYTES);
     at += PUT_HEADER_BYTES + key.length;
-    copy(value, bytes, at);
+    bytes.set(value, at);
     at += value.length;
   }
   return bytes;
@@ -163,11 +160,6 @@ function checkPut(bytes: Uint8Array, at: number): number {
   const payload = new Uint8Array(bytes.buffer, bytes.byteOffset + start, length);
   checkChecksum(readUint32(bytes, at), crc32(payload));
   return start + length;
-}
-
-function copy(from: Uint8Array, to: Uint8Array, at: number): void {
-  if (from.length >= LONG_BYTES) to.set(from, at);
-  else for (let index = 0; index < from.length; index++) to[at + index] = from[index]!;
 }
 
 // Plain array accesses are faster than a DataView for a few numbers.

@@ -73,7 +73,7 @@ export class RangeEntries {
   readonly #page: Uint8Array;
   readonly #reader: PackedReader;
   /** A copy of the page from `#from` up to `#to`. */
-  #piece: Uint8Array = EMPTY_BYTES;
+  #piece: ArrayBufferLike = EMPTY_BYTES.buffer;
   #from = 0;
   #to = 0;
 
@@ -91,13 +91,11 @@ export class RangeEntries {
     if (end > this.#to) {
       this.#from = start;
       this.#to = Math.max(end, Math.min(start + PIECE_BYTES, this.#page.length));
-      this.#piece = copyOf(this.#page, start, this.#to);
+      this.#piece = copyOf(this.#page, start, this.#to).buffer;
     }
-    const { buffer, byteOffset } = this.#piece;
-    const shift = byteOffset - this.#from;
-    const key = new StoredBytes(buffer, shift + keyStart, valueStart - keyStart);
+    const key = new StoredBytes(this.#piece, keyStart - this.#from, valueStart - keyStart);
     const value = hasValue
-      ? new StoredBytes(buffer, shift + valueStart, end - valueStart)
+      ? new StoredBytes(this.#piece, valueStart - this.#from, end - valueStart)
       : undefined;
     return { key, value, revision: index, asOf: this.#asOf };
   }

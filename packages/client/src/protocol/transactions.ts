@@ -125,6 +125,7 @@ const OPERATIONS = [
   'append',
   'move',
 ] as const;
+const NONE: readonly never[] = [];
 const LIFETIMES = ['unlimited', 'keep', 'session'] as const;
 /** The value after the other lifetimes. A number of milliseconds follows it. */
 const LIMITED: number = LIFETIMES.length;
@@ -251,24 +252,29 @@ function writeLifetime(writer: ByteWriter, lifetime: Lifetime): void {
 
 function readTransaction(reader: ByteReader): Transaction {
   const call = reader.uint8() === 0 ? undefined : readCall(reader);
-  const counts = [reader.uint16(), reader.uint16(), reader.uint16()] as const;
-  if (counts.some((count) => count > MAX_CALL_KEYS)) {
+  const conditions = reader.uint16();
+  const whenMet = reader.uint16();
+  const otherwise = reader.uint16();
+  if (Math.max(conditions, whenMet, otherwise) > MAX_CALL_KEYS) {
     const message = `a transaction has at most ${MAX_CALL_KEYS} conditions, and as many operations`;
     throw new DleError('DLE_LIMIT', message);
   }
-  const [conditions, whenMet, otherwise] = counts;
   return {
     call,
-    conditions: times(conditions, () => readCondition(reader)),
-    whenMet: times(whenMet, () => readOperation(reader)),
-    otherwise: times(otherwise, () => readOperation(reader)),
+    conditions: readList(reader, conditions, readCondition),
+    whenMet: readList(reader, whenMet, readOperation),
+    otherwise: readList(reader, otherwise, readOperation),
   };
 }
 
-function times<T>(count: number, read: () => T): T[] {
-  const all: T[] = [];
-  for (let number = 0; number < count; number++) all.push(read());
-  return all;
+function readList<T>(
+  reader: ByteReader,
+  count: number,
+  read: (from: ByteReader) => T,
+): readonly T[] {
+  // Most lists are this short. `push` would allocate room for 17 items.
+  if (count <= 1) return count === 0 ? NONE : [read(reader)];
+  return Array.from({ length: count }, () => read(reader));
 }
 
 function readCondition(reader: ByteReader): Condition {

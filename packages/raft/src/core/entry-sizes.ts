@@ -29,7 +29,7 @@ export class EntrySizes {
   }
 
   append(bytes: number): void {
-    assert(Number.isSafeInteger(bytes) && bytes >= 0, `invalid entry size ${bytes}`);
+    assert(Number.isSafeInteger(bytes) && bytes >= 0, 'invalid entry size');
     const total = this.through(this.#last) + bytes;
     const chunk = this.#chunkOf(this.#last + 1);
     if (chunk === this.#chunks.length) this.#chunks.push(new Float64Array(CHUNK_ENTRIES));
@@ -55,7 +55,7 @@ export class EntrySizes {
   /** Returns the running total up to and including `index`. It includes purged entries. */
   through(index: number): number {
     if (index === this.#base) return this.#before;
-    assert(index > this.#base && index <= this.#last, `entry ${index} is not in the log`);
+    assert(index > this.#base && index <= this.#last, 'the entry is not in the log');
     return this.#chunks[this.#chunkOf(index)]![(index - 1) % CHUNK_ENTRIES]!;
   }
 

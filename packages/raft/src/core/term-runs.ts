@@ -22,11 +22,11 @@ export class TermRuns {
   }
 
   append(index: number, term: number): void {
+    if (term === this.lastTerm) return;
     assert(
-      Number.isSafeInteger(term) && term >= this.lastTerm,
+      Number.isSafeInteger(term) && term > this.lastTerm,
       `term ${term} follows a higher term`,
     );
-    if (term === this.lastTerm) return;
     this.#starts.push(index);
     this.#terms.push(term);
   }

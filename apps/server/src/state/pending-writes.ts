@@ -1,0 +1,132 @@
+import { systemRandom } from '@dle/common';
+
+/** A record that is in the log, or is about to be appended, and may not be applied yet. */
+export interface PendingWrite {
+  readonly key: Uint8Array;
+  /** Undefined for a delete. */
+  readonly value: Uint8Array | undefined;
+  readonly index: number;
+}
+
+interface Link extends PendingWrite {
+  readonly hash: number;
+  /** Whether a later write has the same key. The write is then in no bucket. */
+  isReplaced: boolean;
+  nextInBucket: Link | undefined;
+}
+
+/** A power of two. */
+const FIRST_BUCKETS = 1_024;
+
+/** Keeps clients from choosing keys with equal hashes. No result depends on it. */
+const SEED: number = systemRandom.nextUint32() | 0;
+
+/**
+ * The newest write of each key among those that are not applied yet. It is a hash table of bytes,
+ * because a `Map` would need a string for each lookup.
+ */
+export class PendingWrites {
+  /** In log order, from `#first` on. */
+  #writes: (Link | undefined)[] = [];
+  #first = 0;
+  #buckets: (Link | undefined)[] = emptyBuckets(FIRST_BUCKETS);
+  #size = 0;
+
+  get(key: Uint8Array): PendingWrite | undefined {
+    return this.#size === 0 ? undefined : this.#find(key, hashOf(key));
+  }
+
+  /** To be called in log order. */
+  add(key: Uint8Array, value: Uint8Array | undefined, index: number): void {
+    const hash = hashOf(key);
+    const earlier = this.#find(key, hash);
+    if (earlier !== undefined) {
+      earlier.isReplaced = true;
+      this.#unlink(earlier);
+    }
+    if (this.#size === this.#buckets.length) this.#grow();
+    const write = { key, value, index, hash, isReplaced: false, nextInBucket: undefined };
+    this.#writes.push(write);
+    this.#link(write);
+  }
+
+  /** Forgets the writes of the entries up to `index`. */
+  removeUpTo(index: number): void {
+    const writes = this.#writes;
+    for (; this.#first < writes.length; this.#first++) {
+      const write = writes[this.#first]!;
+      if (write.index > index) break;
+      writes[this.#first] = undefined;
+      if (!write.isReplaced) this.#unlink(write);
+    }
+    if (this.#first * 2 <= writes.length) return;
+    this.#writes = writes.slice(this.#first);
+    this.#first = 0;
+  }
+
+  clear(): void {
+    this.removeUpTo(Number.POSITIVE_INFINITY);
+  }
+
+  /** Returns the writes in log order. */
+  values(): readonly PendingWrite[] {
+    return this.#newest();
+  }
+
+  #newest(): Link[] {
+    return this.#writes.filter((write): write is Link => write?.isReplaced === false);
+  }
+
+  #find(key: Uint8Array, hash: number): Link | undefined {
+    let write = this.#buckets[hash & (this.#buckets.length - 1)];
+    while (write !== undefined && !(write.hash === hash && isSame(write.key, key))) {
+      write = write.nextInBucket;
+    }
+    return write;
+  }
+
+  #link(write: Link): void {
+    const bucket = write.hash & (this.#buckets.length - 1);
+    write.nextInBucket = this.#buckets[bucket];
+    this.#buckets[bucket] = write;
+    this.#size++;
+  }
+
+  #unlink(write: Link): void {
+    const bucket = write.hash & (this.#buckets.length - 1);
+    let before = this.#buckets[bucket]!;
+    if (before === write) this.#buckets[bucket] = write.nextInBucket;
+    else {
+      while (before.nextInBucket !== write) before = before.nextInBucket!;
+      before.nextInBucket = write.nextInBucket;
+    }
+    write.nextInBucket = undefined;
+    this.#size--;
+  }
+
+  #grow(): void {
+    this.#buckets = emptyBuckets(this.#buckets.length * 2);
+    this.#size = 0;
+    for (const write of this.#newest()) this.#link(write);
+  }
+}
+
+function emptyBuckets(count: number): undefined[] {
+  return new Array(count).fill(undefined);
+}
+
+function hashOf(key: Uint8Array): number {
+  let hash = SEED;
+  for (let at = 0; at < key.length; at++) {
+    hash = Math.imul(hash ^ key[at]!, 0x5bd1_e995);
+    hash ^= hash >>> 15;
+  }
+  return hash;
+}
+
+/** For short keys, a loop is faster than the native comparison. */
+function isSame(one: Uint8Array, other: Uint8Array): boolean {
+  if (one.length !== other.length) return false;
+  for (let at = 0; at < one.length; at++) if (one[at] !== other[at]) return false;
+  return true;
+}
