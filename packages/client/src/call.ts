@@ -59,6 +59,13 @@ export interface Call<Result> {
   readonly parse: (reply: Reply, connection: NodeConnection) => Result;
   /** Receives an answer that arrives after its try has ended. */
   readonly late?: (reply: Reply, connection: NodeConnection) => void;
+  /**
+   * Ends the call after its first failed try, in place of further tries. `spentMs`: how much of
+   * `timeoutMs` has passed.
+   */
+  readonly instead?: (spentMs: number) => Result;
+  /** How much of `timeoutMs` an earlier call has used, in milliseconds. Default 0. */
+  readonly spentMs?: number;
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
 }
@@ -90,7 +97,7 @@ const MIN_WRITE_TRY_MS = 50;
  * try.
  */
 const MIN_BACKOFF_MS = 20;
-const MAX_BACKOFF_MS = 200;
+const MAX_BACKOFF_MS = 100;
 
 /**
  * Tries until the call succeeds, fails with an error that a further try cannot avoid, or runs out
@@ -171,7 +178,7 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
 
   run(): void {
     const now = this.#components.clock.now();
-    this.#deadline = now + this.#call.timeoutMs;
+    this.#deadline = now + this.#call.timeoutMs - (this.#call.spentMs ?? 0);
     this.#try(now);
   }
 
@@ -246,16 +253,25 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
     const isRepetition = this.#mayHaveEffect && repetition !== undefined;
     const remainingMs = this.#remainingMs(now);
     const patienceMs = repeatable ? waitMs + FIRST_TRY_MS * 2 ** this.#tries : remainingMs;
-    const times = { timeoutMs: remainingMs, patienceMs };
     this.#connection = connection;
-    const given = signal === undefined ? times : { ...times, signal };
-    const options = late && { ...given, late: (reply: Reply) => late(reply, connection) };
+    const options = {
+      timeoutMs: remainingMs,
+      patienceMs,
+      signal,
+      late: late && ((reply: Reply) => late(reply, connection)),
+    };
     const request = isRepetition ? repetition() : envelope;
-    connection.ask(request, this, options ?? given, now, anyNode, this.#waits);
+    connection.ask(request, this, options, now, anyNode, this.#waits);
     if (isBatched === true) connection.rpc?.flush();
   }
 
   #failed(connection: NodeConnection, error: DleError): void {
+    const { instead, timeoutMs } = this.#call;
+    if (instead !== undefined) {
+      this.#ended(false);
+      this.#resolve(instead(timeoutMs - this.#remainingMs(this.#components.clock.now())));
+      return;
+    }
     this.#mayHaveEffect ||= mayHaveEffect(error);
     const isUnknown = hasCode(error, 'DLE_UNSUPPORTED') && error.cause !== undefined;
     const mayRetry = isUnknown ? this.#mayOtherSupport(connection) : canRetry(this.#call, error);

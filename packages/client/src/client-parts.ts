@@ -14,6 +14,7 @@ import { CallQueue } from './call-queue.js';
 import { Calls } from './calls.js';
 import { type ClientOptions, checkClientOptions } from './client-options.js';
 import { ConnectionPool, type PoolComponents } from './connection-pool.js';
+import { GetGroups } from './get-groups.js';
 import { PutGroups } from './put-groups.js';
 import { Sessions } from './sessions.js';
 import { StateEvents } from './state-events.js';
@@ -33,6 +34,7 @@ export interface ClientParts {
   readonly components: CallComponents;
   readonly calls: Calls;
   readonly puts: PutGroups;
+  readonly gets: GetGroups;
   readonly transactions: Transactions;
   readonly sessions: Sessions;
   readonly states: StateEvents;
@@ -62,5 +64,6 @@ export function createParts(given: ClientComponents, options: ClientOptions): Cl
   const openConnections = () =>
     connect(new KeepAlive(true), { expectedCluster: components.pool.expectedCluster });
   const sessions = new Sessions({ calls, transactions, openConnections, states });
-  return { components, calls, puts: new PutGroups(components), transactions, sessions, states };
+  const [puts, gets] = [new PutGroups(components), new GetGroups(calls)];
+  return { components, calls, puts, gets, transactions, sessions, states };
 }

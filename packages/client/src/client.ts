@@ -216,8 +216,9 @@ export class Client extends KeyValueClient implements AsyncDisposable {
   }
 
   async #closeAll(): Promise<void> {
-    const { components, puts, sessions } = this.#parts;
+    const { components, puts, gets, sessions } = this.#parts;
     puts.send();
+    gets.send();
     if (sessions.isInUse) await sessions.close();
     const closed = components.pool.close();
     components.queue.close();

@@ -5,25 +5,19 @@ import {
   checkWriteOptions,
   type StoredBytes,
 } from '@dle/common';
+import { transientBytesOf } from '@dle/common/internal';
 import type { Reply } from '@dle/net';
-import { type Bytes, keyOf } from './bytes.js';
+import { type Bytes, keyOf, transientKeyOf } from './bytes.js';
 import type { Calls } from './calls.js';
 import { checkSignal, READ_OPTIONS, type ReadOptions } from './client-options.js';
 import type { ClientParts } from './client-parts.js';
+import type { GetGroups } from './get-groups.js';
 import type { KeyRange } from './key-range.js';
 import type { Live, LiveOptions } from './live/live.js';
 import { LiveMaps } from './live/live-maps.js';
 import { type Lock, type LockOptions, Locks } from './locks.js';
 import type { NodeConnection } from './node-connection.js';
-import {
-  delRequest,
-  getRequest,
-  isLeadersRead,
-  type KeyEntry,
-  newPut,
-  parseDelResult,
-  parseGetResult,
-} from './protocol/index.js';
+import { delRequest, type KeyEntry, newPut, parseDelResult } from './protocol/index.js';
 import type { PutGroups } from './put-groups.js';
 import { quietly } from './quiet-end.js';
 import { type RangeOptions, readRange } from './ranges.js';
@@ -53,6 +47,7 @@ import { type Written, writtenWith } from './written.js';
 export class KeyValueClient {
   readonly #calls: Calls;
   readonly #puts: PutGroups;
+  readonly #gets: GetGroups;
   readonly #transactions: Transactions;
   readonly #reads: Reads;
   readonly #writes: Writes;
@@ -61,14 +56,6 @@ export class KeyValueClient {
   readonly #watches: Watches;
   readonly #liveMaps: LiveMaps;
   // Created once, because thousands of calls may be queued.
-  readonly #parseLeadersGet = (
-    { control, raw }: Reply,
-    connection: NodeConnection,
-  ): StoredBytes | undefined => {
-    const { value, leader } = parseGetResult(control, raw);
-    this.#calls.components.pool.followLeader(connection, leader);
-    return value;
-  };
   readonly #parseDel = (
     { control }: Reply,
     connection: NodeConnection,
@@ -82,6 +69,7 @@ export class KeyValueClient {
   constructor(parts: ClientParts) {
     this.#calls = parts.calls;
     this.#puts = parts.puts;
+    this.#gets = parts.gets;
     this.#transactions = parts.transactions;
     this.#reads = new Reads(parts.calls);
     this.#writes = new Writes(parts);
@@ -115,11 +103,15 @@ export class KeyValueClient {
       if ((options && !isPlain(options)) || this.#writes.isLed(key)) {
         // Send the gathered puts first, so that this write cannot overtake a put of the same key.
         this.#puts.send();
-        return this.#writes.put(keyOf(key), bytesOf(value, 'value'), options ?? {});
+        return this.#writes.put(
+          transientKeyOf(key),
+          transientBytesOf(value, 'value'),
+          options ?? {},
+        );
       }
       checkWriteOptions(options, PUT_OPTIONS, 'put');
       this.#transactions.flush();
-      const put = newPut(bytesOf(key, 'key'), bytesOf(value, 'value'));
+      const put = newPut(transientBytesOf(key, 'key'), transientBytesOf(value, 'value'));
       return this.#puts.add(put, this.#calls.timeout(options), checkSignal(options?.signal));
     } catch (thrown) {
       return Promise.reject(thrown);
@@ -159,14 +151,8 @@ export class KeyValueClient {
     try {
       checkOptions(options, READ_OPTIONS, 'get');
       const level = options?.level ?? 'linearizable';
-      const request = {
-        name: 'get',
-        envelope: getRequest(bytesOf(key, 'key'), level),
-        repeatable: true,
-        route: this.#calls.route(level),
-        parse: isLeadersRead(level) ? this.#parseLeadersGet : parseGet,
-      };
-      return this.#calls.perform(request, options);
+      const { timeoutMs, signal } = this.#calls.limits(options);
+      return this.#gets.add(transientKeyOf(key), level, timeoutMs, signal);
     } catch (thrown) {
       return Promise.reject(thrown);
     }
@@ -183,7 +169,7 @@ export class KeyValueClient {
   /** Returns the entries of `keys` in the same order, all read at one revision. */
   async getMany(keys: readonly Bytes[], options?: ReadOptions): Promise<readonly Entry[]> {
     return this.#reads.getMany(
-      keys.map((key) => bytesOf(key, 'key')),
+      keys.map((key) => transientBytesOf(key, 'key')),
       options,
     );
   }
@@ -243,7 +229,7 @@ export class KeyValueClient {
     options?: IncrementOptions,
   ): Promise<Written & { value: number }> {
     this.#puts.send();
-    return this.#writes.increment(keyOf(key), by, options);
+    return this.#writes.increment(transientKeyOf(key), by, options);
   }
 
   /** Tests and changes several keys atomically. */
@@ -319,8 +305,4 @@ export class KeyValueClient {
       return lock;
     });
   }
-}
-
-function parseGet({ control, raw }: Reply): StoredBytes | undefined {
-  return parseGetResult(control, raw).value;
 }

@@ -41,7 +41,7 @@ export class Reads {
         repeatable: true,
         route: this.#calls.route(level),
         parse: ({ control, raw }, connection) => {
-          const result = parseReadResult(control, raw);
+          const result = parseReadResult(control, raw, keys.length);
           if (level === 'linearizable' || level === 'lease')
             pool.followLeader(connection, result.leader);
           return result;

@@ -4,7 +4,7 @@ import { ByteWriter } from './byte-writer.js';
 import { badAnswer, badRequest, FieldReader } from './field-reader.js';
 import { MAX_CALL_BYTES, MAX_CALL_KEYS } from './limits.js';
 import { type Envelope, type Forwardable, type LeaderHint, readHint } from './message.js';
-import { type FoundEntry, readFound, writeFound } from './outcomes.js';
+import { type FoundEntry, foundBytes, readFound, writeFound } from './outcomes.js';
 import { checkKeyLength, readKey } from './payload.js';
 
 /**
@@ -81,12 +81,14 @@ export function parseGetResult(control: unknown, raw: StoredBytes): GetResult {
 /** @throws DleError `DLE_LIMIT`, `DLE_KEY_TOO_LARGE` */
 export function readRequest(keys: readonly Uint8Array[], level: ReadLevel): Envelope {
   if (keys.length > MAX_CALL_KEYS) throw tooManyKeys();
-  const writer = new ByteWriter();
+  let bytes = 0;
   for (const key of keys) {
     checkKeyLength(key.length);
-    writer.key(key);
-    if (writer.length > MAX_CALL_BYTES) throw tooManyBytes();
+    bytes += 2 + key.length;
+    if (bytes > MAX_CALL_BYTES) throw tooManyBytes();
   }
+  const writer = new ByteWriter(bytes);
+  for (const key of keys) writer.key(key);
   return { control: { op: 'read', level }, raw: [writer.finish()] };
 }
 
@@ -112,16 +114,21 @@ export function tooManyBytes(): DleError {
 }
 
 export function readResult({ index, entries, leader }: ReadResult): Envelope {
-  const writer = new ByteWriter();
+  let bytes = 0;
+  for (const entry of entries) bytes += foundBytes(entry);
+  const writer = new ByteWriter(bytes);
   for (const entry of entries) writeFound(writer, entry);
   return { control: { index, leader }, raw: [writer.finish()] };
 }
 
-/** @throws DleError `DLE_FORMAT` */
-export function parseReadResult(control: unknown, raw: Uint8Array): ReadResult {
+/** `count`: the number of keys that were asked for. @throws DleError `DLE_FORMAT` */
+export function parseReadResult(control: unknown, raw: Uint8Array, count?: number): ReadResult {
   const fields = new FieldReader(control, badAnswer);
   const reader = new ByteReader(raw, badAnswer);
   const entries: FoundEntry[] = [];
   while (!reader.isAtEnd) entries.push(readFound(reader));
+  if (count !== undefined && entries.length !== count) {
+    throw badAnswer(`${entries.length} entries for ${count} keys`);
+  }
   return { index: fields.integer('index'), entries, leader: readHint(fields) };
 }
