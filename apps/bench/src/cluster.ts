@@ -1,251 +1,194 @@
-import { mkdirSync } from 'node:fs';
-import { join } from 'node:path';
-import type { Client } from '@dle/client';
 import { untilAborted } from '@dle/common';
-import { ProcessCluster } from '@dle/server/testing';
+import { Comparer, type EtcdClients, type RoundOptions } from './comparer.js';
 import { COORDINATION_NOTES, CoordinationBench } from './coordination.js';
-import { drive, type Operate, type Round } from './drive.js';
+import { BUSY, ClusterWork, NODES, WARM_UP_MS, withCluster } from './dle-cluster.js';
+import { drive, type Operate } from './drive.js';
 import { EtcdCluster } from './etcd-cluster.js';
-import { type BenchComponents, inTurns, summarizeOutcome } from './in-turns.js';
+import { EtcdLoad } from './etcd-load.js';
+import type { BenchComponents } from './in-turns.js';
 import { describeMachine } from './machine.js';
+import type { Plot } from './plots.js';
 import { Probe } from './probe.js';
 import { RECORD_BYTES } from './raw-disk.js';
-import type { Report, Row } from './report.js';
-import { type Bound, type Target, target } from './targets.js';
-import { Operations, Records, recordsInWords, seededRandom } from './workload.js';
+import type { Report } from './report.js';
+import { byCallers, ofLimit, type Row, rowBars, rowTable } from './rows.js';
+import { Steps } from './steps.js';
+import { atLeast, atMost, type Target, target } from './targets.js';
+import { CLUSTER_RECORDS, Operations, recordsInWords, seededRandom } from './workload.js';
 
-const NODES = 3;
-const RECORDS = 10_000;
-const IN_FLIGHT = [1, 64, 256] as const;
-const ROUNDS = 3;
-const ROUND_MS = 1_200;
-const WARM_UP_MS = 400;
-/** Concurrent puts while the records for the reads are written. */
-const FILL_IN_FLIGHT = 256;
-/**
- * Duration of the puts before the first measurement, in milliseconds. After that time the runtime
- * has compiled the hot code of the nodes, and a third more puts fit into a second.
- */
-const WARM_UP_TIME_MS = 12_000;
-/** Most puts before the first measurement, in rounds. It keeps short benchmarks short. */
-const MOST_WARM_UP_ROUNDS = 20;
+/** etcd needs the largest number to reach its highest rate. */
+const IN_FLIGHT = [1, 64, BUSY, 1_024] as const;
 
 const DURABILITY = {
   put: 'flushed to the device by a majority, in groups',
   get: 'linearizable: reads what a majority has flushed',
 } as const;
 
-const THROUGHPUT: Bound = { relation: '≥', value: 0.3, unit: '×' };
-const LATENCY: Bound = { relation: '≤', value: 1.7, unit: '×' };
-const READS: Bound = { relation: '≥', value: 60_000, unit: 'ops/s' };
-const RELATIVE_TO_ETCD: Bound = { relation: '≥', value: 20, unit: '×' };
-
-const NOTES = [
+const notes = (rounds: number): string[] => [
   'Latency: from the call of the client until its promise resolved.',
   'In flight: concurrent callers of one client in this process.',
-  'Limit: three bare processes without consensus. put: the client sends each put to all three. They',
-  'write, fdatasync and acknowledge; puts that arrive during a flush share the next one. A put is',
+  'Limit: three bare Node processes without consensus. put: the client sends each put to all three.',
+  'They write, fdatasync and acknowledge; puts that arrive during a flush share the next one. A put is',
   'done when two have acknowledged it. get: one process returns a value of the same size.',
-  `Measured after a warm-up of ${WARM_UP_TIME_MS / 1_000} s.`,
-  `Medians of ${ROUNDS} alternating rounds of cluster and limit; ± is half of the difference of best and worst.`,
+  `Measured after a warm-up of up to ${WARM_UP_MS / 1_000} s.`,
+  `Medians of ${rounds} alternating rounds of cluster and limit; ± is half of the difference of best and worst.`,
   'Client, nodes and probe share the processors of this machine.',
+  ...COORDINATION_NOTES,
 ];
 
-const ETCD_NOTES = [
-  'etcd: three processes with default options. The client is etcd3 in this process.',
-];
-const NO_ETCD_NOTES = [
-  'etcd is not installed (Debian: etcd-server), so there is no comparison with it.',
-];
-
-type Kind = keyof typeof DURABILITY;
-
-export interface ClusterOptions {
-  /** Most operations of each kind in a round. A round also has a time limit. */
-  readonly operations: number;
+export interface ClusterOptions extends RoundOptions {
   /** Directory for the data of the nodes and the bare processes. */
   readonly directory: string;
 }
 
-/** Compares replicated puts and linearizable gets of three real nodes with three bare processes. */
+/** Compares three real nodes with three bare processes and with etcd. */
 export async function measureCluster(
   components: BenchComponents,
-  { operations, directory }: ClusterOptions,
+  options: ClusterOptions,
 ): Promise<Report> {
+  const { signal, progress } = components;
+  const { directory, operations, rounds, roundMs } = options;
   const machine = describeMachine(directory);
-  const dataDir = join(directory, 'cluster');
-  mkdirSync(dataDir);
-  const cluster = await ProcessCluster.create({ nodes: NODES, dataDir });
-  const client = cluster.client();
-  const probe = new Probe(directory);
-  const etcd = EtcdCluster.isInstalled ? new EtcdCluster(directory) : undefined;
-  const start = async (): Promise<void> => {
-    cluster.startAll();
-    await Promise.all([cluster.leader(), probe.connect(), etcd?.start()]);
+  const title = `dle bench cluster: ${NODES} processes on 127.0.0.1; ${recordsInWords(CLUSTER_RECORDS)}`;
+  progress('starting three nodes, and three bare processes');
+  return withCluster(directory, signal, async (cluster, client) => {
+    const work = new ClusterWork(client, operations);
+    const probe = new Probe(directory);
+    const etcd = new EtcdCluster(directory);
+    const clients: { -readonly [Name in keyof EtcdClients]: EtcdClients[Name] } = {};
+    const basic: Row[] = [];
+    const more: Row[] = [];
+    const targets: Target[] = [];
+    const steps = new Steps(components, () => ({
+      title,
+      machine,
+      tables: [rowTable([...basic, ...more])],
+      plots: plotsOf(basic, more),
+      targets,
+      notes: [...notes(rounds), ...etcdNotes(clients)],
+    }));
+    try {
+      await untilAborted(signal, probe.connect());
+      if (EtcdCluster.isInstalled) {
+        await steps.run('starting etcd', async () => {
+          const leader = await untilAborted(signal, etcd.start());
+          await fillEtcd(etcd, work, signal);
+          clients.node = etcd.operations(work.records, work.order);
+          if (!EtcdLoad.canBeBuilt) return;
+          progress('building the Go program that drives etcd');
+          clients.go = new EtcdLoad(
+            await EtcdLoad.build(directory, signal),
+            leader,
+            CLUSTER_RECORDS,
+          );
+        });
+      }
+      progress('warming up');
+      await work.prepare(signal);
+      const comparer = new Comparer(components, clients, options);
+      await steps.run('puts and gets', async () => {
+        basic.push(...(await basicRows(comparer, work, probe)));
+        targets.push(...targetsOf(basic));
+      });
+      const { records } = work;
+      const parts = { cluster, client, comparer, records, roundMs };
+      const coordination = new CoordinationBench(components, parts);
+      await steps.run('conditions and ranges', async () => {
+        more.push(...(await coordination.rows()));
+        targets.push(...coordination.targetsOf(more));
+      });
+      await steps.run('watches', async () => targets.push(await coordination.delivery()));
+      await steps.run('locks', async () => targets.push(await coordination.handOver()));
+      await steps.run('idle watches', async () => targets.push(...(await coordination.idle())));
+      return steps.report();
+    } finally {
+      await Promise.all([probe.stop(), etcd.stop(), clients.go?.stop()]);
+    }
+  });
+}
+
+/** Writes all records. This is also the warm-up of the client for Node. */
+async function fillEtcd(etcd: EtcdCluster, { records }: ClusterWork, signal: AbortSignal) {
+  const { count } = records;
+  const shape = { count, records: count, order: 'sequential', writes: 0 } as const;
+  const { put } = etcd.operations(records, new Operations(seededRandom(), shape));
+  await drive(put, { inFlight: BUSY, count, signal });
+}
+
+async function basicRows(comparer: Comparer, work: ClusterWork, probe: Probe): Promise<Row[]> {
+  // As many bytes as a record of the log has. Nodes have to send and write at least that.
+  const payload = new Uint8Array(RECORD_BYTES).fill(1);
+  const limits: Record<keyof typeof DURABILITY, Operate> = {
+    put: () => probe.put(payload),
+    get: (at) => probe.get(work.key(at)),
   };
-  try {
-    components.progress('starting three nodes, and three bare processes');
-    await untilAborted(components.signal, start());
-    const bench = new ClusterBench(components, { client, probe, etcd }, operations);
-    const basic = await bench.rows();
-    const coordination = bench.coordination(cluster);
-    const more = await coordination.rows();
-    const rows = [...basic, ...more];
-    const targets = [...targetsOf(basic), ...(await coordination.targets(more))];
-    const title = `dle bench cluster: ${NODES} processes on 127.0.0.1; ${recordsInWords(RECORDS)}`;
-    const notes = [
-      ...NOTES,
-      ...COORDINATION_NOTES,
-      ...(etcd === undefined ? NO_ETCD_NOTES : ETCD_NOTES),
-    ];
-    const peer = etcd && 'etcd';
-    return { title, machine, rows, targets, peer, notes };
-  } finally {
-    await Promise.all([client.close(), cluster.destroy(), probe.stop(), etcd?.stop()]);
+  const rows: Row[] = [];
+  for (const kind of ['put', 'get'] as const) {
+    const plan = { operation: kind, etcd: kind, durability: DURABILITY[kind] };
+    for (const inFlight of IN_FLIGHT) {
+      // The warm-up of the nodes has had no gets.
+      const compileMs = kind === 'get' && inFlight === 1 ? WARM_UP_MS / 4 : 0;
+      const contest = { subject: work[kind], limit: limits[kind], compileMs };
+      rows.push(await comparer.row({ ...plan, inFlight, ...contest }));
+    }
   }
+  return rows;
 }
 
 function targetsOf(rows: readonly Row[]): Target[] {
-  const row = (kind: Kind, inFlight: number): Row =>
+  const row = (kind: string, inFlight: number): Row =>
     rows.find((one) => one.operation === kind && one.inFlight === inFlight)!;
-  const [one, many, reads] = [row('put', 1), row('put', 256), row('get', 256)];
-  const rate = many.measured.operationsPerSecond;
-  const ofLimit = rate / many.limit.operationsPerSecond;
-  const asLong = one.measured.medianMs / one.limit.medianMs;
-  const gets = reads.measured.operationsPerSecond;
+  const [put, puts, get, gets] = [row('put', 1), row('put', BUSY), row('get', 1), row('get', BUSY)];
+  const asLong = put.measured.medianMs / put.limit.medianMs;
+  const reads = gets.measured.operationsPerSecond;
   const targets = [
-    target('put, 256 in flight, relative to the limit', undefined, THROUGHPUT, ofLimit),
-    target('time of a single put relative to the limit', undefined, LATENCY, asLong),
-    target('linearizable get, 256 in flight', undefined, READS, gets),
+    target(
+      'put, 256 in flight, relative to the limit',
+      undefined,
+      atLeast(0.65, '×'),
+      ofLimit(puts),
+    ),
+    target('time of a single put relative to the limit', undefined, atMost(1.7, '×'), asLong),
+    target(
+      'time of a single linearizable get',
+      undefined,
+      atMost(0.15, 'ms'),
+      get.measured.medianMs,
+    ),
+    target('linearizable get, 256 in flight', undefined, atLeast(130_000, 'ops/s'), reads),
   ];
-  if (many.peer === undefined) return targets;
-  const times = rate / many.peer.operationsPerSecond;
+  if (puts.fastestPeer === undefined) return targets;
+  const times = puts.measured.operationsPerSecond / puts.fastestPeer.operationsPerSecond;
+  const what = 'put, 256 in flight, relative to etcd with its Go client';
+  return [...targets, target(what, undefined, atLeast(12, '×'), times)];
+}
+
+function plotsOf(basic: readonly Row[], more: readonly Row[]): Plot[] {
+  const limit = 'limit (no consensus)';
+  const of = (kind: string): Row[] => basic.filter(({ operation }) => operation === kind);
   return [
-    ...targets,
-    target('put, 256 in flight, relative to etcd', undefined, RELATIVE_TO_ETCD, times),
+    ...byCallers('replicated puts', of('put'), limit),
+    ...byCallers('linearizable gets', of('get'), limit),
+    ...more.map((row) => {
+      const operation = row.operation.replace('  the same', 'put ifRevision');
+      const plain = row.inFlight === 1 ? undefined : 'limit: a plain put of dle';
+      return rowBars({ ...row, operation }, plain);
+    }),
   ];
 }
 
-interface Contestants {
-  readonly client: Client;
-  readonly probe: Probe;
-  readonly etcd: EtcdCluster | undefined;
-}
-
-class ClusterBench {
-  readonly #components: BenchComponents;
-  readonly #client: Client;
-  readonly #probe: Probe;
-  readonly #etcd: EtcdCluster | undefined;
-  readonly #records = new Records(seededRandom(), RECORDS);
-  readonly #operations: Operations;
-
-  constructor(components: BenchComponents, { client, probe, etcd }: Contestants, count: number) {
-    this.#components = components;
-    this.#client = client;
-    this.#probe = probe;
-    this.#etcd = etcd;
-    const shape = { count, records: RECORDS, order: 'uniform', writes: 0 } as const;
-    this.#operations = new Operations(seededRandom(), shape);
+function etcdNotes({ node, go }: EtcdClients): string[] {
+  if (node === undefined)
+    return ['etcd is LEFT OUT. To compare, install it (Debian: etcd-server).'];
+  const nodes = 'etcd: three processes with default options. Its clients call the leader.';
+  const fromNode = 'etcd Node: the client etcd3 in this process, which is slower than etcd itself.';
+  if (go !== undefined) {
+    return [nodes, 'etcd Go: a Go program with the client of etcd, its fastest.', fromNode];
   }
-
-  async rows(): Promise<Row[]> {
-    const { progress, signal } = this.#components;
-    progress('filling the cluster');
-    const put: Operate = (at) => this.#client.put(this.#records.key(at), this.#records.value(at));
-    await drive(put, { inFlight: FILL_IN_FLIGHT, count: RECORDS, signal });
-    const etcd = this.#etcd;
-    if (etcd !== undefined) {
-      const fill: Operate = (at) => etcd.put(this.#records.key(at), this.#records.value(at));
-      await drive(fill, { inFlight: FILL_IN_FLIGHT, count: RECORDS, signal });
-    }
-    await this.#warmUp();
-    const rows: Row[] = [];
-    for (const kind of ['put', 'get'] as const) {
-      for (const inFlight of IN_FLIGHT) rows.push(await this.#row(kind, inFlight));
-    }
-    return rows;
-  }
-
-  /** Creates the measurements of coordination on the same cluster, after its warm-up. */
-  coordination(cluster: ProcessCluster): CoordinationBench {
-    const { count } = this.#operations;
-    const parts = {
-      cluster,
-      client: this.#client,
-      etcd: this.#etcd,
-      records: this.#records,
-      count,
-    };
-    return new CoordinationBench(this.#components, parts);
-  }
-
-  /**
-   * Warms up one subject after the other, until each is as fast as a server that has run for long.
-   */
-  async #warmUp(): Promise<void> {
-    const { progress, signal } = this.#components;
-    const { count } = this.#operations;
-    progress('warming up');
-    for (const put of [this.#put(), this.#etcd && this.#etcdDoes('put', this.#etcd)]) {
-      if (put === undefined) continue;
-      const end = performance.now() + WARM_UP_TIME_MS;
-      for (let round = 0; round < MOST_WARM_UP_ROUNDS; round++) {
-        const maxMs = end - performance.now();
-        if (maxMs > 0) await drive(put, { inFlight: FILL_IN_FLIGHT, count, maxMs, signal });
-      }
-    }
-  }
-
-  async #row(kind: Kind, inFlight: number): Promise<Row> {
-    const { signal } = this.#components;
-    const { count } = this.#operations;
-    const timed =
-      (operate: Operate) =>
-      (maxMs: number): Promise<Round> =>
-        drive(operate, { inFlight, count, maxMs, signal });
-    const outcome = await inTurns(this.#components, {
-      name: `${kind}, ${inFlight} in flight`,
-      subject: timed(kind === 'put' ? this.#put() : this.#get()),
-      limit: timed(kind === 'put' ? this.#bareSend() : this.#bareEcho()),
-      peer: this.#etcd && timed(this.#etcdDoes(kind, this.#etcd)),
-      warmUp: WARM_UP_MS,
-      round: ROUND_MS,
-      rounds: ROUNDS,
-    });
-    const durability = DURABILITY[kind];
-    return { operation: kind, inFlight, durability, ...summarizeOutcome(outcome) };
-  }
-
-  #put(): Operate {
-    return (at) => {
-      const record = this.#operations.record(at);
-      return this.#client.put(this.#records.key(record), this.#records.value(at));
-    };
-  }
-
-  #get(): Operate {
-    return async (at) => {
-      const value = await this.#client.get(this.#records.key(this.#operations.record(at)));
-      if (value === undefined) throw new Error('a record is missing in the cluster');
-    };
-  }
-
-  #etcdDoes(kind: Kind, etcd: EtcdCluster): Operate {
-    const key = (at: number): Uint8Array => this.#records.key(this.#operations.record(at));
-    if (kind === 'put') return (at) => etcd.put(key(at), this.#records.value(at));
-    return async (at) => {
-      if ((await etcd.get(key(at))) === undefined) throw new Error('a record is missing in etcd');
-    };
-  }
-
-  /** Sends as many bytes as a record of the log has. Nodes have to send and write at least that. */
-  #bareSend(): Operate {
-    const payload = new Uint8Array(RECORD_BYTES).fill(1);
-    return () => this.#probe.put(payload);
-  }
-
-  #bareEcho(): Operate {
-    return (at) => this.#probe.get(this.#records.key(this.#operations.record(at)));
-  }
+  return [
+    nodes,
+    fromNode,
+    'The Go client of etcd, which is about three times as fast, is LEFT OUT. To measure it, install',
+    'the Debian packages golang-go and golang-etcd-server-dev.',
+  ];
 }

@@ -1,23 +1,33 @@
 import { accessSync, constants } from 'node:fs';
 import { dirname } from 'node:path';
 import yargs from 'yargs';
+import { BENCH_NAMES, type BenchName, DEFAULTS, isBenchName, type Settings } from './benches.js';
 import { fromWhereTyped } from './data-directory.js';
-import { WORKLOAD_NAMES, type WorkloadName } from './storage/workloads.js';
+import { WORKLOAD_NAMES } from './storage/workloads.js';
 
 const WIDTH = 100;
-const DEFAULT_OPERATIONS = 100_000;
 /** With fewer operations, a round of mixed operations may have none of one kind. */
 const MIN_OPERATIONS = 100;
 /** The keys of more operations would fill the memory. */
 const MAX_OPERATIONS = 5_000_000;
-
-const DEFAULT_SIZES: readonly number[] = [1_000_000, 10_000_000];
 /** With fewer keys, one batch would contain most of them. */
 const MIN_KEYS = 2_000;
-/** A `Map` cannot have more entries. */
+/** A `Map`, which `bench storage` measures, cannot have more entries. */
 const MAX_KEYS = 16_000_000;
-const DEFAULT_ROUNDS = 5;
-const MAX_ROUNDS = 100;
+const MAX_GROWTH_KEYS = 200_000_000;
+const DEFAULT_MINUTES = 18;
+
+/** The options of each command, besides those for its outputs. */
+const OPTIONS: Readonly<Record<BenchName | 'all', readonly string[]>> = {
+  store: ['ops'],
+  cluster: ['ops', 'rounds', 'round-ms'],
+  latency: ['ops', 'rounds', 'round-ms', 'kills'],
+  storage: ['keys', 'rounds', 'only'],
+  growth: ['keys'],
+  redis: ['ops', 'rounds'],
+  operations: ['ops'],
+  all: ['ops', 'keys', 'rounds', 'round-ms', 'kills', 'only', 'minutes'],
+};
 
 /** The command line is not valid. */
 export class UsageError extends Error {
@@ -25,109 +35,104 @@ export class UsageError extends Error {
 }
 
 interface Outputs {
-  /** Absolute path of the JSON report, if requested. */
+  /** Absolute paths of the reports that are requested. */
   readonly jsonFile: string | undefined;
+  readonly htmlFile: string | undefined;
   /** Parent directory for the data of the run. Default: see `withDataDirectory`. */
   readonly dataDirectory: string | undefined;
 }
 
+export interface All {
+  readonly benches: readonly BenchName[];
+  /** The settings that the command line names. */
+  readonly given: Partial<Settings>;
+  /** Time limit of the whole run. */
+  readonly minutes: number;
+}
+
 export type Command = Outputs &
-  (
-    | { readonly bench: OperationBench; readonly operations: number }
-    | {
-        readonly bench: 'storage';
-        /** Numbers of keys in ascending order. */
-        readonly sizes: readonly number[];
-        readonly rounds: number;
-        readonly workloads: readonly WorkloadName[];
-      }
-  );
+  (({ readonly bench: BenchName } & Settings) | ({ readonly bench: 'all' } & All));
 
 /** Parses the arguments. Returns undefined after printing the help text. */
 export async function parseCommandLine(words: readonly string[]): Promise<Command | undefined> {
   const flags = await commandLine(words).parseAsync();
   if (flags.help === true) return undefined;
-  const [bench = 'store', ...others] = flags._;
-  const outputs = { jsonFile: flags.json, dataDirectory: flags['data-dir'] };
-  const { ops, keys, rounds, only } = flags;
-  if (others.length === 0 && bench === 'storage') {
-    refuse({ ops }, 'storage');
-    return {
-      bench,
-      sizes: keys ?? DEFAULT_SIZES,
-      rounds: rounds ?? DEFAULT_ROUNDS,
-      workloads: only ?? WORKLOAD_NAMES,
-      ...outputs,
-    };
+  const bench = flags._.join(' ') || 'store';
+  if (bench !== 'all' && !isBenchName(bench)) throw new UsageError(`unknown benchmark: ${bench}`);
+  for (const name of OPTIONS.all) {
+    if (flags[name] === undefined || OPTIONS[bench].includes(name)) continue;
+    throw new UsageError(`--${name} is not an option of bench ${bench}`);
   }
-  if (others.length === 0 && isOperationBench(bench)) {
-    refuse({ keys, rounds, only }, bench);
-    return { bench, operations: ops ?? DEFAULT_OPERATIONS, ...outputs };
+  const outputs = { jsonFile: flags.json, htmlFile: flags.html, dataDirectory: flags['data-dir'] };
+  const { ops: operations, keys, rounds, 'round-ms': roundMs, kills, only } = flags;
+  const sizes = keys === undefined ? undefined : parseSizes(keys, bench);
+  const named = Object.entries({ operations, sizes, rounds, roundMs, kills });
+  const given = Object.fromEntries(named.filter(([, value]) => value !== undefined));
+  if (bench === 'all') {
+    const minutes = flags.minutes ?? DEFAULT_MINUTES;
+    return { bench, benches: choose(BENCH_NAMES, only, 'benchmark'), given, minutes, ...outputs };
   }
-  throw new UsageError(`unknown benchmark: ${flags._.join(' ')}`);
-}
-
-type OperationBench = 'store' | 'cluster' | 'operations' | 'redis';
-
-function isOperationBench(name: string | number): name is OperationBench {
-  return ['store', 'cluster', 'operations', 'redis'].includes(`${name}`);
-}
-
-function refuse(flags: Readonly<Record<string, unknown>>, bench: string): void {
-  for (const [name, value] of Object.entries(flags)) {
-    if (value !== undefined) throw new UsageError(`--${name} is not an option of bench ${bench}`);
-  }
+  const workloads = choose(WORKLOAD_NAMES, only, 'workload');
+  return { bench, ...DEFAULTS[bench], ...given, workloads, ...outputs };
 }
 
 function commandLine(words: readonly string[]) {
   return yargs([...words])
     .scriptName('bench')
-    .usage('$0 [cluster | operations | redis | storage] [options]\n\nMeasures dle on this machine.')
+    .usage('$0 [benchmark] [options]\n\nMeasures dle on this machine.')
     .parserConfiguration({ 'duplicate-arguments-array': false, 'boolean-negation': false })
     .command('$0', 'reads, batched writes and both mixed: one store in this process')
     .command(
       'cluster',
       'replicated puts and linearizable gets: three nodes, each in its own process',
     )
+    .command('latency', 'latency at fixed rates, and leaders killed under load: three nodes')
     .command('operations', 'TLS, restarts, and simultaneous reconnects of all clients: three nodes')
     .command('redis', 'the port for Redis clients compared to redis-server, with redis-benchmark')
     .command('storage', 'the store compared to lmdb, classic-level, a Map and plain files')
+    .command('growth', 'time, memory and stalls with up to 50 million keys: a store and a cluster')
+    .command('all', 'all of them, with shorter rounds and fewer sizes')
     .options({
       ops: {
-        string: true,
-        requiresArg: true,
-        coerce: parseOperations,
+        ...whole('--ops', MIN_OPERATIONS, MAX_OPERATIONS),
         describe:
           'operations in each round; rounds of a cluster also have a time limit ' +
-          `[default: ${DEFAULT_OPERATIONS}]`,
+          `[default: ${DEFAULTS.store.operations}]`,
       },
       keys: {
-        string: true,
-        requiresArg: true,
-        coerce: parseSizes,
-        describe: `storage: numbers of records, separated by commas [default: ${DEFAULT_SIZES}]`,
+        ...TEXT,
+        describe:
+          'storage, growth: numbers of records, separated by commas ' +
+          `[default: ${DEFAULTS.storage.sizes}; growth: ${DEFAULTS.growth.sizes}]`,
       },
       rounds: {
-        string: true,
-        requiresArg: true,
-        coerce: parseRounds,
-        describe: `storage: rounds of each workload [default: ${DEFAULT_ROUNDS}]`,
+        ...whole('--rounds', 1, 100),
+        describe:
+          'rounds of each measurement ' +
+          `[default: storage, redis: ${DEFAULTS.storage.rounds}; cluster, latency: ${DEFAULTS.cluster.rounds}]`,
+      },
+      'round-ms': {
+        ...whole('--round-ms', 50, 10_000),
+        describe: `cluster, latency: duration of a round [default: ${DEFAULTS.cluster.roundMs}]`,
+      },
+      kills: {
+        ...whole('--kills', 1, 1_000),
+        describe: `latency: how often the leader is killed [default: ${DEFAULTS.latency.kills}]`,
       },
       only: {
-        string: true,
-        requiresArg: true,
-        coerce: parseWorkloads,
-        describe: `storage: only these workloads, separated by commas: ${WORKLOAD_NAMES.join(', ')}`,
+        ...TEXT,
+        describe:
+          `storage: only these workloads, separated by commas: ${WORKLOAD_NAMES.join(', ')}; ` +
+          `all: only these benchmarks: ${BENCH_NAMES.join(', ')}`,
       },
-      json: {
-        string: true,
-        requiresArg: true,
-        coerce: parseJsonFile,
-        describe: 'also write the figures to this file',
+      minutes: {
+        ...whole('--minutes', 1, 1_000),
+        describe: `all: time limit; what is not done by then is left out [default: ${DEFAULT_MINUTES}]`,
       },
+      json: { ...outputFile('--json'), describe: 'also write the figures to this file' },
+      html: { ...outputFile('--html'), describe: 'also write a page with plots to this file' },
       'data-dir': {
-        string: true,
-        requiresArg: true,
+        ...TEXT,
         describe:
           'directory for the data of the run [default: that of the system for temporary files]',
       },
@@ -143,25 +148,32 @@ function commandLine(words: readonly string[]) {
     });
 }
 
-function parseOperations(text: string): number {
-  return parseWhole('--ops', text, MIN_OPERATIONS, MAX_OPERATIONS);
+const TEXT = { string: true, requiresArg: true } as const;
+
+function whole(flag: string, least: number, most: number) {
+  return { ...TEXT, coerce: (text: string) => parseWhole(flag, text, least, most) };
 }
 
-function parseSizes(text: string): number[] {
-  const sizes = text.split(',').map((one) => parseWhole('--keys', one, MIN_KEYS, MAX_KEYS));
+function outputFile(flag: string) {
+  return { ...TEXT, coerce: (path: string) => parseFile(flag, path) };
+}
+
+function parseSizes(text: string, bench: string): number[] {
+  const most = bench === 'growth' ? MAX_GROWTH_KEYS : MAX_KEYS;
+  const sizes = text.split(',').map((one) => parseWhole('--keys', one, MIN_KEYS, most));
   return [...new Set(sizes)].sort((left, right) => left - right);
 }
 
-function parseRounds(text: string): number {
-  return parseWhole('--rounds', text, 1, MAX_ROUNDS);
-}
-
-/** Returns the workloads in the order of measurement, not in the order of the argument. */
-function parseWorkloads(text: string): WorkloadName[] {
-  const named = text.split(',');
-  const unknown = named.find((one) => !(WORKLOAD_NAMES as readonly string[]).includes(one));
-  if (unknown !== undefined) throw new UsageError(`--only: unknown workload ${unknown}`);
-  return WORKLOAD_NAMES.filter((name) => named.includes(name));
+/** Returns the names of `--only` in the order of measurement, not in the order of the argument. */
+function choose<Name extends string>(
+  all: readonly Name[],
+  only: string | undefined,
+  what: string,
+): Name[] {
+  const named: readonly string[] = only?.split(',') ?? all;
+  const unknown = named.find((one) => !all.includes(one as Name));
+  if (unknown !== undefined) throw new UsageError(`--only: unknown ${what} ${unknown}`);
+  return all.filter((name) => named.includes(name));
 }
 
 function parseWhole(flag: string, text: string, least: number, most: number): number {
@@ -171,12 +183,12 @@ function parseWhole(flag: string, text: string, least: number, most: number): nu
 }
 
 /** Checks the path now, and not after all measurements. */
-function parseJsonFile(path: string): string {
+function parseFile(flag: string, path: string): string {
   const file = fromWhereTyped(path);
   try {
     accessSync(dirname(file), constants.W_OK);
   } catch {
-    throw new UsageError(`--json: cannot write into ${dirname(file)}`);
+    throw new UsageError(`${flag}: cannot write into ${dirname(file)}`);
   }
   return file;
 }

@@ -2,37 +2,36 @@ import { readFileSync } from 'node:fs';
 import type { Client } from '@dle/client';
 import { toBytes, untilAborted } from '@dle/common';
 import { ProcessCluster } from '@dle/server/testing';
-import { drive, type Operate, type Round } from './drive.js';
-import type { EtcdCluster } from './etcd-cluster.js';
-import { type BenchComponents, inTurns, summarizeOutcome } from './in-turns.js';
+import { atRate } from './at-rate.js';
+import type { Comparer } from './comparer.js';
+import type { Operate } from './drive.js';
+import type { BenchComponents } from './in-turns.js';
 import { breathe } from './interruption.js';
-import type { Row } from './report.js';
+import { ofLimit, type Row } from './rows.js';
 import { median } from './summary.js';
-import { type Bound, type Target, target } from './targets.js';
-import { keyText, type Records } from './workload.js';
+import { atLeast, atMost, type Bound, below, type Target, target } from './targets.js';
+import { keyText, RANGE, type Records } from './workload.js';
 
 const IN_FLIGHT = 256;
-const ROUNDS = 3;
-const ROUND_MS = 1_200;
 /** Time until the runtime has compiled the code that only these calls use. */
 const WARM_UP_MS = 4_000;
-const RANGE = 1_000;
 const COUNTER = 'bench/counter';
 
 const CHANGES_PER_SECOND = 10_000;
 const WATCHERS = 10;
-const WATCHED_MS = 3_000;
+/** Duration of the changes in rounds, and of their first part, which is not counted. */
+const WATCHED_ROUNDS = 6;
+const UNCOUNTED_ROUNDS = 2;
 const HAND_OVERS = 200;
 /** Number of idle watches, and of idle sessions. */
 const IDLE = 10_000;
-const IDLE_MS = 10_000;
+/** The time for which they are idle, in rounds. */
+const IDLE_ROUNDS = 8;
 const OPENED_AT_ONCE = 500;
 
 const BYTES_PER_MB = 1e6;
 /** Times in /proc are in hundredths of a second. */
 const MS_PER_TICK = 10;
-
-const atLeast = (value: number): Bound => ({ relation: '≥', value, unit: '×' });
 
 /** Explains the columns of these rows. */
 export const COORDINATION_NOTES: readonly string[] = [
@@ -43,10 +42,9 @@ export const COORDINATION_NOTES: readonly string[] = [
 export interface CoordinationParts {
   readonly cluster: ProcessCluster;
   readonly client: Client;
-  readonly etcd: EtcdCluster | undefined;
+  readonly comparer: Comparer;
   readonly records: Records;
-  /** Most operations in a round. */
-  readonly count: number;
+  readonly roundMs: number;
 }
 
 /** Measures conditional writes, counters, ranges, watches and locks. */
@@ -60,93 +58,52 @@ export class CoordinationBench {
   }
 
   async rows(): Promise<Row[]> {
-    const { client, etcd, records } = this.#parts;
+    const { client, comparer, records } = this.#parts;
     const plain: Operate = (at) => client.put(key(records, at), records.value(at));
+    const writes = { inFlight: IN_FLIGHT, limit: plain, compileMs: WARM_UP_MS };
     const counted = 'flushed to the device by a majority, once';
     return [
-      await this.#row('put ifRevision', IN_FLIGHT, {
+      await comparer.row({
+        operation: 'put ifRevision',
         durability: 'flushed to the device by a majority, in groups',
         subject: this.#conditional({}),
-        limit: plain,
-        peer: etcd && this.#etcdConditional(etcd),
+        etcd: 'put-if',
+        ...writes,
       }),
-      await this.#row('  the same, exactlyOnce', IN_FLIGHT, {
+      await comparer.row({
+        operation: '  the same, exactlyOnce',
         durability: counted,
         subject: this.#conditional({ exactlyOnce: true }),
-        limit: plain,
+        ...writes,
       }),
-      await this.#row('increment of one key', IN_FLIGHT, {
+      await comparer.row({
+        operation: 'increment of one key',
         durability: counted,
         subject: () => client.increment(COUNTER),
-        limit: plain,
-        peer: etcd && ((at) => etcd.transact(records.key(0), records.value(at))),
+        etcd: 'transact',
+        ...writes,
       }),
-      await this.#row(`range of ${RANGE.toLocaleString('en-US')}`, 1, {
+      await comparer.row({
+        operation: `range of ${RANGE.toLocaleString('en-US')}`,
+        inFlight: 1,
         durability: 'linearizable: reads what a majority has flushed',
         subject: () => this.#range(),
         limit: (at) => client.get(key(records, at)),
-        peer: etcd && (() => etcd.range('key-', RANGE)),
+        etcd: 'range',
+        compileMs: WARM_UP_MS,
       }),
     ];
   }
 
-  /** Compares `rows`, and measures the targets that are not rates. */
-  async targets(rows: readonly Row[]): Promise<Target[]> {
-    const [conditional, once, counter, range] = rows as [Row, Row, Row, Row];
-    const ofPut = ({ measured, limit }: Row): number =>
-      measured.operationsPerSecond / limit.operationsPerSecond;
-    const relativeToEtcd = ({ measured, peer }: Row): number | undefined =>
-      peer && measured.operationsPerSecond / peer.operationsPerSecond;
-    const ratios: [string, Bound, number | undefined][] = [
-      ['put ifRevision relative to a plain put', atLeast(0.7), ofPut(conditional)],
-      ['the same, exactlyOnce, relative to a plain put', atLeast(0.5), ofPut(once)],
-    ];
-    if (this.#parts.etcd !== undefined) {
-      ratios.push(
-        ['put ifRevision relative to etcd', atLeast(15), relativeToEtcd(conditional)],
-        [
-          'increment of one key relative to a transaction of etcd',
-          atLeast(10),
-          relativeToEtcd(counter),
-        ],
-        [`range of ${RANGE} relative to etcd`, atLeast(5), relativeToEtcd(range)],
-      );
-    }
+  targetsOf(rows: readonly Row[]): Target[] {
+    const [conditional, once, , range] = rows as [Row, Row, Row, Row];
+    const ofPut = (what: string, least: number, row: Row): Target =>
+      target(`${what} relative to a plain put`, undefined, atLeast(least, '×'), ofLimit(row));
     return [
-      ...ratios.map(([what, bound, ratio]) => target(what, undefined, bound, ratio)),
-      await this.#delivery(),
-      await this.#handOver(),
-      ...(await this.#idle()),
+      ofPut('put ifRevision', 0.8, conditional),
+      ofPut('the same, exactlyOnce,', 0.6, once),
+      target(`median of a ${range.operation}`, undefined, atMost(1, 'ms'), range.measured.medianMs),
     ];
-  }
-
-  async #row(
-    operation: string,
-    inFlight: number,
-    comparison: {
-      readonly durability: string;
-      readonly subject: Operate;
-      readonly limit: Operate;
-      readonly peer?: Operate | undefined;
-    },
-  ): Promise<Row> {
-    const { signal } = this.#components;
-    const { count } = this.#parts;
-    const timed =
-      (operate: Operate) =>
-      (maxMs: number): Promise<Round> =>
-        drive(operate, { inFlight, count, maxMs, signal });
-    const outcome = await inTurns(this.#components, {
-      name: operation.trim(),
-      subject: timed(comparison.subject),
-      limit: timed(comparison.limit),
-      peer: comparison.peer && timed(comparison.peer),
-      warmUp: WARM_UP_MS,
-      round: ROUND_MS,
-      rounds: ROUNDS,
-    });
-    const { durability } = comparison;
-    return { operation, inFlight, durability, ...summarizeOutcome(outcome) };
   }
 
   /** Puts with the present revision as condition. Concurrent puts have different keys. */
@@ -167,16 +124,6 @@ export class CoordinationBench {
     };
   }
 
-  #etcdConditional(etcd: EtcdCluster): Operate {
-    const { records } = this.#parts;
-    const revisions = new Map<number, string>();
-    return async (at) => {
-      const record = at % records.count;
-      const revision = revisions.get(record);
-      revisions.set(record, await etcd.putIf(records.key(record), records.value(at), revision));
-    };
-  }
-
   async #range(): Promise<void> {
     let count = 0;
     for await (const _ of this.#parts.client.range({ prefix: 'key-' }, { limit: RANGE })) count++;
@@ -187,51 +134,46 @@ export class CoordinationBench {
    * Measures the time from the acknowledgement of a change until the last of several watchers gets
    * it.
    */
-  async #delivery(): Promise<Target> {
-    this.#components.progress('watches');
-    const { cluster, client, records } = this.#parts;
+  async delivery(): Promise<Target> {
+    const { cluster, client, records, roundMs } = this.#parts;
+    const uncounted = (UNCOUNTED_ROUNDS * roundMs * CHANGES_PER_SECOND) / 1_000;
     const acknowledged = new Map<number, number>();
     const delivered = new Map<number, number>();
-    const stop = new AbortController();
+    const { signal } = this.#components;
+    const { index: after } = await client.put('watched/first', '');
     const watchers = Array.from({ length: WATCHERS }, () => cluster.client());
-    const work = watchers.map(async (watcher) => {
-      const options = { signal: stop.signal };
-      for await (const { changes } of watcher.watch({ prefix: 'watched/' }, options)) {
+    const watch = async (watcher: Client): Promise<void> => {
+      for await (const { changes } of watcher.watch({ prefix: 'watched/' }, { after })) {
         const now = performance.now();
         for (const { revision } of changes) delivered.set(revision, now);
+        if (changes.at(-1)?.type === 'del') return;
       }
-    });
-    const ended = Promise.allSettled(work);
-    const began = performance.now();
-    const puts: Promise<void>[] = [];
-    for (let now = began; now - began < WATCHED_MS; now = performance.now()) {
-      await breathe(this.#components.signal);
-      const due = ((now - began) / 1_000) * CHANGES_PER_SECOND;
-      while (puts.length < due) {
-        const at = puts.length;
-        const put = client.put(`watched/${at % 1_000}`, records.value(at)).then(({ index }) => {
-          acknowledged.set(index, performance.now());
-        });
-        puts.push(put);
-      }
+    };
+    const put: Operate = async (at) => {
+      const { index } = await client.put(`watched/${at % 1_000}`, records.value(at));
+      if (at >= uncounted) acknowledged.set(index, performance.now());
+    };
+    const change = async (): Promise<void> => {
+      const isOver = (ms: number): boolean => ms >= WATCHED_ROUNDS * roundMs;
+      const { failure } = await atRate(put, { rate: CHANGES_PER_SECOND, isOver, signal });
+      if (failure !== undefined) throw failure;
+      await client.del('watched/first');
+    };
+    try {
+      await untilAborted(signal, Promise.all([...watchers.map(watch), change()]));
+    } finally {
+      await Promise.all(watchers.map((watcher) => watcher.close()));
     }
-    await Promise.all(puts);
-    await client.put('watched/last', 'x');
-    await new Promise((resolve) => setTimeout(resolve, 200));
-    stop.abort();
-    await ended;
-    await Promise.all(watchers.map((watcher) => watcher.close()));
     const latencies = [...acknowledged].map(([revision, at]) =>
       Math.max(0, (delivered.get(revision) ?? Number.POSITIVE_INFINITY) - at),
     );
     const p99 = latencies.sort((one, other) => one - other)[Math.floor(latencies.length * 0.99)];
     const what = `commit to delivery, p99, ${CHANGES_PER_SECOND} changes/s to ${WATCHERS} watchers`;
-    return target(what, undefined, { relation: '<', value: 10, unit: 'ms' }, p99);
+    return target(what, undefined, below(10, 'ms'), p99);
   }
 
   /** Measures the time from the release of a lock until the next waiting client has it. */
-  async #handOver(): Promise<Target> {
-    this.#components.progress('locks');
+  async handOver(): Promise<Target> {
     const { cluster, client, records } = this.#parts;
     const [one, other] = [cluster.client(), cluster.client()];
     const handOvers: number[] = [];
@@ -258,8 +200,7 @@ export class CoordinationBench {
   }
 
   /** Measures the cost of idle watches and sessions for each node. */
-  async #idle(): Promise<Target[]> {
-    this.#components.progress('idle watches and sessions');
+  async idle(): Promise<Target[]> {
     // Use new nodes, because the others have free memory from the previous measurements.
     const cluster = await ProcessCluster.create();
     try {
@@ -273,6 +214,7 @@ export class CoordinationBench {
 
   async #idleAt(cluster: ProcessCluster): Promise<Target[]> {
     const client = cluster.client();
+    const idleMs = IDLE_ROUNDS * this.#parts.roundMs;
     const before = cluster.servers.map(({ pid }) => usageOf(pid));
     const stop = new AbortController();
     const watches: Promise<unknown>[] = [];
@@ -290,7 +232,7 @@ export class CoordinationBench {
       }
     }
     const begun = cluster.servers.map(({ pid }) => usageOf(pid));
-    await new Promise((resolve) => setTimeout(resolve, IDLE_MS));
+    await new Promise((resolve) => setTimeout(resolve, idleMs));
     const after = cluster.servers.map(({ pid }) => usageOf(pid));
     stop.abort();
     await Promise.all(watches);
@@ -306,7 +248,7 @@ export class CoordinationBench {
     });
     const share = most((node) => {
       const [then, now] = [begun[node], after[node]];
-      return then && now && ((now.cpuMs - then.cpuMs) / IDLE_MS) * 100;
+      return then && now && ((now.cpuMs - then.cpuMs) / idleMs) * 100;
     });
     const what = `${IDLE.toLocaleString('en-US')} idle watches and sessions`;
     return [

@@ -51,10 +51,3 @@ export async function drive(operate: Operate, options: DriveOptions): Promise<Ro
   }
   return { elapsedMs: performance.now() - began, latenciesMs: latenciesMs.subarray(0, next) };
 }
-
-/** Runs synchronous operations without reading the clock between them. Returns milliseconds. */
-export function race(operate: Operate, count: number): number {
-  const began = performance.now();
-  for (let at = 0; at < count; at++) operate(at);
-  return performance.now() - began;
-}

@@ -1,25 +1,30 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { existsSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
+import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { freePorts } from '@dle/server/testing';
-import { Etcd3 } from 'etcd3';
+import { Etcd3, Range } from 'etcd3';
+import type { Operate } from './drive.js';
+import { isInstalled, kill } from './programs.js';
+import { keyText, type Operations, RANGE, type Records } from './workload.js';
 
 const NODES = 3;
 const PROGRAM = 'etcd';
 const POLL_MS = 50;
 const START_MS = 20_000;
 
-/** Three `etcd` processes with default options, and a client. */
+/** `etcd-load/main.go` has the same operations. */
+export type EtcdOperation = 'put' | 'get' | 'put-if' | 'transact' | 'range';
+
+/** Three `etcd` processes with default options, and the client for Node. */
 export class EtcdCluster {
   readonly #directory: string;
   readonly #processes: ChildProcess[] = [];
   #client: Etcd3 | undefined;
+  #isStopped = false;
 
   /** Whether `etcd` is installed. */
   static get isInstalled(): boolean {
-    const path = (process.env.PATH ?? '').split(delimiter);
-    return path.some((directory) => existsSync(join(directory, PROGRAM)));
+    return isInstalled(PROGRAM);
   }
 
   /** The processes store their data in `directory`. */
@@ -27,9 +32,13 @@ export class EtcdCluster {
     this.#directory = directory;
   }
 
-  /** Resolves when a leader is elected. */
-  async start(): Promise<void> {
+  /**
+   * Resolves with the address of the leader. Clients use it alone, as that of dle does, because a
+   * follower would have to forward their calls.
+   */
+  async start(): Promise<string> {
     const ports = await freePorts(2 * NODES);
+    if (this.#isStopped) throw new Error('etcd is stopped');
     const nodes = Array.from({ length: NODES }, (_, at) => ({
       name: `etcd-${at}`,
       client: `http://127.0.0.1:${ports[2 * at]}`,
@@ -49,71 +58,63 @@ export class EtcdCluster {
       const words = Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);
       this.#processes.push(spawn(PROGRAM, words, { stdio: 'ignore' }));
     }
-    this.#client = new Etcd3({ hosts: nodes.map(({ client }) => client) });
-    await this.#answers();
+    const leader = await leaderOf(nodes.map(({ client }) => client));
+    this.#client = new Etcd3({ hosts: leader });
+    return leader;
   }
 
-  /** Resolves when a majority has flushed the entry. */
-  async put(key: Uint8Array, value: Uint8Array): Promise<void> {
-    await this.#client!.put(Buffer.from(key)).value(Buffer.from(value));
-  }
-
-  /** A linearizable read, the default of etcd. */
-  async get(key: Uint8Array): Promise<Uint8Array | undefined> {
-    return (await this.#client!.get(Buffer.from(key)).buffer()) ?? undefined;
-  }
-
-  /**
-   * Puts the value if the key has this revision, or if it exists when `revision` is undefined.
-   * Resolves with the new revision.
-   */
-  async putIf(key: Uint8Array, value: Uint8Array, revision: string | undefined): Promise<string> {
+  /** Writes resolve when a majority has flushed them. Reads are linearizable, as by default. */
+  operations(records: Records, order: Operations): Record<EtcdOperation, Operate> {
     const client = this.#client!;
-    const condition =
-      revision === undefined
-        ? client.if(Buffer.from(key), 'Version', '>', 0)
-        : client.if(Buffer.from(key), 'Mod', '==', revision);
-    const put = client.put(Buffer.from(key)).value(Buffer.from(value));
-    const { succeeded, header } = await condition.then(put).commit();
-    if (!succeeded) throw new Error('the revision of a key has changed in etcd');
-    return header.revision;
-  }
-
-  /** A transaction that always writes. A counter would also have retries. */
-  async transact(key: Uint8Array, value: Uint8Array): Promise<void> {
-    await this.putIf(key, value, undefined);
-  }
-
-  /** Reads the first `limit` entries of a prefix. */
-  async range(prefix: string, limit: number): Promise<void> {
-    const found = await this.#client!.getAll().prefix(prefix).limit(limit).buffers();
-    if (Object.keys(found).length !== limit) throw new Error('a range of etcd is cut off');
+    const keys = Array.from({ length: records.count }, (_, at) => Buffer.from(records.key(at)));
+    const put = (key: Buffer | string, at: number) =>
+      client.put(key).value(Buffer.from(records.value(at)));
+    const putIf = async (condition: ReturnType<Etcd3['if']>, key: Buffer | string, at: number) => {
+      const { succeeded, header } = await condition.then(put(key, at)).commit();
+      if (!succeeded) throw new Error('the condition of a transaction of etcd is not met');
+      return header.revision;
+    };
+    const revisions = keys.map(() => '0');
+    return {
+      put: (at) => put(keys[order.record(at)]!, at).exec(),
+      get: async (at) => {
+        const value = await client.get(keys[order.record(at)]!).buffer();
+        if (value === null) throw new Error('a record is missing in etcd');
+      },
+      'put-if': async (at) => {
+        const record = at % keys.length;
+        const key = `node/${keyText(record)}`;
+        revisions[record] = await putIf(client.if(key, 'Mod', '==', revisions[record]!), key, at);
+      },
+      // This transaction always writes. A counter would also have retries.
+      transact: (at) => putIf(client.if(keys[0]!, 'Version', '>', 0), keys[0]!, at),
+      // With a prefix and a limit, etcd would count all keys of the prefix.
+      range: async () => {
+        const { kvs } = await client.getAll().inRange(new Range(keys[0]!, keys[RANGE]!)).exec();
+        if (kvs.length !== RANGE) throw new Error('a range of etcd is cut off');
+      },
+    };
   }
 
   /** Kills the processes. Resolves when they have ended. */
   async stop(): Promise<void> {
+    this.#isStopped = true;
     this.#client?.close();
-    await Promise.all(
-      this.#processes.map((child) => {
-        if (child.exitCode !== null || child.signalCode !== null) return undefined;
-        const gone = new Promise((resolve) => child.once('close', resolve));
-        child.kill('SIGKILL');
-        return gone;
-      }),
-    );
+    await Promise.all(this.#processes.map(kill));
   }
+}
 
-  async #answers(): Promise<void> {
-    const deadline = performance.now() + START_MS;
-    for (;;) {
-      try {
-        await this.get(new Uint8Array([0]));
-        return;
-      } catch (thrown) {
-        if (performance.now() > deadline)
-          throw new Error('etcd has not started', { cause: thrown });
-        await setTimeout(POLL_MS);
-      }
+async function leaderOf(hosts: readonly string[]): Promise<string> {
+  for (const end = performance.now() + START_MS; performance.now() < end; ) {
+    for (const host of hosts) {
+      const client = new Etcd3({ hosts: host });
+      const status = await client.maintenance
+        .status({ deadline: Date.now() + START_MS })
+        .catch(() => undefined);
+      client.close();
+      if (status !== undefined && status.leader === status.header.member_id) return host;
     }
+    await setTimeout(POLL_MS);
   }
+  throw new Error('etcd has not started');
 }

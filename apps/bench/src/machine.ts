@@ -1,6 +1,7 @@
 import { cpus } from 'node:os';
 import { isInMemory } from './data-directory.js';
 import { RawDisk } from './raw-disk.js';
+import { milliseconds } from './table.js';
 
 /** Properties of the machine that affect the figures. */
 export interface Machine {
@@ -29,4 +30,11 @@ export function describeMachine(directory: string): Machine {
   } finally {
     disk.close();
   }
+}
+
+export function machineInWords(machine: Machine): string {
+  const disk = machine.inMemory
+    ? 'the data is in MEMORY, where flushes are free: choose a disk with --data-dir'
+    : `a write and its fdatasync take ${milliseconds(machine.fdatasyncMedianMs)} ms`;
+  return `${machine.cpus} × ${machine.cpuModel}, Node ${machine.node}, ${machine.platform}; ${disk}`;
 }

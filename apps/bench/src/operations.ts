@@ -7,9 +7,10 @@ import { drive, type Operate, type Round } from './drive.js';
 import { type BenchComponents, inTurns, summarizeOutcome } from './in-turns.js';
 import { breathe } from './interruption.js';
 import { describeMachine } from './machine.js';
-import type { Report, Row } from './report.js';
+import type { Report } from './report.js';
+import { type Row, rowBars, rowTable } from './rows.js';
 import { median } from './summary.js';
-import { type Bound, type Target, target } from './targets.js';
+import { atLeast, below, type Target, target } from './targets.js';
 import { Records, recordsInWords, seededRandom } from './workload.js';
 
 const NODES = 3;
@@ -31,8 +32,6 @@ const POLL_MS = 20;
 const HERD = 5_000;
 const OPENED_AT_ONCE = 100;
 const SCRAPES = 50;
-
-const below = (value: number, unit: Bound['unit']): Bound => ({ relation: '<', value, unit });
 
 const NOTES = [
   'TLS: 1.3, with certificates of members and a token of the client; the limit is the same without.',
@@ -75,16 +74,9 @@ export async function measureOperations(
     const rows = [await bench.tls(secured, plain)];
     const [{ measured, limit }] = rows as [Row];
     const ratio = measured.operationsPerSecond / limit.operationsPerSecond;
-    const tls = target(
-      'put with TLS and a token, relative to one without',
-      undefined,
-      {
-        ...{ relation: '≥', value: 0.7, unit: '×' },
-      },
-      ratio,
-    );
+    const what = 'put with TLS and a token, relative to one without';
     const targets = [
-      tls,
+      target(what, undefined, atLeast(0.7, '×'), ratio),
       ...(await bench.restarts(plain)),
       await bench.metrics(plain),
       ...(await bench.herd(secured, credentials)),
@@ -93,9 +85,9 @@ export async function measureOperations(
     return {
       title,
       machine: describeMachine(directory),
-      rows,
+      tables: [rowTable(rows)],
+      plots: rows.map((row) => rowBars(row, 'limit: dle without them')),
       targets,
-      peer: undefined,
       notes: NOTES,
     };
   } finally {

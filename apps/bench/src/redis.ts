@@ -7,12 +7,12 @@ import { ProcessCluster } from '@dle/server/testing';
 import type { BenchComponents } from './in-turns.js';
 import { breathe } from './interruption.js';
 import { describeMachine, type Machine } from './machine.js';
-import { machineInWords } from './report.js';
+import type { Plot } from './plots.js';
+import type { Report } from './report.js';
 import { median } from './summary.js';
-import { type Column, count, milliseconds, renderTable } from './table.js';
-import { reachedInWords, renderTargets, type Target, target } from './targets.js';
+import { type Column, count, milliseconds, tableOf } from './table.js';
+import { type Target, target } from './targets.js';
 
-const ROUNDS = 5;
 /** Fewer operations are a trial of the benchmark itself, with one round. */
 const MIN_OPERATIONS = 5_000;
 const CONNECTIONS = 50;
@@ -70,15 +70,22 @@ const COLUMNS: readonly Column<Row>[] = [
 
 const NOTES = [
   `redis-benchmark with ${CONNECTIONS} connections, ${KEYS.toLocaleString('en-US')} random keys and values of ${VALUE_BYTES} bytes.`,
-  'redis: one redis-server that flushes each write before its reply, as dle does.',
+  'redis: one redis-server that flushes each write before its reply, as dle does. It has no replica.',
   'three nodes: the clients use the port of the leader. All nodes share the processors of this machine.',
 ];
+
+export interface RedisOptions {
+  readonly operations: number;
+  readonly rounds: number;
+  readonly directory: string;
+}
 
 /** Measures the Redis port of dle beside `redis-server`, with the benchmark of Redis. */
 export async function measureRedis(
   components: BenchComponents,
-  { operations, directory }: { readonly operations: number; readonly directory: string },
-): Promise<{ readonly text: string; readonly json: string }> {
+  options: RedisOptions,
+): Promise<Report> {
+  const { directory } = options;
   if (!hasRedis()) throw new Error('install redis-server and redis-tools first');
   const redis = await startRedis([...DURABLE, ...NO_REWRITE], directory);
   const clusters: ProcessCluster[] = [];
@@ -94,8 +101,8 @@ export async function measureRedis(
     const ports = [redis.port, await portOf(1), await portOf(3)];
     const rows: Row[] = [];
     for (const workload of WORKLOADS)
-      rows.push(await measure(components, workload, operations, ports));
-    return render(describeMachine(directory), rows);
+      rows.push(await measure(components, workload, options, ports));
+    return reportOf(describeMachine(directory), rows);
   } finally {
     await Promise.all([redis.stop(), ...clusters.map((cluster) => cluster.destroy())]);
   }
@@ -104,7 +111,7 @@ export async function measureRedis(
 async function measure(
   { signal, progress }: BenchComponents,
   { command, pipeline }: Workload,
-  operations: number,
+  { operations, rounds: counted }: RedisOptions,
   ports: readonly number[],
 ): Promise<Row> {
   progress(`${command}, pipelines of ${pipeline}`);
@@ -112,7 +119,7 @@ async function measure(
   const requests = operations * (pipeline === 1 ? 1 : 4);
   const isTrial = operations < MIN_OPERATIONS;
   // The first round only warms up.
-  for (let round = isTrial ? 1 : 0; round <= (isTrial ? 1 : ROUNDS); round++) {
+  for (let round = isTrial ? 1 : 0; round <= (isTrial ? 1 : counted); round++) {
     for (const [at, port] of ports.entries()) {
       await breathe(signal);
       const figures = await benchmark(port, command, pipeline, requests);
@@ -150,7 +157,7 @@ function medianOf(rounds: readonly Figures[]): Figures {
   };
 }
 
-function render(machine: Machine, rows: readonly Row[]) {
+function reportOf(machine: Machine, rows: readonly Row[]): Report {
   const targets = WORKLOADS.flatMap(({ command, pipeline, goals }, at) =>
     Object.entries(goals).map(([subject, value]): Target => {
       const { redis, ...nodes } = rows[at]!;
@@ -160,11 +167,21 @@ function render(machine: Machine, rows: readonly Row[]) {
       return target(what, undefined, bound, measured / redis.operationsPerSecond);
     }),
   );
-  const lines = [
-    ...['dle bench redis', machineInWords(machine), ''],
-    ...[...renderTable(COLUMNS, rows), ''],
-    ...[...renderTargets(targets), '', ...NOTES, '', reachedInWords(targets)],
-  ];
-  const json = JSON.stringify({ machine, rows, targets }, undefined, 2);
-  return { text: `${lines.join('\n')}\n`, json: `${json}\n` };
+  const title = 'dle bench redis: the port for Redis clients, compared to redis-server';
+  const tables = [tableOf('rows', COLUMNS, rows)];
+  return { title, machine, tables, plots: rows.map(plotOf), targets, notes: NOTES };
+}
+
+function plotOf({ command, pipeline, redis, oneNode, threeNodes }: Row): Plot {
+  return {
+    title: pipeline === 1 ? command : `${command} in pipelines of ${pipeline}`,
+    about: `${CONNECTIONS} connections. Each write is flushed before its reply.`,
+    unit: 'ops/s',
+    better: 'higher',
+    bars: [
+      { name: 'dle, one node', value: oneNode.operationsPerSecond },
+      { name: 'dle, three nodes', value: threeNodes.operationsPerSecond },
+      { name: 'redis-server, no replica', value: redis.operationsPerSecond },
+    ],
+  };
 }

@@ -1,102 +1,46 @@
-import type { Machine } from './machine.js';
-import type { Summary } from './summary.js';
-import { type Column, count, milliseconds, percent, renderTable } from './table.js';
-import { reachedInWords, renderTargets, type Target } from './targets.js';
+import type { NativeStatus } from '@dle/storage';
+import { type Machine, machineInWords } from './machine.js';
+import type { Plot } from './plots.js';
+import { renderTable, type Table } from './table.js';
+import { reachedInWords, type Target, targetTable } from './targets.js';
 
-/** A figure of the original product description, "on a laptop faster than this machine". */
-export interface ReferenceFigure {
-  readonly operationsPerSecond: number;
-  readonly medianMs: number;
-}
-
-export interface Row {
-  readonly operation: string;
-  readonly inFlight: number;
-  /** Guarantee for a completed operation. */
-  readonly durability: string;
-  readonly measured: Summary;
-  /** The same work without the store, or without consensus. */
-  readonly limit: Summary;
-  /** The same work with an alternative product. */
-  readonly peer?: Summary;
-  readonly reference?: ReferenceFigure;
-}
-
+/** The results of any benchmark. It is plain data, and text, JSON and HTML are made from it. */
 export interface Report {
   readonly title: string;
   readonly machine: Machine;
-  readonly rows: readonly Row[];
-  readonly targets?: readonly Target[];
-  /** Name of the alternative product. */
-  readonly peer?: string | undefined;
-  /** Explains the columns. */
+  /** Whether the store used its native addon, and otherwise the reason. */
+  readonly addon?: NativeStatus;
+  readonly tables: readonly Table[];
+  readonly plots: readonly Plot[];
+  readonly targets: readonly Target[];
+  /** Explains the tables. */
   readonly notes: readonly string[];
+  /** The steps that have failed, with their errors. */
+  readonly failures?: readonly string[];
 }
-
-const COLUMNS: readonly Column<Row>[] = [
-  { heading: 'operation', cell: (row) => row.operation, isText: true },
-  { heading: 'in flight', cell: (row) => count(row.inFlight) },
-  { heading: 'ops/s', cell: (row) => count(row.measured.operationsPerSecond) },
-  { heading: '±', cell: (row) => percent(row.measured.spread / 2) },
-  { heading: 'median ms', cell: (row) => milliseconds(row.measured.medianMs) },
-  { heading: 'p99 ms', cell: (row) => milliseconds(row.measured.p99Ms) },
-  { heading: 'limit ops/s', cell: (row) => count(row.limit.operationsPerSecond) },
-  { heading: 'limit ms', cell: (row) => milliseconds(row.limit.medianMs) },
-  { heading: 'of limit', cell: (row) => percent(ratio(row)) },
-];
-
-const REFERENCE_COLUMNS: readonly Column<Row>[] = [
-  { heading: 'reference ops/s', cell: ({ reference }) => count(reference?.operationsPerSecond) },
-  { heading: 'reference ms', cell: ({ reference }) => below(reference?.medianMs) },
-];
-
-function peerColumns(name: string): Column<Row>[] {
-  return [
-    { heading: `${name} ops/s`, cell: ({ peer }) => count(peer?.operationsPerSecond) },
-    { heading: `${name} ms`, cell: ({ peer }) => (peer ? milliseconds(peer.medianMs) : '') },
-  ];
-}
-
-const DURABILITY: Column<Row> = {
-  heading: 'durability',
-  cell: (row) => row.durability,
-  isText: true,
-};
 
 /** Returns the report as text. */
-export function renderReport({ title, machine, rows, targets, peer, notes }: Report): string {
-  const hasReference = rows.some((row) => row.reference !== undefined);
-  const columns = [
-    ...COLUMNS,
-    ...(peer === undefined ? [] : peerColumns(peer)),
-    ...(hasReference ? REFERENCE_COLUMNS : []),
-    DURABILITY,
-  ];
-  const lines = [title, machineInWords(machine), '', ...renderTable(columns, rows), ''];
-  if (targets !== undefined) lines.push(...renderTargets(targets), '');
-  lines.push(...notes);
-  if (targets !== undefined) lines.push('', reachedInWords(targets));
-  return `${lines.join('\n')}\n`;
+export function renderReport(report: Report): string {
+  const { title, machine, addon, tables, targets, notes, failures = [] } = report;
+  const hasTargets = targets.length > 0;
+  const paragraphs = [
+    [title, machineInWords(machine), ...(addon === undefined ? [] : [addonInWords(addon)])],
+    ...tables.map(renderTable),
+    hasTargets ? renderTable(targetTable(targets)) : [],
+    notes,
+    failures.map((failure) => `FAILED: ${failure}`),
+    hasTargets ? [reachedInWords(targets)] : [],
+  ].filter((lines) => lines.length > 0);
+  return `${paragraphs.map((lines) => lines.join('\n')).join('\n\n')}\n`;
 }
 
-export function machineInWords(machine: Machine): string {
-  const disk = machine.inMemory
-    ? 'the data is in MEMORY, where flushes are free: choose a disk with --data-dir'
-    : `a write and its fdatasync take ${milliseconds(machine.fdatasyncMedianMs)} ms`;
-  return `${machine.cpus} × ${machine.cpuModel}, Node ${machine.node}, ${machine.platform}; ${disk}`;
+export function addonInWords(addon: NativeStatus): string {
+  return addon.loaded
+    ? 'dle with its native addon'
+    : `dle WITHOUT its native addon: ${addon.reason}`;
 }
 
-/** Returns the report as JSON. */
-export function renderJson({ machine, rows, targets }: Report): string {
-  const plain = rows.map((row) => ({ ...row, ratio: ratio(row) }));
-  return `${JSON.stringify({ machine, rows: plain, targets }, undefined, 2)}\n`;
-}
-
-/** Returns the throughput relative to the limit. */
-function ratio({ measured, limit }: Row): number {
-  return measured.operationsPerSecond / limit.operationsPerSecond;
-}
-
-function below(value: number | undefined): string {
-  return value === undefined ? '' : `< ${value}`;
+/** Returns the fields of the report in JSON. The rows of each table are one of them. */
+export function fieldsOf({ tables, ...fields }: Report): Record<string, unknown> {
+  return { ...fields, ...Object.fromEntries(tables.map(({ name, rows }) => [name, rows])) };
 }

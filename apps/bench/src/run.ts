@@ -1,14 +1,12 @@
 import { writeFileSync } from 'node:fs';
-import { measureCluster } from './cluster.js';
+import { measureAll, type Part } from './all.js';
+import { BENCHES } from './benches.js';
 import { type Command, parseCommandLine, UsageError } from './command-line.js';
 import { withDataDirectory } from './data-directory.js';
 import { Interrupted, interruptible } from './interruption.js';
-import { measureOperations } from './operations.js';
-import { measureRedis } from './redis.js';
-import { renderJson, renderReport } from './report.js';
-import { measureStore } from './single-store.js';
-import { measureStorage } from './storage/measure-storage.js';
-import { renderStorageJson, renderStorageReport } from './storage/storage-report.js';
+import { renderPage } from './page/page.js';
+import { fieldsOf, renderReport } from './report.js';
+import { messageOf } from './steps.js';
 
 const EXIT_FAILED = 1;
 const EXIT_USAGE = 2;
@@ -20,15 +18,17 @@ export async function run(words: readonly string[]): Promise<number> {
   try {
     const command = await parseCommandLine(words);
     if (command === undefined) return 0;
-    const report = await interruptible((signal) => measure(command, signal));
-    progress('');
-    process.stdout.write(report.text);
-    if (command.jsonFile !== undefined) writeFileSync(command.jsonFile, report.json);
-    return 0;
+    const parts = await interruptible((signal) =>
+      withDataDirectory(command.dataDirectory, (directory) => measure(command, signal, directory)),
+    );
+    const failures = parts.flatMap(({ bench, report, error }) =>
+      [...(report?.failures ?? []), ...(error ? [error] : [])].map((one) => `${bench}: ${one}`),
+    );
+    for (const failure of failures) process.stderr.write(`bench: ${failure}\n`);
+    return failures.length > 0 ? EXIT_FAILED : 0;
   } catch (thrown) {
     progress('');
-    const message = thrown instanceof Error ? thrown.message : String(thrown);
-    process.stderr.write(`bench: ${message}\n`);
+    process.stderr.write(`bench: ${messageOf(thrown)}\n`);
     if (thrown instanceof Interrupted) return EXIT_INTERRUPTED;
     if (!(thrown instanceof UsageError)) return EXIT_FAILED;
     process.stderr.write("'bench --help' lists the options\n");
@@ -36,34 +36,40 @@ export async function run(words: readonly string[]): Promise<number> {
   }
 }
 
-const BENCHES = {
-  store: measureStore,
-  cluster: measureCluster,
-  operations: measureOperations,
-} as const;
-
-/** The report as text and as JSON. */
-interface Rendered {
-  readonly text: string;
-  readonly json: string;
+/** Writes the results as soon as a benchmark is done. */
+async function measure(command: Command, signal: AbortSignal, directory: string): Promise<Part[]> {
+  const parts: Part[] = [];
+  const add = (part: Part): void => {
+    progress('');
+    if (part.report !== undefined) {
+      process.stdout.write(`${parts.length > 0 ? '\n\n' : ''}${renderReport(part.report)}`);
+    }
+    parts.push(part);
+    writeFiles(command, parts);
+  };
+  if (command.bench === 'all') {
+    // This run is long, so a log also gets its progress.
+    const show = process.stderr.isTTY ? progress : (what: string) => console.error(what);
+    for await (const part of measureAll({ signal, progress: show }, command, directory)) add(part);
+  } else {
+    const { bench } = command;
+    const components = { signal, progress, keep: () => {} };
+    add({ bench, report: await BENCHES[bench](components, { ...command, directory }) });
+  }
+  return parts;
 }
 
-function measure(command: Command, signal: AbortSignal): Promise<Rendered> {
-  const components = { signal, progress };
-  return withDataDirectory(command.dataDirectory, async (directory) => {
-    if (command.bench === 'storage') {
-      const report = await measureStorage(components, { ...command, directory });
-      return { text: renderStorageReport(report), json: renderStorageJson(report) };
-    }
-    const { operations } = command;
-    if (command.bench === 'redis') return measureRedis(components, { operations, directory });
-    const start = BENCHES[command.bench];
-    const report = await start(components, { operations, directory });
-    return { text: renderReport(report), json: renderJson(report) };
-  });
+function writeFiles({ bench, jsonFile, htmlFile }: Command, parts: readonly Part[]): void {
+  if (jsonFile !== undefined) {
+    const all = parts.map(({ report, ...part }) => ({ ...part, ...(report && fieldsOf(report)) }));
+    const json = JSON.stringify(bench === 'all' ? { parts: all } : all[0], undefined, 2);
+    writeFileSync(jsonFile, `${json}\n`);
+  }
+  if (htmlFile !== undefined) writeFileSync(htmlFile, renderPage(parts));
 }
 
 /** Shows the current step on a terminal, in one line. Prints nothing to a file or pipe. */
 function progress(what: string): void {
-  if (process.stderr.isTTY) process.stderr.write(`\r\u001b[K${what}`);
+  const { isTTY, columns } = process.stderr;
+  if (isTTY) process.stderr.write(`\r\u001b[K${columns > 0 ? what.slice(0, columns - 1) : what}`);
 }

@@ -4,8 +4,10 @@ import { type Durability, LogStore } from '@dle/storage';
 import { type BenchComponents, summarizeOutcome } from './in-turns.js';
 import { describeMachine } from './machine.js';
 import { RawDisk } from './raw-disk.js';
-import type { ReferenceFigure, Report, Row } from './report.js';
+import type { Report } from './report.js';
+import { type ReferenceFigure, type Row, rowBars, rowTable } from './rows.js';
 import { ROUNDS, type Split, StoreBench, WRITES_IN_FLIGHT } from './store-bench.js';
+import { atLeast, below, type Target, target } from './targets.js';
 import { Records, recordsInWords, seededRandom } from './workload.js';
 
 /** Percentage of writes in the mixed workload. */
@@ -24,9 +26,12 @@ const OF_WRITES: Readonly<Record<Durability, string>> = {
 
 const NOTES = [
   'Latency: from the call until it returned (read), or until its promise resolved (write).',
+  'Reads: the throughput is measured without reading the clock for each read. Their latency is',
+  'measured in a second pass, less the time that reading the clock takes.',
   `Writes: ${WRITES_IN_FLIGHT} concurrent callers. Writes that arrive during a flush share the next one.`,
   'The latency of a write is that of its whole group.',
   'Limit: a plain file, with one pread per record, and groups of writes as large as in the store.',
+  'The store reads from memory maps, without a system call, so it can be faster than pread.',
   `Medians of ${ROUNDS} alternating rounds of store and limit; ± is half of the difference of best and worst.`,
   'The reference figures were taken on a laptop faster than this machine.',
 ];
@@ -52,11 +57,22 @@ export async function measureStore(
   try {
     const rows = await storeRows(new StoreBench({ ...components, store, disk, records }));
     const title = `dle bench: one node, in this process; ${recordsInWords(operations)}`;
-    return { title, machine, rows, notes: NOTES };
+    const plots = rows
+      .filter(({ operation }) => !operation.startsWith(' '))
+      .map((row) => rowBars(row, 'limit: a plain file'));
+    const tables = [rowTable(rows)];
+    return { title, machine, tables, plots, targets: targetsOf(rows[1]!), notes: NOTES };
   } finally {
     disk.close();
     await store.close();
   }
+}
+
+function targetsOf({ measured }: Row): Target[] {
+  return [
+    target('random reads', undefined, atLeast(1_300_000, 'ops/s'), measured.operationsPerSecond),
+    target('median of a random read', undefined, below(0.8, 'µs'), measured.medianMs * 1_000),
+  ];
 }
 
 async function storeRows(bench: StoreBench): Promise<Row[]> {

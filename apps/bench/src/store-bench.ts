@@ -1,7 +1,10 @@
 import type { Durability, LogStore } from '@dle/storage';
-import { drive, type Operate, type Round, race } from './drive.js';
+import { drive, type Operate, type Round } from './drive.js';
 import { type BenchComponents, inTurns, type Outcome } from './in-turns.js';
 import type { RawDisk } from './raw-disk.js';
+import { byteKeys } from './storage/draws.js';
+import { clockCostMs } from './storage/latency.js';
+import { readRound } from './storage/rounds.js';
 import { Operations, type Records, seededRandom } from './workload.js';
 
 export const ROUNDS = 5;
@@ -38,18 +41,27 @@ export class StoreBench {
     }
   }
 
+  /**
+   * The keys lie in memory in the order of their use, like keys that a program has just created.
+   * Fetching each from a random place of a large array would take a third of the time of a read.
+   */
   async reads(order: 'sequential' | 'uniform'): Promise<Outcome<Round>> {
-    const { disk } = this.#components;
+    const { store, disk } = this.#components;
     const operations = this.#draw(order, 0);
-    const onStore = this.#onStore(operations, 'flush');
-    const onDisk: Operate = (at) => {
-      disk.read(operations.record(at));
-      return undefined;
-    };
+    const records = Uint32Array.from({ length: operations.count }, (_, at) =>
+      operations.record(at),
+    );
+    const keys = byteKeys(records);
     return inTurns(this.#components, {
       name: `${order} reads`,
-      subject: (count: number) => this.#timeReads(onStore, count),
-      limit: (count: number) => this.#timeReads(onDisk, count),
+      subject: async (count: number) => ({
+        elapsedMs: readStore(store, keys, count),
+        latenciesMs: timeEach((at) => store.getSync(keys[at]!), count),
+      }),
+      limit: async (count: number) => ({
+        elapsedMs: readDisk(disk, records, count),
+        latenciesMs: timeEach((at) => disk.read(records[at]!), count),
+      }),
       ...this.#sizes(),
     });
   }
@@ -84,16 +96,6 @@ export class StoreBench {
     });
   }
 
-  /**
-   * Measures the throughput without reading the clock for each operation, and then the latencies.
-   */
-  async #timeReads(operate: Operate, count: number): Promise<Round> {
-    const { signal } = this.#components;
-    const elapsedMs = race(operate, count);
-    const { latenciesMs } = await drive(operate, { inFlight: 1, count, signal });
-    return { elapsedMs, latenciesMs };
-  }
-
   #driveStore(operations: Operations, durability: Durability, count: number): Promise<Round> {
     const { signal } = this.#components;
     const operate = this.#onStore(operations, durability);
@@ -120,6 +122,32 @@ export class StoreBench {
     const { count } = this.#components.records;
     return { warmUp: Math.min(WARM_UP_OPERATIONS, count), round: count, rounds: ROUNDS };
   }
+}
+
+/** Returns the milliseconds of `count` reads. It does not read the clock between them. */
+function readStore(store: LogStore, keys: readonly Uint8Array[], count: number): number {
+  let bytes = 0;
+  const began = performance.now();
+  for (let at = 0; at < count; at++) bytes += store.getSync(keys[at]!)!.length;
+  return readRound(count, began, bytes).elapsedMs;
+}
+
+function readDisk(disk: RawDisk, records: Uint32Array, count: number): number {
+  const began = performance.now();
+  for (let at = 0; at < count; at++) disk.read(records[at]!);
+  return performance.now() - began;
+}
+
+/** Returns the time of each read, without the time that reading the clock takes. */
+function timeEach(read: (at: number) => unknown, count: number): Float64Array {
+  const timesMs = new Float64Array(count);
+  for (let at = 0; at < count; at++) {
+    const start = performance.now();
+    read(at);
+    timesMs[at] = performance.now() - start;
+  }
+  const clockMs = clockCostMs();
+  return timesMs.map((time) => Math.max(0, time - clockMs));
 }
 
 /** The result of a round, and those of its reads and its writes. */

@@ -4,14 +4,32 @@ export interface Column<Row> {
   readonly isText?: boolean;
 }
 
-/** Returns the lines of a table, with text aligned to the left and numbers to the right. */
-export function renderTable<Row>(columns: readonly Column<Row>[], rows: readonly Row[]): string[] {
+export interface Table {
+  /** Name of the field with `rows` in JSON. */
+  readonly name: string;
+  readonly rows: readonly unknown[];
+  /** The headings, and then the rows as text. */
+  readonly cells: readonly (readonly string[])[];
+  /** For each column, whether it has text and not numbers. */
+  readonly isText: readonly boolean[];
+}
+
+export function tableOf<Row>(
+  name: string,
+  columns: readonly Column<Row>[],
+  rows: readonly Row[],
+): Table {
   const cells = [columns.map(({ heading }) => heading)];
   for (const row of rows) cells.push(columns.map(({ cell }) => cell(row)));
-  const widths = columns.map((_, place) => Math.max(...cells.map((line) => line[place]!.length)));
+  return { name, rows, cells, isText: columns.map(({ isText }) => isText === true) };
+}
+
+/** Returns the lines of a table, with text aligned to the left and numbers to the right. */
+export function renderTable({ cells, isText }: Table): string[] {
+  const widths = isText.map((_, place) => Math.max(...cells.map((line) => line[place]!.length)));
   return cells.map((line) => {
     const padded = line.map((cell, place) =>
-      columns[place]!.isText ? cell.padEnd(widths[place]!) : cell.padStart(widths[place]!),
+      isText[place] ? cell.padEnd(widths[place]!) : cell.padStart(widths[place]!),
     );
     return padded.join('  ').trimEnd();
   });

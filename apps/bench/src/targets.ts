@@ -1,4 +1,4 @@
-import { amount, type Column, count, renderTable } from './table.js';
+import { amount, type Column, count, type Table, tableOf } from './table.js';
 
 /**
  * The value that a target must reach. The unit `×` is for a ratio to another subject of the run.
@@ -17,6 +17,18 @@ export interface Bound {
     | 'bytes per key'
     | 'writes'
     | 'elections';
+}
+
+export function atLeast(value: number, unit: Bound['unit']): Bound {
+  return { relation: '≥', value, unit };
+}
+
+export function atMost(value: number, unit: Bound['unit']): Bound {
+  return { relation: '≤', value, unit };
+}
+
+export function below(value: number, unit: Bound['unit']): Bound {
+  return { relation: '<', value, unit };
 }
 
 export interface Target {
@@ -60,11 +72,10 @@ const COLUMNS: readonly Column<Target>[] = [
   { heading: '', cell: ({ reached }) => (reached ? 'reached' : 'NOT REACHED'), isText: true },
 ];
 
-/** Returns the lines of a table. */
-export function renderTargets(targets: readonly Target[]): string[] {
+export function targetTable(targets: readonly Target[]): Table {
   const what: Column<Target> = { heading: 'target', cell: (one) => one.what, isText: true };
   const keys = targets.some((one) => one.keys !== undefined) ? [KEYS] : [];
-  return renderTable([what, ...keys, ...COLUMNS], targets);
+  return tableOf('targets', [what, ...keys, ...COLUMNS], targets);
 }
 
 function boundInWords({ relation, value, unit }: Bound): string {

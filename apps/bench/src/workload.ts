@@ -4,6 +4,10 @@ import { type Random, randomBelow, SeededRandom, toBytes } from '@dle/common';
 const SEED = 1;
 export const KEY_BYTES = 16;
 export const VALUE_BYTES = 100;
+/** Number of records in a cluster. */
+export const CLUSTER_RECORDS = 10_000;
+/** Number of entries in a range that is read from a cluster. */
+export const RANGE = 1_000;
 /**
  * Number of different values: too many for a cache to help, and few enough to use hardly any
  * memory.

@@ -41,6 +41,19 @@ describe('parseCommandLine', () => {
     });
   });
 
+  it('lets a store grow beyond the size of a Map', async () => {
+    expect(await parseCommandLine(['growth'])).toMatchObject({ sizes: [1e6, 10e6, 50e6] });
+    expect(await parseCommandLine(['growth', '--keys', '30000000'])).toMatchObject({
+      sizes: [30e6],
+    });
+  });
+
+  it('passes only the named settings to all benchmarks', async () => {
+    const command = await parseCommandLine(['all', '--only', 'redis,store', '--rounds', '2']);
+    expect(command).toMatchObject({ benches: ['store', 'redis'], minutes: 18 });
+    expect(command).toHaveProperty('given', { rounds: 2 });
+  });
+
   it('resolves the JSON file from the directory in which the command was typed', async () => {
     vi.stubEnv('INIT_CWD', import.meta.dirname);
     const command = await parseCommandLine(['--json', 'out.json']);
@@ -59,6 +72,10 @@ describe('parseCommandLine', () => {
     ['no round', ['storage', '--rounds', '0']],
     ['a flag of another benchmark', ['cluster', '--keys', '2000']],
     ['operations for the stores', ['storage', '--ops', '1000']],
+    ['more keys than a Map can have', ['storage', '--keys', '30000000']],
+    ['an unknown part', ['all', '--only', 'open']],
+    ['a time limit for one benchmark', ['growth', '--minutes', '1']],
+    ['a page in a directory that is not there', ['--html', 'nowhere/out.html']],
     ['a flag without its value', ['--json']],
     ['a JSON file in a directory that is not there', ['--json', 'nowhere/out.json']],
   ])('refuses %s', async (_, words) => {

@@ -1,4 +1,5 @@
-import { existsSync, readdirSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { hasRedis } from '@dle/redis/testing';
 import { describe, expect, it } from 'vitest';
 import {
@@ -6,13 +7,18 @@ import {
   directory,
   finish,
   isAlive,
+  isRunning,
   json,
   MACHINE,
+  POSITIVE,
   row,
   start,
+  startAlone,
 } from './support/program.js';
 
-describe('the benchmark programs', () => {
+const TINY = ['--ops', '100', '--rounds', '1', '--round-ms', '50'];
+
+describe('the benchmark programs', { timeout: 180_000 }, () => {
   it('bench measures one store, and removes its files', async () => {
     const { exitCode, stdout, stderr } = await finish(start('--ops', '1000', '--json', 'out.json'));
     expect({ exitCode, stderr }).toEqual({ exitCode: 0, stderr: '' });
@@ -32,13 +38,14 @@ describe('the benchmark programs', () => {
   });
 
   it('bench cluster measures three nodes, and ends its processes and removes its files', async () => {
-    const started = start('cluster', '--ops', '100', '--json', 'out.json');
-    const { exitCode, stderr } = await finish(started);
+    const started = startAlone('cluster', ...TINY, '--json', 'out.json');
+    const { exitCode, stdout, stderr } = await finish(started);
     expect({ exitCode, stderr }).toEqual({ exitCode: 0, stderr: '' });
+    expect(stdout).toContain('etcd is LEFT OUT');
     const { machine, rows, targets } = json();
     expect(machine).toMatchObject(MACHINE);
     expect(targets.length).toBeGreaterThanOrEqual(3);
-    const points = (operation: string) => [1, 64, 256].map((at) => row(operation, at));
+    const points = (operation: string) => [1, 64, 256, 1_024].map((at) => row(operation, at));
     const coordination = [
       row('put ifRevision', 256),
       row('  the same, exactlyOnce', 256),
@@ -47,6 +54,52 @@ describe('the benchmark programs', () => {
     ];
     expect(rows).toEqual([...points('put'), ...points('get'), ...coordination]);
     expect(readdirSync(directory)).toEqual(['out.json']);
+  });
+
+  it('bench latency measures fixed rates, and kills leaders', async () => {
+    const started = start('latency', ...TINY, '--kills', '2', '--json', 'out.json');
+    const { exitCode, stderr } = await finish(started);
+    expect({ exitCode, stderr }).toEqual({ exitCode: 0, stderr: '' });
+    const { loads, failovers, targets } = json();
+    const at = (operation: string) =>
+      [0.25, 0.5, 0.75].map((share) => ({ operation, share, operations: POSITIVE }));
+    expect(loads).toMatchObject([...at('put'), ...at('get')]);
+    expect(failovers).toMatchObject([1, 2].map((kill) => ({ kill, gapMs: POSITIVE })));
+    expect(targets).toHaveLength(2);
+    expect(readdirSync(directory)).toEqual(['out.json']);
+  });
+
+  it('bench all keeps the results of the others if a benchmark fails', async () => {
+    const words = ['--only', 'store,growth,redis', '--ops', '100', '--keys', '2000,4500'];
+    const started = startAlone('all', ...words, '--json', 'out.json', '--html', 'out.html');
+    const { exitCode, stdout, stderr } = await finish(started);
+    expect(stderr).toContain('[2/3] growth: store of 4,500 keys');
+    expect(stderr).toMatch(/bench: redis: install redis-server.*\n$/);
+    expect(exitCode).toBe(1);
+    expect(stdout).toMatch(/uniform random reads.*first write after all were killed/s);
+    const [store, growth, redis] = json().parts;
+    expect(store.rows).toContainEqual(row('uniform random reads', 1));
+    expect(growth.failures).toEqual([]);
+    // 13 figures for each store, and 5 for the cluster.
+    expect(growth.figures).toHaveLength(31);
+    for (const { unit, value } of growth.figures) {
+      if (unit === 'ops/s' || unit === 's') expect(value).toEqual(POSITIVE);
+    }
+    expect(redis.error).toContain('install redis-server');
+    const page = readFileSync(join(directory, 'out.html'), 'utf8');
+    expect(page).toMatch(/uniform random reads.*time to start.*Not complete: install/s);
+    expect(readdirSync(directory).sort()).toEqual(['out.html', 'out.json']);
+  });
+
+  it.runIf(existsSync('/proc/self/task'))('bench all ends the nodes of a killed part', async () => {
+    const bench = start('all', '--only', 'latency', '--json', 'out.json');
+    const ended = finish(bench);
+    const [part] = await childrenOf(bench.pid!, 1);
+    const nodes = await childrenOf(part!, 3);
+    process.kill(part!, 'SIGKILL');
+    expect(await ended).toMatchObject({ exitCode: 1 });
+    expect(json().parts).toMatchObject([{ error: 'its process ended with SIGKILL' }]);
+    await expect.poll(() => nodes.filter(isRunning), { timeout: 30_000 }).toEqual([]);
   });
 
   it.skipIf(!hasRedis())('bench redis compares one and three nodes with redis-server', async () => {
@@ -63,8 +116,9 @@ describe('the benchmark programs', () => {
   it.runIf(existsSync('/proc/self/task')).each([
     ['cluster', 6],
     ['storage', 1],
+    ['growth', 3],
   ])('Ctrl-C stops all that bench %s has started', async (benchmark, processes) => {
-    const bench = start(benchmark);
+    const bench = startAlone(benchmark);
     const ended = finish(bench);
     const grandchildren = await childrenOf(bench.pid!, processes);
     bench.kill('SIGINT');

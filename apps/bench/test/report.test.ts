@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { type Report, type Row, renderJson, renderReport } from '../src/report.js';
+import { fieldsOf, type Report, renderReport } from '../src/report.js';
+import { type Row, rowTable } from '../src/rows.js';
+import { Steps } from '../src/steps.js';
 import { summarize } from '../src/summary.js';
 
 const MACHINE = {
@@ -34,7 +36,14 @@ const READ: Row = {
 };
 
 function report(...rows: Row[]): Report {
-  return { title: 'a title', machine: MACHINE, rows, notes: ['a note'] };
+  return {
+    title: 'a title',
+    machine: MACHINE,
+    tables: [rowTable(rows)],
+    plots: [],
+    targets: [],
+    notes: ['a note'],
+  };
 }
 
 describe('a summary', () => {
@@ -62,12 +71,32 @@ describe('a report', () => {
   });
 
   it('contains all figures in its JSON form', () => {
-    const { machine, rows } = JSON.parse(renderJson(report(READ, PUT)));
+    const { machine, rows } = JSON.parse(JSON.stringify(fieldsOf(report(READ, PUT))));
     expect(machine).toEqual(MACHINE);
     expect(rows).toMatchObject([
       { operation: 'sequential reads', reference: { medianMs: 0.001 } },
       { operation: 'put', inFlight: 1, durability: 'flushed to the device' },
     ]);
     expect(rows[0].ratio).toBeCloseTo(0.5);
+  });
+});
+
+describe('the steps of a benchmark', () => {
+  const fail = () => Promise.reject(new Error('no disk'));
+
+  it('go on after one has failed, and the report names it', async () => {
+    const [rows, kept]: [Row[], Report[]] = [[], []];
+    const { signal } = new AbortController();
+    const components = { signal, progress: () => {}, keep: (one: Report) => kept.push(one) };
+    const steps = new Steps(components, () => report(...rows));
+    await steps.run('reads', fail);
+    await steps.run('puts', async () => rows.push(PUT));
+    expect(renderReport(kept.at(-1)!)).toMatch(/flushed to the device.*FAILED: reads: no disk/s);
+  });
+
+  it('end if the run is interrupted', async () => {
+    const signal = AbortSignal.abort(new Error('interrupted'));
+    const steps = new Steps({ signal, progress: () => {}, keep: () => {} }, report);
+    await expect(steps.run('reads', fail)).rejects.toThrow('interrupted');
   });
 });

@@ -41,6 +41,10 @@ export class Child {
     this.#process.on('message', (answer: Answer) => this.#settle(answer));
   }
 
+  get pid(): number | undefined {
+    return this.#process.pid;
+  }
+
   /** Runs an action in the process. Rejects if it fails or the process ends. */
   ask<Result>(action: string, amount = 0): Promise<Result> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);

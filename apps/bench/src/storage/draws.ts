@@ -5,6 +5,8 @@ import { DIFFERENT_VALUES, drawValues, KEY_BYTES, keyText, seededRandom } from '
 const MAX_DRAWN = 1_000_000;
 export const BATCH_PUTS = 1_000;
 const MAX_BATCHES = 256;
+/** Number of keys in a call that reads many. */
+export const KEYS_A_CALL = 100;
 
 export interface Put {
   readonly type: 'put';
@@ -75,6 +77,15 @@ export class Draws {
     const first = this.#next;
     this.#next += count;
     return first;
+  }
+
+  /** Returns the keys of the next `count` reads, in the arrays of calls that read many. */
+  takeCalls(count: number): Buffer[][] {
+    const first = this.take(count);
+    return Array.from({ length: Math.floor(count / KEYS_A_CALL) }, (_, call) => {
+      const start = first + call * KEYS_A_CALL;
+      return this.byteKeys.slice(start, start + KEYS_A_CALL);
+    });
   }
 
   /** Returns an array with 1 for each operation that writes and 0 for each that reads. */
@@ -151,7 +162,8 @@ function shuffledRecords(count: number, random: Random): Uint32Array {
   return records;
 }
 
-function byteKeys(records: Uint32Array): Buffer[] {
+/** Returns the keys of `records`, side by side in one piece of memory. */
+export function byteKeys(records: Uint32Array): Buffer[] {
   const memory = Buffer.allocUnsafeSlow(records.length * KEY_BYTES);
   return Array.from(records, (record, at) => {
     memory.write(keyText(record), at * KEY_BYTES, 'latin1');

@@ -1,7 +1,8 @@
 import { median } from '../summary.js';
+import { amount, type Column, count, percent, type Table, tableOf } from '../table.js';
 import type { LatencyResult, RoundResult } from './subject.js';
 
-export type Unit = 'ops/s' | 'ms' | 'µs' | 's' | 'bytes per key' | 'keys' | 'count' | '×';
+export type Unit = 'ops/s' | 'ms' | 'µs' | 's' | 'MB' | 'bytes per key' | 'keys' | 'count' | '×';
 
 /** One measured figure. */
 export interface Figure {
@@ -45,4 +46,18 @@ export function latency(of: FigureOf, rounds: readonly LatencyResult[]): Figure 
   const medians = rounds.map(({ medianMs }) => microseconds(medianMs));
   const p99 = microseconds(median(rounds.map(({ p99Ms }) => p99Ms)));
   return { ...figure(of, 'µs', medians), p99 };
+}
+
+const FIGURES: readonly Column<Figure>[] = [
+  { heading: 'workload', cell: ({ workload }) => workload, isText: true },
+  { heading: 'keys', cell: ({ keys }) => count(keys) },
+  { heading: 'subject', cell: ({ subject }) => subject, isText: true },
+  { heading: 'figure', cell: ({ value, unit }) => amount(value, unit) },
+  { heading: '±', cell: ({ rounds, spread }) => (rounds.length > 1 ? percent(spread / 2) : '') },
+  { heading: 'unit', cell: ({ unit }) => unit, isText: true },
+  { heading: 'p99', cell: ({ p99, unit }) => (p99 === undefined ? '' : amount(p99, unit)) },
+];
+
+export function figureTable(figures: readonly Figure[]): Table {
+  return tableOf('figures', FIGURES, figures);
 }

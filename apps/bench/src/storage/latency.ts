@@ -19,7 +19,7 @@ export function percentile(sorted: Float64Array, percent: number): number {
 }
 
 /** Returns the median time between two immediate readings of the clock. */
-function clockCostMs(): number {
+export function clockCostMs(): number {
   const times = new Float64Array(CLOCK_READINGS);
   for (let at = 0; at < times.length; at++) {
     const start = performance.now();

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { type Database, open, type RootDatabase } from 'lmdb';
-import { Draws, type Put } from './draws.js';
+import { Draws, KEYS_A_CALL, type Put } from './draws.js';
 import { latencyOf } from './latency.js';
 import { batchRound, readRound } from './rounds.js';
 import type { Subject, SubjectOptions } from './subject.js';
@@ -34,6 +34,12 @@ export function lmdbSubject({ directory, keys }: SubjectOptions): Subject {
         await opened().transaction(() => putAll(opened(), batch));
         await opened().flushed;
       }),
+    /** The thread of lmdb writes these puts while this thread queues them. */
+    'batches-queued': (maxMs) =>
+      batchRound(draws, maxMs, async (batch) => {
+        await opened().batch(() => putAll(opened(), batch));
+        await opened().flushed;
+      }),
   };
 }
 
@@ -54,6 +60,15 @@ export async function openFilled(directory: string, batches: Iterable<Put[]>): P
 
 function putAll(database: Lmdb, batch: readonly Put[]): void {
   for (const { key, value } of batch) void database.put(key, value);
+}
+
+/** Copies the value into the pool of `Buffer`. `get` allocates memory for each, which is slower. */
+function copied(database: Lmdb, key: Buffer): Buffer {
+  const borrowed = database.getBinaryFast(key)!;
+  const copy = Buffer.allocUnsafe(borrowed.length);
+  // lmdb overrides `length` of a larger buffer, which `set` would not see.
+  copy.set(borrowed.subarray(0, copy.length));
+  return copy;
 }
 
 /** Each action does `count` reads in its own loop, like those of dle. */
@@ -94,6 +109,22 @@ function reads(
       const began = performance.now();
       for (let at = first; at < first + count; at++) bytes += database.get(keys[at]!)!.length;
       return readRound(count, began, bytes);
+    },
+    'get-copied': (count) => {
+      const [database, keys, first] = [opened(), draws.byteKeys, draws.take(count)];
+      let bytes = 0;
+      const began = performance.now();
+      for (let at = first; at < first + count; at++) bytes += copied(database, keys[at]!).length;
+      return readRound(count, began, bytes);
+    },
+    'get-many': async (count) => {
+      const [database, calls] = [opened(), draws.takeCalls(count)];
+      let bytes = 0;
+      const began = performance.now();
+      for (const keys of calls) {
+        for (const value of await database.getMany(keys)) bytes += value!.length;
+      }
+      return readRound(calls.length * KEYS_A_CALL, began, bytes);
     },
     latency: (count) => {
       const [database, keys, first] = [opened(), draws.byteKeys, draws.take(count)];

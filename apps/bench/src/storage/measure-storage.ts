@@ -3,12 +3,15 @@ import { join } from 'node:path';
 import { nativeStatus } from '@dle/storage';
 import type { BenchComponents } from '../in-turns.js';
 import { describeMachine } from '../machine.js';
+import type { Report } from '../report.js';
+import { Steps } from '../steps.js';
+import { count } from '../table.js';
 import type { Target } from '../targets.js';
 import { KEY_BYTES, VALUE_BYTES } from '../workload.js';
 import type { Figure } from './figures.js';
 import { linearity } from './opening-workloads.js';
 import { Stage } from './stage.js';
-import type { StorageReport } from './storage-report.js';
+import { storageReport } from './storage-report.js';
 import { WORKLOADS, type WorkloadName } from './workloads.js';
 
 const MAX_READS = 500_000;
@@ -29,39 +32,36 @@ export interface StorageOptions {
 export async function measureStorage(
   components: BenchComponents,
   options: StorageOptions,
-): Promise<StorageReport> {
+): Promise<Report> {
   const machine = describeMachine(options.directory);
+  const title = `dle bench storage: ${KEY_BYTES}-byte keys, ${VALUE_BYTES}-byte values, ${options.rounds} rounds`;
   const figures: Figure[] = [];
   const targets: Target[] = [];
+  const steps = new Steps(components, () => {
+    const all = [...targets, ...linearity({ figures })];
+    return storageReport({ title, machine, addon: nativeStatus(), figures, targets: all });
+  });
   for (const keys of options.sizes) {
-    for await (const measured of measureSize(components, options, keys)) {
-      figures.push(...measured.figures);
-      targets.push(...measured.targets);
+    const directory = join(options.directory, String(keys));
+    mkdirSync(directory);
+    const stage = new Stage(components, { directory, keys });
+    const context = { ...components, stage, keys, rounds: options.rounds, ...roundSizes(keys) };
+    const plans = workloadsAt(options, keys).map((name) => WORKLOADS[name]);
+    try {
+      for (const [at, plan] of plans.entries()) {
+        await steps.run(`${count(keys)} keys, ${plan.title}`, async () => {
+          const measured = await plan.measure(context);
+          figures.push(...measured.figures);
+          targets.push(...measured.targets);
+        });
+        const later = new Set(plans.slice(at + 1).flatMap(({ subjects }) => [...subjects]));
+        for (const subject of plan.subjects) if (!later.has(subject)) await stage.remove(subject);
+      }
+    } finally {
+      await stage.removeAll();
     }
   }
-  targets.push(...linearity({ figures }));
-  const title = `dle bench storage: ${KEY_BYTES}-byte keys, ${VALUE_BYTES}-byte values, ${options.rounds} rounds`;
-  return { title, machine, addon: nativeStatus(), figures, targets };
-}
-
-async function* measureSize(components: BenchComponents, options: StorageOptions, keys: number) {
-  const directory = join(options.directory, String(keys));
-  mkdirSync(directory);
-  const stage = new Stage(components, { directory, keys });
-  const context = { ...components, stage, keys, rounds: options.rounds, ...roundSizes(keys) };
-  const plans = workloadsAt(options, keys).map((name) => ({ name, ...WORKLOADS[name] }));
-  try {
-    for (const [at, plan] of plans.entries()) {
-      const progress = (what: string): void =>
-        components.progress(`${keys.toLocaleString('en-US')} keys, ${plan.title}: ${what}`);
-      progress('measuring');
-      yield await plan.measure({ ...context, progress });
-      const later = new Set(plans.slice(at + 1).flatMap(({ subjects }) => [...subjects]));
-      for (const subject of plan.subjects) if (!later.has(subject)) await stage.remove(subject);
-    }
-  } finally {
-    await stage.removeAll();
-  }
+  return steps.report();
 }
 
 function workloadsAt({ workloads, sizes }: StorageOptions, keys: number): WorkloadName[] {

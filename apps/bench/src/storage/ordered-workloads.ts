@@ -15,6 +15,7 @@ const ROUNDS_OF_MANY = 3;
 
 export const SCAN: WorkloadPlan = {
   title: 'all entries in order',
+  counts: 'keys',
   sizes: 'each',
   subjects: SUBJECTS,
   measure: (context) => measure(scanning(context), 'scan', 'iterator, nextv', 1),
@@ -27,6 +28,7 @@ export const SCAN: WorkloadPlan = {
  */
 export const RANGES: WorkloadPlan = {
   title: `${RANGE_ENTRIES} entries in order from a random key on`,
+  counts: 'ranges',
   sizes: 'each',
   subjects: SUBJECTS,
   measure: async (context) => {

@@ -1,15 +1,18 @@
 import { readFileSync } from 'node:fs';
 
-const STATUS = '/proc/self/status';
-
 /**
  * Returns the memory of this process that is not backed by a file, after garbage collection. This
  * excludes mapped files of a store. Undefined if the system does not report it.
  */
 export function anonymousBytes(): number | undefined {
   globalThis.gc?.();
+  return anonymousBytesOf(process.pid);
+}
+
+/** Returns the same for any process, with its garbage. */
+export function anonymousBytesOf(pid: number | undefined): number | undefined {
   try {
-    return parseAnonymousBytes(readFileSync(STATUS, 'latin1'));
+    return parseAnonymousBytes(readFileSync(`/proc/${pid}/status`, 'latin1'));
   } catch {
     return undefined;
   }

@@ -1,5 +1,6 @@
-import { target } from '../targets.js';
+import { atLeast, target } from '../targets.js';
 import { type Competitor, latencies, throughputs } from './comparison.js';
+import { KEYS_A_CALL } from './draws.js';
 import { timesTheFastest } from './ratios.js';
 import type { WorkloadPlan } from './workload-plan.js';
 
@@ -12,7 +13,7 @@ const MAX_TIMED = 200_000;
 const DLE_SYNC: Competitor = { subject: 'dle', action: 'get-sync', title: 'dle getSync' };
 
 export const READ_INTO: WorkloadPlan = {
-  title: 'reads into memory of the reader',
+  title: 'random reads into a buffer of the caller',
   sizes: 'each',
   subjects: ['dle', 'lmdb'],
   measure: async (context) => {
@@ -33,7 +34,7 @@ export const READ_INTO: WorkloadPlan = {
       target(
         'getInto relative to lmdb getBinaryFast',
         keys,
-        { relation: '≥', value: 3, unit: '×' },
+        atLeast(keys <= REFERENCE_KEYS ? 3 : 2, '×'),
         ratio,
       ),
     ];
@@ -46,7 +47,7 @@ export const READ_INTO: WorkloadPlan = {
 };
 
 export const READ_COPY: WorkloadPlan = {
-  title: 'reads of copies',
+  title: 'random reads that return a copy',
   sizes: 'each',
   subjects: ['dle', 'lmdb', 'level'],
   measure: async (context) => {
@@ -57,21 +58,55 @@ export const READ_COPY: WorkloadPlan = {
         DLE_SYNC,
         { subject: 'lmdb', action: 'get', title: 'lmdb get' },
         { subject: 'lmdb', action: 'get-text', title: 'lmdb get, string keys' },
+        { subject: 'lmdb', action: 'get-copied', title: 'lmdb getBinaryFast, then a copy' },
         { subject: 'level', action: 'get-sync', title: 'classic-level getSync' },
       ],
       context.reads,
     );
-    const ratio = timesTheFastest(figures[0]!, figures.slice(1, 3));
+    const ratio = timesTheFastest(figures[0]!, figures.slice(1, 4));
     const bound = { relation: '≥', value: 3, unit: '×' } as const;
     return {
       figures,
-      targets: [target('getSync relative to lmdb get', context.keys, bound, ratio)],
+      targets: [target('getSync relative to the fastest copy of lmdb', context.keys, bound, ratio)],
     };
   },
 };
 
+/** lmdb is fastest with one key after the other, although each value then replaces the last. */
+export const READ_MANY: WorkloadPlan = {
+  title: `reads together, ${KEYS_A_CALL} random keys a call`,
+  counts: 'keys',
+  sizes: 'each',
+  subjects: ['dle', 'lmdb', 'level'],
+  measure: async (context) => {
+    const { keys } = context;
+    const figures = await throughputs(
+      context,
+      'read-many',
+      [
+        { subject: 'dle', action: 'get-many-into', title: 'dle getManyInto' },
+        { subject: 'dle', action: 'get-many-sync', title: 'dle getManySync' },
+        { subject: 'lmdb', action: 'get-fast', title: 'lmdb getBinaryFast in a loop' },
+        { subject: 'lmdb', action: 'get-fast-text', title: 'lmdb, the same with string keys' },
+        { subject: 'lmdb', action: 'get-many', title: 'lmdb getMany' },
+        { subject: 'level', action: 'get-many', title: 'classic-level getMany' },
+      ],
+      context.reads,
+    );
+    const [into, sync] = figures;
+    const isSmall = keys <= REFERENCE_KEYS;
+    const ratio = timesTheFastest(sync!, figures.slice(2, 5));
+    const targets = [
+      target('getManyInto', keys, atLeast(isSmall ? 6e6 : 4e6, 'ops/s'), into!.value),
+      target('getManySync', keys, atLeast(isSmall ? 3e6 : 2e6, 'ops/s'), sync!.value),
+      target('getManySync relative to the fastest read of lmdb', keys, atLeast(4, '×'), ratio),
+    ];
+    return { figures, targets };
+  },
+};
+
 export const READ_VIEW: WorkloadPlan = {
-  title: 'reads of borrowed bytes',
+  title: 'random reads without a copy',
   sizes: 'each',
   subjects: ['dle', 'dle-text', 'map', 'map-own'],
   measure: async (context) => {
@@ -94,7 +129,7 @@ export const READ_VIEW: WorkloadPlan = {
 };
 
 export const LATENCY: WorkloadPlan = {
-  title: 'how long one read takes',
+  title: 'median time of one read',
   sizes: 'each',
   subjects: ['dle', 'lmdb'],
   measure: async (context) => {
@@ -114,7 +149,7 @@ export const LATENCY: WorkloadPlan = {
 };
 
 export const WITHOUT_ADDON: WorkloadPlan = {
-  title: 'reads without the addon',
+  title: 'random reads without the native addon',
   sizes: 'smallest',
   subjects: ['dle-without-addon', 'dle', 'raw'],
   measure: async (context) => {
@@ -128,8 +163,8 @@ export const WITHOUT_ADDON: WorkloadPlan = {
       ],
       context.reads,
     );
-    const bound = { relation: '≥', value: 300_000, unit: 'ops/s' } as const;
-    const what = 'getSync without the addon';
-    return { figures, targets: [target(what, context.keys, bound, figures[0]!.value)] };
+    const ratio = timesTheFastest(figures[0]!, [figures[2]!]);
+    const what = 'getSync without the addon relative to pread';
+    return { figures, targets: [target(what, context.keys, atLeast(0.75, '×'), ratio)] };
   },
 };

@@ -1,11 +1,13 @@
 import type { NativeStatus } from '@dle/storage';
 import type { Machine } from '../machine.js';
-import { machineInWords } from '../report.js';
-import { amount, type Column, count, percent, renderTable } from '../table.js';
-import { reachedInWords, renderTargets, type Target } from '../targets.js';
-import type { Figure } from './figures.js';
+import { groupsOf, ownerOf, type Plot } from '../plots.js';
+import type { Report } from '../report.js';
+import { count } from '../table.js';
+import type { Target } from '../targets.js';
+import { type Figure, figureTable } from './figures.js';
+import { WORKLOADS, type WorkloadName } from './workloads.js';
 
-export interface StorageReport {
+export interface StorageResults {
   readonly title: string;
   readonly machine: Machine;
   /** Whether the store used its native addon, and otherwise the reason. */
@@ -21,36 +23,22 @@ const NOTES = [
   'mixed 50,000 ops/s, on a laptop faster than this machine.',
 ];
 
-const FIGURES: readonly Column<Figure>[] = [
-  { heading: 'workload', cell: ({ workload }) => workload, isText: true },
-  { heading: 'keys', cell: ({ keys }) => count(keys) },
-  { heading: 'subject', cell: ({ subject }) => subject, isText: true },
-  { heading: 'figure', cell: ({ value, unit }) => amount(value, unit) },
-  { heading: '±', cell: ({ rounds, spread }) => (rounds.length > 1 ? percent(spread / 2) : '') },
-  { heading: 'unit', cell: ({ unit }) => unit, isText: true },
-  { heading: 'p99', cell: ({ p99, unit }) => (p99 === undefined ? '' : amount(p99, unit)) },
-];
-
-/** Returns the report as text. */
-export function renderStorageReport(report: StorageReport): string {
-  const { title, machine, addon, figures, targets } = report;
-  const lines = [
-    title,
-    machineInWords(machine),
-    addon.loaded ? 'dle with its native addon' : `dle WITHOUT its native addon: ${addon.reason}`,
-    '',
-    ...renderTable(FIGURES, figures),
-    '',
-    ...renderTargets(targets),
-    '',
-    ...NOTES,
-    '',
-    reachedInWords(targets),
-  ];
-  return `${lines.join('\n')}\n`;
+export function storageReport({ figures, ...results }: StorageResults): Report {
+  const comparisons = groupsOf(figures, ({ workload, keys }) => `${workload} ${keys}`).filter(
+    (group) => group.some(({ subject }) => ownerOf(subject) !== 'dle'),
+  );
+  const tables = [figureTable(figures)];
+  return { ...results, tables, plots: comparisons.map(plotOf), notes: NOTES };
 }
 
-/** Returns the report as JSON. */
-export function renderStorageJson({ machine, addon, figures, targets }: StorageReport): string {
-  return `${JSON.stringify({ machine, addon, figures, targets }, undefined, 2)}\n`;
+function plotOf(figures: readonly Figure[]): Plot {
+  const { workload, keys, unit } = figures[0]!;
+  const { title, counts } = WORKLOADS[workload as WorkloadName];
+  return {
+    title,
+    about: `Stores with ${count(keys)} keys.`,
+    unit: counts === undefined ? unit : `${counts}/s`,
+    better: unit === 'ops/s' ? 'higher' : 'lower',
+    bars: figures.map(({ subject, value }) => ({ name: subject, value: value! })),
+  };
 }

@@ -4,6 +4,7 @@ export type SubjectKind =
   | 'dle-ordered'
   | 'dle-text'
   | 'growth'
+  | 'large'
   | 'level'
   | 'level-ordered'
   | 'lmdb'
@@ -31,6 +32,7 @@ export const SUBJECTS: Readonly<Record<SubjectName, SubjectPlan>> = {
   'dle-text': { kind: 'dle-text' },
   'dle-without-addon': { kind: 'dle', env: { DLE_NATIVE: '0' } },
   growth: { kind: 'growth' },
+  large: { kind: 'large' },
   lmdb: { kind: 'lmdb' },
   'lmdb-ordered': { kind: 'lmdb-ordered' },
   level: { kind: 'level' },

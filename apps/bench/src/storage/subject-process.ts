@@ -16,6 +16,8 @@ async function load(kind: SubjectKind, options: SubjectOptions): Promise<Subject
       return (await import('./dle-subject.js')).dleSubject(options, 'text');
     case 'growth':
       return (await import('./growth-subject.js')).growthSubject(options);
+    case 'large':
+      return (await import('../growth/large-subject.js')).largeSubject(options);
     case 'level':
       return (await import('./level-subject.js')).levelSubject(options);
     case 'level-ordered':

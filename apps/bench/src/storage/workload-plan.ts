@@ -21,8 +21,10 @@ export interface Measured {
 }
 
 export interface WorkloadPlan {
-  /** Title of the progress line. */
+  /** Title of the progress line and of the plot. */
   readonly title: string;
+  /** The operations that its throughput counts. */
+  readonly counts?: 'keys' | 'ranges';
   /** The numbers of keys with which the workload is measured. */
   readonly sizes: 'each' | 'smallest' | 'largest';
   /** The measured subjects. Subjects that no later workload uses are removed afterwards. */

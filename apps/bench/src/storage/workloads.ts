@@ -1,7 +1,14 @@
 import { NO_PAUSE } from './no-pause-workload.js';
 import { MEMORY, OPEN } from './opening-workloads.js';
 import { ORDERED_COMPACTED, RANGES, SCAN } from './ordered-workloads.js';
-import { LATENCY, READ_COPY, READ_INTO, READ_VIEW, WITHOUT_ADDON } from './read-workloads.js';
+import {
+  LATENCY,
+  READ_COPY,
+  READ_INTO,
+  READ_MANY,
+  READ_VIEW,
+  WITHOUT_ADDON,
+} from './read-workloads.js';
 import { COMPACTING, MANY_SEGMENTS, ORDERED_BATCHES, OVERWRITING } from './upkeep-workloads.js';
 import type { WorkloadPlan } from './workload-plan.js';
 import { BATCHES, MIXED, PUTS_IN_FLIGHT, SINGLE_PUT } from './write-workloads.js';
@@ -9,6 +16,7 @@ import { BATCHES, MIXED, PUTS_IN_FLIGHT, SINGLE_PUT } from './write-workloads.js
 export type WorkloadName =
   | 'read-into'
   | 'read-copy'
+  | 'read-many'
   | 'read-view'
   | 'latency'
   | 'without-addon'
@@ -34,6 +42,7 @@ export type WorkloadName =
 export const WORKLOADS: Readonly<Record<WorkloadName, WorkloadPlan>> = {
   'read-into': READ_INTO,
   'read-copy': READ_COPY,
+  'read-many': READ_MANY,
   'read-view': READ_VIEW,
   latency: LATENCY,
   'without-addon': WITHOUT_ADDON,

@@ -1,5 +1,5 @@
 import { breathe } from '../interruption.js';
-import { target } from '../targets.js';
+import { atLeast, target } from '../targets.js';
 import { type Competitor, throughputs } from './comparison.js';
 import { latency } from './figures.js';
 import { latencyOf } from './latency.js';
@@ -15,6 +15,7 @@ const BLOCKS_A_SECOND = 20;
 
 export const BATCHES: WorkloadPlan = {
   title: 'flushed batches of 1,000 puts',
+  counts: 'keys',
   sizes: 'each',
   subjects: ['dle', 'lmdb', 'level'],
   measure: async (context) => {
@@ -26,23 +27,21 @@ export const BATCHES: WorkloadPlan = {
         { subject: 'dle', action: 'batches', title: 'dle batch' },
         { subject: 'lmdb', action: 'batches-sync', title: 'lmdb transactionSync' },
         { subject: 'lmdb', action: 'batches-flushed', title: 'lmdb transaction, then flushed' },
+        { subject: 'lmdb', action: 'batches-queued', title: 'lmdb batch, then flushed' },
         { subject: 'level', action: 'batches', title: 'classic-level batch, sync' },
+        { subject: 'level', action: 'batches-chained', title: 'classic-level chained batch, sync' },
       ],
       roundMs,
     );
-    const [dle, sync, flushed, level] = figures;
-    const ofLmdb = timesTheFastest(dle!, [sync!, flushed!]);
-    const ofLevel = timesTheFastest(dle!, [level!]);
+    const dle = figures[0]!;
+    const ofLmdb = timesTheFastest(dle, figures.slice(1, 4));
+    const ofLevel = timesTheFastest(dle, figures.slice(4));
     return {
       figures,
       targets: [
-        target('batches relative to lmdb', keys, { relation: '≥', value: 8, unit: '×' }, ofLmdb),
-        target(
-          'batches relative to classic-level',
-          keys,
-          { relation: '≥', value: 4, unit: '×' },
-          ofLevel,
-        ),
+        target('batches relative to lmdb', keys, atLeast(8, '×'), ofLmdb),
+        target('batches relative to classic-level', keys, atLeast(4, '×'), ofLevel),
+        target('records in batches', keys, atLeast(1_000_000, 'ops/s'), dle.value),
       ],
     };
   },

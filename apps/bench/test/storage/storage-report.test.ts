@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { fieldsOf, renderReport } from '../../src/report.js';
 import { figure, latency, throughput } from '../../src/storage/figures.js';
-import { renderStorageJson, renderStorageReport } from '../../src/storage/storage-report.js';
+import { storageReport } from '../../src/storage/storage-report.js';
 import { target } from '../../src/targets.js';
 
 const REPORT = {
@@ -34,18 +35,20 @@ const REPORT = {
 
 describe('the storage report', () => {
   it('contains the figures, the targets and the number of reached ones', async () => {
-    const text = renderStorageReport(REPORT);
+    const text = renderReport(storageReport(REPORT));
     await expect(text).toMatchFileSnapshot('testdata/storage-report.txt');
   });
 
   it('says that the store had no native addon', () => {
     const addon = { loaded: false, mode: 'auto', reason: 'there is no such file' } as const;
-    const text = renderStorageReport({ ...REPORT, addon });
+    const text = renderReport(storageReport({ ...REPORT, addon }));
     expect(text).toContain('WITHOUT its native addon: there is no such file');
   });
 
   it('contains all figures in its JSON form', () => {
-    const { machine, figures, targets } = JSON.parse(renderStorageJson(REPORT));
+    const { machine, figures, targets } = JSON.parse(
+      JSON.stringify(fieldsOf(storageReport(REPORT))),
+    );
     expect(machine).toEqual(REPORT.machine);
     expect(figures[0]).toMatchObject({ value: 1_000_000, rounds: [900_000, 1_000_000, 1_200_000] });
     expect(targets.map(({ reached }: { reached: boolean }) => reached)).toEqual([

@@ -32,8 +32,17 @@ afterEach(() => {
  * Starts the program as if its flags had been typed in `directory`. Its data is stored there too.
  */
 export function start(...words: string[]): ChildProcess {
+  return startWith(process.env.PATH, words);
+}
+
+/** Starts the program as on a machine without etcd, Go and Redis. */
+export function startAlone(...words: string[]): ChildProcess {
+  return startWith(directory, words);
+}
+
+function startWith(PATH: string | undefined, words: readonly string[]): ChildProcess {
   const child = spawn(process.execPath, [PROGRAM, ...words], {
-    env: { ...process.env, INIT_CWD: directory, TMPDIR: directory },
+    env: { ...process.env, PATH, INIT_CWD: directory, TMPDIR: directory },
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   children.push(child);
@@ -73,10 +82,7 @@ export function row(operation: string, inFlight: number) {
 
 export const MACHINE = { cpus: POSITIVE, node: process.versions.node, fdatasyncMedianMs: POSITIVE };
 
-/**
- * Returns the child processes of `parent`, once there are at least `count`. With etcd installed,
- * there are more.
- */
+/** Returns the child processes of `parent`, once there are at least `count`. */
 export async function childrenOf(parent: number, count: number): Promise<number[]> {
   for (;;) {
     const list = readFileSync(`/proc/${parent}/task/${parent}/children`, 'utf8');
@@ -93,6 +99,15 @@ export function isAlive(pid: number): boolean {
   try {
     process.kill(pid, 0);
     return true;
+  } catch {
+    return false;
+  }
+}
+
+/** Unlike `isAlive`, this is false for a process that has ended and waits for a new parent. */
+export function isRunning(pid: number): boolean {
+  try {
+    return !readFileSync(`/proc/${pid}/stat`, 'utf8').includes(') Z ');
   } catch {
     return false;
   }

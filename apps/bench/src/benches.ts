@@ -1,0 +1,70 @@
+import { measureCluster } from './cluster.js';
+import { measureGrowth } from './growth/measure-growth.js';
+import type { BenchComponents } from './in-turns.js';
+import { measureOpenLoop } from './open-loop.js';
+import { measureOperations } from './operations.js';
+import { measureRedis } from './redis.js';
+import type { Report } from './report.js';
+import { measureStore } from './single-store.js';
+import { measureStorage } from './storage/measure-storage.js';
+import { WORKLOAD_NAMES, type WorkloadName } from './storage/workloads.js';
+
+export type BenchName =
+  | 'store'
+  | 'cluster'
+  | 'latency'
+  | 'storage'
+  | 'growth'
+  | 'redis'
+  | 'operations';
+
+/** Each benchmark uses some of them. */
+export interface Settings {
+  readonly operations: number;
+  /** Numbers of keys in ascending order. */
+  readonly sizes: readonly number[];
+  readonly rounds: number;
+  readonly roundMs: number;
+  readonly kills: number;
+  readonly workloads: readonly WorkloadName[];
+}
+
+type Measure = (
+  components: BenchComponents,
+  options: Settings & { readonly directory: string },
+) => Promise<Report>;
+
+export const BENCHES: Readonly<Record<BenchName, Measure>> = {
+  store: measureStore,
+  cluster: measureCluster,
+  latency: measureOpenLoop,
+  storage: measureStorage,
+  growth: measureGrowth,
+  redis: measureRedis,
+  operations: measureOperations,
+};
+
+export const BENCH_NAMES: readonly BenchName[] = Object.keys(BENCHES) as BenchName[];
+
+export function isBenchName(name: string): name is BenchName {
+  return Object.hasOwn(BENCHES, name);
+}
+
+const USUAL: Settings = {
+  operations: 100_000,
+  sizes: [1_000_000, 10_000_000],
+  rounds: 5,
+  roundMs: 1_200,
+  kills: 20,
+  workloads: WORKLOAD_NAMES,
+};
+
+export const DEFAULTS: Readonly<Record<BenchName, Settings>> = {
+  store: USUAL,
+  cluster: { ...USUAL, rounds: 3 },
+  latency: { ...USUAL, rounds: 3 },
+  storage: USUAL,
+  growth: { ...USUAL, sizes: [1_000_000, 10_000_000, 50_000_000] },
+  redis: USUAL,
+  operations: USUAL,
+};

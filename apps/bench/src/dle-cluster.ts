@@ -1,0 +1,69 @@
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Client } from '@dle/client';
+import { untilAborted } from '@dle/common';
+import { ProcessCluster } from '@dle/server/testing';
+import { warmUp } from './comparer.js';
+import { drive, type Operate } from './drive.js';
+import { CLUSTER_RECORDS, Operations, Records, seededRandom } from './workload.js';
+
+export const NODES = 3;
+/** Number of callers that keep a cluster busy. */
+export const BUSY = 256;
+/**
+ * Duration of the puts before the first measurement, in milliseconds. After that time the runtime
+ * has compiled the hot code of the nodes, and a third more puts fit into a second.
+ */
+export const WARM_UP_MS = 12_000;
+
+/** Calls `work` with three nodes that have a leader, and kills them afterwards in all cases. */
+export async function withCluster<Result>(
+  directory: string,
+  signal: AbortSignal,
+  work: (cluster: ProcessCluster, client: Client) => Promise<Result>,
+): Promise<Result> {
+  const dataDir = join(directory, 'cluster');
+  mkdirSync(dataDir);
+  const cluster = await ProcessCluster.create({ nodes: NODES, dataDir });
+  const client = cluster.client();
+  try {
+    cluster.startAll();
+    await untilAborted(signal, cluster.leader());
+    return await work(cluster, client);
+  } finally {
+    await Promise.all([client.close(), cluster.destroy()]);
+  }
+}
+
+/** Puts and linearizable gets of random records. After `count` of them, they repeat. */
+export class ClusterWork {
+  readonly records: Records = new Records(seededRandom(), CLUSTER_RECORDS);
+  readonly order: Operations;
+  readonly #client: Client;
+
+  constructor(client: Client, count: number) {
+    this.#client = client;
+    const shape = { count, records: CLUSTER_RECORDS, order: 'uniform', writes: 0 } as const;
+    this.order = new Operations(seededRandom(), shape);
+  }
+
+  readonly put: Operate = (at) => this.#client.put(this.key(at), this.records.value(at));
+
+  readonly get: Operate = async (at) => {
+    const value = await this.#client.get(this.key(at));
+    if (value === undefined) throw new Error('a record is missing in the cluster');
+  };
+
+  key(at: number): Uint8Array {
+    return this.records.key(this.order.record(at % this.order.count));
+  }
+
+  /** Writes all records. Then writes until the nodes are as fast as if they had run for long. */
+  async prepare(signal: AbortSignal): Promise<void> {
+    const { records, order } = this;
+    const fill: Operate = (at) => this.#client.put(records.key(at), records.value(at));
+    await drive(fill, { inFlight: BUSY, count: records.count, signal });
+    const load = { inFlight: BUSY, count: order.count, signal };
+    await warmUp((maxMs) => drive(this.put, { ...load, maxMs }), WARM_UP_MS);
+  }
+}

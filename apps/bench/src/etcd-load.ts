@@ -1,0 +1,65 @@
+import { type ChildProcessByStdio, execFile, spawn } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import type { Readable, Writable } from 'node:stream';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { untilAborted } from '@dle/common';
+import type { DriveOptions, Round } from './drive.js';
+import type { EtcdOperation } from './etcd-cluster.js';
+import { isInstalled, kill } from './programs.js';
+import { RANGE } from './workload.js';
+
+const SOURCE = fileURLToPath(new URL('../etcd-load/main.go', import.meta.url));
+/** Debian installs the sources of Go libraries here. */
+const GOPATH = '/usr/share/gocode';
+const CONNECTIONS = 1;
+
+/** A Go program that drives etcd with the client of etcd. */
+export class EtcdLoad {
+  readonly #child: ChildProcessByStdio<Writable, Readable, null>;
+  readonly #answers: AsyncIterator<string>;
+
+  /** Whether Go and the sources of the client are installed. */
+  static get canBeBuilt(): boolean {
+    return isInstalled('go') && existsSync(join(GOPATH, 'src/go.etcd.io/etcd/clientv3'));
+  }
+
+  /** Builds the program in `directory`, and returns its path. */
+  static async build(directory: string, signal: AbortSignal): Promise<string> {
+    const program = join(directory, 'etcd-load');
+    const env = {
+      ...process.env,
+      GOPATH,
+      GOTMPDIR: directory,
+      GO111MODULE: 'off',
+      CGO_ENABLED: '0',
+    };
+    const built = promisify(execFile)('go', ['build', '-o', program, SOURCE], { env, signal });
+    await untilAborted(signal, built);
+    return program;
+  }
+
+  constructor(program: string, endpoint: string, records: number) {
+    const words = [endpoint, CONNECTIONS, records, RANGE].map(String);
+    this.#child = spawn(program, words, { stdio: ['pipe', 'pipe', 'inherit'] });
+    // If the program has ended, the missing answer is reported.
+    this.#child.stdin.on('error', () => {});
+    this.#answers = createInterface(this.#child.stdout)[Symbol.asyncIterator]();
+  }
+
+  /** Does what `drive` does. */
+  async drive(operation: EtcdOperation, options: Required<DriveOptions>): Promise<Round> {
+    const { inFlight, count, maxMs, signal } = options;
+    this.#child.stdin.write(`${operation} ${inFlight} ${count} ${Math.ceil(maxMs)}\n`);
+    const answer = await untilAborted(signal, this.#answers.next());
+    if (answer.done === true) throw new Error('the Go program that drives etcd has ended');
+    const round = JSON.parse(answer.value) as { elapsedMs: number; latenciesMs: number[] };
+    return { ...round, latenciesMs: Float64Array.from(round.latenciesMs) };
+  }
+
+  stop(): Promise<void> {
+    return kill(this.#child);
+  }
+}

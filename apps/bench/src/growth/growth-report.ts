@@ -1,0 +1,115 @@
+import { groupsOf, type Plot, type Point } from '../plots.js';
+import type { Report } from '../report.js';
+import { type Figure, figureTable, type Unit } from '../storage/figures.js';
+import { atMost, below, type Target, target } from '../targets.js';
+
+export type FigureName =
+  | 'write'
+  | 'read'
+  | 'readMany'
+  | 'firstScan'
+  | 'scan'
+  | 'open'
+  | 'compact'
+  | 'index'
+  | 'besideGrown'
+  | 'besideOpening'
+  | 'besideOpen'
+  | 'writeStall'
+  | 'compactStall'
+  | 'clusterWrite'
+  | 'clusterLongest'
+  | 'clusterRead'
+  | 'clusterMemory'
+  | 'clusterStart';
+
+interface Kind {
+  readonly workload: string;
+  readonly subject: string;
+  readonly unit: Unit;
+}
+
+/** All figures, in the order of the table. */
+export const FIGURES: Readonly<Record<FigureName, Kind>> = {
+  write: { workload: 'write', subject: 'flushed batches of 1,000', unit: 'ops/s' },
+  read: { workload: 'read', subject: 'getInto', unit: 'ops/s' },
+  readMany: { workload: 'read', subject: 'getManyInto, 100 keys a call', unit: 'ops/s' },
+  firstScan: { workload: 'scan', subject: 'as written, the first million', unit: 'ops/s' },
+  scan: { workload: 'scan', subject: 'after compaction, all', unit: 'ops/s' },
+  open: { workload: 'open', subject: 'LogStore.open', unit: 's' },
+  compact: { workload: 'compact', subject: 'compact()', unit: 's' },
+  index: { workload: 'memory', subject: 'index', unit: 'MB' },
+  besideGrown: { workload: 'memory', subject: 'beside it, after writing', unit: 'MB' },
+  besideOpening: { workload: 'memory', subject: 'beside it, most while opening', unit: 'MB' },
+  besideOpen: { workload: 'memory', subject: 'beside it, after opening', unit: 'MB' },
+  writeStall: { workload: 'stall', subject: 'while writing', unit: 'ms' },
+  compactStall: { workload: 'stall', subject: 'while compacting', unit: 'ms' },
+  clusterWrite: { workload: 'cluster', subject: 'puts of new keys, 256 in flight', unit: 'ops/s' },
+  clusterLongest: { workload: 'cluster', subject: 'the longest of these puts', unit: 'ms' },
+  clusterRead: { workload: 'cluster', subject: 'linearizable gets, 256 in flight', unit: 'ops/s' },
+  clusterMemory: { workload: 'cluster', subject: 'memory of the largest node', unit: 'MB' },
+  clusterStart: { workload: 'cluster', subject: 'first write after all were killed', unit: 's' },
+};
+
+/** The title and the explanation of the plot of a workload. */
+const PLOTS: Readonly<Record<string, readonly [string, string]>> = {
+  write: ['writing', 'An empty store is filled, in random order of the keys.'],
+  read: ['random reads', 'In a store that was just opened. Its files are in the page cache.'],
+  scan: ['reading in order', 'An iterator reads the entries in the order of their keys.'],
+  open: ['time to start', 'A new process opens the store and builds its index.'],
+  compact: ['time to compact', 'All files are rewritten, after a tenth of the keys has changed.'],
+  memory: ['memory', 'The index, and all other memory of the process except mapped files.'],
+  stall: ['longest stall', 'The longest time in which the process could do nothing else.'],
+};
+
+/** The targets are for this number of keys. The time to open may grow with more keys. */
+const MANY_KEYS = 30_000_000;
+
+const NOTES = [
+  'Each size has its own store and process, and is measured once; reads have three rounds.',
+  'Memory: anonymous memory of the whole process, without mapped files. Stall: the longest delay of',
+  'the event loop. Cluster: three nodes; the time of the first write counts from their start.',
+];
+
+export function growthResults(measured: readonly Figure[]): Omit<Report, 'title' | 'machine'> {
+  const figures = Object.values(FIGURES).flatMap(({ subject }) =>
+    measured.filter((one) => one.subject === subject),
+  );
+  const known = figures.filter(({ workload, value }) => workload in PLOTS && value !== undefined);
+  return {
+    tables: [figureTable(figures)],
+    plots: groupsOf(known, ({ workload }) => workload).map(plotOf),
+    targets: groupsOf(known, ({ keys }) => `${keys}`).flatMap(targetsOf),
+    notes: NOTES,
+  };
+}
+
+function plotOf(figures: readonly Figure[]): Plot {
+  const { workload, unit } = figures[0]!;
+  const [title, about] = PLOTS[workload]!;
+  return {
+    title,
+    about,
+    unit: unit === 'ops/s' ? 'keys/s' : unit,
+    better: unit === 'ops/s' ? 'higher' : 'lower',
+    xLabel: 'keys in the store',
+    series: groupsOf(figures, ({ subject }) => subject).map((group) => ({
+      name: group[0]!.subject,
+      points: group.map(({ keys, value }): Point => [keys, value!]),
+    })),
+  };
+}
+
+/** Returns the targets for the figures of one size. */
+function targetsOf(figures: readonly Figure[]): Target[] {
+  const { keys } = figures[0]!;
+  if (keys < MANY_KEYS) return [];
+  const of = (name: FigureName): number | undefined =>
+    figures.find(({ subject }) => subject === FIGURES[name].subject)?.value;
+  return [
+    target('opening', keys, atMost((6 * keys) / MANY_KEYS, 's'), of('open')),
+    target('memory beside the index after opening', keys, atMost(100, 'MB'), of('besideOpen')),
+    target('longest stall while writing', keys, below(20, 'ms'), of('writeStall')),
+    target('longest stall while compacting', keys, below(20, 'ms'), of('compactStall')),
+  ];
+}
