@@ -96,7 +96,7 @@ export class PollGroup {
   failAll(error: DleError): void {
     this.#changed.clear();
     this.#changes = new ByteWriter();
-    for (const poll of this) this.fail(poll, error);
+    for (const poll of [...this]) this.fail(poll, error);
   }
 
   #remove(poll: Poll): void {

@@ -209,7 +209,8 @@ export class Watches {
     const now = clock.now();
     const outdated = this.#outdatedRevision();
     for (const group of this.#groups) {
-      for (const poll of group) {
+      // An answer may start the next poll at once. That one waits for the next review.
+      for (const poll of [...group]) {
         const { after, until, isGone } = poll;
         if (until > now && after >= outdated && !isGone()) continue;
         if (group === this.#synced) poll.position = Math.max(poll.position, this.#position);

@@ -1,0 +1,19 @@
+import { EMPTY_BYTES, SeededRandom } from '@dle/common';
+import { ManualClock } from '@dle/common/testing';
+import { expect, it } from 'vitest';
+import { Watches, type WatchesComponents } from '../../src/watches/watches.js';
+
+it('a node does not hang if an answer starts the next poll while a large entry is not applied', () => {
+  const clock = new ManualClock();
+  // Entry 2 has 4 MB. Each poll after entry 1 is therefore outdated as soon as it begins.
+  const log = { firstIndex: 1, lastIndex: 2, bytesFrom: (index: number) => (index > 2 ? 0 : 4e6) };
+  const store = { log, appliedIndex: 1 } as WatchesComponents['store'];
+  const watches = new Watches({ clock, random: new SeededRandom(1), store, hasLeader: () => true });
+  let polls = 0;
+  const poll = (): void => {
+    if (++polls < 100) watches.awaitChange({ gte: EMPTY_BYTES, lt: undefined }, poll);
+  };
+  poll();
+  clock.pass(500);
+  expect(polls).toBe(2);
+});
