@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
   Client,
+  type JobRun,
   type JobState,
   json,
   type Queue,
@@ -11,7 +12,7 @@ import {
 import { CLUSTER_CLOCK_LAG } from '@dle/client/protocol';
 import { rounds } from '@dle/common/testing';
 import { DEFAULT_RAFT_CONFIG } from '@dle/raft';
-import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { eventually, MemoryCluster } from '../support/memory-cluster.js';
 
 interface Task {
@@ -257,6 +258,53 @@ it('removes jobs in every state and frees their ids', async () => {
   ]);
   expect(await listed(queue)).toEqual([]);
   expect(await queue.add({ n: 1 }, { id: 'one' })).toEqual({ id: 'one', added: true });
+});
+
+it('removes a job that changes its state meanwhile', async () => {
+  const [client, other] = [newClient(), newClient()];
+  const queue = client.queue('moving', json<Task>());
+  await queue.add({ n: 1 }, { id: 'one', delayMs: 600_000 });
+  // Its time comes when `remove` has read the first keys.
+  const range = client.range.bind(client);
+  client.range = async function* (...parts) {
+    client.range = range;
+    const found = [];
+    for await (const entry of range(...parts)) found.push(entry);
+    for await (const { key, value } of other.range({ prefix: 'queue/moving/held/' })) {
+      const ready = `queue/moving/ready/${String(key).split('/').at(-1)}`;
+      await other.txn({ do: [{ del: key }, { put: ready, value: value! }] });
+    }
+    yield* found;
+  } as Client['range'];
+  expect(await queue.remove('one')).toBe(true);
+  expect(await listed(queue)).toEqual([]);
+});
+
+it('lists the jobs behind one that cannot be decoded, and names that one', async () => {
+  const client = newClient();
+  await client.queue('mixed', utf8).add('no JSON', { id: 'bad' });
+  const queue = client.queue('mixed', json<Task>());
+  await queue.add({ n: 1 });
+  const jobs = [];
+  for await (const job of queue.list()) jobs.push(job);
+  const [bad, good] = jobs;
+  expect([bad!.id, good!.job]).toEqual(['bad', { n: 1 }]);
+  expect(() => bad!.job).toThrow(/bad/);
+});
+
+it('warns about changes that a handler passes after it has ended', async () => {
+  const [queue] = newQueue(newClient());
+  await queue.add({ n: 1 }, { id: 'hasty' });
+  let run: JobRun | undefined;
+  const worker = await queue.work((_job, given) => {
+    run = given;
+  });
+  const { done } = await eventually('the job', async () => run);
+  await worker.close();
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  onTestFinished(() => warn.mockRestore());
+  done({ increment: 'too late' });
+  expect(warn).toHaveBeenCalledWith(expect.stringMatching(/job hasty .* not stored/));
 });
 
 it('a job with changes that the cluster refuses fails with the reason', async () => {

@@ -42,7 +42,8 @@ export class QueueKeys {
   readonly paused: string;
   /** Name of the lock of the worker that returns jobs without an owner. */
   readonly keeper: string;
-  readonly #start: string;
+  /** The beginning of all keys of the queue. */
+  readonly start: string;
 
   /** @throws DleError `DLE_INVALID_ARGUMENT` */
   constructor(name: string) {
@@ -50,17 +51,17 @@ export class QueueKeys {
       const message = 'the name of a queue must be text without a slash';
       throw new DleError('DLE_INVALID_ARGUMENT', message);
     }
-    this.#start = `queue/${name}/`;
-    this.ready = `${this.#start}ready/`;
-    this.held = `${this.#start}held/`;
-    this.owners = `${this.#start}owner/`;
-    this.failed = `${this.#start}failed/`;
-    this.paused = `${this.#start}paused`;
-    this.keeper = `${this.#start}keeper`;
+    this.start = `queue/${name}/`;
+    this.ready = `${this.start}ready/`;
+    this.held = `${this.start}held/`;
+    this.owners = `${this.start}owner/`;
+    this.failed = `${this.start}failed/`;
+    this.paused = `${this.start}paused`;
+    this.keeper = `${this.start}keeper`;
   }
 
   id(id: string): string {
-    return `${this.#start}id/${id}`;
+    return `${this.start}id/${id}`;
   }
 
   owner(owner: string): string {

@@ -24,7 +24,6 @@ import {
   lastPart,
   QueueKeys,
   TIMER,
-  type Ticket,
   timerName,
   timerTtl,
   WORKER,
@@ -57,6 +56,7 @@ export type JobState = 'ready' | 'later' | 'running' | 'failed';
 export interface QueuedJob<Job> {
   readonly id: string;
   readonly state: JobState;
+  /** Reading it throws if the codec cannot decode the job. */
   readonly job: Job;
   /** Number of tries that have failed. */
   readonly tries: number;
@@ -177,23 +177,25 @@ export class Queue<Job> {
   /** Returns the jobs in `state`, or by default all jobs that are not done. */
   async *list(state?: JobState): AsyncGenerator<QueuedJob<Job>, void, undefined> {
     for (const one of state === undefined ? STATES : [checkState(state)]) {
-      for await (const tickets of this.#tickets(this.#startOf(one))) {
-        for (const { key, value } of tickets) {
-          const { tries = 0, error, job, ...ticket } = decodeTicket(value!);
-          const id = idOf(ticket, lastPart(key));
-          const decoded = this.#records.decode(id, job) as Job;
-          yield { id, state: one, job: decoded, tries, ...(error !== undefined && { error }) };
-        }
-      }
+      const range = this.#components.client.range({ prefix: this.#startOf(one) });
+      for await (const entry of range) yield this.#listed(entry, one);
     }
   }
 
   /** Lets workers try a failed job again, or by default all of them. Returns their number. */
   async retry(id?: string): Promise<number> {
     const { ready, failed } = this.#keys;
-    return this.#change([failed], id, ({ tries, error, ...ticket }, place) => [
-      { put: ready + place, value: encodeTicket(ticket) },
-    ]);
+    let retried = 0;
+    for await (const tickets of this.#tickets(failed)) {
+      const answers = tickets.map((entry) => {
+        const { tries, error, ...ticket } = decodeTicket(entry.value!);
+        const place = lastPart(entry.key);
+        if (id !== undefined && idOf(ticket, place) !== id) return false;
+        return this.#replace(entry, [{ put: ready + place, value: encodeTicket(ticket) }]);
+      });
+      retried += (await Promise.all(answers)).filter(Boolean).length;
+    }
+    return retried;
   }
 
   /**
@@ -201,11 +203,13 @@ export class Queue<Job> {
    * has the job, its handler goes on, but the end of the job changes nothing.
    */
   async remove(id: string): Promise<boolean> {
-    const { ready, held, failed } = this.#keys;
-    const removed = await this.#change([ready, held, failed], checkId(id), (ticket) =>
-      ticket.id === undefined ? [] : [{ del: this.#keys.id(ticket.id) }],
-    );
-    return removed > 0;
+    checkId(id);
+    for (;;) {
+      const entry = await this.#find(id);
+      if (entry === undefined) return false;
+      const hasOwnId = decodeTicket(entry.value!).id !== undefined;
+      if (await this.#replace(entry, hasOwnId ? [{ del: this.#keys.id(id) }] : [])) return true;
+    }
   }
 
   /** Lets workers take no more jobs until `resume`. Jobs that are running go on. */
@@ -217,25 +221,36 @@ export class Queue<Job> {
     await this.#components.client.del(this.#keys.paused, { exactlyOnce: true });
   }
 
-  /** Replaces the tickets of the jobs with this id, or of all jobs, by what `next` returns. */
-  async #change(
-    starts: readonly string[],
-    id: string | undefined,
-    next: (ticket: Ticket, place: string) => readonly TxnOperation[],
-  ): Promise<number> {
-    let changed = 0;
-    for (const start of starts) {
-      for await (const tickets of this.#tickets(start)) {
-        const answers = tickets.map(({ key, value, revision }) => {
-          const [ticket, place] = [decodeTicket(value!), lastPart(key)];
-          if (id !== undefined && idOf(ticket, place) !== id) return { succeeded: false };
-          const txn = { if: [{ key, revision }], do: [{ del: key }, ...next(ticket, place)] };
-          return this.#components.client.txn(txn);
-        });
-        for (const { succeeded } of await Promise.all(answers)) changed += Number(succeeded);
-      }
+  /** Looks at all states at one moment, because jobs move between them. */
+  async #find(id: string): Promise<KeyEntry | undefined> {
+    const { start, ready, held, failed } = this.#keys;
+    for await (const entry of this.#components.client.range({ prefix: start })) {
+      const key = entry.key.toString();
+      if (![ready, held, failed].some((state) => key.startsWith(state))) continue;
+      if (idOf(decodeTicket(entry.value!), lastPart(entry.key)) === id) return entry;
     }
-    return changed;
+    return undefined;
+  }
+
+  /** Deletes a ticket, and makes the other changes, unless the ticket has moved. */
+  async #replace({ key, revision }: KeyEntry, changes: readonly TxnOperation[]): Promise<boolean> {
+    const txn = { if: [{ key, revision }], do: [{ del: key }, ...changes] };
+    return (await this.#components.client.txn(txn)).succeeded;
+  }
+
+  /** A job that cannot be decoded throws when it is read, so that it does not hide the others. */
+  #listed({ key, value }: KeyEntry, state: JobState): QueuedJob<Job> {
+    const { tries = 0, error, job, ...ticket } = decodeTicket(value!);
+    const id = idOf(ticket, lastPart(key));
+    const facts = { id, state, tries, ...(error !== undefined && { error }) };
+    try {
+      return { ...facts, job: this.#records.decode(id, job) as Job };
+    } catch (thrown) {
+      const get = (): never => {
+        throw thrown;
+      };
+      return Object.defineProperty(facts, 'job', { get }) as QueuedJob<Job>;
+    }
   }
 
   /** Returns the tickets in groups that fit into memory. */

@@ -325,16 +325,22 @@ export class Worker<Job> implements AsyncDisposable {
 
   /** Carries out a job. Returns the next one if there is one. */
   async #run(shift: Shift, taken: Taken): Promise<Taken | undefined> {
-    const { decode, handler } = this.#components;
+    const { decode, handler, warn } = this.#components;
     const { ticket, id } = taken;
     const run = this.#running.get(taken.revision)!;
     const { signal } = run;
     // The session may have ended before the answer arrived.
     if (shift.session.signal.aborted) run.abort(shift.session.signal.reason);
     const changes: TxnOperation[] = [];
-    const done = (...more: readonly TxnOperation[]): void => void changes.push(...more);
+    let hasEnded = false;
+    const done = (...more: readonly TxnOperation[]): void => {
+      if (hasEnded)
+        warn(`job ${id} has called done after its handler: these changes are not stored`);
+      else changes.push(...more);
+    };
     try {
       await handler(decode(id, ticket.job), { id, tries: ticket.tries ?? 0, signal, done });
+      hasEnded = true;
       return await this.#end(shift, taken, [...changes, ...this.#keepId(ticket)]);
     } catch (thrown) {
       // A job that is given back has not failed.
