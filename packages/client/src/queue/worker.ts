@@ -102,11 +102,13 @@ export const MAX_PAUSE_MS = 3_600_000;
 const FOREVER_MS = 2 ** 31 - 1;
 /** Pause after a call of the worker has failed, in milliseconds. */
 const RETRY_MS = 500;
-/** Errors after which a worker goes on with a new session. */
+/** Errors after which a worker goes on by itself. */
 const PASSING_CODES: readonly DleErrorCode[] = [
   'DLE_SESSION_ENDED',
   'DLE_ABORTED',
   'DLE_LOCK_LOST',
+  'DLE_HISTORY_GONE',
+  'DLE_CURSOR_LOST',
 ];
 
 /** Takes jobs out of a queue and gives them to a handler. */
