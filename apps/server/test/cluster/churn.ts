@@ -88,8 +88,10 @@ export class Churn {
     if (id === undefined) return 'no node is left';
     // The node may be a member from here on, even if the request fails.
     this.#cluster.joins(id);
-    await this.#client.addMember(id, this.#cluster.addressOf(id), this.#options);
-    await this.#client.promoteMember(id, this.#options);
+    await whenUpToDate((options) =>
+      this.#client.addMember(id, this.#cluster.addressOf(id), options),
+    );
+    await whenUpToDate((options) => this.#client.promoteMember(id, options));
     return 'ok';
   }
 
@@ -97,7 +99,7 @@ export class Churn {
     const voters = await this.#cluster.voters();
     if (voters.length <= LEAST_VOTERS) return 'too few would be left';
     this.#cluster.mayLeave(id);
-    await this.#client.removeMember(id, this.#options);
+    await whenUpToDate((options) => this.#client.removeMember(id, options));
     this.#cluster.left(id);
     return 'ok';
   }
@@ -107,7 +109,9 @@ export class Churn {
     if (by === undefined) return 'no node is left';
     this.#cluster.joins(by);
     this.#cluster.mayLeave(id);
-    await this.#client.replaceMember(id, by, this.#cluster.addressOf(by), this.#options);
+    await whenUpToDate((options) =>
+      this.#client.replaceMember(id, by, this.#cluster.addressOf(by), options),
+    );
     this.#cluster.left(id);
     return 'ok';
   }
@@ -128,17 +132,28 @@ export class Churn {
   async #replaceLost(): Promise<string> {
     const { id, by } = this.#lost!;
     this.#cluster.joins(by);
-    await this.#client.replaceMember(id, by, this.#cluster.addressOf(by), this.#options);
+    await whenUpToDate((options) =>
+      this.#client.replaceMember(id, by, this.#cluster.addressOf(by), options),
+    );
     this.#lost = undefined;
     return 'ok';
   }
 
   async #transfer(target: number): Promise<string> {
-    await this.#client.transferLeadership(target, this.#options);
+    await this.#client.transferLeadership(target, { timeoutMs: REQUEST_TIMEOUT_MS });
     return 'ok';
   }
+}
 
-  get #options(): { timeoutMs: number } {
-    return { timeoutMs: REQUEST_TIMEOUT_MS };
+/** Asks again, as an operator would, while voters are behind. On a busy machine they often are. */
+async function whenUpToDate(change: (options: { timeoutMs: number }) => Promise<unknown>) {
+  const deadline = performance.now() + REQUEST_TIMEOUT_MS;
+  for (;;) {
+    try {
+      return await change({ timeoutMs: REQUEST_TIMEOUT_MS });
+    } catch (thrown) {
+      const isBehind = isDleError(thrown) && thrown.details?.reason === 'wouldLoseQuorum';
+      if (!isBehind || performance.now() > deadline) throw thrown;
+    }
   }
 }
