@@ -101,11 +101,21 @@ const uint8_t *dle_entry_head(dle_index *index, const uint32_t *entry, dle_recor
   return dle_read_header(at, available, record) ? at : NULL;
 }
 
-int64_t dle_find(const dle_index *index, const uint8_t *key, size_t length, dle_record *record,
-                 uint32_t *slot, size_t *offset) {
+uint32_t dle_find_begin(const dle_index *index, const uint8_t *key, size_t length) {
+  uint32_t hash = dle_hash(index, key, length);
+  if (index->page_table == NULL) return hash;
+  dle_search search;
+  dle_search_begin(index, hash, &search);
+  /* The second bucket has the entries that did not fit into the first. */
+  dle_prefetch(search.bucket);
+  dle_prefetch(search.bucket + BUCKET_WORDS);
+  return hash;
+}
+
+int64_t dle_find(const dle_index *index, uint32_t hash, const uint8_t *key, size_t length,
+                 dle_record *record, uint32_t *slot, size_t *offset) {
   if (index->page_table == NULL) return DLE_ASK;
   dle_search search;
-  uint32_t hash = dle_hash(index, key, length);
   dle_search_begin(index, hash, &search);
   for (uint32_t *entry; (entry = dle_search_next(&search)) != NULL;) {
     size_t available;

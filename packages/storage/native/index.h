@@ -114,11 +114,14 @@ const uint8_t *dle_entry_record(const dle_index *index, const uint32_t *entry, s
 uint32_t dle_entry_slot(const uint32_t *entry);
 size_t dle_entry_offset(const uint32_t *entry);
 
+/* Returns the hash of `key`, and prefetches its bucket. */
+uint32_t dle_find_begin(const dle_index *index, const uint8_t *key, size_t length);
+
 /*
  * Finds and verifies the record of `key`. Returns the length of the value, DLE_ABSENT, or DLE_ASK.
  */
-int64_t dle_find(const dle_index *index, const uint8_t *key, size_t length, dle_record *record,
-                 uint32_t *slot, size_t *offset);
+int64_t dle_find(const dle_index *index, uint32_t hash, const uint8_t *key, size_t length,
+                 dle_record *record, uint32_t *slot, size_t *offset);
 
 /*
  * Sets the position of `key` to `offset` in the segment at `slot`. `bytes` is the size of the

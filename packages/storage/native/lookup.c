@@ -198,12 +198,14 @@ static napi_value get(napi_env env, napi_callback_info info) {
   size_t key_length, target_length;
   uint32_t at;
   if (self == NULL || !dle_bytes_of(env, arguments[0], &key, &key_length)) return NULL;
+  /* The bucket arrives while the other arguments are read. */
+  uint32_t hash = dle_find_begin(&self->index, key, key_length);
   if (!dle_bytes_of(env, arguments[1], &target, &target_length)) return NULL;
   if (!dle_number_of(env, arguments[2], &at)) return NULL;
   dle_record record;
   uint32_t slot;
   size_t offset;
-  int64_t length = dle_find(&self->index, key, key_length, &record, &slot, &offset);
+  int64_t length = dle_find(&self->index, hash, key, key_length, &record, &slot, &offset);
   if (length > 0) {
     if (at > target_length || (size_t)length > target_length - at) return dle_integer(env, DLE_ASK);
     memcpy(target + at, record.value, (size_t)length);
@@ -218,9 +220,10 @@ static napi_value locate(napi_env env, napi_callback_info info) {
   uint8_t *key;
   size_t key_length, offset;
   if (self == NULL || !dle_bytes_of(env, arguments[0], &key, &key_length)) return NULL;
+  uint32_t hash = dle_find_begin(&self->index, key, key_length);
   dle_record record;
   uint32_t slot;
-  int64_t length = dle_find(&self->index, key, key_length, &record, &slot, &offset);
+  int64_t length = dle_find(&self->index, hash, key, key_length, &record, &slot, &offset);
   if (length >= 0) {
     self->results[0] = slot;
     self->results[1] = (uint32_t)offset;

@@ -1,14 +1,18 @@
 /*
  * Reads many keys in one call. A read waits for memory twice: for a bucket of the index, and for
- * the record. Here, each loop prefetches the memory of later keys, so that these waits overlap.
+ * the record. Here, the memory of many keys is requested first, so these waits overlap.
  */
 #include <stdlib.h>
 #include <string.h>
 
 #include "lookup.h"
 
-/* Distance between the key whose memory is prefetched and the key that is processed. */
-enum { AHEAD = 16 };
+enum {
+  /* Distance between the key whose bucket is prefetched and the key that is looked up. */
+  AHEAD = 16,
+  /* Number of records that are touched before the first is verified. */
+  GROUP = 64,
+};
 
 /* The index has one candidate for the key. Its record is not verified yet. */
 enum { CANDIDATE = -3 };
@@ -72,22 +76,56 @@ static void take_candidate(dle_search *search, row *row) {
   row->offset = (uint32_t)dle_entry_offset(entry);
 }
 
+static uint32_t group_end(const key_table *table, uint32_t from) {
+  return table->count - from > GROUP ? from + GROUP : table->count;
+}
+
+static void begin_search(const dle_index *index, const key_table *table, uint32_t at,
+                         dle_search *search) {
+  size_t length;
+  const uint8_t *key = key_of(table, at, &length);
+  dle_search_begin(index, dle_hash(index, key, length), search);
+}
+
+/* The index is in large pages, so prefetching works here. */
 static void find_candidates(const dle_index *index, const key_table *table) {
   dle_search searches[AHEAD];
   for (uint32_t at = 0; at < table->count + AHEAD; at++) {
     dle_search *search = &searches[at % AHEAD];
     if (at >= AHEAD) take_candidate(search, &table->rows[at - AHEAD]);
     if (at >= table->count) continue;
-    size_t length;
-    const uint8_t *key = key_of(table, at, &length);
-    dle_search_begin(index, dle_hash(index, key, length), search);
-    __builtin_prefetch(search->bucket);
+    begin_search(index, table, at, search);
+    dle_prefetch(search->bucket);
   }
 }
 
-static void prefetch_record(const dle_map *map, const row *row) {
-  if (map == NULL || row->length != CANDIDATE) return;
-  for (int line = 0; line < 4; line++) __builtin_prefetch(map->base + row->offset + 64 * line);
+static void touch_record(const dle_map *map, size_t offset) {
+  if (map == NULL || offset >= map->size) return;
+  dle_touch(map->base + offset);
+  /* The rest of a small record. The file may end before it, so it cannot be touched. */
+  dle_prefetch(map->base + offset + 64);
+  dle_prefetch(map->base + offset + 128);
+  dle_prefetch(map->base + offset + 159);
+}
+
+/* Touches the records of all candidates of a key. */
+static void touch_row(const dle_index *index, const key_table *table, uint32_t at) {
+  const row *row = &table->rows[at];
+  if (row->length == CANDIDATE) touch_record(map_at(index, row->slot), row->offset);
+  if (row->length != DLE_ASK) return;
+  dle_search search;
+  begin_search(index, table, at, &search);
+  for (const uint32_t *entry; (entry = dle_search_next(&search)) != NULL;) {
+    touch_record(map_at(index, dle_entry_slot(entry)), dle_entry_offset(entry));
+  }
+}
+
+static void describe(row *row, const dle_map *map, const dle_record *record) {
+  uint64_t index = record_index(record->key - RECORD_HEADER);
+  row->length = (int32_t)record->value_length;
+  row->value_offset = (uint32_t)(record->value - map->base);
+  row->index_low = (uint32_t)index;
+  row->index_high = (uint32_t)(index >> 32);
 }
 
 /* A record that is damaged, not mapped, or of another key stays a candidate. */
@@ -100,11 +138,23 @@ static void verify_record(const dle_map *map, const key_table *table, uint32_t a
   if (!dle_payload_is_intact(start, &record)) return;
   size_t length;
   const uint8_t *key = key_of(table, at, &length);
-  if (record.key_length != length || memcmp(record.key, key, length) != 0) return;
-  row->length = (int32_t)record.value_length;
-  row->value_offset = (uint32_t)(record.value - map->base);
-  row->index_low = (uint32_t)record_index(start);
-  row->index_high = (uint32_t)(record_index(start) >> 32);
+  if (record.key_length == length && memcmp(record.key, key, length) == 0) {
+    describe(row, map, &record);
+  }
+}
+
+/* Also handles candidates of other keys. Among ten million keys, one in twenty has one. */
+static void verify_row(const dle_index *index, const key_table *table, uint32_t at) {
+  row *row = &table->rows[at];
+  verify_record(map_at(index, row->slot), table, at);
+  if (row->length >= DLE_ABSENT) return;
+  size_t length, offset;
+  const uint8_t *key = key_of(table, at, &length);
+  dle_record record;
+  uint32_t hash = dle_hash(index, key, length);
+  int64_t outcome = dle_find(index, hash, key, length, &record, &row->slot, &offset);
+  if (outcome >= 0) describe(row, index->maps[row->slot], &record);
+  else if (outcome == DLE_ABSENT) row->length = DLE_ABSENT;
 }
 
 /* findCandidates(keys, rows, count) */
@@ -123,11 +173,11 @@ napi_value dle_verify_candidates(napi_env env, napi_callback_info info) {
   dle_lookup *self = dle_begin(env, info, 3, arguments);
   key_table table;
   if (self == NULL || !table_of(env, arguments, &table)) return NULL;
-  const dle_index *index = &self->index;
-  const row *rows = table.rows;
-  for (uint32_t at = 0; at < table.count + AHEAD; at++) {
-    if (at < table.count) prefetch_record(map_at(index, rows[at].slot), &rows[at]);
-    if (at >= AHEAD) verify_record(map_at(index, rows[at - AHEAD].slot), &table, at - AHEAD);
+  if (self->index.page_table == NULL) return NULL;
+  for (uint32_t from = 0; from < table.count; from += GROUP) {
+    uint32_t end = group_end(&table, from);
+    for (uint32_t at = from; at < end; at++) touch_row(&self->index, &table, at);
+    for (uint32_t at = from; at < end; at++) verify_row(&self->index, &table, at);
   }
   return NULL;
 }
@@ -144,9 +194,11 @@ typedef struct {
 static void verify_in_pool(napi_env env, void *data) {
   (void)env;
   const pool_job *job = data;
-  for (uint32_t at = 0; at < job->table.count + AHEAD; at++) {
-    if (at < job->table.count) prefetch_record(job->maps[at], &job->table.rows[at]);
-    if (at >= AHEAD) verify_record(job->maps[at - AHEAD], &job->table, at - AHEAD);
+  const key_table *table = &job->table;
+  for (uint32_t from = 0; from < table->count; from += GROUP) {
+    uint32_t end = group_end(table, from);
+    for (uint32_t at = from; at < end; at++) touch_record(job->maps[at], table->rows[at].offset);
+    for (uint32_t at = from; at < end; at++) verify_record(job->maps[at], table, at);
   }
 }
 

@@ -44,14 +44,13 @@ static const uint8_t *find_record(const record_reader *reader, const expected_re
 
 /*
  * Reads one byte per cache line. The records of a group are touched first, because they are in
- * random order. scan.c explains why this is faster than prefetching.
+ * random order.
  */
 static void touch_record(const uint8_t *record, size_t length) {
   if (record == NULL) return;
   if (length > TOUCHED_BYTES) length = TOUCHED_BYTES;
-  const volatile uint8_t *bytes = record;
-  for (size_t at = 0; at < length; at += CACHE_LINE) (void)bytes[at];
-  (void)bytes[length - 1];
+  for (size_t at = 0; at < length; at += CACHE_LINE) dle_touch(record + at);
+  dle_touch(record + length - 1);
 }
 
 /* Whether the record is intact and matches its description. */

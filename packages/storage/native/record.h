@@ -24,6 +24,18 @@ enum {
 /* Continues the CRC-32 `seed` with `length` bytes. `seed` is 0 at the beginning. */
 uint32_t dle_crc32(uint32_t seed, const uint8_t *bytes, size_t length);
 
+/* As __builtin_prefetch. GCC removes the calls of a function that only uses the builtin. */
+static inline void dle_prefetch(const void *at) {
+  __builtin_prefetch(at);
+  __asm__ volatile("");
+}
+
+/*
+ * Loads a byte into the cache. For many places in a loop, this is faster than a prefetch, which a
+ * processor may drop if it misses the TLB.
+ */
+static inline void dle_touch(const void *at) { (void)*(const volatile uint8_t *)at; }
+
 static inline uint16_t read16(const uint8_t *at) { return (uint16_t)(at[0] | at[1] << 8); }
 
 static inline uint32_t read32(const uint8_t *at) {

@@ -20,11 +20,13 @@ export class ValuePool {
    */
   bytes: Uint8Array = poolMemory();
   at = 0;
+  /** Asking an array for its buffer is a call into the runtime. */
+  #buffer = this.bytes.buffer;
 
   /** Returns the `length` bytes that the caller has written at `at`. */
   take(length: number): StoredBytes {
     if (length === 0) return new StoredBytes(0);
-    const value = new StoredBytes(this.bytes.buffer, this.at, length);
+    const value = new StoredBytes(this.#buffer, this.at, length);
     this.at += (length + 7) & ~7;
     if (this.at + MAX_POOLED_BYTES > POOL_BYTES) this.#renew();
     return value;
@@ -45,6 +47,7 @@ export class ValuePool {
 
   #renew(): void {
     this.bytes = poolMemory();
+    this.#buffer = this.bytes.buffer;
     this.at = 0;
   }
 }

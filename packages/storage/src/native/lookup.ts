@@ -108,11 +108,14 @@ export interface Lookup extends PageListener {
    */
   findCandidates(keys: Uint8Array, rows: Int32Array, count: number): void;
   /**
-   * Verifies the records of the candidates, and describes their values in the rows. A record that
-   * is not mapped, damaged or of another key stays a candidate.
+   * Verifies the records of the candidates, and describes their values in the rows. A row does not
+   * change if a record is damaged or not mapped.
    */
   verifyCandidates(keys: Uint8Array, rows: Int32Array, count: number): void;
-  /** Does the same in the thread pool. Does nothing if there is not enough memory. */
+  /**
+   * Does the same in the thread pool, where the index is not available: a row changes only if its
+   * single candidate has its key. Does nothing if there is not enough memory.
+   */
   verifyCandidatesInPool(
     keys: Uint8Array,
     rows: Int32Array,
