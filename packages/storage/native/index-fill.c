@@ -1,5 +1,6 @@
 /* Adds keys to the key index: the puts of the log, and the merged keys of key files. */
 #include <stdlib.h>
+#include <string.h>
 
 #include "lookup.h"
 
@@ -27,12 +28,13 @@ static void prefetch_group(dle_index *index, pending_put *puts, int count) {
   for (int put = 0; put < count; put++) {
     dle_search search;
     dle_search_begin(index, puts[put].hash, &search);
-    uint32_t *entry = dle_search_next(&search);
-    size_t available;
-    const uint8_t *at = entry == NULL ? NULL : dle_entry_record(index, entry, &available);
-    if (at == NULL) continue;
-    __builtin_prefetch(at);
-    __builtin_prefetch(at + 64);
+    for (uint32_t *entry; (entry = dle_search_next(&search)) != NULL;) {
+      size_t available;
+      const uint8_t *at = dle_entry_record(index, entry, &available);
+      if (at == NULL) continue;
+      __builtin_prefetch(at);
+      __builtin_prefetch(at + 64);
+    }
   }
 }
 
@@ -100,38 +102,53 @@ enum {
   /* Results of runMerge. */
   MERGE_DONE = -1,
   MERGE_SPLIT = -2,
-  /* Number of keys whose buckets are prefetched before the first is added. */
-  MERGE_GROUP = 32,
+  /*
+   * Keys wait in bins, by the first bits of their hashes. The keys of one bin go to a small part of
+   * the index. In a large index, each key would otherwise wait for the translation of its address.
+   */
+  BIN_BITS = 8,
+  BINS = 1 << BIN_BITS,
+  /* The bins grow with the page table, within these limits. */
+  MIN_BIN_KEYS = 64,
+  MAX_BIN_KEYS = 8192,
+  /* Distance between the key whose bucket is prefetched and the key that is added. */
+  AHEAD = 16,
 };
 
-/* A key whose bucket is being prefetched. */
 typedef struct {
   uint32_t hash;
   uint32_t slot;
   uint32_t offset;
 } pending_key;
 
+typedef struct {
+  uint32_t count;
+  pending_key *keys;
+} bin;
+
 /* A merge of key files that fills an empty index. */
 struct dle_merge {
   dle_key_merge keys;
   uint32_t sources;
-  pending_key pending[MERGE_GROUP];
-  int pending_count;
-  /* Number of pending keys that are already in the index. */
-  int added;
-  /* Memory of `keys`. */
+  /* The bin that is being emptied, or NULL. */
+  bin *emptying;
+  bin bins[BINS];
+  /* Memory of `keys`, and then of the bins. The system provides it only where it is used. */
   uint64_t memory[];
 };
 
-/* Adds the pending keys. Returns 0 if the page of the next key is full. */
-static int add_pending(struct dle_merge *merge, dle_index *index, uint32_t *added) {
-  while (merge->added < merge->pending_count) {
-    const pending_key *key = &merge->pending[merge->added];
+/* Adds the keys of a bin, from the last one on. Returns 0 if the page of the next key is full. */
+static int empty_bin(bin *bin, dle_index *index, uint32_t *added) {
+  for (; bin->count > 0; bin->count--) {
+    const pending_key *key = &bin->keys[bin->count - 1];
+    if (bin->count > AHEAD) {
+      dle_search search;
+      dle_search_begin(index, key[-AHEAD].hash, &search);
+      __builtin_prefetch(search.bucket, 1);
+    }
     if (!dle_add(index, key->hash, key->slot, key->offset)) return 0;
-    merge->added++;
     ++*added;
   }
-  merge->added = merge->pending_count = 0;
   return 1;
 }
 
@@ -146,26 +163,27 @@ static void take(struct dle_merge *merge, dle_index *index) {
     return;
   }
   index->live[cursor->slot] += bytes;
-  pending_key *key = &merge->pending[merge->pending_count++];
-  key->hash = dle_hash(index, entry + ENTRY, key_length(entry));
-  key->slot = cursor->slot;
-  key->offset = read32(entry) * OFFSET_STEP;
-  dle_search search;
-  dle_search_begin(index, key->hash, &search);
-  __builtin_prefetch(search.bucket, 1);
+  uint32_t hash = dle_hash(index, entry + ENTRY, key_length(entry));
+  bin *bin = &merge->bins[hash >> (32 - BIN_BITS)];
+  bin->keys[bin->count++] = (pending_key){hash, cursor->slot, read32(entry) * OFFSET_STEP};
+  uint32_t enough = MIN_BIN_KEYS + (1u << index->depth);
+  if (bin->count >= enough || bin->count == MAX_BIN_KEYS) merge->emptying = bin;
 }
 
 /* Returns the source that needs its next block, MERGE_DONE, or MERGE_SPLIT for the key of `hash`. */
 static int32_t run_merge(struct dle_merge *merge, dle_index *index, uint32_t *added,
                          uint32_t *hash) {
-  for (;;) {
-    int is_last = merge->keys.heap_size == 0;
-    if (is_last || merge->pending_count == MERGE_GROUP || merge->added > 0) {
-      if (!add_pending(merge, index, added)) {
-        *hash = merge->pending[merge->added].hash;
-        return MERGE_SPLIT;
-      }
-      if (is_last) return MERGE_DONE;
+  for (int last = 0;;) {
+    bin *bin = merge->emptying;
+    if (bin != NULL && !empty_bin(bin, index, added)) {
+      *hash = bin->keys[bin->count - 1].hash;
+      return MERGE_SPLIT;
+    }
+    merge->emptying = NULL;
+    if (merge->keys.heap_size == 0) {
+      if (last == BINS) return MERGE_DONE;
+      merge->emptying = &merge->bins[last++];
+      continue;
     }
     uint32_t source = dle_key_merge_source(&merge->keys);
     take(merge, index);
@@ -184,11 +202,15 @@ napi_value dle_begin_merge(napi_env env, napi_callback_info info) {
   free(self->merge);
   self->merge = NULL;
   if (sources == 0) return NULL;
-  self->merge = calloc(1, sizeof *self->merge + dle_key_merge_size(sources));
+  size_t used = sizeof *self->merge + dle_key_merge_size(sources);
+  self->merge = malloc(used + BINS * MAX_BIN_KEYS * sizeof(pending_key));
   if (self->merge == NULL) {
     napi_throw_error(env, NULL, "out of memory");
     return NULL;
   }
+  memset(self->merge, 0, used);
+  pending_key *keys = (pending_key *)((uint8_t *)self->merge + used);
+  for (int at = 0; at < BINS; at++) self->merge->bins[at].keys = keys + at * MAX_BIN_KEYS;
   self->merge->sources = sources;
   dle_key_merge_begin(&self->merge->keys, self->merge->memory, sources, 0);
   return NULL;

@@ -13,11 +13,9 @@ void dle_key_merge_begin(dle_key_merge *merge, void *memory, uint32_t sources, u
   merge->last = NULL;
 }
 
-/* Orders by key, then the newest record first, then by source. */
-static int precedes(const dle_key_merge *merge, uint32_t a, uint32_t b) {
+static int precedes_with_equal_head(const dle_key_merge *merge, uint32_t a, uint32_t b) {
   const dle_key_cursor *one = &merge->cursors[a];
   const dle_key_cursor *other = &merge->cursors[b];
-  if (one->head != other->head) return (uint32_t)(one->head > other->head) == merge->reverse;
   int order = compare_keys(one->entry + ENTRY, key_length(one->entry), other->entry + ENTRY,
                            key_length(other->entry));
   if (order != 0) return (uint32_t)(order > 0) == merge->reverse;
@@ -25,11 +23,19 @@ static int precedes(const dle_key_merge *merge, uint32_t a, uint32_t b) {
   return index == other_index ? a < b : index > other_index;
 }
 
+/* Orders by key, then the newest record first, then by source. */
+static inline uint32_t precedes(const dle_key_merge *merge, uint32_t a, uint32_t b) {
+  uint64_t head = merge->cursors[a].head, other = merge->cursors[b].head;
+  if (head == other) return (uint32_t)precedes_with_equal_head(merge, a, b);
+  return (uint32_t)(head < other) ^ merge->reverse;
+}
+
 static void sink(dle_key_merge *merge) {
   uint32_t *heap = merge->heap;
   uint32_t size = merge->heap_size, parent = 0, source = heap[0];
   for (uint32_t child; (child = 2 * parent + 1) < size; parent = child) {
-    if (child + 1 < size && precedes(merge, heap[child + 1], heap[child])) child++;
+    /* A sum and not a branch, which the processor could not predict. */
+    if (child + 1 < size) child += precedes(merge, heap[child + 1], heap[child]);
     if (!precedes(merge, heap[child], source)) break;
     heap[parent] = heap[child];
   }

@@ -8,7 +8,7 @@
 /* Results of addFrame, see KeyFileResult in src/native/native-binding.ts. */
 enum { FIRST_INDEX, LAST_INDEX, LAST_TERM };
 
-enum { FIRST_CAPACITY = 1024, FIRST_BYTES = 64 * 1024 };
+enum { FIRST_CAPACITY = 1024, FIRST_BYTES = 64 * 1024, AHEAD = 16 };
 
 /* The limit ensures that 32 bits are enough for the offset of a key. */
 static const size_t MAX_BYTES = (size_t)1 << 31;
@@ -189,6 +189,11 @@ static int pack_block(segment_keys *self, uint8_t *target, uint32_t place, uint6
   dle_pack_begin(&packer, target);
   for (; place < self->sort.count; place++) {
     const dle_sortable *item = &self->items[place];
+    /* The keys are in the order of writing, so each one would wait for memory. */
+    if (place + AHEAD < self->sort.count) {
+      dle_prefetch(self->bytes + item[AHEAD].start - sizeof(key_head));
+      dle_prefetch(self->bytes + item[AHEAD].start + item[AHEAD].length);
+    }
     key_head head;
     memcpy(&head, self->bytes + item->start - sizeof head, sizeof head);
     if (head.index < first_index) return 0;

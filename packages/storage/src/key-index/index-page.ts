@@ -139,6 +139,10 @@ function entryToMoveBack(words: Uint32Array, page: number, bucket: number): numb
   return -1;
 }
 
+/** During a split: the old page, and the used words of each bucket of both new pages in turns. */
+const ENTRIES = new Uint32Array(PAGE_WORDS);
+const USED = new Uint8Array(2 * (BUCKETS + MAX_DISTANCE));
+
 /**
  * Splits the page at `page`. Entries whose tag has the bit number `bit`, counted from the highest,
  * move to the empty page at `twin`. Both pages have enough space: buckets are processed in order,
@@ -151,21 +155,26 @@ export function split(
   twin: number,
   bit: number,
 ): void {
-  const entries = words.slice(page, page + PAGE_WORDS);
+  ENTRIES.set(words.subarray(page, page + PAGE_WORDS));
   words.fill(0, page, page + PAGE_WORDS);
+  USED.fill(0);
+  const targets = [words, twinWords];
   for (let at = 0; at < PAGE_WORDS; at += 2) {
-    if (entries[at] === 0) continue;
-    const word1 = entries[at + 1]!;
-    const home = Math.floor(at / BUCKET_WORDS) - distanceIn(word1);
-    const moves = ((tagIn(word1) >>> (TAG_BITS - 1 - bit)) & 1) === 1;
-    const target = moves ? twinWords : words;
-    let free = (moves ? twin : page) + home * BUCKET_WORDS;
+    if (ENTRIES[at] === 0) continue;
+    const word1 = ENTRIES[at + 1]!;
+    const home = (at >>> BUCKET_SHIFT) - distanceIn(word1);
+    const moves = (tagIn(word1) >>> (TAG_BITS - 1 - bit)) & 1;
+    let distance = 0;
+    while (USED[2 * (home + distance) + moves] === BUCKET_WORDS) distance++;
+    assert(distance <= MAX_DISTANCE, 'a split page has no space for an entry');
+    const bucket = home + distance;
+    const used = USED[2 * bucket + moves]!;
+    USED[2 * bucket + moves] = used + 2;
+    // No branch depends on `moves`, because the processor cannot predict it.
+    const free = page + moves * (twin - page) + bucket * BUCKET_WORDS + used;
+    const target = targets[moves]!;
     // Copies whole words. Decoding the positions would take most of the time.
-    const end = free + (MAX_DISTANCE + 1) * BUCKET_WORDS;
-    while (free < end && target[free] !== 0) free += 2;
-    assert(free < end, 'a split page has no space for an entry');
-    const distance = (free - (moves ? twin : page) - home * BUCKET_WORDS) >>> BUCKET_SHIFT;
-    target[free] = entries[at]!;
+    target[free] = ENTRIES[at]!;
     target[free + 1] = (word1 & ~DISTANCE_FIELD) | (distance << HIGH_SLOT_BITS);
   }
 }

@@ -180,6 +180,18 @@ export class Keyspace {
     this.#live.subtract(slotOf(position), this.#segments.heldBytes);
   }
 
+  /**
+   * Maps the segments of all candidates, so that C can read there next time. A new key can have
+   * candidates as well: among 30 million keys, one in five has.
+   */
+  #coverCandidates(key: Uint8Array): void {
+    if (this.#native === undefined) return;
+    let position = this.#index.firstCandidate(key);
+    for (; position !== NO_POSITION; position = this.#index.nextCandidate()) {
+      this.#native.maps.cover(position);
+    }
+  }
+
   #applyRun(
     bytes: Uint8Array,
     from: number,
@@ -195,10 +207,10 @@ export class Keyspace {
       }
       record.moveTo(at);
       if (record.kind === RecordKind.put) {
-        const previous = this.#index.set(record.key, positionOf(slot, at + shift));
+        const { key } = record;
+        this.#coverCandidates(key);
+        const previous = this.#index.set(key, positionOf(slot, at + shift));
         this.#live.add(slot, record.end - at);
-        // Map the segment of the old record, so that C can read there next time.
-        if (previous !== NO_POSITION) this.#native?.maps.cover(previous);
         if (previous !== NO_POSITION) this.#replaced(previous);
       } else if (record.kind === RecordKind.delete) {
         const { unreadable } = this.#segments;

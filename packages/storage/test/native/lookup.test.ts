@@ -4,8 +4,9 @@ import { join } from 'node:path';
 import { type Random, SeededRandom } from '@dle/common';
 import { rounds } from '@dle/common/testing';
 import fc from 'fast-check';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { LogStore, nativeStatus } from '../../src/index.js';
+import { NodeFile } from '../../src/vfs/node-file.js';
 import { confusedKeys, crowdedKeys, SEED } from '../support/index-pages.js';
 import { expectReads } from '../support/read-forms.js';
 
@@ -163,6 +164,27 @@ describe('a store on a disk', () => {
     }
     await store.close();
   });
+
+  it.runIf(nativeStatus().loaded)(
+    'handles keys with equal index entries in C, because large stores have many',
+    async () => {
+      const groups = confusedKeys(400_000, 2);
+      expect(groups.length).toBeGreaterThan(50);
+      const [old, added] = [groups.map((keys) => keys[0]!), groups.map((keys) => keys[1]!)];
+      const store = await LogStore.open(directory, { durability: 'none' }, { random: seedFirst() });
+      const putAll = (keys: Uint8Array[]) => Promise.all(keys.map((key) => store.put(key, key)));
+      await putAll(old);
+      const reads = vi.spyOn(NodeFile.prototype, 'readSync');
+      onTestFinished(() => reads.mockRestore());
+      await putAll(added.slice(10));
+      const expected = [...old, ...added.map((key, at) => (at < 10 ? undefined : key))];
+      const found = store.getManySync([...old, ...added]);
+      expect(found.map((value) => value && hex(value))).toEqual(expected.map((k) => k && hex(k)));
+      // The first put finds the segment without a map.
+      expect(reads.mock.calls.length).toBeLessThan(5);
+      await store.close();
+    },
+  );
 
   it('verifies values of each length', async () => {
     const lengths = Array.from({ length: 301 }, (_, length) => length);
