@@ -23,6 +23,11 @@ export interface Call<Result> {
   /** Names the call in error messages. */
   readonly name: string;
   readonly envelope: Envelope;
+  /**
+   * Creates the request anew for each try, if it depends on the time. A getter for `envelope` would
+   * move each call, with all that it refers to, into the old generation of the garbage collector.
+   */
+  readonly renewed?: (() => Envelope) | undefined;
   /** Number of puts, gets and other operations in the request. Default 1. */
   readonly operations?: number;
   /**
@@ -248,7 +253,7 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
   }
 
   #ask(connection: NodeConnection, now: number): void {
-    const { envelope, repetition, repeatable, waitMs = 0 } = this.#call;
+    const { envelope, renewed, repetition, repeatable, waitMs = 0 } = this.#call;
     const { isBatched, anyNode = false, signal, late } = this.#call;
     const isRepetition = this.#mayHaveEffect && repetition !== undefined;
     const remainingMs = this.#remainingMs(now);
@@ -260,7 +265,7 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
       signal,
       late: late && ((reply: Reply) => late(reply, connection)),
     };
-    const request = isRepetition ? repetition() : envelope;
+    const request = isRepetition ? repetition() : (renewed?.() ?? envelope);
     connection.ask(request, this, options, now, anyNode, this.#waits);
     if (isBatched === true) connection.rpc?.flush();
   }

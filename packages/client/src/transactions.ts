@@ -216,10 +216,9 @@ export class Transactions {
     };
     perform(this.#components, {
       name,
+      envelope: envelopeOf(),
       // The time to wait is that of the moment when the request is sent.
-      get envelope() {
-        return envelopeOf();
-      },
+      renewed: waitUntil === undefined ? undefined : envelopeOf,
       waitMs: waitUntil && MAX_WAIT_MS,
       operations: group.waiting.length,
       repeatable: session !== undefined || isRead,
