@@ -23,7 +23,7 @@ import { waitForReadIndex } from '../consensus/read-index.js';
 import { isNodeFailure } from '../repair/error-mapper.js';
 import type { Replica } from '../replica/replica.js';
 import { COORDINATION_LEVEL } from '../shared/level.js';
-import { isSystemKey } from '../state/system-keys.js';
+import { isSystemKey, NOOP_KEY } from '../state/system-keys.js';
 import { historyReplaced } from '../watches/watches.js';
 import { isLeaderOutdated } from './forwarded-requests.js';
 import type { Responder } from './responder.js';
@@ -31,7 +31,11 @@ import type { Responder } from './responder.js';
 /** Read levels that need a read index. */
 type IndexedLevel = Exclude<ReadLevel, 'stale'>;
 
-const ABSENT: FoundEntry = { value: undefined, revision: 0, ttlMs: undefined };
+/**
+ * Keys that the store reads together. More would gain little, and a call that asks for too many
+ * large values would take longer until it is refused.
+ */
+const READ_AT_ONCE = 16;
 
 export interface ReadsComponents {
   readonly responder: Responder;
@@ -213,11 +217,13 @@ function readAnswer(
   }
   const entries: FoundEntry[] = [];
   let bytes = 0;
-  for (const key of readKeys(request.raw)) {
-    const entry = isHidden(key) ? ABSENT : coordinator.entry(key);
-    bytes += entry.value?.length ?? 0;
+  const keys = readKeys(request.raw).map((key) => (isHidden(key) ? NOOP_KEY : key));
+  for (let at = 0; at < keys.length; at += READ_AT_ONCE) {
+    for (const entry of coordinator.entries(keys.slice(at, at + READ_AT_ONCE))) {
+      bytes += entry.value?.length ?? 0;
+      entries.push(entry);
+    }
     if (bytes > MAX_CALL_BYTES) throw tooManyBytes();
-    entries.push(entry);
   }
   return readResult({ index, entries });
 }

@@ -248,14 +248,9 @@ export class Coordinator {
     throw unavailable('the session is about to end; try again');
   }
 
-  /** Reads `key` from the applied state. */
-  entry(key: Uint8Array): FoundEntry {
-    const { store } = this.#components;
-    const found = store.getEntry(key);
-    if (found === undefined) return { value: undefined, revision: 0, ttlMs: undefined };
-    const applied = { read: (other: Uint8Array) => store.getEntry(other) };
-    const ttlMs = this.#lifetimes.ttlMs(applied, key, found);
-    return { value: found.value, revision: found.index, ttlMs };
+  /** Reads keys from the applied state. */
+  entries(keys: readonly Uint8Array[]): FoundEntry[] {
+    return this.#lifetimes.entries(this.#components.store, keys);
   }
 
   /** To be called when more entries have been applied. */

@@ -1,6 +1,11 @@
-import { type Lifetime, MAX_OWNED_KEY_BYTES, MAX_TTL_MS } from '@dle/client/protocol';
+import {
+  type FoundEntry,
+  type Lifetime,
+  MAX_OWNED_KEY_BYTES,
+  MAX_TTL_MS,
+} from '@dle/client/protocol';
 import { DleError, EMPTY_BYTES, equalBytes } from '@dle/common';
-import type { StoredValue } from '@dle/storage';
+import type { LogStore, StoredValue } from '@dle/storage';
 import type { EntryDraft } from '../state/batch.js';
 import type { LatestState } from '../state/latest-state.js';
 import {
@@ -8,11 +13,14 @@ import {
   decodeLifetime,
   encodeLifetime,
   lifetimeKey,
+  NOOP_KEY,
   ownedKey,
   type StoredLifetime,
 } from '../state/system-keys.js';
 import type { ClusterClock } from './cluster-clock.js';
 import type { Sessions } from './sessions.js';
+
+const ABSENT: FoundEntry = { value: undefined, revision: 0, ttlMs: undefined };
 
 export interface LifetimesComponents {
   readonly clock: ClusterClock;
@@ -41,14 +49,29 @@ export class Lifetimes {
     found: StoredValue,
   ): StoredLifetime | undefined {
     if (key.length > MAX_OWNED_KEY_BYTES) return undefined;
-    const stored = state.read(lifetimeKey(key));
-    // A lifetime applies only to the value that was written by the same entry.
-    return stored?.index === found.index ? decodeLifetime(stored.value) : undefined;
+    return lifetimeOf(found, state.read(lifetimeKey(key)));
   }
 
   /** Returns the remaining time to live in milliseconds. Undefined if the key has no deadline. */
   ttlMs(state: Pick<LatestState, 'read'>, key: Uint8Array, found: StoredValue): number | undefined {
-    const lifetime = this.get(state, key, found);
+    return this.#remainingMs(this.get(state, key, found));
+  }
+
+  /** Reads keys with their times to live from the applied state, in one call of the store. */
+  entries(store: Pick<LogStore, 'getManyEntries'>, keys: readonly Uint8Array[]): FoundEntry[] {
+    const lifetimeKeys = keys.map((key) =>
+      key.length > MAX_OWNED_KEY_BYTES ? NOOP_KEY : lifetimeKey(key),
+    );
+    const stored = store.getManyEntries(keys.concat(lifetimeKeys));
+    return keys.map((_, at) => {
+      const found = stored[at];
+      if (found === undefined) return ABSENT;
+      const ttlMs = this.#remainingMs(lifetimeOf(found, stored[keys.length + at]));
+      return { value: found.value, revision: found.index, ttlMs };
+    });
+  }
+
+  #remainingMs(lifetime: StoredLifetime | undefined): number | undefined {
     if (lifetime === undefined || !('due' in lifetime)) return undefined;
     return Math.max(0, lifetime.due - this.#components.clock.now());
   }
@@ -152,6 +175,14 @@ export class Lifetimes {
     draft.delete(ownedKey(session, key));
     draft.whenAccepted(() => this.#components.sessions.keyRemoved(session, key));
   }
+}
+
+/** A stored lifetime applies only to the value that was written by the same entry. */
+function lifetimeOf(
+  found: StoredValue,
+  stored: StoredValue | undefined,
+): StoredLifetime | undefined {
+  return stored?.index === found.index ? decodeLifetime(stored.value) : undefined;
 }
 
 /** @throws DleError `DLE_LIMIT` */
