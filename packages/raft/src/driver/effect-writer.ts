@@ -1,4 +1,4 @@
-import type { CoreEffect } from '../core/types.js';
+import type { AppendRequest, CoreEffect } from '../core/types.js';
 import type { LogPort, Proposal } from './ports.js';
 
 /** An effect that changes the log. */
@@ -9,6 +9,8 @@ export class EffectWriter<P extends Proposal> {
   readonly #log: LogPort<P>;
   /** Unflushed writes, in order. */
   #unflushed: { readonly write: number; readonly ticket: number }[] = [];
+  /** The last write, if it has proposed entries. */
+  #proposed: { readonly firstIndex: number; readonly bytes: number } | undefined;
 
   constructor(log: LogPort<P>) {
     this.#log = log;
@@ -17,6 +19,18 @@ export class EffectWriter<P extends Proposal> {
   /** @param proposals the content of an `appendProposed` effect; otherwise empty. */
   write(effect: WriteEffect, proposals: readonly P[]): void {
     this.#unflushed.push({ write: effect.write, ticket: this.#append(effect, proposals) });
+    const bytes = proposals.reduce((sum, proposal) => sum + proposal.bytes, 0);
+    this.#proposed =
+      effect.type === 'appendProposed' ? { firstIndex: effect.firstIndex, bytes } : undefined;
+  }
+
+  /**
+   * Returns the size of the last proposed entries, if `request` begins with them and they wait for
+   * the flush of an earlier write.
+   */
+  waitingBytes({ previousIndex }: AppendRequest): number | undefined {
+    const isLast = this.#proposed?.firstIndex === previousIndex + 1;
+    return isLast && this.#unflushed.length > 1 ? this.#proposed!.bytes : undefined;
   }
 
   /**

@@ -11,6 +11,7 @@ import type {
   ReadLevel,
   RecoveredState,
 } from '../core/types.js';
+import { AppendGatherer } from './append-gatherer.js';
 import { AppendSender } from './append-sender.js';
 import { Applier } from './applier.js';
 import { BatchSubmitter } from './batch-submitter.js';
@@ -36,7 +37,7 @@ export class RaftNode<P extends Proposal> {
   readonly #config: RaftConfig;
   readonly #core: RaftCore;
   readonly #runner: CoreRunner;
-  readonly #sender: AppendSender;
+  readonly #appends: AppendGatherer;
   readonly #writer: EffectWriter<P>;
   readonly #space: LogSpace<P>;
   readonly #fullLog: FullLogPolicy;
@@ -96,7 +97,9 @@ export class RaftNode<P extends Proposal> {
       failed: (error) => this.#fail(error),
     });
     this.#calls = new PendingCalls(config);
-    this.#sender = new AppendSender(components, (message) => this.#isCurrent(message));
+    const isCurrent = (message: AppendRequest): boolean => this.#isCurrent(message);
+    const sender = new AppendSender(components, isCurrent);
+    this.#appends = new AppendGatherer({ sender, isCurrent }, config.maxAppendBytes);
     this.#writer = new EffectWriter(log);
     this.#space = new LogSpace(components, config.diskTimeoutMs);
     const parts = { core, runner: this.#runner, space: this.#space, clock, transport };
@@ -328,7 +331,7 @@ export class RaftNode<P extends Proposal> {
         this.#calls.onResult(effect, this.#core.leader);
         break;
       case 'send':
-        if (effect.message.type === 'appendRequest') this.#sender.send(effect.message);
+        if (effect.message.type === 'appendRequest') this.#sendAppend(effect.message);
         else transport.send(effect.message);
         break;
       case 'commit':
@@ -359,8 +362,15 @@ export class RaftNode<P extends Proposal> {
     }
   }
 
+  #sendAppend(request: AppendRequest): void {
+    const bytes = this.#writer.waitingBytes(request);
+    if (bytes === undefined) this.#appends.send(request);
+    else this.#appends.hold(request, bytes);
+  }
+
   #onFlushed(ticket: number): void {
     if (this.#stopped !== undefined) return;
+    if (this.#appends.release()) this.#components.transport.flush?.();
     const write = this.#writer.flushed(ticket);
     if (write !== undefined) this.#runner.step({ type: 'flushed', now: this.#now, write });
   }

@@ -37,6 +37,29 @@ describe('replication', () => {
     expect(unwritten).toEqual([1]);
   });
 
+  it('sends the entries that arise during a flush in one request, and large ones at once', async () => {
+    const leader = await cluster.settledLeader();
+    const [follower] = cluster.followers(leader);
+    const counts: number[] = [];
+    cluster.loses = (message) => {
+      const isEntries = message.type === 'appendRequest' && message.to === follower!.id;
+      if (isEntries) counts.push(message.lastIndex - message.previousIndex);
+      return false;
+    };
+    const submit = (value: string): Promise<number> => {
+      const put = leader.put('k', value);
+      leader.raft.submit();
+      return put;
+    };
+    const small = ['1', '2', '3', '4'].map(submit);
+    expect(counts).toEqual([1]);
+    await cluster.answered(Promise.all(small));
+    expect(counts).toEqual([1, 3]);
+    const mixed = ['5', '6', 'x'.repeat(70_000)].map(submit);
+    expect(counts).toEqual([1, 3, 1, 1, 1]);
+    await cluster.answered(Promise.all(mixed));
+  });
+
   it('reads old entries from the files for a follower that is far behind', async () => {
     const leader = await cluster.leader();
     const [behind] = cluster.followers(leader);
