@@ -1,8 +1,9 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import { DleError } from '@dle/common';
+import { DleError, SeededRandom } from '@dle/common';
 import { afterEach, expect, test } from 'vitest';
 import type { Command, Protocol } from '../src/index.js';
+import { ScanCursors } from '../src/port/scan-cursors.js';
 import {
   encodeCommand,
   type MemoryServer,
@@ -94,6 +95,34 @@ test('SCAN returns each key once, in any number of pages', async () => {
     '+QUEUED',
     expect.stringMatching(/^\*1 \*2 \$\d+ \d+ \*95 /),
   ]);
+});
+
+test('a page of SCAN has at most 10,000 keys', async () => {
+  const client = await open(await start());
+  await send(client, `MSET ${Array.from({ length: 10_001 }, (_, at) => `${at} x`).join(' ')}`);
+  const [reply] = await send(client, 'SCAN 0 COUNT 20000');
+  expect(reply!.slice(0, 40)).toMatch(/^\*2 \$\d+ [1-9]\d* \*10000 /);
+});
+
+test('the last 65,536 cursors are remembered', () => {
+  const cursors = new ScanCursors(1, new SeededRandom(1));
+  const [first, second] = Array.from({ length: 65_537 }, () => cursors.add(Uint8Array.of(1)));
+  expect([cursors.find(first!), cursors.find(second!)]).toEqual([undefined, Uint8Array.of(1)]);
+});
+
+test('a subscriber that does not read loses its connection, and the publisher goes on', async () => {
+  const server = await start();
+  const subscriber = connect(server.backend.own).on('error', () => {});
+  subscriber.write('SUBSCRIBE news\r\n');
+  await once(subscriber, 'readable');
+  const publisher = await open(server);
+  const message = [...words('PUBLISH news'), Buffer.alloc(1024 * 1024)];
+  let sent = 0;
+  while (sent < 200 && `${await publisher.send([message])}` === ':1\r\n') sent++;
+  subscriber.destroy();
+  // The operating system takes some as well.
+  expect(sent).toBeGreaterThanOrEqual(32);
+  expect(sent).toBeLessThan(200);
 });
 
 test('a client that has not given its password can do nothing else', async () => {

@@ -142,6 +142,27 @@ it('tries again, keeps jobs that have failed too often, and tries those on reque
   expect(tries).toEqual([0, 1, 2, 0]);
 });
 
+it('makes each pause four times as long, up to an hour and a fifth', async () => {
+  const client = newClient();
+  const queue = client.queue('pauses', json<Task>());
+  await queue.add({ n: 1 });
+  await using _ = await queue.work(() => Promise.reject(new Error('no')), {
+    pauseMs: 600_000,
+    ...QUIET,
+  });
+  for (const minutes of [10, 40, 60]) {
+    const timer = await eventually('the pause', async () => {
+      for await (const { key } of client.range({ prefix: 'queue/pauses/owner/timer-' })) return key;
+      return undefined;
+    });
+    const part = (await client.entry(timer)).ttlMs! / (minutes * 60_000);
+    expect(part).toBeGreaterThan(0.8);
+    expect(part).toBeLessThanOrEqual(1.2);
+    // As if the time were over.
+    await client.del(timer);
+  }
+});
+
 it('stores the changes of a handler once, while leaders change and workers come and go', async () => {
   const clients = [newClient(), newClient(), newClient()] as const;
   const all = newQueue(...clients);

@@ -54,6 +54,21 @@ it('foreign web pages cannot use the console, whatever name they give the node',
   }
 });
 
+it('looking changes nothing', async () => {
+  const { urls, client, nodes } = await start(1);
+  const { revision } = await client.put('k', 'v');
+  const paths = [
+    'cluster',
+    'latency',
+    'keys',
+    'value?key=6b',
+    'download?key=6b',
+    'changes?after=1',
+  ];
+  for (const path of paths) expect((await ask(`${urls[0]}console/${path}`)).status).toBe(200);
+  expect(nodes[0]!.status().applied).toBe(revision);
+});
+
 it('invalid requests get an answer that says so, and change nothing', async () => {
   const { urls } = await start(1);
   const url = urls[0]!;
