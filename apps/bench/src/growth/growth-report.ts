@@ -36,7 +36,12 @@ export const FIGURES: Readonly<Record<FigureName, Kind>> = {
   readMany: { workload: 'read', subject: 'getManyInto, 100 keys a call', unit: 'ops/s' },
   firstScan: { workload: 'scan', subject: 'as written, the first million', unit: 'ops/s' },
   scan: { workload: 'scan', subject: 'after compaction, all', unit: 'ops/s' },
-  open: { workload: 'open', subject: 'LogStore.open', unit: 's' },
+  open: { workload: 'open', subject: 'one store', unit: 's' },
+  clusterStart: {
+    workload: 'open',
+    subject: 'cluster: first write after all were killed',
+    unit: 's',
+  },
   compact: { workload: 'compact', subject: 'compact()', unit: 's' },
   index: { workload: 'memory', subject: 'index', unit: 'MB' },
   besideGrown: { workload: 'memory', subject: 'beside it, after writing', unit: 'MB' },
@@ -48,7 +53,6 @@ export const FIGURES: Readonly<Record<FigureName, Kind>> = {
   clusterLongest: { workload: 'cluster', subject: 'the longest of these puts', unit: 'ms' },
   clusterRead: { workload: 'cluster', subject: 'linearizable gets, 256 in flight', unit: 'ops/s' },
   clusterMemory: { workload: 'cluster', subject: 'memory of the largest node', unit: 'MB' },
-  clusterStart: { workload: 'cluster', subject: 'first write after all were killed', unit: 's' },
 };
 
 /** The title and the explanation of the plot of a workload. */
@@ -56,7 +60,7 @@ const PLOTS: Readonly<Record<string, readonly [string, string]>> = {
   write: ['writing', 'An empty store is filled, in random order of the keys.'],
   read: ['random reads', 'In a store that was just opened. Its files are in the page cache.'],
   scan: ['reading in order', 'An iterator reads the entries in the order of their keys.'],
-  open: ['time to start', 'A new process opens the store and builds its index.'],
+  open: ['time to start', 'New processes open their stores and build the index.'],
   compact: ['time to compact', 'All files are rewritten, after a tenth of the keys has changed.'],
   memory: ['memory', 'The index, and all other memory of the process except mapped files.'],
   stall: ['longest stall', 'The longest time in which the process could do nothing else.'],

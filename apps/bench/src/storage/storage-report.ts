@@ -24,9 +24,9 @@ const NOTES = [
 ];
 
 export function storageReport({ figures, ...results }: StorageResults): Report {
-  const comparisons = groupsOf(figures, ({ workload, keys }) => `${workload} ${keys}`).filter(
-    (group) => group.some(({ subject }) => ownerOf(subject) !== 'dle'),
-  );
+  const comparisons = groupsOf(figures, ({ workload }) => workload)
+    .filter((group) => group.some(({ subject }) => ownerOf(subject) !== 'dle'))
+    .flatMap((group) => groupsOf(group, ({ keys }) => `${keys}`));
   const tables = [figureTable(figures)];
   return { ...results, tables, plots: comparisons.map(plotOf), notes: NOTES };
 }
