@@ -25,6 +25,8 @@ const PLANS: Readonly<Record<BenchName, PartPlan>> = {
     seconds: 200,
     settings: {
       rounds: 3,
+      roundMs: 500,
+      largeWorkloads: ['read-into', 'read-many'],
       workloads: ['read-into', 'read-copy', 'read-many', 'without-addon', 'batches', 'single-put'],
     },
   },

@@ -34,20 +34,22 @@ export async function atRate(operate: Operate, options: RateOptions): Promise<Pa
     await setTimeout(1);
     signal.throwIfAborted();
   };
-  const start = async (at: number): Promise<void> => {
-    running++;
-    try {
-      await operate(at);
-      endsMs[at] = performance.now() - began;
-    } catch (thrown) {
-      failure ??= thrown;
-    }
+  const failed = (thrown: unknown): void => {
+    failure ??= thrown;
     running--;
+  };
+  const start = (at: number): void => {
+    running++;
+    const ended = (): void => {
+      endsMs[at] = performance.now() - began;
+      running--;
+    };
+    Promise.resolve(operate(at)).then(ended, failed);
   };
 
   for (;;) {
     const elapsedMs = performance.now() - began;
-    while (endsMs.length * intervalMs <= elapsedMs) void start(endsMs.push(Number.NaN) - 1);
+    while (endsMs.length * intervalMs <= elapsedMs) start(endsMs.push(Number.NaN) - 1);
     if (isOver(elapsedMs)) break;
     await pause();
   }

@@ -27,6 +27,7 @@ export interface Settings {
   readonly roundMs: number;
   readonly kills: number;
   readonly workloads: readonly WorkloadName[];
+  readonly largeWorkloads: readonly WorkloadName[];
 }
 
 type Measure = (
@@ -57,13 +58,14 @@ const USUAL: Settings = {
   roundMs: 1_200,
   kills: 20,
   workloads: WORKLOAD_NAMES,
+  largeWorkloads: WORKLOAD_NAMES,
 };
 
 export const DEFAULTS: Readonly<Record<BenchName, Settings>> = {
   store: USUAL,
   cluster: { ...USUAL, rounds: 3 },
   latency: { ...USUAL, rounds: 3 },
-  storage: USUAL,
+  storage: { ...USUAL, roundMs: 1_000 },
   growth: { ...USUAL, sizes: [1_000_000, 10_000_000, 50_000_000] },
   redis: USUAL,
   operations: USUAL,

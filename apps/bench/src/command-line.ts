@@ -22,7 +22,7 @@ const OPTIONS: Readonly<Record<BenchName | 'all', readonly string[]>> = {
   store: ['ops'],
   cluster: ['ops', 'rounds', 'round-ms'],
   latency: ['ops', 'rounds', 'round-ms', 'kills'],
-  storage: ['keys', 'rounds', 'only'],
+  storage: ['keys', 'rounds', 'round-ms', 'only'],
   growth: ['keys'],
   redis: ['ops', 'rounds'],
   operations: ['ops'],
@@ -113,7 +113,9 @@ function commandLine(words: readonly string[]) {
       },
       'round-ms': {
         ...whole('--round-ms', 50, 10_000),
-        describe: `cluster, latency: duration of a round [default: ${DEFAULTS.cluster.roundMs}]`,
+        describe:
+          'duration of a round ' +
+          `[default: storage: ${DEFAULTS.storage.roundMs}; cluster, latency: ${DEFAULTS.cluster.roundMs}]`,
       },
       kills: {
         ...whole('--kills', 1, 1_000),

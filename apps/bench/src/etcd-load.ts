@@ -14,7 +14,8 @@ import { RANGE } from './workload.js';
 const SOURCE = fileURLToPath(new URL('../etcd-load/main.go', import.meta.url));
 /** Debian installs the sources of Go libraries here. */
 const GOPATH = '/usr/share/gocode';
-const CONNECTIONS = 1;
+/** On two cores, one connection is a little slower, and so are sixteen. */
+const CONNECTIONS = 4;
 
 /** A Go program that drives etcd with the client of etcd. */
 export class EtcdLoad {

@@ -21,11 +21,13 @@ import { CLUSTER_RECORDS, recordsInWords } from './workload.js';
 
 /** The rates, as shares of the highest rate. */
 const SHARES = [0.25, 0.5, 0.75] as const;
+/** The highest rate must hold for a whole round, so its rounds may have more operations. */
+const LONG_ROUND = 10;
 /** The load while leaders are killed. */
 const FAILOVER_SHARE = 0.25;
 /** Duration of the load before a kill and after the failover, in rounds. */
 const AROUND_TIMELINE = 1.5;
-const AROUND_KILL = 0.4;
+const AROUND_KILL = 0.3;
 /** Without a new leader after this time, the measurement fails. */
 const LONGEST_FAILOVER_MS = 30_000;
 
@@ -77,6 +79,7 @@ export async function measureOpenLoop(
         const { paced, killedMs } = await failOver(cluster, work.put, { rate, aroundMs, signal });
         timeline ??= timelineOf(paced, killedMs);
         failovers.push({ kill, gapMs: longestGapMs(paced), rate, ...summaryOf(paced) });
+        components.keep(steps.report());
       }
     });
   });
@@ -86,9 +89,10 @@ export async function measureOpenLoop(
 async function highestRate(
   operate: Operate,
   compileMs: number,
-  { operations: count, rounds, roundMs }: RoundOptions,
+  { operations, rounds, roundMs }: RoundOptions,
   signal: AbortSignal,
 ): Promise<number> {
+  const count = LONG_ROUND * operations;
   const round = (maxMs: number) => drive(operate, { inFlight: BUSY, count, maxMs, signal });
   await warmUp(round, compileMs);
   const all: Round[] = [];

@@ -19,6 +19,8 @@ export interface StoreBenchComponents extends BenchComponents {
 
 /**
  * Compares a store in this process with a plain file. A round has as many operations as records.
+ * The keys lie in memory in the order of their use, like keys that a program has just created.
+ * Fetching each from a random place of a large array would add waits for memory to each read.
  */
 export class StoreBench {
   readonly #components: StoreBenchComponents;
@@ -41,16 +43,10 @@ export class StoreBench {
     }
   }
 
-  /**
-   * The keys lie in memory in the order of their use, like keys that a program has just created.
-   * Fetching each from a random place of a large array would take a third of the time of a read.
-   */
   async reads(order: 'sequential' | 'uniform'): Promise<Outcome<Round>> {
     const { store, disk } = this.#components;
     const operations = this.#draw(order, 0);
-    const records = Uint32Array.from({ length: operations.count }, (_, at) =>
-      operations.record(at),
-    );
+    const records = recordsOf(operations);
     const keys = byteKeys(records);
     return inTurns(this.#components, {
       name: `${order} reads`,
@@ -105,8 +101,9 @@ export class StoreBench {
   #onStore(operations: Operations, durability: Durability): Operate {
     const { store, records } = this.#components;
     const options = { durability };
+    const keys = byteKeys(recordsOf(operations));
     return (at) => {
-      const key = records.key(operations.record(at));
+      const key = keys[at]!;
       if (operations.isWrite(at)) return store.put(key, records.value(at), options);
       if (store.getSync(key) === undefined) throw new Error('a record is missing in the store');
       return undefined;
@@ -122,6 +119,10 @@ export class StoreBench {
     const { count } = this.#components.records;
     return { warmUp: Math.min(WARM_UP_OPERATIONS, count), round: count, rounds: ROUNDS };
   }
+}
+
+function recordsOf(operations: Operations): Uint32Array {
+  return Uint32Array.from({ length: operations.count }, (_, at) => operations.record(at));
 }
 
 /** Returns the milliseconds of `count` reads. It does not read the clock between them. */

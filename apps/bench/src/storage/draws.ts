@@ -2,7 +2,7 @@ import { type Random, randomBelow } from '@dle/common';
 import { DIFFERENT_VALUES, drawValues, KEY_BYTES, keyText, seededRandom } from '../workload.js';
 
 /** Most different operations. Longer runs repeat them. */
-const MAX_DRAWN = 1_000_000;
+export const MAX_DRAWN = 1_000_000;
 export const BATCH_PUTS = 1_000;
 const MAX_BATCHES = 256;
 /** Number of keys in a call that reads many. */

@@ -1,5 +1,5 @@
 import { ClassicLevel } from 'classic-level';
-import { BATCH_PUTS, Draws, KEYS_A_CALL, type Put } from './draws.js';
+import { BATCH_PUTS, Draws, type Put } from './draws.js';
 import { batchRound, readRound } from './rounds.js';
 import type { Subject, SubjectOptions } from './subject.js';
 
@@ -44,15 +44,6 @@ export function levelSubject({ directory, keys }: SubjectOptions): Subject {
       const began = performance.now();
       for (let at = first; at < first + count; at++) bytes += database.getSync(keys[at]!)!.length;
       return readRound(count, began, bytes);
-    },
-    'get-many': async (count) => {
-      const calls = draws.takeCalls(count);
-      let bytes = 0;
-      const began = performance.now();
-      for (const keys of calls) {
-        for (const value of await database.getMany(keys)) bytes += value!.length;
-      }
-      return readRound(calls.length * KEYS_A_CALL, began, bytes);
     },
     batches: (maxMs) =>
       batchRound(draws, maxMs, (batch) => database.batch([...batch], { sync: true })),

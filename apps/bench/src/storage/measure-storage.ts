@@ -8,16 +8,17 @@ import { Steps } from '../steps.js';
 import { count } from '../table.js';
 import type { Target } from '../targets.js';
 import { KEY_BYTES, VALUE_BYTES } from '../workload.js';
+import { MAX_DRAWN } from './draws.js';
 import type { Figure } from './figures.js';
 import { linearity } from './opening-workloads.js';
 import { Stage } from './stage.js';
 import { storageReport } from './storage-report.js';
 import { WORKLOADS, type WorkloadName } from './workloads.js';
 
-const MAX_READS = 500_000;
-const MAX_ROUND_MS = 1_000;
+/** A round of reads has a fixed size, at about the rate of the peers. */
+const READS_A_MS = 500;
 const MIN_ROUND_MS = 50;
-/** With fewer keys, rounds of writes are shorter than `MAX_ROUND_MS`. */
+/** With fewer keys, rounds of writes are shorter than `roundMs`. */
 const KEYS_A_ROUND_MS = 1_000;
 
 export interface StorageOptions {
@@ -25,7 +26,10 @@ export interface StorageOptions {
   /** Numbers of keys in ascending order. */
   readonly sizes: readonly number[];
   readonly rounds: number;
+  readonly roundMs: number;
   readonly workloads: readonly WorkloadName[];
+  /** Those of them that also run with more than the smallest number of keys. */
+  readonly largeWorkloads: readonly WorkloadName[];
 }
 
 /** Compares dle with other embedded stores, each in its own process. */
@@ -45,7 +49,13 @@ export async function measureStorage(
     const directory = join(options.directory, String(keys));
     mkdirSync(directory);
     const stage = new Stage(components, { directory, keys });
-    const context = { ...components, stage, keys, rounds: options.rounds, ...roundSizes(keys) };
+    const context = {
+      ...components,
+      stage,
+      keys,
+      rounds: options.rounds,
+      ...roundSizes(options, keys),
+    };
     const plans = workloadsAt(options, keys).map((name) => WORKLOADS[name]);
     try {
       for (const [at, plan] of plans.entries()) {
@@ -64,18 +74,19 @@ export async function measureStorage(
   return steps.report();
 }
 
-function workloadsAt({ workloads, sizes }: StorageOptions, keys: number): WorkloadName[] {
+function workloadsAt(options: StorageOptions, keys: number): WorkloadName[] {
+  const { workloads, largeWorkloads, sizes } = options;
   return workloads.filter((name) => {
+    if (keys !== sizes[0] && !largeWorkloads.includes(name)) return false;
     const at = WORKLOADS[name].sizes;
     if (at === 'each') return true;
     return keys === (at === 'smallest' ? sizes[0] : sizes.at(-1));
   });
 }
 
-function roundSizes(keys: number): { reads: number; roundMs: number } {
-  const roundMs = Math.round(keys / KEYS_A_ROUND_MS);
+function roundSizes({ roundMs }: StorageOptions, keys: number): { reads: number; roundMs: number } {
   return {
-    reads: Math.min(keys, MAX_READS),
-    roundMs: Math.min(MAX_ROUND_MS, Math.max(MIN_ROUND_MS, roundMs)),
+    reads: Math.min(keys, MAX_DRAWN, READS_A_MS * roundMs),
+    roundMs: Math.min(roundMs, Math.max(MIN_ROUND_MS, Math.round(keys / KEYS_A_ROUND_MS))),
   };
 }

@@ -77,7 +77,7 @@ export const READ_MANY: WorkloadPlan = {
   title: `reads together, ${KEYS_A_CALL} random keys a call`,
   counts: 'keys',
   sizes: 'each',
-  subjects: ['dle', 'lmdb', 'level'],
+  subjects: ['dle', 'lmdb'],
   measure: async (context) => {
     const { keys } = context;
     const figures = await throughputs(
@@ -89,13 +89,12 @@ export const READ_MANY: WorkloadPlan = {
         { subject: 'lmdb', action: 'get-fast', title: 'lmdb getBinaryFast in a loop' },
         { subject: 'lmdb', action: 'get-fast-text', title: 'lmdb, the same with string keys' },
         { subject: 'lmdb', action: 'get-many', title: 'lmdb getMany' },
-        { subject: 'level', action: 'get-many', title: 'classic-level getMany' },
       ],
       context.reads,
     );
     const [into, sync] = figures;
     const isSmall = keys <= REFERENCE_KEYS;
-    const ratio = timesTheFastest(sync!, figures.slice(2, 5));
+    const ratio = timesTheFastest(sync!, figures.slice(2));
     const targets = [
       target('getManyInto', keys, atLeast(isSmall ? 6e6 : 4e6, 'ops/s'), into!.value),
       target('getManySync', keys, atLeast(isSmall ? 3e6 : 2e6, 'ops/s'), sync!.value),
