@@ -18,11 +18,11 @@ interface PartPlan {
 }
 
 const PLANS: Readonly<Record<BenchName, PartPlan>> = {
-  store: { seconds: 15 },
-  cluster: { seconds: 150, settings: { roundMs: 600 } },
-  latency: { seconds: 120, settings: { roundMs: 1_000 } },
+  store: { seconds: 25 },
+  cluster: { seconds: 170, settings: { roundMs: 600 } },
+  latency: { seconds: 140, settings: { roundMs: 1_000 } },
   storage: {
-    seconds: 200,
+    seconds: 170,
     settings: {
       rounds: 3,
       roundMs: 500,
@@ -30,9 +30,9 @@ const PLANS: Readonly<Record<BenchName, PartPlan>> = {
       workloads: ['read-into', 'read-copy', 'read-many', 'without-addon', 'batches', 'single-put'],
     },
   },
-  growth: { seconds: 400, settings: { sizes: [1_000_000, 10_000_000, 30_000_000] } },
-  redis: { seconds: 45, settings: { operations: 20_000, rounds: 3 } },
-  operations: { seconds: 45, settings: { operations: 20_000 } },
+  growth: { seconds: 380, settings: { sizes: [1_000_000, 10_000_000, 30_000_000] } },
+  redis: { seconds: 70, settings: { operations: 20_000, rounds: 3 } },
+  operations: { seconds: 60, settings: { operations: 20_000 } },
 };
 
 /** One benchmark of a run. */

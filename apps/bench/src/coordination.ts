@@ -25,8 +25,9 @@ const UNCOUNTED_ROUNDS = 2;
 const HAND_OVERS = 200;
 /** Number of idle watches, and of idle sessions. */
 const IDLE = 10_000;
-/** The time for which they are idle, in rounds. */
-const IDLE_ROUNDS = 8;
+/** The time for which they are idle. It is shorter if rounds are very short. */
+const IDLE_MS = 10_000;
+const IDLE_ROUNDS = 20;
 const OPENED_AT_ONCE = 500;
 
 const BYTES_PER_MB = 1e6;
@@ -214,7 +215,7 @@ export class CoordinationBench {
 
   async #idleAt(cluster: ProcessCluster): Promise<Target[]> {
     const client = cluster.client();
-    const idleMs = IDLE_ROUNDS * this.#parts.roundMs;
+    const idleMs = Math.min(IDLE_MS, IDLE_ROUNDS * this.#parts.roundMs);
     const before = cluster.servers.map(({ pid }) => usageOf(pid));
     const stop = new AbortController();
     const watches: Promise<unknown>[] = [];

@@ -33,11 +33,11 @@ const HERD = 5_000;
 const OPENED_AT_ONCE = 100;
 const SCRAPES = 50;
 
-const NOTES = [
+const notes = (herd: number): string[] => [
   'TLS: 1.3, with certificates of members and a token of the client; the limit is the same without.',
   'Gap: the longest time without an acknowledged write, with 64 concurrent writers.',
   `Restart of all nodes: one after the other, each when the previous one is ready (/readyz).`,
-  `Reconnecting clients: ${HERD.toLocaleString('en-US')}, each with TLS and a token, at once.`,
+  `Reconnecting clients: ${herd.toLocaleString('en-US')}, each with TLS and a token, at once.`,
   'Clients and nodes share the processors of this one machine.',
 ];
 
@@ -88,7 +88,7 @@ export async function measureOperations(
       tables: [rowTable(rows)],
       plots: rows.map((row) => rowBars(row, 'limit: dle without them')),
       targets,
-      notes: NOTES,
+      notes: notes(bench.herdSize),
     };
   } finally {
     await Promise.all([plain.destroy(), secured.destroy()]);
@@ -145,6 +145,11 @@ class OperationsBench {
     this.#components = components;
     this.#count = count;
     this.#share = Math.min(1, count / 100_000);
+  }
+
+  /** Number of clients that reconnect at once. */
+  get herdSize(): number {
+    return Math.max(10, Math.round(HERD * this.#share));
   }
 
   async tls(secured: ProcessCluster, plain: ProcessCluster): Promise<Row> {
@@ -237,7 +242,7 @@ class OperationsBench {
     credentials: { readonly token: string; readonly tls: { readonly ca: Uint8Array } },
   ): Promise<Target[]> {
     const { progress, signal } = this.#components;
-    const size = Math.max(10, Math.round(HERD * this.#share));
+    const size = this.herdSize;
     progress(`connecting ${size} clients`);
     const options = { endpoints: cluster.endpoints, requestTimeoutMs: 120_000, ...credentials };
     const clients = Array.from({ length: size }, () => new Client(options));

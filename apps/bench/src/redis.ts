@@ -9,6 +9,7 @@ import { breathe } from './interruption.js';
 import { describeMachine, type Machine } from './machine.js';
 import type { Plot } from './plots.js';
 import type { Report } from './report.js';
+import { Steps } from './steps.js';
 import { median } from './summary.js';
 import { type Column, count, milliseconds, tableOf } from './table.js';
 import { type Target, target } from './targets.js';
@@ -100,21 +101,25 @@ export async function measureRedis(
     };
     const ports = [redis.port, await portOf(1), await portOf(3)];
     const rows: Row[] = [];
-    for (const workload of WORKLOADS)
-      rows.push(await measure(components, workload, options, ports));
-    return reportOf(describeMachine(directory), rows);
+    const machine = describeMachine(directory);
+    const steps = new Steps(components, () => reportOf(machine, rows));
+    for (const workload of WORKLOADS) {
+      await steps.run(`${workload.command}, pipelines of ${workload.pipeline}`, async () => {
+        rows.push(await measure(components, workload, options, ports));
+      });
+    }
+    return steps.report();
   } finally {
     await Promise.all([redis.stop(), ...clusters.map((cluster) => cluster.destroy())]);
   }
 }
 
 async function measure(
-  { signal, progress }: BenchComponents,
+  { signal }: BenchComponents,
   { command, pipeline }: Workload,
   { operations, rounds: counted }: RedisOptions,
   ports: readonly number[],
 ): Promise<Row> {
-  progress(`${command}, pipelines of ${pipeline}`);
   const rounds: Figures[][] = ports.map(() => []);
   const requests = operations * (pipeline === 1 ? 1 : 4);
   const isTrial = operations < MIN_OPERATIONS;
@@ -158,15 +163,17 @@ function medianOf(rounds: readonly Figures[]): Figures {
 }
 
 function reportOf(machine: Machine, rows: readonly Row[]): Report {
-  const targets = WORKLOADS.flatMap(({ command, pipeline, goals }, at) =>
-    Object.entries(goals).map(([subject, value]): Target => {
-      const { redis, ...nodes } = rows[at]!;
+  const targets = rows.flatMap(({ command, pipeline, redis, ...nodes }) => {
+    const { goals } = WORKLOADS.find(
+      (one) => one.command === command && one.pipeline === pipeline,
+    )!;
+    return Object.entries(goals).map(([subject, value]): Target => {
       const measured = nodes[subject as keyof typeof goals].operationsPerSecond;
       const what = `${command}, pipelines of ${pipeline}, ${subject === 'oneNode' ? 'one node' : 'three nodes'}, relative to redis`;
       const bound = { relation: '≥', value, unit: '×' } as const;
       return target(what, undefined, bound, measured / redis.operationsPerSecond);
-    }),
-  );
+    });
+  });
   const title = 'dle bench redis: the port for Redis clients, compared to redis-server';
   const tables = [tableOf('rows', COLUMNS, rows)];
   return { title, machine, tables, plots: rows.map(plotOf), targets, notes: NOTES };
