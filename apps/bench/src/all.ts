@@ -20,7 +20,7 @@ interface PartPlan {
 const PLANS: Readonly<Record<BenchName, PartPlan>> = {
   store: { seconds: 25 },
   cluster: { seconds: 170, settings: { roundMs: 600 } },
-  latency: { seconds: 140, settings: { roundMs: 1_000 } },
+  latency: { seconds: 160, settings: { roundMs: 1_000 } },
   storage: {
     seconds: 170,
     settings: {
@@ -30,7 +30,7 @@ const PLANS: Readonly<Record<BenchName, PartPlan>> = {
       workloads: ['read-into', 'read-copy', 'read-many', 'without-addon', 'batches', 'single-put'],
     },
   },
-  growth: { seconds: 380, settings: { sizes: [1_000_000, 10_000_000, 30_000_000] } },
+  growth: { seconds: 280, settings: { sizes: [1_000_000, 10_000_000, 30_000_000] } },
   redis: { seconds: 70, settings: { operations: 20_000, rounds: 3 } },
   operations: { seconds: 60, settings: { operations: 20_000 } },
 };
