@@ -1,7 +1,7 @@
 import type { AppendRequest, NodeId } from '../core/types.js';
 
 /** A request of this size is worth a message of its own, in bytes. */
-const ENOUGH_BYTES = 64 * 1024;
+const ENOUGH_BYTES = 16 * 1024;
 
 interface GathererComponents {
   readonly sender: { send(request: AppendRequest): void };

@@ -36,6 +36,7 @@ export class ReadQueue {
 
   /** Empties the queue. Returns an id for all queued reads of each level, for the core. */
   take(now: number): readonly { readonly id: number; readonly level: ReadLevel }[] {
+    if (this.#queued.size === 0) return [];
     const taken = [...this.#queued].map(([level, settles]) => {
       const id = ++this.#lastId;
       this.#confirming.set(id, { settles, since: now });
