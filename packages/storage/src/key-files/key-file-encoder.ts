@@ -77,7 +77,7 @@ export class KeyFileEncoder {
    */
   add(entry: KeyEntry): Uint8Array | undefined {
     const relativeIndex = entry.index - this.#firstIndex;
-    assert(relativeIndex >= 0, `index ${entry.index} is lower than ${this.#firstIndex}`);
+    assert(relativeIndex >= 0, 'a record is older than the first index of its key file');
     let full: Uint8Array | undefined;
     if (!this.#filling.add(entry, relativeIndex)) {
       full = this.#seal();

@@ -71,7 +71,7 @@ export class EntryBatch {
    */
   offsetAt(index: number): number {
     const place = index - this.firstIndex;
-    assert(place >= 0 && place <= this.count, `entry ${index} is not in this batch`);
+    assert(place >= 0 && place <= this.count, 'the entry is not in this batch');
     return this.#starts[place]! - this.#starts[0]!;
   }
 

@@ -105,7 +105,10 @@ export class EntryTable {
 
   /** Returns 0 for index 0. Requires `firstIndex - 1 <= index`. */
   termAt(index: number): number {
-    assert(index >= this.#firstIndex - 1 && index <= this.#lastIndex, `no entry ${index}`);
+    assert(
+      index >= this.#firstIndex - 1 && index <= this.#lastIndex,
+      'the entry is not in the log',
+    );
     return this.#terms.termAt(index);
   }
 
@@ -123,7 +126,10 @@ export class EntryTable {
 
   /** Returns the total size of the entries from `index` on. */
   bytesFrom(index: number): number {
-    assert(index >= this.#firstIndex && index <= this.#lastIndex + 1, `no entry ${index}`);
+    assert(
+      index >= this.#firstIndex && index <= this.#lastIndex + 1,
+      'the entry is not in the log',
+    );
     if (index > this.#lastIndex) return 0;
     const number = chunkOf(index) - this.#firstChunk;
     const chunk = this.#chunks[number]!;
@@ -149,7 +155,7 @@ export class EntryTable {
   }
 
   #field(index: number, field: number): number {
-    assert(index >= this.#firstIndex && index <= this.#lastIndex, `no entry ${index}`);
+    assert(index >= this.#firstIndex && index <= this.#lastIndex, 'the entry is not in the log');
     return this.#chunks[chunkOf(index) - this.#firstChunk]![
       (index % CHUNK_ENTRIES) * FIELDS + field
     ]!;
