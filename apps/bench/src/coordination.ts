@@ -108,10 +108,10 @@ export class CoordinationBench {
   }
 
   /** Puts with the present revision as condition. Concurrent puts have different keys. */
-  #conditional(options: { readonly exactlyOnce?: boolean }): Operate {
+  #conditional({ exactlyOnce = false }: { readonly exactlyOnce?: boolean }): Operate {
     const { client, records } = this.#parts;
     // These keys have no plain puts, which would change the revisions.
-    const prefix = options.exactlyOnce === true ? 'once' : 'when';
+    const prefix = exactlyOnce ? 'once' : 'when';
     const keys = Array.from({ length: records.count }, (_, at) =>
       toBytes(`${prefix}${keyText(at)}`),
     );
@@ -120,7 +120,8 @@ export class CoordinationBench {
       const record = at % records.count;
       const ifRevision = revisions[record]!;
       const value = records.value(at);
-      const { index } = await client.put(keys[record]!, value, { ...options, ifRevision });
+      const options = exactlyOnce ? { exactlyOnce, ifRevision } : { ifRevision };
+      const { index } = await client.put(keys[record]!, value, options);
       revisions[record] = index;
     };
   }

@@ -73,6 +73,8 @@ const NOTES = [
   `redis-benchmark with ${CONNECTIONS} connections, ${KEYS.toLocaleString('en-US')} random keys and values of ${VALUE_BYTES} bytes.`,
   'redis: one redis-server that flushes each write before its reply, as dle does. It has no replica.',
   'three nodes: the clients use the port of the leader. All nodes share the processors of this machine.',
+  'What limits dle, from a profile: without a pipeline, each command is one read and one write of a socket in Node.',
+  'The writes alone take a third of the time of a node. On two cores, followers and redis-benchmark need the other core.',
 ];
 
 export interface RedisOptions {
