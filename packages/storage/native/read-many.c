@@ -216,12 +216,19 @@ static void end_job(napi_env env, napi_status status, void *data) {
   free(job);
 }
 
+static dle_map *map_of_candidate(const dle_index *index, const row *row) {
+  return row->length == CANDIDATE ? map_at(index, row->slot) : NULL;
+}
+
 /* verifyCandidatesInPool(keys, rows, count) */
 napi_value dle_verify_candidates_in_pool(napi_env env, napi_callback_info info) {
   napi_value arguments[3], name, promise;
   dle_lookup *self = dle_begin(env, info, 3, arguments);
   key_table table;
   if (self == NULL || !table_of(env, arguments, &table)) return NULL;
+  uint32_t first = 0;
+  while (first < table.count && map_of_candidate(&self->index, &table.rows[first]) == NULL) first++;
+  if (first == table.count) return NULL;
   pool_job *job = malloc(sizeof *job + table.count * sizeof *job->maps);
   if (job == NULL) return NULL;
   napi_create_string_utf8(env, "dle getMany", NAPI_AUTO_LENGTH, &name);
@@ -233,8 +240,7 @@ napi_value dle_verify_candidates_in_pool(napi_env env, napi_callback_info info) 
   }
   job->table = table;
   for (uint32_t at = 0; at < table.count; at++) {
-    const row *row = &table.rows[at];
-    job->maps[at] = row->length == CANDIDATE ? map_at(&self->index, row->slot) : NULL;
+    job->maps[at] = map_of_candidate(&self->index, &table.rows[at]);
     if (job->maps[at] != NULL) job->maps[at]->holders++;
   }
   for (int at = 0; at < 2; at++) napi_create_reference(env, arguments[at], 1, &job->arrays[at]);

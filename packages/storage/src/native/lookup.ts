@@ -114,7 +114,7 @@ export interface Lookup extends PageListener {
   verifyCandidates(keys: Uint8Array, rows: Int32Array, count: number): void;
   /**
    * Does the same in the thread pool, where the index is not available: a row changes only if its
-   * single candidate has its key. Does nothing if there is not enough memory.
+   * single candidate has its key. Does nothing if no candidate is mapped, or without memory.
    */
   verifyCandidatesInPool(
     keys: Uint8Array,
