@@ -30,6 +30,11 @@ export class KeyChanges {
     this.#review();
   }
 
+  /** Call it when a client connects: it may subscribe and write before the first review. */
+  begin(): void {
+    this.#position ??= this.#serving?.replica.store.appliedIndex;
+  }
+
   close(): void {
     this.#isClosed = true;
     this.#cancelTimer();

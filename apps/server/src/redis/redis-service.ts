@@ -82,6 +82,7 @@ export class RedisService {
     socket.setNoDelay(true);
     // A client that has sent its last command still gets the replies.
     socket.allowHalfOpen = true;
+    this.#changes.begin();
     this.#port.accept(socket);
   }
 
