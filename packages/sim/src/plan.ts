@@ -265,7 +265,8 @@ const SURROUNDINGS: Partial<Readonly<Record<ScenarioFault, Surroundings>>> = {
     spares: [1, 2, 3],
     // A leader that is sending snapshots to new members must not be replaced too often.
     changes: ['add', 'add', 'replace'],
-    logRetentionBytes: 0,
+    // Logs soon lose their first entries, so new members need a snapshot.
+    ...{ segmentSize: 4_096, logRetentionBytes: 0, rests: [0.1], maxValueBytes: 4_000 },
   },
   splitVoters: {
     // The old and the new voters can decide without each other only if one of an odd number is
