@@ -218,6 +218,9 @@ describe('a node', () => {
     await expect(again).rejects.toMatchObject({ code: 'DLE_UNAVAILABLE', retryable: true });
     await Promise.all(others.map((id) => cluster.startNode(id)));
     await cluster.leader();
+    // The next test needs followers that know this leader.
+    await client.put('together', 'again');
+    await cluster.converged();
   }, 30_000);
 
   it('that lags behind waits for a revision that it does not have yet', async () => {
