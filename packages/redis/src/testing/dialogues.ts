@@ -80,15 +80,15 @@ export async function collectEvents(endpoint: Endpoint): Promise<string[]> {
     ]);
   await send(writer, 'FLUSHALL');
   await send(writer, 'CONFIG SET notify-keyspace-events KEA');
-  await send(subscriber, 'PSUBSCRIBE __key* end');
+  await send(subscriber, 'PSUBSCRIBE __key*');
   for (const change of CHANGES.split('|')) await send(writer, change);
-  await send(writer, 'CONFIG SET notify-keyspace-events ""');
-  await send(writer, 'PUBLISH end end');
+  await send(writer, 'SET the-end x');
   const events: string[] = [];
-  // The reply for the second pattern comes first.
-  while (!events.at(-1)?.includes('end\r\n$3\r\nend')) {
+  while (!events.at(-1)?.endsWith('\r\nthe-end\r\n')) {
     events.push(latin1((await subscriber.receive(1))[0]!));
   }
+  // Events that a node has not sent yet would be dropped.
+  await send(writer, 'CONFIG SET notify-keyspace-events ""');
   subscriber.close();
   writer.close();
   return events;
