@@ -5,8 +5,8 @@ import { ABSENT, ASK } from '../native/lookup.js';
 import { allocate, copyInto, copyRange } from '../shared/bytes.js';
 import type { BytesLike } from '../shared/types.js';
 
-/** Most keys in one call. All their bytes then have offsets below 2^31. */
-const MAX_KEYS = 500_000;
+/** Most keys in one table. All their bytes then have offsets below 2^31. */
+export const MAX_KEYS = 500_000;
 
 /** A longer key is cut to this length. No stored key has it, so the key is absent. */
 const LONGEST = MAX_KEY_BYTES + 1;

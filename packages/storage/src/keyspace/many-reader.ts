@@ -18,6 +18,7 @@ import {
   INDEX_LOW,
   KeyTable,
   LENGTH,
+  MAX_KEYS,
   READ,
   ROW,
   SLOT,
@@ -144,6 +145,12 @@ export class ManyReader {
 
   /** As `LogStore.getMany`. The caller holds the files until the promise settles. */
   async get(keys: readonly BytesLike[]): Promise<Values> {
+    if (keys.length > MAX_KEYS) {
+      // Both parts look up their keys before this call returns, so they show the same moment.
+      const parts = [this.get(keys.slice(0, MAX_KEYS)), this.get(keys.slice(MAX_KEYS))];
+      await allEnded(parts);
+      return (await Promise.all(parts)).flat();
+    }
     const table = new KeyTable().fill(keys);
     const native = this.#findCandidates(table);
     const values: Values = new Array(table.count).fill(undefined);

@@ -309,7 +309,7 @@ export class LogStore {
   }
 
   /**
-   * Returns the values of up to 500,000 keys as `get` does, in the order of `keys`. All are from
+   * Returns the values of several keys as `get` does, in the order of `keys`. All are from
    * the moment of the call.
    */
   async getMany(
@@ -328,8 +328,8 @@ export class LogStore {
   }
 
   /**
-   * Does the same synchronously, as `getSync` does. This is several times as fast as a `getSync`
-   * for each key, because the reads wait for memory together.
+   * Does the same synchronously, for up to 500,000 keys. This is faster than a `getSync` for each
+   * key, because the reads wait for memory together.
    */
   getManySync(keys: readonly BytesLike[], options?: ReadOptions): (StoredBytes | undefined)[] {
     checkArray(keys, 'getManySync takes an array of keys');

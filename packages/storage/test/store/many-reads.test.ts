@@ -96,7 +96,6 @@ describe.each(Object.entries(FORMS))('%s', (_, read) => {
     await putAll(store, keys, 'of');
     const values = await read(keys.toReversed());
     expect(values.reverse().findIndex((value, at) => textOf(value) !== `of ${keys[at]}`)).toBe(-1);
-    await expect(read(new Array(500_001).fill('a'))).rejects.toThrow(/at most 500000/);
   });
 
   it('refuses what is not a key', async () => {
@@ -158,6 +157,17 @@ describe('getManyInto', () => {
       expect(() => store.getManyInto(['a'], target, places)).toThrow(INVALID);
     }
   });
+});
+
+it('only synchronous reads have a limit for the number of keys', async () => {
+  await store.put('last', 'value');
+  const keys: string[] = new Array(500_001).fill('none').with(-1, 'last');
+  const { getMany, ...synchronous } = FORMS;
+  const values = await getMany(keys);
+  expect([values.length, values[0], textOf(values.at(-1))]).toEqual([500_001, undefined, 'value']);
+  for (const read of Object.values(synchronous)) {
+    await expect(read(keys)).rejects.toThrow(/at most 500000/);
+  }
 });
 
 it('getManyEntries gives the index of each write', async () => {
