@@ -8,9 +8,6 @@ importers:
 
   .:
     dependencies:
-      crc-32:
-        specifier: 1.2.2
-        version: 1.2.2
       csv-parse:
         specifier: 7.0.3
         version: 7.0.3
@@ -189,6 +186,9 @@ importers:
       connect-redis:
         specifier: 9.0.0
         version: 9.0.0(express-session@1.19.0)(redis@6.4.0)
+      crc-32:
+        specifier: 1.2.2
+        version: 1.2.2
       express-session:
         specifier: 1.19.0
         version: 1.19.0
@@ -244,9 +244,6 @@ importers:
 
   packages/common:
     dependencies:
-      crc-32:
-        specifier: 1.2.2
-        version: 1.2.2
       csv-parse:
         specifier: 7.0.3
         version: 7.0.3

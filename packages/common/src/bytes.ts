@@ -170,16 +170,24 @@ export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
   return whole;
 }
 
+/** Up to this length, a loop is faster than a call of `Buffer.compare`. */
+const FEW_BYTES = 32;
+
 /**
  * Compares byte by byte. Returns a negative number if `a` comes before `b`, 0 if they are equal,
  * and a positive number otherwise.
  */
 export function compareBytes(a: Uint8Array, b: Uint8Array): number {
-  return Buffer.compare(a, b);
+  const shorter = Math.min(a.length, b.length);
+  if (shorter > FEW_BYTES) return Buffer.compare(a, b);
+  for (let at = 0; at < shorter; at++) {
+    if (a[at] !== b[at]) return a[at]! < b[at]! ? -1 : 1;
+  }
+  return Math.sign(a.length - b.length);
 }
 
 export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && Buffer.compare(a, b) === 0;
+  return a.length === b.length && compareBytes(a, b) === 0;
 }
 
 /**

@@ -1,14 +1,24 @@
 import { crc32 as nativeCrc32 } from 'node:zlib';
-import crc from 'crc-32';
-
-// The package is a CommonJS module, and Node does not detect its named exports.
-const { buf: shortCrc32 } = crc;
 
 /**
- * From this size on, `zlib.crc32` is faster than the table-driven `crc-32`. For less data, the
- * fixed cost of the native call (about 190 ns) is higher than that of the loop.
+ * From this size on, `zlib.crc32` is faster than the loop below. For less data, the fixed cost of
+ * a subarray and of the native call (about 200 ns) is higher.
  */
 const NATIVE_FROM_BYTES = 256;
+
+const POLYNOMIAL = 0xedb88320;
+
+/** Eight tables of 256 words, for slicing-by-8 (Kounavis and Berry, 2005). */
+const TABLES = new Int32Array(8 * 256);
+for (let byte = 0; byte < 256; byte++) {
+  let crc = byte;
+  for (let bit = 0; bit < 8; bit++) crc = (crc >>> 1) ^ (crc & 1 ? POLYNOMIAL : 0);
+  TABLES[byte] = crc;
+}
+for (let at = 256; at < TABLES.length; at++) {
+  const before = TABLES[at - 256]!;
+  TABLES[at] = (before >>> 8) ^ TABLES[before & 0xff]!;
+}
 
 /**
  * Returns the CRC-32 (IEEE 802.3, reflected) of `bytes` as an unsigned 32-bit number. `seed` is the
@@ -16,5 +26,28 @@ const NATIVE_FROM_BYTES = 256;
  */
 export function crc32(bytes: Uint8Array, seed: number = 0): number {
   if (bytes.length >= NATIVE_FROM_BYTES) return nativeCrc32(bytes, seed);
-  return shortCrc32(bytes, seed) >>> 0;
+  return crc32Between(bytes, 0, bytes.length, seed);
+}
+
+/**
+ * Does the same for the bytes from `start` to `end`, which must exist. Libraries need a subarray
+ * for that, which takes as long as the checksum of a small record.
+ */
+export function crc32Between(bytes: Uint8Array, start: number, end: number, seed = 0): number {
+  if (end - start >= NATIVE_FROM_BYTES) return nativeCrc32(bytes.subarray(start, end), seed);
+  let crc = ~seed;
+  let at = start;
+  for (; at + 8 <= end; at += 8) {
+    crc =
+      TABLES[7 * 256 + ((crc ^ bytes[at]!) & 0xff)]! ^
+      TABLES[6 * 256 + (((crc >>> 8) ^ bytes[at + 1]!) & 0xff)]! ^
+      TABLES[5 * 256 + (((crc >>> 16) ^ bytes[at + 2]!) & 0xff)]! ^
+      TABLES[4 * 256 + ((crc >>> 24) ^ bytes[at + 3]!)]! ^
+      TABLES[3 * 256 + bytes[at + 4]!]! ^
+      TABLES[2 * 256 + bytes[at + 5]!]! ^
+      TABLES[256 + bytes[at + 6]!]! ^
+      TABLES[bytes[at + 7]!]!;
+  }
+  for (; at < end; at++) crc = (crc >>> 8) ^ TABLES[(crc ^ bytes[at]!) & 0xff]!;
+  return ~crc >>> 0;
 }

@@ -4,6 +4,7 @@ export { allowListeners } from './any-signal.js';
 export { isEmpty, transientBytesOf } from './bytes.js';
 export { countSleep } from './clock.js';
 export { closest } from './closest.js';
+export { crc32Between } from './crc32.js';
 export { FaultLog } from './fault-log.js';
 export { KeepAlive } from './keep-alive.js';
 export { Listeners } from './listeners.js';

@@ -9,6 +9,7 @@ import {
   crc32,
   DleError,
   EMPTY_BYTES,
+  equalBytes,
   isDleError,
   prefixEnd,
   randomBelow,
@@ -23,6 +24,7 @@ import {
   untransferable,
   writeUint64,
 } from '../src/index.js';
+import { crc32Between } from '../src/internal.js';
 
 describe('crc32', () => {
   it('returns the check value of CRC-32/ISO-HDLC', () => {
@@ -37,6 +39,16 @@ describe('crc32', () => {
         expect(crc32(bytes.subarray(cut), seed)).toBe(zlibCrc32(bytes));
       }),
     );
+  });
+
+  it('returns the same as zlib for each range of an array', () => {
+    const bytes = Uint8Array.from({ length: 300 }, (_, at) => at * 131 + 7);
+    for (let start = 0; start < 10; start++) {
+      for (let end = start; end <= bytes.length; end++) {
+        const expected = zlibCrc32(bytes.subarray(start, end), 0xfedcba98);
+        expect(crc32Between(bytes, start, end, 0xfedcba98)).toBe(expected);
+      }
+    }
   });
 });
 
@@ -135,6 +147,18 @@ describe('bytes', () => {
     expect(concatBytes([toBytes('a'), toBytes(''), toBytes('bc')])).toEqual(toBytes('abc'));
     expect(compareBytes(Uint8Array.of(0x7f), Uint8Array.of(0x80))).toBeLessThan(0);
     expect(compareBytes(Uint8Array.of(1), Uint8Array.of(1, 0))).toBeLessThan(0);
+  });
+
+  it('are compared as Buffer.compare does, short or long', () => {
+    const bytes = fc.uint8Array({ maxLength: 40, size: 'max' });
+    const end = fc.uint8Array({ maxLength: 3 });
+    fc.assert(
+      fc.property(bytes, end, end, (shared, one, other) => {
+        const [a, b] = [concatBytes([shared, one]), concatBytes([shared, other])];
+        expect(compareBytes(a, b)).toBe(Buffer.compare(a, b));
+        expect(equalBytes(a, b)).toBe(Buffer.compare(a, b) === 0);
+      }),
+    );
   });
 });
 

@@ -1,12 +1,12 @@
 import {
   concatBytes,
-  crc32,
   DleError,
   EMPTY_BYTES,
   pooledCopy,
   StoredBytes,
   untransferable,
 } from '@dle/common';
+import { crc32Between } from '@dle/common/internal';
 import { BodyAssembler } from './body-assembler.js';
 import { decodeControl } from './control.js';
 import {
@@ -17,7 +17,6 @@ import {
   headerChecksum,
   type ViewedBytes,
   viewed,
-  viewOf,
 } from './frame.js';
 import { MAX_CONTROL_BYTES } from './limits.js';
 import type { MemoryAccount } from './shared-memory.js';
@@ -225,8 +224,8 @@ export class FrameParser {
   }
 
   #checkBody(length: number): void {
-    const body = viewOf(this.#source, this.#bodyStart, this.#bodyStart + length);
-    if (crc32(body) !== this.#bodyChecksum) throw bad('the checksum of its body is wrong');
+    const checksum = crc32Between(this.#source, this.#bodyStart, this.#bodyStart + length);
+    if (checksum !== this.#bodyChecksum) throw bad('the checksum of its body is wrong');
   }
 }
 

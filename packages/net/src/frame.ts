@@ -1,4 +1,4 @@
-import { crc32 } from '@dle/common';
+import { crc32Between } from '@dle/common/internal';
 
 /*
  * The header of a frame. docs/format.md ("Wire frame") describes it. All numbers are unsigned and
@@ -80,11 +80,7 @@ export function writeFrameHeader(target: ViewedBytes, offset: number, header: Fr
   view.setUint32(offset + 28, headerChecksum(bytes, offset), true);
 }
 
-/** A buffer for the bytes to check. Copying them costs less than creating a view of them. */
-const checked = new Uint8Array(CHECKED_BYTES);
-
 /** Returns the correct checksum for the header at `offset`. */
 export function headerChecksum(bytes: Uint8Array, offset: number): number {
-  for (let at = 0; at < CHECKED_BYTES; at++) checked[at] = bytes[offset + at]!;
-  return crc32(checked);
+  return crc32Between(bytes, offset, offset + CHECKED_BYTES);
 }

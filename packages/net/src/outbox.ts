@@ -1,4 +1,5 @@
 import { type Clock, crc32, DleError, isBytes } from '@dle/common';
+import { crc32Between } from '@dle/common/internal';
 import { type EncodedControl, encodeControl } from './control.js';
 import {
   FRAME_HEADER_BYTES,
@@ -148,8 +149,7 @@ export class Outbox {
     const frameBytes = FRAME_HEADER_BYTES + controlLength + rawLength;
     this.#checkLimits(kind, controlLength + rawLength, frameBytes);
 
-    let bodyChecksum =
-      controlLength === 0 ? 0 : crc32(viewOf(encoded.bytes, encoded.start, encoded.end));
+    let bodyChecksum = crc32Between(encoded.bytes, encoded.start, encoded.end);
     for (const part of rawParts) bodyChecksum = crc32(part, bodyChecksum);
     const header = { kind, id, controlLength, rawLength, bodyChecksum };
     this.#putHead(header, encoded);

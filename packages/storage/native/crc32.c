@@ -50,6 +50,13 @@ static uint32_t by_slices(uint32_t crc, const uint8_t *bytes, size_t length) {
     bytes += 8;
     length -= 8;
   }
+  if (length >= 4) {
+    crc ^= read32(bytes);
+    crc = tables[3][crc & 0xff] ^ tables[2][(crc >> 8) & 0xff] ^ tables[1][(crc >> 16) & 0xff] ^
+          tables[0][crc >> 24];
+    bytes += 4;
+    length -= 4;
+  }
 #endif
   while (length-- > 0) crc = (crc >> 8) ^ tables[0][(crc ^ *bytes++) & 0xff];
   return crc;

@@ -5,7 +5,7 @@
 #include "lookup.h"
 
 /* Number of puts that are hashed, and whose buckets are prefetched, before the first is applied. */
-enum { PUT_GROUP = 16 };
+enum { PUT_GROUP = 64 };
 
 typedef struct {
   const uint8_t *key;
@@ -17,24 +17,27 @@ typedef struct {
   uint32_t next;
 } pending_put;
 
-/* Hashes the keys of a group, and prefetches their buckets and the records found there. */
+/* Hashes the keys of a group, and loads their buckets and the records found there. */
 static void prefetch_group(dle_index *index, pending_put *puts, int count) {
   for (int put = 0; put < count; put++) {
-    dle_search search;
     puts[put].hash = dle_hash(index, puts[put].key, puts[put].key_length);
-    dle_search_begin(index, puts[put].hash, &search);
-    __builtin_prefetch(search.bucket, 1);
+    dle_prefetch_buckets(index, puts[put].hash);
   }
+  /* Loads overlap best in a loop that does nothing else. */
+  const uint8_t *records[2 * PUT_GROUP];
+  int found = 0;
   for (int put = 0; put < count; put++) {
-    dle_search search;
-    dle_search_begin(index, puts[put].hash, &search);
-    for (uint32_t *entry; (entry = dle_search_next(&search)) != NULL;) {
+    dle_search search = dle_search_begin(index, puts[put].hash);
+    for (uint32_t *entry; found < 2 * PUT_GROUP && (entry = dle_search_next(&search)) != NULL;) {
       size_t available;
-      const uint8_t *at = dle_entry_record(index, entry, &available);
-      if (at == NULL) continue;
-      __builtin_prefetch(at);
-      __builtin_prefetch(at + 64);
+      records[found] = dle_entry_record(index, entry, &available);
+      if (records[found] != NULL) found++;
+      else dle_request_head(index, entry);
     }
+  }
+  for (int at = 0; at < found; at++) {
+    dle_touch(records[at]);
+    dle_prefetch(records[at] + 63);
   }
 }
 
@@ -66,6 +69,35 @@ static uint32_t read_put(const uint8_t *bytes, uint32_t from, uint32_t to, pendi
   return length > to - from ? 0 : from + (uint32_t)length;
 }
 
+/* Reads up to PUT_GROUP puts from `from` on, and returns their number. */
+static int read_group(const uint8_t *bytes, uint32_t from, uint32_t to, pending_put *puts) {
+  int count = 0;
+  for (uint32_t at = from; count < PUT_GROUP && at < to; count++) {
+    at = read_put(bytes, at, to, &puts[count]);
+    if (at == 0) break;
+    puts[count].next = at;
+  }
+  return count;
+}
+
+/* touchRecords(bytes, to), see src/native/lookup.ts. */
+napi_value dle_touch_records(napi_env env, napi_callback_info info) {
+  napi_value arguments[2];
+  dle_lookup *self = dle_begin(env, info, 2, arguments);
+  uint8_t *bytes;
+  size_t length;
+  uint32_t to;
+  if (self == NULL || !dle_bytes_of(env, arguments[0], &bytes, &length)) return NULL;
+  if (!dle_number_of(env, arguments[1], &to)) return NULL;
+  if (to > length || self->index.page_table == NULL) return NULL;
+  pending_put puts[PUT_GROUP];
+  for (uint32_t from = 0;; from = puts[PUT_GROUP - 1].next) {
+    int count = read_group(bytes, from, to, puts);
+    prefetch_group(&self->index, puts, count);
+    if (count < PUT_GROUP) return NULL;
+  }
+}
+
 /* putRecords(bytes, from, to, slot, shift), see src/native/lookup.ts. */
 napi_value dle_put_records(napi_env env, napi_callback_info info) {
   napi_value arguments[5];
@@ -83,13 +115,8 @@ napi_value dle_put_records(napi_env env, napi_callback_info info) {
   if (to > length || self->index.page_table == NULL) to = from;
   while (from < to) {
     pending_put puts[PUT_GROUP];
-    int count = 0;
-    for (uint32_t at = from; count < PUT_GROUP && at < to; count++) {
-      at = read_put(bytes, at, to, &puts[count]);
-      if (at == 0) break;
-      puts[count].offset += (uint32_t)shift;
-      puts[count].next = at;
-    }
+    int count = read_group(bytes, from, to, puts);
+    for (int put = 0; put < count; put++) puts[put].offset += (uint32_t)shift;
     int done = put_group(&self->index, puts, count, slot, &added);
     if (done > 0) from = puts[done - 1].next;
     if (done < PUT_GROUP) break;
@@ -111,6 +138,8 @@ enum {
   /* The bins grow with the page table, within these limits. */
   MIN_BIN_KEYS = 64,
   MAX_BIN_KEYS = 8192,
+  /* Distance between bins. With a power of two, their ends would share a few sets of the cache. */
+  BIN_STEP = MAX_BIN_KEYS + 16,
   /* Distance between the key whose bucket is prefetched and the key that is added. */
   AHEAD = 16,
 };
@@ -141,11 +170,7 @@ struct dle_merge {
 static int empty_bin(bin *bin, dle_index *index, uint32_t *added) {
   for (; bin->count > 0; bin->count--) {
     const pending_key *key = &bin->keys[bin->count - 1];
-    if (bin->count > AHEAD) {
-      dle_search search;
-      dle_search_begin(index, key[-AHEAD].hash, &search);
-      __builtin_prefetch(search.bucket, 1);
-    }
+    if (bin->count > AHEAD) dle_prefetch_buckets(index, key[-AHEAD].hash);
     if (!dle_add(index, key->hash, key->slot, key->offset)) return 0;
     ++*added;
   }
@@ -166,6 +191,7 @@ static void take(struct dle_merge *merge, dle_index *index) {
   uint32_t hash = dle_hash(index, entry + ENTRY, key_length(entry));
   bin *bin = &merge->bins[hash >> (32 - BIN_BITS)];
   bin->keys[bin->count++] = (pending_key){hash, cursor->slot, read32(entry) * OFFSET_STEP};
+  __builtin_prefetch(&bin->keys[bin->count + 8], 1);
   uint32_t enough = MIN_BIN_KEYS + (1u << index->depth);
   if (bin->count >= enough || bin->count == MAX_BIN_KEYS) merge->emptying = bin;
 }
@@ -203,14 +229,14 @@ napi_value dle_begin_merge(napi_env env, napi_callback_info info) {
   self->merge = NULL;
   if (sources == 0) return NULL;
   size_t used = sizeof *self->merge + dle_key_merge_size(sources);
-  self->merge = malloc(used + BINS * MAX_BIN_KEYS * sizeof(pending_key));
+  self->merge = malloc(used + BINS * BIN_STEP * sizeof(pending_key));
   if (self->merge == NULL) {
     napi_throw_error(env, NULL, "out of memory");
     return NULL;
   }
   memset(self->merge, 0, used);
   pending_key *keys = (pending_key *)((uint8_t *)self->merge + used);
-  for (int at = 0; at < BINS; at++) self->merge->bins[at].keys = keys + at * MAX_BIN_KEYS;
+  for (int at = 0; at < BINS; at++) self->merge->bins[at].keys = keys + at * BIN_STEP;
   self->merge->sources = sources;
   dle_key_merge_begin(&self->merge->keys, self->merge->memory, sources, 0);
   return NULL;

@@ -2,6 +2,7 @@
 #include "index.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -42,81 +43,52 @@ uint32_t dle_hash_key(uint32_t seed_low, uint32_t seed_high, const uint8_t *key,
   return v1 ^ v3;
 }
 
-void dle_search_begin(const dle_index *index, uint32_t hash, dle_search *search) {
-  uint32_t page = index->page_table[hash >> (32 - index->depth)];
-  uint32_t *words = index->slabs[page / SLAB_PAGES] + (size_t)(page % SLAB_PAGES) * PAGE_WORDS;
-  search->bucket = words + (hash & (HOME_BUCKETS - 1)) * BUCKET_WORDS;
-  search->entry = search->bucket;
-  search->signature = (hash >> (32 - TAG_BITS)) * DISTANCES;
-  search->distance = 0;
-}
+/* The first read of a record during recovery: its header and a key of up to 156 bytes. */
+enum { FIRST_READ = 192 };
 
-uint32_t *dle_search_next(dle_search *search) {
-  for (;;) {
-    uint32_t *end = search->bucket + BUCKET_WORDS;
-    while (search->entry < end) {
-      uint32_t *entry = search->entry;
-      if (entry[0] == 0) return NULL;
-      search->entry += 2;
-      if (entry[1] >> HIGH_SLOT_BITS == search->signature) return entry;
-    }
-    if (++search->distance == DISTANCES) return NULL;
-    search->signature++;
-    search->bucket = end;
-  }
-}
-
-size_t dle_entry_offset(const uint32_t *entry) {
-  return (size_t)(entry[0] & ((1u << OFFSET_BITS) - 1)) * OFFSET_STEP;
-}
-
-uint32_t dle_entry_slot(const uint32_t *entry) {
-  return (entry[1] & ((1u << HIGH_SLOT_BITS) - 1)) << LOW_SLOT_BITS | entry[0] >> OFFSET_BITS;
-}
-
-const uint8_t *dle_entry_record(const dle_index *index, const uint32_t *entry, size_t *available) {
+/* Returns the file of an entry during recovery, and -1 otherwise. */
+static int descriptor_of(const dle_index *index, const uint32_t *entry) {
   uint32_t slot = dle_entry_slot(entry);
-  if (slot >= index->map_count) return NULL;
-  const dle_map *map = index->maps[slot];
-  size_t offset = dle_entry_offset(entry);
-  if (map == NULL || offset >= map->size) return NULL;
-  *available = map->size - offset;
-  return map->base + offset;
+  return slot < index->descriptor_count ? index->descriptors[slot] : -1;
 }
 
-const uint8_t *dle_entry_head(dle_index *index, const uint32_t *entry, dle_record *record) {
+void dle_request_head(const dle_index *index, const uint32_t *entry) {
+  int fd = descriptor_of(index, entry);
+  if (fd < 0) return;
+#ifdef POSIX_FADV_WILLNEED
+  posix_fadvise(fd, (off_t)dle_entry_offset(entry), FIRST_READ, POSIX_FADV_WILLNEED);
+#endif
+}
+
+/*
+ * Returns the header and the key of the record of an entry, from the map or, during recovery, from
+ * the file. Returns NULL if both are impossible.
+ */
+static const uint8_t *entry_head(dle_index *index, const uint32_t *entry, dle_record *record) {
   size_t available;
   const uint8_t *at = dle_entry_record(index, entry, &available);
-  if (at == NULL) {
-    uint32_t slot = dle_entry_slot(entry);
-    if (slot >= index->descriptor_count || index->descriptors[slot] < 0) return NULL;
-    ssize_t count = pread(index->descriptors[slot], index->head, sizeof index->head,
-                          (off_t)dle_entry_offset(entry));
-    if (count < RECORD_HEADER) return NULL;
-    at = index->head;
+  if (at != NULL) return dle_read_header(at, available, record) ? at : NULL;
+  int fd = descriptor_of(index, entry);
+  if (fd < 0) return NULL;
+  for (size_t wanted = FIRST_READ;; wanted = sizeof index->head) {
+    ssize_t count = pread(fd, index->head, wanted, (off_t)dle_entry_offset(entry));
     /* Only the key is needed, so the value may be longer than `head`. */
-    if (!dle_read_header(at, SIZE_MAX, record)) return NULL;
-    return (size_t)count < RECORD_HEADER + record->key_length ? NULL : at;
+    if (count < RECORD_HEADER || !dle_read_header(index->head, SIZE_MAX, record)) return NULL;
+    if ((size_t)count >= RECORD_HEADER + record->key_length) return index->head;
+    if (wanted > FIRST_READ) return NULL;
   }
-  return dle_read_header(at, available, record) ? at : NULL;
 }
 
 uint32_t dle_find_begin(const dle_index *index, const uint8_t *key, size_t length) {
   uint32_t hash = dle_hash(index, key, length);
-  if (index->page_table == NULL) return hash;
-  dle_search search;
-  dle_search_begin(index, hash, &search);
-  /* The second bucket has the entries that did not fit into the first. */
-  dle_prefetch(search.bucket);
-  dle_prefetch(search.bucket + BUCKET_WORDS);
+  if (index->page_table != NULL) dle_prefetch_buckets(index, hash);
   return hash;
 }
 
 int64_t dle_find(const dle_index *index, uint32_t hash, const uint8_t *key, size_t length,
                  dle_record *record, uint32_t *slot, size_t *offset) {
   if (index->page_table == NULL) return DLE_ASK;
-  dle_search search;
-  dle_search_begin(index, hash, &search);
+  dle_search search = dle_search_begin(index, hash);
   for (uint32_t *entry; (entry = dle_search_next(&search)) != NULL;) {
     size_t available;
     const uint8_t *at = dle_entry_record(index, entry, &available);
@@ -149,13 +121,24 @@ static void set_position(uint32_t *entry, uint32_t signature, uint32_t slot, uin
   entry[1] = signature << HIGH_SLOT_BITS | slot >> LOW_SLOT_BITS;
 }
 
+int dle_add(dle_index *index, uint32_t hash, uint32_t slot, uint32_t offset) {
+  uint32_t *bucket = dle_home_bucket(index, hash);
+  uint32_t distance = 0, used = 0;
+  for (; dle_is_full(bucket); bucket += BUCKET_WORDS) {
+    if (++distance == DISTANCES) return 0;
+  }
+#pragma GCC unroll 7
+  for (int at = 0; at < BUCKET_WORDS - 2; at += 2) used += bucket[at] != 0;
+  set_position(bucket + 2 * used, (hash >> (32 - TAG_BITS)) * DISTANCES + distance, slot, offset);
+  return 1;
+}
+
 int dle_put(dle_index *index, uint32_t hash, const uint8_t *key, size_t length, uint32_t slot,
             uint32_t offset, uint32_t bytes) {
-  dle_search search;
-  dle_search_begin(index, hash, &search);
+  dle_search search = dle_search_begin(index, hash);
   for (uint32_t *entry; (entry = dle_search_next(&search)) != NULL;) {
     dle_record record;
-    const uint8_t *at = dle_entry_head(index, entry, &record);
+    const uint8_t *at = entry_head(index, entry, &record);
     if (at == NULL) return DLE_ASK;
     if (record.key_length != length || memcmp(record.key, key, length) != 0) {
       /* As in dle_find. The key of the record is used only if its payload is intact. */
@@ -169,19 +152,8 @@ int dle_put(dle_index *index, uint32_t hash, const uint8_t *key, size_t length, 
     set_position(entry, search.signature, slot, offset);
     return 0;
   }
-  /* The search ends at the first free entry, or after the last bucket if there is none. */
-  if (search.distance == DISTANCES) return DLE_ASK;
+  if (!dle_add(index, hash, slot, offset)) return DLE_ASK;
   index->live[slot] += bytes;
-  set_position(search.entry, search.signature, slot, offset);
-  return 1;
-}
-
-int dle_add(dle_index *index, uint32_t hash, uint32_t slot, uint32_t offset) {
-  dle_search search;
-  dle_search_begin(index, hash, &search);
-  while (dle_search_next(&search) != NULL) continue;
-  if (search.distance == DISTANCES) return 0;
-  set_position(search.entry, search.signature, slot, offset);
   return 1;
 }
 

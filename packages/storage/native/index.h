@@ -91,28 +91,88 @@ enum {
   DLE_ASK = -2,
 };
 
+static inline uint32_t *dle_home_bucket(const dle_index *index, uint32_t hash) {
+  uint32_t page = index->page_table[hash >> (32 - index->depth)];
+  uint32_t *words = index->slabs[page / SLAB_PAGES] + (size_t)(page % SLAB_PAGES) * PAGE_WORDS;
+  return words + (hash & (HOME_BUCKETS - 1)) * BUCKET_WORDS;
+}
+
+/* Prefetches the home bucket, and the next one, which has the entries that did not fit. */
+static inline void dle_prefetch_buckets(const dle_index *index, uint32_t hash) {
+  const uint32_t *bucket = dle_home_bucket(index, hash);
+  dle_prefetch(bucket);
+  dle_prefetch(bucket + BUCKET_WORDS);
+}
+
 /* A search for the entries of a hash. */
 typedef struct {
   uint32_t *bucket;
-  uint32_t *entry;
   uint32_t signature;
-  int distance;
+  /* One bit for each entry of the bucket that has the signature and was not returned yet. */
+  uint32_t matches;
 } dle_search;
 
-void dle_search_begin(const dle_index *index, uint32_t hash, dle_search *search);
-/* Returns the next entry with the tag of the hash, or NULL. */
-uint32_t *dle_search_next(dle_search *search);
+/* Compares all entries, because the processor cannot predict where a loop would stop. */
+static inline uint32_t dle_matches_in(const uint32_t *bucket, uint32_t signature) {
+  uint32_t matches = 0;
+#pragma GCC unroll 8
+  for (int entry = BUCKET_WORDS / 2 - 1; entry >= 0; entry--) {
+    matches = 2 * matches + (bucket[2 * entry + 1] >> HIGH_SLOT_BITS == signature);
+  }
+  return matches;
+}
+
+static inline int dle_is_full(const uint32_t *bucket) { return bucket[BUCKET_WORDS - 2] != 0; }
+
+static inline dle_search dle_search_begin(const dle_index *index, uint32_t hash) {
+  uint32_t *bucket = dle_home_bucket(index, hash);
+  uint32_t signature = (hash >> (32 - TAG_BITS)) * DISTANCES;
+  return (dle_search){bucket, signature, dle_matches_in(bucket, signature)};
+}
 
 /*
- * Returns the header and the key of the record of an entry, from the map or, during recovery, from
- * the file. Returns NULL if both are impossible.
+ * Returns the next entry with the tag of the hash, or NULL. The search ends at the first bucket
+ * that is not full, or at the greatest distance.
  */
-const uint8_t *dle_entry_head(dle_index *index, const uint32_t *entry, dle_record *record);
+static inline uint32_t *dle_search_next(dle_search *search) {
+  while (search->matches == 0) {
+    if (!dle_is_full(search->bucket) || (search->signature + 1) % DISTANCES == 0) return NULL;
+    search->bucket += BUCKET_WORDS;
+    search->matches = dle_matches_in(search->bucket, ++search->signature);
+  }
+  uint32_t *entry = search->bucket + 2 * __builtin_ctz(search->matches);
+  search->matches &= search->matches - 1;
+  /* Free entries come last, and look as if they had the signature 0. */
+  return entry[0] == 0 ? NULL : entry;
+}
+
+static inline size_t dle_entry_offset(const uint32_t *entry) {
+  return (size_t)(entry[0] & ((1u << OFFSET_BITS) - 1)) * OFFSET_STEP;
+}
+
+static inline uint32_t dle_entry_slot(const uint32_t *entry) {
+  return (entry[1] & ((1u << HIGH_SLOT_BITS) - 1)) << LOW_SLOT_BITS | entry[0] >> OFFSET_BITS;
+}
+
+static inline dle_map *dle_map_at(const dle_index *index, uint32_t slot) {
+  return slot < index->map_count ? index->maps[slot] : NULL;
+}
 
 /* Returns the record of an entry, or NULL if it is not mapped. */
-const uint8_t *dle_entry_record(const dle_index *index, const uint32_t *entry, size_t *available);
-uint32_t dle_entry_slot(const uint32_t *entry);
-size_t dle_entry_offset(const uint32_t *entry);
+static inline const uint8_t *dle_entry_record(const dle_index *index, const uint32_t *entry,
+                                              size_t *available) {
+  const dle_map *map = dle_map_at(index, dle_entry_slot(entry));
+  size_t offset = dle_entry_offset(entry);
+  if (map == NULL || offset >= map->size) return NULL;
+  *available = map->size - offset;
+  return map->base + offset;
+}
+
+/*
+ * During recovery: lets the system begin to read the record of an entry from its file. If the
+ * records are not in the page cache, the disk then reads many at once.
+ */
+void dle_request_head(const dle_index *index, const uint32_t *entry);
 
 /* Returns the hash of `key`, and prefetches its bucket. */
 uint32_t dle_find_begin(const dle_index *index, const uint8_t *key, size_t length);

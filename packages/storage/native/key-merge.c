@@ -63,6 +63,8 @@ static void move_to(const dle_key_merge *merge, dle_key_cursor *cursor, uint32_t
   cursor->place = place;
   cursor->entry = dle_entry_at(cursor, place);
   cursor->head = head_of(merge, cursor->entry);
+  /* The processor does not follow so many sources by itself. */
+  __builtin_prefetch(merge->reverse ? cursor->entry - 128 : cursor->entry + 128);
 }
 
 /* Shortens the common prefix to the part that the key of `entry` shares. */

@@ -277,7 +277,7 @@ static napi_value create_lookup(napi_env env, napi_callback_info info) {
       {"stepRunMerge", dle_step_run_merge},   {"readCached", dle_read_cached},
       {"scanBytes", dle_scan_bytes},          {"beginScan", dle_begin_scan},
       {"fillScan", dle_fill_scan},            {"runScan", dle_run_scan},
-      {"findCandidates", dle_find_candidates},
+      {"touchRecords", dle_touch_records},    {"findCandidates", dle_find_candidates},
       {"verifyCandidates", dle_verify_candidates},
       {"verifyCandidatesInPool", dle_verify_candidates_in_pool},
       {"copyValues", dle_copy_values},        {"release", release},

@@ -86,11 +86,25 @@ void dle_pack_results(const dle_packer *packer, double *results) {
   results[5] = (double)packer->first_key_end;
 }
 
-static uint64_t take(const uint8_t **at, uint32_t bytes) {
+/* Reads a number of up to 6 bytes. One load is faster than a loop, whose length varies. */
+static inline uint64_t take(const uint8_t **at, const uint8_t *end, uint32_t bytes) {
   uint64_t value = 0;
-  for (uint32_t byte = 0; byte < bytes; byte++) value |= (uint64_t)(*at)[byte] << (8 * byte);
+  if (end - *at >= 8) {
+    value = (read32(*at) | (uint64_t)read32(*at + 4) << 32) & ((1ull << (8 * bytes)) - 1);
+  } else {
+    for (uint32_t byte = 0; byte < bytes; byte++) value |= (uint64_t)(*at)[byte] << (8 * byte);
+  }
   *at += bytes;
   return value;
+}
+
+/* Parts of a key up to this length are copied with one instruction, and with what follows them. */
+enum { SHORT = 16 };
+
+static inline void copy_short(uint8_t *to, const uint8_t *from) {
+  uint8_t bytes[SHORT];
+  __builtin_memcpy(bytes, from, SHORT);
+  __builtin_memcpy(to, bytes, SHORT);
 }
 
 /* Returns 0 if the block is damaged. */
@@ -109,23 +123,30 @@ static int unpack(const uint8_t *at, const uint8_t *end, uint8_t *target, size_t
     uint32_t says = tag & TAG_LENGTH_AND_KIND, length_bytes = tag & TAG_LONG_KEY ? 2 : 1;
     uint32_t head = place_bytes + index_bytes + (says ? 4 : 0) + 2 * length_bytes;
     if ((size_t)(end - at) < head) return 0;
-    if (place_bytes != 0) place = (uint32_t)take(&at, place_bytes);
-    uint64_t index = take(&at, index_bytes);
-    if (says) length_and_kind = (uint32_t)take(&at, 4);
+    if (place_bytes != 0) place = (uint32_t)take(&at, end, place_bytes);
+    uint64_t index = take(&at, end, index_bytes);
+    if (says) length_and_kind = (uint32_t)take(&at, end, 4);
     uint32_t kind = length_and_kind >> 24;
-    size_t shared = take(&at, length_bytes), rest = take(&at, length_bytes), key = shared + rest;
+    size_t shared = take(&at, end, length_bytes), rest = take(&at, end, length_bytes);
+    size_t key = shared + rest;
     if (kind != RECORD_PUT && kind != RECORD_DELETE) return 0;
     if (shared > last_length || key > MAX_KEY || rest > (size_t)(end - at)) return 0;
     size_t next = used + entry_bytes(key);
     if (next > places) return 0;
     uint8_t *to = target + used;
-    write32(target + next - 4, 0);
+    if (shared <= SHORT && rest <= SHORT && end - at >= SHORT && next + SHORT <= places) {
+      copy_short(to + ENTRY, last);
+      copy_short(to + ENTRY + shared, at);
+      write32(to + ENTRY + key, 0);
+    } else {
+      write32(target + next - 4, 0);
+      memcpy(to + ENTRY, last, shared);
+      memcpy(to + ENTRY + shared, at, rest);
+    }
     write32(to, place);
     write32(to + ENTRY_INDEX, (uint32_t)index);
     write32(to + ENTRY_INDEX + 4, (uint32_t)(index >> 32) | (uint32_t)key << 16);
     write32(to + ENTRY_VALUE_LENGTH, length_and_kind);
-    memcpy(to + ENTRY, last, shared);
-    memcpy(to + ENTRY + shared, at, rest);
     at += rest;
     uint32_t step = (uint32_t)(used / PLACE_STEP);
     target[places + PLACE * (size_t)entry] = (uint8_t)step;

@@ -8,10 +8,10 @@
 #include "lookup.h"
 
 enum {
-  /* Distance between the key whose bucket is prefetched and the key that is looked up. */
-  AHEAD = 16,
-  /* Number of records that are touched before the first is verified. */
-  GROUP = 64,
+  /* Number of buckets, or of records, that are requested before the first is used. */
+  GROUP = 128,
+  /* Distance between the record whose rest is prefetched and the record that is verified. */
+  AHEAD = 12,
 };
 
 /* The index has one candidate for the key. Its record is not verified yet. */
@@ -41,10 +41,6 @@ static const uint8_t *key_of(const key_table *table, uint32_t at, size_t *length
   return table->keys + start;
 }
 
-static dle_map *map_at(const dle_index *index, uint32_t slot) {
-  return slot < index->map_count ? index->maps[slot] : NULL;
-}
-
 /* Reads the arguments `rows, count`. Throws an error and returns 0 if they are invalid. */
 static int rows_of(napi_env env, const napi_value *arguments, row **rows, uint32_t *count) {
   size_t words;
@@ -65,13 +61,14 @@ static int table_of(napi_env env, const napi_value *arguments, key_table *table)
   return 0;
 }
 
-static void take_candidate(dle_search *search, row *row) {
-  const uint32_t *entry = dle_search_next(search);
+static void take_candidate(const dle_index *index, uint32_t hash, row *row) {
+  dle_search search = dle_search_begin(index, hash);
+  const uint32_t *entry = dle_search_next(&search);
   if (entry == NULL) {
     row->length = DLE_ABSENT;
     return;
   }
-  row->length = dle_search_next(search) == NULL ? CANDIDATE : DLE_ASK;
+  row->length = dle_search_next(&search) == NULL ? CANDIDATE : DLE_ASK;
   row->slot = dle_entry_slot(entry);
   row->offset = (uint32_t)dle_entry_offset(entry);
 }
@@ -80,44 +77,66 @@ static uint32_t group_end(const key_table *table, uint32_t from) {
   return table->count - from > GROUP ? from + GROUP : table->count;
 }
 
-static void begin_search(const dle_index *index, const key_table *table, uint32_t at,
-                         dle_search *search) {
+static uint32_t hash_of(const dle_index *index, const key_table *table, uint32_t at) {
   size_t length;
   const uint8_t *key = key_of(table, at, &length);
-  dle_search_begin(index, dle_hash(index, key, length), search);
+  return dle_hash(index, key, length);
 }
 
 /* The index is in large pages, so prefetching works here. */
 static void find_candidates(const dle_index *index, const key_table *table) {
-  dle_search searches[AHEAD];
-  for (uint32_t at = 0; at < table->count + AHEAD; at++) {
-    dle_search *search = &searches[at % AHEAD];
-    if (at >= AHEAD) take_candidate(search, &table->rows[at - AHEAD]);
-    if (at >= table->count) continue;
-    begin_search(index, table, at, search);
-    dle_prefetch(search->bucket);
+  uint32_t hashes[GROUP];
+  for (uint32_t from = 0; from < table->count; from += GROUP) {
+    uint32_t end = group_end(table, from);
+    for (uint32_t at = from; at < end; at++) {
+      hashes[at - from] = hash_of(index, table, at);
+      dle_prefetch_buckets(index, hashes[at - from]);
+    }
+    for (uint32_t at = from; at < end; at++) {
+      take_candidate(index, hashes[at - from], &table->rows[at]);
+    }
   }
 }
 
-static void touch_record(const dle_map *map, size_t offset) {
-  if (map == NULL || offset >= map->size) return;
-  dle_touch(map->base + offset);
-  /* The rest of a small record. The file may end before it, so it cannot be touched. */
-  dle_prefetch(map->base + offset + 64);
-  dle_prefetch(map->base + offset + 128);
-  dle_prefetch(map->base + offset + 159);
+/* The records that a group of keys needs. */
+typedef struct {
+  uint32_t count;
+  uint32_t prefetched;
+  const uint8_t *starts[2 * GROUP];
+} records;
+
+static void note_record(records *group, const dle_map *map, size_t offset) {
+  if (map == NULL || offset >= map->size || group->count == 2 * GROUP) return;
+  group->starts[group->count++] = map->base + offset;
 }
 
-/* Touches the records of all candidates of a key. */
-static void touch_row(const dle_index *index, const key_table *table, uint32_t at) {
+/* Notes the records of all candidates of a key. */
+static void note_row(records *group, const dle_index *index, const key_table *table, uint32_t at) {
   const row *row = &table->rows[at];
-  if (row->length == CANDIDATE) touch_record(map_at(index, row->slot), row->offset);
+  if (row->length == CANDIDATE) note_record(group, dle_map_at(index, row->slot), row->offset);
   if (row->length != DLE_ASK) return;
-  dle_search search;
-  begin_search(index, table, at, &search);
+  dle_search search = dle_search_begin(index, hash_of(index, table, at));
   for (const uint32_t *entry; (entry = dle_search_next(&search)) != NULL;) {
-    touch_record(map_at(index, dle_entry_slot(entry)), dle_entry_offset(entry));
+    note_record(group, dle_map_at(index, dle_entry_slot(entry)), dle_entry_offset(entry));
   }
+}
+
+/*
+ * Requests the rest of the next small record. The file may end before it, so it cannot be touched.
+ * A prefetch works here, because the touch has put the page into the TLB.
+ */
+static void prefetch_next(records *group) {
+  if (group->prefetched == group->count) return;
+  const uint8_t *start = group->starts[group->prefetched++];
+  dle_prefetch(start + 64);
+  dle_prefetch(start + 128);
+  dle_prefetch(start + 159);
+}
+
+/* Loads overlap best in a loop that does nothing else. */
+static void touch_records(records *group) {
+  for (uint32_t at = 0; at < group->count; at++) dle_touch(group->starts[at]);
+  for (int at = 0; at < AHEAD; at++) prefetch_next(group);
 }
 
 static void describe(row *row, const dle_map *map, const dle_record *record) {
@@ -146,7 +165,7 @@ static void verify_record(const dle_map *map, const key_table *table, uint32_t a
 /* Also handles candidates of other keys. Among ten million keys, one in twenty has one. */
 static void verify_row(const dle_index *index, const key_table *table, uint32_t at) {
   row *row = &table->rows[at];
-  verify_record(map_at(index, row->slot), table, at);
+  verify_record(dle_map_at(index, row->slot), table, at);
   if (row->length >= DLE_ABSENT) return;
   size_t length, offset;
   const uint8_t *key = key_of(table, at, &length);
@@ -173,13 +192,21 @@ napi_value dle_verify_candidates(napi_env env, napi_callback_info info) {
   dle_lookup *self = dle_begin(env, info, 3, arguments);
   key_table table;
   if (self == NULL || !table_of(env, arguments, &table)) return NULL;
-  if (self->index.page_table == NULL) return NULL;
+  if (self->index.page_table == NULL) return dle_integer(env, (int32_t)table.count);
+  int32_t left = 0;
+  records group;
   for (uint32_t from = 0; from < table.count; from += GROUP) {
     uint32_t end = group_end(&table, from);
-    for (uint32_t at = from; at < end; at++) touch_row(&self->index, &table, at);
-    for (uint32_t at = from; at < end; at++) verify_row(&self->index, &table, at);
+    group.count = group.prefetched = 0;
+    for (uint32_t at = from; at < end; at++) note_row(&group, &self->index, &table, at);
+    touch_records(&group);
+    for (uint32_t at = from; at < end; at++) {
+      prefetch_next(&group);
+      verify_row(&self->index, &table, at);
+      left += table.rows[at].length < DLE_ABSENT;
+    }
   }
-  return NULL;
+  return dle_integer(env, left);
 }
 
 /* A verification in the thread pool. It holds the map of each row, and the arrays of the table. */
@@ -195,10 +222,18 @@ static void verify_in_pool(napi_env env, void *data) {
   (void)env;
   const pool_job *job = data;
   const key_table *table = &job->table;
+  records group;
   for (uint32_t from = 0; from < table->count; from += GROUP) {
     uint32_t end = group_end(table, from);
-    for (uint32_t at = from; at < end; at++) touch_record(job->maps[at], table->rows[at].offset);
-    for (uint32_t at = from; at < end; at++) verify_record(job->maps[at], table, at);
+    group.count = group.prefetched = 0;
+    for (uint32_t at = from; at < end; at++) {
+      note_record(&group, job->maps[at], table->rows[at].offset);
+    }
+    touch_records(&group);
+    for (uint32_t at = from; at < end; at++) {
+      prefetch_next(&group);
+      verify_record(job->maps[at], table, at);
+    }
   }
 }
 
@@ -217,7 +252,7 @@ static void end_job(napi_env env, napi_status status, void *data) {
 }
 
 static dle_map *map_of_candidate(const dle_index *index, const row *row) {
-  return row->length == CANDIDATE ? map_at(index, row->slot) : NULL;
+  return row->length == CANDIDATE ? dle_map_at(index, row->slot) : NULL;
 }
 
 /* verifyCandidatesInPool(keys, rows, count) */
@@ -262,7 +297,7 @@ napi_value dle_copy_values(napi_env env, napi_callback_info info) {
   if (!dle_bytes_of(env, arguments[3], &target, &room)) return NULL;
   for (const row *row = rows + from; row < rows + to; row++) {
     if (row->length <= 0) continue;
-    const dle_map *map = map_at(&self->index, row->slot);
+    const dle_map *map = dle_map_at(&self->index, row->slot);
     size_t length = (size_t)row->length;
     int is_mapped = map != NULL && row->value_offset + length <= map->size;
     if (!is_mapped || row->target_offset + length > room) {

@@ -4,7 +4,7 @@
 #include "lookup.h"
 
 /* Number of keys whose buckets are prefetched together. */
-enum { GROUP = 16 };
+enum { GROUP = 32 };
 
 #define HIGH_SLOT_MASK ((1u << HIGH_SLOT_BITS) - 1)
 
@@ -21,17 +21,14 @@ static int columns(napi_env env, napi_value *arguments, int count, void **number
 
 static void fetch_group(const dle_index *index, const uint32_t *hashes, size_t count) {
   for (size_t at = 0; at < count && at < GROUP; at++) {
-    dle_search search;
-    dle_search_begin(index, hashes[at], &search);
-    __builtin_prefetch(search.bucket);
+    dle_prefetch(dle_home_bucket(index, hashes[at]));
   }
 }
 
 /* Returns the entry with this position, or NULL. */
 static uint32_t *find_entry(const dle_index *index, uint32_t hash, double position) {
   uint64_t wanted = (uint64_t)position;
-  dle_search search;
-  dle_search_begin(index, hash, &search);
+  dle_search search = dle_search_begin(index, hash);
   for (uint32_t *entry; (entry = dle_search_next(&search)) != NULL;) {
     if (entry[0] == (uint32_t)wanted && (entry[1] & HIGH_SLOT_MASK) == wanted >> 32) return entry;
   }

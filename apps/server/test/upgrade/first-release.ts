@@ -29,7 +29,7 @@ if (!hasFirstRelease) {
 
 /** Dependencies of the first release that the current packages have installed. */
 const DEPENDENCIES: readonly string[] = [
-  'packages/common/node_modules/crc-32',
+  'apps/server/node_modules/crc-32',
   'packages/common/node_modules/yargs',
   'packages/net/node_modules/msgpackr',
   'apps/server/node_modules/pino',

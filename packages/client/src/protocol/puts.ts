@@ -1,4 +1,4 @@
-import { crc32 } from '@dle/common';
+import { crc32Between } from '@dle/common/internal';
 import { badRequest } from './field-reader.js';
 import { TOKEN_HASH_BYTES } from './limits.js';
 import { type Forwardable, UNKNOWN_OP } from './message.js';
@@ -157,8 +157,7 @@ function checkPut(bytes: Uint8Array, at: number): number {
   const start = at + PUT_HEADER_BYTES;
   const length = keyLength + valueLength;
   if (length > bytes.length - start) throw badRequest('a put is truncated');
-  const payload = new Uint8Array(bytes.buffer, bytes.byteOffset + start, length);
-  checkChecksum(readUint32(bytes, at), crc32(payload));
+  checkChecksum(readUint32(bytes, at), crc32Between(bytes, start, start + length));
   return start + length;
 }
 

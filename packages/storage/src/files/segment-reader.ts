@@ -1,4 +1,4 @@
-import { equalBytes, isDleError } from '@dle/common';
+import { isDleError } from '@dle/common';
 import { offsetOf, type Position, type SegmentSlots, slotOf } from '../key-index/position.js';
 import { RecordView } from '../log/record.js';
 import type { SegmentFiles } from '../log/segment-files.js';
@@ -124,10 +124,9 @@ export class SegmentReader {
     first.readHeader(0);
     if (first.keyLength !== key.length) return false;
     this.heldBytes = first.end;
-    const { key: here } = first;
-    if (here.length === key.length && equalBytes(here, key)) return true;
+    if (first.hasKey(key)) return true;
     // The index hardly ever returns a record of another key, so verify whether this one is damaged.
-    return equalBytes(this.readSync(position).key, key);
+    return this.readSync(position).hasKey(key);
   }
 
   /** Returns the file and offset of a position for error messages. */

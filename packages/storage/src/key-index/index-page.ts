@@ -53,10 +53,6 @@ export function signatureIn(word1: number): number {
   return word1 >>> HIGH_SLOT_BITS;
 }
 
-function tagIn(word1: number): number {
-  return word1 >>> (32 - TAG_BITS);
-}
-
 export function distanceIn(word1: number): number {
   return (word1 >>> HIGH_SLOT_BITS) & DISTANCE_MASK;
 }
@@ -69,7 +65,7 @@ export function positionIn(word0: number, word1: number): Position {
 /** Changes the position of the entry at `at`. */
 export function setPosition(words: Uint32Array, at: number, position: Position): void {
   const slot = Math.floor(position / OFFSETS);
-  words[at] = ((slot & LOW_SLOT_MASK) << OFFSET_BITS) | (position % OFFSETS);
+  words[at] = ((slot & LOW_SLOT_MASK) << OFFSET_BITS) | (position & (OFFSETS - 1));
   words[at + 1] = (words[at + 1]! & ~HIGH_SLOT_MASK) | (slot >>> LOW_SLOT_BITS);
 }
 
@@ -139,14 +135,16 @@ function entryToMoveBack(words: Uint32Array, page: number, bucket: number): numb
   return -1;
 }
 
-/** During a split: the old page, and the used words of each bucket of both new pages in turns. */
-const ENTRIES = new Uint32Array(PAGE_WORDS);
+/** During a split: both new pages, and the used words of each of their buckets. */
+const HALVES = new Int32Array(2 * PAGE_WORDS);
 const USED = new Uint8Array(2 * (BUCKETS + MAX_DISTANCE));
+/** During a split: the offsets of the entries that are not in their home bucket. */
+const DISPLACED = new Uint16Array(PAGE_WORDS / 2);
 
 /**
  * Splits the page at `page`. Entries whose tag has the bit number `bit`, counted from the highest,
- * move to the empty page at `twin`. Both pages have enough space: buckets are processed in order,
- * so no entry gets a greater distance than before.
+ * move to the page at `twin`. Both pages have enough space: entries in their home bucket stay
+ * there, and the others are added in order, so no entry gets a greater distance than before.
  */
 export function split(
   words: Uint32Array,
@@ -155,28 +153,56 @@ export function split(
   twin: number,
   bit: number,
 ): void {
-  ENTRIES.set(words.subarray(page, page + PAGE_WORDS));
-  words.fill(0, page, page + PAGE_WORDS);
-  USED.fill(0);
-  const targets = [words, twinWords];
-  for (let at = 0; at < PAGE_WORDS; at += 2) {
-    if (ENTRIES[at] === 0) continue;
-    const word1 = ENTRIES[at + 1]!;
-    const home = (at >>> BUCKET_SHIFT) - distanceIn(word1);
-    const moves = (tagIn(word1) >>> (TAG_BITS - 1 - bit)) & 1;
-    let distance = 0;
-    while (USED[2 * (home + distance) + moves] === BUCKET_WORDS) distance++;
-    assert(distance <= MAX_DISTANCE, 'a split page has no space for an entry');
-    const bucket = home + distance;
-    const used = USED[2 * bucket + moves]!;
-    USED[2 * bucket + moves] = used + 2;
-    // No branch depends on `moves`, because the processor cannot predict it.
-    const free = page + moves * (twin - page) + bucket * BUCKET_WORDS + used;
-    const target = targets[moves]!;
-    // Copies whole words. Decoding the positions would take most of the time.
-    target[free] = ENTRIES[at]!;
-    target[free + 1] = (word1 & ~DISTANCE_FIELD) | (distance << HIGH_SLOT_BITS);
+  const entries = words.subarray(page, page + PAGE_WORDS);
+  HALVES.fill(0);
+  const displaced = splitAtHome(entries, 31 - bit);
+  for (let next = 0; next < displaced; next++) {
+    const at = DISPLACED[next]!;
+    const word1 = entries[at + 1]!;
+    const half = (word1 >>> (31 - bit)) & 1;
+    const home = half * (BUCKETS + MAX_DISTANCE) + (at >>> BUCKET_SHIFT) - distanceIn(word1);
+    let bucket = home;
+    while (USED[bucket] === BUCKET_WORDS) bucket++;
+    assert(bucket - home <= MAX_DISTANCE, 'a split page has no space for an entry');
+    const free = bucket * BUCKET_WORDS + USED[bucket]!;
+    USED[bucket]! += 2;
+    HALVES[free] = entries[at]!;
+    HALVES[free + 1] = (word1 & ~DISTANCE_FIELD) | ((bucket - home) << HIGH_SLOT_BITS);
   }
+  entries.set(HALVES.subarray(0, PAGE_WORDS));
+  twinWords.set(HALVES.subarray(PAGE_WORDS), twin);
+}
+
+/**
+ * Copies the entries that are in their home bucket to `HALVES`, and lists the others in
+ * `DISPLACED`. Returns their number. The bit `shift` of word 1 chooses the half. No branch depends
+ * on an entry, because the processor could not predict it.
+ */
+function splitAtHome(entries: Uint32Array, shift: number): number {
+  const pageWords = entries.length;
+  let displaced = 0;
+  for (let bucket = 0; bucket < pageWords; bucket += 1 << BUCKET_SHIFT) {
+    let stay = 0;
+    let move = 0;
+    for (let at = bucket; at < bucket + (1 << BUCKET_SHIFT); at += 2) {
+      const word0 = entries[at]! | 0;
+      const word1 = entries[at + 1]! | 0;
+      // Masks of 32 equal bits.
+      const isAway = (0 - (word1 & DISTANCE_FIELD)) >> 31;
+      const isHome = ((word0 | (0 - word0)) >> 31) & ~isAway;
+      const moves = (0 - ((word1 >> shift) & 1)) | 0;
+      const free = bucket + ((stay & ~moves) | ((pageWords + move) & moves));
+      HALVES[free] = word0 & isHome;
+      HALVES[free + 1] = word1 & isHome;
+      stay += 2 & isHome & ~moves;
+      move += 2 & isHome & moves;
+      DISPLACED[displaced] = at;
+      displaced -= isAway;
+    }
+    USED[bucket >>> BUCKET_SHIFT] = stay;
+    USED[(pageWords + bucket) >>> BUCKET_SHIFT] = move;
+  }
+  return displaced;
 }
 
 /** Size of a slab, the unit of allocation. A slab holds 63 pages. */

@@ -31,7 +31,7 @@ export function slotOf(position: Position): number {
 }
 
 export function offsetOf(position: Position): number {
-  return (position % OFFSETS) * OFFSET_STEP;
+  return (position & (OFFSETS - 1)) * OFFSET_STEP;
 }
 
 /** Assigns small numbers (slots) to segments, whose ids only increase. */

@@ -1,4 +1,4 @@
-import { DleError, equalBytes, isBytes, isDleError, readUint64, StoredBytes } from '@dle/common';
+import { DleError, isBytes, isDleError, readUint64, StoredBytes } from '@dle/common';
 import { isEmpty } from '@dle/common/internal';
 import { type ClearList, unlessCleared } from '../files/clear-list.js';
 import type { NativeIndex } from '../files/segment-maps.js';
@@ -199,9 +199,8 @@ export class KeyReader {
    */
   isOf(key: Uint8Array, record: RecordView, position: Position): boolean {
     if (record.kind === RecordKind.put) {
-      const { key: found } = record;
-      if (equalBytes(found, key)) return true;
-      if (this.#index.mayCollide(found, key)) return false;
+      if (record.hasKey(key)) return true;
+      if (this.#index.mayCollide(record.key, key)) return false;
     }
     throw corrupt(this.#reader.originOf(position), 0, 'the record belongs to another key');
   }

@@ -1,8 +1,8 @@
 import { TextEncoder } from 'node:util';
 import { bytesOf, checkWellFormed, DleError, MAX_KEY_BYTES } from '@dle/common';
 import { offsetOf, type Position, positionOf, slotOf } from '../key-index/position.js';
-import { ABSENT, ASK } from '../native/lookup.js';
-import { allocate, copyInto, copyRange } from '../shared/bytes.js';
+import { ASK } from '../native/lookup.js';
+import { allocate, copyInto } from '../shared/bytes.js';
 import type { BytesLike } from '../shared/types.js';
 
 /** Most keys in one table. All their bytes then have offsets below 2^31. */
@@ -11,20 +11,21 @@ export const MAX_KEYS = 500_000;
 /** A longer key is cut to this length. No stored key has it, so the key is absent. */
 const LONGEST = MAX_KEY_BYTES + 1;
 
-// The fields of a row, which `native/read-many.c` shares.
+// The fields of a row, which `native/read-many.c` shares. They are not exported, because V8 loads
+// an exported constant from memory at each use.
 const KEY_END = 0;
 /** The length of a value that C has verified. Otherwise `ABSENT`, `ASK`, `CANDIDATE` or `READ`. */
-export const LENGTH = 1;
+const LENGTH = 1;
 /** The position of the record. */
-export const SLOT = 2;
+const SLOT = 2;
 const OFFSET = 3;
 /** The offset of a verified value in its segment, and the log index of its record. */
-export const VALUE_OFFSET = 4;
-export const INDEX_LOW = 5;
-export const INDEX_HIGH = 6;
+const VALUE_OFFSET = 4;
+const INDEX_LOW = 5;
+const INDEX_HIGH = 6;
 /** Where `copyValues` puts the value. */
-export const TARGET_OFFSET = 7;
-export const ROW = 8;
+const TARGET_OFFSET = 7;
+const ROW = 8;
 
 /** The index has one candidate for the key. Its record is not verified yet. */
 export const CANDIDATE = -3;
@@ -65,12 +66,6 @@ export class KeyTable {
     return this.bytes.length + this.rows.byteLength;
   }
 
-  /** Whether each row has a length or is `ABSENT`. */
-  get isSettled(): boolean {
-    for (let at = 0; at < this.count; at++) if (this.lengthAt(at) < ABSENT) return false;
-    return true;
-  }
-
   keyAt(at: number): Uint8Array {
     const start = at === 0 ? 0 : this.rows[(at - 1) * ROW + KEY_END]!;
     return this.bytes.subarray(start, this.rows[at * ROW + KEY_END]!);
@@ -84,8 +79,28 @@ export class KeyTable {
     this.rows[at * ROW + LENGTH] = length;
   }
 
+  slotAt(at: number): number {
+    return this.rows[at * ROW + SLOT]!;
+  }
+
+  valueOffsetAt(at: number): number {
+    return this.rows[at * ROW + VALUE_OFFSET]!;
+  }
+
+  indexAt(at: number): number {
+    return (this.rows[at * ROW + INDEX_LOW]! >>> 0) + this.rows[at * ROW + INDEX_HIGH]! * 2 ** 32;
+  }
+
+  targetOffsetAt(at: number): number {
+    return this.rows[at * ROW + TARGET_OFFSET]!;
+  }
+
+  setTargetOffset(at: number, offset: number): void {
+    this.rows[at * ROW + TARGET_OFFSET] = offset;
+  }
+
   positionAt(at: number): Position {
-    return positionOf(this.rows[at * ROW + SLOT]!, this.rows[at * ROW + OFFSET]!);
+    return positionOf(this.slotAt(at), this.rows[at * ROW + OFFSET]!);
   }
 
   setCandidate(at: number, position: Position): void {
@@ -102,9 +117,9 @@ export class KeyTable {
   }
 
   #add(key: Uint8Array, start: number): number {
-    const length = Math.min(key.length, LONGEST);
-    copyRange(key, 0, length, this.#withRoom(start + length), start);
-    return start + length;
+    const part = key.length > LONGEST ? key.subarray(0, LONGEST) : key;
+    this.#withRoom(start + part.length).set(part, start);
+    return start + part.length;
   }
 
   /** Copies ASCII in a loop, which is faster than a call of the encoder. */

@@ -45,6 +45,10 @@ export interface KeyspaceComponents {
   readonly clears: ClearList;
 }
 
+/** A smaller batch is not worth a call, and the cache would not hold the data for a larger one. */
+const LEAST_PREPARED_BYTES = 2 * 1024;
+const MOST_PREPARED_BYTES = 1024 * 1024;
+
 /** Applies log entries to the key index, in log order. */
 export class Keyspace {
   readonly clears: ClearList;
@@ -98,6 +102,15 @@ export class Keyspace {
     });
   }
 
+  /**
+   * Loads what `apply` will read for `batch` into the cache of the processor: buckets and old
+   * records. Waiting for them takes most of the time of `apply`.
+   */
+  prepare({ bytes }: EntryBatch): void {
+    if (bytes.length < LEAST_PREPARED_BYTES) return;
+    this.#native?.lookup.touchRecords(bytes, Math.min(bytes.length, MOST_PREPARED_BYTES));
+  }
+
   /** Applies `batch`, which must contain the next entries. `entries` knows their positions. */
   apply(entries: LogEntries, batch: EntryBatch, onFound?: OnFound): void {
     const { lastIndex } = batch;
@@ -105,13 +118,12 @@ export class Keyspace {
       const segment = entries.segmentAt(index);
       const from = batch.offsetAt(index);
       const shift = entries.offsetAt(index) - from;
-      // Find the entries that are consecutive both in the batch and in the segment.
-      do index++;
-      while (
-        index <= lastIndex &&
-        entries.segmentAt(index) === segment &&
-        entries.offsetAt(index) - batch.offsetAt(index) === shift
-      );
+      // Find the entries that are consecutive both in the batch and in the segment. Gaps only add
+      // up, so all are if the last one is.
+      const follows = (at: number): boolean =>
+        entries.segmentAt(at) === segment && entries.offsetAt(at) - batch.offsetAt(at) === shift;
+      if (follows(lastIndex)) index = lastIndex + 1;
+      else while (follows(index)) index++;
       const to = batch.offsetAt(index);
       const slot = this.#slots.slotOf(segment);
       this.#applyRun(batch.bytes, from, to, { slot, shift, onFound });

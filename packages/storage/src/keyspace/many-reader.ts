@@ -12,19 +12,7 @@ import { allEnded } from '../shared/all-ended.js';
 import { copyOf } from '../shared/bytes.js';
 import type { BytesLike, StoredValue } from '../shared/types.js';
 import type { KeyReader } from './key-reader.js';
-import {
-  CANDIDATE,
-  INDEX_HIGH,
-  INDEX_LOW,
-  KeyTable,
-  LENGTH,
-  MAX_KEYS,
-  READ,
-  ROW,
-  SLOT,
-  TARGET_OFFSET,
-  VALUE_OFFSET,
-} from './key-table.js';
+import { CANDIDATE, KeyTable, MAX_KEYS, READ } from './key-table.js';
 import { MAX_POOLED_BYTES, ValuePool } from './value-pool.js';
 
 /** A larger table is not kept for the next call. */
@@ -82,14 +70,14 @@ export class ManyReader {
     // The values from this row on have a place in the pool, and are not copied yet.
     let from = 0;
     for (let at = 0; at < count; at++) {
-      const length = rows[at * ROW + LENGTH]!;
+      const length = table.lengthAt(at);
       if (length < 0) continue;
       const { bytes } = pool;
       if (length > MAX_POOLED_BYTES) {
         values[at] = this.#ownValue(table, at);
         continue;
       }
-      rows[at * ROW + TARGET_OFFSET] = pool.at;
+      table.setTargetOffset(at, pool.at);
       values[at] = pool.take(length);
       if (pool.bytes === bytes) continue;
       this.#native!.lookup.copyValues(rows, at + 1, from, bytes);
@@ -108,9 +96,9 @@ export class ManyReader {
     const { rows, count } = table;
     let end = 0;
     for (let at = 0; at < count; at++) {
-      const state = rows[at * ROW + LENGTH]!;
+      const state = table.lengthAt(at);
       const length = state === READ ? read.get(at)!.length : state;
-      rows[at * ROW + TARGET_OFFSET] = end;
+      table.setTargetOffset(at, end);
       places[2 * at] = end;
       places[2 * at + 1] = length;
       if (length > 0) end += length;
@@ -118,7 +106,7 @@ export class ManyReader {
     checkRoom(target, end);
     this.#native?.lookup.copyValues(rows, count, 0, target);
     for (const [at, value] of read) {
-      if (value.length > 0) target.set(value, rows[at * ROW + TARGET_OFFSET]!);
+      if (value.length > 0) target.set(value, table.targetOffsetAt(at));
     }
     return end;
   }
@@ -130,15 +118,13 @@ export class ManyReader {
     this.#verifySync(table, (at, { value, index }) => {
       entries[at] = { value: copyOf(value), index };
     });
-    const { rows, count } = table;
-    for (let at = 0, row = 0; at < count; at++, row += ROW) {
-      const length = rows[row + LENGTH]!;
+    for (let at = 0; at < table.count; at++) {
+      const length = table.lengthAt(at);
       if (length < 0) continue;
-      const offset = rows[row + VALUE_OFFSET]!;
-      const buffer = this.#native!.maps.bufferOf(rows[row + SLOT]!, offset + length);
+      const offset = table.valueOffsetAt(at);
+      const buffer = this.#native!.maps.bufferOf(table.slotAt(at), offset + length);
       const value = buffer ? new StoredBytes(buffer, offset, length) : this.#ownValue(table, at);
-      const index = (rows[row + INDEX_LOW]! >>> 0) + rows[row + INDEX_HIGH]! * 2 ** 32;
-      entries[at] = { value, index };
+      entries[at] = { value, index: table.indexAt(at) };
     }
     return entries;
   }
@@ -221,8 +207,7 @@ export class ManyReader {
    */
   #verifySync(table: KeyTable, onRead: (at: number, record: RecordView) => void): void {
     const native = this.#findCandidates(table);
-    native?.lookup.verifyCandidates(table.bytes, table.rows, table.count);
-    if (table.isSettled) return;
+    if (native?.lookup.verifyCandidates(table.bytes, table.rows, table.count) === 0) return;
     const settle = (at: number, record: RecordView | undefined): void => {
       table.setLength(at, record === undefined ? ABSENT : READ);
       if (record !== undefined) onRead(at, record);
@@ -241,7 +226,7 @@ export class ManyReader {
   /** Copies a verified value into memory of its own. Later calls of `copyValues` skip its row. */
   #ownValue(table: KeyTable, at: number): StoredBytes {
     const value = new StoredBytes(table.lengthAt(at));
-    table.rows[at * ROW + TARGET_OFFSET] = 0;
+    table.setTargetOffset(at, 0);
     this.#native!.lookup.copyValues(table.rows, at + 1, at, value);
     table.setLength(at, READ);
     return value;

@@ -1,4 +1,5 @@
 import { assert, crc32, DleError, EMPTY_BYTES, MAX_KEY_BYTES, MAX_VALUE_BYTES } from '@dle/common';
+import { crc32Between } from '@dle/common/internal';
 import { nativeBinding } from '../native/native.js';
 import { allocate, copyRange } from '../shared/bytes.js';
 import { MAX_BATCH_BYTES, MAX_ENTRY_RECORDS } from '../shared/limits.js';
@@ -94,8 +95,8 @@ export class EntryBatchBuilder {
     );
     copyRange(source, start, start + keyLength + valueLength, this.#bytes, payload);
     if (this.#native !== undefined) return;
-    const copy = this.#bytes.subarray(payload, payload + keyLength + valueLength);
-    assert(crc32(copy) === payloadChecksum, 'a put has changed since it was checked');
+    const checksum = crc32Between(this.#bytes, payload, payload + keyLength + valueLength);
+    assert(checksum === payloadChecksum, 'a put has changed since it was checked');
   }
 
   /** Adds a delete. `payloadChecksum` is the CRC-32 of the key. Throws as `put` does. */

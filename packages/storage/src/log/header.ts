@@ -1,4 +1,4 @@
-import { crc32 } from '@dle/common';
+import { crc32Between } from '@dle/common/internal';
 import { type Origin, unknownFormat } from '../shared/errors.js';
 
 /** In every format version, the last four bytes of a header are its checksum. */
@@ -8,7 +8,7 @@ const LARGEST_HEADER = 4_096;
 
 /** Returns the CRC-32 of the header at `offset` without its last four bytes. */
 export function headerChecksum(bytes: Uint8Array, offset: number, headerLength: number): number {
-  return crc32(bytes.subarray(offset, offset + headerLength - 4));
+  return crc32Between(bytes, offset, offset + headerLength - 4);
 }
 
 /**

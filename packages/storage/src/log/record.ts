@@ -1,4 +1,5 @@
-import { crc32, MAX_KEY_BYTES, MAX_VALUE_BYTES, readUint64, writeUint64 } from '@dle/common';
+import { equalBytes, MAX_KEY_BYTES, MAX_VALUE_BYTES, readUint64, writeUint64 } from '@dle/common';
+import { crc32Between } from '@dle/common/internal';
 import { corrupt, type Origin, unknownFormat } from '../shared/errors.js';
 import { headerChecksum, isIntact } from './header.js';
 
@@ -21,8 +22,12 @@ export type Namespace = (typeof Namespace)[keyof typeof Namespace];
 export const RECORD_HEADER_BYTES = 36;
 export const RECORD_MAGIC = 0xd1;
 const VERSION = 2;
+const FIRST_BYTES = RECORD_MAGIC | (VERSION << 8) | (RECORD_HEADER_BYTES << 16);
 const CHECKSUM_OFFSET = 32;
 export const FLAG_LAST_OF_ENTRY = 1;
+
+/** Up to this length, a loop compares a key faster than a subarray and a native call. */
+const SHORT_KEY_BYTES = 96;
 
 /** Whether the record at `offset` is the last of its entry. Its header must be verified. */
 export function endsEntry(bytes: Uint8Array, offset: number): boolean {
@@ -49,13 +54,8 @@ export interface RecordFields {
 
 /** Writes the record header at `offset` without flags and checksum, which `sealRecord` adds. */
 export function writeRecord(view: DataView, offset: number, fields: RecordFields): void {
-  view.setUint8(offset, RECORD_MAGIC);
-  view.setUint8(offset + 1, VERSION);
-  view.setUint8(offset + 2, RECORD_HEADER_BYTES);
-  view.setUint8(offset + 3, fields.kind);
-  view.setUint8(offset + 4, 0);
-  view.setUint8(offset + 5, fields.namespace);
-  view.setUint16(offset + 6, fields.keyLength, true);
+  view.setInt32(offset, FIRST_BYTES | (fields.kind << 24), true);
+  view.setInt32(offset + 4, (fields.namespace << 8) | (fields.keyLength << 16), true);
   view.setUint32(offset + 8, fields.valueLength, true);
   view.setUint32(offset + 12, fields.payloadChecksum, true);
   writeUint64(view, offset + 16, fields.index);
@@ -110,6 +110,15 @@ export class RecordView {
     return this.bytes.subarray(start, start + this.keyLength);
   }
 
+  /** Whether the record has this key. False if `bytes` end within its key. */
+  hasKey(key: Uint8Array): boolean {
+    const { bytes, keyStart, keyLength } = this;
+    if (keyLength !== key.length || keyStart + keyLength > bytes.length) return false;
+    if (keyLength > SHORT_KEY_BYTES) return equalBytes(this.key, key);
+    for (let at = 0; at < keyLength; at++) if (bytes[keyStart + at] !== key[at]) return false;
+    return true;
+  }
+
   get value(): Uint8Array {
     const start = this.keyStart + this.keyLength;
     return this.bytes.subarray(start, start + this.valueLength);
@@ -129,8 +138,8 @@ export class RecordView {
     const { offset } = this;
     if (this.end > this.bytes.length) throw this.#corrupt('the record is cut off');
     const payloadEnd = offset + RECORD_HEADER_BYTES + this.keyLength + this.valueLength;
-    const payload = this.bytes.subarray(offset + RECORD_HEADER_BYTES, payloadEnd);
-    if (crc32(payload) !== this.payloadChecksum) throw this.#corrupt('wrong payload checksum');
+    const checksum = crc32Between(this.bytes, offset + RECORD_HEADER_BYTES, payloadEnd);
+    if (checksum !== this.payloadChecksum) throw this.#corrupt('wrong payload checksum');
     for (let padding = payloadEnd; padding < this.end; padding++) {
       if (this.bytes[padding] !== 0) throw this.#corrupt('padding is not zero');
     }

@@ -109,9 +109,9 @@ export interface Lookup extends PageListener {
   findCandidates(keys: Uint8Array, rows: Int32Array, count: number): void;
   /**
    * Verifies the records of the candidates, and describes their values in the rows. A row does not
-   * change if a record is damaged or not mapped.
+   * change if a record is damaged or not mapped. Returns the number of such rows.
    */
-  verifyCandidates(keys: Uint8Array, rows: Int32Array, count: number): void;
+  verifyCandidates(keys: Uint8Array, rows: Int32Array, count: number): number;
   /**
    * Does the same in the thread pool, where the index is not available: a row changes only if its
    * single candidate has its key. Does nothing if no candidate is mapped, or without memory.
@@ -129,6 +129,8 @@ export interface Lookup extends PageListener {
    * apply. Sets `results[0]` to the number of new keys.
    */
   putRecords(bytes: Uint8Array, from: number, to: number, slot: number, shift: number): number;
+  /** Loads what `putRecords` will read for the first `to` bytes into the cache of the processor. */
+  touchRecords(bytes: Uint8Array, to: number): void;
   /**
    * Verifies consecutive puts between `from` and `to` of `bytes`, and appends their offsets to the
    * first `count` elements of `starts`. Returns `to`, or the offset of the first record that

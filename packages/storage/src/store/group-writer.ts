@@ -26,6 +26,13 @@ export interface Unapplied {
   readonly applied: Promise<void>;
 }
 
+export interface BatchTarget {
+  /** Makes a later `apply` of the batch faster, and changes nothing. */
+  prepare(batch: EntryBatch): void;
+  /** Makes a batch visible to reads. It is called in order. */
+  apply(batch: EntryBatch): void;
+}
+
 /** All writes of one event-loop turn. They share one batch, one append and one promise. */
 class WriteGroup {
   readonly outcome: Resolvers<void> = withResolvers();
@@ -62,12 +69,9 @@ class WriteGroup {
  */
 export class GroupWriter {
   readonly #log: Log;
-  readonly #apply: (batch: EntryBatch) => void;
+  readonly #keys: BatchTarget;
   readonly #buffers = new BatchBuffers();
   #gathering: WriteGroup | undefined;
-  /** Arguments of the current `writeMany`. Empty between two calls. */
-  readonly #keys: Uint8Array[] = [];
-  readonly #values: (Uint8Array | undefined)[] = [];
   /** Groups that are appended and not applied yet, in order. */
   #groups: WriteGroup[] = [];
   readonly #diskSpace: DiskSpace;
@@ -77,15 +81,18 @@ export class GroupWriter {
    */
   #isFull = false;
 
-  /** `apply` makes a batch visible to reads. It is called in order. */
   constructor(
     { log, diskSpace }: { readonly log: Log; readonly diskSpace: DiskSpace },
-    apply: (batch: EntryBatch) => void,
+    keys: BatchTarget,
   ) {
     this.#log = log;
     this.#diskSpace = diskSpace;
-    this.#apply = apply;
-    log.onSubmitted(() => this.#settle());
+    this.#keys = keys;
+    log.onSubmitted(() => {
+      this.#settle();
+      // The flush begins in this turn, after the listeners.
+      if (this.#groups.length > 0) queueMicrotask(() => this.#prepare());
+    });
     log.onFlushed(() => this.#settle());
     log.onFailed((error) => this.#fail(error));
   }
@@ -125,14 +132,13 @@ export class GroupWriter {
     durable: boolean,
     areMet?: () => boolean,
   ): Promise<void> | undefined {
-    const values = this.#values;
-    const keys = this.#keys;
-    // An earlier call may have thrown.
-    keys.length = 0;
-    values.length = 0;
     const { length } = operations;
     if (length > MAX_ENTRY_RECORDS) throw tooLarge(`${length} operations`);
+    // Each property of an operation is read once, because it may be a getter.
+    const keys: Uint8Array[] = new Array(length);
+    const values: (Uint8Array | undefined)[] = new Array(length);
     let bytes = 0;
+    let isDelete = true;
     for (let at = 0; at < length; at++) {
       const operation = operations[at]!;
       const type = operation?.type;
@@ -140,23 +146,17 @@ export class GroupWriter {
       if ('durability' in operation) throw optionWithin('durability');
       if ('if' in operation) throw optionWithin('if');
       const key = bytesOf(operation.key, 'key');
-      const value = operation.type === 'put' ? bytesOf(operation.value, 'value') : undefined;
-      checkLengths(key.length, value?.length ?? 0);
-      bytes += recordBytes(key.length, value?.length ?? 0);
+      const value = type === 'put' ? bytesOf(operation.value, 'value') : undefined;
+      const valueLength = value === undefined ? 0 : value.length;
+      checkLengths(key.length, valueLength);
+      bytes += recordBytes(key.length, valueLength);
       if (bytes > MAX_BATCH_BYTES) throw tooLarge(`more than ${MAX_BATCH_BYTES} bytes`);
+      isDelete &&= value === undefined;
       keys[at] = key;
       values[at] = value;
     }
     if (areMet?.() === false || length === 0) return undefined;
-    const isDelete = values.every((value) => value === undefined);
-    const { builder } = this.#group(bytes, isDelete, areMet !== undefined);
-    for (let at = 0; at < length; at++) {
-      const value = values[at];
-      if (value === undefined) builder.delete(keys[at]!);
-      else builder.put(keys[at]!, value);
-    }
-    keys.length = 0;
-    values.length = 0;
+    addAll(this.#group(bytes, isDelete, areMet !== undefined).builder, keys, values);
     return this.#endEntry(durable);
   }
 
@@ -255,6 +255,12 @@ export class GroupWriter {
     return group.outcome.promise;
   }
 
+  /** Uses the time of the flush for the oldest group that waits for it. */
+  #prepare(): void {
+    const batch = this.#groups[0]?.batch;
+    if (batch !== undefined) this.#keys.prepare(batch);
+  }
+
   /** Applies the groups that are durable by now, in order, and resolves their promises. */
   #settle(): void {
     const { submitted, flushed } = this.#log;
@@ -263,7 +269,7 @@ export class GroupWriter {
     try {
       for (const group of this.#groups) {
         if (group.sequence > (group.durable ? flushed : submitted)) break;
-        this.#apply(group.batch!);
+        this.#keys.apply(group.batch!);
         // The batch is written and applied, so its memory can be reused.
         this.#buffers.give(group.batch!.bytes);
         done++;
@@ -281,6 +287,19 @@ export class GroupWriter {
     for (const group of this.#groups.splice(0)) group.outcome.reject(error);
     // The log refuses this group, so it certainly has no effect.
     this.append();
+  }
+}
+
+/** Adds a put for each key, or a delete if it has no value. */
+function addAll(
+  builder: EntryBatchBuilder,
+  keys: readonly Uint8Array[],
+  values: readonly (Uint8Array | undefined)[],
+): void {
+  for (let at = 0; at < keys.length; at++) {
+    const value = values[at];
+    if (value === undefined) builder.delete(keys[at]!);
+    else builder.put(keys[at]!, value);
   }
 }
 

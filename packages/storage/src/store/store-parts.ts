@@ -230,8 +230,9 @@ async function connectParts(
     await settleClears({ keys, background, compactor, ordered });
     if (floor === undefined) {
       const backups = new Backups({ vfs, log, catalog, manifestWriter, applied }, directory);
-      const writer = new GroupWriter({ log, diskSpace: compactor.diskSpace }, (batch) =>
-        apply(keys, log, batch),
+      const writer = new GroupWriter(
+        { log, diskSpace: compactor.diskSpace },
+        { prepare: (batch) => applied.prepare(batch), apply: (batch) => apply(keys, log, batch) },
       );
       standalone = { writer, dependent: new DependentWrites(writer, keys.reader), backups };
       if (!readOnly) keyFiles.build(...log.withoutCheckpoint);
