@@ -97,9 +97,7 @@ int64_t dle_find(const dle_index *index, uint32_t hash, const uint8_t *key, size
     __builtin_prefetch(at + 64);
     __builtin_prefetch(at + 128);
     __builtin_prefetch(at + 192);
-    if (!dle_read_header(at, available, record) || !dle_payload_is_intact(at, record)) {
-      return DLE_ASK;
-    }
+    if (!dle_read_mapped(index->maps[dle_entry_slot(entry)], at, record)) return DLE_ASK;
     if (record->key_length != length || memcmp(record->key, key, length) != 0) {
       /*
        * The record has another key. That is possible if both keys have the same tag and home
@@ -133,8 +131,12 @@ int dle_add(dle_index *index, uint32_t hash, uint32_t slot, uint32_t offset) {
   return 1;
 }
 
-int dle_put(dle_index *index, uint32_t hash, const uint8_t *key, size_t length, uint32_t slot,
-            uint32_t offset, uint32_t bytes) {
+/*
+ * Finds the entry of `key`, and takes its record out of the live bytes. Returns 1, 0 if the key
+ * does not exist, or DLE_ASK.
+ */
+static inline int release_old(dle_index *index, uint32_t hash, const uint8_t *key, size_t length,
+                              uint32_t **found) {
   dle_search search = dle_search_begin(index, hash);
   for (uint32_t *entry; (entry = dle_search_next(&search)) != NULL;) {
     dle_record record;
@@ -148,13 +150,56 @@ int dle_put(dle_index *index, uint32_t hash, const uint8_t *key, size_t length, 
       continue;
     }
     index->live[dle_entry_slot(entry)] -= record_bytes(record.key_length, record.value_length);
-    index->live[slot] += bytes;
-    set_position(entry, search.signature, slot, offset);
-    return 0;
+    *found = entry;
+    return 1;
   }
-  if (!dle_add(index, hash, slot, offset)) return DLE_ASK;
+  return 0;
+}
+
+int dle_put(dle_index *index, uint32_t hash, const uint8_t *key, size_t length, uint32_t slot,
+            uint32_t offset, uint32_t bytes) {
+  uint32_t *entry;
+  int existed = release_old(index, hash, key, length, &entry);
+  if (existed == DLE_ASK) return DLE_ASK;
+  if (existed) set_position(entry, entry[1] >> HIGH_SLOT_BITS, slot, offset);
+  else if (!dle_add(index, hash, slot, offset)) return DLE_ASK;
   index->live[slot] += bytes;
-  return 1;
+  return existed;
+}
+
+/* Returns an entry after `bucket` that can move back to it, or NULL. */
+static uint32_t *entry_to_move_back(uint32_t *bucket, const uint32_t *page_end) {
+  const uint32_t *end = bucket + DISTANCES * BUCKET_WORDS;
+  for (uint32_t *entry = bucket + BUCKET_WORDS; entry < end && entry < page_end; entry += 2) {
+    /* A free entry has the distance 0. */
+    if ((entry[1] >> HIGH_SLOT_BITS) % DISTANCES >= (entry - bucket) / BUCKET_WORDS) return entry;
+  }
+  return NULL;
+}
+
+/* As `remove` in src/key-index/index-page.ts. */
+static void remove_entry(uint32_t *page, uint32_t *gap) {
+  for (;;) {
+    uint32_t *bucket = gap - (gap - page) % BUCKET_WORDS, *last = gap;
+    int was_full = dle_is_full(bucket);
+    while (last + 2 < bucket + BUCKET_WORDS && last[2] != 0) last += 2;
+    gap[0] = last[0], gap[1] = last[1];
+    last[0] = last[1] = 0;
+    gap = was_full ? entry_to_move_back(bucket, page + PAGE_WORDS) : NULL;
+    if (gap == NULL) return;
+    last[0] = gap[0];
+    last[1] = gap[1] - ((uint32_t)((gap - bucket) / BUCKET_WORDS) << HIGH_SLOT_BITS);
+  }
+}
+
+int dle_delete(dle_index *index, uint32_t hash, const uint8_t *key, size_t length, uint32_t slot,
+               uint32_t bytes) {
+  uint32_t *entry;
+  int existed = release_old(index, hash, key, length, &entry);
+  if (existed == DLE_ASK) return DLE_ASK;
+  if (existed) remove_entry(dle_page_of(index, hash), entry);
+  index->live[MAX_SLOTS + slot] += bytes;
+  return existed;
 }
 
 static dle_map *map_file(int fd, size_t size) {
@@ -168,7 +213,6 @@ static dle_map *map_file(int fd, size_t size) {
 #ifdef MAP_NORESERVE
   flags |= MAP_NORESERVE;
 #endif
-  /* No madvise: with MADV_RANDOM, Linux would read missing pages one at a time. */
   map->base = mmap(NULL, size, PROT_READ, flags, fd, 0);
   if (map->base == MAP_FAILED) {
     free(map);
@@ -177,6 +221,7 @@ static dle_map *map_file(int fd, size_t size) {
   map->size = size;
   map->holders = 1;
   map->shown = 0;
+  map->is_random = 0;
   return map;
 }
 
@@ -196,6 +241,19 @@ int dle_map_slot(dle_map ***maps, uint32_t *count, uint32_t slot, int fd, size_t
   if ((*maps)[slot] != NULL) dle_map_release((*maps)[slot]);
   (*maps)[slot] = map;
   return 0;
+}
+
+void dle_map_set_random(dle_map *map, int is_random) {
+  map->is_random = is_random;
+  madvise(map->base, map->size, is_random ? MADV_RANDOM : MADV_NORMAL);
+}
+
+void dle_map_request(const dle_map *map, size_t from, size_t to) {
+  if (to > map->size) to = map->size;
+  /* Linux shortens a larger request. */
+  for (from -= from % (size_t)sysconf(_SC_PAGESIZE); from < to; from += REQUEST_BYTES) {
+    madvise(map->base + from, to - from < REQUEST_BYTES ? to - from : REQUEST_BYTES, MADV_WILLNEED);
+  }
 }
 
 int dle_map_unseal(dle_map *map) {

@@ -7,8 +7,8 @@
 
 /*
  * The pages of a KeyIndex (src/key-index/index-page.ts has the layout), and the memory maps of the
- * segments. TypeScript owns the pages and splits them. C finds entries, and adds entries to pages
- * with free space.
+ * segments. TypeScript owns the pages and splits them. C finds and removes entries, and adds
+ * entries to pages with free space.
  */
 enum {
   TAG_BITS = 18,
@@ -25,6 +25,9 @@ enum {
   MAX_SLOTS = 65536,
   /* Largest part of a map that is unmapped at once. */
   UNMAPPED_BYTES = 4 * 1024 * 1024,
+  /* In a map for random access: the size of a read ahead, and of a value that is worth one. */
+  REQUEST_BYTES = 128 * 1024,
+  REQUESTED_VALUE = 16 * 1024,
 };
 
 /* The bits of a hash that an entry determines: its tag, and its home bucket. */
@@ -37,6 +40,8 @@ typedef struct dle_map {
   int holders;
   /* Size of the buffer that JavaScript has; 0 if there is none. */
   size_t shown;
+  /* Whether the system reads only the page that is missing, and nothing around it. */
+  _Atomic int is_random;
   /* The next map in the list of maps to unmap. */
   struct dle_map *next;
 } dle_map;
@@ -47,6 +52,20 @@ typedef struct dle_map {
  */
 int dle_map_slot(dle_map ***maps, uint32_t *count, uint32_t slot, int fd, size_t size);
 void dle_map_release(dle_map *map);
+void dle_map_set_random(dle_map *map, int is_random);
+/* Lets the system begin to read a part of the file. */
+void dle_map_request(const dle_map *map, size_t from, size_t to);
+
+/* Reads and verifies the put at `at` in a map. Returns 0 if TypeScript has to read it. */
+static inline int dle_read_mapped(const dle_map *map, const uint8_t *at, dle_record *record) {
+  size_t offset = (size_t)(at - map->base);
+  if (!dle_read_header(at, map->size - offset, record)) return 0;
+  if (record->value_length > REQUESTED_VALUE && map->is_random) {
+    dle_map_request(map, offset, offset + record_bytes(record->key_length, record->value_length));
+  }
+  return dle_payload_is_intact(at, record);
+}
+
 /* Makes the map writable. Changes stay in this process. Returns 0 if there is not enough memory. */
 int dle_map_unseal(dle_map *map);
 
@@ -91,10 +110,13 @@ enum {
   DLE_ASK = -2,
 };
 
-static inline uint32_t *dle_home_bucket(const dle_index *index, uint32_t hash) {
+static inline uint32_t *dle_page_of(const dle_index *index, uint32_t hash) {
   uint32_t page = index->page_table[hash >> (32 - index->depth)];
-  uint32_t *words = index->slabs[page / SLAB_PAGES] + (size_t)(page % SLAB_PAGES) * PAGE_WORDS;
-  return words + (hash & (HOME_BUCKETS - 1)) * BUCKET_WORDS;
+  return index->slabs[page / SLAB_PAGES] + (size_t)(page % SLAB_PAGES) * PAGE_WORDS;
+}
+
+static inline uint32_t *dle_home_bucket(const dle_index *index, uint32_t hash) {
+  return dle_page_of(index, hash) + (hash & (HOME_BUCKETS - 1)) * BUCKET_WORDS;
 }
 
 /* Prefetches the home bucket, and the next one, which has the entries that did not fit. */
@@ -185,11 +207,15 @@ int64_t dle_find(const dle_index *index, uint32_t hash, const uint8_t *key, size
 
 /*
  * Sets the position of `key` to `offset` in the segment at `slot`. `bytes` is the size of the
- * record. Returns 1 for a new key, 0 for an existing one, and DLE_ASK if the page is full or the
- * old record cannot be read.
+ * record. Returns 1 if the key existed, 0 if not, and DLE_ASK if the page is full or the old record
+ * cannot be read.
  */
 int dle_put(dle_index *index, uint32_t hash, const uint8_t *key, size_t length, uint32_t slot,
             uint32_t offset, uint32_t bytes);
+
+/* Removes `key`, for a delete of `bytes` bytes in the segment at `slot`. Returns as dle_put does. */
+int dle_delete(dle_index *index, uint32_t hash, const uint8_t *key, size_t length, uint32_t slot,
+               uint32_t bytes);
 
 /* Adds a key that does not exist yet. Returns 0 if its page is full. */
 int dle_add(dle_index *index, uint32_t hash, uint32_t slot, uint32_t offset);

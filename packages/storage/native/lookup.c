@@ -106,6 +106,19 @@ static napi_value map(napi_env env, napi_callback_info info) {
   return dle_integer(env, dle_map_slot(&index->maps, &index->map_count, slot, (int)fd, size));
 }
 
+/* setRandom(slot, isRandom) */
+static napi_value set_random(napi_env env, napi_callback_info info) {
+  napi_value arguments[2];
+  dle_lookup *self = dle_begin(env, info, 2, arguments);
+  uint32_t slot;
+  bool is_random;
+  if (self == NULL || !dle_number_of(env, arguments[0], &slot)) return NULL;
+  if (napi_get_value_bool(env, arguments[1], &is_random) != napi_ok) return NULL;
+  dle_map *map = dle_map_at(&self->index, slot);
+  if (map != NULL) dle_map_set_random(map, is_random);
+  return NULL;
+}
+
 /* unmap(slot). The index must have no position in the segment. */
 static napi_value unmap(napi_env env, napi_callback_info info) {
   napi_value arguments[1];
@@ -270,7 +283,7 @@ static napi_value create_lookup(napi_env env, napi_callback_info info) {
       {"areLive", dle_are_live},              {"move", dle_move},
       {"lend", lend},                         {"show", show},
       {"get", get},                           {"locate", locate},
-      {"putRecords", dle_put_records},        {"beginMerge", dle_begin_merge},
+      {"applyRecords", dle_apply_records},    {"beginMerge", dle_begin_merge},
       {"fillMerge", dle_fill_merge},          {"runMerge", dle_run_merge},
       {"findRecords", dle_find_records},      {"gatherRun", dle_gather_run},
       {"runMergeBytes", dle_run_merge_bytes}, {"beginRunMerge", dle_begin_run_merge},
@@ -280,6 +293,7 @@ static napi_value create_lookup(napi_env env, napi_callback_info info) {
       {"touchRecords", dle_touch_records},    {"findCandidates", dle_find_candidates},
       {"verifyCandidates", dle_verify_candidates},
       {"verifyCandidatesInPool", dle_verify_candidates_in_pool},
+      {"setRandom", set_random},
       {"copyValues", dle_copy_values},        {"release", release},
   };
   napi_value arguments[4];

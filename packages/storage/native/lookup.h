@@ -34,7 +34,7 @@ napi_value dle_verify_candidates(napi_env env, napi_callback_info info);
 napi_value dle_verify_candidates_in_pool(napi_env env, napi_callback_info info);
 napi_value dle_copy_values(napi_env env, napi_callback_info info);
 napi_value dle_touch_records(napi_env env, napi_callback_info info);
-napi_value dle_put_records(napi_env env, napi_callback_info info);
+napi_value dle_apply_records(napi_env env, napi_callback_info info);
 napi_value dle_begin_merge(napi_env env, napi_callback_info info);
 napi_value dle_fill_merge(napi_env env, napi_callback_info info);
 napi_value dle_run_merge(napi_env env, napi_callback_info info);

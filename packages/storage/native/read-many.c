@@ -151,10 +151,8 @@ static void describe(row *row, const dle_map *map, const dle_record *record) {
 static void verify_record(const dle_map *map, const key_table *table, uint32_t at) {
   row *row = &table->rows[at];
   if (map == NULL || row->length != CANDIDATE || row->offset >= map->size) return;
-  const uint8_t *start = map->base + row->offset;
   dle_record record;
-  if (!dle_read_header(start, map->size - row->offset, &record)) return;
-  if (!dle_payload_is_intact(start, &record)) return;
+  if (!dle_read_mapped(map, map->base + row->offset, &record)) return;
   size_t length;
   const uint8_t *key = key_of(table, at, &length);
   if (record.key_length == length && memcmp(record.key, key, length) == 0) {

@@ -122,7 +122,19 @@ static size_t shown_bytes(const dle_scan *scan, const uint8_t *entry) {
   return scan->flags & DLE_SCAN_VALUES ? value : key + value;
 }
 
-static void touch(const dle_index *index, const dle_scan_entry *entries, uint32_t count) {
+/*
+ * In a map for random access, the system does not read ahead. A record that crosses a multiple of
+ * REQUEST_BYTES does it here, so that a sorted segment is not read page by page.
+ */
+static void read_ahead(const dle_map *map, size_t offset, size_t bytes, int reverse) {
+  size_t step = (offset + bytes) / REQUEST_BYTES;
+  if (step == offset / REQUEST_BYTES || !map->is_random) return;
+  if (reverse) step = step < 2 ? 0 : step - 2;
+  dle_map_request(map, step * REQUEST_BYTES, (step + 2) * REQUEST_BYTES);
+}
+
+static void touch(const dle_index *index, const dle_scan_entry *entries, uint32_t count,
+                  int reverse) {
   if (count > TOUCHED_GROUP) count = TOUCHED_GROUP;
   for (uint32_t at = 0; at < count; at++) {
     size_t available;
@@ -130,6 +142,8 @@ static void touch(const dle_index *index, const dle_scan_entry *entries, uint32_
     const uint8_t *entry = entries[at].entry;
     size_t bytes = record_bytes(key_length(entry), value_length(entry));
     if (record == NULL || bytes > available) continue;
+    const dle_map *map = index->maps[entries[at].slot];
+    if (bytes <= REQUESTED_VALUE) read_ahead(map, map->size - available, bytes, reverse);
     if (bytes > TOUCHED_BYTES) bytes = TOUCHED_BYTES;
     for (size_t line = 0; line < bytes; line += CACHE_LINE) (void)record[line];
     (void)record[bytes - 1];
@@ -185,8 +199,7 @@ dle_scan_page dle_scan_next(dle_scan *scan, uint32_t most) {
 static int read_entry(const dle_index *index, const dle_scan_entry *entry, dle_record *record) {
   size_t available;
   const uint8_t *at = record_of(index, entry, &available);
-  if (at == NULL || !dle_read_header(at, available, record)) return 0;
-  if (!dle_payload_is_intact(at, record)) return 0;
+  if (at == NULL || !dle_read_mapped(index->maps[entry->slot], at, record)) return 0;
   return record_index(at) == entry->index &&
          record->value_length == value_length(entry->entry) &&
          record->key_length == key_length(entry->entry) &&
@@ -210,7 +223,9 @@ uint32_t dle_scan_copy(dle_scan *scan, const dle_index *index, dle_scan_page pag
   const int packs = scan->flags & DLE_SCAN_PACKED;
   const uint8_t *start = target;
   for (uint32_t at = 0; at < page.entries; at++) {
-    if (reads && at % TOUCHED_GROUP == 0) touch(index, &scan->pending[at], page.entries - at);
+    if (reads && at % TOUCHED_GROUP == 0) {
+      touch(index, &scan->pending[at], page.entries - at, scan->flags & DLE_SCAN_REVERSE);
+    }
     const dle_scan_entry *entry = &scan->pending[at];
     size_t key = key_length(entry->entry), value = 0;
     if (scan->flags & DLE_SCAN_KEYS) {

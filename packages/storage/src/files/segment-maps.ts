@@ -1,3 +1,4 @@
+import { totalmem } from 'node:os';
 import type { HashSeed } from '../key-index/half-sip-hash.js';
 import { type IndexMemory, plainMemory } from '../key-index/index-page.js';
 import {
@@ -28,6 +29,16 @@ const PREFAULT_BYTES = 2 * 1024 * 1024;
 const MAX_LENT = 128;
 
 /**
+ * For a missing page of a map, the system also reads the pages around it, often 128 KiB or more.
+ * That fills the page cache quickly if the store fits into it. In a larger store, it pushes out the
+ * pages that are needed. Above this part of the memory, the system therefore reads single pages.
+ */
+const PART_OF_MEMORY = 1 / 2;
+
+/** The memory of the machine, or of the container. */
+const memoryBytes = (): number => Math.min(totalmem(), process.constrainedMemory() || Infinity);
+
+/**
  * Memory maps of segments, created when a record in them is first read. The active segment is
  * mapped as well. Otherwise a third of the reads in a store of 200 MB would be system calls. Its
  * map extends beyond the end of the file. Nothing is read there, because the index only has
@@ -37,7 +48,11 @@ export class SegmentMaps {
   readonly #lookup: Lookup;
   readonly #files: SegmentFiles;
   readonly #slots: SegmentSlots;
+  readonly #live: LiveBytes;
   readonly #segmentSize: number;
+  #memoryBytes: number | undefined;
+  /** Whether the store is too large for the page cache. */
+  #isRandom = false;
   /** Mapped bytes of each slot; 0 if the segment cannot be mapped. */
   readonly #sizes: (number | undefined)[] = [];
   readonly #shown: (ArrayBuffer | undefined)[] = [];
@@ -51,12 +66,14 @@ export class SegmentMaps {
       readonly lookup: Lookup;
       readonly files: SegmentFiles;
       readonly slots: SegmentSlots;
+      readonly live: LiveBytes;
     },
     segmentSize: number,
   ) {
     this.#lookup = components.lookup;
     this.#files = components.files;
     this.#slots = components.slots;
+    this.#live = components.live;
     this.#segmentSize = segmentSize;
   }
 
@@ -149,7 +166,18 @@ export class SegmentMaps {
     const failed = this.#lookup.map(slot, file.descriptor!, size) !== 0;
     this.#sizes[slot] = failed ? 0 : size;
     this.#shown[slot] = undefined;
+    this.#advise(slot);
     return !failed;
+  }
+
+  /** Sets how the system reads a new map, and all others if the size of the store demands it. */
+  #advise(slot: number): void {
+    this.#memoryBytes ??= memoryBytes();
+    const isRandom = this.#live.total > this.#memoryBytes * PART_OF_MEMORY;
+    if (isRandom !== this.#isRandom) {
+      this.#isRandom = isRandom;
+      for (const each of this.#sizes.keys()) this.#lookup.setRandom(each, isRandom);
+    } else if (isRandom) this.#lookup.setRandom(slot, true);
   }
 
   /**

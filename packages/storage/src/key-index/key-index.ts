@@ -205,7 +205,7 @@ export class KeyIndex {
     return tagOf(a) === tagOf(b) && homeOf(a) === homeOf(b);
   }
 
-  /** Call it when C has added keys to the pages. */
+  /** Call it when C has added keys to the pages, or removed some. */
   grewBy(keys: number): void {
     this.#size += keys;
   }

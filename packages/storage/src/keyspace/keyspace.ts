@@ -57,6 +57,8 @@ export class Keyspace {
   readonly #live: LiveBytes;
   readonly #segments: SegmentReader;
   readonly #native: NativeIndex | undefined;
+  /** Offsets of the deletes for which the addon has removed a key. */
+  readonly #removed = new Uint32Array(1_024);
   #appliedIndex = 0;
   #end: AppliedEnd = { segment: 0, offset: 0, index: 0 };
   #finished: AppliedEnd[] = [];
@@ -213,8 +215,14 @@ export class Keyspace {
     const record = new RecordView(bytes);
     for (let at = from; at < to; at = record.end) {
       if (this.#native !== undefined) {
-        at = this.#native.lookup.putRecords(bytes, at, to, slot, shift);
-        this.#index.grewBy(this.#native.results[0]!);
+        const { lookup, results } = this.#native;
+        at = lookup.applyRecords(bytes, at, to, slot, shift, this.#removed);
+        const removed = results[1]!;
+        this.#index.grewBy(results[0]! - removed);
+        for (let place = 0; place < removed && onFound !== undefined; place++) {
+          record.moveTo(this.#removed[place]!);
+          onFound(record.index, true);
+        }
         if (at === to) return;
       }
       record.moveTo(at);
@@ -225,8 +233,10 @@ export class Keyspace {
         this.#live.add(slot, record.end - at);
         if (previous !== NO_POSITION) this.#replaced(previous);
       } else if (record.kind === RecordKind.delete) {
+        const { key } = record;
+        this.#coverCandidates(key);
         const { unreadable } = this.#segments;
-        const previous = this.#index.delete(record.key);
+        const previous = this.#index.delete(key);
         this.#live.addTombstone(slot, record.end - at);
         if (previous !== NO_POSITION) {
           this.#replaced(previous);

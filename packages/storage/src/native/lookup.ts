@@ -124,12 +124,22 @@ export interface Lookup extends PageListener {
   /** Copies the verified values of the rows `from` to `count` (exclusive) into `target`. */
   copyValues(rows: Int32Array, count: number, from: number, target: Uint8Array): void;
   /**
-   * Adds the puts between `from` and `to` of `bytes` to the index. Their offset in the segment is
-   * higher by `shift`. Returns `to`, or the offset of the first record that TypeScript has to
-   * apply. Sets `results[0]` to the number of new keys.
+   * Applies the puts and deletes between `from` and `to` of `bytes` to the index. Their offset in
+   * the segment is higher by `shift`. Returns `to`, or the offset of the first record that
+   * TypeScript has to apply. Sets `results[0]` to the number of new keys, and `results[1]` to the
+   * number of deletes that have removed a key. `removed` receives their offsets.
    */
-  putRecords(bytes: Uint8Array, from: number, to: number, slot: number, shift: number): number;
-  /** Loads what `putRecords` will read for the first `to` bytes into the cache of the processor. */
+  applyRecords(
+    bytes: Uint8Array,
+    from: number,
+    to: number,
+    slot: number,
+    shift: number,
+    removed: Uint32Array,
+  ): number;
+  /** Says whether the system reads only the missing page of a map, or also the pages around it. */
+  setRandom(slot: number, isRandom: boolean): void;
+  /** Loads what `applyRecords` will read for the first `to` bytes into the processor's cache. */
   touchRecords(bytes: Uint8Array, to: number): void;
   /**
    * Verifies consecutive puts between `from` and `to` of `bytes`, and appends their offsets to the

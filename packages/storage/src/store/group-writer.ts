@@ -1,5 +1,5 @@
-import { bytesOf, DleError, isDleError } from '@dle/common';
-import { type Resolvers, withResolvers } from '@dle/common/internal';
+import { DleError, isDleError } from '@dle/common';
+import { type Resolvers, transientBytesOf, withResolvers } from '@dle/common/internal';
 import { checkSpace, type DiskSpace, withSpace } from '../files/disk-reserve.js';
 import type { EntryBatch } from '../log/entry-batch.js';
 import { checkLengths, EntryBatchBuilder } from '../log/entry-batch-builder.js';
@@ -145,8 +145,8 @@ export class GroupWriter {
       if (type !== 'put' && type !== 'del') throw withoutType(at, type);
       if ('durability' in operation) throw optionWithin('durability');
       if ('if' in operation) throw optionWithin('if');
-      const key = bytesOf(operation.key, 'key');
-      const value = type === 'put' ? bytesOf(operation.value, 'value') : undefined;
+      const key = transientBytesOf(operation.key, 'key');
+      const value = type === 'put' ? transientBytesOf(operation.value, 'value') : undefined;
       const valueLength = value === undefined ? 0 : value.length;
       checkLengths(key.length, valueLength);
       bytes += recordBytes(key.length, valueLength);

@@ -1,4 +1,5 @@
-import { bytesOf, type Codec, checkOptions, checkWriteOptions, DleError } from '@dle/common';
+import { type Codec, checkOptions, checkWriteOptions, DleError } from '@dle/common';
+import { transientBytesOf } from '@dle/common/internal';
 import type { BackupReport } from '../backup/backups.js';
 import { type RestoreReport, restore } from '../backup/restore.js';
 import type { CompactOptions } from '../compaction/compactor.js';
@@ -179,7 +180,7 @@ export class LogStore {
     try {
       return writerOf(this.#parts).writeOne(
         this.#encoder.key(key),
-        bytesOf(value, 'value'),
+        transientBytesOf(value, 'value'),
         this.#isDurable(options, 'put'),
       );
     } catch (thrown) {

@@ -1,11 +1,12 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type Random, SeededRandom } from '@dle/common';
+import { type Random, randomBelow, SeededRandom } from '@dle/common';
 import { rounds } from '@dle/common/testing';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { LogStore, nativeStatus } from '../../src/index.js';
+import { type BatchOperation, LogStore, nativeStatus } from '../../src/index.js';
+import { recordBytes } from '../../src/log/record.js';
 import { NodeFile } from '../../src/vfs/node-file.js';
 import { confusedKeys, crowdedKeys, SEED } from '../support/index-pages.js';
 import { expectReads } from '../support/read-forms.js';
@@ -143,6 +144,54 @@ describe('a store on a disk', () => {
       await store.close();
       store = await LogStore.open(directory);
     }
+    await store.close();
+  });
+
+  it('matches a map after puts and deletes in nearly full pages, also after a start', async () => {
+    const random = new SeededRandom(rounds(1));
+    // Recovery reads a longer key in two steps.
+    const keyOf = (n: number): string => `${n}`.padEnd(n % 50 === 0 ? 150 + (n % 13) : 0);
+    const keys = Array.from({ length: 9_000 }, (_, n) => keyOf(n));
+    const model = new Map<string, string>();
+    const options = { segmentSize: 1024 * 1024, durability: 'none' } as const;
+    let store = await LogStore.open(directory, options, { random: seedFirst() });
+    const expectModel = (): void => {
+      expect(keys.map((key) => store.getSync(key)?.toString())).toEqual(
+        keys.map((key) => model.get(key)),
+      );
+      const bytes = [...model].map(([key, value]) => recordBytes(key.length, value.length));
+      const liveBytes = bytes.reduce((sum, one) => sum + one, 0);
+      expect(store.stats()).toMatchObject({ keys: model.size, liveBytes });
+    };
+    // Two thirds of the keys nearly fill one page. The last batch has only deletes.
+    for (const putPercent of [66, 66, 66, 66, 66, 66, 66, 66, 66, 66, 0]) {
+      const operations = Array.from({ length: 5_000 }, (_, at): BatchOperation => {
+        const key = keys[randomBelow(random, keys.length)]!;
+        if (randomBelow(random, 100) < putPercent) {
+          model.set(key, `${at}`);
+          return { type: 'put', key, value: `${at}` };
+        }
+        model.delete(key);
+        return { type: 'del', key };
+      });
+      await store.batch(operations);
+      expectModel();
+    }
+    await store.close();
+    store = await LogStore.open(directory, options);
+    expectModel();
+    await store.close();
+  });
+
+  it.runIf(nativeStatus().loaded)('deletes keys without a system call for each', async () => {
+    const store = await LogStore.open(directory, { durability: 'none' });
+    const keys = Array.from({ length: 3_000 }, (_, n) => `${n}`);
+    await store.batch(keys.map((key) => ({ type: 'put', key, value: key })));
+    const reads = vi.spyOn(NodeFile.prototype, 'readSync');
+    onTestFinished(() => reads.mockRestore());
+    await store.batch(keys.map((key) => ({ type: 'del', key })));
+    expect(store.stats().keys).toBe(0);
+    expect(reads.mock.calls.length).toBeLessThan(10);
     await store.close();
   });
 
