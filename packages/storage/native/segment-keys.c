@@ -1,5 +1,7 @@
 /* Collects and sorts the keys of a segment, and packs the blocks of its key file. */
+#define _GNU_SOURCE
 #include <stdlib.h>
+#include <sys/mman.h>
 
 #include "lookup.h"
 #include "pack.h"
@@ -35,9 +37,32 @@ typedef struct {
   dle_sort sort;
 } segment_keys;
 
+/*
+ * Larger arrays do not come from malloc. It holds a lock while it copies an array or returns it to
+ * the system, and the main thread has waited 80 ms for that lock.
+ */
+enum { MAX_ALLOCATED = 1024 * 1024 };
+
+static void release_array(void *array, size_t size) {
+  if (size > MAX_ALLOCATED) munmap(array, size);
+  else free(array);
+}
+
+/* As realloc, for an array of `size` bytes, of which the first `used` are kept. */
+static void *grow_array(void *array, size_t size, size_t used, size_t new_size) {
+  if (new_size <= MAX_ALLOCATED) return realloc(array, new_size);
+  void *larger = mmap(NULL, new_size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+  if (larger == MAP_FAILED) return NULL;
+  if (used > 0) memcpy(larger, array, used);
+  release_array(array, size);
+  return larger;
+}
+
+static size_t items_size(size_t capacity) { return capacity * 2 * sizeof(dle_sortable); }
+
 static void release_memory(segment_keys *self) {
-  free(self->bytes);
-  free(self->items);
+  release_array(self->bytes, self->size);
+  release_array(self->items, items_size(self->capacity));
   self->bytes = NULL;
   self->items = NULL;
   self->used = self->size = 0;
@@ -55,7 +80,7 @@ static void finalize(napi_env env, void *data) {
 static int grow_bytes(segment_keys *self, size_t needed) {
   size_t size = self->size == 0 ? FIRST_BYTES : self->size;
   while (size < needed) size *= 2;
-  uint8_t *bytes = size > MAX_BYTES ? NULL : realloc(self->bytes, size);
+  uint8_t *bytes = size > MAX_BYTES ? NULL : grow_array(self->bytes, self->size, self->used, size);
   if (bytes == NULL) return 0;
   self->bytes = bytes;
   self->size = size;
@@ -64,7 +89,8 @@ static int grow_bytes(segment_keys *self, size_t needed) {
 
 static int grow_items(segment_keys *self) {
   uint32_t capacity = self->capacity == 0 ? FIRST_CAPACITY : self->capacity * 2;
-  dle_sortable *items = realloc(self->items, (size_t)capacity * 2 * sizeof *items);
+  dle_sortable *items = grow_array(self->items, items_size(self->capacity),
+                                   self->count * sizeof *items, items_size(capacity));
   if (items == NULL) return 0;
   self->items = items;
   self->capacity = capacity;
