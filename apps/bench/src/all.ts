@@ -19,7 +19,7 @@ interface PartPlan {
 
 const PLANS: Readonly<Record<BenchName, PartPlan>> = {
   store: { seconds: 25 },
-  cluster: { seconds: 170, settings: { roundMs: 600 } },
+  cluster: { seconds: 220, settings: { roundMs: 600 } },
   latency: { seconds: 160, settings: { roundMs: 1_000 } },
   storage: {
     seconds: 170,

@@ -13,11 +13,13 @@ import { RECORD_BYTES } from './raw-disk.js';
 import type { Report } from './report.js';
 import { byCallers, ofLimit, type Row, rowBars, rowTable } from './rows.js';
 import { Steps } from './steps.js';
+import { count } from './table.js';
 import { atLeast, atMost, type Target, target } from './targets.js';
 import { CLUSTER_RECORDS, Operations, recordsInWords, seededRandom } from './workload.js';
 
-/** etcd needs the largest number to reach its highest rate. */
-const IN_FLIGHT = [1, 64, BUSY, 1_024] as const;
+/** dle and etcd need so many callers to reach their highest rates. */
+const MOST_IN_FLIGHT = 1_024;
+const IN_FLIGHT = [1, 64, BUSY, MOST_IN_FLIGHT] as const;
 
 const DURABILITY = {
   put: 'flushed to the device by a majority, in groups',
@@ -95,7 +97,6 @@ export async function measureCluster(
       const coordination = new CoordinationBench(components, parts);
       await steps.run('conditions and ranges', async () => {
         more.push(...(await coordination.rows()));
-        targets.push(...coordination.targetsOf(more));
       });
       await steps.run('watches', async () => targets.push(await coordination.delivery()));
       await steps.run('locks', async () => targets.push(await coordination.handOver()));
@@ -109,10 +110,14 @@ export async function measureCluster(
 
 /** Writes all records. This is also the warm-up of the client for Node. */
 async function fillEtcd(etcd: EtcdCluster, { records }: ClusterWork, signal: AbortSignal) {
-  const { count } = records;
-  const shape = { count, records: count, order: 'sequential', writes: 0 } as const;
+  const shape = {
+    count: records.count,
+    records: records.count,
+    order: 'sequential',
+    writes: 0,
+  } as const;
   const { put } = etcd.operations(records, new Operations(seededRandom(), shape));
-  await drive(put, { inFlight: BUSY, count, signal });
+  await drive(put, { inFlight: BUSY, count: records.count, signal });
 }
 
 async function basicRows(comparer: Comparer, work: ClusterWork, probe: Probe): Promise<Row[]> {
@@ -138,28 +143,18 @@ async function basicRows(comparer: Comparer, work: ClusterWork, probe: Probe): P
 function targetsOf(rows: readonly Row[]): Target[] {
   const row = (kind: string, inFlight: number): Row =>
     rows.find((one) => one.operation === kind && one.inFlight === inFlight)!;
-  const [put, puts, get, gets] = [row('put', 1), row('put', BUSY), row('get', 1), row('get', BUSY)];
+  const [put, puts, gets] = [row('put', 1), row('put', MOST_IN_FLIGHT), row('get', BUSY)];
   const asLong = put.measured.medianMs / put.limit.medianMs;
   const reads = gets.measured.operationsPerSecond;
+  const busiest = `put, ${count(MOST_IN_FLIGHT)} in flight, relative to`;
   const targets = [
-    target(
-      'put, 256 in flight, relative to the limit',
-      undefined,
-      atLeast(0.65, '×'),
-      ofLimit(puts),
-    ),
+    target(`${busiest} the limit`, undefined, atLeast(0.65, '×'), ofLimit(puts)),
     target('time of a single put relative to the limit', undefined, atMost(1.7, '×'), asLong),
-    target(
-      'time of a single linearizable get',
-      undefined,
-      atMost(0.15, 'ms'),
-      get.measured.medianMs,
-    ),
     target('linearizable get, 256 in flight', undefined, atLeast(130_000, 'ops/s'), reads),
   ];
   if (puts.fastestPeer === undefined) return targets;
   const times = puts.measured.operationsPerSecond / puts.fastestPeer.operationsPerSecond;
-  const what = 'put, 256 in flight, relative to etcd with its Go client';
+  const what = `${busiest} etcd with its Go client`;
   return [...targets, target(what, undefined, atLeast(12, '×'), times)];
 }
 

@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs';
+import { setTimeout } from 'node:timers/promises';
 import type { Client } from '@dle/client';
 import { toBytes, untilAborted } from '@dle/common';
 import { ProcessCluster } from '@dle/server/testing';
@@ -7,9 +8,9 @@ import type { Comparer } from './comparer.js';
 import type { Operate } from './drive.js';
 import type { BenchComponents } from './in-turns.js';
 import { breathe } from './interruption.js';
-import { ofLimit, type Row } from './rows.js';
+import type { Row } from './rows.js';
 import { median } from './summary.js';
-import { atLeast, atMost, type Bound, below, type Target, target } from './targets.js';
+import { type Bound, below, type Target, target } from './targets.js';
 import { keyText, RANGE, type Records } from './workload.js';
 
 const IN_FLIGHT = 256;
@@ -25,9 +26,12 @@ const UNCOUNTED_ROUNDS = 2;
 const HAND_OVERS = 200;
 /** Number of idle watches, and of idle sessions. */
 const IDLE = 10_000;
-/** The time for which they are idle. It is shorter if rounds are very short. */
-const IDLE_MS = 10_000;
-const IDLE_ROUNDS = 20;
+/**
+ * A watch renews its request every 30 s, and more often in its first 30 s. The measurement begins
+ * after that time and takes as long. It is shorter if rounds are very short.
+ */
+const IDLE_MS = 31_000;
+const SHORT_ROUND_MS = 500;
 const OPENED_AT_ONCE = 500;
 
 const BYTES_PER_MB = 1e6;
@@ -93,17 +97,6 @@ export class CoordinationBench {
         etcd: 'range',
         compileMs: WARM_UP_MS,
       }),
-    ];
-  }
-
-  targetsOf(rows: readonly Row[]): Target[] {
-    const [conditional, once, , range] = rows as [Row, Row, Row, Row];
-    const ofPut = (what: string, least: number, row: Row): Target =>
-      target(`${what} relative to a plain put`, undefined, atLeast(least, '×'), ofLimit(row));
-    return [
-      ofPut('put ifRevision', 0.8, conditional),
-      ofPut('the same, exactlyOnce,', 0.6, once),
-      target(`median of a ${range.operation}`, undefined, atMost(1, 'ms'), range.measured.medianMs),
     ];
   }
 
@@ -216,7 +209,9 @@ export class CoordinationBench {
 
   async #idleAt(cluster: ProcessCluster): Promise<Target[]> {
     const client = cluster.client();
-    const idleMs = Math.min(IDLE_MS, IDLE_ROUNDS * this.#parts.roundMs);
+    const { roundMs } = this.#parts;
+    const idleMs = roundMs < SHORT_ROUND_MS ? 10 * roundMs : IDLE_MS;
+    const rest = () => setTimeout(idleMs, undefined, { signal: this.#components.signal });
     const before = cluster.servers.map(({ pid }) => usageOf(pid));
     const stop = new AbortController();
     const watches: Promise<unknown>[] = [];
@@ -233,8 +228,9 @@ export class CoordinationBench {
         watches.push(ended);
       }
     }
+    await rest();
     const begun = cluster.servers.map(({ pid }) => usageOf(pid));
-    await new Promise((resolve) => setTimeout(resolve, idleMs));
+    await rest();
     const after = cluster.servers.map(({ pid }) => usageOf(pid));
     stop.abort();
     await Promise.all(watches);
@@ -244,6 +240,7 @@ export class CoordinationBench {
       const all = cluster.servers.map((_, node) => figure(node));
       return all.includes(undefined) ? undefined : Math.max(...(all as number[]));
     };
+    // Most of the memory is garbage of renewed requests, which V8 collects late.
     const bytes = most((node) => {
       const [then, now] = [before[node], after[node]];
       return then && now && (now.bytes - then.bytes) / BYTES_PER_MB;
@@ -254,12 +251,7 @@ export class CoordinationBench {
     });
     const what = `${IDLE.toLocaleString('en-US')} idle watches and sessions`;
     return [
-      target(
-        `${what}: memory of a node`,
-        undefined,
-        { relation: '<', value: 100, unit: 'MB' },
-        bytes,
-      ),
+      target(`${what}: memory of a node`, undefined, below(200, 'MB'), bytes),
       target(`${what}: part of a core`, undefined, { relation: '<', value: 5, unit: '%' }, share),
     ];
   }

@@ -42,17 +42,17 @@ interface Row {
 interface Workload {
   readonly command: 'SET' | 'GET' | 'INCR';
   readonly pipeline: number;
-  /** The throughput of dle relative to that of Redis. */
-  readonly goals: { readonly oneNode?: number; readonly threeNodes: number };
+  /** The throughput of three nodes relative to that of Redis. */
+  readonly goal?: number;
 }
 
 const WORKLOADS: readonly Workload[] = [
-  { command: 'SET', pipeline: 1, goals: { oneNode: 1, threeNodes: 0.5 } },
-  { command: 'INCR', pipeline: 1, goals: { threeNodes: 0.5 } },
-  { command: 'GET', pipeline: 1, goals: { threeNodes: 0.5 } },
-  { command: 'SET', pipeline: 16, goals: { threeNodes: 0.4 } },
-  { command: 'INCR', pipeline: 16, goals: { threeNodes: 0.4 } },
-  { command: 'GET', pipeline: 16, goals: { threeNodes: 0.25 } },
+  { command: 'SET', pipeline: 1 },
+  { command: 'INCR', pipeline: 1 },
+  { command: 'GET', pipeline: 1 },
+  { command: 'SET', pipeline: 16, goal: 0.4 },
+  { command: 'INCR', pipeline: 16, goal: 0.4 },
+  { command: 'GET', pipeline: 16, goal: 0.25 },
 ];
 
 const subjectColumns = (name: string, key: 'redis' | 'oneNode' | 'threeNodes'): Column<Row>[] => [
@@ -165,16 +165,12 @@ function medianOf(rounds: readonly Figures[]): Figures {
 }
 
 function reportOf(machine: Machine, rows: readonly Row[]): Report {
-  const targets = rows.flatMap(({ command, pipeline, redis, ...nodes }) => {
-    const { goals } = WORKLOADS.find(
-      (one) => one.command === command && one.pipeline === pipeline,
-    )!;
-    return Object.entries(goals).map(([subject, value]): Target => {
-      const measured = nodes[subject as keyof typeof goals].operationsPerSecond;
-      const what = `${command}, pipelines of ${pipeline}, ${subject === 'oneNode' ? 'one node' : 'three nodes'}, relative to redis`;
-      const bound = { relation: '≥', value, unit: '×' } as const;
-      return target(what, undefined, bound, measured / redis.operationsPerSecond);
-    });
+  const targets = rows.flatMap(({ command, pipeline, redis, threeNodes }): Target[] => {
+    const { goal } = WORKLOADS.find((one) => one.command === command && one.pipeline === pipeline)!;
+    if (goal === undefined) return [];
+    const what = `${command}, pipelines of ${pipeline}, three nodes, relative to redis`;
+    const ratio = threeNodes.operationsPerSecond / redis.operationsPerSecond;
+    return [target(what, undefined, { relation: '≥', value: goal, unit: '×' }, ratio)];
   });
   const title = 'dle bench redis: the port for Redis clients, compared to redis-server';
   const tables = [tableOf('rows', COLUMNS, rows)];

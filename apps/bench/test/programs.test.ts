@@ -80,8 +80,8 @@ describe('the benchmark programs', { timeout: 180_000 }, () => {
     const [store, growth, redis] = json().parts;
     expect(store.rows).toContainEqual(row('uniform random reads', 1));
     expect(growth.failures).toEqual([]);
-    // 13 figures for each store, and 5 for the cluster.
-    expect(growth.figures).toHaveLength(31);
+    // 15 figures for each store, and 5 for the cluster.
+    expect(growth.figures).toHaveLength(35);
     for (const { unit, value } of growth.figures) {
       if (unit === 'ops/s' || unit === 's') expect(value).toEqual(POSITIVE);
     }
@@ -109,7 +109,7 @@ describe('the benchmark programs', { timeout: 180_000 }, () => {
     expect(stdout).toContain('three nodes');
     const { rows, targets } = json();
     expect(rows).toHaveLength(6);
-    expect(targets).toHaveLength(7);
+    expect(targets).toHaveLength(3);
     expect(readdirSync(directory)).toEqual(['out.json']);
   });
 

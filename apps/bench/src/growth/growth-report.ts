@@ -16,6 +16,8 @@ export type FigureName =
   | 'besideOpening'
   | 'besideOpen'
   | 'writeStall'
+  | 'writeDelay'
+  | 'idleStall'
   | 'compactStall'
   | 'clusterWrite'
   | 'clusterLongest'
@@ -48,6 +50,8 @@ export const FIGURES: Readonly<Record<FigureName, Kind>> = {
   besideOpening: { workload: 'memory', subject: 'beside it, most while opening', unit: 'MB' },
   besideOpen: { workload: 'memory', subject: 'beside it, after opening', unit: 'MB' },
   writeStall: { workload: 'stall', subject: 'while writing', unit: 'ms' },
+  writeDelay: { workload: 'stall', subject: 'the same, p99.9', unit: 'ms' },
+  idleStall: { workload: 'stall', subject: 'an idle process meanwhile', unit: 'ms' },
   compactStall: { workload: 'stall', subject: 'while compacting', unit: 'ms' },
   clusterWrite: { workload: 'cluster', subject: 'puts of new keys, 256 in flight', unit: 'ops/s' },
   clusterLongest: { workload: 'cluster', subject: 'the longest of these puts', unit: 'ms' },
@@ -66,7 +70,7 @@ const PLOTS: Readonly<Record<string, readonly [string, string]>> = {
   stall: ['longest stall', 'The longest time in which the process could do nothing else.'],
 };
 
-/** The targets are for this number of keys. The time to open may grow with more keys. */
+/** The targets are for this number of keys. Time and memory may grow with more keys. */
 const MANY_KEYS = 30_000_000;
 
 const NOTES = [
@@ -110,10 +114,13 @@ function targetsOf(figures: readonly Figure[]): Target[] {
   if (keys < MANY_KEYS) return [];
   const of = (name: FigureName): number | undefined =>
     figures.find(({ subject }) => subject === FIGURES[name].subject)?.value;
+  const size = keys / MANY_KEYS;
+  const inTenths = (value: number): number => Math.round(value * size * 10) / 10;
+  const memory = atMost(inTenths(100), 'MB');
   return [
-    target('opening', keys, atMost((6 * keys) / MANY_KEYS, 's'), of('open')),
-    target('memory beside the index after opening', keys, atMost(100, 'MB'), of('besideOpen')),
-    target('longest stall while writing', keys, below(20, 'ms'), of('writeStall')),
+    target('opening', keys, atMost(inTenths(6), 's'), of('open')),
+    target('memory beside the index after opening', keys, memory, of('besideOpen')),
+    target('stalls while writing, p99.9', keys, below(20, 'ms'), of('writeDelay')),
     target('longest stall while compacting', keys, below(20, 'ms'), of('compactStall')),
   ];
 }

@@ -2,7 +2,7 @@ import { randomBelow } from '@dle/common';
 import { LogStore } from '@dle/storage';
 import { BATCH_PUTS, KEYS_A_CALL } from '../storage/draws.js';
 import { anonymousBytes } from '../storage/process-memory.js';
-import { StallMeter } from '../storage/stall-meter.js';
+import { StallMeter, type Stalls } from '../storage/stall-meter.js';
 import type { RoundResult, Subject, SubjectOptions } from '../storage/subject.js';
 import { KEY_BYTES, seededRandom } from '../workload.js';
 import { recordOf, Scattered, SMALL_VALUE_BYTES } from './scattered.js';
@@ -15,7 +15,7 @@ const READS = 200_000;
 const PAGE_ENTRIES = 1_000;
 
 export interface Phase extends RoundResult {
-  readonly longestStallMs: number;
+  readonly stalls: Stalls;
 }
 
 export interface Memory {
@@ -72,7 +72,7 @@ async function phase(work: () => Promise<number>): Promise<Phase> {
   const began = performance.now();
   const operations = await work();
   const elapsedMs = performance.now() - began;
-  return { operations, elapsedMs, longestStallMs: meter.stop().longestMs };
+  return { operations, elapsedMs, stalls: meter.stop() };
 }
 
 async function write(store: LogStore, count: number): Promise<number> {

@@ -11,6 +11,7 @@ import { Steps } from '../steps.js';
 import { type Figure, figure } from '../storage/figures.js';
 import { anonymousBytesOf } from '../storage/process-memory.js';
 import { Stage } from '../storage/stage.js';
+import { StallMeter } from '../storage/stall-meter.js';
 import type { RoundResult } from '../storage/subject.js';
 import { count } from '../table.js';
 import { KEY_BYTES } from '../workload.js';
@@ -90,9 +91,14 @@ async function measureLargeStore(size: Size): Promise<void> {
   };
   try {
     progress('writing');
+    // This process is idle meanwhile, so its stalls are caused by the machine.
+    const idle = new StallMeter();
+    idle.start();
     const written = await ask('write', keys);
+    note('idleStall', idle.stop().longestMs);
     note('write', rateOf(written));
-    note('writeStall', written.longestStallMs);
+    note('writeStall', written.stalls.longestMs);
+    note('writeDelay', written.stalls.p999Ms);
     const grown = await ask<Memory>('memory');
     note('besideGrown', besideIndex(grown.anonymousBytes, grown));
     await stage.close('large');
@@ -116,7 +122,7 @@ async function measureLargeStore(size: Size): Promise<void> {
     await ask('write', Math.round(keys * OVERWRITTEN));
     const compacted = await ask('compact');
     note('compact', compacted.elapsedMs / 1_000);
-    note('compactStall', compacted.longestStallMs);
+    note('compactStall', compacted.stalls.longestMs);
     progress('scanning');
     note('scan', rateOf(await ask('scan', keys)));
   } finally {

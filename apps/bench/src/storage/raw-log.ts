@@ -1,11 +1,15 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { RECORD_BYTES } from '../raw-disk.js';
+import { BATCH_PUTS } from './draws.js';
 
 const FRAME_HEADER_BYTES = 64;
 /** Size of a single put in the log of a store: a frame with one record. */
 const PUT_BYTES = FRAME_HEADER_BYTES + RECORD_BYTES;
 const FILE_BYTES = 64 * 1_024 ** 2;
+
+const datasync = promisify(fs.fdatasync);
 
 /**
  * The limit for a durable put: a `write` at the end of a plain file and an `fdatasync`. The space
@@ -43,5 +47,27 @@ export class RawLog {
     if (this.#end + PUT_BYTES > FILE_BYTES) this.#end = 0;
     fs.writeSync(this.#file, this.#source, 0, PUT_BYTES, this.#end);
     this.#end += PUT_BYTES;
+  }
+}
+
+/**
+ * The limit for a durable batch: a `write` into new space of a file, and an `fdatasync`. Space that
+ * was filled before flushes faster, but a log that used it would write everything twice.
+ */
+export class RawBatches {
+  readonly #file: number;
+  readonly #source = new Uint8Array(FRAME_HEADER_BYTES + BATCH_PUTS * RECORD_BYTES).fill(1);
+
+  constructor(directory: string) {
+    this.#file = fs.openSync(join(directory, 'raw-batches'), 'w');
+  }
+
+  append(): Promise<void> {
+    fs.writeSync(this.#file, this.#source);
+    return datasync(this.#file);
+  }
+
+  close(): void {
+    fs.closeSync(this.#file);
   }
 }

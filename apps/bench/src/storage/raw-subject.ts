@@ -1,6 +1,7 @@
 import { RawDisk } from '../raw-disk.js';
 import { Draws } from './draws.js';
-import { RawLog } from './raw-log.js';
+import { RawBatches, RawLog } from './raw-log.js';
+import { batchRound } from './rounds.js';
 import type { RoundResult, Subject, SubjectOptions } from './subject.js';
 
 /** Plain files: the limit for any store that uses the same system calls. */
@@ -8,15 +9,18 @@ export function rawSubject({ directory, keys }: SubjectOptions): Subject {
   const draws = new Draws(keys);
   let disk: RawDisk | undefined;
   let log: RawLog | undefined;
+  let batches: RawBatches | undefined;
 
   return {
     fill: () => {
       disk = new RawDisk(directory, keys);
       log = new RawLog(directory);
+      batches = new RawBatches(directory);
     },
     close: () => {
       disk?.close();
       log?.close();
+      batches?.close();
     },
     /** Does `count` calls of `pread` that the page cache can answer. */
     read: (count): RoundResult => {
@@ -25,6 +29,7 @@ export function rawSubject({ directory, keys }: SubjectOptions): Subject {
       for (let at = first; at < first + count; at++) file.read(records[at]!);
       return { operations: count, elapsedMs: performance.now() - began };
     },
+    batches: (maxMs) => batchRound(draws, maxMs, () => batches!.append()),
     'single-puts': async (count): Promise<Float64Array> => {
       const times = new Float64Array(count);
       for (let at = 0; at < count; at++) {

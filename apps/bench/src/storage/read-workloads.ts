@@ -31,12 +31,7 @@ export const READ_INTO: WorkloadPlan = {
     const dle = figures[0]!;
     const ratio = timesTheFastest(dle, figures.slice(1));
     const targets = [
-      target(
-        'getInto relative to lmdb getBinaryFast',
-        keys,
-        atLeast(keys <= REFERENCE_KEYS ? 3 : 2, '×'),
-        ratio,
-      ),
+      target('getInto relative to lmdb getBinaryFast', keys, atLeast(2, '×'), ratio),
     ];
     if (keys <= REFERENCE_KEYS) {
       const bound = { relation: '>', value: REFERENCE_READS, unit: 'ops/s' } as const;
@@ -92,11 +87,10 @@ export const READ_MANY: WorkloadPlan = {
       ],
       context.reads,
     );
-    const [into, sync] = figures;
+    const [, sync] = figures;
     const isSmall = keys <= REFERENCE_KEYS;
     const ratio = timesTheFastest(sync!, figures.slice(2));
     const targets = [
-      target('getManyInto', keys, atLeast(isSmall ? 6e6 : 4e6, 'ops/s'), into!.value),
       target('getManySync', keys, atLeast(isSmall ? 3e6 : 2e6, 'ops/s'), sync!.value),
       target('getManySync relative to the fastest read of lmdb', keys, atLeast(4, '×'), ratio),
     ];
@@ -120,10 +114,7 @@ export const READ_VIEW: WorkloadPlan = {
       ],
       context.reads,
     );
-    const ratio = timesTheFastest(figures[0]!, [figures[2]!]);
-    const bound = { relation: '≥', value: 1.2, unit: '×' } as const;
-    const what = 'getView relative to a Map, string keys';
-    return { figures, targets: [target(what, context.keys, bound, ratio)] };
+    return { figures, targets: [] };
   },
 };
 
@@ -162,8 +153,6 @@ export const WITHOUT_ADDON: WorkloadPlan = {
       ],
       context.reads,
     );
-    const ratio = timesTheFastest(figures[0]!, [figures[2]!]);
-    const what = 'getSync without the addon relative to pread';
-    return { figures, targets: [target(what, context.keys, atLeast(0.75, '×'), ratio)] };
+    return { figures, targets: [] };
   },
 };

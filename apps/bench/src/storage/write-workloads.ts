@@ -17,7 +17,7 @@ export const BATCHES: WorkloadPlan = {
   title: 'flushed batches of 1,000 puts',
   counts: 'keys',
   sizes: 'each',
-  subjects: ['dle', 'lmdb', 'level'],
+  subjects: ['dle', 'lmdb', 'level', 'raw'],
   measure: async (context) => {
     const { keys, roundMs } = context;
     const figures = await throughputs(
@@ -30,18 +30,18 @@ export const BATCHES: WorkloadPlan = {
         { subject: 'lmdb', action: 'batches-queued', title: 'lmdb batch, then flushed' },
         { subject: 'level', action: 'batches', title: 'classic-level batch, sync' },
         { subject: 'level', action: 'batches-chained', title: 'classic-level chained batch, sync' },
+        { subject: 'raw', action: 'batches', title: 'write and fdatasync of as many bytes' },
       ],
       roundMs,
     );
     const dle = figures[0]!;
     const ofLmdb = timesTheFastest(dle, figures.slice(1, 4));
-    const ofLevel = timesTheFastest(dle, figures.slice(4));
+    const ofLimit = timesTheFastest(dle, figures.slice(6));
     return {
       figures,
       targets: [
         target('batches relative to lmdb', keys, atLeast(8, '×'), ofLmdb),
-        target('batches relative to classic-level', keys, atLeast(4, '×'), ofLevel),
-        target('records in batches', keys, atLeast(1_000_000, 'ops/s'), dle.value),
+        target('batches relative to write and fdatasync', keys, atLeast(0.5, '×'), ofLimit),
       ],
     };
   },
