@@ -1,4 +1,3 @@
-import { totalmem } from 'node:os';
 import type { HashSeed } from '../key-index/half-sip-hash.js';
 import { type IndexMemory, plainMemory } from '../key-index/index-page.js';
 import {
@@ -10,6 +9,7 @@ import {
 } from '../key-index/position.js';
 import type { SegmentFiles } from '../log/segment-files.js';
 import type { Lookup, LookupBinding } from '../native/lookup.js';
+import { memoryBytes } from '../shared/limits.js';
 import type { VfsFile } from '../vfs/vfs.js';
 import type { LiveBytes } from './live-bytes.js';
 
@@ -34,9 +34,6 @@ const MAX_LENT = 128;
  * pages that are needed. Above this part of the memory, the system therefore reads single pages.
  */
 const PART_OF_MEMORY = 1 / 2;
-
-/** The memory of the machine, or of the container. */
-const memoryBytes = (): number => Math.min(totalmem(), process.constrainedMemory() || Infinity);
 
 /**
  * Memory maps of segments, created when a record in them is first read. The active segment is

@@ -46,10 +46,11 @@ export const DEFAULT_TAIL_CACHE_BYTES: number = 2 * 1024 * 1024;
 const MOST_KEY_CACHE_BYTES: number = 512 * 1024 * 1024;
 const KEY_CACHE_PART = 1 / 16;
 
-/**
- * Memory that this process may use, in bytes. `constrainedMemory` returns 0 if there is no limit.
- */
-const MEMORY_BYTES = Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
+/** Returns the memory of the machine, or of the container, in bytes. */
+export function memoryBytes(): number {
+  // `constrainedMemory` returns 0 if there is no limit.
+  return Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
+}
 
 /**
  * Memory for sorted keys: enough for 14 million keys of 16 bytes if the process may use 8 GiB.
@@ -58,7 +59,7 @@ const MEMORY_BYTES = Math.min(totalmem(), process.constrainedMemory() || Number.
  */
 export const DEFAULT_KEY_CACHE_BYTES: number = Math.min(
   MOST_KEY_CACHE_BYTES,
-  Math.floor(MEMORY_BYTES * KEY_CACHE_PART),
+  Math.floor(memoryBytes() * KEY_CACHE_PART),
 );
 
 /** Most clears whose records are still in files. Ordered reads look at them one by one. */
