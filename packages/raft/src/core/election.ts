@@ -157,9 +157,6 @@ export class Election {
     const { id: from, lostData } = state;
     const to = message.from;
     state.sendAfterFlush({ type: 'preVoteResponse', from, to, term, granted, lostData }, 0);
-    // If two nodes ask at the same time and both continue, each votes for itself.
-    const givesWay = granted && state.role === 'preCandidate' && to < from;
-    if (givesWay) state.become('follower', state.term, 0);
   }
 
   /** Handles a request of the current term. */

@@ -2,7 +2,6 @@ import { Dice } from '@dle/common/testing';
 import { describe, expect, it } from 'vitest';
 import type { FaultPlan } from '../../src/testing/fault-plan.js';
 import { SimCluster } from '../../src/testing/sim-cluster.js';
-import { ManualCluster } from './manual-cluster.js';
 
 const LEADERS_LOST = 2_000;
 const ELECTION_TIMEOUT_MS = 500;
@@ -75,24 +74,5 @@ describe('a cluster without its leader', () => {
       times.filter((ms) => ms <= timeouts * ELECTION_TIMEOUT_MS).length / times.length;
     expect(within(1.2)).toBeGreaterThan(0.6);
     expect(within(2)).toBeGreaterThan(0.98);
-  });
-
-  it('elects one of two nodes whose pre-votes cross, without a second election', () => {
-    const cluster = new ManualCluster([1, 2, 3]);
-    cluster.crash(1);
-    cluster.campaign(3);
-    cluster.campaign(2);
-    cluster.stabilize();
-    expect([2, 3].map((id) => cluster.node(id).leads)).toEqual([true, false]);
-  });
-
-  it('does not let a node give way to one with a shorter log', () => {
-    const cluster = new ManualCluster([1, 2, 3]);
-    cluster.preset(3, [{ term: 1 }], 1);
-    cluster.crash(1);
-    cluster.campaign(3);
-    cluster.campaign(2);
-    cluster.stabilize();
-    expect([2, 3].map((id) => cluster.node(id).leads)).toEqual([false, true]);
   });
 });

@@ -147,8 +147,6 @@ describe('5.2 Leader election', () => {
     const cluster = new ManualCluster([1, 2, 3, 4]);
     cluster.campaign(1);
     cluster.campaign(2);
-    // Node 2 would give way if it got the pre-vote request.
-    cluster.drop({ from: 1, to: 2 });
     cluster.deliver();
     cluster.deliver();
     cluster.deliver({ from: 1, to: 3 });
