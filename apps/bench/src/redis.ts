@@ -123,7 +123,9 @@ async function measure(
   ports: readonly number[],
 ): Promise<Row> {
   const rounds: Figures[][] = ports.map(() => []);
-  const requests = operations * (pipeline === 1 ? 1 : 4);
+  // redis-benchmark counts whole milliseconds, and prints no rate for a shorter round.
+  const least = 10 * CONNECTIONS * pipeline;
+  const requests = Math.max(least, operations * (pipeline === 1 ? 1 : 4));
   const isTrial = operations < MIN_OPERATIONS;
   // The first round only warms up.
   for (let round = isTrial ? 1 : 0; round <= (isTrial ? 1 : counted); round++) {

@@ -30,7 +30,7 @@ export const BATCHES: WorkloadPlan = {
         { subject: 'lmdb', action: 'batches-queued', title: 'lmdb batch, then flushed' },
         { subject: 'level', action: 'batches', title: 'classic-level batch, sync' },
         { subject: 'level', action: 'batches-chained', title: 'classic-level chained batch, sync' },
-        { subject: 'raw', action: 'batches', title: 'write and fdatasync of as many bytes' },
+        { subject: 'raw', action: 'batches', title: 'write, fdatasync of as many bytes' },
       ],
       roundMs,
     );
