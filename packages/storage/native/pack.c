@@ -86,7 +86,7 @@ void dle_pack_results(const dle_packer *packer, double *results) {
   results[5] = (double)packer->first_key_end;
 }
 
-/* Reads a number of up to 6 bytes. One load is faster than a loop, whose length varies. */
+/* Reads a number of up to 6 bytes. One load is faster than a loop over its bytes. */
 static inline uint64_t take(const uint8_t **at, const uint8_t *end, uint32_t bytes) {
   uint64_t value = 0;
   if (end - *at >= 8) {

@@ -10,7 +10,7 @@
 enum {
   /* Number of buckets, or of records, that are requested before the first is used. */
   GROUP = 128,
-  /* Distance between the record whose rest is prefetched and the record that is verified. */
+  /* The rest of a record is prefetched this many records before it is verified. */
   AHEAD = 12,
 };
 

@@ -39,7 +39,7 @@ typedef struct {
 
 /*
  * Larger arrays do not come from malloc. It holds a lock while it copies an array or returns it to
- * the system, and the main thread has waited 80 ms for that lock.
+ * the system, and that lock can stop the main thread for 80 ms.
  */
 enum { MAX_ALLOCATED = 1024 * 1024 };
 
