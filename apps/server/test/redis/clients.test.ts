@@ -1,5 +1,8 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
+import { systemClock } from '@dle/common';
+import { parseAddress } from '@dle/net';
+import { FaultProxy } from '@dle/net/testing';
 import { hasRedis } from '@dle/redis/testing';
 import KeyvRedis from '@keyv/redis';
 import { RedisStore } from 'connect-redis';
@@ -25,7 +28,14 @@ interface ConnectedClient extends Calls {
 }
 
 /** Connects a client as its manual says, and returns its calls. */
-type Connect = (ports: readonly number[]) => Promise<ConnectedClient>;
+type Connect = (ports: readonly number[], settings?: Settings) => Promise<ConnectedClient>;
+
+interface Settings {
+  /** Keeps the default of the library, which sends a command again if its reply is lost. */
+  readonly resends?: boolean;
+  /** Where the client reaches the addresses that the sentinels name. */
+  readonly proxies?: Record<string, { host: string; port: number }>;
+}
 
 const sentinelsAt = (ports: readonly number[]) =>
   ports.map((port) => ({ host: '127.0.0.1', port }));
@@ -33,21 +43,32 @@ const sentinelsAt = (ports: readonly number[]) =>
 /** A counter must not count twice, so these clients do not send a command again. */
 const ONCE = { autoResendUnfulfilledCommands: false, commandTimeout: 5_000 };
 
+const ioredisOptions = (ports: readonly number[], { resends, proxies = {} }: Settings = {}) => ({
+  sentinels: sentinelsAt(ports),
+  name: 'dle',
+  natMap: proxies,
+  ...(resends ? {} : ONCE),
+});
+
 /** Clients that know all nodes, and go on at another one by themselves. */
 const CLIENTS: Readonly<Record<string, Connect>> = {
-  'ioredis 6': async (ports) => {
-    const redis = new Redis({ sentinels: sentinelsAt(ports), name: 'dle', ...ONCE });
+  'ioredis 6': async (ports, settings) => {
+    const redis = new Redis(ioredisOptions(ports, settings));
     redis.on('error', () => {});
     return Object.assign(redis, { close: () => redis.disconnect() });
   },
-  'ioredis 5': async (ports) => {
-    const redis = new Redis5({ sentinels: sentinelsAt(ports), name: 'dle', ...ONCE });
+  'ioredis 5': async (ports, settings) => {
+    const redis = new Redis5(ioredisOptions(ports, settings));
     redis.on('error', () => {});
     return Object.assign(redis, { close: () => redis.disconnect() });
   },
-  'node-redis 6': async (ports) => {
-    const options = { name: 'dle', sentinelRootNodes: sentinelsAt(ports) };
-    const redis = createSentinel(options).on('error', () => {});
+  'node-redis 6': async (ports, { resends, proxies = {} } = {}) => {
+    const redis = createSentinel({
+      name: 'dle',
+      sentinelRootNodes: sentinelsAt(ports),
+      nodeAddressMap: proxies,
+      ...(resends ? {} : { maxCommandRediscovers: 0 }),
+    }).on('error', () => {});
     await redis.connect();
     return {
       set: (key, value) => redis.set(key, value),
@@ -149,8 +170,51 @@ async function writeThroughFailover(name: string, connect: Connect, ports: reado
 }
 
 describe('a client with the addresses of all nodes goes on when the leader is killed', () => {
-  it.each(Object.entries(CLIENTS))('%s', (name, connect) =>
-    writeThroughFailover(name, connect, cluster.redisPorts),
+  it.each(Object.entries(CLIENTS))('%s', async (name, connect) => {
+    // A client begins at its first sentinel, so it loses its connection with the leader.
+    const first = cluster.redisPorts[(await cluster.leader()) - 1]!;
+    const others = cluster.redisPorts.filter((port) => port !== first);
+    await writeThroughFailover(name, connect, [first, ...others]);
+  });
+});
+
+describe('an increment whose reply is lost', () => {
+  /** Cuts the connection after the increment has run. Returns how often it has counted. */
+  async function countOfLostIncrement(key: string, connect: Connect, resends: boolean) {
+    const port = cluster.redisPorts[0]!;
+    const target = `127.0.0.1:${port}`;
+    const proxy = new FaultProxy({ clock: systemClock }, { target });
+    const front = parseAddress(await proxy.listen());
+    onTestFinished(() => proxy.close());
+    const client = await connect([front.port], { resends, proxies: { [target]: front } });
+    onTestFinished(() => void client.close());
+    const reader = new Redis({ port });
+    onTestFinished(() => reader.disconnect());
+    await client.set(key, '0');
+
+    proxy.fromTarget({ drop: true });
+    const increment = Promise.allSettled([client.incr(key)]);
+    await cluster.eventually('the increment', async () =>
+      (await reader.get(key)) === '1' ? true : undefined,
+    );
+    proxy.cut();
+    proxy.fromTarget({});
+    expect(await increment).toMatchObject([{ status: resends ? 'fulfilled' : 'rejected' }]);
+    // A command that is sent again comes before this one on the new connection.
+    return cluster.eventually('a new connection', () =>
+      client.get(key).then(Number, () => undefined),
+    );
+  }
+
+  it.each(Object.entries(CLIENTS))('counts twice with the defaults of %s', async (name, connect) =>
+    expect(await countOfLostIncrement(`${name}, twice`, connect, true)).toBe(2),
+  );
+
+  it.each([
+    ...Object.entries(CLIENTS),
+    ...Object.entries(SINGLE).map(([name, connect]) => [`${name}, one node`, connect] as const),
+  ])('counts once with %s, set as the manual says', async (name, connect) =>
+    expect(await countOfLostIncrement(`${name}, once`, connect, false)).toBe(1),
   );
 });
 
@@ -178,7 +242,7 @@ it('clients and subscribers leave a node that is cut off from the others', async
   const others = [1, 2, 3].filter((id) => id !== lost);
   // The client begins at the node that will be lost.
   const ports = [lost, ...others].map((id) => separate.redisPorts[id - 1]!);
-  const options = { sentinels: sentinelsAt(ports), name: 'dle', ...ONCE };
+  const options = ioredisOptions(ports);
   const redis = new Redis(options);
   const subscriber = new Redis(options);
   const heard: string[] = [];
