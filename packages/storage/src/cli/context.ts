@@ -56,7 +56,8 @@ export class Context {
   /** Opens an existing store. */
   writing(work: (store: LogStore) => Promise<void>): Promise<void> {
     this.mustExist();
-    return this.#using({}, work);
+    // The speed limit protects other reads and writes, and a command has none.
+    return this.#using({ compaction: { bytesPerSecond: 0 } }, work);
   }
 
   /** As `writing`, but creates the store if there is none. */

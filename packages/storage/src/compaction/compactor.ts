@@ -83,6 +83,8 @@ export class Compactor {
   readonly #speed: JobSpeed;
   #job: Promise<unknown> | undefined;
   #running: RunningCompaction | undefined;
+  /** Stops the latest job that the store has started by itself. */
+  #automatic: AbortController | undefined;
   #cancelTimer: (() => void) | undefined;
   /** Time of the next check. */
   #due = Number.POSITIVE_INFINITY;
@@ -167,6 +169,8 @@ export class Compactor {
     await until(keyFiles.idle());
     // An error of another job is reported to its own caller.
     while (this.#job !== undefined) {
+      // Its outputs would be rewritten at once.
+      this.#automatic?.abort();
       await until(background.hold(this.#job.catch(() => undefined)));
     }
     signal?.throwIfAborted();
@@ -255,7 +259,9 @@ export class Compactor {
   /** Starts a job for the chosen ones among all `files`. */
   #start(chosen: readonly SealedFileStats[], files: readonly SealedFileStats[]): void {
     const speed = this.#speed.among(files);
-    void this.#begin(() => this.#run(chosen, speed)).then(
+    this.#automatic = new AbortController();
+    const { signal } = this.#automatic;
+    void this.#begin(() => this.#run(chosen, speed, { signal })).then(
       // More files may need compaction by now.
       () => this.#watch(0),
       (thrown: unknown) => {

@@ -124,6 +124,30 @@ describe('automatic compaction', () => {
     await store.close();
   });
 
+  it('gives way to compact(), which would rewrite its outputs anyway', async () => {
+    const machine = new Machine();
+    const keys = 9_000;
+    const first = await open(machine, { automatic: false });
+    await overwrite(first, 1, keys);
+    // With all key files there, the next job takes most of the store.
+    await passUntil(machine, 100, () => first.stats().keyFiles.built >= first.stats().segments - 1);
+    await first.close();
+    const store = await open(machine, { bytesPerSecond: 100_000 });
+    await passUntil(machine, 100, () => store.stats().isCompacting);
+    let isDone = false;
+    const compacting = store.compact().then(() => {
+      isDone = true;
+    });
+    await passUntil(machine, 100, () => isDone);
+    await compacting;
+    const { liveBytes, compaction, sortedRuns } = store.stats();
+    expect(compaction).toMatchObject({ jobs: 1, failed: 0 });
+    expect(compaction.bytesWritten).toBeLessThan(liveBytes * 1.5);
+    expect(sortedRuns).toBe(1);
+    expect(await store.keys().all()).toHaveLength(keys);
+    await store.close();
+  });
+
   it('refuses an invalid speed limit', async () => {
     for (const bytesPerSecond of [-1, 0.5, Number.NaN]) {
       const opening = open(new Machine(), { bytesPerSecond });
