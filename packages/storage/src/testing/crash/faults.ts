@@ -54,7 +54,7 @@ const RESTORE_STEPS = [
   [1, /unlink \/restored\/restore.*; /],
 ] as const;
 
-const LOG_FILE = new RegExp(` ${DIRECTORY}/(?:[0-9a-f]+\\.segment|flushed)$`);
+const LOG_FILE = new RegExp(` ${DIRECTORY}/(?:[0-9a-f]+\\.segment|flushed(?:\\.tmp)?)$`);
 
 /** Plans faults, and knows which errors they explain. */
 export class Faults {
