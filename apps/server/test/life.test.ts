@@ -1,10 +1,12 @@
 import { DleError, silentLogger } from '@dle/common';
+import { withResolvers } from '@dle/common/internal';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import {
   CLOSING_STEPS,
   Life,
   type LifeState,
   NEXT_STATES,
+  type Parts,
   type StateName,
 } from '../src/node/life.js';
 import { fill } from './support/content.js';
@@ -117,6 +119,27 @@ describe('a node of a real cluster', () => {
       ['closeIdentityFile', 'stopped', true],
       ['closeServices', 'stopped', true],
     ]);
+  });
+
+  it('does not start Raft again if it stops while it replaces its data', async () => {
+    let member: Parts['member'];
+    const raftStopped = withResolvers<void>();
+    watchLives(({ state, parts }) => {
+      member = parts.member;
+      if (state.name === 'stopping' && state.step === 'closeServer') raftStopped.resolve();
+    });
+    cluster = await MemoryCluster.start(1);
+    const { raftRunner } = member!;
+    const started = vi.spyOn(raftRunner, 'start');
+    const replaced = raftRunner.replace('reopening', async (old) => {
+      void cluster.node(1).close();
+      await raftStopped.promise;
+      return old;
+    });
+    await expect(replaced).rejects.toMatchObject({ code: 'DLE_ABORTED' });
+    await cluster.stopNode(1);
+    expect(started).not.toHaveBeenCalled();
+    expect(raftRunner.replica.isClosed).toBe(true);
   });
 
   it('repairs damage that it finds while it follows, and reopens its data after a failure', async () => {

@@ -78,7 +78,7 @@ export class RaftRunner {
   #replica: Replica;
   #consensus: Consensus | undefined;
   readonly #queue = new TaskQueue();
-  #isClosed = false;
+  #isStopped = false;
 
   constructor(components: RaftRunnerComponents, replica: Replica, options: RaftRunnerOptions) {
     this.#components = components;
@@ -156,7 +156,7 @@ export class RaftRunner {
       watches.close(error);
       entered({ name: 'halted', consensus });
     });
-    if (this.#isClosed) {
+    if (this.#isStopped) {
       raft.stop();
       coordinator.close();
       return;
@@ -182,7 +182,7 @@ export class RaftRunner {
         this.#checkOpen();
         const refusal = unavailable(`${REPLACEMENTS[name]}; try again, or ask another node`);
         const stopped = this.#consensus;
-        this.#stop(refusal);
+        this.#endConsensus(refusal);
         this.#consensus = undefined;
         // Raft tolerates the loss of the messages that arrive until the next start.
         this.#components.transport.onMessage(() => {});
@@ -198,10 +198,16 @@ export class RaftRunner {
     });
   }
 
+  /** Stops Raft for good. A replacement that is in progress does not start it again. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#consensus?.raft.stop();
+  }
+
   /** Stops Raft for good, rejects waiting requests and closes the connections. */
   async close(): Promise<void> {
-    this.#isClosed = true;
-    this.#stop(undefined);
+    this.#isStopped = true;
+    this.#endConsensus(undefined);
     await this.#components.transport.close();
   }
 
@@ -211,7 +217,7 @@ export class RaftRunner {
   }
 
   /** Rejects waiting requests with `why`, unless they may have taken effect. */
-  #stop(why: DleError | undefined): void {
+  #endConsensus(why: DleError | undefined): void {
     if (this.#consensus === undefined) return;
     const { raft, coordinator, watches } = this.#consensus;
     raft.stop(why);
@@ -220,7 +226,7 @@ export class RaftRunner {
   }
 
   #checkOpen(): void {
-    if (this.#isClosed) throw new DleError('DLE_ABORTED', 'the node is stopping');
+    if (this.#isStopped) throw new DleError('DLE_ABORTED', 'the node is stopping');
   }
 }
 

@@ -223,7 +223,7 @@ export class ClusterMember {
    * replica and the identity file stay open.
    */
   async close(): Promise<void> {
-    this.consensus?.raft.stop();
+    this.raftRunner.stop();
     await this.receiver.close();
     this.#reopener.close();
     await this.repairs.close();

@@ -156,7 +156,7 @@ export class DleNode {
       },
       // A leader without other voters can still commit the writes that it has accepted.
       finishWritesIfAlone: () => isAlone(state.consensus) && server.close(),
-      stopRaft: () => state.consensus?.raft.stop(),
+      stopRaft: () => state.parts.member?.raftRunner.stop(),
       closeServer: async () => {
         // Joining uses the log, so the log is closed after it.
         await this.#joining;

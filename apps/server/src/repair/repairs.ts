@@ -201,6 +201,8 @@ export class Repairs {
   #enqueue(work: () => Promise<void>): void {
     this.#queue.run(work).catch((thrown: unknown) => {
       const { code, message } = DleError.from(thrown);
+      // The node is stopping. Its next start finds the damage again, or continues the repair.
+      if (code === 'DLE_ABORTED') return;
       this.#components.logger.error({ code }, `a repair has failed: ${message}`);
     });
   }
