@@ -246,15 +246,19 @@ interface AnsweredChange {
 }
 
 /**
- * Checks the answer to the last membership change, if no other change can be running. Every node
- * that has committed up to the index of the answer must have the requested members. Returns the
- * problem, or undefined if there is none or no such node runs.
+ * Checks the answer to the last membership change, if no other change can be running. The node that
+ * has committed the most must have the requested members. Other nodes may still hold a change of an
+ * earlier leader that was never committed. Returns the problem, or undefined if there is none or no
+ * running node has committed up to the index of the answer.
  */
 function changeProblem(
   { machines }: SimCluster,
   { change, one, spare, index }: AnsweredChange,
 ): string | undefined {
-  const core = machines.map(coreOf).find((known) => (known?.commit ?? 0) >= index);
+  const [core] = machines
+    .flatMap((machine) => coreOf(machine) ?? [])
+    .filter(({ commit }) => commit >= index)
+    .sort((a, b) => b.commit - a.commit);
   const present = core?.configuration;
   if (present === undefined) return undefined;
   if (present.index !== index)
