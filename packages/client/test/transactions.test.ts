@@ -82,13 +82,17 @@ describe('a call of a session', () => {
   });
 
   it('has an unknown outcome if the session ends before the answer', async () => {
-    const { client, coordination, loseAnswer } = await startCoordinating();
+    const { client, node, coordination, loseAnswer } = await startCoordinating();
     await client.increment('n');
     loseAnswer('txn');
-    const call = client.increment('n');
-    await eventually(() => coordination.numbers.get('n')?.value === 2);
-    coordination.sessions.clear();
-    await expect(call).rejects.toMatchObject({ code: 'DLE_OUTCOME_UNKNOWN' });
+    const losing = node.behaviour;
+    node.behaviour = (request, rpc) => {
+      const answer = losing(request, rpc);
+      // In the same step, because the client repeats the call at once.
+      if (request.op === 'txn') coordination.sessions.clear();
+      return answer;
+    };
+    await expect(client.increment('n')).rejects.toMatchObject({ code: 'DLE_OUTCOME_UNKNOWN' });
     expect(await client.increment('n')).toMatchObject({ value: 3 });
   });
 });

@@ -7,6 +7,7 @@ import { isDleError, silentLogger } from '@dle/common';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createNode, type DleNode } from '../../src/index.js';
 import { freePorts } from '../../src/testing/index.js';
+import { eventually } from '../support/memory-cluster.js';
 
 /** All log lines, including those of the level `debug`. */
 const logged: string[] = [];
@@ -30,6 +31,10 @@ async function clientThat(grants: Grants, at?: string[]): Promise<{ client: Clie
   const role = `role-${open.length}`;
   await admin.access.setRole(role, grants);
   const { token, id } = await admin.access.createToken({ role });
+  // A follower checks a stale read against its own state, so it has to know the token first.
+  const applied = () => nodes.map((node) => node.status().applied);
+  const created = Math.max(...applied());
+  await eventually('the token at all nodes', () => Math.min(...applied()) >= created || undefined);
   return { client: clientWith(token, at), id };
 }
 
