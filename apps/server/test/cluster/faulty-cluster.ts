@@ -8,6 +8,7 @@ import { type LinkFault, Network } from './network.js';
 
 /** Timeout for the start of a process on a busy machine. */
 const START_LIMIT_MS = 60_000;
+const CATCH_UP_LIMIT_MS = 30_000;
 /** Timeout for the first write after all faults have ended. */
 const RECOVERY_LIMIT_MS = 20_000;
 /**
@@ -138,7 +139,7 @@ export class FaultyCluster {
 
   /**
    * Waits until the leader knows the members and all other nodes know that they are removed. Stops
-   * these nodes, and waits until all members have the same log.
+   * these nodes, and waits until all members have caught up. Clients may still be writing.
    */
   async settled(): Promise<void> {
     const members = await this.processes.eventually('settled members', async () => {
@@ -151,7 +152,15 @@ export class FaultyCluster {
     }
     this.#members.clear();
     for (const id of members) this.joins(id);
-    await this.processes.converged();
+    const applied = async () => (await this.processes.statuses()).map((one) => one.applied);
+    const wanted = Math.max(1, ...(await applied()));
+    const haveCaughtUp = async (): Promise<true | undefined> =>
+      (await applied()).filter((index) => index >= wanted).length === members.length || undefined;
+    await this.processes.eventually(
+      `entry ${wanted} at all members`,
+      haveCaughtUp,
+      CATCH_UP_LIMIT_MS,
+    );
   }
 
   async #endOutsider(id: number): Promise<void> {
