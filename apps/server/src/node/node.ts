@@ -138,7 +138,7 @@ export class DleNode {
         isStopping: () => stopping.signal.aborted,
       }),
     });
-    this.#openRedisPort = () => openRedisPort(components, options, state, access, api.commands);
+    this.#openRedisPort = () => openRedisPort(components, options, state, services, api.commands);
     const asked = (caller: NodeInfo, at: string): void => this.#handleCaller(caller, at);
     this.#acceptor = new NodeAcceptor({ node: state, api, credentials, access, asked });
     const { host, port } = options;

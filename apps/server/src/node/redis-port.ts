@@ -1,6 +1,6 @@
-import type { Access } from '../access/access.js';
 import type { Commands } from '../api/commands.js';
 import { RedisService } from '../redis/redis-service.js';
+import type { NodeServices } from './node-services.js';
 import type { NodeState } from './node-state.js';
 import type { NodeComponents, ResolvedOptions } from './options.js';
 
@@ -9,7 +9,7 @@ export async function openRedisPort(
   components: NodeComponents,
   { host, redisPort }: ResolvedOptions,
   state: NodeState,
-  access: Access,
+  services: NodeServices,
   commands: Commands,
 ): Promise<RedisService | undefined> {
   if (redisPort === undefined) return undefined;
@@ -17,7 +17,8 @@ export async function openRedisPort(
   const service = await RedisService.open(
     {
       ...components,
-      ...{ access, commands },
+      ...services,
+      commands,
       consensus: () => state.consensus,
       state: () => state.openReplica?.state,
     },

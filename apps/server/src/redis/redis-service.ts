@@ -1,17 +1,8 @@
-import type { Socket } from 'node:net';
-import { DleError, type Logger } from '@dle/common';
-import {
-  type Address,
-  formatAddress,
-  type Listening,
-  listenError,
-  nodeSockets,
-  parseAddress,
-  type Sockets,
-} from '@dle/net';
+import { type Address, formatAddress, type Listening, parseAddress } from '@dle/net';
 import { RedisPort } from '@dle/redis';
 import { KeyChanges } from './key-changes.js';
 import { NodeBackend, type NodeBackendComponents } from './node-backend.js';
+import { listenForRedis, type RedisListenerComponents } from './redis-listener.js';
 
 export interface RedisServiceOptions {
   readonly id: number;
@@ -32,32 +23,16 @@ export class RedisService {
 
   /** @throws DleError `DLE_ADDRESS_IN_USE`, `DLE_INVALID_ARGUMENT` */
   static async open(
-    components: NodeBackendComponents & {
-      readonly logger: Logger;
-      readonly sockets?: Sockets | undefined;
-    },
+    components: NodeBackendComponents & RedisListenerComponents,
     options: RedisServiceOptions,
   ): Promise<RedisService> {
-    const { logger, sockets = nodeSockets } = components;
-    const { host, port } = options.address;
-    let service: RedisService | undefined;
-    const arrivals = {
-      arrived: (socket: unknown) => service!.#accept(socket as Socket),
-      failed: (error: Error) =>
-        logger.warn({}, `a Redis client could not connect: ${error.message}`),
-    };
-    try {
-      const listening = await sockets.listen({ host, port }, arrivals);
-      service = new RedisService(components, options, listening);
-    } catch (thrown) {
-      const { code, message, retryable } = listenError(thrown as Error, host, port);
-      throw new DleError(code, `the port for Redis clients: ${message}`, {
-        cause: thrown,
-        retryable,
-      });
-    }
-    const address = formatAddress({ host, port: service.port });
-    logger.info({ address }, `Redis clients can connect to ${address}`);
+    const listening = await listenForRedis(components, options.address, (...arrival) => {
+      service.#changes.begin();
+      service.#port.accept(...arrival);
+    });
+    const service: RedisService = new RedisService(components, options, listening);
+    const address = formatAddress({ host: options.address.host, port: service.port });
+    components.logger.info({ address }, `Redis clients can connect to ${address}`);
     return service;
   }
 
@@ -76,14 +51,6 @@ export class RedisService {
     const changed = ({ name, key }: { name: string; key: Uint8Array }): void =>
       this.#port.changed(name, key);
     this.#changes = new KeyChanges({ ...components, changed });
-  }
-
-  #accept(socket: Socket): void {
-    socket.setNoDelay(true);
-    // A client that has sent its last command still gets the replies.
-    socket.allowHalfOpen = true;
-    this.#changes.begin();
-    this.#port.accept(socket);
   }
 
   async close(): Promise<void> {

@@ -167,7 +167,11 @@ export class Credentials {
    *
    * @throws DleError `DLE_HELLO_REFUSED`
    */
-  checkPeer(hello: Hello, peer: PeerTls | undefined, host: string | undefined): void {
+  checkPeer(
+    hello: Pick<Hello, 'role' | 'node'>,
+    peer: PeerTls | undefined,
+    host: string | undefined,
+  ): void {
     const { tls } = this.#options;
     if (tls === 'off' || (tls === 'optional' && peer === undefined)) return;
     try {
@@ -181,7 +185,7 @@ export class Credentials {
     }
   }
 
-  #check({ role }: Hello, peer: PeerTls | undefined, host: string | undefined): void {
+  #check({ role }: Pick<Hello, 'role'>, peer: PeerTls | undefined, host: string | undefined): void {
     if (peer === undefined) throw refused('this node accepts only connections with TLS');
     const { memberAuthorities, clientAuthorities } = this.#material;
     const { certificate, problem } = peer;
