@@ -165,6 +165,26 @@ test('after a wrong SELECT, no command reaches another database than the client 
   ]);
 });
 
+test.each([
+  ['SELECT 1', 'MULTI', 'FLUSHDB', 'EXEC'],
+  ['MULTI', 'SELECT 1', 'FLUSHDB', 'EXEC'],
+  ['MULTI', 'SELECT 0', 'SELECT 1', 'SET a 2', 'EXEC', 'SET a 3'],
+  ['SELECT 1', 'MULTI', 'DEL a', 'SELECT 0', 'EXEC'],
+  ['SELECT 1', 'MULTI', 'SELECT 0', 'DISCARD', 'FLUSHDB'],
+])('a transaction in another database leaves database 0 alone: %s, %s, %s', async (...lines) => {
+  const server = await start();
+  const [owner, other] = [await open(server), await open(server)];
+  await send(owner, 'SET a 1');
+  expect((await send(other, ...lines)).at(-1)).toMatch(/^-(EXECABORT|ERR DB index)/);
+  expect(await send(owner, 'GET a')).toEqual(['$1 1']);
+});
+
+test('a transaction can return to database 0', async () => {
+  const client = await open(await start());
+  const replies = await send(client, 'SELECT 1', 'MULTI', 'SELECT 0', 'SET a 1', 'EXEC', 'GET a');
+  expect(replies.slice(-2)).toEqual(['*2 +OK +OK', '$1 1']);
+});
+
 test('a transaction with keys that are too long changes nothing', async () => {
   const client = await open(await start());
   const long = 'x'.repeat(5_000);

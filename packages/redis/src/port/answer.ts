@@ -1,13 +1,14 @@
 import type { Command } from '../backend.js';
 import { hasArity } from '../commands/command.js';
 import { TOO_LONG, unknownCommand, unknownSubcommand, wrongArity } from '../protocol/errors.js';
+import { parseInteger } from '../protocol/integers.js';
 import { errorMessage } from '../protocol/replies.js';
 import { OVERSIZED } from '../protocol/request-parser.js';
 import { latin1 } from '../protocol/words.js';
 import type { Answer } from './answers.js';
 import { type Client, stepOf } from './client.js';
 import { COMMANDS } from './commands.js';
-import { NO_DATABASE } from './greeting.js';
+import { NO_DATABASE, select } from './greeting.js';
 import {
   type AnyCommand,
   FREE,
@@ -72,8 +73,16 @@ export function answer(words: Command, client: Client): Answer {
 }
 
 function queue(command: AnyCommand, words: Command, client: Client): Uint8Array {
+  const transaction = client.transaction!;
   const isForBackend = isKeyCommand(command);
-  return client.transaction!.add({
+  // A queued `SELECT` runs after the commands on keys, which is too late to keep them from running.
+  const database = command.name === 'select' ? parseInteger(words[1]!) : Number.NaN;
+  if (database === 0) transaction.hasSelected = true;
+  else if (!Number.isNaN(database)) return refuse(client, select(words, client));
+  if (isForBackend && client.hasWrongDatabase && !transaction.hasSelected) {
+    return refuse(client, NO_DATABASE);
+  }
+  return transaction.add({
     words,
     hasCursor: isForBackend && command.hasCursor,
     answer: isForBackend ? undefined : () => command.run(words, client),

@@ -134,7 +134,7 @@ export function setName(words: Command, client: Client): Uint8Array {
   return rename(client, words[2]!) ? OK : BAD_NAME;
 }
 
-function select(words: Command, client: Client): Uint8Array {
+export function select(words: Command, client: Client): Uint8Array {
   const database = parseInteger(words[1]!);
   if (Number.isNaN(database)) return NOT_AN_INTEGER;
   client.hasWrongDatabase = database !== 0;

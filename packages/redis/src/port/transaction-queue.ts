@@ -22,6 +22,8 @@ export class TransactionQueue {
   readonly commands: Queued[] = [];
   /** Whether a command was refused. `EXEC` then runs none. */
   isBroken = false;
+  /** Whether `SELECT 0` is queued. */
+  hasSelected = false;
   #bytes = 0;
 
   add(queued: Queued): Uint8Array {
