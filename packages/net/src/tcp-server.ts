@@ -21,6 +21,8 @@ export interface TcpServerComponents {
   readonly acceptor: Acceptor;
   /** Default: the network of this machine. */
   readonly sockets?: Sockets | undefined;
+  /** The time budget for clients, if other ports share it. Default: one for this server alone. */
+  readonly turns?: FairTurns | undefined;
 }
 
 export interface TcpServerOptions {
@@ -139,7 +141,7 @@ export class TcpServer {
     this.#maxExtra = Math.min(MAX_EXTRA, Math.max(MIN_EXTRA, extra));
     this.#shared = {
       memory: new SharedMemory({ clock, faults }, { maxBytes }),
-      turns: new FairTurns({ clock }),
+      turns: components.turns ?? new FairTurns({ clock }),
     };
   }
 

@@ -15,7 +15,7 @@ import {
   type WaitRequest,
 } from '@dle/client/protocol';
 import { type Clock, DleError, type Random } from '@dle/common';
-import { type Answer, type Control, DeferredAnswer, type Rpc } from '@dle/net';
+import { type Answer, type Control, DeferredAnswer, type FairTurns, type Rpc } from '@dle/net';
 import type { Access, Caller } from '../access/access.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import type { WaitingCall } from '../coordination/waiting-transactions.js';
@@ -52,6 +52,8 @@ export interface ClientApiComponents {
   readonly errorMapper: Pick<ErrorMapper, 'toClientError'>;
   readonly access: Access;
   readonly random: Random;
+  readonly turns: FairTurns;
+  readonly electionTimeoutMs: number;
   readonly metrics: RequestMetrics;
 }
 

@@ -1,9 +1,10 @@
 import type { Clock, DleError } from '@dle/common';
-import { type Answer, DeferredAnswer, FairTurns } from '@dle/net';
+import { type Answer, DeferredAnswer, type FairTurns } from '@dle/net';
 import type { Settle } from '../state/batch.js';
 
 export interface ResponderComponents {
   readonly clock: Clock;
+  readonly turns: FairTurns;
   /** Returns the error that the client gets. */
   readonly toClientError: (thrown: unknown) => DleError;
 }
@@ -11,12 +12,9 @@ export interface ResponderComponents {
 /** Answers requests that had to wait. */
 export class Responder {
   readonly #components: ResponderComponents;
-  /** Spreads reads of many large values over several turns, so that heartbeats are not delayed. */
-  readonly #turns: FairTurns;
 
   constructor(components: ResponderComponents) {
     this.#components = components;
-    this.#turns = new FairTurns(components);
   }
 
   /** Calls `begin`, and returns the answer that `settle` gets later. */
@@ -43,8 +41,9 @@ export class Responder {
 
   /** Calls `work` now, or in a later turn of the event loop if requests have used up this one. */
   inTurn(work: () => void): void {
-    if (this.#turns.hasTime(this.#components.clock.now())) work();
-    else this.#turns.postpone(work);
+    const { clock, turns } = this.#components;
+    if (turns.hasTime(clock.now())) work();
+    else turns.postpone(work);
   }
 
   /** Answers `later` with what `read` returns or throws. */

@@ -12,6 +12,7 @@ export function configurationSchema(): object {
     id: { anyOf: [properties.id, { const: 'auto' }], default: 1 },
     dataDir: { type: 'string', minLength: 1, default: './data' },
     advertise: { type: 'string', pattern: ADDRESS },
+    redisAdvertise: { type: 'string', pattern: ADDRESS },
     peers: {
       description: 'the other members, each as host:port or id@host:port',
       type: 'array',

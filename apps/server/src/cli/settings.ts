@@ -60,7 +60,11 @@ const DESCRIBED: Readonly<Record<SettingName, Described>> = {
   },
   dataDir: { describe: 'the node keeps its data in <data-dir>/node-<id>' },
   http: { describe: 'port for health and metrics, or host:port (default: none)' },
+  httpNames: { describe: 'further host names of the console, separated by commas' },
   redisPort: { describe: 'port for Redis clients, on --host (default: none)' },
+  redisAdvertise: {
+    describe: 'host:port at which Redis clients reach this node (default: its Redis port)',
+  },
   tls: { describe: 'encrypt connections: off, optional or required' },
   tlsCert: { describe: 'file with the certificate of this node' },
   tlsKey: { describe: 'file with the private key of this node' },

@@ -43,6 +43,10 @@ export const ONLY_GET: HttpAnswer = {
   body: 'only GET requests are supported\n',
 };
 
+export interface HttpPortComponents {
+  readonly logger: Logger;
+}
+
 /** A small HTTP server. */
 export class HttpPort {
   readonly #server: Server;
@@ -51,7 +55,7 @@ export class HttpPort {
   readonly #logger: Logger;
   #listening: Listening | undefined;
 
-  constructor(components: { readonly logger: Logger }, handler: HttpHandler) {
+  constructor(components: HttpPortComponents, handler: HttpHandler) {
     this.#logger = components.logger;
     this.#handler = handler;
     this.#server = createServer((request, response) => void this.#answer(request, response));

@@ -5,10 +5,18 @@ import type { Access } from '../access/access.js';
 import type { NodeMetrics } from '../metrics/node-metrics.js';
 import { CLOCK, type IdentifyComponents } from '../peers/identify.js';
 import type { Replica } from '../replica/replica.js';
+import type { CredentialOptions } from '../security/credentials.js';
 import { isLoopback } from '../security/hosts.js';
 import { Console } from './console.js';
 import { Health, type HealthView } from './health.js';
-import { type HttpAnswer, HttpPort, type HttpRequest, ONLY_GET, TEXT } from './http-port.js';
+import {
+  type HttpAnswer,
+  HttpPort,
+  type HttpPortComponents,
+  type HttpRequest,
+  ONLY_GET,
+  TEXT,
+} from './http-port.js';
 
 /** Interval at which the other members are asked for their clocks, in milliseconds. */
 const PEERS_EVERY_MS = 10_000;
@@ -18,9 +26,14 @@ const LOOK_EVERY_MS = 1_000;
 
 const PATHS = ['/livez', '/readyz', '/writez', '/metrics', '/status'];
 
-export interface MonitoringComponents extends IdentifyComponents {
+export interface MonitoringComponents extends IdentifyComponents, HttpPortComponents {
   readonly metrics: NodeMetrics;
   readonly access: Access;
+}
+
+/** The options of a node that concern its console. */
+export interface ConsoleOptions extends Pick<CredentialOptions, 'tls' | 'tlsClientCa'> {
+  readonly httpNames: readonly string[];
 }
 
 /** The parts of a node that monitoring reads. */
@@ -29,8 +42,7 @@ export interface MonitoredNode {
   readonly status: () => NodeStatus;
   readonly diskFreeBytes: () => number | undefined;
   readonly certificateExpiresAt: () => number | undefined;
-  /** Whether clients need a certificate. */
-  readonly needsCertificates: boolean;
+  readonly options: ConsoleOptions;
 }
 
 /**
@@ -68,7 +80,8 @@ export class Monitoring {
   serve(node: MonitoredNode): void {
     this.#node = node;
     this.#health = new Health(this.#components, node.node);
-    const { status, needsCertificates } = node;
+    const { status, options } = node;
+    const needsCertificates = options.tlsClientCa !== undefined;
     const state = () => node.node.openReplica?.state;
     const latency = () => this.#components.metrics.latency.view();
     const view = { status, state, latency, http: this.address, needsCertificates };

@@ -1,4 +1,5 @@
 import { DleError } from '@dle/common';
+import type { FairTurns } from '@dle/net';
 import { DEFAULT_RAFT_CONFIG } from '@dle/raft';
 import type { Vfs } from '@dle/storage/internal';
 import {
@@ -32,6 +33,7 @@ const REMOVAL_NOTICE_TIMEOUTS = 3;
 export interface ClusterMemberComponents extends NodeComponents {
   readonly vfs: Vfs;
   readonly metrics: NodeMetrics;
+  readonly turns: FairTurns;
   /** The members that this node knows. */
   readonly roster: Roster;
   /** Opens the replica in the data directory. */

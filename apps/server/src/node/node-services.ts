@@ -1,4 +1,5 @@
 import { DleError, type Logger } from '@dle/common';
+import { FairTurns } from '@dle/net';
 import type { Vfs } from '@dle/storage/internal';
 import { Access } from '../access/access.js';
 import { Monitoring } from '../http/monitoring.js';
@@ -13,6 +14,8 @@ export interface NodeServices {
   readonly access: Access;
   readonly metrics: NodeMetrics;
   readonly credentials: Credentials;
+  /** The time that all work for clients may take of each turn of the event loop. */
+  readonly turns: FairTurns;
   readonly monitoring: Monitoring | undefined;
   close(): Promise<void>;
 }
@@ -29,6 +32,7 @@ export async function openServices(
   wantsTokens: () => boolean,
 ): Promise<NodeServices> {
   const metrics = new NodeMetrics(components);
+  const turns = new FairTurns(components);
   const refused = (): void => void metrics.authFailures++;
   const access = new Access({ isRequired: wantsTokens, refused });
   const credentials = await Credentials.load(components, options, (tokens) =>
@@ -37,7 +41,7 @@ export async function openServices(
   let monitoring: Monitoring | undefined;
   try {
     const { sockets = credentials.sockets } = components;
-    const parts = { ...components, metrics, access, sockets };
+    const parts = { ...components, metrics, access, sockets, turns };
     if (options.http !== undefined) monitoring = await Monitoring.open(parts, options.http);
   } catch (thrown) {
     credentials.close();
@@ -47,7 +51,7 @@ export async function openServices(
     credentials.close();
     await monitoring?.close();
   };
-  return { access, metrics, credentials, monitoring, close };
+  return { access, metrics, credentials, turns, monitoring, close };
 }
 
 /**

@@ -21,6 +21,8 @@ export type NodeInternals = Pick<
 export class NodeState {
   /** The port for Redis clients, if the node has one. */
   redisPort: number | undefined;
+  /** `host:port` for Redis clients, if the options name one. */
+  redisAddress: string | undefined;
   /** `host:port` of the console, metrics and health checks, if the node serves them. */
   http: string | undefined;
   readonly life: Life;
@@ -142,8 +144,8 @@ export class NodeState {
   /** What this node answers to `identify` requests. */
   get nodeInfo(): NodeInfo {
     const known = this.parts.formation?.known ?? { met: metOf(this.self) };
-    const { redisPort, http } = this;
-    const info = { ...this.self, ...known, level: NEWEST_LEVEL, redisPort, http };
+    const { redisPort, redisAddress, http } = this;
+    const info = { ...this.self, ...known, level: NEWEST_LEVEL, redisPort, redisAddress, http };
     const { cluster } = this;
     if (cluster === undefined) return info;
     const { retired, replaced = [] } = this.roster.membership ?? {};

@@ -121,7 +121,7 @@ export class DleNode {
     this.#state = state;
     this.#stopping = stopping;
     this.#startedAt = components.clock.now();
-    const { access, credentials, metrics } = services;
+    const { access, credentials, metrics, turns } = services;
     const api = new ClientApi({
       clock: components.clock,
       replica: () => state.completeReplica,
@@ -130,6 +130,8 @@ export class DleNode {
       status: () => ({ ...this.status() }),
       random: components.random,
       access,
+      turns,
+      electionTimeoutMs: options.electionTimeoutMs,
       metrics: metrics.requests,
       errorMapper: new ErrorMapper({
         self: options.id,
@@ -142,7 +144,10 @@ export class DleNode {
     const asked = (caller: NodeInfo, at: string): void => this.#handleCaller(caller, at);
     this.#acceptor = new NodeAcceptor({ node: state, api, credentials, access, asked });
     const { host, port } = options;
-    const server = new TcpServer({ ...components, acceptor: this.#acceptor }, { host, port });
+    const server = new TcpServer(
+      { ...components, turns, acceptor: this.#acceptor },
+      { host, port },
+    );
     this.#server = server;
     const isStopping = unavailable('this node is stopping; ask another node');
     this.#closingSteps = {
@@ -252,7 +257,7 @@ export class DleNode {
       status: () => this.status(),
       diskFreeBytes: () => this.#data.vfs.freeBytes(this.#data.directory),
       certificateExpiresAt: () => this.#services.credentials.expiresAt,
-      needsCertificates: this.#options.tlsClientCa !== undefined,
+      options: this.#options,
     });
     const joined = this.#joinCluster({ host, port });
     this.#joining = joined.catch(() => undefined);
@@ -296,9 +301,9 @@ export class DleNode {
   async #startMember(cluster: string, opened: OpenedReplica): Promise<void> {
     const { life, roster, self, parts } = this.#state;
     const { vfs, directory, open } = this.#data;
-    const { metrics } = this.#services;
+    const { metrics, turns } = this.#services;
     const member = new ClusterMember(
-      { ...this.#components, vfs, metrics, roster, open },
+      { ...this.#components, vfs, metrics, turns, roster, open },
       {
         node: this.#options,
         ...{ self, cluster, directory, opened },

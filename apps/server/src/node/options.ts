@@ -93,8 +93,18 @@ export interface NodeOptions {
   readonly insecure?: boolean;
   /** Port for health and metrics over HTTP, on 127.0.0.1, or `host:port`. Default: no such port. */
   readonly http?: number | string | undefined;
+  /**
+   * Further host names under which browsers may open the console, such as that of a reverse proxy.
+   * Default: none.
+   */
+  readonly httpNames?: readonly string[];
   /** Port for Redis clients, on `host`. 0 selects a free port. Default: no such port. */
   readonly redisPort?: number | undefined;
+  /**
+   * `host:port` at which Redis clients reach this node, such as a published port of a container.
+   * Default: the host of `advertise`, and `redisPort`.
+   */
+  readonly redisAdvertise?: string | undefined;
 }
 
 export interface NodeComponents {
@@ -117,13 +127,21 @@ export interface ResolvedOptions
   extends Required<
       Omit<
         NodeOptions,
-        'peers' | 'nodes' | 'advertise' | 'dataDir' | 'http' | 'redisPort' | keyof CredentialOptions
+        | 'peers'
+        | 'nodes'
+        | 'advertise'
+        | 'dataDir'
+        | 'http'
+        | 'redisPort'
+        | 'redisAdvertise'
+        | keyof CredentialOptions
       >
     >,
     CredentialOptions {
   readonly advertise: string | undefined;
   readonly http: string | undefined;
   readonly redisPort: number | undefined;
+  readonly redisAdvertise: string | undefined;
   readonly peers: readonly PeerHint[];
   readonly nodes: number | undefined;
   readonly dataDir: string;
@@ -144,6 +162,8 @@ const SECRETS: ReadonlySet<string> = new Set(['adminToken']);
 /** A new cluster has one node more. */
 const MAX_PEERS = 31;
 const PEERS = "a list of addresses, such as ['localhost:9002', 'localhost:9003']";
+const HOST_NAMES = "a list of host names without scheme, port or path, such as ['dle.example.com']";
+const HOST_NAME = /^[^\s/:@*?#]+$/;
 const PATH = z.string('the path of a file').min(1, 'the path of a file').optional();
 const DIRECTORY = 'a path or a file: URL';
 const TOKEN = 'a text of at least 16 characters without blanks';
@@ -178,6 +198,10 @@ const schema = z.object({
   adminTokenFile: PATH,
   insecure: z.boolean('true or false').default(false),
   redisPort: whole(0, 65_535).optional(),
+  redisAdvertise: z.string("an address, such as 'my-host:6379'").optional(),
+  httpNames: z
+    .array(z.string(HOST_NAMES).trim().regex(HOST_NAME, HOST_NAMES), HOST_NAMES)
+    .default([]),
   http: z.union([z.int(), z.string()], "a port or an address, such as '0.0.0.0:9101'").optional(),
 });
 
@@ -208,8 +232,14 @@ export function resolveOptions(
     const given = SECRETS.has(option) ? '' : `, not ${inspect(options?.[option])}`;
     throw invalid(`${nameOf(option)} must be ${message}${given}`);
   }
-  const { peers, nodes, advertise, http, redisPort, ...rest } = parsed.data;
+  const { peers, nodes, advertise, http, redisPort, redisAdvertise, ...rest } = parsed.data;
   if (advertise !== undefined) checkAddress(advertise, nameOf('advertise'));
+  if (redisAdvertise !== undefined) {
+    checkAddress(redisAdvertise, nameOf('redisAdvertise'));
+    if (redisPort === undefined) {
+      throw invalid(`${nameOf('redisAdvertise')} needs ${nameOf('redisPort')}`);
+    }
+  }
   const isAlone = peers.length === 0 && !rest.join && (nodes ?? 1) === 1;
   if (advertise === undefined && !isAlone && isWildcard(rest.host)) {
     throw invalid(
@@ -228,7 +258,11 @@ export function resolveOptions(
   const files = { tlsCert: undefined, tlsKey: undefined, tlsCa: undefined, tlsClientCa: undefined };
   const tokens = { adminToken: undefined, adminTokenFile: undefined };
   const all = { ...files, ...tokens, ...rest, dataDir, advertise, nodes, redisPort, peers: hints };
-  return { ...all, http: http === undefined ? undefined : httpAddress(http, nameOf('http')) };
+  return {
+    ...all,
+    redisAdvertise,
+    http: http === undefined ? undefined : httpAddress(http, nameOf('http')),
+  };
 }
 
 function httpAddress(given: number | string, option: string): string {

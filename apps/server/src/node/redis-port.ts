@@ -7,11 +7,12 @@ import type { NodeComponents, ResolvedOptions } from './options.js';
 /** Opens the port for Redis clients, if the options name one. */
 export async function openRedisPort(
   components: NodeComponents,
-  { host, redisPort }: ResolvedOptions,
+  options: ResolvedOptions,
   state: NodeState,
   services: NodeServices,
   commands: Commands,
 ): Promise<RedisService | undefined> {
+  const { host, redisPort, redisAdvertise } = options;
   if (redisPort === undefined) return undefined;
   const { id, address: advertised } = state.self;
   const service = await RedisService.open(
@@ -22,8 +23,9 @@ export async function openRedisPort(
       consensus: () => state.consensus,
       state: () => state.openReplica?.state,
     },
-    { id, address: { host, port: redisPort }, advertised },
+    { ...options, id, address: { host, port: redisPort }, advertised },
   );
   state.redisPort = service.port;
+  state.redisAddress = redisAdvertise;
   return service;
 }

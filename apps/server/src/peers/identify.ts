@@ -44,6 +44,8 @@ export interface NodeInfo extends Member {
   readonly replaced?: readonly string[] | undefined;
   /** The port for Redis clients, if the node has one. */
   readonly redisPort?: number | undefined;
+  /** `host:port` for Redis clients, if that is not its own host and `redisPort`. */
+  readonly redisAddress?: string | undefined;
   /** `host:port` of its console, metrics and health checks, if the node serves them. */
   readonly http?: string | undefined;
 }
@@ -114,8 +116,8 @@ export async function identify(
  */
 export function answerIdentify(control: Control, info: NodeInfo): Answer {
   if (control.op === CLOCK) {
-    const { redisPort, http } = info;
-    return { control: { time: timeOfDay(), redisPort, http } };
+    const { redisPort, redisAddress, http } = info;
+    return { control: { time: timeOfDay(), redisPort, redisAddress, http } };
   }
   if (control.op === IDENTIFY) return { control: { ...info } };
   const message = `connections of the lane '${FORMING_LANE}' can only send '${IDENTIFY}' requests`;

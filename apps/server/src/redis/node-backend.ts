@@ -7,9 +7,6 @@ import {
   decodeWords,
   type Endpoint,
   encodeWords,
-  errorReply,
-  type RunOptions,
-  type Step,
   type Watch,
 } from '@dle/redis';
 import type { Access, Caller, ReadableState } from '../access/access.js';
@@ -19,17 +16,15 @@ import { CLOCK } from '../peers/identify.js';
 import type { Peer } from '../peers/peer.js';
 import { unavailable } from '../shared/errors.js';
 import { EVENT_FLAGS_KEY } from '../state/system-keys.js';
+import { CommandRunner, type CommandRunnerComponents } from './command-runner.js';
 
-/** How long commands wait for a leader, in milliseconds. Some clients give up after two seconds. */
-const MAX_WAIT_MS = 1_500;
-const RETRY_MS = 25;
 /** Interval at which the other members are asked for their Redis ports, in milliseconds. */
 const REVIEW_MS = 1_000;
 /** A node without a leader is cut off after this time, in milliseconds. An election takes less. */
 const CUT_OFF_MS = 3_000;
 const PEER_TIMEOUT_MS = 1_000;
 
-export interface NodeBackendComponents {
+export interface NodeBackendComponents extends CommandRunnerComponents {
   readonly clock: Clock;
   readonly access: Access;
   readonly commands: Commands;
@@ -42,6 +37,7 @@ export interface NodeBackendComponents {
 export class NodeBackend implements Backend {
   readonly node: number;
   readonly #components: NodeBackendComponents;
+  readonly #runner: CommandRunner;
   readonly #own: Endpoint;
   /** The Redis ports of the other members, by address of the member. */
   readonly #ports = new Map<string, number>();
@@ -53,6 +49,7 @@ export class NodeBackend implements Backend {
   /** `cutOff` is called again and again while the node is cut off from its cluster. */
   constructor(components: NodeBackendComponents, node: number, own: Endpoint, cutOff: () => void) {
     this.#components = components;
+    this.#runner = new CommandRunner(components);
     this.node = node;
     this.#own = own;
     this.#cutOff = cutOff;
@@ -73,47 +70,12 @@ export class NodeBackend implements Backend {
     return this.#components.clock.now() - this.#ledAt > CUT_OFF_MS;
   }
 
-  run(
-    steps: readonly Step[],
-    { protocol, caller }: RunOptions,
-    done: (replies: readonly Uint8Array[]) => void,
-  ): void {
-    const { clock, commands } = this.#components;
-    const call = { steps, protocol, caller: caller as Caller };
-    const since = clock.now();
-    const settle = (error: DleError | undefined, replies: readonly Uint8Array[]): void => {
-      if (error === undefined) done(replies);
-      else if (this.#triesAgain(error, since)) clock.setTimer(attempt, RETRY_MS);
-      else {
-        const reply = errorReply(error);
-        done(steps.map(() => reply));
-      }
-    };
-    const attempt = (): void => {
-      try {
-        commands.run(call, settle);
-      } catch (thrown) {
-        settle(DleError.from(thrown), []);
-      }
-    };
-    attempt();
+  run(...call: Parameters<Backend['run']>): void {
+    this.#runner.run(...call);
   }
 
-  async watch(keys: readonly Uint8Array[], caller: object): Promise<Watch> {
-    const { clock, commands } = this.#components;
-    for (const since = clock.now(); ; ) {
-      try {
-        return await commands.watch(keys, caller as Caller);
-      } catch (thrown) {
-        if (!this.#triesAgain(DleError.from(thrown), since)) throw thrown;
-        await new Promise<void>((resolve) => clock.setTimer(resolve, RETRY_MS));
-      }
-    }
-  }
-
-  /** Whether a command that began at `since` still waits for a leader. */
-  #triesAgain({ effect, retryable }: DleError, since: number): boolean {
-    return effect === 'none' && retryable && this.#components.clock.now() - since < MAX_WAIT_MS;
+  watch(keys: readonly Uint8Array[], caller: object): Promise<Watch> {
+    return this.#runner.watch(keys, caller);
   }
 
   mayRead(caller: object, key?: Uint8Array): boolean {
@@ -156,7 +118,7 @@ export class NodeBackend implements Backend {
   }
 
   get keyCount(): number {
-    return this.#components.consensus()?.replica.figures.keys ?? 0;
+    return this.#runner.keyCount;
   }
 
   get eventFlags(): string {

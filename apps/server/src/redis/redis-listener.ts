@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { DleError, type Logger } from '@dle/common';
+import { type Clock, DleError, type Logger } from '@dle/common';
 import {
   type Address,
   type Listening,
@@ -15,6 +15,7 @@ import type { Credentials } from '../security/credentials.js';
 const REFUSAL_MS = 1_000;
 
 export interface RedisListenerComponents {
+  readonly clock: Clock;
   readonly logger: Logger;
   readonly credentials: Pick<Credentials, 'checkPeer'>;
   readonly sockets?: Sockets | undefined;
@@ -26,7 +27,7 @@ export interface RedisListenerComponents {
  * @throws DleError `DLE_ADDRESS_IN_USE`, `DLE_INVALID_ARGUMENT`
  */
 export async function listenForRedis(
-  { logger, credentials, sockets = nodeSockets }: RedisListenerComponents,
+  { clock, logger, credentials, sockets = nodeSockets }: RedisListenerComponents,
   { host, port }: Address,
   accept: RedisPort['accept'],
 ): Promise<Listening> {
@@ -36,7 +37,7 @@ export async function listenForRedis(
     } catch (thrown) {
       socket.on('error', () => {});
       socket.end(errorReply(DleError.from(thrown))).resume();
-      setTimeout(() => socket.destroy(), REFUSAL_MS).unref();
+      clock.setTimer(() => socket.destroy(), REFUSAL_MS);
       return;
     }
     socket.setNoDelay(true);

@@ -1,12 +1,12 @@
-import type { Socket } from 'node:net';
 import { type Random, systemRandom } from '@dle/common';
 import type { Backend, Command } from '../backend.js';
-import { Client, type PortState } from './client.js';
-import { Connection } from './connection.js';
+import type { PortState } from './client.js';
+import type { Connection } from './connection.js';
 import { includesEvent } from './event-flags.js';
 import type { PortSocket } from './port-socket.js';
 import { answerQuestion } from './questions.js';
 import { ScanCursors } from './scan-cursors.js';
+import { type Arrival, serve } from './serve.js';
 import { Subscriptions } from './subscriptions.js';
 
 export interface RedisPortOptions {
@@ -38,24 +38,10 @@ export class RedisPort {
    * Serves a connection. A server should accept sockets with `allowHalfOpen`, so that a client that
    * ends its side gets its last replies, and with `noDelay`.
    */
-  accept(socket: PortSocket): void {
-    const id = ++this.#lastId;
-    const { remoteAddress, remotePort, localAddress, localPort } = socket as Partial<Socket>;
-    const addresses = {
-      remote: `${remoteAddress}:${remotePort}`,
-      local: `${localAddress}:${localPort}`,
-    };
-    const client = new Client(this.#state, id, addresses, (message) => connection.push(message));
-    const connection = new Connection(socket, client);
-    this.#connections.set(socket, connection);
-    this.#state.clients.set(id, client);
-    // What follows a lost connection is the same as after its end: `close`.
-    socket.on('error', () => {});
-    socket.on('close', () => {
-      client.reset();
-      this.#state.clients.delete(id);
-      this.#connections.delete(socket);
-    });
+  accept(...arrival: Arrival): void {
+    const [socket] = arrival;
+    this.#connections.set(socket, serve(this.#state, ++this.#lastId, ...arrival));
+    socket.on('close', () => this.#connections.delete(socket));
   }
 
   /** Passes on a key-space event of any node to the subscribers of this port. */
