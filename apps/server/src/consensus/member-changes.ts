@@ -19,7 +19,7 @@ import {
 import type { IdentifyComponents } from '../peers/identify.js';
 import type { PeerTransport } from '../peers/peer-transport.js';
 import { unavailable } from '../shared/errors.js';
-import { outdated } from '../shared/level.js';
+import { COORDINATION_LEVEL, outdated } from '../shared/level.js';
 import type { Member } from '../shared/member.js';
 import { checkNewMember, type NewMember, refusedChange, refuseRunningCopy } from './node-checks.js';
 
@@ -104,12 +104,13 @@ export class MemberChanges {
    */
   async finishUpgrade(): Promise<number> {
     const { coordinator } = this.#components;
-    const isDone = ({ level }: Membership): boolean => level >= NEWEST_LEVEL;
-    if (!isDone(this.#present().membership)) await coordinator.prefetchReservedKeys();
+    // From `COORDINATION_LEVEL` on, the reserved keys are those of the cluster itself.
+    const reservesKeys = ({ level }: Membership): boolean => level < COORDINATION_LEVEL;
+    if (reservesKeys(this.#present().membership)) await coordinator.prefetchReservedKeys();
     return this.#change(({ membership }) => {
-      if (isDone(membership)) return 'done';
+      if (membership.level >= NEWEST_LEVEL) return 'done';
       this.refuseOutdated();
-      const clash = coordinator.findReservedKey();
+      const clash = reservesKeys(membership) ? coordinator.findReservedKey() : undefined;
       if (clash !== undefined) throw reservedKey(clash);
       return { members: { ...membership, level: NEWEST_LEVEL } };
     });

@@ -87,6 +87,16 @@ it('the leader deletes expired keys as soon as the upgrade is finished', async (
   expect(await client.get('before')).toBeDefined();
 });
 
+it('the keys of the cluster itself do not prevent the end of an upgrade', async () => {
+  const { node, client } = await startAt(NEWEST_LEVEL - 1);
+  const session = await client.session();
+  await client.put('owned', '1', { session });
+  await client.finishUpgrade();
+  expect(node.status().level).toBe(NEWEST_LEVEL);
+  await session.close();
+  expect(await client.get('owned')).toBeUndefined();
+});
+
 it('a node does not start if its cluster needs a newer release', async () => {
   const { node } = await startAt(NEWEST_LEVEL + 1);
   await expect(node.closed).rejects.toMatchObject({

@@ -53,4 +53,4 @@ export const CLUSTER_CLOCK_LAG = 0.1;
 /** The level of clusters and nodes that report none: that of the first release. */
 export const FIRST_LEVEL = 1;
 /** The highest level that this release supports. */
-export const NEWEST_LEVEL = 3;
+export const NEWEST_LEVEL = 4;
