@@ -25,6 +25,8 @@ export interface Clock {
    * ready.
    */
   defer(callback: () => void): void;
+  /** Replaces the time of day of this machine in `timeOfDayOn`. For simulations. */
+  timeOfDay?(): number;
 }
 
 /**
@@ -33,6 +35,11 @@ export interface Clock {
  */
 export function timeOfDay(): number {
   return Date.now();
+}
+
+/** As `timeOfDay`, for code that also runs in a simulation. */
+export function timeOfDayOn(clock: Clock): number {
+  return clock.timeOfDay?.() ?? timeOfDay();
 }
 
 /** The longest delay of a Node timer, in milliseconds. Longer ones fire immediately. */

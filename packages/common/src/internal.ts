@@ -2,7 +2,7 @@
 
 export { allowListeners } from './any-signal.js';
 export { isEmpty, transientBytesOf } from './bytes.js';
-export { countSleep } from './clock.js';
+export { countSleep, timeOfDayOn } from './clock.js';
 export { closest } from './closest.js';
 export { crc32Between } from './crc32.js';
 export { FaultLog } from './fault-log.js';

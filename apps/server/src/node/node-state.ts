@@ -150,7 +150,8 @@ export class NodeState {
     if (cluster === undefined) return info;
     const { retired, replaced = [] } = this.roster.membership ?? {};
     const before = replaced.map((one) => one.cluster);
-    return { ...info, cluster, members: this.members, retired, replaced: before };
+    const own = this.parts.member?.transport.ownReport;
+    return { ...info, ...own, cluster, members: this.members, retired, replaced: before };
   }
 
   /** For simulations and tests, which call this only while the node has a store. */

@@ -1,5 +1,6 @@
 import { NEWEST_LEVEL } from '@dle/client/protocol';
 import { type Clock, DleError, type Logger, type Random, timeOfDay } from '@dle/common';
+import { VERSION } from '@dle/common/internal';
 import {
   type Answer,
   type Control,
@@ -18,7 +19,7 @@ export const FORMING_LANE = 'forming';
 
 /** Request that asks a node for its `NodeInfo`. */
 const IDENTIFY = 'identify';
-/** Request that asks a member for its time of day, and for its other ports. */
+/** Request that asks a member for its time of day, its version and its other ports. */
 export const CLOCK = 'clock';
 
 /** Timeout for one `identify` request, and for the connection it needs, in milliseconds. */
@@ -48,6 +49,8 @@ export interface NodeInfo extends Member {
   readonly redisAddress?: string | undefined;
   /** `host:port` of its console, metrics and health checks, if the node serves them. */
   readonly http?: string | undefined;
+  /** Its time of day. Only from a member. */
+  readonly time?: number | undefined;
 }
 
 export interface IdentifyComponents {
@@ -116,8 +119,8 @@ export async function identify(
  */
 export function answerIdentify(control: Control, info: NodeInfo): Answer {
   if (control.op === CLOCK) {
-    const { redisPort, redisAddress, http } = info;
-    return { control: { time: timeOfDay(), redisPort, redisAddress, http } };
+    const { time = timeOfDay(), redisPort, redisAddress, http } = info;
+    return { control: { time, version: VERSION, redisPort, redisAddress, http } };
   }
   if (control.op === IDENTIFY) return { control: { ...info } };
   const message = `connections of the lane '${FORMING_LANE}' can only send '${IDENTIFY}' requests`;

@@ -1,6 +1,6 @@
 import { NEWEST_LEVEL } from '@dle/client/protocol';
 import { DleError } from '@dle/common';
-import { FaultLog } from '@dle/common/internal';
+import { FaultLog, Listeners, timeOfDayOn } from '@dle/common/internal';
 import { type Hello, PROTOCOL_RANGE, type Rpc, type RpcHandler } from '@dle/net';
 import { type Message, parseMessage, type Transport } from '@dle/raft';
 import type { ReplacedCluster } from '../membership/membership.js';
@@ -51,18 +51,34 @@ export class PeerTransport implements Transport {
   readonly #inbound = new Map<number, Rpc>();
   readonly #faults: FaultLog;
   readonly #memberFinder: MemberFinder;
+  readonly #probed: Listeners<Peer>;
   #receive: (message: Message, entries: Uint8Array) => void = () => {};
 
   constructor(components: IdentifyComponents, options: PeerTransportOptions) {
     this.#components = components;
     this.#options = options;
     this.#faults = new FaultLog(components, { lastingMs: RESTART_MS });
+    this.#probed = new Listeners((err) => components.logger.error({ err }, 'a listener failed'));
     const peers = (): readonly Peer[] => [...this.#peers.values()];
     this.#memberFinder = new MemberFinder(components, { ...options, peers });
   }
 
   onMessage(receive: (message: Message, entries: Uint8Array) => void): void {
     this.#receive = receive;
+  }
+
+  /**
+   * Calls `listener` with each result of the probe: about twice a second for each member, and at
+   * once when a connection is lost. See `Peer.isAnswering` and `Peer.report`. Adding the same
+   * listener again changes nothing. Returns a function that removes it.
+   */
+  onProbed(listener: (peer: Peer) => void): () => void {
+    return this.#probed.add(listener);
+  }
+
+  /** What this node adds to its answers to probes. */
+  get ownReport(): Pick<NodeInfo, 'time'> {
+    return { time: timeOfDayOn(this.#components.clock) };
   }
 
   get peers(): Iterable<Peer> {
@@ -190,7 +206,8 @@ export class PeerTransport implements Transport {
     });
     const components = { ...this.#components, handler: this.handler(), faults: this.#faults };
     const lost = (): void => this.#memberFinder.search();
-    return new Peer(components, { member, hello, connectTimeoutMs, refused, lost, level });
+    const probed = (peer: Peer): void => this.#probed.notify(peer);
+    return new Peer(components, { member, hello, connectTimeoutMs, refused, lost, probed, level });
   }
 
   #onMessage(control: Readonly<Record<string, unknown>>, raw: Uint8Array, rpc: Rpc): void {

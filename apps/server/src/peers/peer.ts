@@ -6,6 +6,7 @@ import { wipedAdvice } from '../membership/identity-conflicts.js';
 import { outdated } from '../shared/level.js';
 import type { Member } from '../shared/member.js';
 import type { IdentifyComponents } from './identify.js';
+import { type PeerReport, Probe } from './probe.js';
 
 /**
  * A connection for one kind of traffic. Separate connections keep heartbeats and client requests
@@ -38,6 +39,7 @@ export class Peer {
   /** The last known address of the member comes first. */
   #addresses: readonly string[];
   readonly #newClient: (lane: Lane) => TcpClient;
+  readonly #probe: Probe;
   readonly #logger: Logger;
   readonly #faults: FaultLog;
   readonly #refused: (reason: DleError) => void;
@@ -62,6 +64,8 @@ export class Peer {
       readonly refused: (reason: DleError) => void;
       /** Called when the connection of the lane `control` is lost. */
       readonly lost: () => void;
+      /** Called with each result of the probe. */
+      readonly probed: (peer: Peer) => void;
       /** The level that the member must support. */
       readonly level: () => number;
     },
@@ -74,6 +78,11 @@ export class Peer {
     this.#logger = components.logger;
     this.#faults = components.faults;
     this.#addresses = [member.address];
+    this.#probe = new Probe({
+      clock: components.clock,
+      rpc: () => this.rpc('control'),
+      probed: () => options.probed(this),
+    });
     // Messages can arrive together with the welcome, before `#check` has examined it.
     const checkedHandler: RpcHandler = {
       ...handler,
@@ -102,10 +111,12 @@ export class Peer {
       client.onFailed(({ cause }) => {
         if (cause instanceof DleError) this.#refused(cause);
       });
-      client.onDisconnected(() => {
-        void this.#reportErrors(client);
-        if (lane === 'control') options.lost();
-      });
+      client.onDisconnected(() => void this.#reportErrors(client));
+      if (lane === 'control') {
+        client.onConnected(() => this.#probe.ask());
+        client.onDisconnected(options.lost);
+        client.onDisconnected(() => this.#probe.ask());
+      }
       void this.#reportErrors(client);
       return [lane, client];
     };
@@ -146,6 +157,16 @@ export class Peer {
     return this.rpc('control') !== undefined;
   }
 
+  /** Whether the member answers. A member that hangs is noticed within about a second. */
+  get isAnswering(): boolean {
+    return this.reachable && this.#probe.isAnswering;
+  }
+
+  /** The last answer of the member to the probe. It is kept while the member does not answer. */
+  get report(): PeerReport | undefined {
+    return this.#probe.report;
+  }
+
   /** The highest level that the member supports. Undefined while it is not connected. */
   get level(): number | undefined {
     const rpc = this.#lanes.get('control')?.rpc;
@@ -167,6 +188,7 @@ export class Peer {
   }
 
   async close(): Promise<void> {
+    this.#probe.close();
     await Promise.all([...this.#lanes.values()].map((client) => client.close()));
   }
 

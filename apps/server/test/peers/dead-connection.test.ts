@@ -67,6 +67,7 @@ it('a node reconnects to a member whose connections have died silently', async (
       connectTimeoutMs: 100,
       refused: () => {},
       lost: () => {},
+      probed: () => {},
       level: () => 1,
     },
   );

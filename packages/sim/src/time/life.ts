@@ -45,6 +45,7 @@ export class Life implements Actor {
       setTimer: (callback, delayMs) =>
         time.schedule(Math.max(LEAST_TIMER_MS, delayMs / rate), this, callback),
       defer: (callback) => void time.schedule(0, this, callback),
+      timeOfDay: boot,
     };
   }
 

@@ -1,0 +1,146 @@
+import type { Clock, DleError } from '@dle/common';
+import { timeOfDayOn } from '@dle/common/internal';
+import type { Control, Rpc } from '@dle/net';
+import { CLOCK } from './identify.js';
+
+/** Time from one result to the next request, in milliseconds. */
+export const PROBE_EVERY_MS = 400;
+/** A member does not answer if it is later than its usual round trip by this many milliseconds. */
+export const PATIENCE_MS = 600;
+/** The usual round trip is the shortest of so many. */
+const RECENT_ROUND_TRIPS = 5;
+
+/** The last answer of a member. Fields that its release does not send are undefined. */
+export interface PeerReport {
+  readonly roundTripMs: number;
+  /** The shortest recent round trip. Unlike the last one, it does not grow when a node pauses. */
+  readonly usualRoundTripMs: number;
+  /** How far its time of day is ahead of that of this node, in milliseconds. */
+  readonly clockOffsetMs: number | undefined;
+  readonly version: string | undefined;
+  /** `host:port` of its console, metrics and health checks, if it serves them. */
+  readonly http: string | undefined;
+  /** Its port for Redis clients, if it has one. */
+  readonly redisPort: number | undefined;
+  /** `host:port` for Redis clients, if that is not its own host and `redisPort`. */
+  readonly redisAddress: string | undefined;
+}
+
+export interface ProbeComponents {
+  readonly clock: Clock;
+  /** The open connection to the member, if there is one. */
+  readonly rpc: () => Pick<Rpc, 'ask'> | undefined;
+  /** Called after each answer, and regularly while there is none. */
+  readonly probed: () => void;
+}
+
+/**
+ * Asks one member for a sign of life, again and again. An open connection proves nothing, because a
+ * frozen process keeps its sockets. At most one request is pending.
+ */
+export class Probe {
+  readonly #components: ProbeComponents;
+  readonly #roundTrips: number[] = [];
+  #report: PeerReport | undefined;
+  #isAnswering = false;
+  /** Changes whenever the pending request or timer stops to matter. */
+  #round = 0;
+  #cancelTimer: () => void = () => {};
+  #isClosed = false;
+
+  constructor(components: ProbeComponents) {
+    this.#components = components;
+    this.#askLater();
+  }
+
+  /** Undefined until the first answer. It is kept while the member does not answer. */
+  get report(): PeerReport | undefined {
+    return this.#report;
+  }
+
+  get isAnswering(): boolean {
+    return this.#isAnswering;
+  }
+
+  /** Asks at once. To be called when the connection has opened or closed. */
+  ask(): void {
+    if (this.#isClosed) return;
+    const { clock, rpc: connection } = this.#components;
+    const round = this.#nextRound();
+    const rpc = connection();
+    if (rpc === undefined) {
+      this.#finish(false);
+      return;
+    }
+    const askedAt = clock.now();
+    const settle = (answer: Control | undefined): void => {
+      if (round !== this.#round) return;
+      if (answer !== undefined) this.#read(answer, clock.now() - askedAt);
+      this.#finish(answer !== undefined);
+    };
+    this.#expectAnswer(round, PATIENCE_MS + (this.#report?.usualRoundTripMs ?? 0));
+    rpc.ask({ op: CLOCK }, undefined, {
+      succeed: ({ control }) => settle(control),
+      // The first release does not know the request. Its refusal is a sign of life too.
+      fail: ({ code }: DleError) => settle(code === 'DLE_INVALID_ARGUMENT' ? {} : undefined),
+    });
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#isAnswering = false;
+    this.#nextRound();
+  }
+
+  #nextRound(): number {
+    this.#cancelTimer();
+    return ++this.#round;
+  }
+
+  #askLater(): void {
+    this.#nextRound();
+    this.#cancelTimer = this.#components.clock.setTimer(() => this.ask(), PROBE_EVERY_MS);
+  }
+
+  #expectAnswer(round: number, withinMs: number): void {
+    const { clock, probed } = this.#components;
+    const overdue = (): void => {
+      if (round !== this.#round) return;
+      this.#isAnswering = false;
+      this.#expectAnswer(round, PROBE_EVERY_MS);
+      probed();
+    };
+    // After a pause of this process, the timer fires before the answer is read. Deferring reads it
+    // first.
+    this.#cancelTimer = clock.setTimer(() => clock.defer(overdue), withinMs);
+  }
+
+  #finish(isAnswering: boolean): void {
+    this.#isAnswering = isAnswering;
+    this.#askLater();
+    this.#components.probed();
+  }
+
+  #read({ time, version, http, redisPort, redisAddress }: Control, roundTripMs: number): void {
+    if (this.#roundTrips.push(roundTripMs) > RECENT_ROUND_TRIPS) this.#roundTrips.shift();
+    // Assumes that the member has read its clock halfway through the round trip.
+    const ownTime = timeOfDayOn(this.#components.clock) - roundTripMs / 2;
+    this.#report = {
+      roundTripMs,
+      usualRoundTripMs: Math.min(...this.#roundTrips),
+      clockOffsetMs: typeof time === 'number' ? time - ownTime : undefined,
+      version: textOf(version),
+      http: textOf(http),
+      redisPort: numberOf(redisPort),
+      redisAddress: textOf(redisAddress),
+    };
+  }
+}
+
+function textOf(value: unknown): string | undefined {
+  return typeof value === 'string' ? value : undefined;
+}
+
+function numberOf(value: unknown): number | undefined {
+  return typeof value === 'number' ? value : undefined;
+}
