@@ -1,6 +1,6 @@
 import { getRequest } from '@dle/client/protocol';
 import { systemClock } from '@dle/common';
-import { DeferredAnswer, type Rpc } from '@dle/net';
+import { DeferredAnswer, FairTurns, type Rpc } from '@dle/net';
 import { expect, it } from 'vitest';
 import { ClientApi, type ClientApiComponents } from '../src/api/client-api.js';
 import type { Consensus } from '../src/consensus/raft-runner.js';
@@ -26,7 +26,8 @@ it('reads of large values leave time for heartbeats', async () => {
   const raft = { isLeader: true, read: (settle: () => void) => confirmed.push(settle) };
   const consensus = { raft, replica } as unknown as Consensus;
   const metrics = new RequestMetrics({ clock: systemClock });
-  const components = { clock: systemClock, consensus: () => consensus, metrics };
+  const turns = new FairTurns({ clock: systemClock });
+  const components = { clock: systemClock, consensus: () => consensus, metrics, turns };
   const api = new ClientApi(components as unknown as ClientApiComponents);
 
   const { control, raw } = getRequest(Buffer.from('k'), 'linearizable');

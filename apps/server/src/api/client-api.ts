@@ -81,6 +81,7 @@ export class ClientApi {
       ...parts,
       responder: this.#responder,
       forwardedRequests: this.#forwardedRequests,
+      pagedReads: this.#pagedReads,
     });
     this.#reads = new Reads({
       ...parts,

@@ -13,6 +13,7 @@ import {
   runStep,
   type Step,
 } from '@dle/redis';
+import { listingOf } from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';
 import type { Permissions } from '../access/permissions.js';
 import type { Consensus } from '../consensus/raft-runner.js';
@@ -22,9 +23,10 @@ import type { Settle } from '../state/batch.js';
 import { isUnreadable } from '../state/latest-state.js';
 import { type ForwardedRequests, requireCoordination } from './forwarded-requests.js';
 import { readReplies, readSteps, writeReplies, writeSteps } from './forwarded-steps.js';
+import { RedisListings, type RedisListingsComponents } from './redis-listings.js';
 import type { Responder } from './responder.js';
 
-export interface CommandsComponents {
+export interface CommandsComponents extends RedisListingsComponents {
   readonly forwardedRequests: ForwardedRequests;
   readonly responder: Responder;
   readonly toClientError: (thrown: unknown) => DleError;
@@ -39,9 +41,11 @@ export class Commands {
   /** Undefined if this node has no port for Redis clients. */
   port: Pick<RedisPort, 'answer'> | undefined;
   readonly #components: CommandsComponents;
+  readonly #listings: RedisListings;
 
   constructor(components: CommandsComponents) {
     this.#components = components;
+    this.#listings = new RedisListings(components);
   }
 
   /** @throws DleError `DLE_UNAVAILABLE`, `DLE_MEMBER_REMOVED` */
@@ -52,6 +56,16 @@ export class Commands {
       // Deferred as in `Responder.fail`.
       else queueMicrotask(() => settle(this.#components.toClientError(error), replies));
     };
+    const listing = listingOf(call.steps[0]!);
+    if (listing !== undefined) {
+      this.#listings.run(listing, call.caller).then(
+        (reply) => settle(undefined, [reply]),
+        (thrown: unknown) => settle(undefined, [errorReply(DleError.from(thrown))]),
+      );
+      return;
+    }
+    const end = call.steps.findIndex((step) => listingOf(step) !== undefined);
+    if (end > 0) call = { ...call, steps: call.steps.slice(0, end) };
     // Only the leader knows whether a watched key has changed.
     const isRead = call.steps.every((step) => step.watches.length === 0 && isReadOnly(step));
     if (isRead) this.#read(consensus, call, settleMapped);

@@ -14,6 +14,8 @@ import { unavailable } from '../shared/errors.js';
 import { levelOf } from '../shared/level.js';
 import { pageAnswer, pagedRangeOf, rangeLost } from './range-requests.js';
 
+type Holder = Pick<Rpc, 'closedReason'>;
+
 export interface PagedReadsComponents {
   readonly clock: Clock;
   readonly replica: () => Replica;
@@ -35,13 +37,18 @@ export class PagedReads {
   }
 
   async first(request: RangeRequest, rpc: Rpc, caller: Caller): Promise<Answer> {
+    return pageAnswer(request, await this.open(request, rpc, caller));
+  }
+
+  /** Returns the first page. The range ends soon after `rpc` has closed. */
+  async open(request: RangeRequest, rpc: Holder, caller: Caller): Promise<UndoablePage> {
     const { level } = request;
     const read = () => this.#readRange(request, rpc, caller);
-    if (level === 'stale') return pageAnswer(request, await read());
+    if (level === 'stale') return read();
     const { raft } = this.#components.consensus();
     if (!raft.isLeader) {
       await waitForReadIndex(raft, 'follower');
-      return pageAnswer(request, await read());
+      return read();
     }
     // A leader reads while a majority confirms its role. The page is valid if it shows the read
     // index or a later one.
@@ -50,11 +57,11 @@ export class PagedReads {
     const [confirmed, page] = await Promise.allSettled([confirming, reading]);
     if (page.status === 'rejected') throw page.reason;
     if (confirmed.status === 'fulfilled' && confirmed.value <= page.value.index) {
-      return pageAnswer(request, page.value);
+      return page.value;
     }
     page.value.undo();
     if (confirmed.status === 'rejected') throw confirmed.reason;
-    return pageAnswer(request, await read());
+    return read();
   }
 
   /** @throws DleError `DLE_CURSOR_LOST` after any error: the client has to start again */
@@ -89,7 +96,7 @@ export class PagedReads {
     return emptyResult();
   }
 
-  #readRange(request: RangeRequest, rpc: Rpc, caller: Caller): Promise<UndoablePage> {
+  #readRange(request: RangeRequest, rpc: Holder, caller: Caller): Promise<UndoablePage> {
     const { configuration } = this.#components.consensus().raft.core;
     const { ranges, state } = this.#components.replica();
     const authorize = (): void => caller.authorize(state, request);

@@ -7,6 +7,7 @@ import { arrayReply, bulkReply, errorMessage, nullReply } from '../protocol/repl
 import { isWord } from '../protocol/words.js';
 import { type KeyCommand, NO_KEYS, read } from './command.js';
 import { globPrefix, matchesGlob } from './glob.js';
+import { checkPattern, KeyListing } from './key-listing.js';
 
 /** A step holds up all others, so a page of `SCAN` has at most so many keys. */
 const MAX_PAGE = 10_000;
@@ -45,15 +46,13 @@ function successor(key: Uint8Array): Uint8Array {
 }
 
 function listKeys(words: Command, keyspace: Keyspace): Uint8Array {
-  const pattern = words[1]!;
-  const prefix = globPrefix(pattern);
-  const found: Uint8Array[] = [];
+  const listing = new KeyListing(words[1]!);
+  const { prefix } = listing;
   for (let from = prefix; ; ) {
     const page = keyspace.keysFrom(prefix, from, MAX_PAGE);
-    for (const key of page) {
-      if (matchesGlob(pattern, key)) found.push(bulkReply(key));
-    }
-    if (page.length < MAX_PAGE) return arrayReply(found);
+    for (const key of page) listing.add(key);
+    listing.checkSize();
+    if (page.length < MAX_PAGE) return listing.reply();
     from = successor(page.at(-1)!);
   }
 }
@@ -65,6 +64,7 @@ function scan(words: Command, keyspace: Keyspace): Uint8Array {
   if (position[0] !== POSITION && !equalBytes(position, SCAN_START)) return INVALID_CURSOR;
   if (options instanceof Uint8Array) return options;
   const { pattern, limit, isForStrings } = options;
+  checkPattern(pattern);
   const prefix = globPrefix(pattern);
   const after = position[0] === POSITION ? position.subarray(1) : EMPTY_BYTES;
   const from = Buffer.compare(after, prefix) > 0 ? after : prefix;

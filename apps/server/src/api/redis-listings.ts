@@ -1,0 +1,88 @@
+import type { RangeRequest } from '@dle/client/protocol';
+import { DleError, prefixEnd } from '@dle/common';
+import { PackedReader } from '@dle/common/internal';
+import { type KeyListing, MAX_REPLY_BYTES } from '@dle/redis/internal';
+import type { Caller } from '../access/access.js';
+import type { Replica } from '../replica/replica.js';
+import type { PagedReads } from './paged-reads.js';
+import type { Responder } from './responder.js';
+
+/** Size of a page of keys, in bytes. It has at most 4,700 keys. */
+const PAGE_BYTES = 64 * 1024;
+/** So many steps of pattern matching run without a look at the time budget: about a millisecond. */
+const STEPS_AT_ONCE = 256 * 1024;
+/** Maximum size of the replies that are being collected at this node, in bytes. */
+const MAX_BYTES = 2 * MAX_REPLY_BYTES;
+/** The range ends with the command, and not with a connection. */
+const HOLDER = { closedReason: undefined };
+
+export interface RedisListingsComponents {
+  readonly pagedReads: PagedReads;
+  readonly responder: Responder;
+  readonly replica: () => Replica;
+}
+
+/** Answers `KEYS` as a range is answered: from one state, over as many turns as it takes. */
+export class RedisListings {
+  readonly #components: RedisListingsComponents;
+  readonly #running = new Set<KeyListing>();
+
+  constructor(components: RedisListingsComponents) {
+    this.#components = components;
+  }
+
+  /** Rejects as a range does, and with `DLE_LIMIT` if the reply is too large. */
+  async run(listing: KeyListing, caller: Caller): Promise<Uint8Array> {
+    const { pagedReads, replica } = this.#components;
+    let page = await pagedReads.open(requestFor(listing.prefix), HOLDER, caller);
+    const { ranges } = replica();
+    this.#running.add(listing);
+    try {
+      for (;;) {
+        for (const entries of page.entries) await this.#add(listing, entries);
+        if (page.cursor === undefined) return listing.reply();
+        page = await ranges.next(page.cursor, PAGE_BYTES, HOLDER);
+      }
+    } finally {
+      this.#running.delete(listing);
+      if (page.cursor !== undefined) ranges.release(page.cursor);
+    }
+  }
+
+  async #add(listing: KeyListing, entries: Uint8Array): Promise<void> {
+    const reader = new PackedReader(entries);
+    const { responder } = this.#components;
+    await new Promise<void>((resolve) => {
+      const addSome = (): void => {
+        for (let steps = 0; steps < STEPS_AT_ONCE; ) {
+          if (!reader.next()) {
+            resolve();
+            return;
+          }
+          steps += listing.add(entries.subarray(reader.keyStart, reader.valueStart));
+        }
+        responder.inTurn(addSome);
+      };
+      responder.inTurn(addSome);
+    });
+    listing.checkSize();
+    let bytes = 0;
+    for (const one of this.#running) bytes += one.bytes;
+    if (bytes <= MAX_BYTES) return;
+    const message = 'too many large replies of KEYS are in progress; try again, or use SCAN';
+    throw new DleError('DLE_OVERLOADED', message, { retryable: true });
+  }
+}
+
+function requestFor(prefix: Uint8Array): RangeRequest {
+  return {
+    op: 'range',
+    range: { gte: prefix, lt: prefixEnd(prefix) },
+    level: 'linearizable',
+    keysOnly: true,
+    reverse: false,
+    limit: undefined,
+    cursor: undefined,
+    maxBytes: PAGE_BYTES,
+  };
+}
