@@ -1,11 +1,12 @@
 import type { ClusterView } from '@dle/console';
 import type { JSX } from 'preact';
-import { useEffect } from 'preact/hooks';
+import { useEffect, useState } from 'preact/hooks';
 import { Cluster, Silence } from './cluster';
+import { forbidEditing } from './editor';
 import { Keys } from './keys';
 import { Latency } from './latency';
-import { Login } from './login';
-import { learnConsoles, Refusal } from './node';
+import { Login, Logout } from './login';
+import { learnConsoles, needsLogin, Refusal } from './node';
 import { usePlace } from './place';
 import { IsTold, Trouble } from './trouble';
 import { useAnswer } from './use-answer';
@@ -20,12 +21,17 @@ export function App(): JSX.Element {
   const place = usePlace();
   const screen = Object.hasOwn(SCREENS, place.screen) ? (place.screen as Screen) : 'cluster';
   const { answer: view, problem, again } = useAnswer<ClusterView>('cluster', REFRESH_MS);
-  useEffect(() => view && learnConsoles(view.consoles), [view]);
+  useEffect(() => view && learnConsoles(view), [view]);
   const name = view?.cluster?.slice(0, 8);
   useEffect(() => {
     document.title = `${SCREENS[screen]} ${name ?? ''} - dle`;
   }, [screen, name]);
-  const needsLogin = problem instanceof Refusal && problem.code === 'DLE_UNAUTHENTICATED';
+  const [warning, setWarning] = useState<string>();
+  const loginChanged = (newWarning?: string): void => {
+    setWarning(newWarning);
+    forbidEditing();
+    again();
+  };
   const isSilent = screen === 'cluster' && problem !== undefined && !(problem instanceof Refusal);
   return (
     <>
@@ -44,16 +50,22 @@ export function App(): JSX.Element {
           ))}
           <a href="playground/">Playground</a>
         </nav>
+        {view?.login && <Logout done={loginChanged} />}
       </header>
       <main>
-        {needsLogin ? (
-          <Login done={again} />
+        {warning && (
+          <p class="problem" role="alert">
+            {warning}
+          </p>
+        )}
+        {needsLogin(problem) ? (
+          <Login reason={problem.message} done={() => loginChanged()} />
         ) : isSilent ? (
           <Silence />
         ) : (
           <Trouble problem={problem} />
         )}
-        {view && !needsLogin && (
+        {view && (
           <IsTold.Provider value={problem !== undefined}>
             {screen === 'cluster' && problem === undefined && <Cluster view={view} />}
             {screen === 'keys' && <Keys place={place} />}

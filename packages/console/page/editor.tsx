@@ -10,6 +10,10 @@ const ALLOWED_MS = 600_000;
 /** The end of the time for editing. All keys share it. */
 let allowedUntil = 0;
 
+export function forbidEditing(): void {
+  allowedUntil = 0;
+}
+
 interface EditorProps {
   /** The key in hexadecimal. */
   readonly id: string;

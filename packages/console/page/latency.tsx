@@ -12,7 +12,7 @@ export function Latency({ node }: { readonly node: number }): JSX.Element {
   const { answer, problem } = useAnswer<LatencyView>('latency', REFRESH_MS);
   return (
     <>
-      <h1>Node {node} in the last hour</h1>
+      <h1>Node {answer?.node ?? node} in the last hour</h1>
       <Trouble problem={problem} />
       {answer && (
         <>

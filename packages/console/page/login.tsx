@@ -1,33 +1,87 @@
 import type { JSX, TargetedEvent } from 'preact';
-import { useState } from 'preact/hooks';
-import { logIn } from './node';
+import { useEffect, useRef, useState } from 'preact/hooks';
+import { logIn, logOut, otherConsoles, Refusal } from './node';
+
+interface LoginProps {
+  /** What the node says about the last login. */
+  readonly reason: string;
+  readonly done: () => void;
+}
 
 /** Asks for a token, as `dle --token-file` does. */
-export function Login({ done }: { readonly done: () => void }): JSX.Element {
-  const [problem, setProblem] = useState<string>();
+export function Login({ reason, done }: LoginProps): JSX.Element {
+  const [problem, setProblem] = useState<Error>();
+  const input = useRef<HTMLInputElement>(null);
+  useEffect(() => input.current?.focus(), []);
   const submit = async (event: TargetedEvent<HTMLFormElement, SubmitEvent>): Promise<void> => {
     event.preventDefault();
     const token = `${new FormData(event.currentTarget).get('token')}`;
-    try {
-      await logIn(token);
-      done();
-    } catch (thrown) {
-      setProblem((thrown as Error).message);
-    }
+    setProblem(undefined);
+    await logIn(token).then(done, setProblem);
   };
   return (
     <form onSubmit={submit}>
       <h1>This cluster needs a token</h1>
+      {reason.startsWith('the login') && <p>{sentence(reason)}</p>}
       <label>
         Token of a role that may read what you want to see
-        <input name="token" type="password" autocomplete="current-password" required />
+        <input ref={input} name="token" type="password" autocomplete="current-password" required />
       </label>
-      <button type="submit">Log in</button>
+      <p>
+        <button type="submit">Log in</button>
+      </p>
       {problem && (
         <p class="problem" role="alert">
-          {problem}
+          {problem instanceof Refusal ? sentence(problem.message) : <Elsewhere />}
         </p>
       )}
     </form>
   );
+}
+
+/** The page sends a token only to its own address, so the person has to choose another one. */
+function Elsewhere(): JSX.Element {
+  const others = otherConsoles();
+  return (
+    <>
+      The node at this address does not answer.{' '}
+      {others.length === 0 ? 'Try again later.' : 'Log in at another one:'}
+      {others.map((origin) => (
+        <span key={origin} class="row">
+          <a href={`${origin}/${window.location.hash}`}>{origin}</a>
+        </span>
+      ))}
+    </>
+  );
+}
+
+/** `done` gets a warning if the login may still be valid. */
+export function Logout({ done }: { readonly done: (warning?: string) => void }): JSX.Element {
+  const [isBusy, setBusy] = useState(false);
+  const click = async (): Promise<void> => {
+    if (isBusy) return;
+    setBusy(true);
+    await logOut().then(
+      () => done(),
+      (thrown: unknown) => done(describeFailure(thrown)),
+    );
+    setBusy(false);
+  };
+  return (
+    <button type="button" class="logout" onClick={click}>
+      {isBusy ? 'Logging out' : 'Log out'}
+    </button>
+  );
+}
+
+function describeFailure(thrown: unknown): string {
+  if (!(thrown instanceof Refusal)) {
+    return 'You are not logged out, because no node answers. Try again, or delete the cookies of this address.';
+  }
+  const why = thrown.code === 'DLE_TIMEOUT' ? 'it does not answer in time' : thrown.message;
+  return `The cluster has not confirmed the logout: ${why}. The login may stay valid until it expires, or until its token is revoked.`;
+}
+
+function sentence(text: string): string {
+  return `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;
 }

@@ -1,11 +1,17 @@
 /** Requests to the node that serves this page, and to the others when it fails. */
-import type { ProblemView } from '@dle/console';
+import type { ClusterView, ProblemView } from '@dle/console';
 
 /** A node that is silent for this time counts as failed, in milliseconds. */
 const SILENT_MS = 6_000;
+/** A large value may take longer. */
+const DOWNLOAD_MS = 300_000;
+/** The address of this page. It is relative, because a proxy may serve the page below a path. */
+const OWN = '.';
 
-/** Where the consoles are. The first one is asked. An empty text is the address of this page. */
-let consoles: readonly string[] = [''];
+/** Where the consoles are. The first one is asked. */
+let consoles: readonly string[] = [OWN];
+/** Proves the login to the other consoles, to which the browser does not send its cookie. */
+let ticket: string | undefined;
 
 /** The node has answered that it cannot do what was asked. */
 export class Refusal extends Error {
@@ -19,48 +25,81 @@ export class Refusal extends Error {
   }
 }
 
-/** To be called with the consoles of the other members. */
-export function learnConsoles(others: readonly string[]): void {
-  const own = window.location.origin;
-  const found = others.map((other) => (other === own ? '' : other));
+export function needsLogin(problem: unknown): problem is Refusal {
+  return problem instanceof Refusal && problem.code === 'DLE_UNAUTHENTICATED';
+}
+
+/** To be called with each answer about the cluster. */
+export function learnConsoles(view: ClusterView): void {
+  const found = view.consoles.map((other) => (other === window.location.origin ? OWN : other));
   consoles = [...new Set([...consoles, ...found])];
+  ticket = view.login && (view.login.ticket ?? ticket);
+}
+
+/** Returns the addresses of the consoles of the other members. */
+export function otherConsoles(): string[] {
+  return consoles.filter((base) => base !== OWN).sort();
+}
+
+interface Sent {
+  /** Makes the request a POST. */
+  readonly body?: string;
+  readonly timeoutMs?: number;
 }
 
 /** Rejects with a `Refusal`, or with another error if the node does not answer. */
-async function request(base: string, path: string, init: RequestInit = {}): Promise<Response> {
-  const signal = AbortSignal.timeout(SILENT_MS);
-  const url = `${base}/console/${path}`;
-  const response = await fetch(url, { credentials: 'include', signal, ...init });
+async function request(base: string, path: string, sent: Sent = {}): Promise<Response> {
+  const url = new URL(`${base}/console/${path}`, window.location.href);
+  let { body } = sent;
+  if (base !== OWN && ticket !== undefined) {
+    url.searchParams.set('with-ticket', '');
+    body = `${ticket}\n${body ?? ''}`;
+  }
+  const response = await fetch(url, {
+    ...(body !== undefined && { method: 'POST', body }),
+    headers: base === OWN ? { 'dle-page': window.location.origin } : {},
+    // A redirect could lead the token to another address.
+    redirect: 'error',
+    // With less, some browsers hide the origin of a POST.
+    referrerPolicy: 'strict-origin',
+    signal: AbortSignal.timeout(sent.timeoutMs ?? SILENT_MS),
+  });
   if (response.ok) return response;
-  throw new Refusal(await problemIn(response));
+  throw await failureIn(response);
 }
 
-async function problemIn(response: Response): Promise<ProblemView> {
-  const text = await response.text();
-  try {
-    return JSON.parse(text) as ProblemView;
-  } catch {
-    return { code: 'DLE_UNAVAILABLE', message: text.trim() };
-  }
+/** A proxy answers with a page of its own if the node is down, or if it refuses the request. */
+async function failureIn(response: Response): Promise<Error> {
+  const { status } = response;
+  const problem = (await response.json().catch(() => undefined)) as ProblemView | undefined;
+  if (`${problem?.code}`.startsWith('DLE_')) return new Refusal(problem!);
+  if (status >= 500) return new Error(`status ${status}`);
+  const message = `status ${status} for ${response.url}; check the proxy in front of the node`;
+  return new Refusal({ code: 'DLE_FORBIDDEN', message });
 }
 
 /** Asks one node after the other until one answers. */
-export async function ask<Answer>(path: string): Promise<Answer> {
+export async function ask<Answer>(path: string, sent?: Sent): Promise<Answer> {
   let failure: unknown;
   for (const base of consoles) {
     try {
-      const answer = (await (await request(base, path)).json()) as Answer;
+      const answer = (await (await request(base, path, sent)).json()) as Answer;
       prefer(base);
       return answer;
     } catch (thrown) {
-      if (thrown instanceof Refusal) {
+      if (thrown instanceof Refusal && !mayOthersDo(base, thrown)) {
         prefer(base);
         throw thrown;
       }
-      failure = thrown;
+      if (!(failure instanceof Refusal)) failure = thrown;
     }
   }
   throw failure;
+}
+
+/** A node without its data cannot check a login, and one of an earlier release knows no tickets. */
+function mayOthersDo(base: string, refusal: Refusal): boolean {
+  return refusal.code === 'DLE_UNAVAILABLE' || (base !== OWN && needsLogin(refusal));
 }
 
 /** Asks this node first from now on, and those that have just failed last. */
@@ -69,21 +108,36 @@ function prefer(base: string): void {
   if (at > 0) consoles = [...consoles.slice(at), ...consoles.slice(0, at)];
 }
 
-/** Returns the address of something that the browser itself loads. */
-export function urlOf(path: string): string {
-  return `${consoles[0]}/console/${path}`;
+export async function load(path: string): Promise<Blob> {
+  return (await request(consoles[0]!, path, { timeoutMs: DOWNLOAD_MS })).blob();
 }
 
 /** Sends something to the current node. Another one could do the same again. */
 export async function send<Answer>(path: string, body: string): Promise<Answer> {
-  return (await (await request(consoles[0]!, path, { method: 'POST', body })).json()) as Answer;
+  return (await (await request(consoles[0]!, path, { body })).json()) as Answer;
 }
 
-/** Logs in at all nodes, so that the page can go on through each of them. */
+/** Sends the token to the address of this page, and never to another one. */
 export async function logIn(token: string): Promise<void> {
-  learnConsoles((await send<{ consoles: readonly string[] }>('login', token)).consoles);
-  const others = consoles.slice(1);
-  await Promise.allSettled(
-    others.map((base) => request(base, 'login', { method: 'POST', body: token })),
-  );
+  // A node that requires TLS refuses this first if the way to it has none. It may have restarted
+  // with that setting since the form appeared.
+  await request(OWN, 'cluster').catch((thrown: unknown) => {
+    if (!needsLogin(thrown)) throw thrown;
+  });
+  await request(OWN, 'login', { body: token });
+  prefer(OWN);
+  await request(OWN, 'cluster').catch((thrown: unknown) => {
+    if (!needsLogin(thrown)) return;
+    const message = 'the token is right, but the login was lost: allow cookies for this address';
+    throw new Refusal({ code: thrown.code, message });
+  });
+}
+
+/** Rejects if the cluster has not stored the logout. */
+export async function logOut(): Promise<void> {
+  // Only the page's own node can delete the cookie.
+  prefer(OWN);
+  await ask('logout', { body: '' }).finally(() => {
+    ticket = undefined;
+  });
 }

@@ -1,8 +1,8 @@
 import { useEffect, useState } from 'preact/hooks';
-import { ask } from './node';
+import { ask, needsLogin } from './node';
 
 export interface Answered<Answer> {
-  /** The last answer. It stays while the nodes do not answer. */
+  /** The last answer. It stays while the nodes do not answer, but not after the end of a login. */
   readonly answer: Answer | undefined;
   readonly problem: Error | undefined;
   /** Asks again at once. */
@@ -35,6 +35,7 @@ export function useAnswer<Answer>(
         answer = await (answer && update ? update(answer) : ask<Answer>(path));
         if (!isOver) setState({ path, answer });
       } catch (thrown) {
+        if (needsLogin(thrown)) answer = undefined;
         if (!isOver) setState({ path, answer, problem: thrown as Error });
       }
       // Two requests are on their way if the tab was hidden and shown meanwhile.

@@ -1,22 +1,31 @@
 import type { ValueView } from '@dle/console';
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
+import { useRef, useState } from 'preact/hooks';
 import { bytesOfBase64, hexDump, indentJson, keyName, sizeText, textIn } from './bytes';
 import { Editor } from './editor';
-import { ask, urlOf } from './node';
+import { ask, load } from './node';
+import { Remaining } from './remaining';
 import { Trouble } from './trouble';
 import { useAnswer } from './use-answer';
 
 const REFRESH_MS = 2_000;
+/** How much the node reads for each refresh of a remaining time, on average. */
+const BYTES_PER_REFRESH = 512 * 1024;
 
 type Format = 'JSON' | 'Text' | 'Bytes';
 
 /** Shows the value of a key, and follows its changes. `id` is the key in hexadecimal. */
 export function Value({ id }: { readonly id: string }): JSX.Element {
   const path = `value?key=${id}`;
+  const skipped = useRef(0);
   const { answer, problem } = useAnswer<ValueView>(path, REFRESH_MS, async (last) => {
-    const next = await ask<ValueView>(`${path}&known=${last.revision}`);
-    return next.revision === last.revision ? last : next;
+    // The remaining time comes with the value. A large value is not read each time.
+    const { ttlMs, bytes = 0 } = last.value ?? {};
+    const isDue = ttlMs !== undefined && ++skipped.current * BYTES_PER_REFRESH >= bytes;
+    const next = await ask<ValueView>(isDue ? path : `${path}&known=${last.revision}`);
+    if (!isDue && next.revision === last.revision) return last;
+    skipped.current = 0;
+    return next;
   });
   return (
     <>
@@ -35,6 +44,15 @@ function wholeText({ value }: ValueView): string | undefined {
   return value.bytes > bytes.length ? undefined : textIn(bytes);
 }
 
+/** A link would not do: it cannot prove the login to another node. */
+async function download(id: string): Promise<void> {
+  const link = document.createElement('a');
+  link.href = URL.createObjectURL(await load(`download?key=${id}`));
+  link.download = 'value';
+  link.click();
+  setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
+}
+
 interface ContentProps {
   readonly id: string;
   readonly view: ValueView;
@@ -42,6 +60,7 @@ interface ContentProps {
 
 function Content({ id, view: { revision, value } }: ContentProps): JSX.Element {
   const [wanted, setWanted] = useState<Format>();
+  const [problem, setProblem] = useState<Error>();
   if (value === undefined) return <p>This key does not exist.</p>;
   const bytes = bytesOfBase64(value.start);
   const isCut = value.bytes > bytes.length;
@@ -50,12 +69,11 @@ function Content({ id, view: { revision, value } }: ContentProps): JSX.Element {
   const formats: Partial<Record<Format, string | undefined>> = { JSON: json, Text: text };
   const best = json !== undefined ? 'JSON' : text !== undefined ? 'Text' : 'Bytes';
   const format = wanted !== undefined && (wanted === 'Bytes' || formats[wanted]) ? wanted : best;
-  const { expiresAt } = value;
   return (
     <>
       <p class="quiet">
         {sizeText(value.bytes)}, revision {revision.toLocaleString('en')}
-        {expiresAt !== undefined && `, expires at ${new Date(expiresAt).toLocaleString()}`}
+        {value.ttlMs !== undefined && <Remaining of={value} />}
       </p>
       <p class="row">
         {(['JSON', 'Text', 'Bytes'] as const).map((name) => (
@@ -69,10 +87,14 @@ function Content({ id, view: { revision, value } }: ContentProps): JSX.Element {
             {name}
           </button>
         ))}
-        <a class="button" href={urlOf(`download?key=${id}`)} download="value">
+        <button
+          type="button"
+          onClick={() => download(id).then(() => setProblem(undefined), setProblem)}
+        >
           Download
-        </a>
+        </button>
       </p>
+      <Trouble problem={problem} />
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: people scroll it with the keyboard */}
       <pre tabIndex={0} class={format === 'Bytes' ? undefined : 'wraps'}>
         {formats[format] ?? hexDump(bytes)}

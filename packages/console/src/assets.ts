@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { gunzipSync } from 'node:zlib';
 // A dynamic import would need a second file in the bundles of users.
 import { site } from './site.js';
 
@@ -9,6 +10,8 @@ export interface Asset {
   readonly gzipped: Uint8Array;
   /** Changes with the content. */
   readonly etag: string;
+  /** The hashes of the scripts inside a page, as a content security policy names them. */
+  readonly scripts?: readonly string[];
 }
 
 const TYPES: Readonly<Record<string, string>> = {
@@ -32,7 +35,15 @@ function readAssets(): ReadonlyMap<string, Asset> {
   const entries = Object.entries(site).map(([path, content]): [string, Asset] => {
     const type = TYPES[path.slice(path.lastIndexOf('.') + 1)] ?? 'application/octet-stream';
     const hash = createHash('sha256').update(content).digest('base64url').slice(0, 22);
-    return [path, { type, gzipped: Buffer.from(content, 'base64'), etag: `"${hash}"` }];
+    const gzipped = Buffer.from(content, 'base64');
+    const scripts = path.endsWith('.html') ? scriptsIn(gunzipSync(gzipped).toString()) : [];
+    return [path, { type, gzipped, etag: `"${hash}"`, scripts }];
   });
   return new Map(entries);
+}
+
+function scriptsIn(html: string): string[] {
+  return [...html.matchAll(/<script>(.*?)<\/script>/gs)].map(
+    ([, script]) => `sha256-${createHash('sha256').update(script!).digest('base64')}`,
+  );
 }

@@ -29,8 +29,13 @@ export interface ClusterView {
   readonly members: readonly MemberView[];
   /** What has changed while the node was running. The newest comes first. */
   readonly changes: readonly ChangeView[];
-  /** Addresses (`http://host:port`) of the consoles of the other members. */
+  /**
+   * Addresses (`http://host:port`) of the consoles of the other members. Empty if the page was
+   * opened through a tunnel or a proxy.
+   */
   readonly consoles: readonly string[];
+  /** Undefined if the cluster needs no token. `ticket` proves the login to the other consoles. */
+  readonly login?: { readonly ticket: string | undefined };
 }
 
 export interface ProblemView {
@@ -63,7 +68,9 @@ export interface ValueView {
     readonly bytes: number;
     /** The first part of the value, in base64. */
     readonly start: string;
-    /** Milliseconds since 1970. Undefined if the key does not expire. */
+    /** The remaining time in milliseconds. Undefined if the key does not expire. */
+    readonly ttlMs?: number | undefined;
+    /** The same as a time of day, in milliseconds since 1970, for pages of earlier releases. */
     readonly expiresAt: number | undefined;
   };
 }
@@ -100,6 +107,8 @@ export interface LatencyMinuteView {
 
 /** The last hour of one node. The last minute is not over yet. */
 export interface LatencyView {
+  /** Id of the node. Behind a load balancer, each answer can come from another one. */
+  readonly node?: number;
   readonly requests: readonly LatencyMinuteView[];
   readonly commits: readonly LatencyMinuteView[];
   readonly flushes: readonly LatencyMinuteView[];

@@ -19,6 +19,8 @@ import {
   tokenKey,
 } from '../state/system-keys.js';
 import type { Caller } from './access.js';
+import { loginEndedBy, logoutsKey, withLogout } from './logouts.js';
+import { authorizeChange } from './permissions.js';
 import { readRole, readToken, writeRole, writeToken } from './records.js';
 
 const MAX_TOKENS = 10_000;
@@ -38,7 +40,7 @@ export interface AccessWriteOptions {
   readonly random: Random;
 }
 
-/** A request of an administrator that changes or lists roles and tokens. */
+/** A request that changes or lists roles and tokens, or ends a login to the console. */
 export class AccessWrite implements Write {
   readonly #options: AccessWriteOptions;
   readonly #settle: Settle;
@@ -53,12 +55,20 @@ export class AccessWrite implements Write {
   evaluate(batch: Batch): void {
     const { change, caller, isOn } = this.#options;
     const { state } = batch;
-    caller.check(state, (permissions) => permissions.require('admin'));
+    caller.check(state, (permissions) => authorizeChange(permissions, change));
     if (change.action === 'list') {
       this.#answer = { isOn, ...pageOf(state, change.after) };
       return;
     }
     const draft = new EntryDraft(false);
+    const login = loginEndedBy(change);
+    if (login !== undefined) {
+      // A leader that needs no tokens has not checked the caller.
+      if (!isOn || caller.hash === undefined) throw conflict('clients of the leader need no token');
+      draft.put(logoutsKey(caller.hash), withLogout(state, caller.hash, login));
+      batch.add(draft);
+      return;
+    }
     this.#carryOut(change, state, draft);
     if (draft.isEmpty) return;
     if (this.#options.isFull) draft.delete(ACCESS_KEY);
@@ -98,7 +108,7 @@ export class AccessWrite implements Write {
         this.#revokeToken(change.hash, state, draft);
         return;
       case 'off':
-        for (const key of state.keysIn(TOKENS, MAX_TOKENS)) draft.delete(key);
+        for (const key of state.keysIn(TOKENS, MAX_TOKENS)) deleteToken(key, state, draft);
     }
   }
 
@@ -151,8 +161,14 @@ export class AccessWrite implements Write {
     if (!this.#options.hasOtherAdmin && isLastAdmin(state, hash)) {
       throw conflict('this is the last token of an administrator: create another one first');
     }
-    draft.delete(key);
+    deleteToken(key, state, draft);
   }
+}
+
+function deleteToken(key: Uint8Array, state: LatestState, draft: EntryDraft): void {
+  draft.delete(key);
+  const logouts = logoutsKey(tokenHashIn(key));
+  if (state.read(logouts) !== undefined) draft.delete(logouts);
 }
 
 /** Whether the token with this hash is the only one of an administrator. */

@@ -4,12 +4,9 @@ import { DleError, equalBytes, isDleError, toBytes } from '@dle/common';
 import { textOf } from '../state/latest-state.js';
 import { ACCESS_KEY, roleKey, tokenKey } from '../state/system-keys.js';
 import { authorize, Permissions } from './permissions.js';
-import { readRole, readToken } from './records.js';
+import { type ReadableState, readRole, readToken } from './records.js';
 
-/** The applied state, or the state after the last entry of the log. */
-export interface ReadableState {
-  read(key: Uint8Array): { readonly value: Uint8Array; readonly index: number } | undefined;
-}
+export type { ReadableState };
 
 /** Maximum number of tokens whose permissions are cached. */
 const MAX_CACHED = 10_000;
@@ -54,6 +51,11 @@ export class Access {
   /** Whether the settings of this node contain an administrator token. */
   get hasAdminTokens(): boolean {
     return this.#adminTokens.size > 0;
+  }
+
+  /** SHA-256 of each administrator token in the settings of this node. */
+  get adminHashes(): Uint8Array[] {
+    return [...this.#adminTokens].map((text) => Buffer.from(text, 'latin1'));
   }
 
   /** Sets the tokens that are administrators at this node, whatever the cluster stores. */
@@ -159,6 +161,6 @@ function readPermissions(state: ReadableState, hash: Uint8Array): Permissions | 
   return found && new Permissions(readRole(found.value));
 }
 
-function hashOf(token: string): Uint8Array {
+export function hashOf(token: string): Uint8Array {
   return createHash('sha256').update(toBytes(token)).digest();
 }

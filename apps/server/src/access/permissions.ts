@@ -1,4 +1,5 @@
 import {
+  type AccessChange,
   type ClientRequest,
   type Condition,
   type Grants,
@@ -10,6 +11,7 @@ import {
   type Transaction,
 } from '@dle/client/protocol';
 import { compareBytes, DleError, prefixEnd, toBytes } from '@dle/common';
+import { loginEndedBy } from './logouts.js';
 
 type KeyVerb = 'read' | 'write';
 type NodeVerb = 'admin' | 'backup' | 'metrics';
@@ -109,9 +111,11 @@ export function authorize(permissions: Permissions, request: ClientRequest): voi
     case 'replaceMember':
     case 'finishUpgrade':
     case 'transfer':
-    case 'access':
     case 'eventFlags':
       permissions.require('admin');
+      return;
+    case 'access':
+      authorizeChange(permissions, request.change);
       return;
     case 'status':
     case 'keepAlive':
@@ -123,6 +127,11 @@ export function authorize(permissions: Permissions, request: ClientRequest): voi
     case 'lock':
       return;
   }
+}
+
+/** Every token may end its own logins to the console. @throws DleError `DLE_FORBIDDEN` */
+export function authorizeChange(permissions: Permissions, change: AccessChange): void {
+  if (loginEndedBy(change) === undefined) permissions.require('admin');
 }
 
 /** Checks all operations, even those that may not run. @throws DleError `DLE_FORBIDDEN` */

@@ -3,6 +3,11 @@ import { toBytes, toText } from '@dle/common';
 
 /* Roles and tokens are stored as JSON. docs/format.md describes it under "Keys of the cluster". */
 
+/** The applied state, or the state after the last entry of the log. */
+export interface ReadableState {
+  read(key: Uint8Array): { readonly value: Uint8Array; readonly index: number } | undefined;
+}
+
 export type StoredToken = Omit<TokenInfo, 'hash'>;
 
 export function writeRole(grants: Grants): Uint8Array {

@@ -1,79 +1,104 @@
 import { isIP } from 'node:net';
 import { formatAddress, parseAddress } from '@dle/net';
-import { isLoopback, isWildcard } from '../security/hosts.js';
-import type { HttpRequest } from './http-port.js';
+import { canonicalHost, isLoopback, isWildcard } from '../security/hosts.js';
+import { type Channel, farEndOf, type Origin, PAGE_HEADER, targetOf } from './channel.js';
 
-/** Another member that serves a console. */
-export interface OtherConsole {
+/** Where a member serves its console. */
+export interface ConsoleAddress {
   /** `host:port` at which others reach the member. */
   readonly address: string;
   /** `host:port` at which it listens for HTTP, if it does. */
-  readonly http: unknown;
+  readonly http: string | undefined;
 }
 
-type Headers = Pick<HttpRequest, 'headers' | 'isEncrypted'>;
+export interface ConsoleOriginsOptions {
+  readonly own: ConsoleAddress;
+  /** The other members, also those that have failed. */
+  readonly others: () => readonly ConsoleAddress[];
+  /** The setting `httpNames`. */
+  readonly names: readonly string[];
+}
 
 /** Decides which web pages may use the console, so that foreign pages cannot read or change keys. */
 export class ConsoleOrigins {
+  readonly #options: ConsoleOriginsOptions;
   readonly #names: ReadonlySet<string>;
-  readonly #others = new Map<number, OtherConsole>();
 
-  /** `own`: the addresses at which others reach this node. */
-  constructor(own: readonly string[]) {
-    this.#names = new Set(['localhost', ...own.map((address) => parseAddress(address).host)]);
-  }
-
-  /** To be called with what the member `id` says about itself. It is remembered when it fails. */
-  learn(id: number, other: OtherConsole): void {
-    this.#others.set(id, other);
-  }
-
-  knows(id: number): boolean {
-    return this.#others.has(id);
-  }
-
-  /** Returns the origins (`http://host:port`) of the other consoles for the browser that asks. */
-  others({ headers, isEncrypted }: Headers): string[] {
-    const { host = '' } = headers;
-    return [...this.#others.values()].flatMap((other) => {
-      const found = addressFor(hostIn(host), other);
-      return found === undefined ? [] : [originOf(found, isEncrypted)];
-    });
+  constructor(options: ConsoleOriginsOptions) {
+    this.#options = options;
+    const { own, names } = options;
+    const hosts = [own.address, own.http ?? own.address].map((one) => parseAddress(one).host);
+    this.#names = new Set(['localhost', ...hosts, ...names].map(canonicalHost));
   }
 
   /**
-   * Returns why the request is refused. A web page can give its own host name the address of this
-   * node (DNS rebinding), but it cannot choose a name that this node has.
+   * Returns the origins (`http://host:port`) at which the page that asks may go on when its node
+   * fails. A page that was opened through a tunnel or a proxy has none: it must stay on that way.
    */
-  refusal(request: Headers): string | undefined {
-    const { host = '', origin } = request.headers;
-    const name = hostIn(host);
-    if (isIP(name) === 0 && !this.#names.has(name)) {
-      return `this node has no name ${name}: open the console at its IP address, or at the host in --advertise`;
-    }
-    if (origin === undefined || origin === originOf(host, request.isEncrypted)) return undefined;
-    if (this.others(request).includes(origin)) return undefined;
-    return `pages of ${origin} may not use this console`;
+  others(request: Channel): string[] {
+    const page = farEndOf(request);
+    if (page === undefined || page.isSecure !== request.isEncrypted) return [];
+    const { own, others } = this.#options;
+    const isDirect = [own, ...others()].some((one) => isSame(originFor(page, one), page));
+    if (!isDirect) return [];
+    return others()
+      .flatMap((other) => originFor(page, other) ?? [])
+      .filter(({ host }) => isLoopback(host) === isLoopback(page.host))
+      .map(formatOrigin)
+      .filter((origin) => origin !== undefined);
+  }
+
+  /**
+   * Returns why the node does not answer under the name in `Host`. A web page can give its own name
+   * the address of this node (DNS rebinding), but it cannot choose a name that this node has.
+   */
+  nameRefusal(request: Channel): string | undefined {
+    const target = targetOf(request);
+    return target === undefined ? 'the header Host is invalid' : this.#unknownName(target);
+  }
+
+  /** Returns why the page that has sent the request may not read or change data. */
+  pageRefusal(request: Channel): string | undefined {
+    const { origin, [PAGE_HEADER]: named } = request.headers;
+    if (origin === undefined) return undefined;
+    const page = farEndOf(request);
+    const refusal = `pages of ${origin} may not use this console`;
+    if (page === undefined) return refusal;
+    if (isSame(page, targetOf(request))) return undefined;
+    // The page has asked its own origin, which is therefore a proxy in front of this node.
+    if (named === origin) return this.#unknownName(page);
+    const isMember = this.#options.others().some((one) => isSame(originFor(page, one), page));
+    const staysOnMachine = !isLoopback(page.host) || isLoopback(targetOf(request)?.host ?? '');
+    const isTrusted = isMember && staysOnMachine && page.isSecure === request.isEncrypted;
+    return isTrusted ? undefined : refusal;
+  }
+
+  #unknownName({ host }: Origin): string | undefined {
+    if (isIP(host) !== 0 || this.#names.has(host)) return undefined;
+    return `this node has no name ${host}: add it to --http-names, or open the console at the IP address of the node`;
   }
 }
 
-function originOf(address: string, isEncrypted: boolean): string {
-  return `${isEncrypted ? 'https' : 'http'}://${address}`;
-}
-
-/** Returns where a browser that reaches this node under the name `here` reaches another console. */
-function addressFor(here: string, { address, http }: OtherConsole): string | undefined {
-  if (typeof http !== 'string') return undefined;
+/** Returns where the browser that shows `page` reaches a console. */
+function originFor(page: Origin, { address, http }: ConsoleAddress): Origin | undefined {
+  if (http === undefined) return undefined;
+  const { isSecure } = page;
   const { host, port } = parseAddress(http);
   const member = parseAddress(address).host;
-  // Only its own machine can reach it. The same name as here lets the browser send its cookies.
-  if (isLoopback(host)) {
-    return isLoopback(member) && isLoopback(here) ? formatAddress({ host: here, port }) : undefined;
-  }
-  return formatAddress({ host: isWildcard(host) ? member : host, port });
+  const published = isWildcard(host) ? member : host;
+  if (!isLoopback(published)) return { isSecure, host: canonicalHost(published), port };
+  // Only its own machine can reach it, under any of the names of that machine.
+  const isHere = isLoopback(member) && isLoopback(page.host);
+  return isHere ? { isSecure, host: page.host, port } : undefined;
 }
 
-/** Returns the host in a `Host` header, which may have no port. IPv6 addresses lose their brackets. */
-function hostIn(header: string): string {
-  return header.replace(/:\d*$/, '').replace(/^\[(.*)\]$/, '$1');
+function isSame(one: Origin | undefined, other: Origin | undefined): boolean {
+  if (one === undefined || other === undefined) return false;
+  return one.isSecure === other.isSecure && one.host === other.host && one.port === other.port;
+}
+
+/** Returns the origin as a browser writes it. Undefined if a browser cannot open it. */
+function formatOrigin(origin: Origin): string | undefined {
+  const url = `${origin.isSecure ? 'https' : 'http'}://${formatAddress(origin)}`;
+  return URL.canParse(url) ? new URL(url).origin : undefined;
 }

@@ -1,144 +1,142 @@
-import { gunzipSync } from 'node:zlib';
 import type { Client } from '@dle/client';
 import type { NodeStatus } from '@dle/client/protocol';
 import { type Clock, DleError, isDleError, timeOfDay, toText } from '@dle/common';
-import {
-  type Asset,
-  type ClusterView,
-  findAsset,
-  type LatencyView,
-  type ProblemView,
-} from '@dle/console';
-import type { Access, ReadableState } from '../access/access.js';
-import type { IdentifyComponents } from '../peers/identify.js';
+import { type ClusterView, findAsset, type LatencyView, type ProblemView } from '@dle/console';
+import type { CredentialOptions } from '../security/credentials.js';
+import { farEndOf, isPrivate, NEEDS_TLS } from './channel.js';
 import { type ClusterHealth, viewCluster } from './cluster-view.js';
-import { ConsoleOrigins } from './console-origins.js';
-import { ConsoleSessions } from './console-sessions.js';
-import { type HttpAnswer, type HttpRequest, ONLY_GET, TEXT } from './http-port.js';
+import { ConcurrencyLimit } from './concurrency-limit.js';
+import { fileAnswer, SAFE } from './console-files.js';
+import {
+  ConsoleLogins,
+  LOGIN_MS,
+  type LoginsComponents,
+  type LoginsNode,
+  type Visitor,
+} from './console-logins.js';
+import { type ConsoleAddress, ConsoleOrigins } from './console-origins.js';
+import { type HttpAnswer, type HttpRequest, TEXT } from './http-port.js';
 import { listChanges, listKeys, readValue, viewValue, writeValue } from './keys-view.js';
 import { RecentChanges } from './recent-changes.js';
 
 /** Several tabs share the answers of the cluster for this time, in milliseconds. */
 const SHARED_MS = 500;
-/** Longer than every token. */
-const MAX_LOGIN_BYTES = 1_024;
+/** Longer than every token and every ticket. */
+const MAX_LOGIN_BYTES = 2_048;
 /** Only values that are shown as a whole can be edited. In JSON, a character has up to 6 bytes. */
-const MAX_WRITE_BYTES = 1024 ** 2;
+const MAX_WRITE_BYTES = 512 * 1024;
+/** Maximum number of requests for keys in progress. Each can hold a value of the largest size. */
+const MAX_RUNNING = 8;
 const PREFIX = '/console/';
+/** The requests that change something. */
+const POSTED: ReadonlySet<string> = new Set(['login', 'logout', 'write']);
+
+/** The options of a node that concern its console. */
+export interface ConsoleOptions extends Pick<CredentialOptions, 'tls' | 'tlsClientCa'> {
+  readonly httpNames: readonly string[];
+}
 
 /** The parts of a node that the console reads. */
-export interface ConsoleNode {
+export interface ConsoleNode extends Omit<LoginsNode, 'endpoints'> {
   readonly status: () => NodeStatus;
-  /** The applied state. Undefined while the node has no open store. */
-  readonly state: () => ReadableState | undefined;
   readonly latency: () => LatencyView;
   /** `host:port` at which it listens for HTTP. */
   readonly http: string;
-  /** Whether clients of this cluster need a certificate, which the console cannot ask for. */
-  readonly needsCertificates: boolean;
+  readonly others: () => readonly ConsoleAddress[];
+  readonly options: ConsoleOptions;
 }
 
-export interface ConsoleComponents extends IdentifyComponents {
-  readonly access: Access;
+/** A request for data, however the page has sent it. */
+interface Call {
+  /** Method and name, such as `GET keys`. */
+  readonly what: string;
+  readonly ticket: string | undefined;
+  readonly body: () => Promise<string>;
 }
 
 /** Serves the web console: its files, and the data for its screens. */
 export class Console {
-  readonly origins: ConsoleOrigins;
-  readonly changes: RecentChanges = new RecentChanges(timeOfDay);
+  readonly #changes = new RecentChanges(timeOfDay);
   readonly #clock: Clock;
-  readonly #access: Access;
   readonly #node: ConsoleNode;
-  readonly #sessions: ConsoleSessions;
-  readonly #health = new WeakMap<Client, { at: number; found: Promise<ClusterHealth> }>();
+  readonly #origins: ConsoleOrigins;
+  readonly #logins: ConsoleLogins;
+  readonly #health = new WeakMap<Client, { until: number; found: Promise<ClusterHealth> }>();
+  readonly #keyRequests = new ConcurrencyLimit(MAX_RUNNING);
 
-  constructor(components: ConsoleComponents, node: ConsoleNode) {
-    const { address, instance } = node.status();
+  constructor(components: LoginsComponents, node: ConsoleNode) {
+    const { status, http, others, options } = node;
     this.#clock = components.clock;
-    this.#access = components.access;
     this.#node = node;
-    this.origins = new ConsoleOrigins([address, node.http]);
+    const own = { address: status().address, http };
+    this.#origins = new ConsoleOrigins({ own, others, names: options.httpNames });
     const endpoints = (): string[] => {
-      const { address: own, members } = node.status();
-      return [...new Set([own, ...members.map((member) => member.address)])];
+      const { address, members } = status();
+      return [...new Set([address, ...members.map((member) => member.address)])];
     };
-    this.#sessions = new ConsoleSessions(components, { instance, endpoints });
+    this.#logins = new ConsoleLogins(components, { ...node, endpoints });
+  }
+
+  /** To be called about once a second. */
+  tick(): void {
+    this.#changes.note(this.#node.status());
+    this.#logins.closeIdle();
   }
 
   async close(): Promise<void> {
-    await this.#sessions.close();
+    await this.#logins.close();
   }
 
   /** Returns undefined if the console has no such path. */
   async answer(request: HttpRequest): Promise<HttpAnswer | undefined> {
-    const asset = findAsset(request.path);
-    if (asset === undefined && !request.path.startsWith(PREFIX)) return undefined;
-    const refusal = this.origins.refusal(request);
-    if (refusal !== undefined) return { status: 403, type: TEXT, body: `${refusal}\n` };
-    if (asset !== undefined) return this.#file(request, asset);
-    return shared(request, await this.#data(request));
-  }
-
-  #file(request: HttpRequest, asset: Asset): HttpAnswer {
-    const { method, headers } = request;
-    if (method !== 'GET') return ONLY_GET;
-    const isKnown = headers['if-none-match'] === asset.etag;
-    const isPacked = /\bgzip\b/.test(`${headers['accept-encoding']}`);
-    const body = isPacked ? asset.gzipped : gunzipSync(asset.gzipped);
-    return {
-      status: isKnown ? 304 : 200,
-      type: asset.type,
-      body: isKnown ? '' : body,
-      headers: {
-        ...SAFE,
-        'content-security-policy': this.#policy(request),
-        'cache-control': 'no-cache',
-        etag: asset.etag,
-        ...(isPacked && !isKnown && { 'content-encoding': 'gzip' }),
-      },
-    };
-  }
-
-  /** A page goes on through another node when its own one fails. */
-  #policy(request: HttpRequest): string {
-    const others = this.origins.others(request);
-    return [
-      "default-src 'none'",
-      "script-src 'self'",
-      "style-src 'self'",
-      "img-src 'self' data:",
-      ["connect-src 'self'", ...others].join(' '),
-      "base-uri 'none'",
-      "form-action 'none'",
-      "frame-ancestors 'none'",
-    ].join('; ');
-  }
-
-  async #data(request: HttpRequest): Promise<HttpAnswer> {
-    try {
-      return await this.#serve(request);
-    } catch (thrown) {
-      const { code, message, effect } = DleError.from(thrown);
-      const mayHaveEffect = effect === 'unknown';
-      return json({ code, message, mayHaveEffect } satisfies ProblemView, statusOf(thrown));
+    // A proxy that replaces `/dle` by `/` turns `/dle/console.js` into `//console.js`.
+    const path = request.path.replace(/^\/+/, '/');
+    const asset = findAsset(path);
+    if (asset === undefined && !path.startsWith(PREFIX)) return undefined;
+    const refusal = this.#origins.nameRefusal(request);
+    if (asset !== undefined) {
+      if (refusal !== undefined) return { status: 403, type: TEXT, body: `${refusal}\n` };
+      return fileAnswer(request, asset, this.#origins.others(request));
     }
+    const message = refusal ?? this.#origins.pageRefusal(request);
+    if (message !== undefined) return problem(new DleError('DLE_FORBIDDEN', message));
+    return shared(request, await this.#serve(request, path.slice(PREFIX.length)).catch(problem));
   }
 
-  async #serve(request: HttpRequest): Promise<HttpAnswer> {
-    if (this.#node.needsCertificates) {
+  async #serve(request: HttpRequest, name: string): Promise<HttpAnswer> {
+    const { tls, tlsClientCa } = this.#node.options;
+    if (tlsClientCa !== undefined) {
       const message = 'clients of this cluster need a certificate: use the command dle';
       throw new DleError('DLE_FORBIDDEN', message);
     }
-    const { method, path, query } = request;
-    const what = `${method} ${path.slice(PREFIX.length)}`;
-    if (what === 'POST login') return this.#logIn(request);
-    const { client, caller } = this.#sessions.visitor(request);
+    // The page asks for a token only after status 401, so it sends none on this way.
+    if (tls === 'required' && !isPrivate(request)) throw new DleError('DLE_FORBIDDEN', NEEDS_TLS);
+    const { what, ticket, body } = await this.#callIn(request, name);
+    if (what === 'POST login') {
+      const cookie = this.#cookie(request, await this.#logins.logIn((await body()).trim()));
+      // Pages of earlier releases send the token to all `consoles`.
+      return { ...json({ consoles: [] }), headers: cookie };
+    }
+    if (what === 'POST logout') return this.#logOut(request, ticket);
+    const visitor = await this.#logins.visitor(ticket);
+    if (what === 'GET cluster') return json(await this.#cluster(request, visitor, ticket));
+    // Without its data, the node still says what is wrong with it, and nothing else.
+    if (visitor.login !== undefined) this.#logins.requireState();
+    if (what === 'GET latency') {
+      visitor.caller.check(this.#logins.state, (permissions) => permissions.require('metrics'));
+      return json({ ...this.#node.latency(), node: this.#node.status().node });
+    }
+    const text = await body();
+    return this.#keyRequests.run(() => this.#keys(what, visitor.client, request.query, text));
+  }
+
+  async #keys(
+    what: string,
+    client: Client,
+    query: URLSearchParams,
+    body: string,
+  ): Promise<HttpAnswer> {
     switch (what) {
-      case 'GET cluster':
-        return json(await this.#cluster(request, client));
-      case 'GET latency':
-        caller.check(this.#state, (permissions) => permissions.require('metrics'));
-        return json(this.#node.latency());
       case 'GET keys':
         return json(await listKeys(client, query));
       case 'GET value':
@@ -147,50 +145,84 @@ export class Console {
         return download(await readValue(client, query));
       case 'GET changes':
         return json(await listChanges(client, query, this.#node.status().applied));
-      case 'POST write': {
-        const body = toText(await request.body(MAX_WRITE_BYTES)) ?? '';
+      case 'POST write':
         return json(await writeValue(client, body));
-      }
       default:
         return { status: 404, type: TEXT, body: 'the console has no such path\n' };
     }
   }
 
-  get #state(): ReadableState {
-    return this.#node.state() ?? { read: () => undefined };
+  /**
+   * The ticket is in a cookie. Browsers send none to another site, so a page that goes on through
+   * another node posts all its requests, with the ticket as the first line.
+   */
+  async #callIn(request: HttpRequest, name: string): Promise<Call> {
+    const { method, query, headers } = request;
+    const most = name === 'write' ? MAX_WRITE_BYTES : MAX_LOGIN_BYTES;
+    const body = async (): Promise<string> =>
+      method === 'POST' ? (toText(await request.body(most)) ?? '') : '';
+    if (method === 'POST' && query.has('with-ticket')) {
+      const [ticket, rest = ''] = (await body()).split(/\n(.*)/s);
+      const what = `${POSTED.has(name) ? 'POST' : 'GET'} ${name}`;
+      return { what, ticket, body: async () => rest };
+    }
+    const start = `${this.#cookieName}=`;
+    const cookie = headers.cookie?.split(/; */).find((one) => one.startsWith(start));
+    return { what: `${method} ${name}`, ticket: cookie?.slice(start.length), body };
   }
 
-  async #logIn(request: HttpRequest): Promise<HttpAnswer> {
-    const token = toText(await request.body(MAX_LOGIN_BYTES))?.trim() ?? '';
-    this.#access.callerWith(token).check(this.#state, () => {});
-    const cookie = this.#sessions.start(token, request.isEncrypted);
-    return {
-      ...json({ consoles: this.origins.others(request) }),
-      headers: { 'set-cookie': cookie },
-    };
+  /** The browser forgets its cookie even if the cluster cannot store the logout. */
+  async #logOut(request: HttpRequest, ticket: string | undefined): Promise<HttpAnswer> {
+    let answer = json({});
+    try {
+      await this.#logins.logOut(await this.#logins.visitor(ticket));
+    } catch (thrown) {
+      if (!isDleError(thrown, 'DLE_UNAUTHENTICATED')) answer = problem(thrown);
+    }
+    return { ...answer, headers: this.#cookie(request, '') };
   }
 
-  async #cluster(request: HttpRequest, client: Client): Promise<ClusterView> {
+  /** Browsers send the cookies of a host to all of its ports, so each cluster has its own name. */
+  get #cookieName(): string {
+    return `dle-${this.#node.status().cluster ?? 'forming'}`;
+  }
+
+  /** Without `Path`, the cookie belongs to the folder `console`, wherever a proxy has put it. */
+  #cookie(request: HttpRequest, ticket: string): Record<string, string> {
+    const age = `Max-Age=${ticket === '' ? 0 : LOGIN_MS / 1_000}`;
+    const secure = farEndOf(request)?.isSecure ? '; Secure' : '';
+    const cookie = `${this.#cookieName}=${ticket}; ${age}; HttpOnly; SameSite=Strict${secure}`;
+    return { 'set-cookie': cookie };
+  }
+
+  async #cluster(
+    request: HttpRequest,
+    { client, login }: Visitor,
+    ticket: string | undefined,
+  ): Promise<ClusterView> {
     const own = this.#node.status();
     const { cluster, node } = own;
+    const found = await this.#survey(client, own);
+    const consoles = this.#origins.others(request);
+    const view = { cluster, node, ...found, changes: this.#changes.all, consoles };
+    if (login === undefined) return view;
+    // Scripts get the ticket only if they need it.
+    return { ...view, login: { ticket: consoles.length > 0 ? ticket : undefined } };
+  }
+
+  /** One survey runs at a time for each token, however many tabs ask. */
+  #survey(client: Client, own: NodeStatus): Promise<ClusterHealth> {
     const now = this.#clock.now();
-    let health = this.#health.get(client);
-    if (health === undefined || now - health.at >= SHARED_MS) {
-      health = { at: now, found: viewCluster(client, own) };
-      this.#health.set(client, health);
-    }
-    const found = await health.found;
-    const consoles = this.origins.others(request);
-    return { cluster, node, ...found, changes: this.changes.all, consoles };
+    const last = this.#health.get(client);
+    if (last !== undefined && now < last.until) return last.found;
+    const found = viewCluster(client, own).finally(() => {
+      next.until = now + SHARED_MS;
+    });
+    const next = { until: Number.POSITIVE_INFINITY, found };
+    this.#health.set(client, next);
+    return found;
   }
 }
-
-/** Headers of every answer. */
-const SAFE = {
-  'x-content-type-options': 'nosniff',
-  'referrer-policy': 'no-referrer',
-  'cross-origin-resource-policy': 'same-site',
-};
 
 /** Lets the pages of the other consoles read the answer. */
 function shared({ headers: { origin } }: HttpRequest, answer: HttpAnswer): HttpAnswer {
@@ -207,7 +239,13 @@ function shared({ headers: { origin } }: HttpRequest, answer: HttpAnswer): HttpA
 }
 
 function json(value: object, status: number = 200): HttpAnswer {
-  return { status, type: 'application/json', body: JSON.stringify(value) };
+  return { status, type: 'application/json', body: JSON.stringify(value), headers: SAFE };
+}
+
+function problem(thrown: unknown): HttpAnswer {
+  const { code, message, effect } = DleError.from(thrown);
+  const mayHaveEffect = effect === 'unknown';
+  return json({ code, message, mayHaveEffect } satisfies ProblemView, statusOf(thrown));
 }
 
 function download(body: Uint8Array): HttpAnswer {

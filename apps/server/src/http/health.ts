@@ -40,7 +40,7 @@ export class Health {
   async ready(): Promise<Problem> {
     const localProblem = this.#localProblem();
     if (localProblem !== undefined || this.#hasCaughtUp) return localProblem;
-    const problem = await this.#checkCluster();
+    const problem = await this.catchUp();
     if (problem !== undefined) return `it has not caught up with a leader yet: ${problem}`;
     this.#hasCaughtUp = true;
     return this.#localProblem();
@@ -48,7 +48,7 @@ export class Health {
 
   /** Checks whether a majority answers and the leader accepts writes. */
   async writable(): Promise<Problem> {
-    const problem = this.#localProblem() ?? (await this.#checkCluster());
+    const problem = this.#localProblem() ?? (await this.catchUp());
     if (problem !== undefined) return problem;
     const { raft } = this.#view.running ?? {};
     // Only the leader knows whether the disks of the other members are full.
@@ -64,7 +64,7 @@ export class Health {
   }
 
   /** Checks whether a leader confirms its role and this node has applied the read index. */
-  #checkCluster(): Promise<Problem> {
+  catchUp(): Promise<Problem> {
     this.#pendingCheck ??= this.#askCluster().finally(() => {
       this.#pendingCheck = undefined;
     });

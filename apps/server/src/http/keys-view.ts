@@ -43,7 +43,7 @@ export async function viewValue(client: Client, query: Query): Promise<ValueView
   if (value === undefined) return { revision };
   const start = Buffer.from(value.subarray(0, SHOWN_BYTES)).toString('base64');
   const expiresAt = ttlMs === undefined ? undefined : timeOfDay() + ttlMs;
-  return { revision, value: { bytes: value.length, start, expiresAt } };
+  return { revision, value: { bytes: value.length, start, expiresAt, ttlMs } };
 }
 
 export async function readValue(client: Client, query: Query): Promise<Uint8Array> {
@@ -69,7 +69,8 @@ export async function listChanges(
   /** Reads until `isEnough`, and returns the revision that it has reached. */
   const read = async (from: number, isEnough: () => boolean): Promise<number> => {
     for await (const event of client.watch({ prefix }, { after: from, until: applied })) {
-      for (const { key, value, revision } of event.changes) {
+      if (event.changes.length > MAX_CHANGES) hasGap = true;
+      for (const { key, value, revision } of event.changes.slice(-MAX_CHANGES)) {
         changes.push({
           key: toHex(key),
           revision,

@@ -1,13 +1,14 @@
 import { type MemberStatus, type NodeStatus, spareVoters } from '@dle/client/protocol';
-import { DleError, isDleError, timeOfDay } from '@dle/common';
+import { DleError, isDleError } from '@dle/common';
 import { type Address, listenError, parseAddress } from '@dle/net';
 import type { Access } from '../access/access.js';
 import type { NodeMetrics } from '../metrics/node-metrics.js';
-import { CLOCK, type IdentifyComponents } from '../peers/identify.js';
+import type { IdentifyComponents } from '../peers/identify.js';
+import type { Peer } from '../peers/peer.js';
 import type { Replica } from '../replica/replica.js';
-import type { CredentialOptions } from '../security/credentials.js';
 import { isLoopback } from '../security/hosts.js';
-import { Console } from './console.js';
+import { bearerIn, isPrivate, NEEDS_TLS } from './channel.js';
+import { Console, type ConsoleOptions } from './console.js';
 import { Health, type HealthView } from './health.js';
 import {
   type HttpAnswer,
@@ -18,9 +19,6 @@ import {
   TEXT,
 } from './http-port.js';
 
-/** Interval at which the other members are asked for their clocks, in milliseconds. */
-const PEERS_EVERY_MS = 10_000;
-const PEER_TIMEOUT_MS = 2_000;
 /** Interval at which changes in the cluster are noticed, in milliseconds. */
 const LOOK_EVERY_MS = 1_000;
 
@@ -29,11 +27,6 @@ const PATHS = ['/livez', '/readyz', '/writez', '/metrics', '/status'];
 export interface MonitoringComponents extends IdentifyComponents, HttpPortComponents {
   readonly metrics: NodeMetrics;
   readonly access: Access;
-}
-
-/** The options of a node that concern its console. */
-export interface ConsoleOptions extends Pick<CredentialOptions, 'tls' | 'tlsClientCa'> {
-  readonly httpNames: readonly string[];
 }
 
 /** The parts of a node that monitoring reads. */
@@ -56,7 +49,6 @@ export class Monitoring {
   #node: MonitoredNode | undefined;
   #health: Health | undefined;
   #console: Console | undefined;
-  #cancelAsking: () => void = () => {};
   #cancelLooking: () => void = () => {};
 
   /** `host:port` */
@@ -79,20 +71,22 @@ export class Monitoring {
   /** Serves a node that has opened its data. Before, each answer says that it is opening it. */
   serve(node: MonitoredNode): void {
     this.#node = node;
-    this.#health = new Health(this.#components, node.node);
-    const { status, options } = node;
-    const needsCertificates = options.tlsClientCa !== undefined;
-    const state = () => node.node.openReplica?.state;
-    const latency = () => this.#components.metrics.latency.view();
-    const view = { status, state, latency, http: this.address, needsCertificates };
-    this.#console = new Console(this.#components, view);
+    const health = new Health(this.#components, node.node);
+    this.#health = health;
+    this.#console = new Console(this.#components, {
+      status: node.status,
+      options: node.options,
+      http: this.address,
+      replica: () => node.node.openReplica,
+      catchUp: () => health.catchUp(),
+      latency: () => this.#components.metrics.latency.view(),
+      others: () => this.#peers().map(({ member, report }) => ({ ...member, http: report?.http })),
+    });
     this.#components.metrics.begin();
-    this.#askPeers();
     this.#look();
   }
 
   async close(): Promise<void> {
-    this.#cancelAsking();
     this.#cancelLooking();
     this.#components.metrics.close();
     await Promise.all([this.#port.close(), this.#console?.close()]);
@@ -110,7 +104,7 @@ export class Monitoring {
   }
 
   async #answer(request: HttpRequest): Promise<HttpAnswer> {
-    const { path, method, headers } = request;
+    const { path, method } = request;
     if (!PATHS.includes(path)) return (await this.#console?.answer(request)) ?? this.#lost(request);
     if (method !== 'GET') return ONLY_GET;
     switch (path) {
@@ -121,25 +115,37 @@ export class Monitoring {
       case '/writez':
         return verdict(this.#health ? await this.#health.writable() : 'it is opening its data');
       default:
-        return this.#refusal(headers.authorization) ?? this.#report(path);
+        return this.#refusal(request) ?? this.#report(path);
     }
   }
 
   #lost({ path, method }: HttpRequest): HttpAnswer {
     if (method !== 'GET') return ONLY_GET;
-    if (path !== '/')
-      return { status: 404, type: TEXT, body: `the paths are ${PATHS.join(' ')}\n` };
+    if (path === '/playground') {
+      return { status: 301, type: TEXT, body: '', headers: { location: 'playground/' } };
+    }
+    if (path !== '/') {
+      const proxy =
+        'The console is at /. A proxy that serves it below a path must remove that path.';
+      return { status: 404, type: TEXT, body: `the paths are ${PATHS.join(' ')}\n${proxy}\n` };
+    }
     // The node is opening its data. The browser asks again by itself.
     return { ...verdict('it is opening its data'), headers: { refresh: '1' } };
   }
 
   /** Requests need no token if the port is reachable only from this machine. */
-  #refusal(authorization: string | undefined): HttpAnswer | undefined {
+  #refusal(request: HttpRequest): HttpAnswer | undefined {
     const { access } = this.#components;
-    const token = /^Bearer +(\S+) *$/i.exec(authorization ?? '')?.[1];
+    const token = bearerIn(request);
     if (isLoopback(this.#address.host)) return undefined;
+    if (this.#node === undefined) return verdict('it is opening its data');
+    const usesToken = access.isOn || token !== undefined;
+    // Status 401 would ask for a token.
+    if (usesToken && this.#node.options.tls === 'required' && !isPrivate(request)) {
+      return { status: 403, type: TEXT, body: `${NEEDS_TLS}\n` };
+    }
     try {
-      const state = this.#node?.node.openReplica?.state ?? { read: () => undefined };
+      const state = this.#node.node.openReplica?.state ?? { read: () => undefined };
       access.callerWith(token).check(state, (permissions) => permissions.require('metrics'));
       return undefined;
     } catch (thrown) {
@@ -171,36 +177,20 @@ export class Monitoring {
     return { status: 200, type: 'text/plain; version=0.0.4; charset=utf-8', body };
   }
 
-  #askPeers(): void {
-    this.#cancelAsking = this.#components.clock.setTimer(() => this.#askPeers(), PEERS_EVERY_MS);
-    for (const member of this.#node?.status().members ?? []) this.#ask(member);
-  }
-
-  /** Asks another member for its clock, and for the address of its console. */
-  #ask({ id, address }: MemberStatus): void {
-    const { clock, metrics } = this.#components;
-    const rpc = this.#node?.node.running?.transport.peer(id)?.rpc('control');
-    if (rpc === undefined) return;
-    const askedAt = clock.now();
-    rpc.request({ op: CLOCK }, undefined, { timeoutMs: PEER_TIMEOUT_MS }).then(
-      ({ control: { time, http } }) => {
-        this.#console?.origins.learn(id, { address, http });
-        const ms = clock.now() - askedAt;
-        // Assumes that the member has read its clock halfway through the round trip.
-        const offsetMs = typeof time === 'number' ? time + ms / 2 - timeOfDay() : 0;
-        metrics.peerAnswered(id, ms, offsetMs);
-      },
-      () => undefined,
-    );
-  }
-
-  /** Notices changes. Asks new members at once, because they may soon need to know each other. */
+  /** Notices changes, and samples what the probes of the other members have measured. */
   #look(): void {
-    this.#cancelLooking = this.#components.clock.setTimer(() => this.#look(), LOOK_EVERY_MS);
-    const status = this.#node!.status();
-    const { changes, origins } = this.#console!;
-    changes.note(status);
-    for (const member of status.members) if (!origins.knows(member.id)) this.#ask(member);
+    const { clock, metrics } = this.#components;
+    this.#cancelLooking = clock.setTimer(() => this.#look(), LOOK_EVERY_MS);
+    this.#console!.tick();
+    for (const { member, report, isAnswering } of this.#peers()) {
+      if (report === undefined || !isAnswering) continue;
+      metrics.peerAnswered(member.id, report.roundTripMs, report.clockOffsetMs ?? 0);
+    }
+  }
+
+  #peers(): Peer[] {
+    const { node, status } = this.#node!;
+    return status().members.flatMap(({ id }) => node.running?.transport.peer(id) ?? []);
   }
 }
 

@@ -1,7 +1,6 @@
 import { createPrivateKey, type X509Certificate } from 'node:crypto';
-import { isIP } from 'node:net';
 import { DleError, timeOfDay } from '@dle/common';
-import type { PeerCertificate } from '@dle/net';
+import { mismatchOf, type PeerCertificate } from '@dle/net';
 import { certificatesIn } from '@dle/net/internal';
 import { isWildcard } from './hosts.js';
 import { hasSigned, isCurrent, isSignedBy } from './trust.js';
@@ -77,9 +76,10 @@ export function certificateDefect(
   if (!authorities.some((one) => hasSigned(one, one))) {
     return 'cannot be verified, because tlsCa lacks the self-signed root authority';
   }
-  const isMatching = isIP(host) === 0 ? own.checkHost(host) : own.checkIP(host);
+  // The same comparison as in the other nodes.
+  const mismatch = mismatchOf(host, own.toLegacyObject() as unknown as PeerCertificate);
   // The name that others use is unknown if the node listens on all interfaces.
-  if (isMatching !== undefined || isWildcard(host)) return undefined;
+  if (mismatch === undefined || isWildcard(host)) return undefined;
   return `is valid for ${own.subjectAltName ?? 'no host'}, but not for ${host}`;
 }
 

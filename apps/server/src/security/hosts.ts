@@ -1,11 +1,23 @@
 import { isIP } from 'node:net';
 
+/**
+ * Returns the one spelling of a host that can be compared: lower case, international names in
+ * Punycode, no dot at the end, IP addresses in their shortest form and without brackets. A text
+ * that is no host stays as it is.
+ */
+export function canonicalHost(host: string): string {
+  const url = `http://${isIP(host) === 6 ? `[${host}]` : host}`;
+  if (!URL.canParse(url)) return host;
+  return new URL(url).hostname.replace(/^\[|[\].]$/g, '');
+}
+
 /** Whether only this machine can reach `host`. */
 export function isLoopback(host: string): boolean {
-  return host === 'localhost' || host === '::1' || (isIP(host) === 4 && host.startsWith('127.'));
+  const name = canonicalHost(host);
+  return name === 'localhost' || name === '::1' || (isIP(name) === 4 && name.startsWith('127.'));
 }
 
 /** Whether `host` means all interfaces of this machine. No other machine can connect to it. */
 export function isWildcard(host: string): boolean {
-  return ['0.0.0.0', '::', '[::]'].includes(host);
+  return ['0.0.0.0', '::'].includes(canonicalHost(host));
 }

@@ -1,33 +1,11 @@
-import { request } from 'node:http';
-import { text } from 'node:stream/consumers';
-import type { KeysView } from '@dle/console';
+import { findAsset, type KeysView } from '@dle/console';
 import { expect, it, onTestFinished } from 'vitest';
-import { ConsoleOrigins } from '../../src/http/console-origins.js';
-import { type ConsoleCluster, startConsoles } from './console-cluster.js';
+import { ConcurrencyLimit } from '../../src/http/concurrency-limit.js';
+import { fileAnswer } from '../../src/http/console-files.js';
+import type { HttpRequest } from '../../src/http/http-port.js';
+import { ask, type ConsoleCluster, startConsoles } from './console-cluster.js';
 
 const ADMIN = 'a-token-of-an-administrator';
-
-interface Asked {
-  readonly status: number | undefined;
-  readonly body: string;
-  readonly headers: Readonly<Record<string, unknown>>;
-}
-
-/** Sends the headers as they are, also those that `fetch` would change. */
-async function ask(
-  url: string,
-  headers: Readonly<Record<string, string>> = {},
-  body?: string,
-): Promise<Asked> {
-  return new Promise((resolve, reject) => {
-    const asking = request(url, { headers, method: body === undefined ? 'GET' : 'POST' });
-    asking.on('error', reject).on('response', (response) => {
-      const { statusCode: status } = response;
-      text(response).then((said) => resolve({ status, body: said, headers: response.headers }));
-    });
-    asking.end(body);
-  });
-}
 
 async function start(...options: Parameters<typeof startConsoles>): Promise<ConsoleCluster> {
   const cluster = await startConsoles(...options);
@@ -41,7 +19,7 @@ it('foreign web pages cannot use the console, whatever name they give the node',
   const { host, port } = new URL(url);
   for (const path of ['', 'console/cluster', 'console/keys']) {
     const rebound = await ask(url + path, { host: `evil.example:${port}` });
-    expect(rebound).toMatchObject({ status: 403, body: expect.stringContaining('no name') });
+    expect(rebound).toMatchObject({ status: 403, body: expect.stringContaining('--http-names') });
     expect((await ask(url + path, { host: `localhost:${port}` })).status).toBe(200);
   }
   expect((await ask(`${url}livez`, { host: 'evil.example' })).status).toBe(200);
@@ -87,7 +65,9 @@ it('the page may load only its own files, and keeps them while they do not chang
   const { urls } = await start(1);
   const { headers, body } = await ask(urls[0]!);
   expect(body).toContain('<script');
-  expect(headers['content-security-policy']).toMatch(/^default-src 'none'; script-src 'self'; /);
+  expect(headers['content-security-policy']).toMatch(
+    /^default-src 'none'; script-src 'self' 'sha256-\S+'; /,
+  );
   expect(headers['content-encoding']).toBeUndefined();
   const again = await ask(urls[0]!, { 'if-none-match': `${headers.etag}` });
   expect(again).toMatchObject({ status: 304, body: '' });
@@ -105,7 +85,7 @@ it('a person can do what the role of the token allows', async () => {
   });
   const { headers } = await ask(`${url}console/login`, {}, token);
   const [cookie] = headers['set-cookie'] as [string];
-  expect(cookie).toMatch(/^dle-\w+=[\w-]{43}; Path=\/; HttpOnly; SameSite=Strict$/);
+  expect(cookie).toMatch(/^dle-\w+=[\w-]+; Max-Age=43200; HttpOnly; SameSite=Strict$/);
   expect(cookie).not.toContain(token);
   const as = { cookie: cookie.split(';')[0]! };
   expect((await ask(`${url}console/cluster`, as)).status).toBe(200);
@@ -118,13 +98,26 @@ it('a person can do what the role of the token allows', async () => {
   expect((await ask(`${url}console/write`, as, write)).status).toBe(403);
 });
 
-it('a page finds the consoles that its browser can reach', () => {
-  const origins = new ConsoleOrigins(['10.0.0.1:9001']);
-  const others = (host: string) => origins.others({ headers: { host }, isEncrypted: false });
-  origins.learn(2, { address: '127.0.0.1:9002', http: '127.0.0.1:9102' });
-  origins.learn(3, { address: '10.0.0.3:9001', http: '0.0.0.0:9101' });
-  origins.learn(4, { address: '10.0.0.4:9001', http: '127.0.0.1:9101' });
-  origins.learn(5, { address: '10.0.0.5:9001', http: undefined });
-  expect(others('localhost:9101')).toEqual(['http://localhost:9102', 'http://10.0.0.3:9101']);
-  expect(others('10.0.0.1:9101')).toEqual(['http://10.0.0.3:9101']);
+it('a file is unpacked once, however often it is requested', () => {
+  const answer = (encodings: string) => {
+    const request = { method: 'GET', headers: { 'accept-encoding': encodings } } as HttpRequest;
+    return fileAnswer(request, findAsset('/console.js')!, []).body;
+  };
+  expect(answer('identity')).toBe(answer('gzip;q=0'));
+  expect(answer('br, GZIP;q=0.5')).toBe(findAsset('/console.js')!.gzipped);
+});
+
+it('requests for keys run a few at a time, and too many are refused', async () => {
+  const limit = new ConcurrencyLimit(2);
+  const ends: (() => void)[] = [];
+  const task = () => new Promise<void>((_, reject) => ends.push(() => reject(new Error('failed'))));
+  const all = Promise.allSettled(Array.from({ length: 18 }, () => limit.run(task)));
+  await expect(limit.run(task)).rejects.toMatchObject({ code: 'DLE_OVERLOADED' });
+  for (let ended = 0; ended < 18; ended++) {
+    expect(ends).toHaveLength(Math.min(18, ended + 2));
+    ends[ended]!();
+    await new Promise(setImmediate);
+  }
+  await all;
+  expect(await limit.run(async () => 'free')).toBe('free');
 });

@@ -76,7 +76,7 @@ describe.runIf(CHROMIUM)('the screen Keys', () => {
     await page.getByText('8.4 MB, revision').waitFor();
     expect((await page.locator('pre').textContent())?.length).toBeLessThanOrEqual(65_536);
     const downloading = page.waitForEvent('download');
-    await page.getByRole('link', { name: 'Download' }).click();
+    await page.getByRole('button', { name: 'Download' }).click();
     expect(readFileSync(await (await downloading).path()).equals(value)).toBe(true);
   });
 
@@ -120,6 +120,14 @@ describe.runIf(CHROMIUM)('the screen Keys', () => {
     await page.getByRole('button', { name: 'Delete this key for good' }).click();
     await page.getByText('This key does not exist.').waitFor();
     expect(await client.get('note')).toBeUndefined();
+  });
+
+  it('shows the remaining time of a key, however wrong the clock of the browser is', async () => {
+    const { client, page } = await openKeys();
+    await page.clock.setSystemTime(Date.now() + 5 * 3_600_000);
+    await client.put('short', '', { ttlMs: 3_590_000 });
+    await page.evaluate(`location.hash = 'keys?key=${hex('short')}'`);
+    await page.getByText(/expires in 59 min \d+ s/).waitFor();
   });
 
   it('follows changes, and loses none in a pause', async () => {

@@ -12,7 +12,9 @@ let browser: Promise<Browser> | undefined;
 
 /** Opens a new window, without the cookies of the others. All tests of a file share one browser. */
 export async function openPage(url: string, options: BrowserContextOptions = {}): Promise<Page> {
-  browser ??= chromium.launch({ executablePath: CHROMIUM!, args: ['--no-sandbox'] });
+  // Names that end in .test stand for other machines.
+  const args = ['--no-sandbox', '--host-resolver-rules=MAP *.test 127.0.0.1'];
+  browser ??= chromium.launch({ executablePath: CHROMIUM!, args });
   const context = await (await browser).newContext(options);
   const page = await context.newPage();
   await page.goto(url);
