@@ -12,4 +12,9 @@ export interface Acceptor {
   hello(hello: Hello, remote: string, tls?: PeerTls): Welcome;
   /** Returns the handler for a new connection. Called before anything is handled. */
   accepted(rpc: Rpc): RpcHandler;
+  /**
+   * Asked once for each accepted connection, when the timeout for its hello ends. If the result is
+   * false, the connection is closed with DLE_UNAUTHENTICATED. Never rejects. Default: true.
+   */
+  isAuthenticated?(hello: Hello): boolean | Promise<boolean>;
 }

@@ -1,6 +1,5 @@
 import { type Clock, DleError, type Logger } from '@dle/common';
 import type { FaultLog } from '@dle/common/internal';
-import { formatAddress } from './address.js';
 import type { FairTurns } from './fair-turns.js';
 import { FrameKind } from './frame.js';
 import { FrameParser } from './frame-parser.js';
@@ -8,7 +7,7 @@ import { Keepalive } from './keepalive.js';
 import { MAX_HELLO_BYTES } from './limits.js';
 import { Outbox } from './outbox.js';
 import type { MemoryAccount, SharedMemory } from './shared-memory.js';
-import type { Socket } from './sockets.js';
+import { remoteOf, type Socket } from './sockets.js';
 import type { Control, RawParts } from './types.js';
 import { refusalFrom, refusalOf } from './wire-error.js';
 
@@ -348,9 +347,4 @@ export class Connection {
 
 function lost(message: string, cause?: unknown): DleError {
   return new DleError('DLE_CONNECTION_LOST', message, { cause, retryable: true });
-}
-
-function remoteOf(socket: Socket): string {
-  const host = (socket.remoteAddress ?? 'unknown').replace(/^::ffff:(?=\d+\.)/, '');
-  return formatAddress({ host, port: socket.remotePort ?? 0 });
 }

@@ -5,15 +5,29 @@ import type { Clock } from '@dle/common';
  * than a heartbeat interval, because members depend on timely heartbeats.
  */
 const MAX_TURN_MS = 20;
+/** The least time that postponed work gets, however much other work waits, in milliseconds. */
+const MIN_SHARE_MS = 0.2;
+
+interface Waiting {
+  readonly work: () => void;
+  next: Waiting | undefined;
+}
 
 /**
  * Limits the time that client requests take of each event-loop turn. Further requests wait for the
- * next turns, in the order of their arrival. Members and timers are handled in between.
+ * next turns, in the order of their arrival, and share their time. Members and timers are handled
+ * in between.
  */
 export class FairTurns {
   readonly #clock: Clock;
   #beganAt: number | undefined;
-  #waiting: (() => void)[] = [];
+  #first: Waiting | undefined;
+  #last: Waiting | undefined;
+  #count = 0;
+  /** When the share of the postponed work that is running ends. Undefined if none is running. */
+  #shareEndsAt: number | undefined;
+  /** Whether that work has asked for time. It always gets some, so that it makes progress. */
+  #hasAsked = false;
   readonly #endTurn = (): void => this.#next();
 
   constructor(components: { readonly clock: Clock }) {
@@ -22,35 +36,58 @@ export class FairTurns {
 
   /** Whether there is time for more requests in this turn. `now` is the time of the clock. */
   hasTime(now: number): boolean {
+    if (this.#shareEndsAt !== undefined) {
+      const isFirst = !this.#hasAsked;
+      this.#hasAsked = true;
+      return isFirst || now < this.#shareEndsAt;
+    }
     if (this.#beganAt === undefined) {
-      this.#beganAt = now;
-      this.#clock.defer(this.#endTurn);
+      this.#begin(now);
       return true;
     }
-    return this.#waiting.length === 0 && now - this.#beganAt < MAX_TURN_MS;
+    return this.#count === 0 && now - this.#beganAt < MAX_TURN_MS;
   }
 
   /** Calls `work` in one of the next turns. */
   postpone(work: () => void): void {
-    this.#waiting.push(work);
-    if (this.#beganAt !== undefined) return;
-    this.#beganAt = this.#clock.now();
+    const waiting: Waiting = { work, next: undefined };
+    if (this.#last === undefined) this.#first = waiting;
+    else this.#last.next = waiting;
+    this.#last = waiting;
+    this.#count++;
+    if (this.#beganAt === undefined) this.#begin(this.#clock.now());
+  }
+
+  #begin(now: number): void {
+    this.#beganAt = now;
     this.#clock.defer(this.#endTurn);
   }
 
   #next(): void {
-    const waiting = this.#waiting;
-    if (waiting.length === 0) {
-      this.#beganAt = undefined;
-      return;
-    }
-    this.#waiting = [];
-    const now = this.#clock.now();
+    this.#beganAt = undefined;
+    if (this.#count === 0) return;
+    let now = this.#clock.now();
     this.#beganAt = now;
-    let done = 0;
-    while (done < waiting.length && this.#clock.now() - now < MAX_TURN_MS) waiting[done++]!();
-    // Work that was postponed again goes after work that has waited longer.
-    this.#waiting = [...waiting.slice(done), ...this.#waiting];
-    this.#clock.defer(this.#endTurn);
+    const endsAt = now + MAX_TURN_MS;
+    try {
+      // Work that is postponed again goes after work that has waited longer, into a later turn.
+      for (let left = this.#count; left > 0 && now < endsAt; left--) {
+        this.#shareEndsAt = now + Math.max(MIN_SHARE_MS, (endsAt - now) / left);
+        this.#hasAsked = false;
+        this.#take()();
+        now = this.#clock.now();
+      }
+    } finally {
+      this.#shareEndsAt = undefined;
+      this.#clock.defer(this.#endTurn);
+    }
+  }
+
+  #take(): () => void {
+    const { work, next } = this.#first!;
+    this.#first = next;
+    if (next === undefined) this.#last = undefined;
+    this.#count--;
+    return work;
   }
 }

@@ -6,6 +6,7 @@ import type { FairTurns } from './fair-turns.js';
 import { FrameKind } from './frame.js';
 import type { FrameParser } from './frame-parser.js';
 import { commonProtocol, readHello } from './greeting.js';
+import type { Served } from './listener.js';
 import { Rpc } from './rpc.js';
 import type { SharedMemory } from './shared-memory.js';
 import type { Socket } from './sockets.js';
@@ -30,7 +31,7 @@ export interface IncomingConnectionOptions {
 }
 
 /** An accepted socket. The other side must send a hello in time. Then requests are accepted. */
-export class IncomingConnection {
+export class IncomingConnection implements Served {
   /** Undefined until the hello is accepted. */
   rpc: Rpc | undefined;
   readonly #acceptor: Acceptor;
@@ -39,7 +40,6 @@ export class IncomingConnection {
   readonly #options: IncomingConnectionOptions;
   readonly #socket: Socket;
   readonly #connection: Connection;
-  readonly #cancelTimeout: () => void;
 
   constructor(components: IncomingConnectionComponents, options: IncomingConnectionOptions) {
     const { clock, logger, faults, socket, memory, turns } = components;
@@ -63,7 +63,6 @@ export class IncomingConnection {
       },
       options,
     );
-    this.#cancelTimeout = clock.setTimer(() => this.#timedOut(), options.helloTimeoutMs);
   }
 
   /** Closes the connection and sends the reason to the other side. */
@@ -71,9 +70,18 @@ export class IncomingConnection {
     this.#connection.close(reason, reason);
   }
 
-  /** Closes the connection immediately, without a message to the other side. */
-  drop(reason: DleError): void {
-    this.#connection.fail(reason);
+  isAuthenticated(): boolean | Promise<boolean> {
+    if (this.#connection.closedReason !== undefined) return true;
+    return this.rpc !== undefined && (this.#acceptor.isAuthenticated?.(this.rpc.hello) ?? true);
+  }
+
+  timedOut(): void {
+    const within = `within ${this.#options.helloTimeoutMs} ms`;
+    this.#connection.refuse(
+      this.rpc === undefined
+        ? new DleError('DLE_TIMEOUT', `no hello ${within}`)
+        : new DleError('DLE_UNAUTHENTICATED', `no valid token ${within}`),
+    );
   }
 
   /** Resolves when the socket is closed and its `close` listeners were called. */
@@ -92,7 +100,6 @@ export class IncomingConnection {
     const hello = readHello(frames.control());
     commonProtocol(hello.protocol);
     const welcome = this.#acceptor.hello(hello, connection.remote, tlsOf(this.#socket));
-    this.#cancelTimeout();
     if (hello.role === 'member') connection.prefer();
     connection.send(FrameKind.welcome, 0, welcome as unknown as Control);
     connection.flush();
@@ -108,13 +115,7 @@ export class IncomingConnection {
     );
   }
 
-  #timedOut(): void {
-    const { helloTimeoutMs } = this.#options;
-    this.#connection.refuse(new DleError('DLE_TIMEOUT', `no hello within ${helloTimeoutMs} ms`));
-  }
-
   #left(reason: DleError): void {
-    this.#cancelTimeout();
     this.#logger.debug({ remote: this.#connection.remote }, `no hello: ${reason.message}`);
   }
 }

@@ -1,5 +1,6 @@
 export type { Acceptor } from './acceptor.js';
 export { type Address, formatAddress, parseAddress } from './address.js';
+export { Admission, type AdmissionComponents, type AdmissionOptions } from './admission.js';
 export type { Backoff } from './backoff.js';
 export { certificateProblem } from './connect-error.js';
 export type { ConnectOptions } from './connect-waiters.js';
@@ -18,8 +19,10 @@ export {
   PROTOCOL_RANGE,
 } from './limits.js';
 export { listenError } from './listen-error.js';
+export type { Admitted, Listener, PortStats, RefusalReason, Served } from './listener.js';
 export { openSocket } from './open-socket.js';
 export { type RequestOptions, Rpc, type RpcHandler } from './rpc.js';
+export type { MemoryAccount, MemoryHolder, SharedMemory } from './shared-memory.js';
 export {
   type Arrivals,
   idleSockets,

@@ -3,4 +3,5 @@
  * `@types/node`, which the types of the public API do without.
  */
 
+export { maxDescriptors } from './max-connections.js';
 export { certificatesIn, chainOf, textIn } from './pem.js';

@@ -6,21 +6,36 @@ const UNKNOWN_DESCRIPTORS = 4_096;
 /** An idle connection takes about 20 KB, so this many take 1 GB. */
 const MAX_CONNECTIONS = 50_000;
 
+const MIN_RESERVE = 64;
+const MAX_RESERVE = 1_024;
+
 /**
  * Returns the default limit for the connections of a server: three quarters of the file
  * descriptors. The rest is for files and for connections to other servers.
  */
 export function defaultMaxConnections(): number {
-  return Math.min(MAX_CONNECTIONS, Math.floor((maxDescriptors() * 3) / 4));
+  const descriptors = maxDescriptors() ?? UNKNOWN_DESCRIPTORS;
+  return Math.min(MAX_CONNECTIONS, Math.floor((descriptors * 3) / 4));
 }
 
-function maxDescriptors(): number {
+/**
+ * Returns how many further connections may be open when clients have taken `maxConnections`. They
+ * never take more than three eighths of the remaining file descriptors.
+ */
+export function reserveFor(maxConnections: number): number {
+  const wanted = Math.min(MAX_RESERVE, Math.max(MIN_RESERVE, maxConnections / 8));
+  return Math.floor(Math.min(wanted, defaultMaxConnections() / 8));
+}
+
+/** Returns how many file descriptors this process may have. Undefined if the system does not say. */
+export function maxDescriptors(): number | undefined {
   let limits: string;
   try {
     limits = readFileSync('/proc/self/limits', 'latin1');
   } catch {
-    return UNKNOWN_DESCRIPTORS;
+    return undefined;
   }
   const soft = /^Max open files\s+(\d+|unlimited)/m.exec(limits)?.[1];
-  return soft === 'unlimited' ? Number.POSITIVE_INFINITY : Number(soft ?? UNKNOWN_DESCRIPTORS);
+  if (soft === undefined) return undefined;
+  return soft === 'unlimited' ? Number.POSITIVE_INFINITY : Number(soft);
 }

@@ -19,6 +19,8 @@ export interface MemoryHolder {
   readonly isWaiting: boolean;
   /** Closes the connection immediately. */
   fail(reason: DleError): void;
+  /** Called when memory was short, and may be available again. */
+  retry?(): void;
 }
 
 export interface SharedMemoryComponents {
@@ -27,23 +29,25 @@ export interface SharedMemoryComponents {
 }
 
 /**
- * Counts the memory of all client connections of a server: incomplete bodies, requests in progress
+ * Counts the memory of all client connections of all ports: incomplete bodies, requests in progress
  * and queued answers. Above the limit, it refuses large requests and answers, and closes
  * connections without progress.
  */
 export class SharedMemory {
   readonly #components: SharedMemoryComponents;
-  readonly #maxBytes: number;
+  readonly maxBytes: number;
   readonly #accounts = new Set<MemoryAccount>();
   /** Whether a request for memory was refused since the last check. */
   #isShort = false;
   #isWatching = false;
   /** Only `MemoryAccount` changes this. */
   usedBytes = 0;
+  /** Requests that were refused and connections that were closed for lack of memory. */
+  refusals = 0;
 
   constructor(components: SharedMemoryComponents, options: { readonly maxBytes: number }) {
     this.#components = components;
-    this.#maxBytes = options.maxBytes;
+    this.maxBytes = options.maxBytes;
   }
 
   get isShort(): boolean {
@@ -66,15 +70,15 @@ export class SharedMemory {
    */
   hasRoom(bytes: number, isFirst: boolean): boolean {
     const needed = this.usedBytes + bytes;
-    if (needed <= this.#maxBytes) return true;
+    if (needed <= this.maxBytes) return true;
     this.#isShort = true;
     this.#watch();
-    return isFirst && needed <= 2 * this.#maxBytes;
+    return isFirst && needed <= 2 * this.maxBytes;
   }
 
   /** Returns the error for a refused request, which had no effect. */
   shortage(): DleError {
-    const message = `the connections of this node hold ${this.usedBytes} bytes; the limit is ${this.#maxBytes}`;
+    const message = `the connections of this node hold ${this.usedBytes} bytes; the limit is ${this.maxBytes}`;
     return new DleError('DLE_OVERLOADED', message, { retryable: true, effect: 'none' });
   }
 
@@ -94,11 +98,12 @@ export class SharedMemory {
     const shortage = this.shortage();
     let closed = 0;
     for (const account of still) {
-      if (this.usedBytes <= this.#maxBytes / 2) break;
+      if (this.usedBytes <= this.maxBytes / 2) break;
       account.evict(STILL_MS);
       closed++;
     }
-    if (this.usedBytes > this.#maxBytes / 2) this.#watch();
+    if (this.usedBytes > this.maxBytes / 2) this.#watch();
+    for (const account of this.#accounts) account.retry();
     if (closed === 0) return;
     const what = `closed ${closed} connections without progress`;
     this.#components.faults.report('memory', `${what}: ${shortage.message}`, shortage, { closed });
@@ -157,8 +162,14 @@ export class MemoryAccount {
     return !this.#isOpen || this.#memory.hasRoom(bytes, isFirst);
   }
 
+  /** Counts a refused request, and returns its error. */
   shortage(): DleError {
+    this.#memory.refusals++;
     return this.#memory.shortage();
+  }
+
+  retry(): void {
+    this.#holder.retry?.();
   }
 
   /**
@@ -173,6 +184,7 @@ export class MemoryAccount {
 
   evict(stillMs: number): void {
     const message = `no progress for ${stillMs} ms, and other connections need its ${this.#bytes} bytes of memory`;
+    this.#memory.refusals++;
     this.#holder.fail(new DleError('DLE_OVERLOADED', message, { retryable: true }));
     this.close();
   }

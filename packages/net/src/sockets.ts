@@ -1,6 +1,6 @@
 import dns from 'node:dns';
 import { type AddressInfo, connect, createServer, isIP } from 'node:net';
-import type { Address } from './address.js';
+import { type Address, formatAddress } from './address.js';
 
 /** The events of a socket, with their arguments. */
 export interface SocketEvents {
@@ -38,6 +38,8 @@ export interface Socket {
   /** Emits no `data` until `resume`. */
   pause(): unknown;
   resume(): unknown;
+  /** Lets TCP check the connection after `idleMs` of silence. */
+  setKeepAlive?(enable: boolean, idleMs: number): unknown;
   on<Name extends keyof SocketEvents>(
     name: Name,
     listener: (...values: SocketEvents[Name]) => void,
@@ -54,7 +56,12 @@ export interface Socket {
 
 /** Receives the new connections of a listening port. */
 export interface Arrivals {
-  arrived(socket: Socket): void;
+  /** The connection can be used. `carrier` is the socket that was passed to `opened`, if any. */
+  arrived(socket: Socket, carrier?: Socket): void;
+  /** A connection was accepted that arrives later or never, because it may begin with TLS. */
+  opened?(carrier: Socket): void;
+  /** Whether such a connection arrives without TLS if it sends nothing. Default: it is closed. */
+  readonly keepsSilent?: boolean;
   /** A connection could not be accepted, for example because there are no free file descriptors. */
   failed(error: Error): void;
 }
@@ -122,6 +129,12 @@ export async function addressesOf(host: string): Promise<readonly string[]> {
       else reject(error);
     });
   });
+}
+
+/** Returns the address of the other side. */
+export function remoteOf(socket: Socket): string {
+  const host = (socket.remoteAddress ?? 'unknown').replace(/^::ffff:(?=\d+\.)/, '');
+  return formatAddress({ host, port: socket.remotePort ?? 0 });
 }
 
 /** The network of this machine. */

@@ -10,7 +10,6 @@ import {
 } from 'node:tls';
 import { systemClock } from '@dle/common';
 import { mismatchIn } from './connect-error.js';
-import { defaultMaxConnections } from './max-connections.js';
 import { type Arrivals, addressesOf, nodeSockets, type Socket, type Sockets } from './sockets.js';
 import { contextsOf, serverOptions } from './tls-material.js';
 import type { NodeTlsMaterial } from './types.js';
@@ -42,15 +41,8 @@ export interface PeerTls {
 const TLS_HANDSHAKE = 0x16;
 /** Timeout for the first byte of a connection, and again for the TLS handshake, in milliseconds. */
 const GREETING_MS = 5_000;
-/**
- * The limit for connections before the hello. Above it, the oldest are closed. It allows for many
- * clients that reconnect at once.
- */
-const MAX_GREETING = 16_384;
 /** The limit for handshakes in progress. Above it, the oldest are closed. Each takes 100 KB. */
 const MAX_HANDSHAKES = 4_096;
-/** The limit for all connections of a port, as a multiple of the default `maxConnections`. */
-const MAX_OPEN_SHARE = 9 / 8;
 
 /**
  * The network of this machine with TLS. A listening port accepts connections with and without TLS;
@@ -61,6 +53,8 @@ export class TlsSockets implements Sockets {
   readonly addressesOf: typeof addressesOf = addressesOf;
   readonly otherwise: Sockets | undefined;
   readonly #servers = new Set<Server>();
+  /** The connections of all ports with a handshake in progress, the oldest first. */
+  readonly #handshakes = new Set<NetSocket>();
   #material: NodeTlsMaterial;
   #contexts: readonly SecureContext[];
 
@@ -120,12 +114,11 @@ export class TlsSockets implements Sockets {
         // same name, the error would end the next read, and with it the connection.
         socket.getPeerCertificate();
         detector.passed(socket);
-        arrivals.arrived(socket);
       },
     );
     // Node does not close a connection after a handshake timeout.
     server.on('tlsClientError', (_, socket) => void socket.destroy());
-    const detector = new TlsDetector(server, arrivals);
+    const detector = new TlsDetector(server, arrivals, this.#handshakes);
     const listening = await nodeSockets.listen(address, {
       arrived: (socket) => detector.take(socket as NetSocket),
       failed: (error) => arrivals.failed(error),
@@ -167,69 +160,67 @@ export function tlsOf(socket: Socket): PeerTls | undefined {
 class TlsDetector {
   readonly #server: Server;
   readonly #arrivals: Arrivals;
-  readonly #maxOpen = defaultMaxConnections() * MAX_OPEN_SHARE;
-  /** Connections that were not passed to `Arrivals` yet, by remote address, the oldest first. */
+  /** Connections that have not arrived yet, by remote address. */
   readonly #greeting = new Map<string, NetSocket>();
-  /** The connections among them with a handshake in progress. */
-  readonly #handshakes = new Map<string, NetSocket>();
-  #open = 0;
+  readonly #handshakes: Set<NetSocket>;
 
-  constructor(server: Server, arrivals: Arrivals) {
+  constructor(server: Server, arrivals: Arrivals, handshakes: Set<NetSocket>) {
     this.#server = server;
     this.#arrivals = arrivals;
+    this.#handshakes = handshakes;
   }
 
   take(socket: NetSocket): void {
     const origin = originOf(socket);
-    const drop = (): void => void socket.destroy();
-    this.#open++;
     this.#greeting.set(origin, socket);
     socket.once('close', () => {
-      this.#open--;
       // The address may already belong to a new connection.
       if (this.#greeting.get(origin) === socket) this.#greeting.delete(origin);
-      if (this.#handshakes.get(origin) === socket) this.#handshakes.delete(origin);
+      this.#handshakes.delete(socket);
     });
-    socket.once('error', drop);
-    socket.setTimeout(GREETING_MS, drop);
-    socket.once('data', (first: Buffer) => {
+    // `close` follows.
+    socket.on('error', ignore);
+    const decide = (first?: Buffer): void => {
       socket.pause();
-      socket.off('error', drop);
-      socket.off('timeout', drop);
+      socket.off('data', decide);
+      socket.off('timeout', silent);
       socket.setTimeout(0);
-      socket.unshift(first);
-      if (first[0] === TLS_HANDSHAKE) this.#await(socket);
+      if (first !== undefined) socket.unshift(first);
+      if (first?.[0] === TLS_HANDSHAKE) this.#await(socket);
       else {
-        this.#forget(origin);
-        this.#arrivals.arrived(socket);
+        this.#greeting.delete(origin);
+        this.#arrivals.arrived(socket, socket);
         socket.resume();
       }
-    });
-    if (this.#greeting.size > MAX_GREETING || this.#open > this.#maxOpen) {
-      destroyOldest(this.#greeting);
-    }
+    };
+    const silent = (): void => (this.#arrivals.keepsSilent ? decide() : void socket.destroy());
+    socket.setTimeout(GREETING_MS, silent);
+    socket.on('data', decide);
+    this.#arrivals.opened?.(socket);
   }
 
   /** Call this when the handshake of `socket` has finished. */
   passed(socket: NetSocket): void {
-    this.#forget(originOf(socket));
+    const origin = originOf(socket);
+    const carrier = this.#greeting.get(origin);
+    // The other side has already reset the connection, which then has no address.
+    if (carrier === undefined) {
+      socket.destroy();
+      return;
+    }
+    this.#greeting.delete(origin);
+    this.#handshakes.delete(carrier);
+    this.#arrivals.arrived(socket, carrier);
   }
 
   close(): void {
     for (const socket of this.#greeting.values()) socket.destroy();
   }
 
-  #forget(origin: string): void {
-    this.#greeting.delete(origin);
-    this.#handshakes.delete(origin);
-  }
-
   #await(socket: NetSocket): void {
-    // The connection may fail while it waits for its handshake.
-    socket.on('error', ignore);
     handshakeTurn(() => {
       if (socket.destroyed) return;
-      this.#handshakes.set(originOf(socket), socket);
+      this.#handshakes.add(socket);
       if (this.#handshakes.size > MAX_HANDSHAKES) destroyOldest(this.#handshakes);
       this.#server.emit('connection', socket);
     });
@@ -237,16 +228,15 @@ class TlsDetector {
 }
 
 /** Returns a key that is the same for a connection and for the TLS socket on top of it. */
-function originOf({ remoteAddress, remotePort }: NetSocket): string {
-  return `${remoteAddress} ${remotePort}`;
+function originOf({ remoteAddress, remotePort, localAddress }: NetSocket): string {
+  return `${remoteAddress} ${remotePort} ${localAddress}`;
 }
 
-function destroyOldest(sockets: Map<string, NetSocket>): void {
+function destroyOldest(sockets: Set<NetSocket>): void {
   const [oldest] = sockets;
-  if (oldest === undefined) return;
   // The `close` event is emitted in a later turn.
-  sockets.delete(oldest[0]);
-  oldest[1].destroy();
+  sockets.delete(oldest!);
+  oldest!.destroy();
 }
 
 function ignore(): void {}

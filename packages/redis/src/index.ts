@@ -1,6 +1,13 @@
 export type * from './backend.js';
 export { isReadOnly, runStep } from './commands/run-step.js';
 export type * from './keyspace.js';
+export type {
+  CommandKind,
+  ConnectionMemory,
+  HostedConnection,
+  Outcome,
+  PortHost,
+} from './port/host.js';
 export type { PortSocket } from './port/port-socket.js';
 export { RedisPort, type RedisPortOptions } from './port/redis-port.js';
 export { errorReply } from './protocol/errors.js';

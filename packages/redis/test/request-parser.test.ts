@@ -2,7 +2,7 @@ import { rounds } from '@dle/common/testing';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Command } from '../src/index.js';
-import { OVERSIZED, RequestParser } from '../src/protocol/request-parser.js';
+import { RequestParser } from '../src/protocol/request-parser.js';
 
 const WORD = fc.uint8Array({ maxLength: 40 });
 const COMMAND = fc.array(WORD, { minLength: 1, maxLength: 5 });
@@ -88,6 +88,6 @@ test('a command that is too large is dropped, and the next one is found', () => 
     expect(parser.waitingBytes).toBeLessThan(200_000);
   }
   parser.push(encode([Buffer.from('PING')]));
-  expect(parser.next()).toBe(OVERSIZED);
+  expect(parser.next()).toHaveProperty('isOversized', true);
   expect(parser.next()?.map(String)).toEqual(['PING']);
 });

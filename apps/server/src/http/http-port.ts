@@ -7,7 +7,9 @@ import {
 } from 'node:http';
 import type { Socket } from 'node:net';
 import { DleError, type Logger } from '@dle/common';
-import { type Address, formatAddress, type Listening, nodeSockets, type Sockets } from '@dle/net';
+import { type Address, formatAddress, type Listening, type MemoryAccount } from '@dle/net';
+import { isLoopback } from '../security/hosts.js';
+import { HttpConnection, type HttpConnectionComponents } from './http-connection.js';
 
 export interface HttpRequest {
   readonly method: 'GET' | 'POST';
@@ -15,7 +17,16 @@ export interface HttpRequest {
   readonly query: URLSearchParams;
   readonly headers: IncomingHttpHeaders;
   readonly isEncrypted: boolean;
-  /** Reads the body. Rejects if it has more than `most` bytes. */
+  /** Whether the connection comes from this machine. */
+  readonly isLocal: boolean;
+  /**
+   * Checks TLS and the client certificate as the other ports do. The port itself does not, because
+   * health checks have neither.
+   *
+   * @throws DleError `DLE_HELLO_REFUSED` if the other ports would refuse this connection
+   */
+  readonly checkTls: () => void;
+  /** Reads the body. Rejects if it has more than `most` bytes, or if memory is short. */
   readonly body: (most: number) => Promise<Uint8Array>;
 }
 
@@ -28,13 +39,10 @@ export interface HttpAnswer {
 
 export type HttpHandler = (request: HttpRequest) => Promise<HttpAnswer>;
 
-/**
- * Maximum number of connections. A new connection closes the oldest one, so that abandoned
- * connections cannot block health checks.
- */
-const MAX_CONNECTIONS = 256;
-/** An idle connection is closed after this time, in milliseconds. */
-const IDLE_MS = 30_000;
+/** How long a new connection has for its first request, in milliseconds. */
+const FIRST_REQUEST_MS = 10_000;
+/** Bodies up to this size pass even when memory is short, in bytes. */
+const ALWAYS_ALLOWED_BYTES = 64 * 1024;
 export const TEXT = 'text/plain; charset=utf-8';
 
 export const ONLY_GET: HttpAnswer = {
@@ -43,60 +51,61 @@ export const ONLY_GET: HttpAnswer = {
   body: 'only GET requests are supported\n',
 };
 
-export interface HttpPortComponents {
+export interface HttpPortComponents extends HttpConnectionComponents {
   readonly logger: Logger;
 }
 
 /** A small HTTP server. */
 export class HttpPort {
   readonly #server: Server;
-  readonly #sockets = new Set<Socket>();
+  readonly #connections = new Set<HttpConnection>();
+  readonly #components: HttpPortComponents;
   readonly #handler: HttpHandler;
-  readonly #logger: Logger;
   #listening: Listening | undefined;
 
   constructor(components: HttpPortComponents, handler: HttpHandler) {
-    this.#logger = components.logger;
+    this.#components = components;
     this.#handler = handler;
-    this.#server = createServer((request, response) => void this.#answer(request, response));
+    const take = (request: IncomingMessage, response: ServerResponse): void => {
+      const connection = request.socket as unknown as HttpConnection;
+      connection.enqueue(request, response, () => void this.#answer(connection, request, response));
+    };
+    // Node would answer requests without `Host` or with `Expect` itself, outside of their turn.
+    this.#server = createServer({ requireHostHeader: false }, take).on('checkExpectation', take);
   }
 
   /** Returns the address with the actual port. Rejects with the error of the operating system. */
-  async listen({ host, port }: Address, sockets: Sockets = nodeSockets): Promise<string> {
-    this.#listening = await sockets.listen(
-      { host, port },
-      {
-        arrived: (socket) => this.#take(socket as unknown as Socket),
-        failed: (error) => this.#logger.warn({}, `an HTTP connection failed: ${error.message}`),
+  async listen(address: Address, _sockets?: unknown): Promise<string> {
+    this.#listening = await this.#components.admission.listen(address, {
+      name: 'http',
+      others: 'probes',
+      authenticateMs: FIRST_REQUEST_MS,
+      serve: (admitted) => {
+        const connection = new HttpConnection(this.#components, admitted);
+        this.#connections.add(connection);
+        connection.on('close', () => this.#connections.delete(connection));
+        this.#server.emit('connection', connection);
+        return connection;
       },
-    );
-    return formatAddress({ host, port: this.#listening.port });
+    });
+    return formatAddress({ host: address.host, port: this.#listening.port });
   }
 
   async close(): Promise<void> {
     const closed = this.#listening?.close();
-    for (const socket of this.#sockets) socket.destroy();
+    for (const connection of this.#connections) connection.destroy();
     await closed;
   }
 
-  #take(socket: Socket): void {
-    if (this.#sockets.size >= MAX_CONNECTIONS) {
-      const [oldest] = this.#sockets;
-      this.#sockets.delete(oldest!);
-      oldest!.destroy();
-    }
-    this.#sockets.add(socket);
-    socket.on('close', () => this.#sockets.delete(socket));
-    socket.setTimeout(IDLE_MS, () => socket.destroy());
-    // An open HTTP connection must not keep the process alive.
-    socket.unref();
-    this.#server.emit('connection', socket);
-  }
-
-  async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  async #answer(
+    connection: HttpConnection,
+    request: IncomingMessage,
+    response: ServerResponse,
+  ): Promise<void> {
     const { method = '' } = request;
     const isKnown = method === 'GET' || method === 'HEAD' || method === 'POST';
-    const answer = isKnown ? await this.#ask(request) : ONLY_GET;
+    const refusal = isKnown ? refusalOf(request) : ONLY_GET;
+    const answer = refusal ?? affordable(await this.#ask(connection, request), connection.memory);
     const { status, type, body, headers } = answer;
     response.writeHead(status, {
       'content-type': type,
@@ -108,8 +117,8 @@ export class HttpPort {
     response.end(method === 'HEAD' ? undefined : body);
   }
 
-  async #ask(request: IncomingMessage): Promise<HttpAnswer> {
-    const { method, url = '/', headers, socket } = request;
+  async #ask({ admitted, memory }: HttpConnection, request: IncomingMessage): Promise<HttpAnswer> {
+    const { method, url = '/', headers } = request;
     const [path = '/', query] = url.split(/\?(.*)/s);
     try {
       return await this.#handler({
@@ -117,27 +126,57 @@ export class HttpPort {
         path,
         query: new URLSearchParams(query),
         headers,
-        isEncrypted: 'encrypted' in socket,
-        body: (most) => bodyOf(request, most),
+        isEncrypted: 'encrypted' in admitted.socket,
+        isLocal: isLocal(admitted.socket as Socket),
+        checkTls: () => admitted.checkTls(),
+        body: (most) => bodyOf(request, most, memory),
       });
     } catch (thrown) {
       const message = thrown instanceof Error ? thrown.message : String(thrown);
-      this.#logger.error({ path }, `an HTTP request failed: ${message}`);
+      this.#components.logger.error({ path }, `an HTTP request failed: ${message}`);
       return { status: 500, type: TEXT, body: `${message}\n` };
     }
   }
 }
 
-async function bodyOf(request: IncomingMessage, most: number): Promise<Uint8Array> {
+function isLocal({ remoteAddress, localAddress }: Socket): boolean {
+  if (remoteAddress === undefined) return false;
+  return remoteAddress === localAddress || isLoopback(remoteAddress.replace(/^::ffff:/, ''));
+}
+
+function refusalOf({ httpVersion, headers }: IncomingMessage): HttpAnswer | undefined {
+  if (httpVersion !== '1.1' || headers.host !== undefined) return undefined;
+  return { status: 400, type: TEXT, body: 'the header Host is missing\n' };
+}
+
+/** Returns an error in place of a large answer for which there is no memory. */
+function affordable(answer: HttpAnswer, memory: MemoryAccount): HttpAnswer {
+  const { length } = answer.body;
+  if (length <= ALWAYS_ALLOWED_BYTES || memory.hasRoom(length, true)) return answer;
+  const body = `${memory.shortage().message}; try again\n`;
+  return { status: 503, type: TEXT, body, headers: { 'retry-after': '2' } };
+}
+
+async function bodyOf(
+  request: IncomingMessage,
+  most: number,
+  memory: MemoryAccount,
+): Promise<Uint8Array> {
   const refusal = new DleError('DLE_INVALID_ARGUMENT', `the request has more than ${most} bytes`);
   // Leaving the loop early closes the connection, and the client gets no answer.
   if (Number(request.headers['content-length']) > most) throw refusal;
   const chunks: Uint8Array[] = [];
   let bytes = 0;
-  for await (const chunk of request) {
-    bytes += (chunk as Uint8Array).length;
-    if (bytes > most) throw refusal;
-    chunks.push(chunk as Uint8Array);
+  try {
+    for await (const chunk of request as AsyncIterable<Uint8Array>) {
+      bytes += chunk.length;
+      memory.add(chunk.length);
+      if (bytes > most) throw refusal;
+      if (bytes > ALWAYS_ALLOWED_BYTES && !memory.hasRoom(0, false)) throw memory.shortage();
+      chunks.push(chunk);
+    }
+    return Buffer.concat(chunks);
+  } finally {
+    memory.add(-bytes);
   }
-  return Buffer.concat(chunks);
 }

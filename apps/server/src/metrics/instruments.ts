@@ -52,16 +52,16 @@ export class Histogram {
   readonly #counts = new Float64Array(BOUNDS.length + 1);
   #sum = 0;
 
-  /** Adds a duration in milliseconds. */
-  observe(ms: number): void {
+  /** Adds a duration in milliseconds, `count` times. */
+  observe(ms: number, count = 1): void {
     let [bucket, above] = [0, BOUNDS.length];
     while (bucket < above) {
       const middle = (bucket + above) >>> 1;
       if (ms > BOUNDS[middle]!) bucket = middle + 1;
       else above = middle;
     }
-    this.#counts[bucket]!++;
-    this.#sum += ms / 1_000;
+    this.#counts[bucket]! += count;
+    this.#sum += (count * ms) / 1_000;
   }
 
   /** Adds the number of durations in each bucket to `counts`. */

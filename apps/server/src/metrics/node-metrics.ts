@@ -1,8 +1,10 @@
 import type { NodeStatus } from '@dle/client/protocol';
 import type { Clock } from '@dle/common';
+import type { Admission } from '@dle/net';
 import { Histogram, MetricsText } from './instruments.js';
 import { LatencyHistory } from './latency-history.js';
 import { RequestMetrics } from './request-metrics.js';
+import { writeResources } from './resources.js';
 
 /** Interval at which the delay of timers is measured, in milliseconds. */
 const DELAY_EVERY_MS = 100;
@@ -25,6 +27,7 @@ export class NodeMetrics {
   readonly flushes: Histogram = new Histogram();
   authFailures = 0;
   readonly #clock: Clock;
+  readonly #admission: Admission | undefined;
   readonly #commits = new Histogram();
   readonly latency: LatencyHistory;
   readonly #delays = new Histogram();
@@ -39,7 +42,8 @@ export class NodeMetrics {
   #lastIndex = 0;
   #cancelTimer: (() => void) | undefined;
 
-  constructor(components: { readonly clock: Clock }) {
+  constructor(components: { readonly clock: Clock; readonly admission?: Admission }) {
+    this.#admission = components.admission;
     this.#clock = components.clock;
     this.requests = new RequestMetrics(components);
     this.latency = new LatencyHistory(components, {
@@ -105,6 +109,7 @@ export class NodeMetrics {
     const failures = 'Requests refused because of a missing or invalid token, or its role.';
     text.metric('counter', 'auth_failures_total', failures, authFailures);
     requests.write(text);
+    if (this.#admission !== undefined) writeResources(text, this.#admission);
     const commits = 'Time between appending an entry at the leader and its commit.';
     text.metric('histogram', 'commit_duration_seconds', commits, this.#commits);
     text.metric('histogram', 'flush_duration_seconds', 'Duration of a flush of the log.', flushes);

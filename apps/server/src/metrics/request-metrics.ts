@@ -1,9 +1,11 @@
 import type { ClientRequest } from '@dle/client/protocol';
 import { type Clock, DleError, type DleErrorCode } from '@dle/common';
 import { type Answer, DeferredAnswer } from '@dle/net';
+import type { Outcome } from '@dle/redis';
 import { Histogram, type MetricsText } from './instruments.js';
 
-type Outcome = 'ok' | 'refused' | 'unavailable' | 'unknown';
+/** A request at the port of the node, or a kind of Redis commands. */
+type Op = ClientRequest['op'] | 'redisRead' | 'redisWrite' | 'redisOther';
 
 /** Errors that count as failures of the cluster, and not as refused requests. */
 const UNAVAILABLE: ReadonlySet<DleErrorCode> = new Set([
@@ -20,7 +22,7 @@ const UNAVAILABLE: ReadonlySet<DleErrorCode> = new Set([
 ]);
 
 /** Requests that wait for an event. Their durations are not measured. */
-const WAITING: ReadonlySet<ClientRequest['op']> = new Set(['watch', 'wait', 'lock']);
+const WAITING: ReadonlySet<Op> = new Set(['watch', 'wait', 'lock']);
 
 interface OpMetrics {
   readonly outcomes: Record<Outcome, number>;
@@ -31,26 +33,29 @@ interface OpMetrics {
 /** Counts the requests of clients and measures their durations. */
 export class RequestMetrics {
   readonly #clock: Clock;
-  readonly #ops = new Map<ClientRequest['op'], OpMetrics>();
+  readonly #ops = new Map<Op, OpMetrics>();
 
   constructor(components: { readonly clock: Clock }) {
     this.#clock = components.clock;
   }
 
   /** Counts a request when it ends. Returns `result`. */
-  watch<Result extends Answer | DeferredAnswer>(
-    op: ClientRequest['op'],
-    startedAt: number,
-    result: Result,
-  ): Result {
+  watch<Result extends Answer | DeferredAnswer>(op: Op, startedAt: number, result: Result): Result {
     const { ended } = this.#of(op);
     if (result instanceof DeferredAnswer) result.onEnded(ended, startedAt);
     else ended(undefined, startedAt);
     return result;
   }
 
-  failed(op: ClientRequest['op'], startedAt: number, error: DleError): void {
+  failed(op: Op, startedAt: number, error: DleError): void {
     this.#of(op).ended(error, startedAt);
+  }
+
+  /** Counts requests that were answered together, after `ms` milliseconds. */
+  count(op: Op, outcome: Outcome, requests: number, ms: number): void {
+    const { outcomes, durations } = this.#of(op);
+    outcomes[outcome] += requests;
+    durations?.observe(ms, requests);
   }
 
   /** Adds the durations of all requests for data to `counts`. */
@@ -72,7 +77,7 @@ export class RequestMetrics {
     }
   }
 
-  #of(op: ClientRequest['op']): OpMetrics {
+  #of(op: Op): OpMetrics {
     let metrics = this.#ops.get(op);
     if (metrics === undefined) {
       metrics = this.#begin(WAITING.has(op) ? undefined : new Histogram());

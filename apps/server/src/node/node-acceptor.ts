@@ -1,9 +1,10 @@
 import { NEWEST_LEVEL } from '@dle/client/protocol';
-import { DleError } from '@dle/common';
+import { DleError, isDleError } from '@dle/common';
 import type { Acceptor, Answer, Control, Hello, PeerTls, Rpc, RpcHandler, Welcome } from '@dle/net';
 import { commonProtocol, parseAddress } from '@dle/net';
 import type { Access } from '../access/access.js';
 import type { ClientApi } from '../api/client-api.js';
+import { waitForReadIndex } from '../consensus/read-index.js';
 import { identityConflict } from '../membership/identity-conflicts.js';
 import { replacement } from '../membership/membership.js';
 import { answerIdentify, CLOCK, callerIn, FORMING_LANE, type NodeInfo } from '../peers/identify.js';
@@ -35,7 +36,8 @@ export class NodeAcceptor implements Acceptor {
   hello(hello: Hello, _remote = '', tls?: PeerTls): Welcome {
     const { node, credentials } = this.#components;
     const { self } = node;
-    credentials.checkPeer(hello, tls, this.#hostOf(hello));
+    // The admission has checked clients.
+    if (hello.role === 'member') credentials.checkPeer(hello, tls, this.#hostOf(hello));
     const cluster = node.parts.member?.cluster;
     if (hello.target !== undefined && hello.target !== self.id) {
       throw refused('DLE_HELLO_REFUSED', `this is node ${self.id}, not node ${hello.target}`);
@@ -85,6 +87,21 @@ export class NodeAcceptor implements Acceptor {
         member?.transport.removeInbound(rpc);
       },
     };
+  }
+
+  /** A node that is behind does not know new tokens, so it refuses one only when it has caught up. */
+  isAuthenticated({ role, token }: Hello): boolean | Promise<boolean> {
+    const { access, node } = this.#components;
+    if (role === 'member' || !access.isOn) return true;
+    if (token === undefined) return false;
+    const raft = node.running?.raft;
+    if (raft === undefined) return true;
+    return waitForReadIndex(raft, raft.isLeader ? 'linearizable' : 'follower')
+      .then(() => access.callerWith(token).check(node.completeReplica.state, () => {}))
+      .then(
+        () => true,
+        (thrown: unknown) => !isDleError(thrown, 'DLE_UNAUTHENTICATED'),
+      );
   }
 
   /**
@@ -190,8 +207,7 @@ export class NodeAcceptor implements Acceptor {
   }
 
   /** Returns the host of the member that connects, if this node knows the member. */
-  #hostOf({ role, node = 0 }: Hello): string | undefined {
-    if (role !== 'member') return undefined;
+  #hostOf({ node = 0 }: Hello): string | undefined {
     const member = this.#components.node.roster.member(node);
     return member && parseAddress(member.address).host;
   }

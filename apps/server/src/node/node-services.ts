@@ -1,5 +1,5 @@
 import { DleError, type Logger } from '@dle/common';
-import { FairTurns } from '@dle/net';
+import { Admission, type AdmissionOptions, type FairTurns } from '@dle/net';
 import type { Vfs } from '@dle/storage/internal';
 import { Access } from '../access/access.js';
 import { Monitoring } from '../http/monitoring.js';
@@ -14,10 +14,17 @@ export interface NodeServices {
   readonly access: Access;
   readonly metrics: NodeMetrics;
   readonly credentials: Credentials;
+  /** All ports listen through it. */
+  readonly admission: Admission;
   /** The time that all work for clients may take of each turn of the event loop. */
   readonly turns: FairTurns;
   readonly monitoring: Monitoring | undefined;
   close(): Promise<void>;
+}
+
+/** For tests, which cannot afford to reach the real limits. */
+export interface LowerLimits {
+  readonly limits?: AdmissionOptions;
 }
 
 /**
@@ -27,21 +34,30 @@ export interface NodeServices {
  * @throws DleError `DLE_INVALID_ARGUMENT`, `DLE_ADDRESS_IN_USE`
  */
 export async function openServices(
-  components: IdentifyComponents,
+  components: IdentifyComponents & LowerLimits,
   options: ResolvedOptions,
   wantsTokens: () => boolean,
 ): Promise<NodeServices> {
-  const metrics = new NodeMetrics(components);
-  const turns = new FairTurns(components);
   const refused = (): void => void metrics.authFailures++;
   const access = new Access({ isRequired: wantsTokens, refused });
   const credentials = await Credentials.load(components, options, (tokens) =>
     access.setAdminTokens(tokens),
   );
+  const { clock, logger, sockets = credentials.sockets } = components;
+  const admission = new Admission(
+    {
+      clock,
+      logger,
+      sockets,
+      checkClient: (tls) => credentials.checkPeer({ role: 'client' }, tls, undefined),
+    },
+    components.limits,
+  );
+  const { turns } = admission;
+  const metrics = new NodeMetrics({ clock, admission });
   let monitoring: Monitoring | undefined;
   try {
-    const { sockets = credentials.sockets } = components;
-    const parts = { ...components, metrics, access, sockets, turns };
+    const parts = { ...components, metrics, access, sockets, admission, turns };
     if (options.http !== undefined) monitoring = await Monitoring.open(parts, options.http);
   } catch (thrown) {
     credentials.close();
@@ -50,8 +66,9 @@ export async function openServices(
   const close = async (): Promise<void> => {
     credentials.close();
     await monitoring?.close();
+    admission.close();
   };
-  return { access, metrics, credentials, turns, monitoring, close };
+  return { access, metrics, credentials, admission, turns, monitoring, close };
 }
 
 /**

@@ -20,7 +20,12 @@ import { ClusterMember } from './cluster-member.js';
 import { CLOSING_STEPS, type ClosingStep, Life } from './life.js';
 import { NodeAcceptor } from './node-acceptor.js';
 import { type NodeData, openData } from './node-data.js';
-import { type NodeServices, openServices, refuseOpenAccess } from './node-services.js';
+import {
+  type LowerLimits,
+  type NodeServices,
+  openServices,
+  refuseOpenAccess,
+} from './node-services.js';
 import { type NodeInternals, NodeState } from './node-state.js';
 import {
   type NodeComponents,
@@ -74,7 +79,10 @@ export class DleNode {
   /** Resolves when the node has closed. Rejects with the error that forced it to stop. */
   readonly closed: Promise<void> = this.#closed.promise;
 
-  static async start(options: ResolvedOptions, components: NodeComponents): Promise<DleNode> {
+  static async start(
+    options: ResolvedOptions,
+    components: NodeComponents & LowerLimits,
+  ): Promise<DleNode> {
     const { vfs = new NodeVfs() } = components;
     const { id, host, port, advertise } = options;
     // Resolved once, because the working directory of the process can change.
@@ -121,7 +129,7 @@ export class DleNode {
     this.#state = state;
     this.#stopping = stopping;
     this.#startedAt = components.clock.now();
-    const { access, credentials, metrics, turns } = services;
+    const { access, admission, credentials, metrics, turns } = services;
     const api = new ClientApi({
       clock: components.clock,
       replica: () => state.completeReplica,
@@ -145,7 +153,7 @@ export class DleNode {
     this.#acceptor = new NodeAcceptor({ node: state, api, credentials, access, asked });
     const { host, port } = options;
     const server = new TcpServer(
-      { ...components, turns, acceptor: this.#acceptor },
+      { ...components, admission, acceptor: this.#acceptor },
       { host, port },
     );
     this.#server = server;

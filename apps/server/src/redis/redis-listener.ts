@@ -2,23 +2,33 @@ import type { Socket } from 'node:net';
 import { type Clock, DleError, type Logger } from '@dle/common';
 import {
   type Address,
+  type Admission,
+  type Admitted,
   type Listening,
   listenError,
-  nodeSockets,
-  type Sockets,
-  tlsOf,
+  type Served,
 } from '@dle/net';
-import { errorReply, type RedisPort } from '@dle/redis';
-import type { Credentials } from '../security/credentials.js';
+import {
+  type CommandKind,
+  errorReply,
+  type HostedConnection,
+  type Outcome,
+  type PortHost,
+  type RedisPort,
+} from '@dle/redis';
+import type { NodeMetrics } from '../metrics/node-metrics.js';
 
-/** A refused client has this long to read the reason, in milliseconds. */
-const REFUSAL_MS = 1_000;
+/** How long a client has for `AUTH` if the cluster requires tokens, in milliseconds. */
+const AUTHENTICATE_MS = 10_000;
+/** Libraries recognize this text. */
+const TOO_MANY = Buffer.from('-ERR max number of clients reached\r\n');
+const OPS = { read: 'redisRead', write: 'redisWrite', other: 'redisOther' } as const;
 
 export interface RedisListenerComponents {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly credentials: Pick<Credentials, 'checkPeer'>;
-  readonly sockets?: Sockets | undefined;
+  readonly admission: Admission;
+  readonly metrics: NodeMetrics;
 }
 
 /**
@@ -27,31 +37,78 @@ export interface RedisListenerComponents {
  * @throws DleError `DLE_ADDRESS_IN_USE`, `DLE_INVALID_ARGUMENT`
  */
 export async function listenForRedis(
-  { clock, logger, credentials, sockets = nodeSockets }: RedisListenerComponents,
-  { host, port }: Address,
+  components: RedisListenerComponents,
+  address: Address,
   accept: RedisPort['accept'],
 ): Promise<Listening> {
-  const arrived = (socket: Socket): void => {
-    try {
-      credentials.checkPeer({ role: 'client' }, tlsOf(socket), undefined);
-    } catch (thrown) {
-      socket.on('error', () => {});
-      socket.end(errorReply(DleError.from(thrown))).resume();
-      clock.setTimer(() => socket.destroy(), REFUSAL_MS);
-      return;
-    }
+  const serve = (admitted: Admitted): Served => {
+    const socket = admitted.socket as Socket;
     socket.setNoDelay(true);
     // A client that has sent its last command still gets the replies.
     socket.allowHalfOpen = true;
-    accept(socket);
+    const host = new NodeHost(components);
+    accept(socket, host);
+    return host;
   };
-  const failed = (error: Error): void =>
-    logger.warn({}, `a Redis client could not connect: ${error.message}`);
   try {
-    return await sockets.listen({ host, port }, { arrived, failed });
+    return await components.admission.listen(address, {
+      name: 'redis',
+      authenticateMs: AUTHENTICATE_MS,
+      refusal: (reason) => (reason.code === 'DLE_OVERLOADED' ? TOO_MANY : errorReply(reason)),
+      serve,
+    });
   } catch (thrown) {
-    const { code, message, retryable } = listenError(thrown as Error, host, port);
+    const { code, message, retryable } = listenError(thrown as Error, address.host, address.port);
     const options = { cause: thrown, retryable };
     throw new DleError(code, `the port for Redis clients: ${message}`, options);
+  }
+}
+
+/** Joins one connection to the time, the memory and the metrics of the node. */
+class NodeHost implements PortHost, Served {
+  readonly #components: RedisListenerComponents;
+  #connection: HostedConnection | undefined;
+
+  constructor(components: RedisListenerComponents) {
+    this.#components = components;
+  }
+
+  now(): number {
+    return this.#components.clock.now();
+  }
+
+  hasTime(now: number): boolean {
+    return this.#components.admission.turns.hasTime(now);
+  }
+
+  postpone(work: () => void): void {
+    this.#components.admission.turns.postpone(work);
+  }
+
+  open(connection: HostedConnection): ReturnType<PortHost['open']> {
+    this.#connection = connection;
+    return this.#components.admission.memory.open(connection);
+  }
+
+  count(kind: CommandKind, outcome: Outcome, commands: number, ms: number): void {
+    this.#components.metrics.requests.count(OPS[kind], outcome, commands, ms);
+  }
+
+  countAuthFailure(): void {
+    this.#components.metrics.authFailures++;
+  }
+
+  logClosed(remote: string, reason: DleError): void {
+    const message = `closed the connection with the Redis client ${remote}: ${reason.message}`;
+    this.#components.admission.faults.report('redis clients', message, reason, { remote });
+  }
+
+  isAuthenticated(): boolean {
+    return this.#connection!.isAuthenticated;
+  }
+
+  timedOut(): void {
+    const message = `no valid AUTH within ${AUTHENTICATE_MS} ms of connecting`;
+    this.#connection!.fail(new DleError('DLE_UNAUTHENTICATED', message));
   }
 }

@@ -1,14 +1,21 @@
 import type { Command } from '../backend.js';
 import { hasArity } from '../commands/command.js';
-import { TOO_LONG, unknownCommand, unknownSubcommand, wrongArity } from '../protocol/errors.js';
+import {
+  errorReply,
+  TOO_LONG,
+  unknownCommand,
+  unknownSubcommand,
+  wrongArity,
+} from '../protocol/errors.js';
 import { parseInteger } from '../protocol/integers.js';
-import { errorMessage } from '../protocol/replies.js';
-import { OVERSIZED } from '../protocol/request-parser.js';
-import { latin1 } from '../protocol/words.js';
+import { errorMessage, QUEUED } from '../protocol/replies.js';
+import { Dropped } from '../protocol/request-parser.js';
+import { isWord, latin1 } from '../protocol/words.js';
 import type { Answer } from './answers.js';
 import { type Client, stepOf } from './client.js';
 import { COMMANDS } from './commands.js';
 import { NO_DATABASE, select } from './greeting.js';
+import { refusalOfLong } from './long-commands.js';
 import {
   type AnyCommand,
   FREE,
@@ -41,7 +48,8 @@ const BROWSER_WORDS = new Set(['post', 'host:']);
 
 /** Decides how to answer a command. */
 export function answer(words: Command, client: Client): Answer {
-  if (words === OVERSIZED) return refuse(client, TOO_LONG);
+  client.kind = 'other';
+  if (words instanceof Dropped) return refuseDropped(words, client);
   let command = COMMANDS.find(words[0]!);
   if (command === undefined) return refuseUnknown(words, client);
   if (!hasArity(command, words)) {
@@ -58,7 +66,13 @@ export function answer(words: Command, client: Client): Answer {
   }
   // The backend checks the commands that it runs.
   const isKnown = isKeyCommand(command) ? client.caller !== undefined : client.mayRead();
-  if (!isKnown && !command.flags.includes(FREE)) return refuse(client, NO_PASSWORD);
+  if (!isKnown && !command.flags.includes(FREE)) {
+    // The backend has counted a password that is no longer valid.
+    const isMissing = client.caller === undefined;
+    return refuse(client, isMissing ? client.unauthenticated(NO_PASSWORD) : NO_PASSWORD);
+  }
+  const tooLong = isKeyCommand(command) ? undefined : refusalOfLong(name, words, client);
+  if (tooLong !== undefined) return refuse(client, tooLong);
   if (client.subscriptionCount > 0 && client.protocol === 2) {
     if (!SUBSCRIBER_COMMANDS.has(command.name)) return refuse(client, onlySubscriptions(name));
   }
@@ -68,6 +82,7 @@ export function answer(words: Command, client: Client): Answer {
       : queue(command, words, client);
   }
   if (!isKeyCommand(command)) return command.run(words, client);
+  client.kind = command.isWrite ? 'write' : 'read';
   if (client.hasWrongDatabase) return NO_DATABASE;
   return command.hasCursor ? () => scan(words, client) : stepOf(words);
 }
@@ -82,11 +97,13 @@ function queue(command: AnyCommand, words: Command, client: Client): Uint8Array 
   if (isForBackend && client.hasWrongDatabase && !transaction.hasSelected) {
     return refuse(client, NO_DATABASE);
   }
-  return transaction.add({
+  const reply = transaction.add({
     words,
     hasCursor: isForBackend && command.hasCursor,
     answer: isForBackend ? undefined : () => command.run(words, client),
   });
+  const refusal = reply === QUEUED && !transaction.isBroken ? client.link.refusalOf(0) : undefined;
+  return refusal === undefined ? reply : refuse(client, refusal);
 }
 
 async function scan(words: Command, client: Client): Promise<Uint8Array> {
@@ -95,8 +112,13 @@ async function scan(words: Command, client: Client): Promise<Uint8Array> {
 
 /** A transaction with a refused command does not run. */
 function refuse(client: Client, error: Uint8Array): Uint8Array {
-  if (client.transaction !== undefined) client.transaction.isBroken = true;
+  client.transaction?.break();
   return error;
+}
+
+function refuseDropped({ name, isOversized }: Dropped, client: Client): Uint8Array {
+  if (isWord(name, 'watch')) client.hasLostWatch = true;
+  return refuse(client, isOversized ? TOO_LONG : errorReply(client.link.memory.shortage()));
 }
 
 /** After a wrong `EXEC`, the transaction is over. */

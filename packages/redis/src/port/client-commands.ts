@@ -3,7 +3,8 @@ import { CommandTable } from '../commands/table.js';
 import { SYNTAX_ERROR } from '../protocol/errors.js';
 import { integerReply, nullReply, OK, textReply, verbatimReply } from '../protocol/replies.js';
 import { isWord, latin1 } from '../protocol/words.js';
-import type { Client } from './client.js';
+import { type Answer, Task, type TaskWork } from './answers.js';
+import { type Client, NAMES_AT_ONCE } from './client.js';
 import { setName } from './greeting.js';
 import { type PortCommand, portCommand } from './port-command.js';
 
@@ -36,35 +37,40 @@ function acceptSwitch(words: Command): Uint8Array {
   return isWord(words[2]!, 'on') || isWord(words[2]!, 'off') ? OK : SYNTAX_ERROR;
 }
 
-function list(words: Command, client: Client): Uint8Array {
+function list(words: Command, client: Client): Answer {
   const [filter, ...values] = words.slice(2).map((word) => latin1(word).toLowerCase());
   const isByType = filter === 'type' && values.length === 1;
   const isById = filter === 'id' && values.length > 0;
   if (filter !== undefined && !isByType && !isById) return SYNTAX_ERROR;
   const wanted = new Set(values);
-  const lines = [...client.port.clients.values()]
-    .filter((one) => {
-      if (isByType) return wanted.has(one.subscriptionCount > 0 ? 'pubsub' : 'normal');
-      return !isById || wanted.has(`${one.id}`);
-    })
-    .map((one) => `${describe(one)}\n`);
-  return verbatimReply(lines.join(''), client.protocol);
+  const isWanted = (one: Client): boolean => {
+    if (isByType) return wanted.has(one.subscriptionCount > 0 ? 'pubsub' : 'normal');
+    return !isById || wanted.has(`${one.id}`);
+  };
+  return new Task(describeAll(isWanted, client));
+}
+
+function* describeAll(isWanted: (one: Client) => boolean, client: Client): TaskWork {
+  const all = [...client.port.clients.values()];
+  const parts: string[] = [];
+  for (let at = 0; at < all.length; at += NAMES_AT_ONCE) {
+    const wanted = all.slice(at, at + NAMES_AT_ONCE).filter(isWanted);
+    const part = wanted.map((one) => `${describe(one)}\n`).join('');
+    const refusal = client.link.refusalOf(part.length);
+    if (refusal !== undefined) return refusal;
+    client.runningBytes += part.length;
+    parts.push(part);
+    yield;
+  }
+  return verbatimReply(parts.join(''), client.protocol);
 }
 
 function describe(client: Client): string {
   const { id, name, addresses, channels, patterns, transaction, protocol } = client;
-  const facts = {
-    id,
-    addr: addresses.remote,
-    laddr: addresses.local,
-    name,
-    flags: channels.size + patterns.size > 0 ? 'P' : 'N',
-    db: 0,
-    sub: channels.size,
-    psub: patterns.size,
-    multi: transaction?.commands.length ?? -1,
-    resp: protocol,
-  };
-  const known = Object.entries(facts).map(([fact, value]) => `${fact}=${value}`);
-  return `${known.join(' ')} ${NOT_MEASURED}`;
+  const flags = client.subscriptionCount > 0 ? 'P' : 'N';
+  return (
+    `id=${id} addr=${addresses.remote} laddr=${addresses.local} name=${name} flags=${flags} db=0 ` +
+    `sub=${channels.size} psub=${patterns.size} multi=${transaction?.commands.length ?? -1} ` +
+    `resp=${protocol} ${NOT_MEASURED}`
+  );
 }

@@ -1,4 +1,7 @@
+import { EMPTY_BYTES } from '@dle/common';
 import type { Backend, Caller, Command, Protocol, Step, Watch } from '../backend.js';
+import type { CommandKind, ConnectionMemory, PortHost } from './host.js';
+import { Names } from './names.js';
 import type { ScanCursors } from './scan-cursors.js';
 import type { Subscriber, Subscriptions } from './subscriptions.js';
 import type { TransactionQueue } from './transaction-queue.js';
@@ -17,6 +20,20 @@ export interface Addresses {
   readonly local: string;
 }
 
+/** What commands need of their connection. */
+export interface Link {
+  readonly host: PortHost;
+  readonly memory: ConnectionMemory;
+  readonly isOpen: boolean;
+  /** Sends what the client has not asked for. */
+  push(message: Uint8Array): void;
+  /** Returns an error reply if there is no memory for `bytes` more. */
+  refusalOf(bytes: number): Uint8Array | undefined;
+}
+
+/** Long lists of channels, keys and clients are handled in parts of this size. */
+export const NAMES_AT_ONCE = 256;
+
 /** What a port knows about the client of one connection. */
 export class Client implements Subscriber {
   protocol: Protocol = 2;
@@ -30,26 +47,30 @@ export class Client implements Subscriber {
   hasLostWatch = false;
   /** Whether the connection ends after the present replies. */
   isLeaving = false;
-  readonly channels: Set<string> = new Set();
-  readonly patterns: Set<string> = new Set();
+  /** What the last command counts as in the metrics. */
+  kind: CommandKind = 'other';
+  /** The memory of the commands that are running, without the received bytes. */
+  runningBytes = 0;
+  /** The memory of the subscriptions when the command that is running has added its own. */
+  reservedBytes = 0;
+  readonly channels: Names = new Names();
+  readonly patterns: Names = new Names();
+  readonly watchedKeys: Names = new Names();
 
   readonly port: PortState;
   readonly id: number;
   readonly addresses: Addresses;
+  readonly link: Link;
   /** Sends what the client has not asked for. */
   readonly push: (message: Uint8Array) => void;
   #watches: Watch[] = [];
 
-  constructor(
-    port: PortState,
-    id: number,
-    addresses: Addresses,
-    push: (message: Uint8Array) => void,
-  ) {
+  constructor(port: PortState, id: number, addresses: Addresses, link: Link) {
     this.port = port;
     this.id = id;
     this.addresses = addresses;
-    this.push = push;
+    this.link = link;
+    this.push = (message) => link.push(message);
     this.caller = port.backend.anonymous;
   }
 
@@ -57,11 +78,28 @@ export class Client implements Subscriber {
     return this.channels.size + this.patterns.size;
   }
 
+  get subscriptionBytes(): number {
+    return this.channels.bytes + this.patterns.bytes;
+  }
+
+  /** The memory that the client holds, without the bytes that it has sent or has to receive. */
+  get bytes(): number {
+    const names = Math.max(this.subscriptionBytes, this.reservedBytes) + this.watchedKeys.bytes;
+    return names + this.name.length + this.runningBytes + (this.transaction?.bytes ?? 0);
+  }
+
   mayRead(key?: Uint8Array): boolean {
     return this.caller !== undefined && this.port.backend.mayRead(this.caller, key);
   }
 
-  addWatch(watch: Watch): void {
+  /** Counts a command that is refused for a missing or wrong password. Returns `error`. */
+  unauthenticated(error: Uint8Array): Uint8Array {
+    this.link.host.countAuthFailure();
+    return error;
+  }
+
+  addWatch(watch: Watch, keys: readonly string[]): void {
+    for (const key of keys) this.watchedKeys.add(key);
     this.#watches.push(watch);
   }
 
@@ -69,6 +107,7 @@ export class Client implements Subscriber {
   takeWatches(): readonly Watch[] {
     const watches = this.#watches;
     this.#watches = [];
+    this.watchedKeys.clear();
     return watches;
   }
 
@@ -77,12 +116,21 @@ export class Client implements Subscriber {
     for (const watch of this.takeWatches()) watch.close();
   }
 
+  /** Ends some subscriptions without a reply. Returns whether others are left. */
+  unsubscribeSome(): boolean {
+    let left = NAMES_AT_ONCE;
+    for (const kind of ['channels', 'patterns'] as const) {
+      for (const name of this[kind]) {
+        if (left-- === 0) return true;
+        this.port.subscriptions[kind].delete(name, this);
+        this[kind].delete(name);
+      }
+    }
+    return false;
+  }
+
   unsubscribeAll(): void {
-    const { subscriptions } = this.port;
-    for (const channel of this.channels) subscriptions.channels.delete(channel, this);
-    for (const pattern of this.patterns) subscriptions.patterns.delete(pattern, this);
-    this.channels.clear();
-    this.patterns.clear();
+    while (this.unsubscribeSome());
   }
 
   /** Back to the state of a new connection. */
@@ -96,7 +144,7 @@ export class Client implements Subscriber {
     this.caller = this.port.backend.anonymous;
   }
 
-  /** Runs steps, closes their watches, and calls `done` with the replies. */
+  /** Runs steps, closes their watches, and calls `done` with the replies. Some may be left. */
   run(steps: readonly Step[], done: (replies: readonly Uint8Array[]) => void): void {
     const { protocol, caller } = this;
     this.port.backend.run(steps, { protocol, caller: caller! }, (replies) => {
@@ -107,9 +155,19 @@ export class Client implements Subscriber {
     });
   }
 
+  /** Runs a step until the backend answers it. */
   runOne(step: Step): Promise<Uint8Array> {
     return new Promise((resolve) => {
-      this.run([step], (replies) => resolve(replies[0]!));
+      const attempt = (): void =>
+        this.run([step], ([reply]) => {
+          if (reply !== undefined) resolve(reply);
+          else if (this.link.isOpen) this.link.host.postpone(attempt);
+          else {
+            for (const watch of step.watches) watch.close();
+            resolve(EMPTY_BYTES);
+          }
+        });
+      attempt();
     });
   }
 }

@@ -1,35 +1,65 @@
 import { DleError } from '@dle/common';
 import type { Command, Step } from '../backend.js';
+import { isReadOnly } from '../commands/run-step.js';
 import { errorReply } from '../protocol/errors.js';
-import { errorMessage, joinReplies } from '../protocol/replies.js';
-import { ProtocolError, RequestParser } from '../protocol/request-parser.js';
+import { errorMessage } from '../protocol/replies.js';
+import {
+  ProtocolError,
+  RequestParser,
+  UNFINISHED,
+  WORD_MEMORY,
+} from '../protocol/request-parser.js';
 import { answer } from './answer.js';
-import { type Answer, type Later, Message } from './answers.js';
-import type { Client } from './client.js';
+import { type Answer, Message, Task, type TaskWork, workOf } from './answers.js';
+import type { Client, Link } from './client.js';
+import {
+  ALWAYS_ALLOWED_BYTES,
+  type ConnectionMemory,
+  type HostedConnection,
+  type PortHost,
+} from './host.js';
+import { Output } from './output.js';
 import type { PortSocket } from './port-socket.js';
+import { Tally } from './tally.js';
+import type { TransactionQueue } from './transaction-queue.js';
 
-/** With so many received bytes waiting for commands before them, the socket is not read. */
+/** With so many received bytes waiting for commands that are running, the socket is not read. */
 const MAX_WAITING_BYTES = 1024 * 1024;
+/** The same while they wait for their turn. */
+const MAX_POSTPONED_BYTES = 16 * 1024;
 /** With so many unsent bytes, no further commands run. */
 const MAX_UNSENT_BYTES = 1024 * 1024;
+/**
+ * Some clients read only after they have sent a whole pipeline, so either its commands or its
+ * replies have to wait here. Replies may take this share of the commands that wait: for writes,
+ * they are much smaller.
+ */
+const UNSENT_SHARE = 1 / 4;
 /** A subscriber that reads too slowly loses its connection, as in Redis. */
 const MAX_UNSENT_MESSAGES = 32 * 1024 * 1024;
 /** A run has at most so many steps. */
 const MAX_STEPS = 256;
-/** Up to this size, replies are copied into one array: the socket has a cost for each. */
-const MAX_JOINED = 64 * 1024;
+/** The clock is read after so many bytes of commands, and of replies of the port. */
+const BYTES_BETWEEN_CHECKS = 4_096;
+/** Closing an idle connection with less memory is not worth it, in bytes. */
+const NEGLIGIBLE_BYTES = 4_096;
 
 /** Takes the place of a reply that the backend will give. */
 const PENDING = new Uint8Array(0);
+const NOWHERE = Number.POSITIVE_INFINITY;
 
 /**
  * Reads commands from a socket and writes their replies in the same order. Commands that have
  * arrived together go to the backend together. At most one such run is in flight, and what arrives
- * meanwhile joins the next one.
+ * meanwhile joins the next one. All this takes its time and memory from the host.
  */
-export class Connection {
+export class Connection implements HostedConnection, Link {
+  readonly client: Client;
+  readonly host: PortHost;
+  readonly memory: ConnectionMemory;
   readonly #socket: PortSocket;
-  readonly #client: Client;
+  readonly #output: Output;
+  readonly #tally: Tally;
   readonly #parser = new RequestParser();
   /** The replies of the present run, with `PENDING` for those of its steps. */
   #replies: Uint8Array[] = [];
@@ -39,43 +69,118 @@ export class Connection {
   /** A message that is sent when all commands before it are answered. */
   #nextMessage: Message | undefined;
   /** A command that runs when all before it are answered. */
-  #later: Later | undefined;
+  #work: TaskWork | undefined;
+
+  /** Words are views of the received bytes. From these positions on, they keep them in memory. */
+  #runFrom = NOWHERE;
+  #transactionFrom = NOWHERE;
+  #transaction: TransactionQueue | undefined;
 
   #isAdvancing = false;
   /** Whether commands are running. */
   #isBusy = false;
-  /** Whether the client reads its replies too slowly. */
-  #isFull = false;
+  /** Whether it waits for a later turn of the event loop. */
+  #isPostponed = false;
+  /** Whether the parser may have another command. */
+  #hasInput = false;
+  /** Whether the memory includes unsent bytes. */
+  #hasUnsent = false;
   /** Whether the client has sent its last command. */
   #hasEnded = false;
+  #isClosed = false;
 
-  constructor(socket: PortSocket, client: Client) {
+  constructor(socket: PortSocket, host: PortHost, clientOf: (link: Link) => Client) {
     this.#socket = socket;
-    this.#client = client;
-    socket.on('data', (chunk) => {
-      this.#parser.push(chunk as Buffer);
-      this.#advance();
+    this.host = host;
+    this.client = clientOf(this);
+    this.memory = host.open(this);
+    this.#tally = new Tally(host);
+    this.#output = new Output(socket, () => {
+      this.memory.hasMoved = true;
+      if (this.#hasUnsent) this.#advance();
     });
-    socket.on('drain', () => {
-      this.#isFull = false;
+    socket.on('data', (chunk) => {
+      if (!socket.writable) return;
+      this.memory.hasMoved = true;
+      this.#hasInput = true;
+      this.#parser.push(chunk as Buffer);
       this.#advance();
     });
     socket.on('end', () => {
       this.#hasEnded = true;
       this.#advance();
     });
+    // What follows a lost connection is the same as after its end: `close`.
+    socket.on('error', () => {});
+    socket.on('close', () => {
+      this.#isClosed = true;
+      this.#advance();
+    });
   }
 
-  /** Sends what the client has not asked for. */
+  get isAuthenticated(): boolean {
+    return this.client.mayRead();
+  }
+
+  get isWaiting(): boolean {
+    if (this.#socket.writableLength > 0) return true;
+    return !this.#isBusy && !this.#isPostponed && this.memory.bytes > NEGLIGIBLE_BYTES;
+  }
+
+  get isOpen(): boolean {
+    return this.#socket.writable;
+  }
+
+  fail(reason: DleError): void {
+    const socket = this.#socket;
+    if (socket.destroyed) return;
+    this.host.logClosed(this.client.addresses.remote, reason);
+    // The client would take the error for the reply of a command that may have run.
+    if (socket.writable && socket.writableLength === 0 && !this.#isRunning) {
+      socket.write(errorReply(reason));
+    }
+    socket.destroy();
+  }
+
+  retry(): void {
+    if (this.memory.bytes > 0) this.#advance();
+  }
+
   push(message: Uint8Array): void {
-    if (this.#socket.writableLength > MAX_UNSENT_MESSAGES) this.#socket.destroy();
-    else this.#socket.write(message);
+    if (!this.#socket.writable) return;
+    const unsent = this.#socket.writableLength;
+    const isBehind = unsent > MAX_UNSENT_BYTES && !this.memory.hasRoom(message.length, true);
+    if (isBehind || unsent > MAX_UNSENT_MESSAGES) {
+      const message = `the subscriber reads too slowly: ${unsent} bytes wait for it`;
+      this.fail(new DleError('DLE_OVERLOADED', message));
+      return;
+    }
+    this.#output.write(message);
+    // The question lets the host notice that memory is short.
+    if (this.#socket.writableLength > 0) this.#hasRoom(0, false);
+  }
+
+  refusalOf(bytes: number): Uint8Array | undefined {
+    return this.#hasRoom(bytes, false) ? undefined : errorReply(this.memory.shortage());
   }
 
   /** Ends the connection when the commands that are running have their replies. */
   hangUp(): void {
-    this.#client.isLeaving = true;
-    if (!this.#isBusy) this.#socket.end();
+    this.client.isLeaving = true;
+    if (!this.#isBusy && this.#work === undefined) this.#socket.end();
+  }
+
+  /** Whether commands were taken from the parser and are not answered yet. */
+  get #isRunning(): boolean {
+    return this.#replies.length > 0 || this.#work !== undefined || this.#nextMessage !== undefined;
+  }
+
+  /** Whether the client reads its replies too slowly. */
+  get #isFull(): boolean {
+    const unsent = this.#socket.writableLength;
+    if (unsent <= ALWAYS_ALLOWED_BYTES) return false;
+    const most = Math.max(MAX_UNSENT_BYTES, this.#parser.waitingBytes * UNSENT_SHARE);
+    return unsent > most || this.client.caller === undefined || !this.#hasRoom(0, false);
   }
 
   /** Runs commands until there are no more, or one has to wait. */
@@ -83,140 +188,241 @@ export class Connection {
     if (this.#isAdvancing) return;
     this.#isAdvancing = true;
     // Without a connection, the commands that are left must not run: `MULTI` is forgotten already.
-    while (!this.#isBusy && !this.#isFull && this.#socket.writable) {
-      if (this.#replies.length === 0) this.#collect();
-      if (this.#messages.length > 0) {
-        this.#isBusy = true;
-        this.#sendMessages();
-      } else if (this.#steps.length > 0) {
-        this.#isBusy = true;
-        this.#client.run(this.#steps, this.#finish);
-      } else if (this.#replies.length > 0) {
-        this.#send(this.#replies);
-      } else if (this.#later !== undefined) {
-        this.#runLater(this.#later);
-      } else {
+    while (!this.#isBusy && !this.#isPostponed && this.#socket.writable && !this.#isFull) {
+      if (!this.#hasInput && !this.#isRunning) {
         if (this.#hasEnded) this.#socket.end();
         break;
       }
+      const now = this.host.now();
+      if (this.host.hasTime(now)) this.#proceed(now);
+      else this.#postpone();
     }
     this.#isAdvancing = false;
-    // Otherwise the bytes are the beginning of a large command, and its end must arrive.
-    const isHeld = this.#isBusy || this.#isFull;
-    const isFlooded = isHeld && this.#parser.waitingBytes > MAX_WAITING_BYTES;
-    if (isFlooded !== this.#socket.isPaused()) {
-      if (isFlooded) this.#socket.pause();
-      else this.#socket.resume();
+    if (this.#isClosed) this.#release();
+    else this.#regulate();
+  }
+
+  #proceed(now: number): void {
+    if (this.#replies.length === 0 && this.#work === undefined) this.#collect(now);
+    if (this.#messages.length > 0) {
+      this.#wait(this.#sendMessages());
+    } else if (this.#steps.length > 0) {
+      this.#isBusy = true;
+      this.client.run(this.#steps, this.#finish);
+    } else if (this.#replies.length > 0) {
+      this.#send(this.#replies);
+    } else if (this.#work !== undefined) {
+      this.#continue(this.#work);
     }
+  }
+
+  #postpone(): void {
+    this.#isPostponed = true;
+    this.host.postpone(() => {
+      this.#isPostponed = false;
+      this.#advance();
+    });
+  }
+
+  #wait(done: Promise<void>): void {
+    this.#isBusy = true;
+    void done.then(() => {
+      this.#isBusy = false;
+      this.#advance();
+    });
+  }
+
+  /** Reads from the socket only while there is memory for it. */
+  #regulate(): void {
+    const parser = this.#parser;
+    const hasRoom = this.#hasRoom(0, false);
+    let reads = true;
+    if (this.#isPostponed) reads = parser.waitingBytes <= MAX_POSTPONED_BYTES;
+    else if (this.#isBusy) reads = hasRoom && parser.waitingBytes <= MAX_WAITING_BYTES;
+    else if (this.#isFull) reads = hasRoom && this.client.caller !== undefined;
+    // The bytes are the beginning of a large command. To wait for memory could take forever.
+    else if (!hasRoom && parser.bytes > ALWAYS_ALLOWED_BYTES && parser.drop()) this.#count();
+    if (reads === this.#socket.isPaused()) {
+      if (reads) this.#socket.resume();
+      else this.#socket.pause();
+    }
+  }
+
+  #hasRoom(bytes: number, isFirst: boolean): boolean {
+    return this.#count() + bytes <= ALWAYS_ALLOWED_BYTES || this.memory.hasRoom(bytes, isFirst);
+  }
+
+  /** Tells the host how much memory the connection uses, and returns that. */
+  #count(): number {
+    const { client, memory } = this;
+    if (this.#runFrom !== NOWHERE && !this.#isRunning) this.#endRun();
+    const unsent = this.#output.bytes;
+    const received = this.#parser.bytesFrom(Math.min(this.#runFrom, this.#transactionFrom));
+    const bytes = received + client.bytes + unsent;
+    this.#hasUnsent = unsent > 0;
+    if (bytes !== memory.bytes) memory.add(bytes - memory.bytes);
+    return bytes;
+  }
+
+  #endRun(): void {
+    const { transaction } = this.client;
+    if (transaction === undefined || transaction.isBroken) this.#transactionFrom = NOWHERE;
+    else if (transaction !== this.#transaction) this.#transactionFrom = this.#runFrom;
+    this.#transaction = transaction;
+    this.#runFrom = NOWHERE;
+    this.client.runningBytes = 0;
+    this.client.reservedBytes = 0;
+  }
+
+  /** Frees what a closed connection has used. The backend keeps commands until it has answered. */
+  #release(): void {
+    if (this.#isBusy || this.#isPostponed) return;
+    while (this.client.unsubscribeSome()) {
+      if (this.host.hasTime(this.host.now())) continue;
+      this.#postpone();
+      return;
+    }
+    for (const { watches } of this.#steps.splice(0)) for (const watch of watches) watch.close();
+    this.client.reset();
+    this.memory.close();
   }
 
   /** Takes commands for the next run. */
-  #collect(): void {
-    const client = this.#client;
-    this.#parser.isTrusted = client.caller !== undefined;
-    if (this.#nextMessage !== undefined) {
-      this.#messages.push(this.#nextMessage);
-      this.#replies.push(PENDING);
-      this.#nextMessage = undefined;
-    }
+  #collect(now: number): void {
+    const { client } = this;
+    const parser = this.#parser;
+    if (this.#runFrom !== NOWHERE) this.#endRun();
+    this.#runFrom = parser.keptFrom;
+    this.#tally.begin(now);
+    parser.isTrusted = client.caller !== undefined;
+    if (this.#nextMessage !== undefined) this.#addMessage(this.#nextMessage);
+    this.#nextMessage = undefined;
     try {
-      while (this.#later === undefined && this.#replies.length < MAX_STEPS) {
-        const words = this.#parser.next();
-        if (words === undefined) return;
-        const found = this.#answer(words);
-        if (found instanceof Uint8Array) {
-          this.#replies.push(found);
-        } else if (typeof found === 'function') {
-          this.#later = found;
-        } else if (found instanceof Message) {
-          if (this.#replies.length > this.#messages.length) {
-            this.#nextMessage = found;
-            return;
-          }
-          this.#messages.push(found);
-          this.#replies.push(PENDING);
-        } else {
-          this.#steps.push(found);
-          this.#replies.push(PENDING);
-        }
+      // Port commands that take long either have long words or give long replies.
+      for (let checkAt = parser.position + BYTES_BETWEEN_CHECKS; this.#hasSpace; ) {
+        const words = parser.next();
+        if (words === undefined) this.#hasInput = false;
+        if (words === undefined || words === UNFINISHED) return;
+        checkAt -= this.#take(words);
+        if (parser.position < checkAt) continue;
+        if (!this.host.hasTime(this.host.now())) return;
+        checkAt = parser.position + BYTES_BETWEEN_CHECKS;
       }
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
-      this.#later = () => {
+      this.#tally.note('other');
+      this.#work = workOf(() => {
         client.isLeaving = true;
         return errorMessage(`ERR Protocol error: ${error.message}`);
-      };
+      });
     }
   }
 
-  /** An unexpected error concerns one command, and not the other connections of the process. */
-  #answer(words: Command): Answer {
+  /** Whether another command fits into the run. */
+  get #hasSpace(): boolean {
+    const isEnded = this.#work !== undefined || this.#nextMessage !== undefined;
+    return !isEnded && this.#replies.length < MAX_STEPS;
+  }
+
+  /** Adds a command to the run. Returns the size of its reply, if it has one already. */
+  #take(words: Command): number {
+    const { client } = this;
+    // Memory is not counted as free before the run has a reply.
+    const at = this.#replies.push(PENDING) - 1;
+    let found: Answer;
     try {
-      return answer(words, this.#client);
+      found = answer(words, client);
     } catch (error) {
-      return failure(error);
+      // An unexpected error concerns one command, and not the other connections of the process.
+      found = failure(error);
     }
+    this.#tally.note(client.kind);
+    if (found instanceof Uint8Array) {
+      this.#replies[at] = found;
+      return found.length;
+    }
+    client.runningBytes += words.length * WORD_MEMORY;
+    if (typeof found === 'function' || found instanceof Task) {
+      this.#replies.pop();
+      this.#work = workOf(found);
+    } else if (found instanceof Message) {
+      this.#replies.pop();
+      if (at > this.#messages.length) this.#nextMessage = found;
+      else this.#addMessage(found);
+    } else {
+      this.#steps.push(found);
+    }
+    return 0;
+  }
+
+  #addMessage(message: Message): void {
+    this.#messages.push(message);
+    this.#replies.push(PENDING);
   }
 
   async #sendMessages(): Promise<void> {
     const sent = this.#messages.map(({ send }) => send().catch(failure));
     for (const [at, reply] of (await Promise.all(sent)).entries()) this.#replies[at] = reply;
     this.#messages = [];
-    this.#isBusy = false;
-    this.#advance();
+    // The messages are out, so their replies need no turn.
+    if (this.#steps.length === 0) this.#send(this.#replies);
   }
 
   readonly #finish = (results: readonly Uint8Array[]): void => {
     const replies = this.#replies;
+    const steps = this.#steps;
     let next = 0;
-    for (let at = 0; next < results.length; at++) {
-      if (replies[at] === PENDING) replies[at] = results[next++]!;
+    for (let at = 0, size = 0; next < results.length; at++) {
+      if (replies[at] !== PENDING) continue;
+      const reply = results[next]!;
+      size += reply.length;
+      const fits = reply.length <= NEGLIGIBLE_BYTES || this.#hasRoom(size, true);
+      replies[at] = fits ? reply : this.#inPlaceOfReply(steps[next]!);
+      next++;
     }
-    // After large replies, steps are left. They run when the client has read these.
-    this.#steps = this.#steps.slice(next);
+    // The backend may leave steps. They run again when the client has read these replies.
+    this.#steps = steps.slice(next);
     const left = this.#steps.length > 0 ? replies.splice(replies.indexOf(PENDING)) : undefined;
     this.#send(replies);
     if (left !== undefined) this.#replies = left;
     this.#isBusy = false;
+    if (next === 0) this.#postpone();
     this.#advance();
   };
 
-  #runLater(later: Later): void {
-    this.#later = undefined;
-    let reply: Uint8Array | Promise<Uint8Array>;
+  /** Returns the error for a step that has run, and for whose reply there is no memory. */
+  #inPlaceOfReply(step: Step): Uint8Array {
+    const { code, message } = this.memory.shortage();
+    const effect = isReadOnly(step) ? 'none' : 'unknown';
+    return errorReply(new DleError(code, message, { effect }));
+  }
+
+  /** Does the next piece of a command of the port. */
+  #continue(work: TaskWork): void {
+    let reply: Uint8Array;
     try {
-      reply = later();
+      const { done, value } = work.next();
+      if (!done) {
+        if (value !== undefined) this.#wait(value);
+        return;
+      }
+      reply = value;
     } catch (error) {
       reply = failure(error);
     }
-    if (reply instanceof Uint8Array) {
-      this.#send([reply]);
-      return;
-    }
-    this.#isBusy = true;
-    reply.catch(failure).then((settled) => {
-      this.#send([settled]);
-      this.#isBusy = false;
-      this.#advance();
-    });
+    this.#work = undefined;
+    this.#send([reply]);
   }
 
   #send(replies: readonly Uint8Array[]): void {
     this.#replies = [];
+    this.#tally.answered(replies);
     const socket = this.#socket;
-    let size = 0;
-    for (const reply of replies) size += reply.length;
-    if (socket.destroyed) return;
-    if (size <= MAX_JOINED) {
-      if (size > 0) socket.write(joinReplies(replies));
-    } else {
-      socket.cork();
-      for (const reply of replies) socket.write(reply);
-      socket.uncork();
-    }
-    this.#isFull = socket.writableLength > MAX_UNSENT_BYTES;
+    if (!socket.writable) return;
+    this.memory.hasMoved = true;
+    this.#output.writeAll(replies);
     // Whatever the client still sends, there is nobody to read it.
-    if (this.#client.isLeaving) socket.end(() => socket.destroy());
+    if (this.client.isLeaving) socket.end(() => socket.destroy());
   }
 }
 

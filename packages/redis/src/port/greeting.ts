@@ -13,7 +13,7 @@ import {
   textReply,
 } from '../protocol/replies.js';
 import { isWord, latin1 } from '../protocol/words.js';
-import type { Answer } from './answers.js';
+import { type Answer, Task, type TaskWork } from './answers.js';
 import type { Client } from './client.js';
 import { FREE, NOT_IN_TRANSACTION, type PortCommand, portCommand } from './port-command.js';
 import { VERSION } from './redis-version.js';
@@ -36,6 +36,9 @@ const NO_HELLO = errorMessage(
 const BAD_NAME = errorMessage(
   'ERR Client names cannot contain spaces, newlines or special characters.',
 );
+/** `CLIENT LIST` shows the names of all clients in one reply. */
+const MAX_NAME_BYTES = 1_024;
+const LONG_NAME = errorMessage(`ERR Client names have at most ${MAX_NAME_BYTES} characters.`);
 export const NO_DATABASE: Uint8Array = errorMessage('ERR DB index is out of range');
 const DEFAULT_USER = 'default';
 
@@ -46,7 +49,7 @@ export const GREETING_COMMANDS: readonly PortCommand[] = [
   portCommand('select', 2, select),
   portCommand('echo', 2, (words) => bulkReply(words[1]!)),
   portCommand('quit', -1, leave, FREE),
-  portCommand('reset', 1, reset, FREE),
+  portCommand('reset', 1, (_words, client) => new Task(reset(client)), FREE),
 ];
 
 function hello(words: Command, client: Client): Answer {
@@ -72,11 +75,12 @@ function hello(words: Command, client: Client): Answer {
   }
   return async () => {
     if (credentials !== undefined) {
-      const refusal = await enter(client, latin1(credentials[0]), latin1(credentials[1]));
+      const refusal = await enter(client, utf8(credentials[0]), utf8(credentials[1]));
       if (refusal !== undefined) return refusal;
     }
-    if (client.caller === undefined) return NO_HELLO;
-    if (name !== undefined && !rename(client, name)) return BAD_NAME;
+    if (client.caller === undefined) return client.unauthenticated(NO_HELLO);
+    const refusal = name && rename(client, name);
+    if (refusal !== undefined) return refusal;
     client.protocol = protocol;
     return facts(client.id, protocol);
   };
@@ -100,9 +104,9 @@ function facts(id: number, protocol: Protocol): Uint8Array {
 
 function authenticate(words: Command, client: Client): Answer {
   if (words.length > 3) return errorMessage('ERR syntax error');
-  const password = latin1(words.at(-1)!);
+  const password = utf8(words.at(-1)!);
   if (words.length === 2 && client.port.backend.anonymous !== undefined) return NO_PASSWORD_SET;
-  const user = words.length === 2 ? DEFAULT_USER : latin1(words[1]!);
+  const user = words.length === 2 ? DEFAULT_USER : utf8(words[1]!);
   return async () => (await enter(client, user, password)) ?? OK;
 }
 
@@ -119,19 +123,29 @@ async function enter(
     return undefined;
   } catch (thrown) {
     const error = DleError.from(thrown);
-    return error.code === 'DLE_UNAUTHENTICATED' ? WRONG_PASSWORD : errorReply(error);
+    if (error.code !== 'DLE_UNAUTHENTICATED') return errorReply(error);
+    // A backend counts the passwords that it has checked.
+    return backend.anonymous === undefined
+      ? WRONG_PASSWORD
+      : client.unauthenticated(WRONG_PASSWORD);
   }
 }
 
-/** Returns whether the name is allowed. */
-function rename(client: Client, name: Uint8Array): boolean {
-  if (name.some((byte) => byte < 33 || byte > 126)) return false;
+/** Clients send passwords in UTF-8, as they send tokens to the other ports. */
+function utf8(word: Uint8Array): string {
+  return Buffer.from(word.buffer, word.byteOffset, word.length).toString();
+}
+
+/** Returns an error reply if the name is not allowed. */
+function rename(client: Client, name: Uint8Array): Uint8Array | undefined {
+  if (name.length > MAX_NAME_BYTES) return LONG_NAME;
+  if (name.some((byte) => byte < 33 || byte > 126)) return BAD_NAME;
   client.name = latin1(name);
-  return true;
+  return undefined;
 }
 
 export function setName(words: Command, client: Client): Uint8Array {
-  return rename(client, words[2]!) ? OK : BAD_NAME;
+  return rename(client, words[2]!) ?? OK;
 }
 
 export function select(words: Command, client: Client): Uint8Array {
@@ -148,9 +162,8 @@ function leave(_words: Command, client: Client): Answer {
   };
 }
 
-function reset(_words: Command, client: Client): Answer {
-  return () => {
-    client.reset();
-    return RESET;
-  };
+function* reset(client: Client): TaskWork {
+  while (client.unsubscribeSome()) yield;
+  client.reset();
+  return RESET;
 }

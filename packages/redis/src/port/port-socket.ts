@@ -5,7 +5,8 @@ export interface PortSocket {
   readonly writableEnded: boolean;
   /** The number of bytes that the operating system has not accepted yet. */
   readonly writableLength: number;
-  write(bytes: Uint8Array): boolean;
+  /** `taken` is called when the operating system has accepted the bytes. */
+  write(bytes: Uint8Array, taken?: () => void): boolean;
   /** Collects writes until `uncork`, which passes them on together. */
   cork(): void;
   uncork(): void;

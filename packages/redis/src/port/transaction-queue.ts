@@ -1,9 +1,11 @@
 import type { Command } from '../backend.js';
 import { errorMessage, QUEUED } from '../protocol/replies.js';
+import { WORD_MEMORY } from '../protocol/request-parser.js';
 import type { Answer } from './answers.js';
 
 /** All commands of a transaction together, in bytes. */
 const MAX_BYTES = 16 * 1024 * 1024;
+const MAX_WORDS = 500_000;
 /** What a command takes in memory in addition to its words. */
 const OVERHEAD = 256;
 
@@ -20,21 +22,36 @@ export interface Queued {
 /** The commands since `MULTI`. */
 export class TransactionQueue {
   readonly commands: Queued[] = [];
-  /** Whether a command was refused. `EXEC` then runs none. */
-  isBroken = false;
   /** Whether `SELECT 0` is queued. */
   hasSelected = false;
-  #bytes = 0;
+  #isBroken = false;
+  #size = 0;
+  #words = 0;
+
+  /** Whether a command was refused. `EXEC` then runs none, so none is kept. */
+  get isBroken(): boolean {
+    return this.#isBroken;
+  }
+
+  /** The memory of the commands, without the received bytes that their words point to. */
+  get bytes(): number {
+    return this.#isBroken ? 0 : this.commands.length * OVERHEAD + this.#words * WORD_MEMORY;
+  }
+
+  break(): void {
+    this.#isBroken = true;
+    this.commands.length = 0;
+  }
 
   add(queued: Queued): Uint8Array {
-    this.#bytes += OVERHEAD;
-    for (const word of queued.words) this.#bytes += word.length;
-    if (this.#bytes > MAX_BYTES) {
-      this.isBroken = true;
-      this.commands.length = 0;
+    this.#size += OVERHEAD;
+    this.#words += queued.words.length;
+    for (const word of queued.words) this.#size += word.length;
+    if (this.#size > MAX_BYTES || this.#words > MAX_WORDS) {
+      this.break();
       return TOO_LARGE;
     }
-    this.commands.push(queued);
+    if (!this.#isBroken) this.commands.push(queued);
     return QUEUED;
   }
 }

@@ -1,8 +1,17 @@
-import type { Command } from '../backend.js';
-import { abortedReply, arrayReply, errorMessage, OK } from '../protocol/replies.js';
+import type { Command, Watch } from '../backend.js';
+import {
+  abortedReply,
+  arrayReply,
+  errorMessage,
+  MAX_REPLY_BYTES,
+  OK,
+} from '../protocol/replies.js';
+import { WORD_MEMORY } from '../protocol/request-parser.js';
 import { splitArray } from '../protocol/split-array.js';
-import { type Answer, Message } from './answers.js';
+import { latin1 } from '../protocol/words.js';
+import { type Answer, Task, type TaskWork, waitFor, workOf } from './answers.js';
 import type { Client } from './client.js';
+import { NAME_OVERHEAD } from './names.js';
 import { NOT_IN_TRANSACTION, type PortCommand, portCommand } from './port-command.js';
 import { withCursor, withPosition } from './scan-positions.js';
 import { type Queued, TransactionQueue } from './transaction-queue.js';
@@ -12,6 +21,18 @@ const NO_MULTI = errorMessage('ERR EXEC without MULTI');
 const NOTHING_TO_DISCARD = errorMessage('ERR DISCARD without MULTI');
 const WATCH_INSIDE = errorMessage('ERR WATCH inside MULTI is not allowed');
 const ABORTED = errorMessage('EXECABORT Transaction discarded because of previous errors.');
+const NOT_RUN = errorMessage(
+  'ERR the reply of the transaction is too large: this command has not run',
+);
+
+/** Limits for the keys that one connection watches. */
+const MAX_WATCHED_KEYS = 100_000;
+const MAX_WATCHED_BYTES = 16 * 1024 * 1024;
+const TOO_MANY_KEYS = errorMessage(
+  `ERR a connection can watch ${MAX_WATCHED_KEYS} keys with 16 MiB in all: watch fewer keys`,
+);
+/** The backend gets at most so many keys to watch at once. */
+const KEYS_AT_ONCE = 1_000;
 
 export const TRANSACTION_COMMANDS: readonly PortCommand[] = [
   portCommand('multi', 1, begin, NOT_IN_TRANSACTION),
@@ -39,15 +60,32 @@ function discard(_words: Command, client: Client): Uint8Array {
 
 function watch(words: Command, client: Client): Answer {
   if (client.transaction !== undefined) return WATCH_INSIDE;
-  return async () => {
-    try {
-      client.addWatch(await client.port.backend.watch(words.slice(1), client.caller!));
-      return OK;
-    } catch (thrown) {
-      client.hasLostWatch = true;
-      throw thrown;
+  return new Task(watchAll(words, client));
+}
+
+function* watchAll(words: Command, client: Client): TaskWork {
+  const hadLostWatch = client.hasLostWatch;
+  // It stays so if anything fails.
+  client.hasLostWatch = true;
+  const { watchedKeys } = client;
+  for (let at = 1; at < words.length; at += KEYS_AT_ONCE) {
+    const part = words.slice(at, at + KEYS_AT_ONCE);
+    const names = [...new Set(part.map(latin1))].filter((name) => !watchedKeys.has(name));
+    const length = names.reduce((sum, name) => sum + name.length, 0);
+    const isTooMany = watchedKeys.size + names.length > MAX_WATCHED_KEYS;
+    if (isTooMany || watchedKeys.length + length > MAX_WATCHED_BYTES) return TOO_MANY_KEYS;
+    const refusal = client.link.refusalOf(length + names.length * NAME_OVERHEAD);
+    if (refusal !== undefined) return refusal;
+    // Copies, because a word keeps all bytes in memory that have arrived with it.
+    const keys = names.map((name) => new Uint8Array(Buffer.from(name, 'latin1')));
+    if (keys.length === 0) yield;
+    else {
+      const watching = client.port.backend.watch(keys, client.caller!);
+      yield* waitFor(watching.then((watch) => client.addWatch(watch, names)));
     }
-  };
+  }
+  client.hasLostWatch = hadLostWatch;
+  return OK;
 }
 
 function execute(_words: Command, client: Client): Answer {
@@ -62,41 +100,48 @@ function execute(_words: Command, client: Client): Answer {
     client.unwatch();
     return abortedReply(client.protocol);
   }
+  client.kind = 'write';
+  client.runningBytes += transaction.bytes + client.watchedKeys.bytes;
   const watches = client.takeWatches();
   const queued = transaction.commands;
   const isSimple = queued.every(({ answer, hasCursor }) => answer === undefined && !hasCursor);
   if (isSimple) {
     return { commands: queued.map(({ words }) => words), isTransaction: true, watches };
   }
-  return async () => {
-    const forBackend = queued.filter(({ answer }) => answer === undefined);
-    const commands = await Promise.all(
-      forBackend.map(({ words, hasCursor }) => (hasCursor ? withPosition(words, client) : words)),
-    );
-    const reply = await client.runOne({ commands, isTransaction: true, watches });
-    const replies = splitArray(reply);
-    return replies instanceof Uint8Array ? reply : await complete(queued, replies, client);
-  };
+  return new Task(executeMixed(queued, watches, client));
 }
 
-/** Adds the replies of the commands that the port answers itself. They run after the others. */
-async function complete(
+/** Runs a transaction with cursors, or with commands that the port answers itself. */
+function* executeMixed(
   queued: readonly Queued[],
-  replies: readonly Uint8Array[],
+  watches: readonly Watch[],
   client: Client,
-): Promise<Uint8Array> {
+): TaskWork {
+  const commands: Command[] = [];
+  for (const { words, answer, hasCursor } of queued) {
+    if (hasCursor) commands.push(yield* waitFor(withPosition(words, client)));
+    else if (answer === undefined) commands.push(words);
+  }
+  const reply = yield* waitFor(client.runOne({ commands, isTransaction: true, watches }));
+  const replies = splitArray(reply);
+  if (replies instanceof Uint8Array) return reply;
+  // The commands of the port run after the others.
   const all: Uint8Array[] = [];
+  let size = reply.length;
   let next = 0;
   for (const { answer, hasCursor } of queued) {
     if (answer === undefined) {
       const reply = replies[next++]!;
       all.push(hasCursor ? withCursor(reply, client) : reply);
+      if (hasCursor) yield;
       continue;
     }
-    const found = answer();
-    if (found instanceof Uint8Array) all.push(found);
-    else if (typeof found === 'function') all.push(await found());
-    else if (found instanceof Message) all.push(await found.send());
+    const fits = size < MAX_REPLY_BYTES && client.link.refusalOf(0) === undefined;
+    const own = fits ? yield* workOf(answer()) : NOT_RUN;
+    all.push(own);
+    size += own.length;
+    client.runningBytes += own.length + WORD_MEMORY;
+    yield;
   }
   return arrayReply(all);
 }

@@ -1,12 +1,20 @@
 import { StoredBytes } from '@dle/common';
 
+/** What a chunk that waits takes in memory in addition to its bytes. */
+const CHUNK_OVERHEAD = 256;
+/** Small chunks are joined up to this size. */
+const MIN_JOINED = 64 * 1024;
+const EMPTY = Buffer.alloc(0);
+
 /**
  * The bytes of a client that were received and not used yet. Readers look at `buffer` from `at` on,
  * and move `at`.
  */
 export class ByteQueue {
-  buffer: Buffer = Buffer.alloc(0);
+  buffer: Buffer = EMPTY;
   at = 0;
+  /** The position of `buffer` among all bytes of the client. */
+  bufferFrom = 0;
   /** Of `buffer`: to ask for them each time takes longer than the rest of `take`. */
   #memory: ArrayBufferLike = this.buffer.buffer;
   #start = 0;
@@ -16,6 +24,17 @@ export class ByteQueue {
 
   get length(): number {
     return this.buffer.length - this.at + this.#later;
+  }
+
+  /** Returns the memory of the bytes from the position `from` on, which is not after `buffer`. */
+  bytesFrom(from: number): number {
+    const end = this.bufferFrom + this.buffer.length + this.#later;
+    return end - from + this.#chunks.length * CHUNK_OVERHEAD;
+  }
+
+  /** Lets go of `buffer` if all of it is used, so that an idle connection keeps no memory. */
+  trim(): void {
+    if (this.at > 0 && this.at === this.buffer.length) this.#use(EMPTY);
   }
 
   push(chunk: Buffer): void {
@@ -34,10 +53,16 @@ export class ByteQueue {
   has(count: number): boolean {
     if (this.buffer.length - this.at >= count) return true;
     if (this.length < count) return false;
-    this.#chunks.unshift(this.buffer.subarray(this.at));
-    this.#use(Buffer.concat(this.#chunks));
-    this.#chunks = [];
-    this.#later = 0;
+    const rest = this.buffer.subarray(this.at);
+    const wanted = Math.min(Math.max(count, MIN_JOINED), this.length);
+    let length = rest.length;
+    let taken = 0;
+    while (length < wanted) length += this.#chunks[taken++]!.length;
+    const chunks = this.#chunks.splice(0, taken);
+    this.#later -= length - rest.length;
+    this.#use(
+      rest.length === 0 && taken === 1 ? chunks[0]! : Buffer.concat([rest, ...chunks], length),
+    );
     return true;
   }
 
@@ -62,7 +87,9 @@ export class ByteQueue {
     return view;
   }
 
+  /** `buffer` begins with the next byte. */
   #use(buffer: Buffer): void {
+    this.bufferFrom += this.at;
     this.buffer = buffer;
     this.at = 0;
     this.#memory = buffer.buffer;

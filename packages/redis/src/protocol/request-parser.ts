@@ -1,4 +1,4 @@
-import { MAX_VALUE_BYTES } from '@dle/common';
+import { EMPTY_BYTES, MAX_VALUE_BYTES } from '@dle/common';
 import type { Command } from '../backend.js';
 import { ByteQueue } from './byte-queue.js';
 import { parseInteger } from './integers.js';
@@ -16,14 +16,28 @@ const MAX_WORDS = 2 ** 31 - 1;
 const MAX_WORD_BYTES = 512 * 1024 * 1024;
 /** The words of a command together. */
 const MAX_COMMAND_BYTES = 16 * 1024 * 1024;
-/** What a word takes in memory in addition to its bytes. */
+/** What a word adds to the size of its command, in addition to its bytes. */
 const WORD_OVERHEAD = 64;
+/** What a word takes in memory in addition to its bytes. */
+export const WORD_MEMORY = 128;
+/** One call reads at most so many words or empty lines. */
+const MAX_WORDS_AT_ONCE = 4_096;
+/** Longer than the name of every command. */
+const MAX_NAME_BYTES = 32;
 /** What a client may send before it has given its password. */
 const STRANGER_WORDS = 10;
 const STRANGER_WORD_BYTES = 16_384;
 
-/** Stands for a command that is too large. Its bytes were read and dropped. */
-export const OVERSIZED: Command = [];
+/** Stands for a command that has more words than one call reads. The next call goes on. */
+export const UNFINISHED: Command = [];
+
+/** Stands for a command whose bytes were read and dropped. It has no words. */
+export class Dropped extends Array<Uint8Array> {
+  /** The first word. Empty if it had not arrived. */
+  name: Uint8Array = EMPTY_BYTES;
+  /** Whether the command is too large. Otherwise there was no memory for it. */
+  isOversized = false;
+}
 
 /** The bytes of a client are no commands. It gets this message, and the connection ends. */
 export class ProtocolError extends Error {}
@@ -44,12 +58,46 @@ export class RequestParser {
   #wordLength = -1;
   /** The size of the present command. */
   #size = 0;
-  /** So many bytes of the present word are still to be dropped, because the command is too large. */
+  /** Set if the present command is dropped. */
+  #dropped: Dropped | undefined;
+  /** So many bytes of its present word are still to be dropped. */
   #unwanted = 0;
+  /** The position of the memory that the first of `#words` points to. */
+  #wordsFrom = 0;
 
   /** How many bytes wait here. */
   get waitingBytes(): number {
     return this.#input.length;
+  }
+
+  /** How many bytes of the client were read. */
+  get position(): number {
+    return this.#input.bufferFrom + this.#input.at;
+  }
+
+  /** The position from which on the bytes of the client are in memory here. */
+  get keptFrom(): number {
+    return this.#words.length > 0 ? this.#wordsFrom : this.#input.bufferFrom;
+  }
+
+  /** The memory that is used here. */
+  get bytes(): number {
+    return this.bytesFrom(this.keptFrom);
+  }
+
+  /** As `bytes`, with the bytes from `position` on, which earlier words keep in memory. */
+  bytesFrom(position: number): number {
+    const received = this.#input.bytesFrom(Math.min(position, this.keptFrom));
+    return received + this.#words.length * WORD_MEMORY;
+  }
+
+  /** Drops the command that has arrived in part. Returns whether there is one. */
+  drop(): boolean {
+    if (this.#missing === 0 || this.#dropped !== undefined) return false;
+    this.#drop(false);
+    if (this.#wordLength >= 0) this.#unwanted = this.#input.drop(this.#wordLength + 2);
+    this.#input.trim();
+    return true;
   }
 
   push(chunk: Buffer): void {
@@ -58,7 +106,14 @@ export class RequestParser {
 
   /** Returns undefined if the next command has not arrived as a whole. @throws ProtocolError */
   next(): Command | undefined {
+    const words = this.#next();
+    if (words === undefined) this.#input.trim();
+    return words;
+  }
+
+  #next(): Command | undefined {
     const input = this.#input;
+    let left = MAX_WORDS_AT_ONCE;
     while (this.#missing === 0) {
       if (!input.has(1)) return undefined;
       if (input.buffer[input.at] === STAR) {
@@ -66,17 +121,32 @@ export class RequestParser {
         if (count === undefined) return undefined;
         this.#begin(count);
       } else {
+        const from = this.position;
         const words = this.#readLine();
         if (words === undefined || words.length > 0) return words;
+        // A long line of blanks is as much work as several words.
+        left -= (this.position - from) >> 4;
       }
+      if (--left <= 0) return UNFINISHED;
     }
     do {
+      if (--left < 0) return UNFINISHED;
       if (!this.#readWord()) return undefined;
     } while (--this.#missing > 0);
-    const words = this.#size > MAX_COMMAND_BYTES ? OVERSIZED : this.#words;
+    const words = this.#dropped ?? this.#words;
     this.#words = [];
+    this.#dropped = undefined;
     this.#size = 0;
     return words;
+  }
+
+  #drop(isOversized: boolean): void {
+    const dropped = new Dropped();
+    const [name = EMPTY_BYTES] = this.#words;
+    dropped.name = new Uint8Array(name.subarray(0, MAX_NAME_BYTES));
+    dropped.isOversized = isOversized;
+    this.#dropped = dropped;
+    this.#words = [];
   }
 
   /** An empty command is skipped. */
@@ -86,6 +156,7 @@ export class RequestParser {
       throw new ProtocolError('unauthenticated multibulk length');
     }
     this.#missing = Math.max(0, count);
+    this.#wordsFrom = this.#input.bufferFrom;
   }
 
   /** Returns whether the word has arrived as a whole. */
@@ -93,7 +164,7 @@ export class RequestParser {
     const input = this.#input;
     if (this.#wordLength < 0 && !this.#readWordLength()) return false;
     const length = this.#wordLength;
-    if (this.#size > MAX_COMMAND_BYTES) {
+    if (this.#dropped !== undefined) {
       this.#unwanted = input.drop(this.#unwanted);
       if (this.#unwanted > 0) return false;
     } else {
@@ -120,10 +191,10 @@ export class RequestParser {
     }
     this.#wordLength = length;
     this.#size += length > MAX_VALUE_BYTES ? MAX_COMMAND_BYTES + 1 : length + WORD_OVERHEAD;
-    if (this.#size > MAX_COMMAND_BYTES) {
-      this.#words = [];
-      this.#unwanted = length + 2;
-    }
+    this.#unwanted = length + 2;
+    if (this.#size <= MAX_COMMAND_BYTES) return true;
+    if (this.#dropped === undefined) this.#drop(true);
+    else this.#dropped.isOversized = true;
     return true;
   }
 
@@ -171,7 +242,7 @@ export class RequestParser {
   /** Returns the number of bytes before the next `end`, or undefined if it has not arrived. */
   #lineLength(end: number, what: string): number | undefined {
     const input = this.#input;
-    if (!input.buffer.includes(end, input.at)) input.has(input.length);
+    if (!input.buffer.includes(end, input.at)) input.has(Math.min(input.length, MAX_LINE + 1));
     const position = input.buffer.indexOf(end, input.at);
     if (position >= 0) return position - input.at;
     if (input.length > MAX_LINE) throw new ProtocolError(`too big ${what}`);

@@ -1,0 +1,51 @@
+import { readdirSync, statSync } from 'node:fs';
+import { getHeapStatistics } from 'node:v8';
+import type { Admission } from '@dle/net';
+import { maxDescriptors } from '@dle/net/internal';
+import type { MetricsText } from './instruments.js';
+
+const DESCRIPTORS = '/proc/self/fd';
+
+/** Writes the metrics of connections, file descriptors and memory, each with its limit. */
+export function writeResources(text: MetricsText, admission: Admission): void {
+  const { ports, maxConnections, memory } = admission;
+  text.describe('connections', 'gauge', 'Open connections that this node has accepted, by port.');
+  for (const { name, connections } of ports) {
+    text.sample('connections', connections, `port="${name}"`);
+  }
+  text.describe('connections_refused_total', 'counter', 'Refused connections, by port and reason.');
+  for (const { name, refused } of ports) {
+    for (const [reason, count] of Object.entries(refused)) {
+      text.sample('connections_refused_total', count, `port="${name}",reason="${reason}"`);
+    }
+  }
+  const heap = getHeapStatistics();
+  const gauges = [
+    ['connections_limit', 'Limit for the connections of all ports.', maxConnections],
+    ['open_file_descriptors', 'Open file descriptors of the process.', ifKnown(openDescriptors)],
+    ['file_descriptors_limit', 'Limit for the file descriptors.', ifKnown(maxDescriptors)],
+    ['resident_memory_bytes', 'Resident memory of the process.', ifKnown(process.memoryUsage.rss)],
+    ['heap_bytes', 'Used memory of the JavaScript heap.', heap.used_heap_size],
+    ['heap_limit_bytes', 'Size of the heap at which the process ends.', heap.heap_size_limit],
+    ['client_memory_bytes', 'Memory for the requests and responses of clients.', memory.usedBytes],
+    ['client_memory_limit_bytes', 'Limit for the memory of all clients.', memory.maxBytes],
+  ] as const;
+  for (const [name, help, value] of gauges) text.metric('gauge', name, help, value);
+  const refusals = 'Requests refused and connections closed because clients used too much memory.';
+  text.metric('counter', 'client_memory_refusals_total', refusals, memory.refusals);
+}
+
+/** Since Linux 6.2, the size of the directory is their number. To list them takes much longer. */
+function openDescriptors(): number {
+  return statSync(DESCRIPTORS).size || readdirSync(DESCRIPTORS).length - 1;
+}
+
+/** Only Linux has these files, and reading them needs a free descriptor. */
+function ifKnown(measure: () => number | undefined): number | undefined {
+  try {
+    const value = measure();
+    return Number.isFinite(value) ? value : undefined;
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,78 @@
+import { DleError, systemClock } from '@dle/common';
+
+/** Commands that read keys, those that change them, and all others. `EXEC` counts as a write. */
+export type CommandKind = 'read' | 'write' | 'other';
+
+/** `refused` is a fault of the client. After `unknown`, the command may have taken effect. */
+export type Outcome = 'ok' | 'refused' | 'unavailable' | 'unknown';
+
+/** The process around a port. It shares its time and memory among all clients, and keeps metrics. */
+export interface PortHost {
+  /** Monotonic milliseconds. */
+  now(): number;
+  /** Whether clients may take more time of this turn of the event loop. */
+  hasTime(now: number): boolean;
+  /** Calls `work` in one of the next turns. */
+  postpone(work: () => void): void;
+  /** Called once for each connection. */
+  open(connection: HostedConnection): ConnectionMemory;
+  /** Counts commands that were answered after `ms` milliseconds. */
+  count(kind: CommandKind, outcome: Outcome, commands: number, ms: number): void;
+  /** Counts a command that the port has refused for its password, without asking the backend. */
+  countAuthFailure(): void;
+  /** Logs why the port has closed the connection with `remote`. */
+  logClosed(remote: string, reason: DleError): void;
+}
+
+/** A connection, as its host sees it. */
+export interface HostedConnection {
+  readonly isAuthenticated: boolean;
+  /** Whether the client has to send or receive data before memory is freed. */
+  readonly isWaiting: boolean;
+  /** Closes the connection at once. The client is told why, unless replies wait for it. */
+  fail(reason: DleError): void;
+  /** Goes on after memory was short. */
+  retry(): void;
+}
+
+/** The part of one connection in the memory of all clients. */
+export interface ConnectionMemory {
+  readonly bytes: number;
+  /** Set whenever the client has sent or received data. */
+  hasMoved: boolean;
+  /** A negative number frees memory. */
+  add(bytes: number): void;
+  /** Whether `bytes` more are available. `isFirst`: they are the only reply that waits. */
+  hasRoom(bytes: number, isFirst: boolean): boolean;
+  /** Returns the error for a command that is refused for lack of memory. */
+  shortage(): DleError;
+  /** Frees everything. */
+  close(): void;
+}
+
+/** Each connection may use this many bytes, even when memory is short. */
+export const ALWAYS_ALLOWED_BYTES: number = 64 * 1024;
+
+/** The limit for one connection of a port without a host, in bytes. */
+const MAX_OWN_BYTES = 256 * 1024 * 1024;
+
+/** For a port whose owner names no host: each connection has its own limit for memory. */
+export const NO_HOST: PortHost = {
+  now: () => 0,
+  hasTime: () => true,
+  postpone: (work) => systemClock.defer(work),
+  open: (connection) => ({
+    bytes: 0,
+    hasMoved: true,
+    add(this: ConnectionMemory & { bytes: number }, bytes) {
+      this.bytes += bytes;
+      if (this.bytes > MAX_OWN_BYTES) connection.fail(this.shortage());
+    },
+    hasRoom: () => true,
+    shortage: () => new DleError('DLE_OVERLOADED', `a connection may use ${MAX_OWN_BYTES} bytes`),
+    close: () => {},
+  }),
+  count: () => {},
+  countAuthFailure: () => {},
+  logClosed: () => {},
+};

@@ -1,0 +1,37 @@
+import type { Command } from '../backend.js';
+import { errorMessage } from '../protocol/replies.js';
+import type { Client } from './client.js';
+import { NAME_OVERHEAD } from './names.js';
+
+/** Limit for the words of a command that the port answers in one piece. */
+const MAX_WORDS = 1_000;
+/** The commands that may have more. */
+const LONGER: Readonly<Record<string, number>> = {
+  'pubsub|numsub': 10_000,
+  watch: Number.POSITIVE_INFINITY,
+  subscribe: Number.POSITIVE_INFINITY,
+  psubscribe: Number.POSITIVE_INFINITY,
+  unsubscribe: Number.POSITIVE_INFINITY,
+  punsubscribe: Number.POSITIVE_INFINITY,
+};
+
+/**
+ * Returns an error if a command of the port would take too much time or memory. `name` includes a
+ * subcommand.
+ */
+export function refusalOfLong(
+  name: string,
+  words: Command,
+  client: Client,
+): Uint8Array | undefined {
+  const most = words.length > MAX_WORDS ? (LONGER[name] ?? MAX_WORDS) : MAX_WORDS;
+  if (words.length > most) {
+    return errorMessage(`ERR '${name}' takes at most ${most} words: send several commands`);
+  }
+  if (name !== 'subscribe' && name !== 'psubscribe') return undefined;
+  const bytes = words.reduce((sum, { length }) => sum + length + NAME_OVERHEAD, 0);
+  const refusal = client.link.refusalOf(bytes);
+  // It takes several turns to add them, and other clients must not get their memory meanwhile.
+  if (refusal === undefined) client.reservedBytes = client.subscriptionBytes + bytes;
+  return refusal;
+}
