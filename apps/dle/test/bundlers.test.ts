@@ -4,7 +4,7 @@ import { copyFileSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { VERSION } from '@dle/common/internal';
+import { BUILD_VERSION } from '@dle/common/internal';
 import { nativeStatus } from '@dle/storage';
 import { build as esbuild } from 'esbuild';
 import { rolldown } from 'rolldown';
@@ -120,7 +120,7 @@ it.each(Object.entries(BUNDLERS))('a bundle of %s works', async (name, bundle) =
   if (isBuilt) copyFileSync(addon, join(folder, 'dle-storage.node'));
   expect(run(program)).toMatchObject({
     count: 10,
-    version: VERSION,
+    version: BUILD_VERSION,
     greeting: 'hello',
     logs: true,
     native: { loaded: isBuilt, path: join(folder, 'dle-storage.node') },

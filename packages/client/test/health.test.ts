@@ -238,3 +238,20 @@ describe('an address that does not answer', () => {
     expect(said.at(-1)).toBe('Node 1 at n1:1 does not answer. Start it again: npx dle up --detach');
   });
 });
+
+describe('an upgrade', () => {
+  it('names the nodes with an older version than another one', () => {
+    const more = { 2: { version: '0.10.0' }, 3: { version: '0.9.0' } };
+    expect(said({ kinds: voters(3), leader: 1, more }).slice(1)).toEqual([
+      'Nodes 1, 3 run an old program: "dle upgrade" shows what is left to do.',
+    ]);
+  });
+
+  it('is not finished while the nodes support a higher level than the cluster has', () => {
+    const members = [{ id: 1, instance: 'i1', address: 'n1:1', level: 4 }];
+    const at = (level: number) =>
+      said({ kinds: voters(1), leader: 1, more: { 1: { members, level } } });
+    expect(at(3)[1]).toContain('The upgrade is not finished');
+    expect(at(4)).toHaveLength(1);
+  });
+});

@@ -1,4 +1,5 @@
 import { DleError } from '@dle/common';
+import { BUILD_VERSION } from '@dle/common/internal';
 import { expect, it, onTestFinished } from 'vitest';
 import { Client } from '../src/index.js';
 import { changeResult, NEWEST_LEVEL } from '../src/protocol/index.js';
@@ -6,11 +7,15 @@ import { runHere } from './support/run-dle.js';
 import { TestNode } from './support/test-node.js';
 
 /** Starts a leader that supports the level `spoken` and reports every upgrade as finished. */
-async function startLeader(spoken: number, level: number): Promise<TestNode> {
+async function startLeader(
+  spoken: number,
+  level: number,
+  version = spoken < NEWEST_LEVEL ? '0.1.0' : BUILD_VERSION,
+): Promise<TestNode> {
   const node = await TestNode.start();
   onTestFinished(() => node.stop());
   const members = [{ id: 1, instance: 'i1', address: node.address, level: spoken }];
-  node.statusOverrides = { level, members };
+  node.statusOverrides = { level, members, version };
   node.behaviour = ({ op }) => (op === 'finishUpgrade' ? changeResult({ index: 1 }) : undefined);
   return node;
 }
@@ -37,6 +42,19 @@ it('an upgrade can be finished, repeatedly, if all nodes run the new program', a
       result: { index: 1, level: NEWEST_LEVEL },
     });
   }
+});
+
+it.each([
+  [NEWEST_LEVEL - 1, '0.1.0', 'old', 'start these nodes .* then run "dle upgrade finish": 1'],
+  [NEWEST_LEVEL, '0.1.0+1', 'old', 'start these nodes with the new program: 1'],
+  [NEWEST_LEVEL, BUILD_VERSION, 'new', 'its upgrade is finished'],
+  [NEWEST_LEVEL + 1, '99.0.0', 'new', 'run "dle upgrade finish"'],
+])('a node of level %i and version %s is %s', async (spoken, version, program, next) => {
+  const { address } = await startLeader(spoken, Math.min(spoken, NEWEST_LEVEL), version);
+  const { stdout } = await runHere(['upgrade', '--endpoints', address]);
+  const [, row, last] = stdout.split('\n');
+  expect(row!.split(/ +/)).toEqual(['1', address, program, version]);
+  expect(last).toMatch(new RegExp(next));
 });
 
 it('an unsupported request fails after one attempt per node', async () => {

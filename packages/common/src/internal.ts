@@ -18,5 +18,5 @@ export { doubledDelay, endOfTurn, realSleep, sleep } from './sleep.js';
 export { pooledBytes } from './stored-bytes.js';
 export { TaskQueue } from './task-queue.js';
 export { TypedRecords } from './typed-records.js';
-export { VERSION } from './version.js';
+export { BUILD_VERSION, compareVersions, VERSION } from './version.js';
 export { type Resolvers, withResolvers } from './with-resolvers.js';

@@ -1,5 +1,6 @@
 import { dirname, join, resolve } from 'node:path';
 import { type FurtherCommand, interruptible } from '@dle/client/cli';
+import { NEWEST_LEVEL } from '@dle/client/protocol';
 import { showProgress, UsageError } from '@dle/common/cli';
 
 interface RestoreFlags {
@@ -83,5 +84,11 @@ export const restoreCommand: FurtherCommand = {
       `${restored.records} records are in ${directory}, a new cluster of one node. Start it with ` +
         `"dle-server --id ${id} --port ${port} --data-dir ${where}", and others with --join\n`,
     );
+    if (restored.level < NEWEST_LEVEL) {
+      process.stdout.write(
+        `The backup is from a cluster of level ${restored.level}. Once the node runs, ` +
+          '"dle upgrade finish" turns on all that this release can do\n',
+      );
+    }
   },
 };

@@ -1,3 +1,4 @@
+import { isUnknownRequest } from '@dle/client/internal';
 import {
   type ClientRequest,
   FIRST_LEVEL,
@@ -13,6 +14,7 @@ import type { Consensus } from '../consensus/raft-runner.js';
 import { LOCK_WAIT_MS } from '../coordination/locks.js';
 import { unavailable, upgradeNotFinished } from '../shared/errors.js';
 import { ACCESS_LEVEL, COORDINATION_LEVEL } from '../shared/level.js';
+import type { Member } from '../shared/member.js';
 
 /**
  * Time between two checks whether the leaders of pending requests still lead, in milliseconds. A
@@ -25,9 +27,6 @@ const TIMEOUT_MS = 5_000;
 
 /** Requests that change nothing. The client can repeat them if the answer is lost. */
 const READS: ReadonlySet<ClientRequest['op']> = new Set(['get', 'read', 'keepAlive']);
-
-/** Requests that leaders below `ACCESS_LEVEL` do not know. */
-const ACCESS_REQUESTS: ReadonlySet<ClientRequest['op']> = new Set(['access', 'noteBackup']);
 
 interface PendingRequest {
   readonly isLeading: () => boolean;
@@ -56,9 +55,10 @@ export class ForwardedRequests {
   }
 
   /**
-   * Sends `request` to the leader, unless another node has already forwarded it.
+   * Sends `request` to the leader, unless another node has already forwarded it. Rejects with
+   * `DLE_UNSUPPORTED` if the release of the leader does not know the request.
    *
-   * @throws DleError `DLE_NOT_LEADER`, `DLE_UNAVAILABLE`, `DLE_UNSUPPORTED`
+   * @throws DleError `DLE_NOT_LEADER`, `DLE_UNAVAILABLE`
    */
   forward({ raft, transport }: Consensus, request: LeaderRequest, caller: Caller): Promise<Answer> {
     const leader = raft.core.leader;
@@ -73,7 +73,6 @@ export class ForwardedRequests {
       throw unavailable(`the leader, node ${leader}, cannot be reached at ${address}; try again`);
     }
     const knowsTokens = (rpc.welcome.level ?? FIRST_LEVEL) >= ACCESS_LEVEL;
-    if (!knowsTokens && ACCESS_REQUESTS.has(request.op)) throw upgradeNotFinished();
     // Sent even if this node needs no token: while nodes restart with an administrator token, the
     // leader may need it already.
     const envelope = forwardRequest(request, knowsTokens ? caller.hash : undefined);
@@ -82,7 +81,10 @@ export class ForwardedRequests {
     return this.#send(rpc, envelope, isLeading, timeoutMs).then(
       ({ control, raw }) => ({ control: { [LEADER_HINT]: address, ...control }, raw }),
       (thrown: unknown) => {
-        const failure = forwardFailure(DleError.from(thrown), !READS.has(request.op));
+        const error = DleError.from(thrown);
+        const failure = isUnknownRequest(error)
+          ? leaderTooOld(peer.member)
+          : forwardFailure(error, !READS.has(request.op));
         this.#remoteErrors.add(failure);
         throw failure;
       },
@@ -165,6 +167,13 @@ function forwardFailure(error: DleError, isWrite: boolean): DleError {
     );
   }
   return unavailable('the connection to the leader was lost before it answered; try again', error);
+}
+
+function leaderTooOld({ id, address }: Member): DleError {
+  const message =
+    `this needs newer nodes: the leader, node ${id} at ${address}, runs an earlier release. ` +
+    "'dle upgrade' shows which nodes to upgrade";
+  return new DleError('DLE_UNSUPPORTED', message);
 }
 
 function notLeader(address: string): DleError {

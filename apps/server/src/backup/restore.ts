@@ -48,6 +48,8 @@ export interface Restored {
   readonly index: number;
   /** Number of records, including those of the cluster itself. */
   readonly records: number;
+  /** The level of the old cluster, so that the release that ran it can run the new one. */
+  readonly level: number;
 }
 
 /**
@@ -126,7 +128,7 @@ async function createStore(
     const restored = await LogStore.open(directory, options);
     const { keys } = restored.stats();
     await restored.close();
-    if (keys === records) return { cluster, index, records };
+    if (keys === records) return { cluster, index, records, level: state.level };
     throw new DleError(
       'DLE_CORRUPT',
       `the restored store has ${keys} records instead of ${records}`,

@@ -10,7 +10,7 @@ import {
   failureLine,
   UsageError,
 } from '@dle/common/cli';
-import { VERSION } from '@dle/common/internal';
+import { BUILD_VERSION } from '@dle/common/internal';
 import { NodeVfs } from '@dle/storage/internal';
 import { type Logger, pino } from 'pino';
 import type { DleNode } from '../node/node.js';
@@ -121,7 +121,7 @@ async function runNode(
     isTerminal('stdout') ? formatLog(logOutput) : logOutput,
   );
   const { dataDir } = resolveOptions(optionsIn(configuration));
-  logger.info({ version: VERSION }, `the data is in ${join(dataDir, `node-${settings.id}`)}`);
+  logger.info({ version: BUILD_VERSION }, `the data is in ${join(dataDir, `node-${settings.id}`)}`);
   for (const warning of warnings) logger.warn({}, warning);
 
   // Opening the store may take long. Ending the process meanwhile is as safe as a crash.

@@ -8,7 +8,7 @@ import {
   type SnapshotsStatus,
 } from '@dle/client/protocol';
 import { toText } from '@dle/common';
-import { VERSION } from '@dle/common/internal';
+import { BUILD_VERSION } from '@dle/common/internal';
 import type { CoreStatus } from '@dle/raft';
 import type { ReadableState } from '../access/access.js';
 import { NO_FIGURES } from '../replica/replica.js';
@@ -42,9 +42,10 @@ export function nodeStatus(node: NodeState, uptimeMs: number): NodeStatus {
   const { consensus } = parts;
   const core = consensus?.raft.core.status();
   const figures = node.replica?.figures ?? NO_FIGURES;
-  const contactOf = ({ id }: Member): Pick<MemberStatus, 'reachable' | 'level'> => {
-    const { reachable = false, level } = consensus?.transport.peer(id) ?? {};
-    return { reachable, level };
+  const contactOf = ({ id }: Member): Pick<MemberStatus, 'reachable' | 'level' | 'version'> => {
+    if (id === self.id) return { reachable: true, level: NEWEST_LEVEL, version: BUILD_VERSION };
+    const { reachable = false, level, report } = consensus?.transport.peer(id) ?? {};
+    return { reachable, level, version: report?.version };
   };
   return {
     node: self.id,
@@ -64,10 +65,10 @@ export function nodeStatus(node: NodeState, uptimeMs: number): NodeStatus {
     members: members.map((member) => ({
       ...member,
       ...(core && { kind: kindOf(member.id, core), ...progressOf(member.id, core) }),
-      ...(member.id === self.id ? { reachable: true, level: NEWEST_LEVEL } : contactOf(member)),
+      ...contactOf(member),
     })),
     backupVerifiedAt: backupVerifiedAt(node.openReplica?.state),
-    version: VERSION,
+    version: BUILD_VERSION,
     uptimeMs: Math.round(uptimeMs),
     pid: process.pid,
     startCommand: process.env.DLE_START_COMMAND || undefined,

@@ -1,6 +1,6 @@
 import { NEWEST_LEVEL } from '@dle/client/protocol';
 import { type Clock, DleError, type Logger, type Random, timeOfDay } from '@dle/common';
-import { VERSION } from '@dle/common/internal';
+import { BUILD_VERSION } from '@dle/common/internal';
 import {
   type Answer,
   type Control,
@@ -120,7 +120,7 @@ export async function identify(
 export function answerIdentify(control: Control, info: NodeInfo): Answer {
   if (control.op === CLOCK) {
     const { time = timeOfDay(), redisPort, redisAddress, http } = info;
-    return { control: { time, version: VERSION, redisPort, redisAddress, http } };
+    return { control: { time, version: BUILD_VERSION, redisPort, redisAddress, http } };
   }
   if (control.op === IDENTIFY) return { control: { ...info } };
   const message = `connections of the lane '${FORMING_LANE}' can only send '${IDENTIFY}' requests`;

@@ -8,7 +8,7 @@ export function unavailable(message: string, cause?: unknown): DleError {
 /** The level of the cluster does not allow the request yet. */
 export function upgradeNotFinished(): DleError {
   const message =
-    'transactions, conditions, sessions, locks, times to live and tokens work once the upgrade of the ' +
-    "cluster is finished: 'dle upgrade' shows what is left to do";
+    'this needs newer nodes, and works once the upgrade of the cluster is finished: ' +
+    "'dle upgrade' shows what is left to do";
   return new DleError('DLE_UNSUPPORTED', message);
 }

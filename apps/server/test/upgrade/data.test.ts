@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { LogStore } from '@dle/storage';
 import { expect, it, onTestFinished } from 'vitest';
-import { hasFirstRelease, unpackSample } from './first-release.js';
+import { hasFirstRelease, unpackSample } from './releases.js';
 
 it.runIf(hasFirstRelease)('the data of the first release can be opened without loss', async () => {
   const root = mkdtempSync(join(tmpdir(), 'dle-first-data-'));

@@ -1,7 +1,7 @@
 import type { Client } from '@dle/client';
 import { expect, vi } from 'vitest';
 import { Certificates, ProcessCluster } from '../../src/testing/index.js';
-import { type FirstRelease, installFirstRelease } from './first-release.js';
+import { type FirstRelease, installFirstRelease } from './releases.js';
 
 /** Timeout for the start of a node on a busy machine. It usually takes a second or two. */
 export const START_TIMEOUT_MS = 60_000;

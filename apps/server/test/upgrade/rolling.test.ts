@@ -1,9 +1,9 @@
 import { comparedWatch } from '@dle/client/testing';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ProcessCluster } from '../../src/testing/index.js';
-import { hasFirstRelease } from './first-release.js';
 import { Load } from './load.js';
 import { MixedCluster, START_TIMEOUT_MS } from './mixed-cluster.js';
+import { hasFirstRelease } from './releases.js';
 
 /**
  * Longest allowed time without a write. A transfer of leadership takes milliseconds, but the

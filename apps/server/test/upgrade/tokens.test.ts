@@ -1,8 +1,8 @@
 import { Client } from '@dle/client';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { ProcessCluster } from '../../src/testing/index.js';
-import { hasFirstRelease, installFirstRelease } from './first-release.js';
 import { START_TIMEOUT_MS } from './mixed-cluster.js';
+import { hasFirstRelease, installFirstRelease } from './releases.js';
 
 const token = 'token-of-an-administrator';
 

@@ -45,6 +45,8 @@ export interface MemberStatus {
   readonly reachable?: boolean | undefined;
   /** The highest level that the member supports. Undefined while it is not reachable. */
   readonly level?: number | undefined;
+  /** The version that the member has last reported. Members of version 0.1.0 report none. */
+  readonly version?: string | undefined;
 }
 
 /** A snapshot that the node is sending or receiving. */
@@ -91,7 +93,7 @@ export interface NodeStatus {
   /**
    * The level of the cluster, from the newest configuration that the node knows. Level 1 has the
    * features of the first release. Level 2 adds conditions, transactions, sessions, locks and times
-   * to live.
+   * to live, level 3 tokens, and level 4 Redis commands that run exactly once.
    */
   readonly level?: number | undefined;
   readonly role: NodeRole;
@@ -122,7 +124,7 @@ export interface NodeStatus {
   readonly members: readonly MemberStatus[];
   /** When a backup of the cluster was last verified, in milliseconds since 1970. */
   readonly backupVerifiedAt?: number | undefined;
-  /** Version of the server. */
+  /** Version of the server, such as `0.1.0+4`. The number after `+` is that of the build. */
   readonly version: string;
   readonly uptimeMs: number;
   /** Id of the process, on the machine of the node. */
@@ -219,6 +221,7 @@ function readMember(fields: FieldReader): MemberStatus {
     caughtUp: fields.optionalFlag('caughtUp'),
     reachable: fields.optionalFlag('reachable'),
     level: fields.optionalInteger('level'),
+    version: fields.optionalText('version'),
   };
 }
 

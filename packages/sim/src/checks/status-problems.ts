@@ -23,7 +23,9 @@ export function statusProblems(cluster: SimCluster, retired: ReadonlySet<number>
 
 function differences(cluster: SimCluster, machine: Machine, leader: Machine): string[] {
   const status = parseStatus({ ...machine.node!.status() });
-  const said = { ...status, members: [...status.members].sort((one, two) => one.id - two.id) };
+  // The version of a member arrives with the probe, for which a cluster at rest does not wait.
+  const members = status.members.map((member) => ({ ...member, version: undefined }));
+  const said = { ...status, members: members.sort((one, two) => one.id - two.id) };
   const expected = expectedOf(cluster, machine, leader);
   return Object.entries(expected).flatMap(([field, value]) => {
     const found = said[field as keyof typeof said];
@@ -69,6 +71,7 @@ function expectedOf(
       caughtUp: isLeader ? true : undefined,
       reachable: true,
       level: NEWEST_LEVEL,
+      version: undefined,
     })),
   };
 }

@@ -1,10 +1,18 @@
 import { DleError } from '@dle/common';
 import { complain, EXIT_FAILED } from '@dle/common/cli';
 import type { CommandModule } from 'yargs';
-import { FIRST_LEVEL, NEWEST_LEVEL } from '../../protocol/index.js';
 import { type ClusterArguments, withClient } from '../cluster-options.js';
 import { type JsonArguments, printResult, withJson } from '../common-options.js';
-import { type Finding, type Survey, surveyCluster, whyNoLeader } from '../status/survey.js';
+import {
+  clusterLevel,
+  isOlder,
+  newestOf,
+  OWN_PROGRAM,
+  type Program,
+  programOf,
+  programsIn,
+} from '../status/programs.js';
+import { type Finding, surveyCluster, whyNoLeader } from '../status/survey.js';
 import { table } from '../status/table.js';
 
 interface UpgradeArguments extends ClusterArguments, JsonArguments {
@@ -38,20 +46,22 @@ export const upgradeCommand: CommandModule<ClusterArguments, UpgradeArguments> =
 };
 
 async function finish(options: UpgradeArguments): Promise<void> {
-  const { index } = await withClient(options, async (client) => {
+  const { index, level } = await withClient(options, async (client) => {
+    const { findings } = await surveyCluster(client, options.endpoints, SURVEY_TIMEOUT_MS);
+    const { level } = newestProgram(findings);
     // A leader of an earlier release would report success as soon as its own, lower level is
     // reached.
-    refuseOld(await surveyCluster(client, options.endpoints, SURVEY_TIMEOUT_MS));
-    return await client.finishUpgrade();
+    refuseBelow(level, findings);
+    return { ...(await client.finishUpgrade()), level };
   });
-  const sentence = `the upgrade is finished, as of index ${index}: the cluster is at level ${NEWEST_LEVEL}`;
-  printResult(options.json, { index, level: NEWEST_LEVEL }, sentence);
+  const sentence = `the upgrade is finished, as of index ${index}: the cluster is at level ${level}`;
+  printResult(options.json, { index, level }, sentence);
 }
 
-/** @throws DleError `DLE_CHANGE_REFUSED`: a node of an earlier release prevents a higher level */
-function refuseOld({ findings }: Survey): void {
-  const old = findings.filter((finding) => programOf(finding) === 'old');
-  if (old.length === 0 || clusterLevel(findings) >= NEWEST_LEVEL) return;
+/** @throws DleError `DLE_CHANGE_REFUSED`: a node of an earlier release prevents this level */
+function refuseBelow(level: number, findings: readonly Finding[]): void {
+  const old = findings.filter(({ status }) => status && programOf(status).level < level);
+  if (old.length === 0 || clusterLevel(findings) >= level) return;
   const names = old.map(({ node, address }) => `node ${node} at ${address}`).join(', ');
   const message = `the upgrade cannot be finished yet: start these nodes with the new program: ${names}`;
   throw new DleError('DLE_CHANGE_REFUSED', message);
@@ -69,40 +79,48 @@ async function show(options: UpgradeArguments) {
     return;
   }
   const level = clusterLevel(findings);
+  const newest = newestProgram(findings);
+  const nodes = findings.map((finding) => viewOf(finding, newest));
   if (json) {
-    const nodes = findings.map((finding) => {
-      return { node: finding.node, address: finding.address, level: levelOf(finding) };
-    });
-    process.stdout.write(`${JSON.stringify({ level, newestLevel: NEWEST_LEVEL, nodes })}\n`);
+    process.stdout.write(`${JSON.stringify({ level, newestLevel: newest.level, nodes })}\n`);
     return;
   }
-  const rows = findings.map((finding) => {
-    return [`${finding.node ?? '-'}`, finding.address, programOf(finding)];
+  const rows = nodes.map(({ node = '-', address, program, version = '-' }) => {
+    return [`${node}`, address, program, version];
   });
-  process.stdout.write(table(['id', 'address', 'program'], rows));
-  process.stdout.write(`the cluster is at level ${level}: ${nextStep(survey, level)}\n`);
+  process.stdout.write(table(['id', 'address', 'program', 'version'], rows));
+  const next = nextStep(nodes, level >= newest.level);
+  process.stdout.write(`the cluster is at level ${level}: ${next}\n`);
 }
 
-function clusterLevel(findings: readonly Finding[]): number {
-  return Math.max(...findings.map(({ status }) => status?.level ?? FIRST_LEVEL));
+/** The program to which the cluster is upgraded: that of this command, or a newer one of a node. */
+function newestProgram(findings: readonly Finding[]): Program {
+  return newestOf([OWN_PROGRAM, ...programsIn(findings)]);
 }
 
-/** Returns the highest level that a node supports, or `undefined` if the node does not answer. */
-function levelOf({ status }: Finding): number | undefined {
-  return status && (status.members.find(({ id }) => id === status.node)?.level ?? FIRST_LEVEL);
+interface NodeView extends Pick<Finding, 'node' | 'address'>, Partial<Program> {
+  readonly program: 'old' | 'new' | 'unreachable';
 }
 
-function programOf(finding: Finding): string {
-  const level = levelOf(finding);
-  if (level === undefined) return 'unreachable';
-  return level < NEWEST_LEVEL ? 'old' : 'new';
+function viewOf({ node, address, status }: Finding, newest: Program): NodeView {
+  if (status === undefined) return { node, address, program: 'unreachable' };
+  const own = programOf(status);
+  return { node, address, ...own, program: isOlder(own, newest) ? 'old' : 'new' };
 }
 
-function nextStep({ findings }: Survey, level: number): string {
-  if (level >= NEWEST_LEVEL) return 'its upgrade is finished';
-  const waiting = findings.filter((finding) => programOf(finding) !== 'new');
-  if (waiting.length === 0)
-    return 'run "dle upgrade finish" to use all that the new program can do';
-  const names = waiting.map(({ node, address }) => `${node ?? address}`).join(', ');
-  return `start these nodes with the new program, then run "dle upgrade finish": ${names}`;
+function nextStep(nodes: readonly NodeView[], hasNewestLevel: boolean): string {
+  const namesOf = (...programs: readonly NodeView['program'][]): string =>
+    nodes
+      .filter(({ program }) => programs.includes(program))
+      .map(({ node, address }) => node ?? address)
+      .join(', ');
+  if (hasNewestLevel) {
+    const old = namesOf('old');
+    return old === ''
+      ? 'its upgrade is finished'
+      : `start these nodes with the new program: ${old}`;
+  }
+  const waiting = namesOf('old', 'unreachable');
+  if (waiting === '') return 'run "dle upgrade finish" to use all that the new program can do';
+  return `start these nodes with the new program, then run "dle upgrade finish": ${waiting}`;
 }

@@ -1,4 +1,5 @@
 import { type MemberStatus, type NodeStatus, spareVoters } from '../../protocol/index.js';
+import { describeUpgrade } from './programs.js';
 import { type Finding, followerOf, refusalIn, type Survey, whyNoLeader } from './survey.js';
 
 /** A lag of this many entries is normal under load. */
@@ -21,6 +22,7 @@ export function describeHealth(survey: Survey, now: number = Date.now()): string
   return [
     `${describeWrites(view, source !== undefined)} ${describeSpares(survey, view)}`.trimEnd(),
     ...problems(survey, view),
+    ...describeUpgrade(findings.filter(({ status }) => status?.cluster === survey.cluster)),
     ...describeBackup(view, now),
   ];
 }

@@ -35,12 +35,12 @@ function coloured(cell: string): string {
 
 /**
  * Formats one line per node, with a dash for unknown values. The lag is taken from the leader.
- * Nodes of earlier releases do not report the id of their process.
+ * Nodes of earlier releases do not report the id of their process. Versions are shown if they
+ * differ.
  */
 export function statusTable(findings: readonly Finding[], leader: number | undefined): string {
   const leaders = findings.find(({ node, status }) => node === leader && status !== undefined);
   const members = new Map(leaders?.status?.members.map((member) => [member.id, member]));
-  const hasPids = findings.some(({ status }) => status?.pid !== undefined);
   const rows = findings.map((finding) => {
     const { node, address, status } = finding;
     const member = node === undefined ? undefined : members.get(node);
@@ -53,14 +53,18 @@ export function statusTable(findings: readonly Finding[], leader: number | undef
     const numbers = [term, commit, applied, lag, keys, status.leader];
     return [cell(node), address, role, kind, ...numbers.map(cell)];
   });
-  if (!hasPids) return table(HEADINGS, rows);
-  const pids = findings.map(({ status }) => cell(status?.pid));
-  return table(
-    [...HEADINGS, 'pid'],
-    rows.map((cells, index) => [...cells, pids[index]!]),
-  );
+  const headings = [...HEADINGS];
+  const addColumn = (heading: string, values: readonly (number | string | undefined)[]): void => {
+    headings.push(heading);
+    for (const [index, cells] of rows.entries()) cells.push(cell(values[index]));
+  };
+  const versions = findings.map(({ status }) => status?.version);
+  const pids = findings.map(({ status }) => status?.pid);
+  if (new Set(versions.filter(Boolean)).size > 1) addColumn('version', versions);
+  if (pids.some((pid) => pid !== undefined)) addColumn('pid', pids);
+  return table(headings, rows);
 }
 
-function cell(value: number | undefined): string {
+function cell(value: number | string | undefined): string {
   return value === undefined ? '-' : String(value);
 }

@@ -27,9 +27,10 @@ if (!hasFirstRelease) {
   console.warn(`left out: ${FOLDER} has no packages of the first release; see CONTRIBUTING.md`);
 }
 
-/** Dependencies of the first release that the current packages have installed. */
+/** Dependencies of earlier releases that the current packages have installed. */
 const DEPENDENCIES: readonly string[] = [
   'apps/server/node_modules/crc-32',
+  'packages/common/node_modules/csv-parse',
   'packages/common/node_modules/yargs',
   'packages/net/node_modules/msgpackr',
   'apps/server/node_modules/pino',
@@ -51,18 +52,56 @@ export async function installFirstRelease(): Promise<FirstRelease> {
   for (const file of readdirSync(packages)) {
     const [, name] = /^dle-(\w+)-.*\.tgz$/.exec(file)!;
     const target = join(modules, '@dle', name!);
-    mkdirSync(target, { recursive: true });
-    execFileSync('tar', ['xzf', join(packages, file), '-C', target, '--strip-components=1']);
+    unpack(join(packages, file), target);
   }
-  for (const path of DEPENDENCIES) {
-    symlinkSync(realpathSync(join(CHECKOUT, path)), join(modules, path.split('/').at(-1)!));
-  }
+  linkDependencies(modules);
   const client = await import(join(modules, '@dle/client/dist/index.js'));
   return {
     program: join(modules, '@dle/server/bin/dle-server.js'),
     Client: client.Client,
     remove: () => rmSync(root, { recursive: true }),
   };
+}
+
+export interface LaterRelease {
+  /** Paths of its `dle-server` and its `dle`. */
+  readonly server: string;
+  readonly dle: string;
+  remove(): void;
+}
+
+/** The later releases are one package each, in folders beside that of the first release. */
+function packageOf(name: string): string {
+  return join(FOLDER, '..', name, 'packages', 'dle-0.1.0.tgz');
+}
+
+export function hasRelease(name: string): boolean {
+  if (existsSync(packageOf(name))) return true;
+  console.warn(`left out: there is no ${packageOf(name)}; see CONTRIBUTING.md`);
+  return false;
+}
+
+export function installRelease(name: string): LaterRelease {
+  const root = mkdtempSync(join(tmpdir(), 'dle-release-'));
+  const target = join(root, 'node_modules', 'dle');
+  unpack(packageOf(name), target);
+  linkDependencies(join(root, 'node_modules'));
+  return {
+    server: join(target, 'dist/server/bin/dle-server.js'),
+    dle: join(target, 'dist/dle/bin/dle.js'),
+    remove: () => rmSync(root, { recursive: true }),
+  };
+}
+
+function unpack(file: string, target: string): void {
+  mkdirSync(target, { recursive: true });
+  execFileSync('tar', ['xzf', file, '-C', target, '--strip-components=1']);
+}
+
+function linkDependencies(modules: string): void {
+  for (const path of DEPENDENCIES) {
+    symlinkSync(realpathSync(join(CHECKOUT, path)), join(modules, path.split('/').at(-1)!));
+  }
 }
 
 /** Unpacks the data of three nodes into `directory`. Returns the expected content. */
