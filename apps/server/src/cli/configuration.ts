@@ -271,5 +271,5 @@ function unknownVariables(environment: Readonly<Record<string, string | undefine
 
 function isServiceVariable(variable: string, text: string): boolean {
   if (!SERVICE_VARIABLES.test(variable)) return false;
-  return !/^DLE_(DEFAULT_)?PORT$/.test(variable) || /^\w+:\/\//.test(text);
+  return !/^DLE_(DEFAULT_)?(REDIS_)?PORT$/.test(variable) || /^\w+:\/\//.test(text);
 }

@@ -185,6 +185,13 @@ describe('variables', () => {
     expect(warnings).toEqual([]);
   });
 
+  it('set the Redis port, unless a Kubernetes service has that name', async () => {
+    const portOf = async (DLE_REDIS_PORT: string) =>
+      (await readConfiguration({}, { DLE_REDIS_PORT })).settings.redisPort;
+    expect(await portOf('6379')).toBe(6379);
+    expect(await portOf('tcp://10.0.0.1:6379')).toBeUndefined();
+  });
+
   it('that are not settings are reported by name, never with their value', async () => {
     const { warnings } = await readConfiguration({}, { DLE_ADMIN_TOKN: 'secret', DLE_TEST_X: '1' });
     expect(warnings).toEqual([
