@@ -144,7 +144,9 @@ export class Console {
       case 'GET download':
         return download(await readValue(client, query));
       case 'GET changes':
-        return json(await listChanges(client, query, this.#node.status().applied));
+        return json(
+          await listChanges({ client, clock: this.#clock }, query, this.#node.status().applied),
+        );
       case 'POST write':
         return json(await writeValue(client, body));
       default:

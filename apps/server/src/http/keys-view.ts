@@ -1,5 +1,5 @@
 import type { Client } from '@dle/client';
-import { concatBytes, DleError, isDleError, prefixEnd, timeOfDay } from '@dle/common';
+import { type Clock, concatBytes, DleError, isDleError, prefixEnd, timeOfDay } from '@dle/common';
 import type {
   KeyChangesView,
   KeyChangeView,
@@ -16,6 +16,9 @@ const SHOWN_BYTES = 65_536;
 const PREVIEW_BYTES = 200;
 /** Maximum number of changes in one answer. */
 const MAX_CHANGES = 200;
+
+/** How long one request may search the log, in milliseconds. What it has not read is left out. */
+export const SEARCH_MS = 3_000;
 
 type Query = URLSearchParams;
 
@@ -57,7 +60,7 @@ export async function readValue(client: Client, query: Query): Promise<Uint8Arra
  * the newest revision that this node knows.
  */
 export async function listChanges(
-  client: Client,
+  { client, clock }: { readonly client: Pick<Client, 'watch'>; readonly clock: Clock },
   query: Query,
   applied: number,
 ): Promise<KeyChangesView> {
@@ -66,9 +69,12 @@ export async function listChanges(
   const prefix = hexIn(query, 'prefix');
   const changes: KeyChangeView[] = [];
   let hasGap = false;
+  const timeout = new AbortController();
+  const { signal } = timeout;
+  const cancelTimer = clock.setTimer(() => timeout.abort(), SEARCH_MS);
   /** Reads until `isEnough`, and returns the revision that it has reached. */
   const read = async (from: number, isEnough: () => boolean): Promise<number> => {
-    for await (const event of client.watch({ prefix }, { after: from, until: applied })) {
+    for await (const event of client.watch({ prefix }, { after: from, until: applied, signal })) {
       if (event.changes.length > MAX_CHANGES) hasGap = true;
       for (const { key, value, revision } of event.changes.slice(-MAX_CHANGES)) {
         changes.push({
@@ -87,10 +93,12 @@ export async function listChanges(
     // People want to see what is being written, so the page must not fall behind.
     if (reached < applied) await read(Math.max(reached, applied - MAX_CHANGES), () => false);
   } catch (thrown) {
-    if (!isDleError(thrown, 'DLE_HISTORY_GONE')) throw thrown;
+    if (!signal.aborted && !isDleError(thrown, 'DLE_HISTORY_GONE')) throw thrown;
     hasGap = true;
+  } finally {
+    cancelTimer();
   }
-  return { revision: applied, changes, hasGap };
+  return { revision: applied, changes, hasGap: hasGap || signal.aborted };
 }
 
 /**

@@ -120,17 +120,16 @@ export class Monitoring {
   }
 
   #lost({ path, method }: HttpRequest): HttpAnswer {
+    // A browser asks again by itself, and a page that is open goes on through another node.
+    if (this.#console === undefined) {
+      return { ...verdict('it is opening its data'), headers: { refresh: '1' } };
+    }
     if (method !== 'GET') return ONLY_GET;
-    if (path === '/playground') {
+    if (/^\/+playground$/.test(path)) {
       return { status: 301, type: TEXT, body: '', headers: { location: 'playground/' } };
     }
-    if (path !== '/') {
-      const proxy =
-        'The console is at /. A proxy that serves it below a path must remove that path.';
-      return { status: 404, type: TEXT, body: `the paths are ${PATHS.join(' ')}\n${proxy}\n` };
-    }
-    // The node is opening its data. The browser asks again by itself.
-    return { ...verdict('it is opening its data'), headers: { refresh: '1' } };
+    const proxy = 'The console is at /. A proxy that serves it below a path must remove that path.';
+    return { status: 404, type: TEXT, body: `the paths are ${PATHS.join(' ')}\n${proxy}\n` };
   }
 
   /** Requests need no token if the port is reachable only from this machine. */

@@ -1,8 +1,15 @@
+import { Client } from '@dle/client';
+import { silentLogger, systemClock, systemRandom } from '@dle/common';
+import { ManualClock } from '@dle/common/testing';
 import { findAsset, type KeysView } from '@dle/console';
 import { expect, it, onTestFinished } from 'vitest';
 import { ConcurrencyLimit } from '../../src/http/concurrency-limit.js';
 import { fileAnswer } from '../../src/http/console-files.js';
 import type { HttpRequest } from '../../src/http/http-port.js';
+import { listChanges, SEARCH_MS } from '../../src/http/keys-view.js';
+import { openServices } from '../../src/node/node-services.js';
+import { resolveOptions } from '../../src/node/options.js';
+import { freePorts } from '../../src/testing/index.js';
 import { ask, type ConsoleCluster, startConsoles } from './console-cluster.js';
 
 const ADMIN = 'a-token-of-an-administrator';
@@ -120,4 +127,21 @@ it('requests for keys run a few at a time, and too many are refused', async () =
   }
   await all;
   expect(await limit.run(async () => 'free')).toBe('free');
+});
+
+it('a search for changes ends in time, and says that it has left some out', async () => {
+  const [port] = await freePorts(1);
+  await using client = new Client(`127.0.0.1:${port}`);
+  const clock = new ManualClock();
+  const search = listChanges({ client, clock }, new URLSearchParams('after=1'), 5);
+  clock.pass(SEARCH_MS);
+  expect(await search).toEqual({ revision: 5, changes: [], hasGap: true });
+});
+
+it('a node that is opening its data tells a page to ask another one', async () => {
+  const [port] = await freePorts(1);
+  const parts = { clock: systemClock, random: systemRandom, logger: silentLogger };
+  const services = await openServices(parts, resolveOptions({ http: port! }), () => false);
+  onTestFinished(() => services.close());
+  expect((await ask(`http://127.0.0.1:${port}/console/cluster`)).status).toBe(503);
 });
