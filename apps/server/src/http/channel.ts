@@ -3,10 +3,7 @@ import { canonicalHost, isLoopback } from '../security/hosts.js';
 import type { HttpRequest } from './http-port.js';
 
 /** What a request says about the way that it has come. */
-export type Channel = Pick<HttpRequest, 'headers' | 'isEncrypted'> & {
-  /** Whether the connection comes from this machine. */
-  readonly isLocal?: boolean;
-};
+export type Channel = Pick<HttpRequest, 'headers' | 'isEncrypted' | 'isLocal'>;
 
 /** Scheme, host and port of a URL, in the spelling that can be compared. */
 export interface Origin {
@@ -26,7 +23,7 @@ export const NEEDS_TLS: string =
   'a proxy on another machine must use TLS to the node as well';
 
 /** Returns undefined for anything but the URL of a web page, also for the origin `null`. */
-export function parseOrigin(text: unknown): Origin | undefined {
+function parseOrigin(text: unknown): Origin | undefined {
   if (typeof text !== 'string' || !/^https?:/i.test(text) || !URL.canParse(text)) return undefined;
   const { protocol, hostname, port, username } = new URL(text);
   if (username !== '') return undefined;
@@ -53,7 +50,7 @@ export function farEndOf(request: Channel): Origin | undefined {
  * on its way to a proxy. A tunnel that leads from `localhost` to this machine counts as encrypted.
  */
 export function isPrivate(request: Channel): boolean {
-  if (!request.isEncrypted && request.isLocal === false) return false;
+  if (!request.isEncrypted && !request.isLocal) return false;
   const far = farEndOf(request);
   return far === undefined ? request.isEncrypted : far.isSecure || isLoopback(far.host);
 }
