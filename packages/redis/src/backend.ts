@@ -29,6 +29,16 @@ export interface RunOptions {
 export interface Endpoint {
   readonly host: string;
   readonly port: number;
+  /** Its `Backend.node`. Without it, clients are not told when this node is lost. */
+  readonly node?: number;
+}
+
+/** A change of a key, with the name that Redis gives it, such as `incrby`. */
+export interface KeyChange {
+  readonly name: string;
+  readonly key: Uint8Array;
+  /** See `Backend.catchUp`. */
+  readonly revision: number;
 }
 
 /** The store behind the port, and the other nodes of its cluster. */
@@ -51,6 +61,13 @@ export interface Backend {
    * Resolves with what `RedisPort.answer` returns there. Nodes that do not answer are left out.
    */
   ask(question: Command, node?: number): Promise<readonly Command[]>;
+  /** Sends a question to all other nodes now, and does not wait for answers. Default: `ask`. */
+  tell?(question: Command): void;
+  /**
+   * Resolves when this node has all writes that were acknowledged before the call, with a
+   * revision that later writes exceed. Rejects if that takes too long. A single store needs none.
+   */
+  catchUp?(): Promise<number>;
   /** Returns the caller with this password. @throws DleError if there is none */
   authenticate(user: string, password: string): Promise<Caller>;
   /** Whether the password of the caller is still valid, and allows it to read `key`. */
@@ -64,11 +81,15 @@ export interface Backend {
   readonly node: number;
   /** About how many keys there are, for `INFO`, which clients ask for whenever they connect. */
   readonly keyCount: number;
+  /** How many of them expire, and their average remaining time. */
+  readonly expiring?: { readonly keys: number; readonly averageTtlMs: number };
+  /** How many connections all clients of this node may have, and how much memory. */
+  readonly limits?: { readonly clients: number; readonly clientBytes: number };
   /** The flags of `notify-keyspace-events`, which all nodes share. */
   readonly eventFlags: string;
   setEventFlags(flags: string, caller: Caller): Promise<void>;
   /** Whether this node can serve nothing, so that clients have to go to another one. */
   readonly isCutOff: boolean;
-  /** This node, and the others, as clients reach them. */
+  /** This node, and the others that answer, as clients reach them. */
   endpoints(): { readonly own: Endpoint; readonly others: readonly Endpoint[] };
 }

@@ -1,27 +1,34 @@
-import { type Clock, EMPTY_BYTES, equalBytes } from '@dle/common';
+import { type Clock, EMPTY_BYTES, equalBytes, type Logger } from '@dle/common';
+import type { KeyChange, RedisPort } from '@dle/redis';
 import { RecordKind } from '@dle/storage/internal';
 import type { Consensus } from '../consensus/raft-runner.js';
-import { type KeyEvent, readEvents } from '../state/key-events.js';
+import { readEvents } from '../state/key-events.js';
 import { EVENT_FLAGS_KEY, EVENTS_KEY, isSystemKey } from '../state/system-keys.js';
 
 /** Interval at which this node looks whether clients have asked for events, in milliseconds. */
 const REVIEW_MS = 100;
+/** So many bytes of entries are read at once, or else one entry. This takes a few milliseconds. */
+const READ_BYTES = 128 * 1024;
+
+type Log = Consensus['replica']['store']['log'];
 
 export interface KeyChangesComponents {
   readonly clock: Clock;
+  readonly logger: Logger;
   readonly consensus: () => Consensus | undefined;
-  readonly changed: (event: KeyEvent) => void;
+  readonly port: Pick<RedisPort, 'hasSubscribers' | 'report' | 'lostEvents'>;
 }
 
 /**
  * Reports the changes of keys that this node applies, as Redis names them, while clients want to
- * hear of them.
+ * hear of them. The log is the backlog: it is read only as fast as the port sends the events.
  */
 export class KeyChanges {
   readonly #components: KeyChangesComponents;
   /** Changes up to this revision are reported. Undefined until the node has a store. */
   #position: number | undefined;
   #isWaiting = false;
+  #isReporting = false;
   #isClosed = false;
   #cancelTimer: () => void = () => {};
 
@@ -30,9 +37,10 @@ export class KeyChanges {
     this.#review();
   }
 
-  /** Call it when a client connects: it may subscribe and write before the first review. */
+  /** Call it before a client subscribes: it may write before the next review. */
   begin(): void {
     this.#position ??= this.#serving?.replica.store.appliedIndex;
+    this.#components.clock.defer(() => this.#review());
   }
 
   close(): void {
@@ -41,25 +49,27 @@ export class KeyChanges {
   }
 
   #review(): void {
+    this.#cancelTimer();
     if (this.#isClosed) return;
     this.#cancelTimer = this.#components.clock.setTimer(() => this.#review(), REVIEW_MS);
     const serving = this.#serving;
-    if (serving === undefined || this.#isWaiting) return;
+    if (serving === undefined || this.#isWaiting || this.#isReporting) return;
     const { store } = serving.replica;
     const flags = store.getEntry(EVENT_FLAGS_KEY);
-    if (flags === undefined || flags.value.length === 0) {
+    if (flags === undefined || flags.value.length === 0 || !this.#components.port.hasSubscribers) {
       this.#position = store.appliedIndex;
       return;
     }
     this.#position = Math.max(this.#position ?? store.appliedIndex, flags.index);
+    if (this.#position < store.appliedIndex) {
+      void this.#report(store.log, this.#position + 1, store.appliedIndex);
+      return;
+    }
     this.#isWaiting = true;
     serving.watches.awaitChange({ gte: EMPTY_BYTES, lt: undefined }, () => {
       this.#isWaiting = false;
-      this.#report();
-      this.#cancelTimer();
       this.#review();
     });
-    this.#report();
   }
 
   /** Undefined while the node has no open store. */
@@ -68,41 +78,56 @@ export class KeyChanges {
     return consensus?.replica.isClosed === false ? consensus : undefined;
   }
 
-  #report(): void {
-    const store = this.#serving?.replica.store;
-    if (store === undefined || this.#position === undefined) return;
-    const { log, appliedIndex } = store;
-    // The changes of entries that a snapshot has replaced are lost.
-    const from = Math.max(this.#position + 1, log.firstIndex);
-    this.#position = Math.max(this.#position, appliedIndex);
-    if (from > appliedIndex) return;
-    for (const event of eventsIn(store.log, from, appliedIndex)) this.#components.changed(event);
+  /** Reports the first of the entries `from` to `last`. */
+  async #report(log: Log, from: number, last: number): Promise<void> {
+    const { logger, port } = this.#components;
+    this.#isReporting = true;
+    // A snapshot has replaced these entries, or the log was purged before they were reported.
+    const isGone = from < log.firstIndex;
+    const to = isGone ? log.firstIndex - 1 : endOfRead(log, from, last);
+    this.#position = to;
+    try {
+      await (isGone ? port.lostEvents(to) : port.report(changesIn(log, from, to)));
+    } catch (err) {
+      logger.warn({ err }, 'key-space events are lost; their subscribers are disconnected');
+      port.lostEvents(to);
+      // The timer goes on from here.
+      return;
+    } finally {
+      this.#isReporting = false;
+    }
+    this.#review();
   }
 }
 
-/** Returns the events of the entries `from` to `to`. */
-function eventsIn(
-  { entries }: Consensus['replica']['store']['log'],
-  from: number,
-  to: number,
-): readonly KeyEvent[] {
-  const events: KeyEvent[] = [];
+function endOfRead(log: Log, from: number, last: number): number {
+  const bytes = log.bytesFrom(from);
+  let to = last;
+  while (to > from && bytes - log.bytesFrom(to + 1) > READ_BYTES) to = from + ((to - from) >>> 1);
+  return to;
+}
+
+/** Returns the changes of the entries `from` to `to`. */
+function changesIn({ entries }: Log, from: number, to: number): readonly KeyChange[] {
+  const changes: KeyChange[] = [];
   /** An entry that names its events itself. */
   let named = 0;
-  /** The present entry, and the number of events before it. */
+  /** The present entry, and the number of changes before it. */
   let entry = { index: 0, start: 0 };
   entries.visit(from, to, (batch, first, last) => {
-    batch.slice(first, last).forEachRecord(({ kind, key, value, index }) => {
-      if (index !== entry.index) entry = { index, start: events.length };
-      if (index === named || (kind !== RecordKind.put && kind !== RecordKind.delete)) return;
+    batch.slice(first, last).forEachRecord(({ kind, key, value, index: revision }) => {
+      if (revision !== entry.index) entry = { index: revision, start: changes.length };
+      if (revision === named || (kind !== RecordKind.put && kind !== RecordKind.delete)) return;
       if (equalBytes(key, EVENTS_KEY)) {
-        named = index;
-        events.length = entry.start;
-        events.push(...readEvents(value.slice()));
+        named = revision;
+        changes.length = entry.start;
+        for (const event of readEvents(value.slice())) {
+          changes.push({ name: event.name, key: event.key, revision });
+        }
       } else if (!isSystemKey(key)) {
-        events.push({ name: kind === RecordKind.put ? 'set' : 'del', key: key.slice() });
+        changes.push({ name: kind === RecordKind.put ? 'set' : 'del', key: key.slice(), revision });
       }
     });
   });
-  return events;
+  return changes;
 }

@@ -1,64 +1,61 @@
-import { questionRequest } from '@dle/client/protocol';
 import { type Clock, DleError } from '@dle/common';
-import { parseAddress, type Reply } from '@dle/net';
-import {
-  type Backend,
-  type Command,
-  decodeWords,
-  type Endpoint,
-  encodeWords,
-  type Watch,
-} from '@dle/redis';
+import { type Address, type Admission, parseAddress } from '@dle/net';
+import type { Backend, Command, Endpoint, Watch } from '@dle/redis';
 import type { Access, Caller, ReadableState } from '../access/access.js';
 import type { Commands } from '../api/commands.js';
 import type { Consensus } from '../consensus/raft-runner.js';
-import { CLOCK } from '../peers/identify.js';
+import { waitForReadIndex } from '../consensus/read-index.js';
 import type { Peer } from '../peers/peer.js';
 import { unavailable } from '../shared/errors.js';
 import { EVENT_FLAGS_KEY } from '../state/system-keys.js';
 import { CommandRunner, type CommandRunnerComponents } from './command-runner.js';
+import { PeerQuestions } from './peer-questions.js';
 
-/** Interval at which the other members are asked for their Redis ports, in milliseconds. */
-const REVIEW_MS = 1_000;
-/** A node without a leader is cut off after this time, in milliseconds. An election takes less. */
-const CUT_OFF_MS = 3_000;
-const PEER_TIMEOUT_MS = 1_000;
+/** A node without a leader is cut off after so many election timeouts. An election takes fewer. */
+const CUT_OFF_TIMEOUTS = 6;
+/** So many election timeouts a call waits for a leader, or for the answer of another member. */
+const WAIT_TIMEOUTS = 3;
+const MIN_WAIT_MS = 1_500;
+const RETRY_MS = 25;
 
 export interface NodeBackendComponents extends CommandRunnerComponents {
   readonly clock: Clock;
   readonly access: Access;
+  readonly admission: Admission;
   readonly commands: Commands;
   readonly consensus: () => Consensus | undefined;
   /** The applied state. Undefined while the node has no open store. */
   readonly state: () => ReadableState | undefined;
 }
 
+export interface NodeBackendOptions {
+  readonly id: number;
+  /** Where clients reach the Redis port of this node. */
+  readonly own: Address;
+  readonly electionTimeoutMs: number;
+  /** Called when `catchUp` is about to resolve. */
+  readonly caughtUp: () => void;
+}
+
 /** The store of a node and its cluster, as `@dle/redis` sees them. */
 export class NodeBackend implements Backend {
   readonly node: number;
   readonly #components: NodeBackendComponents;
+  readonly #options: NodeBackendOptions;
+  readonly #waitMs: number;
   readonly #runner: CommandRunner;
-  readonly #own: Endpoint;
-  /** The Redis ports of the other members, by address of the member. */
-  readonly #ports = new Map<string, number>();
-  readonly #cutOff: () => void;
+  readonly #questions: PeerQuestions;
   /** When this node last had a leader, in monotonic milliseconds. */
   #ledAt: number;
-  #cancelTimer: () => void = () => {};
 
-  /** `cutOff` is called again and again while the node is cut off from its cluster. */
-  constructor(components: NodeBackendComponents, node: number, own: Endpoint, cutOff: () => void) {
+  constructor(components: NodeBackendComponents, options: NodeBackendOptions) {
     this.#components = components;
+    this.#options = options;
+    this.#waitMs = Math.max(MIN_WAIT_MS, WAIT_TIMEOUTS * options.electionTimeoutMs);
     this.#runner = new CommandRunner(components);
-    this.node = node;
-    this.#own = own;
-    this.#cutOff = cutOff;
+    this.#questions = new PeerQuestions(() => components.consensus()?.transport, this.#waitMs);
+    this.node = options.id;
     this.#ledAt = components.clock.now();
-    this.#review();
-  }
-
-  close(): void {
-    this.#cancelTimer();
   }
 
   get anonymous(): Caller | undefined {
@@ -66,8 +63,12 @@ export class NodeBackend implements Backend {
     return access.isOn ? undefined : access.callerWith(undefined);
   }
 
+  /** It has to be read in each election timeout, to notice that there is a leader. */
   get isCutOff(): boolean {
-    return this.#components.clock.now() - this.#ledAt > CUT_OFF_MS;
+    const { clock, consensus } = this.#components;
+    const raft = consensus()?.raft;
+    if (raft?.stopped === undefined && (raft?.core.leader ?? 0) !== 0) this.#ledAt = clock.now();
+    return clock.now() - this.#ledAt > CUT_OFF_TIMEOUTS * this.#options.electionTimeoutMs;
   }
 
   run(...call: Parameters<Backend['run']>): void {
@@ -95,13 +96,22 @@ export class NodeBackend implements Backend {
     return mayRead;
   }
 
-  async ask(question: Command, node?: number): Promise<readonly Command[]> {
-    const { control, raw } = questionRequest(encodeWords(question));
-    const asked = this.#peers.filter(({ member }) => node === undefined || member.id === node);
-    const answers = await Promise.all(
-      asked.map((peer) => ask(peer, control, raw).catch(() => undefined)),
-    );
-    return answers.flatMap((answer) => (answer === undefined ? [] : [decodeWords(answer.raw)]));
+  ask(question: Command, node?: number): Promise<readonly Command[]> {
+    return this.#questions.ask(question, node);
+  }
+
+  tell(question: Command): void {
+    this.#questions.tell(question);
+  }
+
+  async catchUp(): Promise<number> {
+    const revision = await this.#withLeader(() => {
+      const raft = this.#components.consensus()?.raft;
+      if (raft === undefined) throw unavailable('the node has not joined its cluster; try again');
+      return waitForReadIndex(raft, raft.isLeader ? 'linearizable' : 'follower');
+    });
+    this.#options.caughtUp();
+    return revision;
   }
 
   /** The password is a token. Its role says what the caller may do, whatever the name is. */
@@ -111,6 +121,8 @@ export class NodeBackend implements Backend {
       throw new DleError('DLE_UNAUTHENTICATED', 'this cluster has no tokens');
     }
     const caller = access.callerWith(password);
+    // This node may not have applied the entry that added the token yet.
+    if (state() === undefined || !this.mayRead(caller)) await this.catchUp();
     const applied = state();
     if (applied === undefined) throw unavailable('the node is opening its data; try again');
     caller.check(applied, () => {});
@@ -121,54 +133,59 @@ export class NodeBackend implements Backend {
     return this.#runner.keyCount;
   }
 
+  get limits(): NonNullable<Backend['limits']> {
+    const { maxConnections, memory } = this.#components.admission;
+    return { clients: maxConnections, clientBytes: memory.maxBytes };
+  }
+
   get eventFlags(): string {
     const flags = this.#components.state()?.read(EVENT_FLAGS_KEY);
     return flags === undefined ? '' : Buffer.from(flags.value).toString();
   }
 
-  async setEventFlags(flags: string, caller: object): Promise<void> {
-    await this.#components.commands.setEventFlags(flags, caller as Caller);
+  setEventFlags(flags: string, caller: object): Promise<void> {
+    return this.#withLeader(() => this.#components.commands.setEventFlags(flags, caller as Caller));
   }
 
   endpoints(): { readonly own: Endpoint; readonly others: readonly Endpoint[] } {
-    const others = this.#peers.flatMap(({ member: { address } }) => {
-      const port = this.#ports.get(address);
-      return port === undefined ? [] : { host: parseAddress(address).host, port };
+    const peers = [...(this.#components.consensus()?.transport.peers ?? [])];
+    return { own: this.#options.own, others: peers.flatMap((peer) => endpointOf(peer) ?? []) };
+  }
+
+  /** Retries a call that may safely run twice, until there is a leader or the time is over. */
+  #withLeader<T>(call: () => Promise<T>): Promise<T> {
+    const { clock } = this.#components;
+    return new Promise((resolve, reject) => {
+      let failure: DleError | undefined;
+      let isOver = false;
+      const cancel = clock.setTimer(() => {
+        isOver = true;
+        reject(failure ?? unavailable('the leader does not answer; try again'));
+      }, this.#waitMs);
+      const attempt = async (): Promise<void> => {
+        if (isOver) return;
+        try {
+          resolve(await call());
+        } catch (thrown) {
+          const error = DleError.from(thrown);
+          if (failure?.effect !== 'unknown') failure = error;
+          if (error.retryable || error.effect === 'unknown') {
+            clock.setTimer(attempt, RETRY_MS);
+            return;
+          }
+          reject(error);
+        }
+        cancel();
+      };
+      void attempt();
     });
-    return { own: this.#own, others };
-  }
-
-  get #peers(): readonly Peer[] {
-    return [...(this.#components.consensus()?.transport.peers ?? [])];
-  }
-
-  #review(): void {
-    const { clock, consensus } = this.#components;
-    this.#cancelTimer = clock.setTimer(() => this.#review(), REVIEW_MS);
-    const raft = consensus()?.raft;
-    if (raft?.stopped === undefined && (raft?.core.leader ?? 0) !== 0) this.#ledAt = clock.now();
-    else if (this.isCutOff) this.#cutOff();
-    for (const peer of this.#peers) {
-      const { address } = peer.member;
-      ask(peer, { op: CLOCK }, []).then(
-        ({ control: { redisPort } }) => {
-          if (typeof redisPort === 'number') this.#ports.set(address, redisPort);
-          else this.#ports.delete(address);
-        },
-        // Clients should not be sent to a member that does not answer.
-        () => this.#ports.delete(address),
-      );
-    }
   }
 }
 
-/** Sends a request to another member. */
-async function ask(
-  peer: Peer,
-  control: Readonly<Record<string, unknown>>,
-  raw: readonly Uint8Array[],
-): Promise<Reply> {
-  const rpc = peer.rpc('forward');
-  if (rpc === undefined) throw unavailable(`node ${peer.member.id} cannot be reached; try again`);
-  return rpc.request(control, raw, { timeoutMs: PEER_TIMEOUT_MS });
+/** Undefined if the member has no Redis port, or does not answer: no client should be sent there. */
+function endpointOf({ member, report, isAnswering }: Peer): Endpoint | undefined {
+  if (!isAnswering || report?.redisPort === undefined) return undefined;
+  const { redisAddress, redisPort } = report;
+  const { host, port } = parseAddress(redisAddress ?? member.address);
+  return { host, port: redisAddress === undefined ? redisPort : port, node: member.id };
 }

@@ -10,7 +10,12 @@ export interface RedisServiceOptions {
   readonly address: Address;
   /** `host:port` at which others reach the node. */
   readonly advertised: string;
+  /** `host:port` at which clients reach the Redis port, if that is another than its own. */
+  readonly redisAdvertise?: string | undefined;
+  readonly electionTimeoutMs: number;
 }
+
+type Components = NodeBackendComponents & RedisListenerComponents;
 
 /** The port of a node for Redis clients. */
 export class RedisService {
@@ -18,45 +23,47 @@ export class RedisService {
   readonly port: number;
   readonly #listening: Listening;
   readonly #port: RedisPort;
-  readonly #backend: NodeBackend;
   readonly #changes: KeyChanges;
+  #cancelTimer: () => void = () => {};
 
   /** @throws DleError `DLE_ADDRESS_IN_USE`, `DLE_INVALID_ARGUMENT` */
-  static async open(
-    components: NodeBackendComponents & RedisListenerComponents,
-    options: RedisServiceOptions,
-  ): Promise<RedisService> {
-    const listening = await listenForRedis(components, options.address, (...arrival) => {
-      service.#changes.begin();
-      service.#port.accept(...arrival);
-    });
+  static async open(components: Components, options: RedisServiceOptions): Promise<RedisService> {
+    const listening = await listenForRedis(components, options.address, (...arrival) =>
+      service.#port.accept(...arrival),
+    );
     const service: RedisService = new RedisService(components, options, listening);
     const address = formatAddress({ host: options.address.host, port: service.port });
     components.logger.info({ address }, `Redis clients can connect to ${address}`);
     return service;
   }
 
-  private constructor(
-    components: NodeBackendComponents,
-    { id, advertised }: RedisServiceOptions,
-    listening: Listening,
-  ) {
-    const { commands } = components;
+  private constructor(components: Components, options: RedisServiceOptions, listening: Listening) {
+    const { clock, commands, logger, admission } = components;
+    const { id, advertised, redisAdvertise, electionTimeoutMs } = options;
     this.port = listening.port;
     this.#listening = listening;
-    const own = { host: parseAddress(advertised).host, port: listening.port };
-    this.#backend = new NodeBackend(components, id, own, () => this.#port.hangUp());
-    this.#port = new RedisPort(this.#backend);
-    commands.port = this.#port;
-    const changed = ({ name, key }: { name: string; key: Uint8Array }): void =>
-      this.#port.changed(name, key);
-    this.#changes = new KeyChanges({ ...components, changed });
+    const own =
+      redisAdvertise === undefined
+        ? { host: parseAddress(advertised).host, port: listening.port }
+        : parseAddress(redisAdvertise);
+    const caughtUp = (): void => this.#changes.begin();
+    const backend = new NodeBackend(components, { id, own, electionTimeoutMs, caughtUp });
+    const port = new RedisPort(backend, { clock, turns: admission.turns });
+    this.#port = port;
+    commands.port = port;
+    this.#changes = new KeyChanges({ ...components, port });
+    const review = (): void => {
+      this.#cancelTimer = clock.setTimer(review, electionTimeoutMs);
+      if (backend.isCutOff) port.hangUp();
+      port.reviewNodes().catch((err) => logger.error({ err }, 'cannot review the other nodes'));
+    };
+    review();
   }
 
   async close(): Promise<void> {
     const closed = this.#listening.close();
     this.#changes.close();
-    this.#backend.close();
+    this.#cancelTimer();
     this.#port.close();
     await closed;
   }

@@ -43,6 +43,9 @@ const sentinelsAt = (ports: readonly number[]) =>
 /** A counter must not count twice, so these clients do not send a command again. */
 const ONCE = { autoResendUnfulfilledCommands: false, commandTimeout: 5_000 };
 
+/** What the manual sets to notice a node that hangs. */
+const HANGS = { socketTimeout: 3_000, sentinelCommandTimeout: 2_000, failoverDetector: true };
+
 const ioredisOptions = (ports: readonly number[], { resends, proxies = {} }: Settings = {}) => ({
   sentinels: sentinelsAt(ports),
   name: 'dle',
@@ -263,6 +266,62 @@ it('clients and subscribers leave a node that is cut off from the others', async
     await redis.publish('news', 'hello').catch(() => {});
     return heard.length > 0 && (await redis.get('a').catch(() => '')) === '2' ? true : undefined;
   });
+});
+
+it('a frozen follower holds up nobody, and its clients and subscribers move', async () => {
+  const leader = await cluster.leader();
+  const frozen = cluster.server((leader % 3) + 1);
+  const first = cluster.redisPorts[leader % 3]!;
+  const ports = [first, ...cluster.redisPorts.filter((port) => port !== first)];
+  const options = () => ({ ...ioredisOptions(ports), ...HANGS, name: 'mine' });
+  const healthy = new Redis({ port: cluster.redisPorts[leader - 1]! });
+  const [writer, writer5, subscriber] = [
+    new Redis(options()),
+    new Redis5(options()),
+    new Redis(options()),
+  ];
+  for (const redis of [healthy, writer, writer5, subscriber]) {
+    redis.on('error', () => {});
+    onTestFinished(() => redis.disconnect());
+  }
+  const nodeRedis = createSentinel({
+    name: 'dle',
+    sentinelRootNodes: sentinelsAt(ports),
+    maxCommandRediscovers: 0,
+    sentinelClientOptions: { pingInterval: 1_000, socket: { socketTimeout: 3_000 } },
+  }).on('error', () => {});
+  await nodeRedis.connect();
+  onTestFinished(() => nodeRedis.destroy());
+  let heard = 0;
+  subscriber.on('message', () => heard++);
+  await subscriber.subscribe('frozen');
+  await writer.mset('frozen:a', '', 'frozen:b', '');
+  await writer5.ping();
+  const [cursor] = await writer.scan(0, 'MATCH', 'frozen:*', 'COUNT', 1);
+  await cluster.eventually('the subscribers of the sentinels', async () => {
+    const [, count] = await healthy.pubsub('NUMSUB', '+switch-master');
+    return Number(count) >= 9 || undefined;
+  });
+
+  frozen.pause();
+  onTestFinished(() => frozen.resume());
+  const began = performance.now();
+  for (let round = 0; round < 10; round++) {
+    await healthy.publish('nobody', 'x');
+    await healthy.pubsub('CHANNELS');
+    expect(await healthy.scan(cursor, 'MATCH', 'frozen:*')).toEqual(['0', ['frozen:b']]);
+  }
+  // Waiting for the frozen node would take a second or more each time.
+  expect(performance.now() - began).toBeLessThan(4_000);
+  await Promise.all([
+    ...[writer, writer5, nodeRedis].map((client: Calls) =>
+      cluster.eventually('a write', () => client.incr('frozen').catch(() => undefined)),
+    ),
+    cluster.eventually('a message', async () => {
+      await healthy.publish('frozen', 'x');
+      return heard > 0 || undefined;
+    }),
+  ]);
 });
 
 it('connect-redis stores the sessions of express', async () => {

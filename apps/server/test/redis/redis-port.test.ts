@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -9,16 +10,20 @@ import { freePorts } from '../../src/testing/index.js';
 import { eventually } from '../support/memory-cluster.js';
 
 /** Starts nodes with ports for Redis clients, and connects a client to each. */
-async function start(size: number, more: NodeOptions = {}) {
+async function start(
+  size: number,
+  more: NodeOptions = {},
+  moreAt = (_at: number): NodeOptions => ({}),
+) {
   const ports = await freePorts(2 * size);
   const dataDir = mkdtempSync(join(tmpdir(), 'dle-redis-'));
   const peers = ports.slice(0, size).map((port) => `127.0.0.1:${port}`);
   const redisPorts = ports.slice(size);
-  const nodes = await Promise.all(
-    redisPorts.map((redisPort, at) =>
-      createNode({ id: at + 1, port: ports[at]!, peers, dataDir, redisPort, ...more }),
-    ),
-  );
+  const startNode = (at: number) => {
+    const own = { id: at + 1, port: ports[at]!, redisPort: redisPorts[at]! };
+    return createNode({ ...own, peers, dataDir, ...more, ...moreAt(at) });
+  };
+  const nodes = await Promise.all(redisPorts.map((_, at) => startNode(at)));
   onTestFinished(async () => {
     await Promise.all(nodes.map((node) => node.close()));
     rmSync(dataDir, { recursive: true, force: true });
@@ -32,7 +37,7 @@ async function start(size: number, more: NodeOptions = {}) {
   onTestFinished(() => client.close());
   await client.put('ready', '');
   await client.del('ready');
-  return { nodes, client, connect, clients: redisPorts.map((_, at) => connect(at)) };
+  return { nodes, startNode, client, connect, clients: redisPorts.map((_, at) => connect(at)) };
 }
 
 it('every node takes every command, and the keys are those of all clients', async () => {
@@ -217,4 +222,76 @@ it('WATCH waits for a new leader, as other commands do', async () => {
   const began = performance.now();
   await expect(redis.watch('a')).rejects.toThrow();
   expect(performance.now() - began).toBeGreaterThan(1_400);
+});
+
+it('sentinels name the published addresses, also when a node is lost', async () => {
+  const { nodes, clients, connect } = await start(3, {}, (at) => ({
+    redisAdvertise: `published:${7_001 + at}`,
+  }));
+  const [one, , three] = clients as [Redis, Redis, Redis];
+  const master = await one.call('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', 'mine');
+  expect(master).toEqual(['published', '7001']);
+  for (const redis of clients) {
+    const others = await eventually('the other sentinels', async () => {
+      const found = (await redis.call('SENTINEL', 'SENTINELS', 'mine')) as unknown[];
+      return found.length === 2 ? found : undefined;
+    });
+    expect(JSON.stringify(others)).not.toContain('127.0.0.1');
+  }
+  const subscriber = connect(2);
+  await subscriber.subscribe('+switch-master');
+  const heard = once(subscriber, 'message');
+  one.disconnect();
+  await nodes[0]!.close();
+  expect((await heard)[1]).toMatch(/^mine published 7001 published 700[23]$/);
+  expect(await three.incr('a')).toBe(1);
+});
+
+it('a restarted node takes a new token, and sends no events of the time when it was down', async () => {
+  const { nodes, startNode, client, clients, connect } = await start(3, {
+    adminToken: 'an-administrators-token',
+  });
+  const leader = nodes.findIndex((node) => node.status().role === 'leader');
+  const [redis, at] = [clients[leader]!, (leader + 1) % 3];
+  await redis.config('SET', 'notify-keyspace-events', 'EA');
+  await clients[at]!.get('all is applied');
+  clients[at]!.disconnect();
+  await nodes[at]!.close();
+  await redis.set('old', 'x');
+  const { token } = await client.access.createToken({ role: 'admin' });
+  nodes[at] = await startNode(at);
+  const subscribers = [connect(at), connect(at, token)];
+  const heard = subscribers.map((subscriber) => once(subscriber, 'message'));
+  await Promise.all(subscribers.map((subscriber) => subscriber.subscribe('__keyevent@0__:set')));
+  await redis.set('new', 'x');
+  expect((await Promise.all(heard)).map(([, key]) => key)).toEqual(['new', 'new']);
+});
+
+it('CONFIG SET waits for a new leader', async () => {
+  const { nodes, clients } = await start(3);
+  const leader = nodes.findIndex((node) => node.status().role === 'leader');
+  const redis = clients[(leader + 1) % 3]!;
+  clients[leader]!.disconnect();
+  // The leader is lost when it gets the request.
+  nodes[leader]!.internals.consensus!.coordinator.store = () => void nodes[leader]!.close();
+  expect(await redis.config('SET', 'notify-keyspace-events', 'Ex')).toBe('OK');
+  expect(await redis.config('GET', 'notify-*')).toEqual(['notify-keyspace-events', 'xE']);
+});
+
+it('events of many keys for many patterns come in order, and let other work run', async () => {
+  const { clients, connect } = await start(1);
+  const [redis, subscriber] = [clients[0]!, connect(0)];
+  await redis.config('SET', 'notify-keyspace-events', 'KA');
+  await subscriber.psubscribe(...Array.from({ length: 1_000 }, (_, at) => `*:user:${at}:*`), '*');
+  const heard: string[] = [];
+  subscriber.on('pmessage', (_pattern, channel) => heard.push(channel.split(':')[1]!));
+  const keys = Array.from({ length: 3_000 }, (_, at) => `k${at}`);
+  await redis.mset(...keys.flatMap((key) => [key, '']));
+  const counts = new Set<number>();
+  while (heard.length < keys.length) {
+    await redis.ping();
+    counts.add(heard.length);
+  }
+  expect(heard).toEqual(keys);
+  expect(counts.size).toBeGreaterThan(5);
 });

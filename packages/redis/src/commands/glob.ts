@@ -6,31 +6,58 @@ const BACKSLASH = 92;
 const CARET = 94;
 const DASH = 45;
 
-/** Whether `text` matches a pattern of `KEYS`: `*`, `?`, `[abc]`, `[^a-c]`, and `\` before a character. */
-export function matchesGlob(pattern: Uint8Array, text: Uint8Array): boolean {
-  let at = 0;
-  let next = 0;
-  // Where to go on if the last star has to take one byte more.
-  let afterStar = -1;
-  let taken = 0;
-  while (next < text.length) {
-    if (at < pattern.length && pattern[at] === STAR) {
-      afterStar = ++at;
-      taken = next;
-      continue;
-    }
-    const end = at < pattern.length ? matchOne(pattern, at, text[next]!) : -1;
-    if (end >= 0) {
-      at = end;
-      next++;
-    } else {
+/** A match that can pause: a long pattern against a long text takes the product of their lengths. */
+export class GlobMatch {
+  /** Where to go on if the last star has to take one byte more. */
+  #afterStar = -1;
+  #taken = 0;
+
+  /**
+   * Returns whether `text` matches. Returns undefined after `retries` attempts to let a star take
+   * more: the next call, with the same pattern and text, goes on from there. An attempt reads the
+   * pattern at most once.
+   */
+  advance(pattern: Uint8Array, text: Uint8Array, retries: number): boolean | undefined {
+    let afterStar = this.#afterStar;
+    let taken = this.#taken;
+    this.#afterStar = -1;
+    this.#taken = 0;
+    let at = Math.max(afterStar, 0);
+    let next = taken;
+    let left = retries;
+    while (next < text.length) {
+      if (at < pattern.length && pattern[at] === STAR) {
+        afterStar = ++at;
+        if (at === pattern.length) return true;
+        taken = next;
+        continue;
+      }
+      const end = at < pattern.length ? matchOne(pattern, at, text[next]!) : -1;
+      if (end >= 0) {
+        at = end;
+        next++;
+        continue;
+      }
       if (afterStar < 0) return false;
       at = afterStar;
       next = ++taken;
+      if (--left < 0) {
+        this.#afterStar = afterStar;
+        this.#taken = taken;
+        return undefined;
+      }
     }
+    while (pattern[at] === STAR) at++;
+    return at >= pattern.length;
   }
-  while (pattern[at] === STAR) at++;
-  return at >= pattern.length;
+}
+
+/** It never pauses, so all callers can share it. */
+const WHOLE = new GlobMatch();
+
+/** Whether `text` matches a pattern of `KEYS`: `*`, `?`, `[abc]`, `[^a-c]`, and `\` before a character. */
+export function matchesGlob(pattern: Uint8Array, text: Uint8Array): boolean {
+  return WHOLE.advance(pattern, text, text.length) === true;
 }
 
 /** Returns the position after the part of the pattern that matches the byte, or -1. */

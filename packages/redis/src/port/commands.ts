@@ -16,6 +16,7 @@ import { CONFIG_COMMAND } from './config.js';
 import { GREETING_COMMANDS } from './greeting.js';
 import { type AnyCommand, type PortCommand, portCommand } from './port-command.js';
 import { PUBSUB_COMMANDS } from './pubsub.js';
+import { SENTINEL_COMMAND } from './sentinel-commands.js';
 import { SERVER_COMMANDS } from './server-commands.js';
 import { TRANSACTION_COMMANDS } from './transaction.js';
 
@@ -34,6 +35,7 @@ const PORT_COMMANDS: readonly PortCommand[] = [
   ...TRANSACTION_COMMANDS,
   ...PUBSUB_COMMANDS,
   ...SERVER_COMMANDS,
+  SENTINEL_COMMAND,
   CLIENT_COMMAND,
   CONFIG_COMMAND,
   COMMAND_COMMAND,

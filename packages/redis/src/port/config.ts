@@ -5,10 +5,11 @@ import { CommandTable } from '../commands/table.js';
 import { SYNTAX_ERROR } from '../protocol/errors.js';
 import { errorMessage, mapReply, OK, textReply } from '../protocol/replies.js';
 import { latin1 } from '../protocol/words.js';
-import type { Answer } from './answers.js';
+import { type Answer, Task, type TaskWork } from './answers.js';
 import type { Client } from './client.js';
 import { normalizeFlags } from './event-flags.js';
 import { type PortCommand, portCommand } from './port-command.js';
+import { refuseLong } from './subscriptions.js';
 
 const EVENTS = 'notify-keyspace-events';
 const UNKNOWN_FLAG = "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.";
@@ -24,36 +25,45 @@ export const CONFIG_COMMAND: PortCommand = {
 };
 
 /** What tools ask for, in the words of Redis. */
-function settingsOf(backend: Backend): Readonly<Record<string, string>> {
+function settingsOf({ eventFlags, limits }: Backend): Readonly<Record<string, string>> {
   return {
     appendfsync: 'always',
     appendonly: 'yes',
     databases: '1',
+    ...(limits && { maxclients: `${limits.clients}` }),
     maxmemory: '0',
+    ...(limits && { 'maxmemory-clients': `${limits.clientBytes}` }),
     'maxmemory-policy': 'noeviction',
-    [EVENTS]: backend.eventFlags,
+    [EVENTS]: eventFlags,
     'proto-max-bulk-len': `${MAX_VALUE_BYTES}`,
     save: '',
     timeout: '0',
   };
 }
 
-function getSettings(words: Command, client: Client): Uint8Array {
-  const patterns = words.slice(2).map((word) => Buffer.from(latin1(word).toLowerCase(), 'latin1'));
-  const found = Object.entries(settingsOf(client.port.backend)).filter(([name]) =>
-    patterns.some((pattern) => matchesGlob(pattern, Buffer.from(name))),
-  );
-  return mapReply(
-    found.flatMap(([name, value]) => [textReply(name), textReply(value)]),
-    client.protocol,
-  );
+function getSettings(words: Command, client: Client): Answer {
+  const patterns = words.slice(2);
+  return refuseLong('patterns', patterns) ?? new Task(listSettings(patterns, client));
+}
+
+function* listSettings(patterns: Command, client: Client): TaskWork {
+  const all = Object.entries(settingsOf(client.port.backend));
+  const names = all.map(([name]) => Buffer.from(name));
+  const found = new Set<number>();
+  for (const word of patterns) {
+    const pattern = Buffer.from(latin1(word).toLowerCase(), 'latin1');
+    for (const [at, name] of names.entries()) if (matchesGlob(pattern, name)) found.add(at);
+    yield;
+  }
+  const items = all.filter((_, at) => found.has(at)).flat();
+  return mapReply(items.map(textReply), client.protocol);
 }
 
 function changeSettings(words: Command, client: Client): Answer {
   if (words.length % 2 !== 0) return SYNTAX_ERROR;
   const { backend } = client.port;
   const settings = settingsOf(backend);
-  let flags = backend.eventFlags;
+  let flags: string | undefined;
   for (let at = 2; at < words.length; at += 2) {
     const name = latin1(words[at]!).toLowerCase();
     if (settings[name] === undefined) {
@@ -69,6 +79,9 @@ function changeSettings(words: Command, client: Client): Answer {
     }
   }
   return async () => {
+    if (flags === undefined) return OK;
+    // Another node may have changed them a moment ago.
+    await backend.catchUp?.();
     if (flags !== backend.eventFlags) await backend.setEventFlags(flags, client.caller!);
     return OK;
   };

@@ -1,5 +1,6 @@
+import { EMPTY_BYTES } from '@dle/common';
 import type { Command } from '../backend.js';
-import { matchesGlob } from '../commands/glob.js';
+import { GlobMatch } from '../commands/glob.js';
 import { CommandTable } from '../commands/table.js';
 import { wrongArity } from '../protocol/errors.js';
 import {
@@ -13,13 +14,15 @@ import {
   textReply,
 } from '../protocol/replies.js';
 import { latin1 } from '../protocol/words.js';
-import { type Answer, Message } from './answers.js';
-import type { Client } from './client.js';
+import { type Answer, Message, Task, type TaskWork, waitFor } from './answers.js';
+import { type Client, NAMES_AT_ONCE } from './client.js';
 import { NOT_IN_TRANSACTION, type PortCommand, portCommand } from './port-command.js';
-import { askAll, numberIn } from './questions.js';
+import { bytesOf, numberIn, questionOf } from './question-words.js';
+import { askAll } from './questions.js';
+import { hasEvents, type Kind, MAX_BYTES, refuseLong } from './subscriptions.js';
+import { matchInSlices } from './work.js';
 
-type Kind = 'channels' | 'patterns';
-
+const EVERYTHING = Buffer.from('*');
 const PONG = statusReply('PONG');
 
 export const PUBSUB_COMMANDS: readonly PortCommand[] = [
@@ -34,10 +37,7 @@ export const PUBSUB_COMMANDS: readonly PortCommand[] = [
     subcommands: new CommandTable([
       portCommand('channels', -2, listChannels),
       portCommand('numsub', -2, countSubscribers),
-      portCommand('numpat', 2, (_words, client) => async () => {
-        const patterns = await topicsOf(client, 'patterns');
-        return integerReply(patterns.length);
-      }),
+      portCommand('numpat', 2, countPatterns),
     ]),
   },
 ];
@@ -53,28 +53,64 @@ function ping(words: Command, client: Client): Uint8Array {
 }
 
 function subscribeTo(kind: Kind, name: string): PortCommand['run'] {
-  return (words, client) => () => {
-    const replies = words.slice(1).map((word) => {
+  function* subscribe(topics: Command, client: Client): TaskWork {
+    const { backend, subscriptions } = client.port;
+    if (!subscriptions.eventsAfter.has(client) && topics.some((one) => hasEvents(kind, one))) {
+      // A node that is behind still has to apply old writes. Their events are not for this client.
+      try {
+        const revision = backend.catchUp === undefined ? 0 : yield* waitFor(backend.catchUp());
+        subscriptions.eventsAfter.set(client, revision);
+      } catch {
+        // Libraries subscribe again after a lost connection, but not after an error.
+        client.isLeaving = true;
+        return EMPTY_BYTES;
+      }
+    }
+    return yield* confirmEach(client, topics, (word) => {
       const topic = latin1(word);
       client[kind].add(topic);
-      client.port.subscriptions[kind].add(topic, client);
+      subscriptions.add(kind, topic, client);
       return subscriptionReply(name, bulkReply(word), client);
     });
-    return joinReplies(replies);
+  }
+  return (words, client) => {
+    const topics = words.slice(1);
+    return refuseLong(kind, topics) ?? new Task(subscribe(topics, client));
   };
 }
 
 function unsubscribeFrom(kind: Kind, name: string): PortCommand['run'] {
-  return (words, client) => () => {
-    const topics = words.length > 1 ? words.slice(1).map(latin1) : [...client[kind]];
-    if (topics.length === 0) return subscriptionReply(name, nullReply(client.protocol), client);
-    const replies = topics.map((topic) => {
+  function* unsubscribe(words: Command, client: Client): TaskWork {
+    if (words.length === 1 && client[kind].size === 0) {
+      return subscriptionReply(name, nullReply(client.protocol), client);
+    }
+    const topics = words.length > 1 ? words.slice(1) : client[kind];
+    return yield* confirmEach<Uint8Array | string>(client, topics, (word) => {
+      const topic = typeof word === 'string' ? word : latin1(word);
       client[kind].delete(topic);
       client.port.subscriptions[kind].delete(topic, client);
-      return subscriptionReply(name, bulkReply(Buffer.from(topic, 'latin1')), client);
+      return subscriptionReply(name, bulkReply(bytesOf(topic)), client);
     });
-    return joinReplies(replies);
-  };
+  }
+  return (words, client) => new Task(unsubscribe(words, client));
+}
+
+/** Confirms the changes before each pause, so that no message comes before its confirmation. */
+function* confirmEach<T>(
+  client: Client,
+  topics: Iterable<T>,
+  change: (topic: T) => Uint8Array,
+): TaskWork {
+  let replies: Uint8Array[] = [];
+  for (const topic of topics) {
+    if (replies.length === NAMES_AT_ONCE) {
+      client.push(joinReplies(replies));
+      replies = [];
+      yield;
+    }
+    replies.push(change(topic));
+  }
+  return joinReplies(replies);
 }
 
 function subscriptionReply(name: string, topic: Uint8Array, client: Client): Uint8Array {
@@ -82,31 +118,53 @@ function subscriptionReply(name: string, topic: Uint8Array, client: Client): Uin
   return pushReply([textReply(name), topic, count], client.protocol);
 }
 
-function publish(words: Command, client: Client): Message {
+function publish(words: Command, client: Client): Answer {
+  const [, channel, message] = words;
+  if (channel!.length > MAX_BYTES.channels) return refuseLong('channels', [channel!])!;
   return new Message(async () => {
-    const counts = await askAll(client.port, 'publish', words[1]!, words[2]!);
-    return integerReply(counts.reduce((sum, [count]) => sum + numberIn(count), 0));
+    const { backend, subscriptions } = client.port;
+    const own = subscriptions.publish(channel!, message!);
+    const others = await backend.ask(questionOf('publish', [channel!, message!]));
+    return integerReply(others.reduce((sum, [count]) => sum + numberIn(count), await own));
   });
 }
 
-/** Returns the channels or patterns of all nodes, each once. */
-async function topicsOf(client: Client, kind: Kind): Promise<readonly Uint8Array[]> {
-  const all = (await askAll(client.port, kind)).flat();
-  return [...new Map(all.map((topic) => [latin1(topic), topic])).values()];
+/** Replies with the channels or patterns of all nodes that match `pattern`, each once. */
+function* listTopics(
+  client: Client,
+  kind: Kind,
+  pattern: Uint8Array,
+  reply: (topics: readonly Uint8Array[]) => Uint8Array,
+): TaskWork {
+  const seen = new Set<string>();
+  const found: Uint8Array[] = [];
+  const match = new GlobMatch();
+  for (const topics of yield* waitFor(askAll(client.port, questionOf(kind, [])))) {
+    for (const topic of topics) {
+      yield;
+      const name = latin1(topic);
+      if (seen.has(name)) continue;
+      seen.add(name);
+      if (yield* matchInSlices(match, pattern, topic)) found.push(bulkReply(topic));
+    }
+  }
+  return reply(found);
 }
 
 function listChannels(words: Command, client: Client): Answer {
-  const pattern = words[2] ?? Buffer.from('*');
-  return async () => {
-    const channels = await topicsOf(client, 'channels');
-    return arrayReply(channels.filter((channel) => matchesGlob(pattern, channel)).map(bulkReply));
-  };
+  const pattern = words[2] ?? EVERYTHING;
+  const refusal = refuseLong('patterns', [pattern]);
+  return refusal ?? new Task(listTopics(client, 'channels', pattern, arrayReply));
+}
+
+function countPatterns(_words: Command, client: Client): Answer {
+  return new Task(listTopics(client, 'patterns', EVERYTHING, (all) => integerReply(all.length)));
 }
 
 function countSubscribers(words: Command, client: Client): Answer {
   const channels = words.slice(2);
   return async () => {
-    const all = await askAll(client.port, 'subscribers', ...channels);
+    const all = await askAll(client.port, questionOf('subscribers', channels));
     const counts = channels.map((_, at) =>
       all.reduce((sum, answer) => sum + numberIn(answer[at]), 0),
     );

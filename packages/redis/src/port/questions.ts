@@ -1,60 +1,57 @@
 import type { Command } from '../backend.js';
 import { latin1 } from '../protocol/words.js';
 import type { PortState } from './client.js';
+import { numberIn, numberWord, type Question } from './question-words.js';
+import { mapped, type Work } from './work.js';
 
-/** What the ports of a cluster ask each other. */
-export type Question = 'publish' | 'subscribers' | 'channels' | 'patterns' | 'position';
-
-/** Answers a question. Numbers are decimal text. */
-export function answerQuestion([name, ...words]: Command, state: PortState): Command {
-  const { channels, patterns } = state.subscriptions;
-  switch (latin1(name!) as Question) {
-    case 'publish':
-      return [numberWord(state.subscriptions.deliver(words[0]!, words[1]!))];
+/** Answers a question. `run` says whether long work may go on in later turns. */
+export function answerQuestion(
+  question: Command,
+  { subscriptions, cursors }: PortState,
+  run: (work: Work<Command>) => Command | Promise<Command>,
+): Command | Promise<Command> {
+  const words = question.slice(1);
+  const { channels, masters } = subscriptions;
+  const name = latin1(question[0]!) as Question;
+  switch (name) {
+    case 'publish': {
+      const count = subscriptions.relay(words[0]!, words[1]!);
+      return typeof count === 'number' ? [numberWord(count)] : count.then((n) => [numberWord(n)]);
+    }
     case 'subscribers':
-      return words.map((word) => numberWord(channels.of(latin1(word))?.size ?? 0));
+      return words.map((word) => numberWord(channels.of(latin1(word))?.since.size ?? 0));
     case 'channels':
-      return [...channels.names].map(bytesOf);
     case 'patterns':
-      return [...patterns.names].map(bytesOf);
+      return run(mapped(subscriptions[name].all, ({ bytes }) => bytes));
     case 'position': {
-      const position = state.cursors.find(Number(latin1(words[0]!)));
+      const position = cursors.find(numberIn(words[0]));
       return position === undefined ? [] : [position];
     }
+    case 'cursor':
+      cursors.addCopy(numberIn(words[0]), words[1]!);
+      return [];
+    case 'masters':
+      masters.hear(words);
+      return masters.report();
+    case 'switched':
+      masters.forget(numberIn(words[0]));
+      return [];
     // A later release may have more questions.
     default:
       return [];
   }
 }
 
+/** Answers within the time budget. */
+export function answerInTurns(question: Command, state: PortState): Command | Promise<Command> {
+  return answerQuestion(question, state, (work) => state.subscriptions.turns.run(work));
+}
+
 /** Asks all ports, this one first. */
-export async function askAll(
-  state: PortState,
-  name: Question,
-  ...words: readonly Uint8Array[]
-): Promise<readonly Command[]> {
-  const question = [bytesOf(name), ...words];
-  return [answerQuestion(question, state), ...(await state.backend.ask(question))];
-}
-
-/** Asks the port of another node for the position behind a cursor of `SCAN`. */
-export async function askPosition(
-  { backend }: PortState,
-  node: number,
-  cursor: number,
-): Promise<Uint8Array | undefined> {
-  const [answer] = await backend.ask([bytesOf('position'), numberWord(cursor)], node);
-  return answer?.[0];
-}
-
-export function numberIn(word: Uint8Array | undefined): number {
-  return word === undefined ? 0 : Number(latin1(word));
-}
-
-function numberWord(value: number): Uint8Array {
-  return bytesOf(`${value}`);
-}
-
-function bytesOf(text: string): Uint8Array {
-  return Buffer.from(text, 'latin1');
+export async function askAll(state: PortState, question: Command): Promise<readonly Command[]> {
+  const [own, others] = await Promise.all([
+    answerInTurns(question, state),
+    state.backend.ask(question),
+  ]);
+  return [own, ...others];
 }

@@ -1,17 +1,23 @@
-import { type Random, systemRandom } from '@dle/common';
-import type { Backend, Command } from '../backend.js';
-import type { PortState } from './client.js';
+import { type Clock, DleError, type Random, systemClock, systemRandom } from '@dle/common';
+import type { Backend, Command, KeyChange } from '../backend.js';
+import { latin1 } from '../protocol/words.js';
+import type { Client, PortState } from './client.js';
 import type { Connection } from './connection.js';
-import { includesEvent } from './event-flags.js';
 import type { PortSocket } from './port-socket.js';
-import { answerQuestion } from './questions.js';
+import { numberWord } from './question-words.js';
+import { answerInTurns, answerQuestion } from './questions.js';
 import { ScanCursors } from './scan-cursors.js';
 import { type Arrival, serve } from './serve.js';
 import { Subscriptions } from './subscriptions.js';
+import { finish, type TimeBudget, Turns } from './work.js';
 
 export interface RedisPortOptions {
   /** Default: random numbers of the operating system. */
   readonly random?: Random;
+  /** Long work, such as a message to many subscribers, pauses when this is used up. Default: never. */
+  readonly turns?: TimeBudget;
+  /** The clock of `turns`. Default: that of the system. */
+  readonly clock?: Clock;
 }
 
 /** Serves clients of Redis, on sockets that its owner accepts. */
@@ -20,11 +26,13 @@ export class RedisPort {
   readonly #connections = new Map<PortSocket, Connection>();
   #lastId = 0;
 
-  constructor(backend: Backend, { random = systemRandom }: RedisPortOptions = {}) {
+  constructor(backend: Backend, options: RedisPortOptions = {}) {
+    const { random = systemRandom, clock = systemClock, turns } = options;
+    const overflow = (): void => this.#drop(() => true, 'too many messages wait for delivery');
     this.#state = {
       backend,
       clients: new Map(),
-      subscriptions: new Subscriptions(),
+      subscriptions: new Subscriptions(backend, new Turns(clock, turns), overflow),
       cursors: new ScanCursors(backend.node, random),
     };
   }
@@ -44,23 +52,50 @@ export class RedisPort {
     socket.on('close', () => this.#connections.delete(socket));
   }
 
+  get hasSubscribers(): boolean {
+    return !this.#state.subscriptions.isEmpty;
+  }
+
   /** Passes on a key-space event of any node to the subscribers of this port. */
   changed(event: string, key: Uint8Array): void {
+    if (this.hasSubscribers) void this.report([{ name: event, key, revision: Infinity }]);
+  }
+
+  /** Passes on key-space events in order. Resolves when they are sent: wait for it before the next. */
+  async report(changes: Iterable<KeyChange>): Promise<void> {
     const { backend, subscriptions } = this.#state;
-    if (subscriptions.isEmpty) return;
-    const flags = backend.eventFlags;
-    if (!includesEvent(flags, event)) return;
-    const name = Buffer.from(event);
-    if (flags.includes('K')) {
-      subscriptions.deliver(Buffer.concat([Buffer.from('__keyspace@0__:'), key]), name, key);
-    }
-    if (flags.includes('E'))
-      subscriptions.deliver(Buffer.from(`__keyevent@0__:${event}`), key, key);
+    await subscriptions.report(changes, backend.eventFlags);
+  }
+
+  /** Tells the subscribers that events up to `revision` were lost, by ending their connections. */
+  lostEvents(revision: number): void {
+    const { eventsAfter } = this.#state.subscriptions;
+    const hasMissed = (client: Client): boolean => (eventsAfter.get(client) ?? revision) < revision;
+    this.#drop(hasMissed, 'this node has lost key-space events');
   }
 
   /** Answers a question that the port of another node has sent with `Backend.ask`. */
+  answerInTurns(question: Command): Command | Promise<Command> {
+    return answerInTurns(question, this.#state);
+  }
+
+  /**
+   * Answers such a question at once. If a message has to wait for a later turn, the answer counts
+   * only the subscribers of its channel, and none of patterns.
+   */
   answer(question: Command): Command {
-    return answerQuestion(question, this.#state);
+    const answer = answerQuestion(question, this.#state, finish);
+    if (!(answer instanceof Promise)) return answer;
+    const topic = this.#state.subscriptions.channels.of(latin1(question[1]!));
+    return [numberWord(topic?.since.size ?? 0)];
+  }
+
+  /**
+   * Looks whether another node is lost, and tells its clients with `+switch-master`. Call it about
+   * twice a second: a node is lost if it is missing three times in a row.
+   */
+  reviewNodes(): Promise<void> {
+    return this.#state.subscriptions.masters.review();
   }
 
   /**
@@ -74,5 +109,13 @@ export class RedisPort {
   /** Closes all connections. */
   close(): void {
     for (const socket of this.#connections.keys()) socket.destroy();
+  }
+
+  #drop(isAffected: (subscriber: Client) => boolean, reason: string): void {
+    for (const [socket, { client, host }] of this.#connections) {
+      if (socket.destroyed || client.subscriptionCount === 0 || !isAffected(client)) continue;
+      host.logClosed(client.addresses.remote, new DleError('DLE_OVERLOADED', reason));
+      socket.destroy();
+    }
   }
 }

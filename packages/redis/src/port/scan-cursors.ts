@@ -7,14 +7,37 @@ const NODES = 2 ** 21;
 const MAX_POSITIONS = 65_536;
 const MAX_BYTES = 16 * 1024 * 1024;
 
+/** Positions by cursor. The oldest ones are forgotten. */
+class Positions {
+  readonly #positions = new Map<number, Uint8Array>();
+  /** Goes on where it has stopped: a new iterator would pass all deleted entries again. */
+  readonly #oldest = this.#positions.entries();
+  #bytes = 0;
+
+  add(cursor: number, position: Uint8Array): void {
+    this.#bytes += position.length - (this.#positions.get(cursor)?.length ?? 0);
+    // A view would keep the whole page of keys in memory.
+    this.#positions.set(cursor, new Uint8Array(position));
+    while (this.#positions.size > MAX_POSITIONS || this.#bytes > MAX_BYTES) {
+      const [oldest, { length }] = this.#oldest.next().value!;
+      this.#positions.delete(oldest);
+      this.#bytes -= length;
+    }
+  }
+
+  find(cursor: number): Uint8Array | undefined {
+    return this.#positions.get(cursor);
+  }
+}
+
 /**
- * The positions behind the cursors that `SCAN` has returned at this port. A cursor is the number of
- * the node and a number of its own. The oldest ones are forgotten.
+ * The positions behind the cursors that `SCAN` has returned at this port, and copies from the
+ * other ports. A cursor is the number of the node and a number of its own.
  */
 export class ScanCursors {
   readonly #node: number;
-  readonly #positions = new Map<number, Uint8Array>();
-  #bytes = 0;
+  readonly #own = new Positions();
+  readonly #copies = new Positions();
   #last: number;
 
   constructor(node: number, random: Random) {
@@ -28,14 +51,13 @@ export class ScanCursors {
     const cursor = this.#node * NUMBERS + this.#last;
     // No cursor is 0: this means the beginning and the end.
     if (cursor === 0) return this.add(position);
-    this.#positions.set(cursor, position);
-    this.#bytes += position.length;
-    for (const [oldest, { length }] of this.#positions) {
-      if (this.#positions.size <= MAX_POSITIONS && this.#bytes <= MAX_BYTES) break;
-      this.#positions.delete(oldest);
-      this.#bytes -= length;
-    }
+    this.#own.add(cursor, position);
     return cursor;
+  }
+
+  /** Keeps a cursor of another port, so that its `SCAN` can go on here when that node is lost. */
+  addCopy(cursor: number, position: Uint8Array): void {
+    this.#copies.add(cursor, position);
   }
 
   /** Whether this port has returned the cursor. */
@@ -44,7 +66,7 @@ export class ScanCursors {
   }
 
   find(cursor: number): Uint8Array | undefined {
-    return this.#positions.get(cursor);
+    return this.#own.find(cursor) ?? this.#copies.find(cursor);
   }
 }
 

@@ -1,10 +1,11 @@
+import { DleError } from '@dle/common';
 import type { Command } from '../backend.js';
 import { SCAN_START } from '../commands/scan.js';
 import { arrayReply, textReply } from '../protocol/replies.js';
 import { contentOf, splitArray } from '../protocol/split-array.js';
 import { latin1 } from '../protocol/words.js';
 import type { Client } from './client.js';
-import { askPosition } from './questions.js';
+import { numberWord, questionOf, tell } from './question-words.js';
 import { nodeOf } from './scan-cursors.js';
 
 /** Backends answer this position with an error. */
@@ -26,13 +27,24 @@ export function withCursor(reply: Uint8Array, { port }: Client): Uint8Array {
   if (parts instanceof Uint8Array) return reply;
   const position = contentOf(parts[0]!);
   if (position[0] === SCAN_START[0]) return reply;
-  return arrayReply([textReply(`${port.cursors.add(position)}`), parts[1]!]);
+  const cursor = port.cursors.add(position);
+  tell(port.backend, questionOf('cursor', [numberWord(cursor), position]));
+  return arrayReply([textReply(`${cursor}`), parts[1]!]);
 }
 
 async function findPosition(text: string, { port }: Client): Promise<Uint8Array | undefined> {
   if (!CURSOR.test(text)) return undefined;
   const cursor = Number(text);
   if (cursor === 0) return SCAN_START;
-  if (port.cursors.owns(cursor)) return port.cursors.find(cursor);
-  return await askPosition(port, nodeOf(cursor), cursor);
+  const { backend, cursors } = port;
+  const known = cursors.find(cursor);
+  if (known !== undefined) return known;
+  // This node has started after the cursor was returned, or has forgotten it.
+  const question = questionOf('position', [numberWord(cursor)]);
+  const node = nodeOf(cursor);
+  const [answer] = cursors.owns(cursor) ? [[]] : await backend.ask(question, node);
+  const position = answer?.[0] ?? (await backend.ask(question)).flat()[0];
+  if (position !== undefined || answer !== undefined || node === 0) return position;
+  const message = `invalid cursor: it is from node ${node}, which does not answer; begin again with SCAN 0`;
+  throw new DleError('DLE_INVALID_ARGUMENT', message);
 }

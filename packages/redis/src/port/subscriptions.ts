@@ -1,7 +1,26 @@
-import type { Protocol } from '../backend.js';
-import { matchesGlob } from '../commands/glob.js';
-import { bulkReply, pushReply, textReply } from '../protocol/replies.js';
+import type { Backend, KeyChange, Protocol } from '../backend.js';
+import { GlobMatch, globPrefix } from '../commands/glob.js';
+import { bulkReply, errorMessage, pushReply, textReply } from '../protocol/replies.js';
 import { latin1 } from '../protocol/words.js';
+import { includesEvent } from './event-flags.js';
+import { Masters } from './masters.js';
+import { bytesOf } from './question-words.js';
+import { matchInSlices, STEPS_PER_SLICE, type Turns, type Work, WorkQueue } from './work.js';
+
+export type Kind = 'channels' | 'patterns';
+
+/** Later messages wait while a pattern is matched, which can take the product of these lengths. */
+export const MAX_BYTES: Readonly<Record<Kind, number>> = { channels: 65_536, patterns: 8_192 };
+/** How many bytes of messages of other nodes may wait, and what each counts beyond its content. */
+const MAX_BACKLOG_BYTES = 64 * 1024 * 1024;
+const MESSAGE_OVERHEAD = 1024;
+/** A write to a socket takes as long as so many comparisons of bytes. */
+const SEND_STEPS = 4_000;
+
+const MESSAGE = textReply('message');
+const PATTERN_MESSAGE = textReply('pmessage');
+const KEYSPACE = Buffer.from('__keyspace@0__:');
+const KEYEVENT = Buffer.from('__keyevent@0__:');
 
 /** Who gets messages. */
 export interface Subscriber {
@@ -11,79 +30,192 @@ export interface Subscriber {
   mayRead(key?: Uint8Array): boolean;
 }
 
+interface Topic {
+  readonly bytes: Uint8Array;
+  /** The subscribers, each with the number of its subscription. */
+  readonly since: Map<Subscriber, number>;
+}
+
 /** Channels, or patterns of channels, with their subscribers. The names have one character a byte. */
 export class Topics {
-  readonly #subscribers = new Map<string, Set<Subscriber>>();
+  readonly #topics = new Map<string, Topic>();
 
-  get names(): Iterable<string> {
-    return this.#subscribers.keys();
+  get all(): Iterable<Topic> {
+    return this.#topics.values();
   }
 
   get count(): number {
-    return this.#subscribers.size;
+    return this.#topics.size;
   }
 
-  of(name: string): ReadonlySet<Subscriber> | undefined {
-    return this.#subscribers.get(name);
+  of(name: string): Topic | undefined {
+    return this.#topics.get(name);
   }
 
-  add(name: string, subscriber: Subscriber): void {
-    const subscribers = this.#subscribers.get(name);
-    if (subscribers === undefined) this.#subscribers.set(name, new Set([subscriber]));
-    else subscribers.add(subscriber);
+  add(name: string, subscriber: Subscriber, number: number): void {
+    const topic = this.#topics.get(name) ?? { bytes: bytesOf(name), since: new Map() };
+    this.#topics.set(name, topic);
+    if (!topic.since.has(subscriber)) topic.since.set(subscriber, number);
   }
 
   delete(name: string, subscriber: Subscriber): void {
-    const subscribers = this.#subscribers.get(name);
-    subscribers?.delete(subscriber);
-    if (subscribers?.size === 0) this.#subscribers.delete(name);
+    const topic = this.#topics.get(name);
+    topic?.since.delete(subscriber);
+    if (topic?.since.size === 0) this.#topics.delete(name);
   }
 }
 
-const MESSAGE = textReply('message');
-const PATTERN_MESSAGE = textReply('pmessage');
+/** A message on its way to the subscribers. */
+interface Delivery {
+  readonly channel: Uint8Array;
+  readonly message: Uint8Array;
+  /** The number of the last subscription before the message. Later ones do not get it. */
+  readonly last: number;
+  /** What an event is about. */
+  readonly change: KeyChange | undefined;
+}
 
-/** All subscriptions at a port. */
+/** All subscriptions at a port, and the delivery of messages to them within the time budget. */
 export class Subscriptions {
   readonly channels: Topics = new Topics();
   readonly patterns: Topics = new Topics();
+  /** The subscribers of key-space events, each with the revision after which it gets them. */
+  readonly eventsAfter: WeakMap<Subscriber, number> = new WeakMap();
+  /** What publishes `+switch-master`. */
+  readonly masters: Masters;
+  readonly turns: Turns;
+  /** Messages do not wait for events, which come by the thousand. */
+  readonly #messages: WorkQueue;
+  readonly #events: WorkQueue;
+  readonly #overflow: () => void;
+  #lastNumber = 0;
+  #backlogBytes = 0;
+
+  /** `overflow` is called when a message is dropped because too many are waiting. */
+  constructor(backend: Backend, turns: Turns, overflow: () => void) {
+    this.masters = new Masters(backend, (channel, message) => this.publish(channel, message));
+    this.turns = turns;
+    this.#messages = new WorkQueue(turns);
+    this.#events = new WorkQueue(turns);
+    this.#overflow = overflow;
+  }
 
   get isEmpty(): boolean {
     return this.channels.count === 0 && this.patterns.count === 0;
   }
 
-  /** Returns how many subscriptions the message has reached. `key`: what an event is about. */
-  deliver(channel: Uint8Array, message: Uint8Array, key?: Uint8Array): number {
-    const name = latin1(channel);
-    const content = [bulkReply(channel), bulkReply(message)];
-    let count = send(this.channels.of(name), [MESSAGE, ...content], key);
-    for (const pattern of this.patterns.names) {
-      const bytes = Buffer.from(pattern, 'latin1');
-      if (!matchesGlob(bytes, channel)) continue;
-      count += send(
-        this.patterns.of(pattern),
-        [PATTERN_MESSAGE, bulkReply(bytes), ...content],
-        key,
-      );
+  add(kind: Kind, name: string, subscriber: Subscriber): void {
+    this[kind].add(name, subscriber, ++this.#lastNumber);
+  }
+
+  /** Returns how many subscriptions the message has reached. Messages keep their order. */
+  publish(channel: Uint8Array, message: Uint8Array): number | Promise<number> {
+    if (this.isEmpty) return 0;
+    const delivery = { channel, message, last: this.#lastNumber, change: undefined };
+    return this.#messages.run(this.#deliver(delivery));
+  }
+
+  /** Publishes a message of another node. Its sender may not wait, so the backlog has a limit. */
+  relay(channel: Uint8Array, message: Uint8Array): number | Promise<number> {
+    if (this.isEmpty) return 0;
+    const bytes = channel.length + message.length + MESSAGE_OVERHEAD;
+    if (this.#backlogBytes + bytes > MAX_BACKLOG_BYTES) {
+      this.#overflow();
+      return 0;
+    }
+    // The words are views of a buffer of the network, which may be used again.
+    const count = this.publish(Buffer.from(channel), Buffer.from(message));
+    if (typeof count === 'number') return count;
+    this.#backlogBytes += bytes;
+    return count.finally(() => {
+      this.#backlogBytes -= bytes;
+    });
+  }
+
+  /** Sends the key-space events that `flags` ask for. */
+  report(changes: Iterable<KeyChange>, flags: string): void | Promise<void> {
+    return this.#events.run(this.#report(changes, flags, this.#lastNumber));
+  }
+
+  *#report(changes: Iterable<KeyChange>, flags: string, last: number): Work<void> {
+    for (const change of changes) {
+      if (!includesEvent(flags, change.name)) continue;
+      const name = Buffer.from(change.name);
+      if (flags.includes('K')) {
+        const channel = Buffer.concat([KEYSPACE, change.key]);
+        yield* this.#deliver({ channel, message: name, last, change });
+      }
+      if (flags.includes('E')) {
+        const channel = Buffer.concat([KEYEVENT, name]);
+        yield* this.#deliver({ channel, message: change.key, last, change });
+      }
+      yield;
+    }
+  }
+
+  *#deliver(delivery: Delivery): Work<number> {
+    const { channel } = delivery;
+    const direct = this.channels.of(latin1(channel));
+    let count = direct === undefined ? 0 : yield* this.#send(direct, [MESSAGE], delivery);
+    if (this.patterns.count === 0) return count;
+    const match = new GlobMatch();
+    let steps = 0;
+    for (const topic of this.patterns.all) {
+      const { bytes } = topic;
+      // The worst case. Most matches end at one of the first bytes.
+      const most = (bytes.length + 1) * (channel.length + 1);
+      const isMatch =
+        most > STEPS_PER_SLICE
+          ? yield* matchInSlices(match, bytes, channel)
+          : match.advance(bytes, channel, channel.length);
+      if (isMatch) count += yield* this.#send(topic, [PATTERN_MESSAGE, bulkReply(bytes)], delivery);
+      steps += most;
+      if (isMatch || steps > STEPS_PER_SLICE) {
+        steps = 0;
+        yield;
+      }
+    }
+    return count;
+  }
+
+  *#send({ since }: Topic, head: readonly Uint8Array[], delivery: Delivery): Work<number> {
+    const { channel, message, last, change } = delivery;
+    const items = [...head, bulkReply(channel), bulkReply(message)];
+    const encoded: Partial<Record<Protocol, Uint8Array>> = {};
+    let count = 0;
+    let steps = 0;
+    for (const [subscriber, number] of since) {
+      if (number > last) break;
+      const isOld = change !== undefined && change.revision <= this.eventsAfter.get(subscriber)!;
+      if (!isOld && subscriber.mayRead(change?.key)) {
+        const { protocol, push } = subscriber;
+        count++;
+        encoded[protocol] ??= pushReply(items, protocol);
+        push(encoded[protocol]);
+      }
+      steps += SEND_STEPS + message.length;
+      if (steps > STEPS_PER_SLICE) {
+        steps = 0;
+        yield;
+      }
     }
     return count;
   }
 }
 
-function send(
-  subscribers: ReadonlySet<Subscriber> | undefined,
-  items: readonly Uint8Array[],
-  key: Uint8Array | undefined,
-): number {
-  if (subscribers === undefined) return 0;
-  const encoded: Partial<Record<Protocol, Uint8Array>> = {};
-  let count = 0;
-  for (const subscriber of subscribers) {
-    if (!subscriber.mayRead(key)) continue;
-    const { protocol, push } = subscriber;
-    count++;
-    encoded[protocol] ??= pushReply(items, protocol);
-    push(encoded[protocol]);
-  }
-  return count;
+/** Whether a subscription may get key-space events. */
+export function hasEvents(kind: Kind, topic: Uint8Array): boolean {
+  const prefix = kind === 'patterns' ? globPrefix(topic) : topic;
+  if (prefix.length === topic.length && topic.length < KEYSPACE.length) return false;
+  const begins = (start: Uint8Array): boolean =>
+    start.every((byte, at) => at >= prefix.length || prefix[at] === byte);
+  return begins(KEYSPACE) || begins(KEYEVENT);
+}
+
+/** Returns an error reply if one of the channels or patterns is too long. */
+export function refuseLong(kind: Kind, topics: readonly Uint8Array[]): Uint8Array | undefined {
+  if (topics.every(({ length }) => length <= MAX_BYTES[kind])) return undefined;
+  return errorMessage(
+    `ERR DLE_LIMIT ${kind} have at most ${MAX_BYTES[kind]} bytes; use a shorter one`,
+  );
 }

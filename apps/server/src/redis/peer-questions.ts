@@ -1,0 +1,73 @@
+import { questionRequest } from '@dle/client/protocol';
+import { type Command, decodeWords, encodeWords } from '@dle/redis';
+import type { Peer } from '../peers/peer.js';
+import type { PeerTransport } from '../peers/peer-transport.js';
+
+type Transport = Pick<PeerTransport, 'peers' | 'onProbed'>;
+type Request = ReturnType<typeof questionRequest>;
+
+/**
+ * Carries the questions of the Redis port to the other members. A member that does not answer the
+ * probe still gets them, in order, but nobody waits for it.
+ */
+export class PeerQuestions {
+  readonly #transport: () => Transport | undefined;
+  readonly #timeoutMs: number;
+  /** What ends each wait for an answer of a member. */
+  readonly #waits = new WeakMap<Peer, Set<(answer: undefined) => void>>();
+
+  constructor(transport: () => Transport | undefined, timeoutMs: number) {
+    this.#transport = transport;
+    this.#timeoutMs = timeoutMs;
+  }
+
+  /** Asks all members, or `node` alone. Members that do not answer are left out. */
+  async ask(question: Command, node?: number): Promise<readonly Command[]> {
+    const transport = this.#transport();
+    if (transport === undefined) return [];
+    transport.onProbed(this.#probed);
+    const request = questionRequest(encodeWords(question));
+    const asked = [...transport.peers].filter(
+      ({ member }) => node === undefined || member.id === node,
+    );
+    const answers = await Promise.all(asked.map((peer) => this.#askOne(peer, request)));
+    return answers.filter((answer) => answer !== undefined).map(decodeWords);
+  }
+
+  /** The question leaves before the reply to the client: this node may be lost right after that. */
+  tell(question: Command): void {
+    const request = questionRequest(encodeWords(question));
+    for (const peer of this.#transport()?.peers ?? []) {
+      this.#send(peer, request, () => {});
+      peer.rpc('forward')?.flush();
+    }
+  }
+
+  #askOne(peer: Peer, request: Request): Promise<Uint8Array | undefined> {
+    return new Promise((resolve) => {
+      const waits = this.#waits.get(peer) ?? new Set();
+      this.#waits.set(peer, waits);
+      if (peer.isAnswering) waits.add(resolve);
+      else resolve(undefined);
+      this.#send(peer, request, (answer) => {
+        waits.delete(resolve);
+        resolve(answer);
+      });
+    });
+  }
+
+  #send(peer: Peer, { control, raw }: Request, done: (answer?: Uint8Array) => void): void {
+    const rpc = peer.rpc('forward');
+    if (rpc === undefined) done();
+    else {
+      const options = { timeoutMs: this.#timeoutMs };
+      rpc.ask(control, raw, { succeed: (reply) => done(reply.raw), fail: () => done() }, options);
+    }
+  }
+
+  readonly #probed = (peer: Peer): void => {
+    if (peer.isAnswering) return;
+    for (const end of this.#waits.get(peer) ?? []) end(undefined);
+    this.#waits.delete(peer);
+  };
+}

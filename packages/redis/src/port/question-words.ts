@@ -1,0 +1,36 @@
+import type { Backend, Command } from '../backend.js';
+import { latin1 } from '../protocol/words.js';
+
+/** What the ports of a cluster ask each other. Numbers are decimal text. */
+export type Question =
+  | 'publish'
+  | 'subscribers'
+  | 'channels'
+  | 'patterns'
+  | 'position'
+  | 'cursor'
+  | 'masters'
+  | 'switched';
+
+export function questionOf(name: Question, words: Command): Command {
+  return [bytesOf(name), ...words];
+}
+
+/** Sends a question whose answers do not matter. */
+export function tell(backend: Backend, question: Command): void {
+  if (backend.tell !== undefined) backend.tell(question);
+  else backend.ask(question).catch(() => {});
+}
+
+export function numberIn(word: Uint8Array | undefined): number {
+  return word === undefined ? 0 : Number(latin1(word));
+}
+
+export function numberWord(value: number): Uint8Array {
+  return bytesOf(`${value}`);
+}
+
+/** The text has one character a byte. */
+export function bytesOf(text: string): Uint8Array {
+  return Buffer.from(text, 'latin1');
+}

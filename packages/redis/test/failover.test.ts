@@ -1,0 +1,133 @@
+import { DleError } from '@dle/common';
+import { expect, test } from 'vitest';
+import type { Command } from '../src/index.js';
+import { receive, send, startPort, type TestPort, words } from './support.js';
+
+/** Three ports that ask each other. Each has its own keys. */
+async function startCluster() {
+  const nodes = new Map<number, TestPort>();
+  /** Nodes that do not answer, that have no leader, and that run an older release. */
+  const [down, leaderless, old] = [new Set<number>(), new Set<number>(), new Set<number>()];
+  const othersOf = (id: number) =>
+    [...nodes].filter(([other]) => other !== id && !down.has(other) && !down.has(id));
+  const start = async (id: number): Promise<void> => {
+    const started: TestPort = await startPort({
+      node: id,
+      ask: async (question: Command, only?: number) =>
+        othersOf(id)
+          .filter(([other]) => only === undefined || other === only)
+          .map(([other, { port }]) => {
+            const isKnown = !old.has(other) || `${question[0]}` === 'publish';
+            return isKnown ? port.answer(question) : [];
+          }),
+      catchUp: async () => {
+        if (leaderless.has(id) || down.has(id)) throw new DleError('DLE_UNAVAILABLE', 'no leader');
+        return 0;
+      },
+      endpoints: () => ({
+        own: { host: 'host', port: id },
+        others: othersOf(id).map(([node]) => ({ host: 'host', port: node, node })),
+      }),
+    });
+    nodes.set(id, started);
+  };
+  for (const id of [1, 2, 3]) await start(id);
+  const call = async (id: number, line: string): Promise<string> =>
+    (await send(await nodes.get(id)!.connect(), line))[0]!;
+  const listener = await nodes.get(3)!.connect();
+  await send(listener, 'SUBSCRIBE +switch-master');
+  /** Returns what a client has heard at node 3 during so many reviews. */
+  const review = async (count: number): Promise<string[]> => {
+    for (let round = 0; round < count; round++) {
+      for (const [id, { port }] of nodes) if (!old.has(id)) await port.reviewNodes();
+    }
+    nodes.get(3)!.port.answer(words('publish +switch-master end'));
+    const heard: string[] = [];
+    while (heard.at(-1) !== 'end') {
+      heard.push((await receive(listener, 1))[0]!.replace('message +switch-master ', ''));
+    }
+    return heard.slice(0, -1);
+  };
+  await review(1);
+  return { nodes, down, leaderless, old, start, call, review };
+}
+
+const ASK = 'SENTINEL GET-MASTER-ADDR-BY-NAME';
+
+test('clients hear once that their master is lost, under its names, and then of the next', async () => {
+  const { down, call, review } = await startCluster();
+  await call(1, `${ASK} mine`);
+  await call(1, 'SENTINEL MASTERS');
+  down.add(1);
+  expect(await review(2)).toEqual([]);
+  expect(await review(1)).toEqual(['mine host 1 host 2', 'dle host 1 host 2']);
+  expect(await review(20)).toEqual([]);
+  down.clear();
+  expect(await review(20)).toEqual([]);
+  down.add(2);
+  expect(await review(20)).toEqual(['mine host 2 host 1', 'dle host 2 host 1']);
+});
+
+test('no client moves for a short pause, nor for a node that was never its master', async () => {
+  const { down, call, review } = await startCluster();
+  await call(1, `${ASK} dle`);
+  for (let round = 0; round < 3; round++) {
+    down.add(1);
+    expect(await review(2)).toEqual([]);
+    down.clear();
+    expect(await review(1)).toEqual([]);
+  }
+  down.add(2);
+  expect(await review(20)).toEqual([]);
+});
+
+test('a node without a leader is not named as a master', async () => {
+  const { down, leaderless, call, review } = await startCluster();
+  await call(1, `${ASK} dle`);
+  down.add(1);
+  leaderless.add(2).add(3);
+  expect(await call(2, `${ASK} dle`)).toBe('*-1');
+  expect(await review(20)).toEqual([]);
+  leaderless.delete(3);
+  expect(await review(20)).toEqual(['dle host 1 host 3']);
+});
+
+test('clients leave a node that answers the others but is cut off from the leader', async () => {
+  const { nodes, call, review } = await startCluster();
+  await call(1, `${ASK} dle`);
+  nodes.get(1)!.backend.isCutOff = true;
+  expect(await review(20)).toEqual(['dle host 1 host 2']);
+});
+
+test('clients hear of a loss although their master and its successor have restarted', async () => {
+  const { down, start, call, review } = await startCluster();
+  await call(1, `${ASK} mine`);
+  await start(1);
+  expect(await review(2)).toEqual([]);
+  down.add(1);
+  await start(2);
+  expect(await review(20)).toEqual(['mine host 1 host 3']);
+});
+
+test('clients leave a lost node of an older release, which reports no names', async () => {
+  const { down, old, call, review } = await startCluster();
+  old.add(1).add(2);
+  await call(3, `${ASK} dle`);
+  down.add(2);
+  expect(await review(3)).toEqual(['dle host 2 host 3']);
+});
+
+test('a SCAN goes on after the loss of its node, also at a node that has started since', async () => {
+  const { down, old, start, call } = await startCluster();
+  const [cursor] = await call(1, 'MSET a 1 b 1 c 1').then(async () =>
+    (await call(1, 'SCAN 0 COUNT 2')).split(' '),
+  );
+  down.add(1);
+  await start(3);
+  for (const id of [2, 3]) {
+    await call(id, 'MSET a 1 b 1 c 1');
+    expect(await call(id, `SCAN ${cursor}`)).toBe('0 c');
+  }
+  old.add(2);
+  expect(await call(3, `SCAN ${cursor}`)).toMatch(/invalid cursor: it is from node 1, .* SCAN 0$/);
+});
