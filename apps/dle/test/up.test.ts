@@ -2,7 +2,7 @@
 import { type ChildProcessByStdio, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
+import { connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Readable } from 'node:stream';
@@ -72,7 +72,14 @@ async function result(child: Program) {
 
 it('dle up --help lists every option', async () => {
   const { out, code } = await dle('up', '--help');
-  for (const option of ['--nodes', '--base-port', '--data-dir', '--detach', '--stop']) {
+  for (const option of [
+    '--nodes',
+    '--base-port',
+    '--redis-port',
+    '--data-dir',
+    '--detach',
+    '--stop',
+  ]) {
     expect(out).toContain(option);
   }
   expect(out).not.toContain('--endpoints');
@@ -279,6 +286,36 @@ it(
     expect(error.trimEnd()).not.toContain('\n');
     expect(code).toBe(1);
     expect(await runningNodes(dataDir)).toEqual([]);
+  },
+  TIMEOUT_MS,
+);
+
+it(
+  'dle up opens Redis ports, refuses taken ones, and opens them again at the next start',
+  async () => {
+    const dataDir = makeDataDir();
+    const [basePort, redisPort] = [await firstOfFreePorts(2), Number(await firstOfFreePorts(2))];
+    const up = (...words: string[]) => dle('up', '--detach', '--data-dir', dataDir, ...words);
+    const first = ['--nodes', '2', '--base-port', basePort, '--redis-port'];
+    expect((await up(...first, `${Number(basePort) + 1}`)).error).toContain('another --redis-port');
+    const other = createServer().listen(redisPort + 1, '127.0.0.1');
+    await once(other, 'listening');
+    const refused = await up(...first, `${redisPort}`);
+    await once(other.close(), 'close');
+    expect(refused.error).toMatch(
+      `listens on 127.0.0.1:${redisPort + 1}: stop it, or choose another --redis-port`,
+    );
+    expect(await runningNodes(dataDir)).toEqual([]);
+
+    expect((await up(...first, `${redisPort}`)).out).toContain(`Redis 127.0.0.1:${redisPort + 1}`);
+    expect((await up('--redis-port', '0')).error).toContain('cannot change while nodes run');
+    await end((await runningNodes(dataDir))[1]!, 'SIGKILL');
+    expect((await up()).code).toBe(0);
+    const socket = connect(redisPort + 1, '127.0.0.1');
+    socket.write('PING\r\n');
+    const [reply] = await once(socket, 'data');
+    socket.destroy();
+    expect(`${reply}`).toBe('+PONG\r\n');
   },
   TIMEOUT_MS,
 );

@@ -7,6 +7,7 @@ import { Client, type NodeStatus } from '@dle/client';
 import { DleError } from '@dle/common';
 import { NodeVfs } from '@dle/storage/internal';
 import {
+  HOST,
   hasLayout,
   type Layout,
   type Member,
@@ -82,7 +83,7 @@ export async function startCluster(options: UpOptions): Promise<void> {
   const started: RunningNode[] = [];
   let isLeftRunning = false;
   try {
-    const layout = resolveLayout(dataDir, options);
+    const layout = resolveLayout(dataDir, options, isPartlyUp);
     const members = membersOf(dataDir, layout);
     const missing = isPartlyUp ? await missingMembers(members, running) : members;
     if (missing.length === 0 && detach !== true) throw allRunning(running);
@@ -248,16 +249,18 @@ function printCluster(
   // The leader may be a node that was added later.
   const present = statuses.find(({ role }) => role === 'leader' || role === 'follower');
   const http = statuses.find((status) => status.http !== undefined)?.http;
+  const { redisPort } = members.find(({ id }) => id === present?.node) ?? {};
   const added = present?.members.filter(({ id }) => !members.some((member) => member.id === id));
   const lines = [
     '',
     `A cluster of ${members.length} node${members.length === 1 ? '' : 's'}, with its data in ` +
       `${directory}`,
-    ...members.map(({ id, address }) => {
+    ...members.map(({ id, address, redisPort }) => {
       const role = statuses.find(({ node }) => node === id)?.role;
       const isRemoved = role === 'removed' || presentMembers(statuses)?.has(id) === false;
       const state = isRemoved ? 'removed from the cluster' : (role ?? 'not answering yet');
-      return `  node ${id}  ${address}  ${state}`;
+      const redis = redisPort === undefined ? '' : `  Redis ${HOST}:${redisPort}`;
+      return `  node ${id}  ${address}${redis}  ${state}`;
     }),
     ...(added ?? []).map(
       ({ id, address }) => `  node ${id}  ${address}  added later: start it with dle-server`,
@@ -267,6 +270,7 @@ function printCluster(
     `  npx dle put greeting hello${at}`,
     `  npx dle get greeting${at}`,
     `  npx dle status${at}`,
+    ...(redisPort === undefined ? [] : [`  redis-cli -p ${redisPort} get greeting`]),
     ...(http === undefined ? [] : [`Look at it: http://${http}/`]),
     '',
     `Processes: ${describeProcesses(processes)}`,

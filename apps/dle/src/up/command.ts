@@ -28,6 +28,12 @@ export const upCommand: FurtherCommand = {
           requiresArg: true,
           coerce: wholeNumber('--base-port', MAX_PORT - MAX_NODES + 1),
         },
+        'redis-port': {
+          describe: 'Port of the first node for Redis clients; the others follow. 0 for none',
+          type: 'string',
+          requiresArg: true,
+          coerce: wholeNumber('--redis-port', MAX_PORT - MAX_NODES + 1, 0),
+        },
         'data-dir': {
           describe: 'Where data and logs go',
           type: 'string',
@@ -38,12 +44,13 @@ export const upCommand: FurtherCommand = {
         detach: { describe: 'Leave the nodes running and return', type: 'boolean' },
         stop: { describe: 'Stop the nodes that run on the data directory', type: 'boolean' },
       })
-      .conflicts('stop', ['nodes', 'base-port', 'detach'])
+      .conflicts('stop', ['nodes', 'base-port', 'redis-port', 'detach'])
       // These options need a running cluster.
       .hide('endpoints')
       .hide('timeout')
       .example('$0 up', 'three nodes, with their data in ./data')
       .example('$0 up --nodes 1 --detach', 'one node, in the background')
+      .example('$0 up --redis-port 6379', 'also for Redis clients')
       .example('$0 up --stop', 'stop it')
       .epilogue(
         'The next start with the same data directory uses its data, number of nodes and ports. If ' +
@@ -55,10 +62,10 @@ export const upCommand: FurtherCommand = {
   },
 };
 
-function wholeNumber(name: string, most: number): (text: string) => number {
+function wholeNumber(name: string, most: number, least = 1): (text: string) => number {
   return (text) => {
     const value = Number(text);
-    if (/^\d+$/.test(text) && value >= 1 && value <= most) return value;
-    throw new UsageError(`${name} must be a whole number from 1 to ${most}, not '${text}'`);
+    if (/^\d+$/.test(text) && value >= least && value <= most) return value;
+    throw new UsageError(`${name} must be a whole number from ${least} to ${most}, not '${text}'`);
   };
 }

@@ -12,29 +12,47 @@ export interface Member {
   readonly id: number;
   readonly port: number;
   readonly address: string;
+  /** Its port for Redis clients, if it has one. */
+  readonly redisPort: number | undefined;
   readonly logFile: string;
 }
 
 export interface Layout {
   readonly nodes: number;
   readonly basePort: number;
+  /** The Redis port of the first node. Undefined or 0 for no Redis ports. */
+  readonly redisPort?: number | undefined;
 }
 
 /**
  * Returns the layout of existing data, or the requested one for a new directory. Refuses a request
  * that differs from existing data, because the nodes know each other by the addresses of their
- * first start.
+ * first start. The Redis ports can change, unless `isRunning`.
  */
-export function resolveLayout(dataDir: string, requested: Partial<Layout>): Layout {
-  const isNew = !hasLayout(dataDir);
-  const { nodes = DEFAULT_NODES, basePort = DEFAULT_BASE_PORT } = isNew
-    ? requested
-    : (JSON.parse(readFileSync(layoutFile(dataDir), 'utf8')) as Layout);
-  const isSameCount = (requested.nodes ?? nodes) === nodes;
-  if (isSameCount && (requested.basePort ?? basePort) === basePort) return { nodes, basePort };
-  const has = `${dataDir} has ${nodes} nodes from port ${basePort}`;
-  const advice = 'leave out --nodes and --base-port, or use another --data-dir';
-  throw new DleError('DLE_INVALID_ARGUMENT', `${has}: ${advice}`);
+export function resolveLayout(
+  dataDir: string,
+  requested: Partial<Layout>,
+  isRunning: boolean,
+): Layout {
+  const before = hasLayout(dataDir)
+    ? (JSON.parse(readFileSync(layoutFile(dataDir), 'utf8')) as Layout)
+    : requested;
+  const { nodes = DEFAULT_NODES, basePort = DEFAULT_BASE_PORT } = before;
+  if ((requested.nodes ?? nodes) !== nodes || (requested.basePort ?? basePort) !== basePort) {
+    const has = `${dataDir} has ${nodes} nodes from port ${basePort}`;
+    const advice = 'leave out --nodes and --base-port, or use another --data-dir';
+    throw new DleError('DLE_INVALID_ARGUMENT', `${has}: ${advice}`);
+  }
+  const redisPort = (requested.redisPort ?? before.redisPort) || undefined;
+  if (isRunning && redisPort !== before.redisPort) {
+    const message = 'the Redis ports cannot change while nodes run: "dle up --stop" stops them';
+    throw new DleError('DLE_INVALID_ARGUMENT', message);
+  }
+  if (redisPort !== undefined && Math.abs(redisPort - basePort) < nodes) {
+    const own = `the nodes need the ports ${basePort} to ${basePort + nodes - 1} themselves`;
+    throw new DleError('DLE_INVALID_ARGUMENT', `${own}: choose another --redis-port`);
+  }
+  return { nodes, basePort, redisPort };
 }
 
 /** Whether `dle up` has used the directory before. */
@@ -42,15 +60,16 @@ export function hasLayout(dataDir: string): boolean {
   return existsSync(layoutFile(dataDir));
 }
 
-export function saveLayout(dataDir: string, { nodes, basePort }: Layout): void {
-  writeFileSync(layoutFile(dataDir), `${JSON.stringify({ nodes, basePort })}\n`);
+export function saveLayout(dataDir: string, layout: Layout): void {
+  writeFileSync(layoutFile(dataDir), `${JSON.stringify(layout)}\n`);
 }
 
-export function membersOf(dataDir: string, { nodes, basePort }: Layout): Member[] {
+export function membersOf(dataDir: string, { nodes, basePort, redisPort }: Layout): Member[] {
   return Array.from({ length: nodes }, (_, index) => ({
     id: index + 1,
     port: basePort + index,
     address: `${HOST}:${basePort + index}`,
+    redisPort: redisPort ? redisPort + index : undefined,
     logFile: join(dataDir, `node-${index + 1}.log`),
   }));
 }

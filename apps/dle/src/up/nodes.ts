@@ -40,14 +40,15 @@ export function quoted(path: string): string {
 async function serverArguments(
   dataDir: string,
   members: readonly Member[],
-  { id, port }: Member,
+  { id, port, redisPort }: Member,
 ): Promise<string[]> {
   const peers = members.filter((other) => other.id !== id).map(({ address }) => address);
   return [
     ...['--id', String(id), '--host', HOST, '--port', String(port)],
     ...(peers.length > 0 ? ['--peers', peers.join(',')] : []),
     ...['--data-dir', dataDir],
-    ...['--http', String(await consolePort(port))],
+    ...['--http', String(await consolePort(port, members))],
+    ...(redisPort === undefined ? [] : ['--redis-port', String(redisPort)]),
   ];
 }
 
@@ -55,9 +56,9 @@ async function serverArguments(
  * Returns the port for the console of the node on `port`: the same one at each start, or any free
  * one if another program listens there.
  */
-async function consolePort(port: number): Promise<number> {
+async function consolePort(port: number, members: readonly Member[]): Promise<number> {
   for (const wanted of [port + CONSOLE_OFFSET, 0]) {
-    if (wanted > MAX_PORT) continue;
+    if (wanted > MAX_PORT || members.some(({ redisPort }) => redisPort === wanted)) continue;
     const server = createServer().listen(wanted, HOST);
     try {
       await once(server, 'listening');
@@ -111,19 +112,25 @@ export function lastLine(log: string): string {
 }
 
 export async function checkPortsAreFree(members: readonly Member[]): Promise<void> {
-  for (const { port, address } of members) {
-    const server = createServer().listen(port, HOST);
-    try {
-      await once(server, 'listening');
-    } catch (cause) {
-      const { code } = cause as NodeJS.ErrnoException;
-      const [errorCode, message] =
-        code === 'EADDRINUSE'
-          ? (['DLE_ADDRESS_IN_USE', `another program listens on ${address}: stop it, or`] as const)
-          : (['DLE_IO', `cannot listen on ${address} (${code}):`] as const);
-      throw new DleError(errorCode, `${message} choose another --base-port`, { cause });
-    }
-    server.close();
-    await once(server, 'close');
+  for (const { port, redisPort } of members) {
+    await checkPortIsFree(port, '--base-port');
+    if (redisPort !== undefined) await checkPortIsFree(redisPort, '--redis-port');
   }
+}
+
+async function checkPortIsFree(port: number, flag: string): Promise<void> {
+  const address = `${HOST}:${port}`;
+  const server = createServer().listen(port, HOST);
+  try {
+    await once(server, 'listening');
+  } catch (cause) {
+    const { code } = cause as NodeJS.ErrnoException;
+    const [errorCode, message] =
+      code === 'EADDRINUSE'
+        ? (['DLE_ADDRESS_IN_USE', `another program listens on ${address}: stop it, or`] as const)
+        : (['DLE_IO', `cannot listen on ${address} (${code}):`] as const);
+    throw new DleError(errorCode, `${message} choose another ${flag}`, { cause });
+  }
+  server.close();
+  await once(server, 'close');
 }
