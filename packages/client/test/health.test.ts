@@ -255,3 +255,33 @@ describe('an upgrade', () => {
     expect(at(4)).toHaveLength(1);
   });
 });
+
+describe('a cluster that cannot keep a leader', () => {
+  const stable = { electionTimeoutMs: 500 };
+  const unstable = { ...stable, instability: 'has lost its leader: why' };
+  const cause = 'Node 1 at n1:1 has lost its leader: why.';
+  const all = { 1: unstable, 2: unstable, 3: stable };
+
+  it('is not called healthy while it happens to have one', () => {
+    expect(said({ kinds: voters(3), leader: 1, more: all })).toEqual([
+      'Reads and writes often fail: the cluster cannot keep a leader.',
+      cause,
+    ]);
+  });
+
+  it('is not promised one within seconds', () => {
+    expect(said({ kinds: voters(3), more: all })).toEqual([
+      expect.stringContaining('Enough nodes are up, but they cannot keep a leader.'),
+      cause,
+    ]);
+  });
+
+  it('is not one in which a single node loses its leader', () => {
+    const more = { 1: unstable, 2: stable, 3: { electionTimeoutMs: 900 } };
+    expect(said({ kinds: voters(3), leader: 2, more })).toEqual([
+      'Clients can read and write. One more node can fail.',
+      cause,
+      'electionTimeoutMs is 500 at node 1, 500 at node 2, 900 at node 3. Use the same value on all nodes.',
+    ]);
+  });
+});

@@ -12,7 +12,7 @@ const DEFAULT_NODES = 3;
 export interface HintAnswer {
   readonly peer: PeerHint;
   readonly infos: readonly NodeInfo[];
-  /** Why a node refused the connection, if only a change of settings can help. */
+  /** Why a node refused the connection or was silent, if waiting may not help. */
   readonly refusal?: string | undefined;
 }
 

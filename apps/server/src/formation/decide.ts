@@ -8,7 +8,7 @@ export interface Answer {
   readonly peer: PeerHint;
   /** Undefined if the peer did not answer. */
   readonly info?: NodeInfo | undefined;
-  /** Why the peer refused the connection, if only a change of settings can help. */
+  /** Why the peer refused the connection or was silent, if waiting may not help. */
   readonly refusal?: string | undefined;
 }
 

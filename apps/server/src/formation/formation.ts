@@ -173,7 +173,11 @@ export class Formation {
       const { code, message, cause } = DleError.from(thrown);
       this.#components.logger.debug({ peer: address, code }, message);
       const refusal = [thrown, cause].find((error) => isDleError(error, 'DLE_HELLO_REFUSED'));
-      return { infos: [], refusal: refusal?.message };
+      const isSilent = code === 'DLE_TIMEOUT';
+      return {
+        infos: [],
+        refusal: refusal?.message ?? (isSilent ? silenceOf(address) : undefined),
+      };
     }
   }
 
@@ -207,6 +211,11 @@ export class Formation {
     this.#quietRounds = 0;
     this.#pause.abort();
   }
+}
+
+function silenceOf(address: string): string {
+  const causes = 'it hangs, packets are lost, or round trips are too long';
+  return `no answer from ${address} within ${IDENTIFY_TIMEOUT_MS} ms (${causes})`;
 }
 
 function isSameId(decision: Decision): boolean {

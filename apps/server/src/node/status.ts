@@ -41,6 +41,7 @@ export function nodeStatus(node: NodeState, uptimeMs: number): NodeStatus {
   const { last } = node.life;
   const { consensus } = parts;
   const core = consensus?.raft.core.status();
+  const watch = parts.member?.transport.leaderWatch;
   const figures = node.replica?.figures ?? NO_FIGURES;
   const contactOf = ({ id }: Member): Pick<MemberStatus, 'reachable' | 'level' | 'version'> => {
     if (id === self.id) return { reachable: true, level: NEWEST_LEVEL, version: BUILD_VERSION };
@@ -54,6 +55,8 @@ export function nodeStatus(node: NodeState, uptimeMs: number): NodeStatus {
     level: roster.membership?.level,
     role: ROLES[last.name] ?? consensus!.raft.core.role,
     reason: diskShortage(parts) ?? fullDisks(node) ?? node.reason,
+    instability: node.running && watch?.instability,
+    electionTimeoutMs: watch?.timing.electionTimeoutMs,
     term: core?.term ?? 0,
     leader: last.name === 'removed' || core?.leader === 0 ? undefined : core?.leader,
     transferringTo: consensus?.raft.core.transferTarget || undefined,

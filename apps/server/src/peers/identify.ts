@@ -13,13 +13,14 @@ import {
 } from '@dle/net';
 import { isIdList, isTextList } from '../membership/membership.js';
 import { isMemberList, type Member } from '../shared/member.js';
+import type { Timing } from './delays.js';
 
 /** Lane for requests between nodes that may not be in the same cluster yet. */
 export const FORMING_LANE = 'forming';
 
 /** Request that asks a node for its `NodeInfo`. */
 const IDENTIFY = 'identify';
-/** Request that asks a member for its time of day, its version and its other ports. */
+/** Request that asks a member for its time of day, its version, its other ports and its `Timing`. */
 export const CLOCK = 'clock';
 
 /** Timeout for one `identify` request, and for the connection it needs, in milliseconds. */
@@ -51,6 +52,7 @@ export interface NodeInfo extends Member {
   readonly http?: string | undefined;
   /** Its time of day. Only from a member. */
   readonly time?: number | undefined;
+  readonly timing?: Timing | undefined;
 }
 
 export interface IdentifyComponents {
@@ -119,8 +121,8 @@ export async function identify(
  */
 export function answerIdentify(control: Control, info: NodeInfo): Answer {
   if (control.op === CLOCK) {
-    const { time = timeOfDay(), redisPort, redisAddress, http } = info;
-    return { control: { time, version: BUILD_VERSION, redisPort, redisAddress, http } };
+    const { time = timeOfDay(), redisPort, redisAddress, http, timing } = info;
+    return { control: { time, version: BUILD_VERSION, redisPort, redisAddress, http, ...timing } };
   }
   if (control.op === IDENTIFY) return { control: { ...info } };
   const message = `connections of the lane '${FORMING_LANE}' can only send '${IDENTIFY}' requests`;

@@ -6,6 +6,7 @@ import { type Message, parseMessage, type Transport } from '@dle/raft';
 import type { ReplacedCluster } from '../membership/membership.js';
 import type { Member, PeerHint } from '../shared/member.js';
 import { answerIdentify, type IdentifyComponents, type NodeInfo } from './identify.js';
+import { LeaderWatch, type LeaderWatchComponents } from './leader-watch.js';
 import { MemberFinder } from './member-finder.js';
 import { type Lane, Peer } from './peer.js';
 
@@ -18,6 +19,7 @@ export interface PeerTransportOptions {
   readonly self: Member;
   readonly cluster: string;
   readonly hints: readonly PeerHint[];
+  /** Two election timeouts. */
   readonly connectTimeoutMs: number;
   /**
    * How long the connections to a removed member stay open, in milliseconds, so that it can learn
@@ -39,6 +41,7 @@ export interface PeerTransportOptions {
  * because Raft repeats it.
  */
 export class PeerTransport implements Transport {
+  readonly leaderWatch: LeaderWatch;
   readonly #components: IdentifyComponents;
   readonly #options: PeerTransportOptions;
   readonly #peers = new Map<number, Peer>();
@@ -54,13 +57,20 @@ export class PeerTransport implements Transport {
   readonly #probed: Listeners<Peer>;
   #receive: (message: Message, entries: Uint8Array) => void = () => {};
 
-  constructor(components: IdentifyComponents, options: PeerTransportOptions) {
+  constructor(
+    components: IdentifyComponents & Pick<LeaderWatchComponents, 'metrics'>,
+    options: PeerTransportOptions,
+  ) {
     this.#components = components;
     this.#options = options;
     this.#faults = new FaultLog(components, { lastingMs: RESTART_MS });
     this.#probed = new Listeners((err) => components.logger.error({ err }, 'a listener failed'));
     const peers = (): readonly Peer[] => [...this.#peers.values()];
     this.#memberFinder = new MemberFinder(components, { ...options, peers });
+    this.leaderWatch = new LeaderWatch(
+      { ...components, peers },
+      { self: options.self.id, electionTimeoutMs: options.connectTimeoutMs / 2 },
+    );
   }
 
   onMessage(receive: (message: Message, entries: Uint8Array) => void): void {
@@ -77,8 +87,8 @@ export class PeerTransport implements Transport {
   }
 
   /** What this node adds to its answers to probes. */
-  get ownReport(): Pick<NodeInfo, 'time'> {
-    return { time: timeOfDayOn(this.#components.clock) };
+  get ownReport(): Pick<NodeInfo, 'time' | 'timing'> {
+    return { time: timeOfDayOn(this.#components.clock), timing: this.leaderWatch.timing };
   }
 
   get peers(): Iterable<Peer> {
@@ -118,6 +128,7 @@ export class PeerTransport implements Transport {
   }
 
   send(message: Message, entries?: Uint8Array): void {
+    this.leaderWatch.note(message);
     // All append requests use one lane, also those without entries. On another lane such a request
     // could overtake the entries before it. The follower would reject it, and the leader would send
     // all entries in flight again.
@@ -156,6 +167,7 @@ export class PeerTransport implements Transport {
   }
 
   async close(): Promise<void> {
+    this.leaderWatch.close();
     for (const cancel of this.#cancelDisconnect.values()) cancel();
     await this.#memberFinder.close();
     await Promise.all([...this.#peers.values()].map((peer) => peer.close()));
@@ -205,7 +217,10 @@ export class PeerTransport implements Transport {
       level: NEWEST_LEVEL,
     });
     const components = { ...this.#components, handler: this.handler(), faults: this.#faults };
-    const lost = (): void => this.#memberFinder.search();
+    const lost = (): void => {
+      this.leaderWatch.explain();
+      this.#memberFinder.search();
+    };
     const probed = (peer: Peer): void => this.#probed.notify(peer);
     return new Peer(components, { member, hello, connectTimeoutMs, refused, lost, probed, level });
   }
@@ -221,6 +236,7 @@ export class PeerTransport implements Transport {
           `the connection of node ${sender}`,
       );
     }
+    this.leaderWatch.note(message);
     this.#receive(message, raw);
   }
 }

@@ -162,6 +162,12 @@ export class Peer {
     return this.reachable && this.#probe.isAnswering;
   }
 
+  /** Whether it neither answers nor refuses connections: it hangs, or the network does. */
+  get isSilent(): boolean {
+    if (this.reachable) return !this.isAnswering;
+    return this.#lanes.get('control')?.lastError?.code === 'DLE_TIMEOUT';
+  }
+
   /** The last answer of the member to the probe. It is kept while the member does not answer. */
   get report(): PeerReport | undefined {
     return this.#probe.report;

@@ -1,6 +1,7 @@
 import type { Clock, DleError } from '@dle/common';
 import { timeOfDayOn } from '@dle/common/internal';
 import type { Control, Rpc } from '@dle/net';
+import type { Timing } from './delays.js';
 import { CLOCK } from './identify.js';
 
 /** Time from one result to the next request, in milliseconds. */
@@ -11,7 +12,7 @@ export const PATIENCE_MS = 600;
 const RECENT_ROUND_TRIPS = 5;
 
 /** The last answer of a member. Fields that its release does not send are undefined. */
-export interface PeerReport {
+export interface PeerReport extends Timing {
   readonly roundTripMs: number;
   /** The shortest recent round trip. Unlike the last one, it does not grow when a node pauses. */
   readonly usualRoundTripMs: number;
@@ -121,7 +122,8 @@ export class Probe {
     this.#components.probed();
   }
 
-  #read({ time, version, http, redisPort, redisAddress }: Control, roundTripMs: number): void {
+  #read(answer: Control, roundTripMs: number): void {
+    const { time, version, http, redisPort, redisAddress } = answer;
     if (this.#roundTrips.push(roundTripMs) > RECENT_ROUND_TRIPS) this.#roundTrips.shift();
     // Assumes that the member has read its clock halfway through the round trip.
     const ownTime = timeOfDayOn(this.#components.clock) - roundTripMs / 2;
@@ -133,6 +135,9 @@ export class Probe {
       http: textOf(http),
       redisPort: numberOf(redisPort),
       redisAddress: textOf(redisAddress),
+      electionTimeoutMs: numberOf(answer.electionTimeoutMs),
+      flushMs: numberOf(answer.flushMs),
+      pauseMs: numberOf(answer.pauseMs),
     };
   }
 }

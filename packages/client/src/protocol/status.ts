@@ -99,6 +99,10 @@ export interface NodeStatus {
   readonly role: NodeRole;
   /** Why the node is not in a cluster, or takes no part in it, as a sentence for users. */
   readonly reason?: string | undefined;
+  /** Why the node cannot keep a leader, as words for users that follow its name. */
+  readonly instability?: string | undefined;
+  /** Undefined until the node is in a cluster. */
+  readonly electionTimeoutMs?: number | undefined;
   readonly term: number;
   /** Node id of the leader, if known. */
   readonly leader?: number | undefined;
@@ -159,6 +163,8 @@ export function parseStatus(control: unknown): NodeStatus {
     level: fields.optionalInteger('level'),
     role: fields.oneOf('role', ROLES),
     reason: fields.optionalText('reason', MAX_SENTENCE_LENGTH),
+    instability: fields.optionalText('instability', MAX_SENTENCE_LENGTH),
+    electionTimeoutMs: fields.optionalInteger('electionTimeoutMs'),
     term: fields.integer('term'),
     leader: fields.optionalInteger('leader'),
     transferringTo: fields.optionalInteger('transferringTo'),

@@ -1,4 +1,5 @@
 import { type MemberStatus, type NodeStatus, spareVoters } from '../../protocol/index.js';
+import { describeInstability, isUnstable } from './instability.js';
 import { describeUpgrade } from './programs.js';
 import { type Finding, followerOf, refusalIn, type Survey, whyNoLeader } from './survey.js';
 
@@ -18,9 +19,16 @@ export function describeHealth(survey: Survey, now: number = Date.now()): string
   if (findings.every(({ status }) => status === undefined)) return [withoutAnswer(survey)];
   const source = findings.find(({ node, status }) => node === leader && status)?.status;
   const view = source ?? followerOf(survey);
-  if (view === undefined) return [...withoutLeader(survey), ...problems(survey, undefined)];
+  const instability = describeInstability(survey);
+  if (view === undefined) {
+    return [...withoutLeader(survey), ...instability, ...problems(survey, undefined)];
+  }
+  const summary = isUnstable(survey)
+    ? 'Reads and writes often fail: the cluster cannot keep a leader.'
+    : `${describeWrites(view, source !== undefined)} ${describeSpares(survey, view)}`.trimEnd();
   return [
-    `${describeWrites(view, source !== undefined)} ${describeSpares(survey, view)}`.trimEnd(),
+    summary,
+    ...instability,
     ...problems(survey, view),
     ...describeUpgrade(findings.filter(({ status }) => status?.cluster === survey.cluster)),
     ...describeBackup(view, now),
@@ -55,8 +63,10 @@ function withoutLeader(survey: Survey): string[] {
   const cannot = `Clients cannot write: ${whyNoLeader(survey)}.`;
   const missing = -spareVoters(newest.members, canElectIn(survey, newest));
   if (missing <= 0) {
-    const next =
-      withoutContact(survey, newest) ?? 'Enough nodes are up: they elect one within seconds.';
+    const outlook = isUnstable(survey)
+      ? 'Enough nodes are up, but they cannot keep a leader.'
+      : 'Enough nodes are up: they elect one within seconds.';
+    const next = withoutContact(survey, newest) ?? outlook;
     return [`${cannot} ${next}`];
   }
   return [

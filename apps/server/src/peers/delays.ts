@@ -1,0 +1,48 @@
+import { type Histogram, noCounts, quantile } from '../metrics/instruments.js';
+
+/** What can keep a node from answering in time, in milliseconds. */
+export interface Timing {
+  readonly electionTimeoutMs?: number | undefined;
+  /** Its longest recent flush of the log, if that was long. */
+  readonly flushMs?: number | undefined;
+  /** The longest recent block of its event loop, if that was long. */
+  readonly pauseMs?: number | undefined;
+}
+
+/** The long delays of one kind. */
+export class Delays {
+  #recent: readonly { readonly at: number; readonly ms: number }[] = [];
+  readonly #longMs: number;
+  readonly #keptMs: number;
+
+  /** A delay counts from `longMs` on, and for `keptMs`. */
+  constructor(longMs: number, keptMs: number) {
+    this.#longMs = longMs;
+    this.#keptMs = keptMs;
+  }
+
+  /** To be called regularly. */
+  note(now: number, ms: number): void {
+    this.#recent = this.#recent.filter(({ at }) => now - at < this.#keptMs);
+    if (ms >= this.#longMs) this.#recent = [...this.#recent, { at: now, ms }];
+  }
+
+  get longestMs(): number | undefined {
+    if (this.#recent.length === 0) return undefined;
+    return Math.round(Math.max(...this.#recent.map(({ ms }) => ms)));
+  }
+}
+
+/** Returns a function that tells about the longest duration since its last call, or 0. */
+export function longestSince(histogram: Pick<Histogram, 'addTo'> | undefined): () => number {
+  const [before, added] = [noCounts(), noCounts()];
+  histogram?.addTo(before);
+  return () => {
+    histogram?.addTo(added.fill(0));
+    for (let bucket = 0; bucket < added.length; bucket++) {
+      added[bucket]! -= before[bucket]!;
+      before[bucket]! += added[bucket]!;
+    }
+    return quantile(added, 1) ?? 0;
+  };
+}

@@ -1,0 +1,59 @@
+import type { Timing } from './delays.js';
+
+/** A delay of this part of the election timeout can spoil an election, which has several steps. */
+export const LONG_PART = 0.25;
+
+/** What this node knows about a member, or about itself. */
+export interface MemberTiming extends Timing {
+  readonly id: number;
+  readonly usualRoundTripMs?: number | undefined;
+  /** It neither answers nor refuses connections. */
+  readonly isSilent?: boolean | undefined;
+}
+
+/** The delays, each with its words and its remedy apart from a longer timeout. */
+const DELAYS = [
+  ['usualRoundTripMs', 'a round trip to node ID takes', ''],
+  ['flushMs', 'a flush of the disk of node ID took about', 'use a faster disk, or '],
+  ['pauseMs', 'the event loop of node ID was blocked for', 'give the process more CPU time, or '],
+] as const;
+
+/**
+ * Returns what may prevent a stable leader, with the remedy, by kind of cause. `timeoutMs` is the
+ * election timeout of this node.
+ */
+export function causesIn(members: readonly MemberTiming[], timeoutMs: number): Map<string, string> {
+  const causes = new Map<string, string>();
+  const setting = `electionTimeoutMs is ${timeoutMs}`;
+  for (const [kind, words, remedy] of DELAYS) {
+    const msOf = (member: MemberTiming): number => Math.round(member[kind] ?? 0);
+    const worst = members.reduce((one, other) => (msOf(other) > msOf(one) ? other : one));
+    if (msOf(worst) < LONG_PART * timeoutMs) continue;
+    const delay = `${words.replace('ID', `${worst.id}`)} ${msOf(worst)} ms`;
+    causes.set(kind, `${delay}, and ${setting}: ${remedy}raise it on all nodes`);
+  }
+  const other = members.find(
+    ({ electionTimeoutMs = timeoutMs }) => electionTimeoutMs !== timeoutMs,
+  );
+  if (other !== undefined) {
+    const difference = `${setting}, but ${other.electionTimeoutMs} at node ${other.id}`;
+    causes.set('settings', `${difference}: use the same value on all nodes`);
+  }
+  const silent = members.flatMap(({ id, isSilent }) => (isSilent === true ? [id] : []));
+  if (silent.length > 0) {
+    causes.set(
+      'silence',
+      `no answer comes from node ${silent.join(', ')} in time, and ${setting}: if the node ` +
+        'runs, look for a network that drops packets in one direction, or raise it on all nodes ' +
+        'for long round trips',
+    );
+  }
+  return causes;
+}
+
+export function unknownCause(timeoutMs: number): string {
+  return (
+    'round trips, flushes and pauses are short at the moment, and electionTimeoutMs is ' +
+    `${timeoutMs}: look for a network that loses packets, or raise it on all nodes`
+  );
+}

@@ -1,0 +1,195 @@
+import { type Clock, DleError, type Logger } from '@dle/common';
+import { FaultLog } from '@dle/common/internal';
+import type { Message } from '@dle/raft';
+import type { NodeMetrics } from '../metrics/node-metrics.js';
+import { Delays, longestSince, type Timing } from './delays.js';
+import { causesIn, LONG_PART, type MemberTiming, unknownCause } from './election-causes.js';
+import type { Peer } from './peer.js';
+
+/** So many leaders, lost within `windowMs` although they were connected, are no accident. */
+const MANY_LOSSES = 3;
+
+/** Returns the periods that depend on the election timeout, in milliseconds. */
+function periodsOf(timeoutMs: number) {
+  return {
+    tickMs: LONG_PART * timeoutMs,
+    /** How long lost leaders and delays are remembered. */
+    windowMs: Math.max(60_000, 120 * timeoutMs),
+    /** An election takes far less, also after a restart of all nodes or a few split votes. */
+    leaderlessMs: Math.max(4_000, 8 * timeoutMs),
+    /** A leader that has led for this time has ended the time without one. */
+    settledMs: 4 * timeoutMs,
+  } as const;
+}
+
+export interface LeaderWatchComponents {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly metrics?: Pick<NodeMetrics, 'flushes'> | undefined;
+  readonly peers: () => readonly Pick<Peer, 'member' | 'report' | 'isAnswering' | 'isSilent'>[];
+}
+
+/**
+ * Notices in the messages of Raft that this node gets no leader or loses one after the other, and
+ * says why. A transfer of leadership and a node that stops or crashes do not count.
+ */
+export class LeaderWatch {
+  readonly #components: LeaderWatchComponents;
+  readonly #self: number;
+  readonly #timeoutMs: number;
+  readonly #periods: ReturnType<typeof periodsOf>;
+  readonly #faults: FaultLog;
+  readonly #flushes: Delays;
+  readonly #pauses: Delays;
+  readonly #longestFlushMs: () => number;
+  /** The newest term that had a leader. */
+  #term = 0;
+  /** Since when this node has had its leader. Undefined without one. */
+  #ledSince: number | undefined;
+  /** The first and the last election of this node since it had a settled leader. */
+  #elections: { since: number; lastAt: number } | undefined;
+  #losses: readonly number[] = [];
+  /** When something has last happened that explains a lost leader. */
+  #explainedAt = Number.NEGATIVE_INFINITY;
+  /** When a member has last failed to answer. */
+  #absentAt = Number.NEGATIVE_INFINITY;
+  /** The kinds of the causes in the log. */
+  readonly #reported = new Set<string>();
+  #instability: string | undefined;
+  #cancelTimer: () => void = () => {};
+
+  constructor(
+    components: LeaderWatchComponents,
+    options: { readonly self: number; readonly electionTimeoutMs: number },
+  ) {
+    this.#components = components;
+    this.#self = options.self;
+    this.#timeoutMs = options.electionTimeoutMs;
+    this.#periods = periodsOf(this.#timeoutMs);
+    this.#faults = new FaultLog(components);
+    const newDelays = () => new Delays(LONG_PART * this.#timeoutMs, this.#periods.windowMs);
+    this.#flushes = newDelays();
+    this.#pauses = newDelays();
+    this.#longestFlushMs = longestSince(components.metrics?.flushes);
+    this.#tickLater();
+  }
+
+  /** What is wrong and why, in words that follow the name of this node. Usually undefined. */
+  get instability(): string | undefined {
+    return this.#instability;
+  }
+
+  get timing(): Timing {
+    const electionTimeoutMs = this.#timeoutMs;
+    return { electionTimeoutMs, flushMs: this.#flushes.longestMs, pauseMs: this.#pauses.longestMs };
+  }
+
+  /** To be called with each message that this node sends or receives. */
+  note(message: Message): void {
+    switch (message.type) {
+      case 'heartbeat':
+        if (message.term > this.#term) this.#lose();
+        if (message.term < this.#term) return;
+        this.#term = message.term;
+        this.#ledSince ??= this.#components.clock.now();
+        return;
+      case 'preVoteRequest':
+        if (message.from === this.#self) this.#campaign();
+        return;
+      case 'voteRequest':
+        if (message.transfer) this.explain();
+    }
+  }
+
+  /** To be called when the leader may change for a known reason, such as a closed connection. */
+  explain(): void {
+    this.#explainedAt = this.#components.clock.now();
+  }
+
+  close(): void {
+    this.#cancelTimer();
+    this.#faults.clear();
+    this.#instability = undefined;
+  }
+
+  #campaign(): void {
+    this.#lose();
+    const now = this.#components.clock.now();
+    this.#elections = { since: this.#elections?.since ?? now, lastAt: now };
+  }
+
+  #lose(): void {
+    if (this.#ledSince === undefined) return;
+    this.#ledSince = undefined;
+    const now = this.#components.clock.now();
+    if (now - this.#explainedAt > this.#periods.settledMs) this.#losses = [...this.#losses, now];
+  }
+
+  #tickLater(): void {
+    const { clock } = this.#components;
+    const dueAt = clock.now() + this.#periods.tickMs;
+    this.#cancelTimer = clock.setTimer(() => {
+      const now = clock.now();
+      this.#pauses.note(now, now - dueAt);
+      this.#flushes.note(now, this.#longestFlushMs());
+      this.#forget(now);
+      this.#review(now);
+      this.#tickLater();
+    }, this.#periods.tickMs);
+  }
+
+  #forget(now: number): void {
+    const { windowMs, settledMs } = this.#periods;
+    this.#losses = this.#losses.filter((at) => now - at < windowMs);
+    const peers = this.#components.peers();
+    const absent = peers.filter(({ isAnswering }) => !isAnswering);
+    if (absent.length > 0) this.#absentAt = now;
+    // It is no news that there is no leader while half of the members are down.
+    const down = absent.filter(({ isSilent }) => !isSilent);
+    const isSettled = now - (this.#ledSince ?? now) >= settledMs;
+    if (isSettled || 2 * down.length > peers.length) this.#elections = undefined;
+  }
+
+  #review(now: number): void {
+    const { windowMs, leaderlessMs } = this.#periods;
+    const { since = now, lastAt = now } = this.#elections ?? {};
+    const isLeaderless = lastAt - since >= leaderlessMs;
+    const losses = this.#losses.length;
+    const isLosing = losses >= MANY_LOSSES && now - this.#losses.at(-1)! < windowMs / 2;
+    if (!isLeaderless && !isLosing) {
+      for (const kind of this.#reported) this.#faults.end(kind);
+      this.#reported.clear();
+      this.#instability = undefined;
+      return;
+    }
+    const causes = causesIn(this.#members(), this.#timeoutMs);
+    // Members that have just come back still have to elect a leader.
+    if (causes.size === 0 && (isLosing || now - this.#absentAt >= leaderlessMs)) {
+      causes.set('unknown', unknownCause(this.#timeoutMs));
+    }
+    const symptom = isLosing
+      ? `has lost its leader ${losses} times in ${Math.round(windowMs / 1_000)} s`
+      : `has had no lasting leader for ${Math.round((now - since) / 1_000)} s`;
+    this.#report(symptom, causes);
+  }
+
+  #members(): MemberTiming[] {
+    const others = this.#components
+      .peers()
+      .map(({ member: { id }, report, isSilent, isAnswering }) => {
+        // The last report of a member that is gone may be old.
+        return { id, ...((isAnswering || isSilent) && report), isSilent };
+      });
+    return [{ id: this.#self, ...this.timing }, ...others];
+  }
+
+  #report(symptom: string, causes: ReadonlyMap<string, string>): void {
+    for (const [kind, cause] of causes) {
+      const message = `node ${this.#self} ${symptom}: ${cause}`;
+      this.#faults.report(kind, message, new DleError('DLE_UNAVAILABLE', message));
+      this.#reported.add(kind);
+    }
+    const all = [...causes.values()].join('; ');
+    this.#instability = causes.size === 0 ? undefined : `${symptom}: ${all}`;
+  }
+}

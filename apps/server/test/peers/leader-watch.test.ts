@@ -1,0 +1,136 @@
+import { silentLogger } from '@dle/common';
+import { ManualClock } from '@dle/common/testing';
+import type { Message } from '@dle/raft';
+import { describe, expect, it } from 'vitest';
+import { Histogram } from '../../src/metrics/instruments.js';
+import { LeaderWatch } from '../../src/peers/leader-watch.js';
+import type { PeerReport } from '../../src/peers/probe.js';
+
+/** Node 1 of three, with the default election timeout. The test plays its Raft messages. */
+function watching() {
+  const clock = new ManualClock();
+  const flushes = new Histogram();
+  const warnings: string[] = [];
+  const notes: string[] = [];
+  const logger = {
+    ...silentLogger,
+    warn: (_: object, message: string) => void warnings.push(message),
+    info: (_: object, message: string) => void notes.push(message),
+  };
+  const peers = [2, 3].map((id) => ({
+    member: { id, instance: `i${id}`, address: `n${id}:1` },
+    report: { usualRoundTripMs: 1, electionTimeoutMs: 500 } as PeerReport,
+    isAnswering: true,
+    isSilent: false,
+  }));
+  const watch = new LeaderWatch(
+    { clock, logger, metrics: { flushes }, peers: () => peers },
+    { self: 1, electionTimeoutMs: 500 },
+  );
+  const note = (message: object): void => watch.note(message as Message);
+  let term = 0;
+  const lead = (ms: number): void => {
+    note({ type: 'heartbeat', from: 2, term: ++term });
+    clock.pass(ms);
+  };
+  const campaign = (ms: number): void => {
+    for (let passed = 0; passed < ms; passed += 750) {
+      note({ type: 'preVoteRequest', from: 1 });
+      clock.pass(750);
+    }
+  };
+  const loseLeaders = (): void => {
+    for (let round = 0; round < 4; round++) lead(5_000);
+  };
+  const set = (fields: object): void => {
+    for (const peer of peers) Object.assign(peer, fields);
+  };
+  return { clock, flushes, warnings, notes, watch, note, lead, campaign, loseLeaders, set };
+}
+
+type Watching = ReturnType<typeof watching>;
+
+const CAUSES: readonly (readonly [string, (node: Watching) => void])[] = [
+  ['a round trip to node 2 takes 600 ms', ({ set }) => set({ report: { usualRoundTripMs: 600 } })],
+  ['the disk of node 1 took about 1000 ms', ({ flushes }) => flushes.observe(900)],
+  ['the disk of node 2 took about 800 ms', ({ set }) => set({ report: { flushMs: 800 } })],
+  ['the event loop of node 1 was blocked for 875 ms', ({ clock }) => clock.pause(1_000)],
+  ['the event loop of node 2 was blocked', ({ set }) => set({ report: { pauseMs: 700 } })],
+  ['but 100 at node 2', ({ set }) => set({ report: { electionTimeoutMs: 100 } })],
+  ['no answer comes from node 2, 3', ({ set }) => set({ isAnswering: false, isSilent: true })],
+  ['a network that loses packets', () => {}],
+];
+
+describe.each([
+  ['gets no leader', (node: Watching) => node.campaign(20_000)],
+  ['loses one leader after the other', (node: Watching) => node.loseLeaders()],
+])('a node that %s', (_, suffer) => {
+  it.each(CAUSES)('warns once: %s', (cause, begin) => {
+    const node = watching();
+    begin(node);
+    suffer(node);
+    expect(node.warnings).toEqual([expect.stringContaining(cause)]);
+    expect(node.watch.instability).toContain(cause);
+    expect(node.watch.instability).toContain('electionTimeoutMs is 500');
+  });
+
+  it('says when it is over', () => {
+    const node = watching();
+    suffer(node);
+    node.lead(31_000);
+    expect(node.watch.instability).toBeUndefined();
+    expect(node.notes).toEqual([expect.stringMatching(/^over after/)]);
+  });
+});
+
+describe('a node with long round trips does not warn', () => {
+  const quietly = (play: (node: Watching) => void) => () => {
+    const node = watching();
+    node.set({ report: { usualRoundTripMs: 200 } });
+    node.lead(5_000);
+    play(node);
+    node.lead(5_000);
+    expect(node.warnings).toEqual([]);
+  };
+
+  it(
+    'after leaders have crashed',
+    quietly(({ watch, campaign, lead }) => {
+      for (let round = 0; round < 10; round++) {
+        watch.explain();
+        campaign(1_500);
+        lead(3_000);
+      }
+    }),
+  );
+
+  it(
+    'after transfers of leadership',
+    quietly(({ note, lead }) => {
+      for (let round = 0; round < 10; round++) {
+        note({ type: 'voteRequest', transfer: true });
+        lead(3_000);
+      }
+    }),
+  );
+
+  it(
+    'after a leader has hung now and then',
+    quietly(({ campaign, lead }) => {
+      for (let round = 0; round < 10; round++) {
+        campaign(1_500);
+        lead(40_000);
+      }
+    }),
+  );
+
+  it(
+    'while the other nodes are down, or when they return',
+    quietly(({ set, campaign }) => {
+      set({ isAnswering: false });
+      campaign(60_000);
+      set({ isAnswering: true });
+      campaign(2_000);
+    }),
+  );
+});
