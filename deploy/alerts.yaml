@@ -44,6 +44,48 @@ groups:
         annotations:
           summary: The disk of a node is full soon
           action: "Enlarge the disk, or delete keys."
+      - alert: DleClientsRefused
+        # HTTP connections give way to newer ones, which is no fault.
+        expr: |
+          sum without (port, reason) (
+            rate(dle_connections_refused_total{reason="limit", port!="http"}[5m])
+          ) > 0
+        for: 6m
+        labels: { severity: page }
+        annotations:
+          summary: A node refuses clients because it has too many connections
+          action: "Look for a client that leaks connections, or raise ulimit -n."
+      - alert: DleFileDescriptors
+        # Clients take at most 85 %, including the reserve.
+        expr: dle_open_file_descriptors > 0.9 * dle_file_descriptors_limit
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: A node has few file descriptors left, and cannot write without them
+          action: "Raise ulimit -n, and restart the node."
+      - alert: DleHeap
+        expr: dle_heap_bytes > 0.9 * dle_heap_limit_bytes
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: A node is about to run out of memory
+          action: "Raise --max-old-space-size in NODE_OPTIONS, and restart the node."
+      - alert: DleManyConnections
+        expr: sum without (port) (dle_connections) > 0.8 * dle_connections_limit
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: A node has more than 80 % of the connections that it accepts
+          action: "Look for a client that leaks connections, or raise ulimit -n."
+      - alert: DleClientMemory
+        expr: |
+          dle_client_memory_bytes > 0.8 * dle_client_memory_limit_bytes
+          or rate(dle_client_memory_refusals_total[5m]) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: Clients use most of the memory that a node has for them
+          action: "Look for clients that read slowly, or that hold large transactions or many subscriptions."
       - alert: DleCertificateExpires
         expr: dle_certificate_expiry_timestamp_seconds - time() < 7 * 86400
         labels: { severity: page }

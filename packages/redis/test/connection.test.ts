@@ -197,7 +197,8 @@ describe('time', () => {
   test('the subscriptions of a closed connection end in several turns', async () => {
     const { open, ask, settle, seen } = start({ checks: 1 });
     const wire = open();
-    for (const prefix of names(20)) await ask(wire, command('SUBSCRIBE', ...names(200, `${prefix}.`)));
+    for (const prefix of names(20))
+      await ask(wire, command('SUBSCRIBE', ...names(200, `${prefix}.`)));
     wire.destroy();
     expect(await settle()).toBeGreaterThan(6);
     expect(seen.usedBytes).toBe(0);
@@ -217,8 +218,19 @@ test('steps that the backend leaves run again, each once and in order', async ()
   const { backend, open, ask, seen } = start();
   const run = backend.run.bind(backend);
   let calls = 0;
-  backend.run = (steps, options, done) => run(steps.slice(0, [0, 0, 1, 2][calls++ % 4]), options, done);
-  const lines = ['PING', 'INCR a', 'PING', 'INCR a', 'INCR a', 'GET a', 'SCAN 0', 'MULTI', 'INCR a'];
+  backend.run = (steps, options, done) =>
+    run(steps.slice(0, [0, 0, 1, 2][calls++ % 4]), options, done);
+  const lines = [
+    'PING',
+    'INCR a',
+    'PING',
+    'INCR a',
+    'INCR a',
+    'GET a',
+    'SCAN 0',
+    'MULTI',
+    'INCR a',
+  ];
   const replies = await ask(open(), `${[...lines, 'PING', 'EXEC'].join('\n')}\n`);
   expect(replies.replaceAll('\r\n', ' ')).toBe(
     '+PONG :1 +PONG :2 :3 $1 3 *2 $1 0 *1 $1 a +OK +QUEUED +QUEUED *2 :4 +PONG ',
@@ -252,7 +264,10 @@ describe('memory', () => {
   test('a connection that has finished its work uses none', async () => {
     const { open, ask, seen } = start();
     const wire = open();
-    await ask(wire, `WATCH a\nMULTI\n${command('SET', 'a', large)}EXEC\nSUBSCRIBE a\nUNSUBSCRIBE\n`);
+    await ask(
+      wire,
+      `WATCH a\nMULTI\n${command('SET', 'a', large)}EXEC\nSUBSCRIBE a\nUNSUBSCRIBE\n`,
+    );
     await ask(wire, 'GET a\nMULTI\nGET a\nDISCARD\nCLIENT LIST\n');
     expect(seen.usedBytes).toBe(0);
   });

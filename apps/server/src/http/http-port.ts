@@ -163,12 +163,11 @@ async function bodyOf(
   memory: MemoryAccount,
 ): Promise<Uint8Array> {
   const refusal = new DleError('DLE_INVALID_ARGUMENT', `the request has more than ${most} bytes`);
-  // Leaving the loop early closes the connection, and the client gets no answer.
   if (Number(request.headers['content-length']) > most) throw refusal;
   const chunks: Uint8Array[] = [];
   let bytes = 0;
   try {
-    for await (const chunk of request as AsyncIterable<Uint8Array>) {
+    for await (const chunk of request.iterator({ destroyOnReturn: false })) {
       bytes += chunk.length;
       memory.add(chunk.length);
       if (bytes > most) throw refusal;
@@ -178,5 +177,7 @@ async function bodyOf(
     return Buffer.concat(chunks);
   } finally {
     memory.add(-bytes);
+    // The rest of a refused body is dropped, so that the client gets to read the answer.
+    request.resume();
   }
 }

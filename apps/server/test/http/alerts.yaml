@@ -73,3 +73,49 @@ tests:
         exp_samples:
           - { labels: '{alertname="DleNoSpareVoter"}', value: 1 }
           - { labels: '{alertname="DleRequestsFail"}', value: 1 }
+
+  - name: node 1 is short of everything, and node 2 has had one burst and closes idle HTTP connections
+    interval: 30s
+    input_series:
+      - { series: 'dle_has_leader{job="dle",instance="1"}', values: "1x60" }
+      - { series: 'dle_connections{job="dle",instance="1",port="dle"}', values: "400x60" }
+      - { series: 'dle_connections{job="dle",instance="1",port="redis"}', values: "368x60" }
+      - { series: 'dle_connections_limit{job="dle",instance="1"}', values: "768x60" }
+      - {
+          series: 'dle_connections_refused_total{job="dle",instance="1",port="redis",reason="limit"}',
+          values: "0+5x60",
+        }
+      - { series: 'dle_open_file_descriptors{job="dle",instance="1"}', values: "1000x60" }
+      - { series: 'dle_file_descriptors_limit{job="dle",instance="1"}', values: "1024x60" }
+      - { series: 'dle_heap_bytes{job="dle",instance="1"}', values: "1.9e9x60" }
+      - { series: 'dle_heap_limit_bytes{job="dle",instance="1"}', values: "2e9x60" }
+      - { series: 'dle_client_memory_bytes{job="dle",instance="1"}', values: "1e6x60" }
+      - { series: 'dle_client_memory_limit_bytes{job="dle",instance="1"}', values: "2.6e8x60" }
+      - { series: 'dle_client_memory_refusals_total{job="dle",instance="1"}', values: "0+1x60" }
+      - { series: 'dle_connections{job="dle",instance="2",port="dle"}', values: "300x60" }
+      - { series: 'dle_connections{job="dle",instance="2",port="redis"}', values: "300x60" }
+      - { series: 'dle_connections_limit{job="dle",instance="2"}', values: "768x60" }
+      - {
+          series: 'dle_connections_refused_total{job="dle",instance="2",port="redis",reason="limit"}',
+          values: "0x31 50x28",
+        }
+      - { series: 'dle_open_file_descriptors{job="dle",instance="2"}', values: "700x60" }
+      - { series: 'dle_file_descriptors_limit{job="dle",instance="2"}', values: "1024x60" }
+      - { series: 'dle_heap_bytes{job="dle",instance="2"}', values: "1e9x60" }
+      - { series: 'dle_heap_limit_bytes{job="dle",instance="2"}', values: "2e9x60" }
+      - { series: 'dle_client_memory_bytes{job="dle",instance="2"}', values: "1e8x60" }
+      - { series: 'dle_client_memory_limit_bytes{job="dle",instance="2"}', values: "2.6e8x60" }
+      - { series: 'dle_client_memory_refusals_total{job="dle",instance="2"}', values: "0x31 9x28" }
+      - {
+          series: 'dle_connections_refused_total{job="dle",instance="2",port="http",reason="limit"}',
+          values: "0+5x60",
+        }
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="DleClientsRefused", instance="1"}', value: 1 }
+          - { labels: '{alertname="DleFileDescriptors", instance="1"}', value: 1 }
+          - { labels: '{alertname="DleHeap", instance="1"}', value: 1 }
+          - { labels: '{alertname="DleManyConnections", instance="1"}', value: 1 }
+          - { labels: '{alertname="DleClientMemory", instance="1"}', value: 1 }
