@@ -160,6 +160,20 @@ test('channels and patterns above their limits are refused', async () => {
   }
 });
 
+test('CONFIG SET refuses flags that would take long to read', async () => {
+  const { other } = await start();
+  const [reply] = await send(other, `CONFIG SET notify-keyspace-events ${'E'.repeat(257)}`);
+  expect(reply).toMatch(/^-ERR CONFIG SET failed/);
+});
+
+test('ports of this release and of older ones list the channels of both', async () => {
+  const { port, connect } = await startPort({ ask: async () => [words(' old own')] });
+  await send(await connect(), 'SUBSCRIBE own');
+  const [channels] = await (await connect()).send([words('PUBSUB CHANNELS')]);
+  expect(`${channels}`).toBe('*3\r\n$3\r\nown\r\n$0\r\n\r\n$3\r\nold\r\n');
+  expect(port.answer(words('channels'))).toEqual(words('own'));
+});
+
 test.each(['SUBSCRIBE __keyevent@0__:set', 'PSUBSCRIBE *', 'PSUBSCRIBE __key*__:set'])(
   'a new subscriber gets no events of writes that its node applies late: %s',
   async (command) => {

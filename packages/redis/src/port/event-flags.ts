@@ -2,11 +2,14 @@
 const ALL = 'g$lshzxetd';
 /** The order in which Redis returns the flags. */
 const ORDER = `A${ALL}nKEm`;
+/** Flags may repeat. Reading megabytes of them would hold up the node. */
+const MAX_FLAGS = 256;
 
 const STRING_EVENTS = new Set(['set', 'incrby', 'incrbyfloat', 'append', 'setrange']);
 
-/** Returns flags of `notify-keyspace-events` as Redis does, or undefined if one is unknown. */
+/** Returns flags of `notify-keyspace-events` as Redis does, or undefined if they are invalid. */
 export function normalizeFlags(text: string): string | undefined {
+  if (text.length > MAX_FLAGS) return undefined;
   const flags = new Set(text);
   for (const flag of flags) if (!ORDER.includes(flag)) return undefined;
   const hasAll = flags.has('A') || [...ALL].every((flag) => flags.has(flag));

@@ -16,6 +16,7 @@ import {
 import { latin1 } from '../protocol/words.js';
 import { type Answer, Message, Task, type TaskWork, waitFor } from './answers.js';
 import { type Client, NAMES_AT_ONCE } from './client.js';
+import { unpackTopics } from './packed-topics.js';
 import { NOT_IN_TRANSACTION, type PortCommand, portCommand } from './port-command.js';
 import { bytesOf, numberIn, questionOf } from './question-words.js';
 import { askAll } from './questions.js';
@@ -23,6 +24,7 @@ import { hasEvents, type Kind, MAX_BYTES, refuseLong } from './subscriptions.js'
 import { matchInSlices } from './work.js';
 
 const EVERYTHING = Buffer.from('*');
+const PACKED = Buffer.from('packed');
 const PONG = statusReply('PONG');
 
 export const PUBSUB_COMMANDS: readonly PortCommand[] = [
@@ -139,8 +141,8 @@ function* listTopics(
   const seen = new Set<string>();
   const found: Uint8Array[] = [];
   const match = new GlobMatch();
-  for (const topics of yield* waitFor(askAll(client.port, questionOf(kind, [])))) {
-    for (const topic of topics) {
+  for (const answer of yield* waitFor(askAll(client.port, questionOf(kind, [PACKED])))) {
+    for (const topic of unpackTopics(answer)) {
       yield;
       const name = latin1(topic);
       if (seen.has(name)) continue;

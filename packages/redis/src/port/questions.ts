@@ -1,8 +1,9 @@
 import type { Command } from '../backend.js';
 import { latin1 } from '../protocol/words.js';
 import type { PortState } from './client.js';
+import { packTopics } from './packed-topics.js';
 import { numberIn, numberWord, type Question } from './question-words.js';
-import { mapped, type Work } from './work.js';
+import type { Work } from './work.js';
 
 /** Answers a question. `run` says whether long work may go on in later turns. */
 export function answerQuestion(
@@ -22,7 +23,9 @@ export function answerQuestion(
       return words.map((word) => numberWord(channels.of(latin1(word))?.since.size ?? 0));
     case 'channels':
     case 'patterns':
-      return run(mapped(subscriptions[name].all, ({ bytes }) => bytes));
+      // Older releases do not say that they can unpack.
+      if (words.length === 0) return Array.from(subscriptions[name].all, ({ bytes }) => bytes);
+      return run(packTopics(subscriptions[name]));
     case 'position': {
       const position = cursors.find(numberIn(words[0]));
       return position === undefined ? [] : [position];

@@ -12,8 +12,6 @@ export interface TimeBudget {
   postpone(work: () => void): void;
 }
 
-/** So many small items, such as names of channels, are one slice. */
-const ITEMS_PER_SLICE = 256;
 /** So many comparisons of bytes are one slice. */
 export const STEPS_PER_SLICE = 100_000;
 
@@ -88,14 +86,6 @@ export function finish<T>(work: Work<T>): T {
     const slice = work.next();
     if (slice.done) return slice.value;
   }
-}
-
-export function* mapped<T, U>(items: Iterable<T>, map: (item: T) => U): Work<U[]> {
-  const results: U[] = [];
-  for (const item of items) {
-    if (results.push(map(item)) % ITEMS_PER_SLICE === 0) yield;
-  }
-  return results;
 }
 
 export function* matchInSlices(
