@@ -13,7 +13,7 @@ import {
   verbatimReply,
 } from '../protocol/replies.js';
 import { latin1 } from '../protocol/words.js';
-import type { Answer } from './answers.js';
+import type { Later } from './answers.js';
 import type { Client } from './client.js';
 import { type PortCommand, portCommand } from './port-command.js';
 import { VERSION } from './redis-version.js';
@@ -56,7 +56,7 @@ function time(): Uint8Array {
   return arrayReply([textReply(`${seconds}`), textReply(`${microseconds}`)]);
 }
 
-function info(words: Command, client: Client): Answer {
+function info(words: Command, client: Client): Later {
   const asked = new Set(words.slice(1).map((word) => latin1(word).toLowerCase()));
   const hasAll =
     asked.size === 0 || ['all', 'default', 'everything'].some((name) => asked.has(name));

@@ -1,0 +1,97 @@
+import { silentLogger } from '@dle/common';
+import { ManualClock } from '@dle/common/testing';
+import { encodeWords } from '@dle/redis';
+import { expect, it, onTestFinished } from 'vitest';
+import type { Peer } from '../../src/peers/peer.js';
+import { KeyChanges } from '../../src/redis/key-changes.js';
+import { NodeBackend, type NodeBackendComponents } from '../../src/redis/node-backend.js';
+import { PeerQuestions } from '../../src/redis/peer-questions.js';
+import { eventually, MemoryCluster } from '../support/memory-cluster.js';
+
+/** A follower whose leader never answers. */
+function startBackend(electionTimeoutMs: number) {
+  const clock = new ManualClock();
+  const raft = { core: { leader: 2 }, read: () => {} };
+  const components = { clock, consensus: () => ({ raft }) } as unknown as NodeBackendComponents;
+  const own = { host: '127.0.0.1', port: 1 };
+  const options = { id: 1, own, electionTimeoutMs, caughtUp: () => {} };
+  return { clock, raft, backend: new NodeBackend(components, options) };
+}
+
+it.each([100, 5_000])('a node is cut off after six election timeouts of %i ms', (timeoutMs) => {
+  const { clock, raft, backend } = startBackend(timeoutMs);
+  raft.core.leader = 0;
+  clock.pass(6 * timeoutMs);
+  expect(backend.isCutOff).toBe(false);
+  clock.pass(1);
+  expect(backend.isCutOff).toBe(true);
+  raft.core.leader = 3;
+  expect(backend.isCutOff).toBe(false);
+});
+
+it('a client waits 1.5 seconds at most for a leader that hangs', async () => {
+  const { clock, backend } = startBackend(500);
+  const caughtUp = backend.catchUp();
+  clock.pass(1_500);
+  await expect(caughtUp).rejects.toThrow('the leader does not answer');
+});
+
+it('nobody waits for a member that misses the probe, but it gets all questions in order', async () => {
+  const sent: string[] = [];
+  const rpc = { ask: (_control: unknown, raw: unknown) => sent.push(`${raw}`) };
+  const peer = { member: { id: 2 }, isAnswering: true, rpc: () => rpc };
+  let probed = (_peer: Peer): void => {};
+  const onProbed = (listener: typeof probed) => {
+    probed = listener;
+    return () => {};
+  };
+  const questions = new PeerQuestions(() => ({ peers: [peer as unknown as Peer], onProbed }), 1);
+  const [first, second] = [[Buffer.from('first')], [Buffer.from('second')]];
+  const waiting = questions.ask(first);
+  peer.isAnswering = false;
+  probed(peer as unknown as Peer);
+  expect([await waiting, await questions.ask(second)]).toEqual([[], []]);
+  expect(sent).toEqual([`${encodeWords(first)}`, `${encodeWords(second)}`]);
+});
+
+it('the port is told of the events that a snapshot has replaced, and gets the later ones', async () => {
+  const cluster = await MemoryCluster.start(3, {
+    segmentSize: 128 * 1024,
+    logRetentionBytes: 128 * 1024,
+    maxLogBytes: 256 * 1024,
+  });
+  onTestFinished(() => cluster.close());
+  const { client, clock } = cluster;
+  const id = ((await cluster.leader()) % 3) + 1;
+  const leader = cluster.node(await cluster.leader()).internals.consensus!;
+  await new Promise((settle) => {
+    const caller = { isChecked: false, check: () => {}, authorize: () => {} } as never;
+    const request = { op: 'eventFlags', flags: 'EA', forwarded: false } as const;
+    leader.coordinator.store(request, caller, settle);
+  });
+  await cluster.converged();
+  const heard: string[] = [];
+  const changes = new KeyChanges({
+    clock,
+    logger: silentLogger,
+    consensus: () => cluster.nodes[id - 1]?.internals.consensus,
+    port: {
+      hasSubscribers: true,
+      report: async (all) =>
+        void heard.push(...Array.from(all, ({ key }) => `${Buffer.from(key)}`)),
+      lostEvents: () => heard.push('lost'),
+    },
+  });
+  onTestFinished(() => changes.close());
+  const last = cluster.node(id).status().applied;
+  await cluster.stopNode(id);
+  await eventually('a purged log', async () => {
+    await client.put('filler', Buffer.alloc(64 * 1024));
+    return leader.replica.store.log.firstIndex > last + 1 || undefined;
+  });
+  await cluster.startNode(id);
+  await cluster.converged();
+  await client.put('later', '');
+  await eventually('the later event', () => heard.includes('later') || undefined);
+  expect(heard[0]).toBe('lost');
+});
