@@ -260,12 +260,30 @@ it('clients and subscribers leave a node that is cut off from the others', async
     { from: lost, to: id, how: 'refuse' as const },
     { from: id, to: lost, how: 'refuse' as const },
   ]);
-  network.add(faults);
+  const sentinel = new Redis({ port: ports[1]! }).on('error', () => {});
+  onTestFinished(() => sentinel.disconnect());
+  const switches: string[] = [];
+  sentinel.on('message', (_channel, message) => switches.push(message));
+  await sentinel.subscribe('+switch-master');
+  await redis.config('SET', 'notify-keyspace-events', 'EA');
+  const heal = network.add(faults);
   await separate.eventually('a write and its message', async () => {
     await redis.set('a', '2').catch(() => {});
     await redis.publish('news', 'hello').catch(() => {});
     return heard.length > 0 && (await redis.get('a').catch(() => '')) === '2' ? true : undefined;
   });
+  const message = await separate.eventually('+switch-master', async () => switches[0]);
+  expect(message).toMatch(new RegExp(`^dle \\S+ ${ports[0]} \\S+ (${ports[1]}|${ports[2]})$`));
+
+  // The node now applies the writes that it has missed. A new subscriber does not hear of them.
+  const late = new Redis({ port: ports[0]!, enableReadyCheck: false, maxRetriesPerRequest: null });
+  onTestFinished(() => late.disconnect());
+  const keys: string[] = [];
+  late.on('error', () => {}).on('message', (_channel, key) => keys.push(key));
+  heal();
+  await late.subscribe('__keyevent@0__:set');
+  await redis.set('new', '');
+  expect(await separate.eventually('an event', async () => keys[0])).toBe('new');
 });
 
 it('a frozen follower holds up nobody, and its clients and subscribers move', async () => {
