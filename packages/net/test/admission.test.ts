@@ -4,6 +4,7 @@ import { text } from 'node:stream/consumers';
 import { ManualClock } from '@dle/common/testing';
 import { expect, onTestFinished, test } from 'vitest';
 import { Admission, type Admitted, type Listener } from '../src/index.js';
+import { reserveFor } from '../src/max-connections.js';
 import { RecordingLogger } from './support/recording-logger.js';
 import { until } from './support/world.js';
 
@@ -100,3 +101,13 @@ test('a refused client that does not leave is closed, and does not hold up close
   await once(dial(1)[0]!, 'data');
   await listening.close();
 });
+
+test.each([256, 512, 1_024, 65_536])(
+  'of %i descriptors, connections leave a node its own',
+  (all) => {
+    const slots = (all * 3) / 4;
+    const reserve = reserveFor(slots, all);
+    expect(reserve).toBeGreaterThanOrEqual(8);
+    expect(all - slots - reserve).toBeGreaterThanOrEqual(Math.max(56, all * 0.15));
+  },
+);

@@ -5,6 +5,7 @@ const CHUNK_OVERHEAD = 256;
 /** Small chunks are joined up to this size. */
 const MIN_JOINED = 64 * 1024;
 const EMPTY = Buffer.alloc(0);
+const NO_MEMORY = EMPTY.buffer;
 
 /**
  * The bytes of a client that were received and not used yet. Readers look at `buffer` from `at` on,
@@ -16,7 +17,7 @@ export class ByteQueue {
   /** The position of `buffer` among all bytes of the client. */
   bufferFrom = 0;
   /** Of `buffer`: to ask for them each time takes longer than the rest of `take`. */
-  #memory: ArrayBufferLike = this.buffer.buffer;
+  #memory: ArrayBufferLike = NO_MEMORY;
   #start = 0;
   #chunks: Buffer[] = [];
   /** The bytes of `#chunks`. */
@@ -34,7 +35,11 @@ export class ByteQueue {
 
   /** Lets go of `buffer` if all of it is used, so that an idle connection keeps no memory. */
   trim(): void {
-    if (this.at > 0 && this.at === this.buffer.length) this.#use(EMPTY);
+    if (this.at < this.buffer.length) return;
+    this.bufferFrom += this.at;
+    this.buffer = EMPTY;
+    this.at = 0;
+    this.#memory = NO_MEMORY;
   }
 
   push(chunk: Buffer): void {
