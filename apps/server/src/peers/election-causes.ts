@@ -25,10 +25,13 @@ const DELAYS = [
 export function causesIn(members: readonly MemberTiming[], timeoutMs: number): Map<string, string> {
   const causes = new Map<string, string>();
   const setting = `electionTimeoutMs is ${timeoutMs}`;
+  // A delay that is much shorter than another one would only distract.
+  const all = members.flatMap((member) => DELAYS.map(([kind]) => member[kind] ?? 0));
+  const longMs = LONG_PART * Math.max(timeoutMs, ...all);
   for (const [kind, words, remedy] of DELAYS) {
     const msOf = (member: MemberTiming): number => Math.round(member[kind] ?? 0);
     const worst = members.reduce((one, other) => (msOf(other) > msOf(one) ? other : one));
-    if (msOf(worst) < LONG_PART * timeoutMs) continue;
+    if (msOf(worst) < longMs) continue;
     const delay = `${words.replace('ID', `${worst.id}`)} ${msOf(worst)} ms`;
     causes.set(kind, `${delay}, and ${setting}: ${remedy}raise it on all nodes`);
   }

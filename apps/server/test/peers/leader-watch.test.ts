@@ -55,7 +55,10 @@ const CAUSES: readonly (readonly [string, (node: Watching) => void])[] = [
   ['the disk of node 1 took about 1000 ms', ({ flushes }) => flushes.observe(900)],
   ['the disk of node 2 took about 800 ms', ({ set }) => set({ report: { flushMs: 800 } })],
   ['the event loop of node 1 was blocked for 875 ms', ({ clock }) => clock.pause(1_000)],
-  ['the event loop of node 2 was blocked', ({ set }) => set({ report: { pauseMs: 700 } })],
+  [
+    'the event loop of node 2 was blocked',
+    ({ set }) => set({ report: { pauseMs: 700, flushMs: 150 } }),
+  ],
   ['but 100 at node 2', ({ set }) => set({ report: { electionTimeoutMs: 100 } })],
   ['no answer comes from node 2, 3', ({ set }) => set({ isAnswering: false, isSilent: true })],
   ['a network that loses packets', () => {}],
