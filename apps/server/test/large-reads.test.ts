@@ -14,6 +14,7 @@ it('reads of large values leave time for heartbeats', async () => {
   const confirmed: (() => void)[] = [];
   let reads = 0;
   const replica = {
+    counts: { mayHaveDeadlines: false },
     store: {
       getSync: () => {
         reads++;

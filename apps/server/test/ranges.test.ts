@@ -141,7 +141,7 @@ it('getMany of more than fits into one answer is refused quickly', async () => {
   await client.put('large', 'x'.repeat(4_000_000));
   const some = await client.getMany(['large', 'none', 'large', 'large']);
   expect(some.map(({ value }) => value?.length)).toEqual([4_000_000, undefined, 4e6, 4e6]);
-  const reads = vi.spyOn(cluster.node(1).internals.consensus!.coordinator, 'entries');
+  const reads = vi.spyOn(cluster.node(1).internals.store, 'getManyEntries');
   await expect(client.getMany(Array(10_000).fill('large'))).rejects.toMatchObject({
     code: 'DLE_LIMIT',
   });

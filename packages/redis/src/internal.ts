@@ -1,3 +1,3 @@
 /** Tools for the other packages of this repository. They may change in any release. */
-export { type KeyListing, listingOf } from './commands/key-listing.js';
+export { isListing, type KeyListing, listingOf } from './commands/key-listing.js';
 export { MAX_REPLY_BYTES } from './protocol/replies.js';

@@ -32,6 +32,7 @@ import {
   requireCoordination,
   waitMsOf,
 } from './forwarded-requests.js';
+import { LeaderTime } from './leader-time.js';
 import { PagedReads } from './paged-reads.js';
 import { Reads } from './reads.js';
 import { Responder } from './responder.js';
@@ -66,6 +67,7 @@ export class ClientApi {
   readonly commands: Commands;
   readonly #components: ClientApiComponents;
   readonly #forwardedRequests: ForwardedRequests;
+  readonly #leaderTime: LeaderTime;
   readonly #pagedReads: PagedReads;
   readonly #responder: Responder;
   readonly #reads: Reads;
@@ -74,7 +76,10 @@ export class ClientApi {
     this.#components = components;
     this.#forwardedRequests = new ForwardedRequests(components);
     const toClientError = (thrown: unknown): DleError => this.#toClientError(thrown);
-    const parts = { ...components, consensus: () => this.#consensus(), toClientError };
+    const { clock } = components;
+    const leaderTime = new LeaderTime({ clock, forwardedRequests: this.#forwardedRequests });
+    this.#leaderTime = leaderTime;
+    const parts = { ...components, consensus: () => this.#consensus(), toClientError, leaderTime };
     this.#responder = new Responder(parts);
     this.#pagedReads = new PagedReads(parts);
     this.commands = new Commands({
@@ -86,6 +91,7 @@ export class ClientApi {
     this.#reads = new Reads({
       ...parts,
       responder: this.#responder,
+      coordinator: () => components.consensus()?.coordinator,
       atLeader: (request, caller, serve) => this.#atLeader(request, caller, serve),
     });
   }
@@ -172,6 +178,11 @@ export class ClientApi {
         return this.#coordinate(request, caller, (consensus) =>
           this.#keepAlive(consensus, request, caller),
         );
+      case 'time':
+        return this.#coordinate(request, caller, (consensus) => {
+          caller.authorize(consensus.replica.state, request);
+          return this.#leaderTime.answer(consensus);
+        });
       case 'finishUpgrade': {
         const consensus = this.#consensus();
         if (isLeaderOutdated(consensus, NEWEST_LEVEL)) consensus.changes.refuseOutdated();
@@ -254,7 +265,7 @@ export class ClientApi {
 
   /**
    * Proposes puts directly. They take the slower way through the coordinator if they have to be
-   * authorized, or if other writes are waiting that they must not overtake.
+   * authorized, if they end a lifetime, or if other writes are waiting that they must not overtake.
    */
   #write(
     { raft, coordinator }: Consensus,
@@ -265,7 +276,7 @@ export class ClientApi {
       return this.#responder.defer((settle) => coordinator.delete(request, caller, settle));
     }
     coordinator.checkKeys(request.puts);
-    if (caller.isChecked || !coordinator.isIdle) {
+    if (caller.isChecked || !coordinator.arePlain(request.puts)) {
       return this.#responder.defer((settle) => coordinator.put(request, caller, settle));
     }
     const later = new DeferredAnswer();

@@ -1,85 +1,99 @@
-import type { CommandsRequest, QuestionRequest } from '@dle/client/protocol';
-import { DleError } from '@dle/common';
-import { type Answer, DeferredAnswer } from '@dle/net';
 import {
-  decodeWords,
-  encodeWords,
-  errorReply,
-  isReadOnly,
-  type Keyspace,
-  MAX_RUN_BYTES,
-  type Protocol,
-  type RedisPort,
-  runStep,
-  type Step,
-} from '@dle/redis';
-import { listingOf } from '@dle/redis/internal';
+  type CommandsRequest,
+  commandsResult,
+  encodeTransactions,
+  type LeaderRequest,
+  parseCommandsResult,
+  parseTransactionsResult,
+  type QuestionRequest,
+} from '@dle/client/protocol';
+import { concatBytes, DleError } from '@dle/common';
+import { type Answer, DeferredAnswer } from '@dle/net';
+import { decodeWords, encodeWords, errorReply, isReadOnly, type RedisPort } from '@dle/redis';
+import { isListing, listingOf } from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';
 import type { Permissions } from '../access/permissions.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { waitForReadIndex } from '../consensus/read-index.js';
-import { KeyWatch, type SettleSteps, type StepsCall, WatchedKey } from '../coordination/steps.js';
+import type { Keyspace } from '../coordination/keyspace.js';
+import {
+  readReplies,
+  readSteps,
+  writeReplies,
+  writeSteps,
+} from '../coordination/redis-encoding.js';
+import { RedisKeyspace } from '../coordination/redis-keyspace.js';
+import {
+  runSteps,
+  type SettleSteps,
+  type StepsCall,
+  type StepsResult,
+} from '../coordination/redis-steps.js';
+import { KeyWatch, WatchedKey } from '../coordination/redis-watches.js';
+import { unavailable } from '../shared/errors.js';
+import { REDIS_LEVEL } from '../shared/level.js';
 import type { Settle } from '../state/batch.js';
 import { isUnreadable } from '../state/latest-state.js';
-import { type ForwardedRequests, requireCoordination } from './forwarded-requests.js';
-import { readReplies, readSteps, writeReplies, writeSteps } from './forwarded-steps.js';
+import {
+  type ForwardedRequests,
+  isLeaderOutdated,
+  requireCoordination,
+} from './forwarded-requests.js';
+import type { LeaderTime } from './leader-time.js';
 import { RedisListings, type RedisListingsComponents } from './redis-listings.js';
-import type { Responder } from './responder.js';
 
 export interface CommandsComponents extends RedisListingsComponents {
   readonly forwardedRequests: ForwardedRequests;
-  readonly responder: Responder;
+  readonly leaderTime: LeaderTime;
+  readonly electionTimeoutMs: number;
   readonly toClientError: (thrown: unknown) => DleError;
   /** @throws DleError `DLE_UNAVAILABLE`, `DLE_MEMBER_REMOVED` */
   readonly consensus: () => Consensus;
 }
 
-const NO_REPLIES: readonly never[] = [];
-
 /** Runs the commands of Redis clients: reads at this node, and everything else at the leader. */
 export class Commands {
   /** Undefined if this node has no port for Redis clients. */
   port: Pick<RedisPort, 'answer'> | undefined;
+  readonly electionTimeoutMs: number;
   readonly #components: CommandsComponents;
   readonly #listings: RedisListings;
 
   constructor(components: CommandsComponents) {
     this.#components = components;
+    this.electionTimeoutMs = components.electionTimeoutMs;
     this.#listings = new RedisListings(components);
   }
 
-  /** @throws DleError `DLE_UNAVAILABLE`, `DLE_MEMBER_REMOVED` */
-  run(call: StepsCall, settle: SettleSteps): void {
+  /**
+   * Runs the first steps of a call once.
+   *
+   * @throws DleError `DLE_UNAVAILABLE`, `DLE_MEMBER_REMOVED`
+   */
+  run(whole: StepsCall, settle: SettleSteps): void {
     const consensus = this.#consensus();
-    const settleMapped: SettleSteps = (error, replies) => {
-      if (error === undefined) settle(undefined, replies);
+    const settleMapped: SettleSteps = (error, result) => {
+      if (error === undefined) settle(undefined, result);
       // Deferred as in `Responder.fail`.
-      else queueMicrotask(() => settle(this.#components.toClientError(error), replies));
+      else queueMicrotask(() => settle(this.#components.toClientError(error)));
     };
-    const listing = listingOf(call.steps[0]!);
-    if (listing !== undefined) {
-      this.#listings.run(listing, call.caller).then(
-        (reply) => settle(undefined, [reply]),
-        (thrown: unknown) => settle(undefined, [errorReply(DleError.from(thrown))]),
-      );
-      return;
-    }
-    const end = call.steps.findIndex((step) => listingOf(step) !== undefined);
-    if (end > 0) call = { ...call, steps: call.steps.slice(0, end) };
-    // Only the leader knows whether a watched key has changed.
-    const isRead = call.steps.every((step) => step.watches.length === 0 && isReadOnly(step));
-    if (isRead) this.#read(consensus, call, settleMapped);
+    const end = whole.steps.findIndex(isListing);
+    const call = end > 0 ? { ...whole, steps: whole.steps.slice(0, end) } : whole;
+    if (end === 0) this.#list(call, settleMapped);
+    else if (call.call === undefined && onlyReads(call)) this.#read(consensus, call, settleMapped);
     else this.#write(consensus, call, settleMapped);
   }
 
   /** Runs commands that another member has forwarded to this one, as the leader. */
-  answer({ raw, resp3 }: CommandsRequest, caller: Caller): DeferredAnswer {
+  answer(request: CommandsRequest, caller: Caller): DeferredAnswer {
+    const { raw, resp3, call, repeated: isRepeated = false, from } = request;
     const later = new DeferredAnswer();
-    const call: StepsCall = { steps: readSteps(raw), protocol: resp3 ? 3 : 2, caller };
-    this.#consensus().coordinator.run(call, (error, replies) => {
-      if (error === undefined) later.answer({ control: {}, raw: writeReplies(replies) });
-      else this.#components.responder.fail(later, error);
-    });
+    const [steps, protocol] = [readSteps(raw), resp3 ? 3 : 2] as const;
+    const settle: SettleSteps = (error, result) => {
+      if (error !== undefined) this.#components.responder.fail(later, error);
+      else later.answer(commandsResult(writeReplies(result!.replies), result!.rest));
+    };
+    this.#consensus().coordinator.run({ steps, protocol, caller, call, isRepeated, from }, settle);
     return later;
   }
 
@@ -91,98 +105,155 @@ export class Commands {
 
   /** Notes the revisions of keys, so that a later step can see whether they have changed. */
   async watch(keys: readonly Uint8Array[], caller: Caller): Promise<KeyWatch> {
-    const { raft, coordinator, replica } = this.#consensus();
+    const consensus = this.#consensus();
+    const { raft, replica } = consensus;
     await waitForReadIndex(raft, raft.isLeader ? 'linearizable' : 'follower');
-    const { store, state } = replica;
-    let watched: readonly WatchedKey[] = [];
-    const read = (permissions?: Permissions): void => {
-      const keyspace = coordinator.appliedKeys(permissions);
-      const seenAt = store.appliedIndex;
-      watched = keys.map((key) => {
-        const exists = keyspace.get(key) !== undefined;
-        return new WatchedKey(key, exists ? store.getEntry(key)!.index : 0, seenAt);
+    await new Promise<void>((resolve) => this.#components.responder.inTurn(resolve));
+    return this.#readKeys(consensus, caller, (keyspace, permissions) => {
+      const seenAt = replica.store.appliedIndex;
+      const watched = keys.map((key) => {
+        permissions?.requireKey('read', key);
+        return new WatchedKey(key, keyspace.stored(key)?.index ?? 0, seenAt);
       });
-    };
-    if (caller.isChecked) caller.check(state, read);
-    else read();
-    return new KeyWatch(watched);
+      return new KeyWatch(watched);
+    });
+  }
+
+  /** Opens a session for this node, and resolves with its id. */
+  async openSession(ttlMs: number, random: number, caller: Caller): Promise<Uint8Array> {
+    const consensus = this.#consensus();
+    const whenMet = [{ type: 'openSession', ttlMs, random }] as const;
+    const transactions = [{ call: undefined, conditions: [], whenMet, otherwise: [] }];
+    const request = { op: 'txn', raw: encodeTransactions(transactions), repeated: false } as const;
+    const { raw } = await this.#atLeader(
+      consensus,
+      { ...request, forwarded: false },
+      caller,
+      (settle) =>
+        consensus.coordinator.transact(transactions, { isRepeated: false, caller }, settle),
+    );
+    const bytes = raw instanceof Uint8Array ? raw : concatBytes(raw!);
+    const { refusal, results } = parseTransactionsResult({}, bytes).outcomes[0]!.outcome;
+    if (refusal?.code === 'DLE_UNAVAILABLE') throw unavailable(refusal.message);
+    if (refusal !== undefined) throw refusal;
+    return Uint8Array.from(results![0] as Uint8Array);
   }
 
   /** Sets which events Redis clients hear of, in the whole cluster. */
   async setEventFlags(flags: string, caller: Caller): Promise<void> {
     const consensus = this.#consensus();
     const request = { op: 'eventFlags', flags, forwarded: false } as const;
-    if (!consensus.raft.isLeader) {
-      await this.#components.forwardedRequests.forward(consensus, request, caller);
-      // This node then knows the new flags as well.
-      await waitForReadIndex(consensus.raft, 'follower');
-      return;
-    }
-    await new Promise<void>((resolve, reject) => {
-      const settle: Settle = (error) => (error === undefined ? resolve() : reject(error));
-      consensus.coordinator.store(request, caller, settle);
+    await this.#atLeader(consensus, request, caller, (settle) =>
+      consensus.coordinator.store(request, caller, settle),
+    );
+    // This node then knows the new flags as well.
+    if (!consensus.raft.isLeader) await waitForReadIndex(consensus.raft, 'follower');
+  }
+
+  /** Calls `serve` if this node leads, or forwards `request` to the leader. */
+  #atLeader(
+    consensus: Consensus,
+    request: LeaderRequest,
+    caller: Caller,
+    serve: (settle: Settle) => void,
+  ): Promise<Answer> {
+    const { forwardedRequests } = this.#components;
+    if (!consensus.raft.isLeader) return forwardedRequests.forward(consensus, request, caller);
+    return new Promise((resolve, reject) => {
+      serve((error, answer) => (answer === undefined ? reject(error) : resolve(answer)));
     });
   }
 
+  #list({ steps, caller }: StepsCall, settle: SettleSteps): void {
+    this.#listings.run(listingOf(steps[0]!), caller).then(
+      (reply) => settle(undefined, { replies: [reply] }),
+      (thrown: unknown) => {
+        const error = DleError.from(thrown);
+        if (error.retryable || isUnreadable(error)) settle(error);
+        else settle(undefined, { replies: [errorReply(error)] });
+      },
+    );
+  }
+
   #read(consensus: Consensus, call: StepsCall, settle: SettleSteps): void {
-    const { raft, coordinator, replica } = consensus;
-    const { steps, protocol, caller } = call;
-    const run = steps.length === 1 ? runStep : runAmongOthers;
-    const read = (permissions?: Permissions): void => {
-      const keyspace = coordinator.appliedKeys(permissions);
-      const replies: Uint8Array[] = [];
-      for (let size = 0; replies.length < steps.length && size < MAX_RUN_BYTES; ) {
-        const reply = run(steps[replies.length]!, keyspace, protocol);
-        replies.push(reply);
-        size += reply.length;
+    const { raft } = consensus;
+    const fail = (thrown: unknown): void => {
+      const error = DleError.from(thrown);
+      if (raft.isLeader || !isUnreadable(error)) {
+        settle(error);
+        return;
       }
-      if (keyspace.hasExpired) this.#write(consensus, call, settle);
-      else settle(undefined, replies);
+      // This node then repairs its data. Meanwhile, the leader answers.
+      this.#components.toClientError(error);
+      this.#write(consensus, call, settle);
     };
     const attempt = (): void => {
+      let result: StepsResult | Promise<StepsResult>;
       try {
-        if (caller.isChecked) caller.check(replica.state, read);
-        else read();
+        // Steps that only read change nothing, so the same keyspace serves a second beginning.
+        result = this.#readKeys(consensus, call.caller, (keys, permissions) =>
+          runSteps(call, () => new RedisKeyspace(keys, permissions)),
+        );
       } catch (thrown) {
-        const error = DleError.from(thrown);
-        if (raft.isLeader || !isUnreadable(error)) {
-          settle(error, NO_REPLIES);
-          return;
-        }
-        // This node then repairs its data. Meanwhile, the leader answers.
-        this.#components.toClientError(error);
-        this.#write(consensus, call, settle);
+        fail(thrown);
+        return;
       }
+      if (result instanceof Promise) result.then((late) => settle(undefined, late), fail);
+      else settle(undefined, result);
     };
     raft.read(
       (error) => {
         if (error === undefined) this.#components.responder.inTurn(attempt);
-        else settle(error, NO_REPLIES);
+        else settle(error);
       },
       raft.isLeader ? 'linearizable' : 'follower',
     );
   }
 
+  #readKeys<T>(
+    consensus: Consensus,
+    caller: Caller,
+    read: (keys: Keyspace, permissions: Permissions | undefined) => T,
+  ): T | Promise<T> {
+    return this.#components.leaderTime.read(consensus, caller, (keys) => {
+      if (!caller.isChecked) return read(keys, undefined);
+      let result: T;
+      caller.check(consensus.replica.state, (permissions) => {
+        result = read(keys, permissions);
+      });
+      return result!;
+    });
+  }
+
   #write(consensus: Consensus, call: StepsCall, settle: SettleSteps): void {
     const { raft, coordinator } = consensus;
-    if (raft.stopped !== undefined) settle(raft.stopped, NO_REPLIES);
+    if (raft.stopped !== undefined) settle(raft.stopped);
     else if (raft.isLeader) coordinator.run(call, settle);
     else {
       this.#forward(consensus, call).then(
-        (replies) => settle(undefined, replies),
-        (thrown: unknown) => settle(DleError.from(thrown), NO_REPLIES),
+        (result) => settle(undefined, result),
+        (thrown: unknown) => settle(DleError.from(thrown)),
       );
     }
   }
 
-  async #forward(
-    consensus: Consensus,
-    { steps, protocol, caller }: StepsCall,
-  ): Promise<readonly Uint8Array[]> {
-    const raw = writeSteps(steps);
-    const request = { op: 'commands', raw, resp3: protocol === 3, forwarded: false } as const;
+  async #forward(consensus: Consensus, stepsCall: StepsCall): Promise<StepsResult> {
+    const { steps, protocol, caller, call, isRepeated } = stepsCall;
+    const isOutdated = stepsCall.from !== undefined && isLeaderOutdated(consensus, REDIS_LEVEL);
+    const request: CommandsRequest = {
+      op: 'commands',
+      raw: writeSteps(steps),
+      resp3: protocol === 3,
+      call,
+      repeated: isRepeated,
+      from: isOutdated ? undefined : stepsCall.from,
+      forwarded: false,
+    };
     const answer = await this.#components.forwardedRequests.forward(consensus, request, caller);
-    return readReplies(answer.raw as Uint8Array);
+    return {
+      replies: readReplies(answer.raw as Uint8Array),
+      ...parseCommandsResult(answer.control),
+    };
   }
 
   /** @throws DleError `DLE_UNSUPPORTED` until the upgrade of the cluster is finished */
@@ -193,13 +264,7 @@ export class Commands {
   }
 }
 
-/** A refused step does not concern the others of its pipeline. */
-function runAmongOthers(step: Step, keyspace: Keyspace, protocol: Protocol): Uint8Array {
-  try {
-    return runStep(step, keyspace, protocol);
-  } catch (thrown) {
-    const error = DleError.from(thrown);
-    if (isUnreadable(error)) throw error;
-    return errorReply(error);
-  }
+/** Whether any node can run the steps. Only the leader knows whether a watched key has changed. */
+export function onlyReads({ steps }: Pick<StepsCall, 'steps'>): boolean {
+  return steps.every((step) => step.watches.length === 0 && isReadOnly(step));
 }

@@ -12,12 +12,15 @@ import type { UndoablePage } from '../replica/range-cursors.js';
 import type { Replica } from '../replica/replica.js';
 import { unavailable } from '../shared/errors.js';
 import { levelOf } from '../shared/level.js';
+import type { Moment } from '../state/system-keys.js';
+import type { LeaderTime } from './leader-time.js';
 import { pageAnswer, pagedRangeOf, rangeLost } from './range-requests.js';
 
 type Holder = Pick<Rpc, 'closedReason'>;
 
 export interface PagedReadsComponents {
   readonly clock: Clock;
+  readonly leaderTime: LeaderTime;
   readonly replica: () => Replica;
   /** @throws DleError `DLE_UNAVAILABLE` while the cluster is being formed */
   readonly consensus: () => Consensus;
@@ -43,17 +46,25 @@ export class PagedReads {
   /** Returns the first page. The range ends soon after `rpc` has closed. */
   async open(request: RangeRequest, rpc: Holder, caller: Caller): Promise<UndoablePage> {
     const { level } = request;
-    const read = () => this.#readRange(request, rpc, caller);
-    if (level === 'stale') return read();
-    const { raft } = this.#components.consensus();
-    if (!raft.isLeader) {
+    const { leaderTime } = this.#components;
+    const consensus = this.#components.consensus();
+    const { raft, coordinator } = consensus;
+    const read = (expiredAt?: Moment) => this.#readRange(request, rpc, caller, expiredAt);
+    if (level === 'stale') {
+      return read(leaderTime.mayHaveExpired(consensus) ? coordinator.ownTime().now : undefined);
+    }
+    if (!raft.isLeader && !leaderTime.mayHaveExpired(consensus)) {
       await waitForReadIndex(raft, 'follower');
-      return read();
+      if (!leaderTime.mayHaveExpired(consensus)) return read();
+    }
+    if (leaderTime.mayHaveExpired(consensus)) {
+      const { time, hasBacklog } = await leaderTime.settle(consensus, caller);
+      return read(hasBacklog ? time : undefined);
     }
     // A leader reads while a majority confirms its role. The page is valid if it shows the read
     // index or a later one.
     const confirming = waitForReadIndex(raft, level);
-    const reading = endOfTurn(this.#components.clock).then(read);
+    const reading = endOfTurn(this.#components.clock).then(() => read());
     const [confirmed, page] = await Promise.allSettled([confirming, reading]);
     if (page.status === 'rejected') throw page.reason;
     if (confirmed.status === 'fulfilled' && confirmed.value <= page.value.index) {
@@ -96,12 +107,17 @@ export class PagedReads {
     return emptyResult();
   }
 
-  #readRange(request: RangeRequest, rpc: Holder, caller: Caller): Promise<UndoablePage> {
+  #readRange(
+    request: RangeRequest,
+    rpc: Holder,
+    caller: Caller,
+    expiredAt: Moment | undefined,
+  ): Promise<UndoablePage> {
     const { configuration } = this.#components.consensus().raft.core;
     const { ranges, state } = this.#components.replica();
     const authorize = (): void => caller.authorize(state, request);
     authorize();
     const range = pagedRangeOf(request, levelOf(configuration?.configuration));
-    return ranges.first({ ...range, authorize }, request.maxBytes, rpc);
+    return ranges.first({ ...range, authorize, expiredAt }, request.maxBytes, rpc);
   }
 }

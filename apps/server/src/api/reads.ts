@@ -6,6 +6,7 @@ import {
   isLeadersRead,
   type LeaderRequest,
   MAX_CALL_BYTES,
+  MAX_OWNED_KEY_BYTES,
   type ReadLevel,
   type ReadRequest,
   readKeys,
@@ -17,15 +18,19 @@ import {
 } from '@dle/client/protocol';
 import { DleError } from '@dle/common';
 import { type Answer, type Control, DeferredAnswer, type Rpc } from '@dle/net';
+import type { LogStore } from '@dle/storage';
 import type { Caller, ReadableState } from '../access/access.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { waitForReadIndex } from '../consensus/read-index.js';
+import type { Coordinator } from '../coordination/coordinator.js';
+import { ABSENT, type Keyspace } from '../coordination/keyspace.js';
 import { isNodeFailure } from '../repair/error-mapper.js';
 import type { Replica } from '../replica/replica.js';
 import { COORDINATION_LEVEL } from '../shared/level.js';
-import { isSystemKey, NOOP_KEY } from '../state/system-keys.js';
+import { isSystemKey, lifetimeKey, NOOP_KEY } from '../state/system-keys.js';
 import { historyReplaced } from '../watches/watches.js';
 import { isLeaderOutdated } from './forwarded-requests.js';
+import type { LeaderTime } from './leader-time.js';
 import type { Responder } from './responder.js';
 
 /** Read levels that need a read index. */
@@ -39,6 +44,9 @@ const READ_AT_ONCE = 16;
 
 export interface ReadsComponents {
   readonly responder: Responder;
+  readonly leaderTime: LeaderTime;
+  /** Undefined while the cluster is being formed. */
+  readonly coordinator: () => Coordinator | undefined;
   readonly replica: () => Replica;
   /** The replica if its store is open, even if it is incomplete. */
   readonly openReplica: () => Replica | undefined;
@@ -69,9 +77,22 @@ export class Reads {
     const { consensus, replica, atLeader } = this.#components;
     if (level === 'stale') {
       const { store, state } = replica();
-      if (request.op === 'read') return readAnswer(consensus(), request, caller);
+      if (request.op === 'read') {
+        const { coordinator } = consensus();
+        return readAnswer(
+          consensus(),
+          coordinator.appliedKeys(coordinator.ownTime()),
+          request,
+          caller,
+        );
+      }
       caller.authorize(state, request);
-      const isHidden = isReserved(request.key, consensus);
+      // The node may not have found its cluster yet.
+      const coordinator = this.#components.coordinator();
+      const keys = coordinator?.isEnabled
+        ? coordinator.appliedKeys(coordinator.ownTime())
+        : undefined;
+      const isHidden = isReserved(request.key, consensus) || keys?.isExpired(request.key);
       return getResult({ value: isHidden ? undefined : store.getSync(request.key) });
     }
     // A leader of the first release does not know `read` requests. It can still confirm a read
@@ -149,7 +170,22 @@ export class Reads {
     if (!isNodeFailure(DleError.from(thrown))) throw thrown;
     const consensus = this.#components.consensus();
     await waitForReadIndex(consensus.raft, 'follower');
-    return readAnswer(consensus, request, caller);
+    return this.#answer(consensus, request, caller);
+  }
+
+  /** The caller has waited for a read index. */
+  #answer(
+    consensus: Consensus,
+    request: GetRequest | ReadRequest,
+    caller: Caller,
+    index?: number,
+  ): Answer | Promise<Answer> {
+    if (!consensus.replica.counts.mayHaveDeadlines || !consensus.coordinator.isEnabled) {
+      return readAnswer(consensus, undefined, request, caller, index);
+    }
+    return this.#components.leaderTime.read(consensus, caller, (keys) =>
+      readAnswer(consensus, keys, request, caller, index),
+    );
   }
 
   #read(
@@ -163,7 +199,7 @@ export class Reads {
     const isStart = request.op === 'read' && request.raw.length === 0;
     const start = isStart ? watchStart(consensus) : undefined;
     const respond = (): void =>
-      responder.respond(later, () => readAnswer(consensus, request, caller, start));
+      responder.respond(later, () => this.#answer(consensus, request, caller, start));
     consensus.raft.read((error) => {
       if (error !== undefined) responder.fail(later, error);
       else responder.inTurn(respond);
@@ -201,29 +237,53 @@ function watchStart({ raft, replica }: Consensus): number | undefined {
   return isKnown ? appliedIndex : undefined;
 }
 
-/** Reads the state that this node has applied. `index`: the revision to report. */
+/**
+ * Reads the state that this node has applied. `keys` may be undefined if no key has a deadline.
+ * `index`: the revision to report.
+ */
 function readAnswer(
   consensus: Consensus,
+  keys: Keyspace | undefined,
   request: GetRequest | ReadRequest,
   caller: Caller,
   index: number = consensus.replica.store.appliedIndex,
 ): Answer {
-  const { replica, coordinator } = consensus;
-  const { store } = replica;
-  caller.authorize(replica.state, request);
+  const { store, state } = consensus.replica;
+  caller.authorize(state, request);
   const isHidden = (key: Uint8Array): boolean => isReserved(key, () => consensus);
   if (request.op === 'get') {
-    return getResult({ value: isHidden(request.key) ? undefined : store.getSync(request.key) });
+    const isAbsent = isHidden(request.key) || keys?.isExpired(request.key);
+    return getResult({ value: isAbsent ? undefined : store.getSync(request.key) });
   }
   const entries: FoundEntry[] = [];
   let bytes = 0;
-  const keys = readKeys(request.raw).map((key) => (isHidden(key) ? NOOP_KEY : key));
-  for (let at = 0; at < keys.length; at += READ_AT_ONCE) {
-    for (const entry of coordinator.entries(keys.slice(at, at + READ_AT_ONCE))) {
+  const asked = readKeys(request.raw).map((key) => (isHidden(key) ? NOOP_KEY : key));
+  for (let at = 0; at < asked.length; at += READ_AT_ONCE) {
+    for (const entry of entriesOf(store, keys, asked.slice(at, at + READ_AT_ONCE))) {
       bytes += entry.value?.length ?? 0;
       entries.push(entry);
     }
     if (bytes > MAX_CALL_BYTES) throw tooManyBytes();
   }
   return readResult({ index, entries });
+}
+
+/** Reads keys with their lifetimes in one call of the store. */
+function entriesOf(
+  store: LogStore,
+  keys: Keyspace | undefined,
+  asked: readonly Uint8Array[],
+): FoundEntry[] {
+  if (keys === undefined) {
+    return store
+      .getManyEntries(asked)
+      .map((found) =>
+        found ? { value: found.value, revision: found.index, ttlMs: undefined } : ABSENT,
+      );
+  }
+  const lifetimeKeys = asked.map((key) =>
+    key.length > MAX_OWNED_KEY_BYTES ? NOOP_KEY : lifetimeKey(key),
+  );
+  const stored = store.getManyEntries(asked.concat(lifetimeKeys));
+  return asked.map((key, at) => keys.entryOf(key, stored[at], stored[asked.length + at]));
 }

@@ -32,10 +32,7 @@ export class Responder {
   /** Returns the same answer without a promise. */
   promised(answer: Promise<Answer>): DeferredAnswer {
     const later = new DeferredAnswer();
-    answer.then(
-      (found) => later.answer(found),
-      (thrown: unknown) => this.fail(later, thrown),
-    );
+    this.#follow(later, answer);
     return later;
   }
 
@@ -47,8 +44,12 @@ export class Responder {
   }
 
   /** Answers `later` with what `read` returns or throws. */
-  respond(later: DeferredAnswer, read: () => Answer): void {
-    this.attempt(later, () => later.answer(read()));
+  respond(later: DeferredAnswer, read: () => Answer | Promise<Answer>): void {
+    this.attempt(later, () => {
+      const answer = read();
+      if (answer instanceof Promise) this.#follow(later, answer);
+      else later.answer(answer);
+    });
   }
 
   /** Calls `work`. If it throws, `later` fails with that error. */
@@ -66,5 +67,12 @@ export class Responder {
    */
   fail(later: DeferredAnswer, thrown: unknown): void {
     queueMicrotask(() => later.fail(this.#components.toClientError(thrown)));
+  }
+
+  #follow(later: DeferredAnswer, answer: Promise<Answer>): void {
+    answer.then(
+      (found) => later.answer(found),
+      (thrown: unknown) => this.fail(later, thrown),
+    );
   }
 }

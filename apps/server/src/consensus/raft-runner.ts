@@ -1,5 +1,6 @@
 import { DleError } from '@dle/common';
 import { TaskQueue } from '@dle/common/internal';
+import type { FairTurns } from '@dle/net';
 import { type CoreOptions, DEFAULT_RAFT_CONFIG, type LogProposal, RaftNode } from '@dle/raft';
 import { Coordinator, type CoordinatorComponents } from '../coordination/coordinator.js';
 import type { IdentifyComponents } from '../peers/identify.js';
@@ -53,6 +54,7 @@ const REPLACEMENTS = {
 export interface RaftRunnerComponents extends IdentifyComponents {
   readonly transport: PeerTransport;
   readonly snapshots: SnapshotSender;
+  readonly turns: FairTurns;
 }
 
 export interface RaftRunnerOptions {
@@ -99,7 +101,7 @@ export class RaftRunner {
   /** Starts Raft on the replica. Rejects if its log cannot be recovered. */
   async start(): Promise<void> {
     const replica = this.#replica;
-    const { transport, clock, random, logger } = this.#components;
+    const { transport, clock, random, logger, turns } = this.#components;
     const snapshots = this.#components.snapshots.portOf(replica);
     const { self, electionTimeoutMs, heartbeatIntervalMs, core, entered } = this.#options;
     const raft = await RaftNode.start(
@@ -131,8 +133,11 @@ export class RaftRunner {
     const watches = new Watches({ clock, random, store: replica.store, hasLeader });
     const awaitChange: CoordinatorComponents['awaitChange'] = (range, changed) =>
       watches.awaitChange(range, changed);
-    const parts = { clock, raft, store: replica.store, failed: failedToRead, awaitChange };
-    const coordinator = new Coordinator(parts, drift);
+    const { store, counts } = replica;
+    const coordinator = new Coordinator(
+      { clock, turns, raft, store, counts, electionTimeoutMs, failed: failedToRead, awaitChange },
+      drift,
+    );
     const changes = new MemberChanges(
       { ...this.#components, raft, coordinator },
       { self, retryMs: electionTimeoutMs, silentMs: electionTimeoutMs / 2 },

@@ -9,6 +9,7 @@ import {
   MAX_CALL_BYTES,
   type NoteBackupRequest,
   type PutRequest,
+  type Puts,
   putResult,
   type Transaction,
   transactionsResult,
@@ -18,10 +19,12 @@ import type { Answer } from '@dle/net';
 import type { Caller } from '../access/access.js';
 import { unavailable } from '../shared/errors.js';
 import { type Batch, EntryDraft, type Settle, type Write } from '../state/batch.js';
+import { type LatestState, textOf } from '../state/latest-state.js';
 import { PutEntries } from '../state/put-entries.js';
 import { BACKUP_KEY, EVENT_FLAGS_KEY, NOOP_KEY } from '../state/system-keys.js';
 import type { Evaluator } from './evaluator.js';
-import type { Lifetimes } from './lifetimes.js';
+import type { KeyspaceOf } from './keyspace.js';
+import { lifetimeRecord } from './lifetimes.js';
 
 /**
  * The transactions of one request. Each one is a separate write: on a full disk, deletes succeed
@@ -123,10 +126,75 @@ export function retryableOutcome(cause: DleError): EncodedOutcome {
   return { revision: 0, outcome: encodeOutcome({ refusal: unavailable(cause.message, cause) }) };
 }
 
-/** Plain puts that have to be authorized, or that arrived while other writes were waiting. */
-export function putsWrite(request: PutRequest, caller: Caller, settle: Settle): Write {
-  const entries = new PutEntries(request.puts);
-  return indexedWrite(request, caller, settle, (batch) => batch.addPrepared(entries), putResult);
+/**
+ * Plain puts that have to be authorized, that arrived while other writes were waiting, or that end
+ * a lifetime. `keyspaceOf` is undefined below `COORDINATION_LEVEL`.
+ */
+export function putsWrite(
+  request: PutRequest,
+  caller: Caller,
+  keyspaceOf: KeyspaceOf | undefined,
+  settle: Settle,
+): Write {
+  const { puts } = request;
+  const add = (batch: Batch): number => {
+    const isPlain = keyspaceOf === undefined || !endsLifetime(batch.state, puts);
+    const drafts = isPlain ? undefined : draftsOf(puts, batch, keyspaceOf);
+    if (drafts === undefined) return batch.addPrepared(new PutEntries(puts));
+    const first = batch.index;
+    for (const draft of drafts) batch.add(draft);
+    return first;
+  };
+  return indexedWrite(request, caller, settle, add, putResult);
+}
+
+/** Whether one of the keys has a lifetime. */
+export function endsLifetime(state: LatestState, puts: Puts): boolean {
+  if (!state.mayHaveLifetimes) return false;
+  try {
+    for (let place = 0; place < puts.count; place++) {
+      const start = puts.payloadAt(place);
+      const key = puts.bytes.subarray(start, start + puts.keyLengthAt(place));
+      if (lifetimeRecord(state, key) !== undefined) return true;
+    }
+  } catch (thrown) {
+    ignoreDamage(thrown);
+  }
+  return false;
+}
+
+/** Returns an entry for each put, or undefined if a record that they replace is damaged. */
+function draftsOf(puts: Puts, batch: Batch, keyspaceOf: KeyspaceOf): EntryDraft[] | undefined {
+  try {
+    const all = keyspaceOf(batch.state);
+    for (const { key } of puts) all.isExpired(key);
+    all.deleteExpired(batch);
+    const seen = new Set<string>();
+    return Array.from(puts, ({ key, value }, place) => {
+      const draft = new EntryDraft();
+      const checksum = puts.checksumAt(place);
+      // The first put of a key has ended its lifetime.
+      if (seen.has(textOf(key))) draft.put(key, value, checksum);
+      else {
+        seen.add(textOf(key));
+        const keys = keyspaceOf(batch.state);
+        keys.put(key, value, undefined, checksum);
+        keys.write(batch, draft);
+      }
+      return draft;
+    });
+  } catch (thrown) {
+    return ignoreDamage(thrown);
+  }
+}
+
+/**
+ * A put or delete replaces a damaged record. The lifetime of the key then stays in the store. It
+ * has no effect without the value that it was written with.
+ */
+function ignoreDamage(thrown: unknown): undefined {
+  if (!isDleError(thrown, 'DLE_CORRUPT', 'DLE_FORMAT')) throw thrown;
+  return undefined;
 }
 
 /** Stores when a backup was last verified, or which events Redis clients want. */
@@ -167,22 +235,22 @@ function indexedWrite(
 export class DeleteWrite implements Write {
   readonly #request: DelRequest;
   readonly #caller: Caller;
-  readonly #lifetimes: Lifetimes | undefined;
+  readonly #keyspaceOf: KeyspaceOf | undefined;
   readonly #settle: Settle;
   #index = 0;
   /** Undefined if the record of the key may be damaged. */
   #existed: boolean | undefined;
 
-  /** `lifetimes` is undefined below `COORDINATION_LEVEL`. */
+  /** `keyspaceOf` is undefined below `COORDINATION_LEVEL`. */
   constructor(
     request: DelRequest,
     caller: Caller,
-    lifetimes: Lifetimes | undefined,
+    keyspaceOf: KeyspaceOf | undefined,
     settle: Settle,
   ) {
     this.#request = request;
     this.#caller = caller;
-    this.#lifetimes = lifetimes;
+    this.#keyspaceOf = keyspaceOf;
     this.#settle = settle;
   }
 
@@ -191,14 +259,13 @@ export class DeleteWrite implements Write {
     this.#caller.authorize(batch.state, this.#request);
     let draft = new EntryDraft();
     try {
-      this.#existed = batch.state.read(key) !== undefined;
-      const isEmpty = !this.#existed && this.#lifetimes !== undefined;
-      draft.delete(isEmpty ? NOOP_KEY : key);
-      if (this.#existed) this.#lifetimes?.set(batch.state, draft, key, undefined, undefined);
+      const keys = this.#keyspaceOf?.(batch.state);
+      this.#existed = keys?.delete(key) ?? batch.state.has(key);
+      keys?.deleteExpired(batch);
+      keys?.write(batch, draft);
+      if (draft.isEmpty) draft.delete(keys === undefined ? key : NOOP_KEY);
     } catch (thrown) {
-      if (!isDleError(thrown, 'DLE_CORRUPT', 'DLE_FORMAT')) throw thrown;
-      // The lifetime of the key stays in the store. It has no effect without the value that it was
-      // written with.
+      ignoreDamage(thrown);
       draft = new EntryDraft();
       draft.delete(key);
       this.#existed = undefined;

@@ -1,7 +1,7 @@
-import type { Clock } from '@dle/common';
+import { type Clock, concatBytes, timeOfDay } from '@dle/common';
 import type { LogStore } from '@dle/storage';
 import type { EntryDraft } from '../state/batch.js';
-import { CLOCK_KEY, decodeNumber, encodeNumber } from '../state/system-keys.js';
+import { CLOCK_KEY, decodeNumber, encodeNumber, type Moment } from '../state/system-keys.js';
 
 /** Maximum age of the newest stamp while keys have deadlines, in milliseconds. */
 const MAX_STAMP_AGE_MS = 10_000;
@@ -11,21 +11,37 @@ const MAX_STAMP_AGE_MS = 10_000;
  */
 const MAX_STAMP_AGE_FOR_DEADLINE_MS = 1_000;
 
+/** A time of the cluster, and when this node saw it by its own monotonic clock. */
+export interface Seen {
+  readonly time: Moment;
+  readonly seenAt: number;
+}
+
 /**
- * The time by which keys expire, in milliseconds. It never runs faster than real time, and may
- * stand still for a while. The leader writes the time into the log as a stamp. Each member notes
- * when it has seen the newest stamp, and continues from there when it becomes the leader.
+ * The time by which keys expire. The leader writes it into the log as a stamp. Each member notes
+ * when it has seen the newest stamp, and continues from there when it becomes the leader. So no
+ * step of a time of day changes it, and no difference between the times of day of the members.
+ *
+ * It has two hands. The slow one never runs faster than real time, and stands still while the
+ * cluster is down. The real one runs at the speed of the leader's clock, and counts downtime by the
+ * time of day.
  *
  * The newest stamp counts, not the highest time: the leader that wrote the newest stamp has set its
  * deadlines by the same clock.
  */
 export class ClusterClock {
+  /** The speed of the slow hand. */
+  readonly slowness: number;
   readonly #clock: Clock;
   readonly #store: LogStore;
   readonly #drift: number;
-  /** The newest applied stamp: index of its entry, its time, and when this node saw it. */
-  #stamp = { index: 0, time: 0, seenAt: 0 };
-  /** Time of the last stamp that this node wrote as the leader. */
+  /** The newest applied stamp, with the index of its entry. */
+  #stamp: Seen & { readonly index: number };
+  /** Whether a key has used the real hand. Until then, stamps leave it out. */
+  #hasRealHand = false;
+  /** Whether this node has known a leader since its start. That leader has counted the downtime. */
+  #hasKnownLeader = false;
+  /** Slow time of the last stamp that this node wrote as the leader. */
   #stampedAt = Number.NEGATIVE_INFINITY;
 
   /** `maxDriftPercent`: how much the clocks of members may differ in speed. */
@@ -36,17 +52,25 @@ export class ClusterClock {
     this.#clock = components.clock;
     this.#store = components.store;
     this.#drift = maxDriftPercent / 100;
-    this.#stamp.seenAt = components.clock.now();
+    this.slowness = 1 - this.#drift;
+    this.#stamp = { index: 0, time: { slow: 0, real: 0 }, seenAt: components.clock.now() };
   }
 
-  now(): number {
-    const { time, seenAt } = this.#stamp;
-    return time + (this.#clock.now() - seenAt) * (1 - this.#drift);
+  now(): Moment {
+    return this.#after(this.#stamp.time, this.#clock.now() - this.#stamp.seenAt, this.#day());
   }
 
-  /** An upper bound for the time at the leader, unless this node lags far behind. */
-  latest(): number {
-    return this.now() + 2 * this.#drift * (this.#clock.now() - this.#stamp.seenAt);
+  /** Returns what the clock of the leader shows now, from what it has shown earlier. */
+  estimate({ time, seenAt }: Seen): Moment {
+    const ms = this.#clock.now() - seenAt;
+    return this.#after(time, ms, time.day && Math.floor(time.day + ms));
+  }
+
+  /** Returns the most that the clock of the leader can show now, if it showed `time` after `askedAt`. */
+  latest(time: Moment, askedAt: number): Moment {
+    // The leader has rounded its time down.
+    const ms = (this.#clock.now() - askedAt) * (1 + 2 * this.#drift) + 2;
+    return this.#after(time, ms, undefined);
   }
 
   /** Whether the leader has to write a stamp. Only needed while keys have deadlines. */
@@ -55,34 +79,31 @@ export class ClusterClock {
   }
 
   /**
-   * Returns when a key expires that is written now. The caller must pass the draft of the entry to
-   * `stampDeadline`.
+   * Returns when a key expires by the slow hand that is written now. The caller must pass the draft
+   * of the entry to `stampDeadline`.
    */
   deadline(ttlMs: number): number {
     // The clock of another member may have advanced further since the newest stamp.
     const uncertainty = this.#needsStampForDeadline ? 0 : 2 * this.#drift * this.#age;
-    return Math.ceil(this.now() + ttlMs + uncertainty);
-  }
-
-  /**
-   * Does the same as `deadline`, as exactly as the clock of this leader: the key expires early if
-   * that clock is fast.
-   */
-  exactDeadline(ttlMs: number): number {
-    return Math.ceil(this.now() + ttlMs * (1 - this.#drift));
+    return Math.ceil(this.now().slow + ttlMs + uncertainty);
   }
 
   /** Adds a stamp to an entry that contains a deadline, if the newest stamp is too old. */
-  stampDeadline(draft: EntryDraft): void {
+  stampDeadline(draft: EntryDraft, isReal: boolean): void {
+    if (isReal && !this.#hasRealHand) {
+      this.#hasRealHand = true;
+      this.#stampedAt = Number.NEGATIVE_INFINITY;
+    }
     if (this.#needsStampForDeadline && !draft.isStamped) this.stamp(draft);
   }
 
   stamp(draft: EntryDraft): void {
-    const now = Math.floor(this.now());
-    draft.put(CLOCK_KEY, encodeNumber(now));
+    const { slow, real, day } = this.now();
+    const hands = day === undefined ? [slow] : [slow, real, day];
+    draft.put(CLOCK_KEY, concatBytes(hands.map((hand) => encodeNumber(Math.floor(hand)))));
     draft.isStamped = true;
     draft.whenAccepted(() => {
-      this.#stampedAt = now;
+      this.#stampedAt = Math.floor(slow);
     });
   }
 
@@ -91,13 +112,29 @@ export class ClusterClock {
     const found = this.#store.getEntry(CLOCK_KEY);
     if (found === undefined || found.index === this.#stamp.index) return;
     const { index, value } = found;
-    this.#stamp = { index, time: decodeNumber(value), seenAt: this.#clock.now() };
+    const [slow, real = 0, day] = Array.from({ length: value.length / 8 }, (_, at) =>
+      decodeNumber(value.subarray(8 * at)),
+    );
+    this.#hasRealHand = day !== undefined;
+    this.#stamp = { index, time: { slow: slow!, real, day }, seenAt: this.#clock.now() };
+  }
+
+  /** To be called when another node leads. */
+  follow(): void {
+    this.#hasKnownLeader = true;
   }
 
   /** @throws DleError `DLE_CORRUPT` */
   startLeading(): void {
     this.update();
     this.#stampedAt = Number.NEGATIVE_INFINITY;
+    const { time } = this.#stamp;
+    if (!this.#hasKnownLeader && time.day !== undefined) {
+      const now = this.now();
+      const real = Math.max(now.real, time.real + now.day! - time.day);
+      this.#stamp = { ...this.#stamp, time: { ...now, real }, seenAt: this.#clock.now() };
+    }
+    this.#hasKnownLeader = true;
   }
 
   /**
@@ -113,8 +150,17 @@ export class ClusterClock {
     }
   }
 
+  #after({ slow, real }: Moment, ms: number, day: number | undefined): Moment {
+    return { slow: slow + ms * this.slowness, real: real + ms, day };
+  }
+
+  #day(): number | undefined {
+    return this.#hasRealHand ? timeOfDay() : undefined;
+  }
+
   get #age(): number {
-    return this.now() - this.#stampedAt;
+    const { time, seenAt } = this.#stamp;
+    return time.slow + (this.#clock.now() - seenAt) * this.slowness - this.#stampedAt;
   }
 
   get #needsStampForDeadline(): boolean {

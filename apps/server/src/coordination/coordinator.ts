@@ -1,7 +1,6 @@
 import {
   type DelRequest,
   type EventFlagsRequest,
-  type FoundEntry,
   type KeyBounds,
   type LockCall,
   MAX_CALL_KEYS,
@@ -11,36 +10,50 @@ import {
   type Puts,
   type Transaction,
 } from '@dle/client/protocol';
-import { type Clock, DleError } from '@dle/common';
+import { DleError } from '@dle/common';
 import type { LogProposal, RaftNode, Role } from '@dle/raft';
 import type { LogStore } from '@dle/storage';
 import type { Caller } from '../access/access.js';
 import { AccessWrite, type AccessWriteOptions } from '../access/access-write.js';
-import type { Permissions } from '../access/permissions.js';
 import { unavailable, upgradeNotFinished } from '../shared/errors.js';
-import { ACCESS_LEVEL, COORDINATION_LEVEL, levelOf } from '../shared/level.js';
-import { type Batch, EntryDraft, type Settle, type Write } from '../state/batch.js';
-import { countKeys, firstKeysIn, LatestState } from '../state/latest-state.js';
+import { ACCESS_LEVEL, COORDINATION_LEVEL, levelOf, REDIS_LEVEL } from '../shared/level.js';
+import type { WorkComponents } from '../shared/work.js';
+import { AppliedState } from '../state/applied-state.js';
+import { type Batch, EntryDraft, type Settle } from '../state/batch.js';
+import type { KeyCounts } from '../state/key-counts.js';
+import { LatestState } from '../state/latest-state.js';
 import {
   clientKeysIn,
   decodeNumber,
   ownedBy,
+  refuseSystemKey,
   SYSTEM_KEYS,
   sessionKey,
   slotsOf,
 } from '../state/system-keys.js';
 import { WriteQueue } from '../state/write-queue.js';
-import { DeleteWrite, putsWrite, settingWrite, TransactionsRequest } from './client-writes.js';
+import {
+  DeleteWrite,
+  endsLifetime,
+  putsWrite,
+  settingWrite,
+  TransactionsRequest,
+} from './client-writes.js';
 import { ClusterClock } from './cluster-clock.js';
-import { CommandKeyspace, type ListedState } from './command-keyspace.js';
-import { Evaluator, refuseSystemKey } from './evaluator.js';
-import { Expiry } from './expiry.js';
+import { Evaluator } from './evaluator.js';
+import { Expiry, type SettledTime } from './expiry.js';
+import { Keyspace, type KeyspaceComponents, type KeyspaceOf, type KnownTime } from './keyspace.js';
 import { Lifetimes } from './lifetimes.js';
 import { Locks } from './locks.js';
+import {
+  type SettleSteps,
+  type StepsCall,
+  StepsWrite,
+  type StepsWriteComponents,
+} from './redis-steps.js';
 import { endSession } from './session-end.js';
 import { Sessions } from './sessions.js';
 import { sessionEnded } from './slots.js';
-import { type SettleSteps, type StepsCall, StepsWrite } from './steps.js';
 import { type WaitingCall, WaitingTransactions } from './waiting-transactions.js';
 
 /** Interval at which the leader looks for expired keys and sessions, in milliseconds. */
@@ -48,8 +61,8 @@ const REVIEW_MS = 500;
 /** A waiting write fails if the leader cannot commit anything for this time, in milliseconds. */
 const COMMIT_TIMEOUT_MS = 5_000;
 
-export interface CoordinatorComponents {
-  readonly clock: Clock;
+export interface CoordinatorComponents extends WorkComponents {
+  readonly counts: KeyCounts;
   readonly raft: RaftNode<LogProposal>;
   readonly store: LogStore;
   /** Called when the store could not be read. */
@@ -63,13 +76,14 @@ export interface CoordinatorComponents {
  * once and writes the result into the log as plain records. Followers only update their clock.
  */
 export class Coordinator {
+  readonly clock: ClusterClock;
   readonly #components: CoordinatorComponents;
   readonly #state: LatestState;
-  readonly #applied: ListedState;
+  readonly #applied: AppliedState;
   readonly #writes: WriteQueue;
-  readonly #clock: ClusterClock;
   readonly #sessions: Sessions;
-  readonly #lifetimes: Lifetimes;
+  readonly #keyspaceParts: KeyspaceComponents;
+  readonly #writeParts: StepsWriteComponents;
   readonly #locks: Locks;
   readonly #expiry: Expiry;
   readonly #evaluator: Evaluator;
@@ -84,38 +98,37 @@ export class Coordinator {
 
   /** `maxDriftPercent`: how much the clocks of members may differ in speed. */
   constructor(components: CoordinatorComponents, maxDriftPercent: number) {
-    const { clock, raft, store, failed } = components;
+    const { clock, turns, raft, store, counts, electionTimeoutMs, failed } = components;
     this.#components = components;
-    this.#state = new LatestState(store);
-    this.#applied = {
-      read: (key) => store.getEntry(key),
-      has: (key) => store.has(key),
-      view: (key) => store.getView(key),
-      keysInOrder: (range, most) => firstKeysIn(store, range, most),
-      get keyCount() {
-        return countKeys(store);
-      },
-    };
+    this.#state = new LatestState(store, counts);
+    this.#applied = new AppliedState(store, counts);
     const isReady = (): boolean => this.#isReady();
-    this.#writes = new WriteQueue({ clock, raft, state: this.#state, isReady });
+    this.#writes = new WriteQueue({ clock, turns, raft, state: this.#state, isReady });
     const push = this.#writes.push.bind(this.#writes);
-    this.#clock = new ClusterClock(components, maxDriftPercent);
-    this.#sessions = new Sessions(components, maxDriftPercent);
-    this.#expiry = new Expiry({ store, clock: this.#clock, push });
-    this.#lifetimes = new Lifetimes({
-      clock: this.#clock,
-      sessions: this.#sessions,
-      deadlineSet: (due) => this.#expiry.deadlineSet(due),
+    this.clock = new ClusterClock(components, maxDriftPercent);
+    const sessions = new Sessions(components, maxDriftPercent);
+    this.#sessions = sessions;
+    const lifetimes = new Lifetimes({
+      clock: this.clock,
+      sessions,
+      hasRealHand: () => this.#level >= REDIS_LEVEL,
+      deadlineSet: (deadline) => this.#expiry.deadlineSet(deadline),
     });
-    const parts = { clock, sessions: this.#sessions, lifetimes: this.#lifetimes, push, failed };
+    this.#expiry = new Expiry({ store, clock: this.clock, lifetimes, push });
+    this.#keyspaceParts = { clock, turns, electionTimeoutMs, lifetimes };
+    const keyspaceOf: KeyspaceOf = (state) => {
+      const now = this.clock.now();
+      return new Keyspace(this.#keyspaceParts, state, { now, latest: now, isSettled: false });
+    };
+    const parts = { clock, sessions, lifetimes, keyspaceOf, push, failed };
+    this.#writeParts = parts;
     this.#locks = new Locks(parts);
     this.#evaluator = new Evaluator({ ...parts, locks: this.#locks });
     const { awaitChange } = components;
-    this.#waiting = new WaitingTransactions({
-      ...{ clock, push, awaitChange },
-      evaluator: this.#evaluator,
-    });
+    const evaluator = this.#evaluator;
+    this.#waiting = new WaitingTransactions({ clock, push, awaitChange, evaluator });
     this.#cancelReview = clock.setTimer(() => this.#review(), REVIEW_MS);
+    this.#readStamp();
   }
 
   /**
@@ -123,8 +136,7 @@ export class Coordinator {
    * records are ordinary keys of clients.
    */
   get isEnabled(): boolean {
-    const { configuration } = this.#components.raft.core;
-    return levelOf(configuration?.configuration) >= COORDINATION_LEVEL;
+    return this.#level >= COORDINATION_LEVEL;
   }
 
   /** @throws DleError `DLE_INVALID_ARGUMENT` if a key belongs to the cluster itself */
@@ -152,28 +164,26 @@ export class Coordinator {
     // Appends all waiting writes to the log, so that their keys are found too.
     this.#components.raft.submit();
     this.#writes.run();
-    if (!this.isIdle) {
+    if (!this.#writes.isEmpty) {
       throw unavailable('the leader is not ready yet; try again');
     }
     this.#state.readLogTail();
     return this.#state.keysIn(SYSTEM_KEYS, 1)[0];
   }
 
-  /** Whether no write waits to be evaluated. Plain puts can then go directly to the log. */
-  get isIdle(): boolean {
-    return this.#writes.isEmpty;
+  /** Whether the puts can go directly to the log: they overtake no write, and end no lifetime. */
+  arePlain(puts: Puts): boolean {
+    return this.#writes.isEmpty && !endsLifetime(this.#state, puts);
   }
 
   put(request: PutRequest, caller: Caller, settle: Settle): void {
-    this.#writes.push(putsWrite(request, caller, settle));
+    this.#writes.push(putsWrite(request, caller, this.#keyspaceOf, settle));
   }
 
   /** @throws DleError `DLE_INVALID_ARGUMENT` if the key belongs to the cluster itself */
   delete(request: DelRequest, caller: Caller, settle: Settle): void {
-    const { isEnabled } = this;
-    if (isEnabled) refuseSystemKey(request.key);
-    const lifetimes = isEnabled ? this.#lifetimes : undefined;
-    this.#writes.push(new DeleteWrite(request, caller, lifetimes, settle));
+    if (this.isEnabled) refuseSystemKey(request.key);
+    this.#writes.push(new DeleteWrite(request, caller, this.#keyspaceOf, settle));
   }
 
   /** `isRepeated`: the client may have sent the request before. */
@@ -202,16 +212,41 @@ export class Coordinator {
 
   /** Runs commands of a Redis client. */
   run(call: StepsCall, settle: SettleSteps): void {
-    const push = (write: Write): void => this.#writes.push(write);
-    const components = { clock: this.#clock, lifetimes: this.#lifetimes, push };
-    this.#writes.push(new StepsWrite(call, components, settle));
+    this.#writes.push(new StepsWrite(call, this.#writeParts, settle));
   }
 
-  /** Returns the applied keys for commands that only read. */
-  appliedKeys(permissions: Permissions | undefined): CommandKeyspace {
-    const components = { clock: this.#clock, lifetimes: this.#lifetimes };
-    const time = this.#components.raft.isLeader ? this.#clock.now() : this.#clock.latest();
-    return new CommandKeyspace(components, this.#applied, time, permissions);
+  /** Returns the applied keys for a request that only reads. */
+  appliedKeys(time: KnownTime): Keyspace {
+    return new Keyspace(this.#keyspaceParts, this.#applied, time);
+  }
+
+  /** Whether this node leads, and has taken over the sessions and deadlines. */
+  get isLeading(): boolean {
+    return this.#isReady() && this.#leadership !== undefined;
+  }
+
+  /** The time for a read at the leader, which has waited for a read index. */
+  leaderTime(): KnownTime {
+    this.#isReady();
+    const now = this.clock.now();
+    return { now, latest: now, isSettled: false };
+  }
+
+  /** The time for a read that does not ask the leader. */
+  ownTime(): KnownTime {
+    const now = this.clock.now();
+    return { now, latest: now, isSettled: true };
+  }
+
+  /** False if this node leads and knows that no stored key has expired. */
+  get mayHaveExpired(): boolean {
+    return this.isEnabled && !(this.isLeading && this.#expiry.isIdle(this.clock.now()));
+  }
+
+  /** See `Expiry.settle`. Rejects with `DLE_UNAVAILABLE` if this node does not lead. */
+  async settleTime(): Promise<SettledTime> {
+    if (!this.isLeading) throw unavailable('the leader has changed; try again');
+    return this.#expiry.settle(this.#leadership!.signal);
   }
 
   lock(call: LockCall, caller: Caller, settle: Settle): void {
@@ -248,13 +283,9 @@ export class Coordinator {
     throw unavailable('the session is about to end; try again');
   }
 
-  /** Reads keys from the applied state. */
-  entries(keys: readonly Uint8Array[]): FoundEntry[] {
-    return this.#lifetimes.entries(this.#components.store, keys);
-  }
-
   /** To be called when more entries have been applied. */
   applied(): void {
+    this.#readStamp();
     this.#writes.applied();
     this.#writes.schedule();
   }
@@ -262,6 +293,7 @@ export class Coordinator {
   /** To be called when the role of this node changes. */
   roleChanged(role: Role): void {
     if (role === 'leader') return;
+    if (this.#components.raft.core.leader !== 0) this.clock.follow();
     this.#stopLeading(unavailable('the leader has changed; try again'));
   }
 
@@ -293,7 +325,7 @@ export class Coordinator {
     if (appliedIndex === 0 || log.termAt(appliedIndex) !== raft.core.term) return false;
     // Without coordination there are no sessions, locks or deadlines to load.
     if (!this.isEnabled) return true;
-    this.#clock.startLeading();
+    this.clock.startLeading();
     this.#expiry.startLeading();
     this.#leadership = new AbortController();
     this.#loadSessions(this.#leadership.signal);
@@ -323,14 +355,14 @@ export class Coordinator {
       this.#writes.expire(clock.now() - COMMIT_TIMEOUT_MS);
       if (!this.isEnabled) return;
       if (this.#isReady()) this.#runLeaderTasks(this.#leadership!.signal);
-      else this.#clock.update();
+      else this.clock.update();
     } catch (thrown) {
       this.#components.failed(DleError.from(thrown));
     }
   }
 
   #runLeaderTasks(signal: AbortSignal): void {
-    this.#clock.noteOwnStamp();
+    this.clock.noteOwnStamp();
     this.#locks.review();
     this.#waiting.review();
     this.#locks.grantStalled();
@@ -371,8 +403,26 @@ export class Coordinator {
   }
 
   #requireLevel(level: number): void {
-    const { configuration } = this.#components.raft.core;
-    if (levelOf(configuration?.configuration) < level) throw upgradeNotFinished();
+    if (this.#level < level) throw upgradeNotFinished();
+  }
+
+  get #level(): number {
+    return levelOf(this.#components.raft.core.configuration?.configuration);
+  }
+
+  get #keyspaceOf(): KeyspaceOf | undefined {
+    return this.isEnabled ? this.#writeParts.keyspaceOf : undefined;
+  }
+
+  /** Notes a new stamp of the leader at once, so that this node's clock is not late. */
+  #readStamp(): void {
+    const { counts } = this.#components;
+    if (this.#leadership !== undefined || !counts.mayHaveDeadlines || !this.isEnabled) return;
+    try {
+      this.clock.update();
+    } catch {
+      // The next review reports the error.
+    }
   }
 
   /** Reads the keys of ranges in slices. Listing them again in one step is then fast. */

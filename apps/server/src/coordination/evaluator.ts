@@ -1,12 +1,11 @@
 import {
   type Condition,
   checkChangedOnce,
-  checkKeyLength,
   type EncodedOutcome,
   encodeOutcome,
-  type FailedCondition,
   type FoundEntry,
   type KeyBounds,
+  type Lifetime,
   MAX_CALL_BYTES,
   MAX_CALL_KEYS,
   MAX_SESSION_TTL_MS,
@@ -17,27 +16,22 @@ import {
   type SessionCall,
   type Transaction,
 } from '@dle/client/protocol';
-import {
-  concatBytes,
-  DleError,
-  equalBytes,
-  isDleError,
-  prefixEnd,
-  toBytes,
-  toText,
-} from '@dle/common';
+import { concatBytes, DleError, isDleError, prefixEnd, toBytes, toText } from '@dle/common';
 import type { Caller } from '../access/access.js';
 import { authorizeTransaction } from '../access/permissions.js';
 import { unavailable } from '../shared/errors.js';
+import { KEY_WORK, LIST_WORK } from '../shared/work.js';
 import { type Batch, EntryDraft } from '../state/batch.js';
 import { isUnreadable, type LatestState } from '../state/latest-state.js';
 import {
   clientKeysIn,
   encodeNumber,
-  isSystemKey,
-  lockKey,
+  refuseSystemKey,
+  type StoredLifetime,
   sessionKey,
 } from '../state/system-keys.js';
+import { canStillBeMet, findFailedCondition, firstKeyIn } from './conditions.js';
+import type { Keyspace, KeyspaceOf } from './keyspace.js';
 import type { Lifetimes } from './lifetimes.js';
 import type { Locks } from './locks.js';
 import { endSession } from './session-end.js';
@@ -57,11 +51,14 @@ const REFUSALS = [
 ] as const;
 /** Number of digits of a revision in a key, so that the keys are in the order of the revisions. */
 const REVISION_DIGITS = 16;
+/** A longer value is not taken for a number. */
+const MAX_NUMBER_LENGTH = 100;
 
 export interface EvaluatorComponents {
   readonly lifetimes: Lifetimes;
   readonly sessions: Sessions;
   readonly locks: Locks;
+  readonly keyspaceOf: KeyspaceOf;
   /** Called when the store could not be read. */
   readonly failed: (error: DleError) => void;
 }
@@ -74,15 +71,17 @@ export interface EvaluationOptions {
   readonly maxReadBytes: number;
 }
 
-/** A condition that depends on one key. */
-type KeyCondition = Exclude<Condition, { readonly range: KeyBounds }>;
-
-/** State of the transaction that is being evaluated. */
-interface Evaluation {
+/** What a transaction is evaluated with. */
+interface Context {
   readonly batch: Batch;
   readonly draft: EntryDraft;
   readonly call: SessionCall | undefined;
   readonly maxReadBytes: number;
+}
+
+/** State of the transaction that is being evaluated. */
+interface Evaluation extends Context {
+  readonly keys: Keyspace;
   /** Size of the values read so far. */
   bytesRead: number;
 }
@@ -123,19 +122,15 @@ export class Evaluator {
     try {
       caller.check(batch.state, (permissions) => authorizeTransaction(permissions, transaction));
       if (slot?.isNew === true && first?.type !== 'release') sessions.checkSlotLimit();
-      outcome = this.#execute(transaction, { batch, draft, call, maxReadBytes, bytesRead: 0 });
+      outcome = this.#execute(transaction, { batch, draft, call, maxReadBytes });
     } catch (thrown) {
       if (!isDleError(thrown, ...REFUSALS)) return this.#refuse(batch, thrown);
       draft = new EntryDraft();
       outcome = { refusal: thrown };
     }
     const isNeeded = isRepeated || !draft.isEmpty;
-    try {
-      if (slot !== undefined && mustKeepOutcome(transaction, outcome, isNeeded)) {
-        keepOutcome(sessions, draft, slot, call!, outcome);
-      }
-    } catch (thrown) {
-      return this.#refuse(batch, thrown);
+    if (slot !== undefined && mustKeepOutcome(transaction, outcome, isNeeded)) {
+      keepOutcome(sessions, draft, slot, call!, outcome);
     }
     const revision = draft.isEmpty ? batch.index - 1 : batch.add(draft);
     return { revision, outcome: encodeOutcome(outcome) };
@@ -152,7 +147,7 @@ export class Evaluator {
     try {
       if (call !== undefined && slotOf(state, call).kept !== undefined) return undefined;
       caller.check(state, (permissions) => authorizeTransaction(permissions, transaction));
-      const failed = findFailedCondition(state, conditions);
+      const failed = findFailedCondition(state, this.#components.keyspaceOf(state), conditions);
       const condition = failed && conditions[failed.place];
       return condition !== undefined && canStillBeMet(condition) ? condition : undefined;
     } catch (thrown) {
@@ -181,37 +176,48 @@ export class Evaluator {
     return new DleError('DLE_UNAVAILABLE', message, { cause: error });
   }
 
-  #execute(transaction: Transaction, evaluation: Evaluation): Outcome {
+  /** Adds the changes of the transaction to `evaluation.draft`. */
+  #execute(transaction: Transaction, context: Context): Outcome {
     const { conditions, whenMet, otherwise } = transaction;
+    const { batch, draft, call, maxReadBytes } = context;
     checkSingle(transaction);
     checkChangedOnce(whenMet);
     checkChangedOnce(otherwise);
-    const failed = findFailedCondition(evaluation.batch.state, conditions);
-    const operations = failed === undefined ? whenMet : otherwise;
-    return {
-      failed,
-      results: operations.map((operation) => this.#executeOperation(operation, evaluation)),
-    };
+    const keys = this.#components.keyspaceOf(batch.state);
+    for (;;) {
+      const evaluation = { batch, draft, call, maxReadBytes, keys, bytesRead: 0 };
+      const failed = findFailedCondition(batch.state, keys, conditions);
+      const operations = failed === undefined ? whenMet : otherwise;
+      const results = operations.map((operation) => this.#executeOperation(operation, evaluation));
+      if (!keys.deleteExpired(batch)) {
+        keys.write(batch, draft);
+        return { failed, results };
+      }
+      // The entry now gets another index, which `append` has put into its keys.
+      keys.forgetChanges();
+    }
   }
 
   #executeOperation(operation: Operation, evaluation: Evaluation): OperationResult {
-    const { batch, draft, call } = evaluation;
-    const { lifetimes } = this.#components;
+    const { batch, draft, call, keys } = evaluation;
     switch (operation.type) {
       case 'put': {
         const { key, value, checksum, lifetime } = operation;
-        refuseSystemKey(key);
-        draft.put(key, value, checksum);
-        lifetimes.set(batch.state, draft, key, lifetime, call?.session);
+        refuseRepeat(keys, key);
+        keys.put(key, value, this.#lifetimeOf(key, lifetime, evaluation), checksum);
         return undefined;
       }
       case 'delete':
         refuseSystemKey(operation.key);
-        return this.#delete(batch, draft, operation.key);
+        refuseRepeat(keys, operation.key);
+        return keys.delete(operation.key);
       case 'deleteRange': {
-        const keys = keysIn(batch.state, operation.range);
-        for (const key of keys) this.#delete(batch, draft, key);
-        return keys.length;
+        let count = 0;
+        for (const key of keysIn(batch.state, keys, operation.range)) {
+          refuseRepeat(keys, key);
+          if (keys.deleteListed(key)) count++;
+        }
+        return count;
       }
       case 'increment':
         return this.#increment(operation, evaluation);
@@ -219,9 +225,12 @@ export class Evaluator {
         return this.#get(operation.key, evaluation);
       case 'append': {
         const { key: start, value, lifetime } = operation;
-        const key = newKey(start, toBytes(String(batch.index).padStart(REVISION_DIGITS, '0')));
-        draft.put(key, value);
-        lifetimes.set(batch.state, draft, key, lifetime, call?.session);
+        const key = concatBytes([
+          start,
+          toBytes(String(batch.index).padStart(REVISION_DIGITS, '0')),
+        ]);
+        refuseRepeat(keys, key);
+        keys.put(key, value, this.#lifetimeOf(key, lifetime, evaluation));
         return undefined;
       }
       case 'move':
@@ -234,23 +243,31 @@ export class Evaluator {
         return undefined;
       case 'release':
         if (call === undefined) throw sessionEnded();
-        return this.#components.locks.release(batch.state, draft, operation.key, call);
+        return this.#components.locks.release(batch.state, keys, draft, operation.key, call);
     }
   }
 
-  #delete(batch: Batch, draft: EntryDraft, key: Uint8Array): boolean {
-    if (batch.state.read(key) === undefined) return false;
-    draft.delete(key);
-    this.#components.lifetimes.set(batch.state, draft, key, undefined, undefined);
-    return true;
+  /** @throws DleError `DLE_INVALID_ARGUMENT` */
+  #lifetimeOf(
+    key: Uint8Array,
+    lifetime: Lifetime,
+    { keys, call }: Evaluation,
+  ): StoredLifetime | undefined {
+    if (lifetime === 'unlimited') return undefined;
+    if (lifetime === 'keep') return keys.lifetimeOf(key);
+    if (lifetime !== 'session') return this.#components.lifetimes.after(lifetime);
+    if (call !== undefined) return { session: call.session };
+    const message = 'only a call of a session can put a key that belongs to the session';
+    throw new DleError('DLE_INVALID_ARGUMENT', message);
   }
 
   #increment(
     { key, by, ttlMs }: Extract<Operation, { type: 'increment' }>,
-    { batch, draft, call }: Evaluation,
+    evaluation: Evaluation,
   ): number {
-    refuseSystemKey(key);
-    const found = batch.state.read(key);
+    const { keys } = evaluation;
+    refuseRepeat(keys, key);
+    const found = keys.get(key);
     const value = (found === undefined ? 0 : numberIn(found.value)) + by;
     if (!Number.isSafeInteger(value)) {
       throw new DleError(
@@ -258,36 +275,37 @@ export class Evaluator {
         `the counter would exceed the safe integers: ${value}`,
       );
     }
-    draft.put(key, toBytes(String(value)));
-    const lifetime = found === undefined ? (ttlMs ?? 'unlimited') : 'keep';
-    this.#components.lifetimes.set(batch.state, draft, key, lifetime, call?.session);
+    const first = found === undefined ? (ttlMs ?? 'unlimited') : 'unlimited';
+    keys.put(
+      key,
+      toBytes(String(value)),
+      found?.lifetime ?? this.#lifetimeOf(key, first, evaluation),
+    );
     return value;
   }
 
   #get(key: Uint8Array, evaluation: Evaluation): FoundEntry {
-    const { state } = evaluation.batch;
-    const found = isSystemKey(key) ? undefined : state.read(key);
-    if (found === undefined) return { value: undefined, revision: 0, ttlMs: undefined };
-    evaluation.bytesRead += found.value.length;
+    const { keys } = evaluation;
+    const found = keys.describe(keys.stored(key));
+    evaluation.bytesRead += found.value?.length ?? 0;
     if (evaluation.bytesRead > evaluation.maxReadBytes)
       throw tooManyReadBytes(evaluation.bytesRead);
-    const ttlMs = this.#components.lifetimes.ttlMs(state, key, found);
-    return { value: found.value, revision: found.index, ttlMs };
+    return found;
   }
 
   #move(
     { from, to }: Extract<Operation, { type: 'move' }>,
     evaluation: Evaluation,
   ): FoundEntry | undefined {
-    const { batch, draft } = evaluation;
-    const first = firstKeyIn(batch.state, { gte: from, lt: prefixEnd(from) });
+    const { batch, keys } = evaluation;
+    const first = firstKeyIn(batch.state, keys, { gte: from, lt: prefixEnd(from) });
     if (first === undefined) return undefined;
     const entry = this.#get(first, evaluation);
-    const key = newKey(to, first.subarray(from.length));
-    draft.checkKeys();
-    this.#delete(batch, draft, first);
-    draft.put(key, entry.value!);
-    this.#components.lifetimes.set(batch.state, draft, key, 'unlimited', undefined);
+    const key = concatBytes([to, first.subarray(from.length)]);
+    refuseRepeat(keys, first);
+    keys.deleteListed(first);
+    refuseRepeat(keys, key);
+    keys.put(key, entry.value!);
     return { ...entry, key };
   }
 
@@ -307,70 +325,21 @@ export class Evaluator {
   }
 }
 
-function findFailedCondition(
-  state: LatestState,
-  conditions: readonly Condition[],
-): FailedCondition | undefined {
-  for (const [place, condition] of conditions.entries()) {
-    if ('range' in condition) {
-      const isEmpty = firstKeyIn(state, condition.range) === undefined;
-      if (isEmpty !== (condition.type === 'none')) return { place, revision: 0 };
-      continue;
-    }
-    const found = readCondition(condition, state);
-    if (!isMet(condition, found)) return { place, revision: found?.index ?? 0 };
-  }
-  return undefined;
-}
-
-/** Whether a later change can make the condition true. A revision or a lock never comes back. */
-function canStillBeMet(condition: Condition): boolean {
-  if (condition.type === 'revision') return condition.revision === 0;
-  return condition.type !== 'held';
-}
-
-/** Reads what the condition compares. Records of the cluster itself count as absent. */
-function readCondition(
-  condition: KeyCondition,
-  state: LatestState,
-): ReturnType<LatestState['read']> {
-  if (condition.type === 'held') return state.read(lockKey(condition.key));
-  return isSystemKey(condition.key) ? undefined : state.read(condition.key);
-}
-
-function isMet(condition: KeyCondition, found: ReturnType<LatestState['read']>): boolean {
-  switch (condition.type) {
-    case 'revision':
-      return condition.revision === (found?.index ?? 0);
-    case 'exists':
-      return found !== undefined;
-    case 'held':
-      return condition.token === found?.index;
-    case 'value':
-      return found !== undefined && equalBytes(found.value, condition.value);
-  }
-}
-
-/** @throws DleError `DLE_KEY_TOO_LARGE`, `DLE_INVALID_ARGUMENT` */
-function newKey(start: Uint8Array, end: Uint8Array): Uint8Array {
-  const key = concatBytes([start, end]);
-  checkKeyLength(key.length);
-  refuseSystemKey(key);
-  return key;
-}
-
-/** Returns the first key of clients in `range`. */
-function firstKeyIn(state: LatestState, range: KeyBounds): Uint8Array | undefined {
-  for (const part of clientKeysIn(range)) {
-    const first = state.firstKeyIn(part);
-    if (first !== undefined) return first;
-  }
-  return undefined;
+/**
+ * `checkChangedOnce` cannot know the keys that `move` finds.
+ *
+ * @throws DleError `DLE_INVALID_ARGUMENT`
+ */
+function refuseRepeat(keys: Keyspace, key: Uint8Array): void {
+  if (!keys.hasChanged(key)) return;
+  const message = `a transaction can change each key only once, but it changes "${toText(key)}" twice`;
+  throw new DleError('DLE_INVALID_ARGUMENT', message);
 }
 
 /** Returns the keys of clients in `range`. @throws DleError `DLE_LIMIT` */
-function keysIn(state: LatestState, range: KeyBounds): Uint8Array[] {
+function keysIn(state: LatestState, { work }: Keyspace, range: KeyBounds): Uint8Array[] {
   const keys = clientKeysIn(range).flatMap((part) => state.keysIn(part, MAX_CALL_KEYS));
+  work.spend(LIST_WORK + keys.length * KEY_WORK);
   if (keys.length <= MAX_CALL_KEYS) return keys;
   const message =
     `the range has more than ${MAX_CALL_KEYS} keys, which one step cannot delete: ` +
@@ -379,18 +348,17 @@ function keysIn(state: LatestState, range: KeyBounds): Uint8Array[] {
 }
 
 /** @throws DleError `DLE_INVALID_ARGUMENT` */
-export function refuseSystemKey(key: Uint8Array): void {
-  if (!isSystemKey(key)) return;
-  const message = 'keys that begin with the bytes ff 64 6c 65 belong to the cluster itself';
-  throw new DleError('DLE_INVALID_ARGUMENT', message);
-}
-
-/** @throws DleError `DLE_INVALID_ARGUMENT` */
 function numberIn(value: Uint8Array): number {
-  const text = value.length <= 17 ? toText(value) : undefined;
-  const number = text !== undefined && /^-?\d+$/.test(text) ? Number(text) : Number.NaN;
+  const text = value.length <= MAX_NUMBER_LENGTH ? toText(value) : undefined;
+  if (text === undefined || !/^-?\d+$/.test(text)) {
+    throw new DleError('DLE_INVALID_ARGUMENT', 'the value of the key is not a whole number');
+  }
+  const number = Number(text);
   if (Number.isSafeInteger(number)) return number;
-  throw new DleError('DLE_INVALID_ARGUMENT', 'the value of the key is not a whole number');
+  const message =
+    'the value of the key is too large for increment, which counts within the safe integers of ' +
+    'JavaScript (2^53 - 1): INCR of a Redis client counts with 64 bits';
+  throw new DleError('DLE_INVALID_ARGUMENT', message);
 }
 
 /** Whether the operation must be the only one in its transaction. */

@@ -1,40 +1,65 @@
+import { isDleError } from '@dle/common';
 import type { LogStore } from '@dle/storage';
 import { type Batch, EntryDraft, type Write } from '../state/batch.js';
-import { addEvents, wantsEvents } from '../state/key-events.js';
-import type { LatestState } from '../state/latest-state.js';
-import { deadlineIn, deadlinesFrom, decodeLifetime, lifetimeKey } from '../state/system-keys.js';
+import {
+  CLOCK_NAMES,
+  type ClockName,
+  type Deadline,
+  deadlineIn,
+  deadlinesFrom,
+  decodeLifetime,
+  isDue,
+  type Moment,
+} from '../state/system-keys.js';
 import type { ClusterClock } from './cluster-clock.js';
+import { deleteExpired, MAX_EXPIRED_PER_ENTRY } from './keyspace.js';
+import { type Lifetimes, lifetimeRecord } from './lifetimes.js';
 
-/** Maximum number of keys that one entry deletes. Millions may expire in the same second. */
-const MAX_KEYS_PER_ENTRY = 500;
+/** Each value is read to see that it is the one that expires. One entry reads about so many bytes. */
+const MAX_READ_BYTES: number = 16 * 1024 * 1024;
 
 export interface ExpiryComponents {
   readonly store: LogStore;
   readonly clock: ClusterClock;
+  readonly lifetimes: Lifetimes;
   readonly push: (write: Write) => void;
+}
+
+/** A time of the leader. Keys with a deadline up to it have expired for good. */
+export interface SettledTime {
+  readonly time: Moment;
+  /** Whether some of these keys are not deleted yet. */
+  readonly hasBacklog: boolean;
 }
 
 /** Deletes expired keys. Runs on the leader. */
 export class Expiry {
   readonly #components: ExpiryComponents;
-  /** Lower bound for the next deadline. `Infinity` if there are no deadlines. */
-  #nextDue = 0;
+  /** Lower bounds for the next deadlines. `Infinity` if there are no deadlines. */
+  #nextDue: Record<ClockName, number> = { slow: 0, real: 0 };
   /** All earlier deadlines are deleted. Starting here avoids reading their tombstones again. */
-  #deletedUpTo = 0;
-  #isRunning = false;
+  #deletedUpTo: Record<ClockName, number> = { slow: 0, real: 0 };
+  #round: Promise<SettledTime> | undefined;
+  #isReviewing = false;
 
   constructor(components: ExpiryComponents) {
     this.#components = components;
   }
 
   startLeading(): void {
-    this.#nextDue = 0;
-    this.#deletedUpTo = 0;
+    this.#nextDue = { slow: 0, real: 0 };
+    this.#deletedUpTo = { slow: 0, real: 0 };
   }
 
   /** To be called when a deadline was written to the log. */
-  deadlineSet(due: number): void {
-    this.#nextDue = Math.min(this.#nextDue, due);
+  deadlineSet({ clock, due }: Pick<Deadline, 'clock' | 'due'>): void {
+    this.#nextDue[clock] = Math.min(this.#nextDue[clock], due);
+  }
+
+  /** Whether no stored key has expired at `now`. */
+  isIdle(now: Moment): boolean {
+    const { slow, real } = this.#nextDue;
+    return this.#round === undefined && slow > now.slow && real > now.real;
   }
 
   /**
@@ -43,38 +68,72 @@ export class Expiry {
    */
   async review(signal: AbortSignal): Promise<void> {
     const { clock } = this.#components;
-    if (this.#isRunning) return;
-    this.#isRunning = true;
+    if (this.#isReviewing) return;
+    this.#isReviewing = true;
     try {
-      while (this.#nextDue <= clock.now() && !signal.aborted) await this.#deleteBatch(signal);
-      if (this.#nextDue !== Number.POSITIVE_INFINITY && clock.needsStamp) {
-        await this.#write((batch) => this.#stamp(batch));
-      }
+      while (!this.isIdle(clock.now()) && !signal.aborted) await this.#joinRound(signal);
+      const hasDeadlines = Object.values(this.#nextDue).some(Number.isFinite);
+      if (hasDeadlines && clock.needsStamp) await this.#stamp();
     } finally {
-      this.#isRunning = false;
+      this.#isReviewing = false;
     }
   }
 
-  async #deleteBatch(signal: AbortSignal): Promise<void> {
-    const { store, clock } = this.#components;
-    const { gte, lt } = deadlinesFrom(this.#deletedUpTo);
-    const before = this.#nextDue;
-    this.#nextDue = Number.POSITIVE_INFINITY;
+  /**
+   * Resolves with a time that is not before the call. It waits for the deletes of one entry at
+   * most: if more keys have expired, a stamp keeps any later leader from going back behind that
+   * time.
+   */
+  async settle(signal: AbortSignal): Promise<SettledTime> {
+    // This round has read the clock before the call.
+    if (this.#round !== undefined) await this.#round.catch(() => {});
+    const time = this.#components.clock.now();
+    return this.isIdle(time) ? { time, hasBacklog: false } : this.#joinRound(signal);
+  }
+
+  #joinRound(signal: AbortSignal): Promise<SettledTime> {
+    this.#round ??= this.#runRound(signal).finally(() => {
+      this.#round = undefined;
+    });
+    return this.#round;
+  }
+
+  async #runRound(signal: AbortSignal): Promise<SettledTime> {
+    const time = this.#components.clock.now();
+    const isBehind = (clock: ClockName): boolean => this.#nextDue[clock] <= time[clock];
+    for (const clock of CLOCK_NAMES) {
+      if (isBehind(clock)) await this.#deleteSome(clock, time, signal);
+    }
+    signal.throwIfAborted();
+    const hasBacklog = CLOCK_NAMES.some(isBehind);
+    // A full disk takes only deletes, and those must go on.
+    if (hasBacklog) await this.#stamp().catch(ignoreFullDisk);
+    return { time, hasBacklog };
+  }
+
+  async #deleteSome(clock: ClockName, now: Moment, signal: AbortSignal): Promise<void> {
+    const { gte, lt } = deadlinesFrom({ clock, due: this.#deletedUpTo[clock] });
+    const before = this.#nextDue[clock];
+    this.#nextDue[clock] = Number.POSITIVE_INFINITY;
     try {
       // After this empty write, all earlier deadlines are applied and found by `keys`.
       // `deadlineSet` reports later ones.
       await this.#write(() => {});
-      const keys = store.keys({ gte, lt: lt!, limit: MAX_KEYS_PER_ENTRY + 1, signal });
-      const listed = await keys.all();
-      const now = clock.now();
-      const due = listed.slice(0, MAX_KEYS_PER_ENTRY).filter((key) => deadlineIn(key).due <= now);
-      if (due.length > 0) await this.#write((batch) => this.#expire(batch, due));
+      const limit = MAX_EXPIRED_PER_ENTRY + 1;
+      const listed = await this.#components.store.keys({ gte, lt: lt!, limit, signal }).all();
+      const due = listed.slice(0, limit - 1).filter((key) => isDue(deadlineIn(key), now));
+      let done = 0;
+      if (due.length > 0) {
+        await this.#write((batch) => {
+          done = this.#expire(batch, due);
+        });
+      }
       if (signal.aborted) return;
-      if (due.length > 0) this.#deletedUpTo = deadlineIn(due.at(-1)!).due;
-      const next = listed[due.length];
-      if (next !== undefined) this.deadlineSet(deadlineIn(next).due);
+      if (done > 0) this.#deletedUpTo[clock] = deadlineIn(due[done - 1]!).due;
+      const next = listed[done];
+      if (next !== undefined) this.deadlineSet(deadlineIn(next));
     } catch (thrown) {
-      this.deadlineSet(before);
+      this.deadlineSet({ clock, due: before });
       throw thrown;
     }
   }
@@ -89,41 +148,38 @@ export class Expiry {
     });
   }
 
-  #expire(batch: Batch, deadlines: readonly Uint8Array[]): void {
+  /** Returns how many of the deadlines it has dealt with. */
+  #expire(batch: Batch, deadlines: readonly Uint8Array[]): number {
+    const { state } = batch;
     const draft = new EntryDraft();
-    const expired = deadlines.filter((deadline) => expireKey(batch.state, draft, deadline));
-    if (expired.length > 0 && wantsEvents(batch.state)) {
-      const events = expired.map((deadline) => ({
-        name: 'expired',
-        key: deadlineIn(deadline).key,
-      }));
-      addEvents(draft, events);
+    const keys: Uint8Array[] = [];
+    let [done, bytes] = [0, 0];
+    while (done < deadlines.length && bytes < MAX_READ_BYTES) {
+      const deadline = deadlines[done++]!;
+      // The key was deleted, or has another deadline.
+      if (!state.has(deadline)) continue;
+      const { clock, due, key } = deadlineIn(deadline);
+      const record = lifetimeRecord(state, key);
+      const lifetime = record && decodeLifetime(record.value);
+      const isSame = lifetime !== undefined && 'due' in lifetime && lifetime.due === due;
+      if (isSame && lifetime.clock === clock) keys.push(key);
+      else draft.delete(deadline);
+      bytes += state.view(key)?.length ?? 0;
     }
+    deleteExpired(this.#components.lifetimes, batch, draft, keys);
     if (!draft.isEmpty) batch.add(draft);
+    return done;
   }
 
-  #stamp(batch: Batch): void {
-    const draft = new EntryDraft();
-    this.#components.clock.stamp(draft);
-    batch.add(draft);
+  #stamp(): Promise<void> {
+    return this.#write((batch) => {
+      const draft = new EntryDraft();
+      this.#components.clock.stamp(draft);
+      batch.add(draft);
+    });
   }
 }
 
-/**
- * Deletes the key of an expired deadline, unless the key was written again. Returns whether the key
- * is deleted.
- */
-function expireKey(state: LatestState, draft: EntryDraft, deadline: Uint8Array): boolean {
-  // The key was deleted, or has another deadline.
-  if (state.read(deadline) === undefined) return false;
-  draft.delete(deadline);
-  const { due, key } = deadlineIn(deadline);
-  const stored = state.read(lifetimeKey(key));
-  const lifetime = stored && decodeLifetime(stored.value);
-  if (lifetime === undefined || !('due' in lifetime) || lifetime.due !== due) return false;
-  draft.delete(lifetimeKey(key));
-  // A later plain put has replaced the value and does not expire.
-  const isSame = state.read(key)?.index === stored?.index;
-  if (isSame) draft.delete(key);
-  return isSame;
+function ignoreFullDisk(thrown: unknown): void {
+  if (!isDleError(thrown, 'DLE_DISK_FULL')) throw thrown;
 }

@@ -11,7 +11,7 @@ import { WaitingCalls } from '../shared/waiting-calls.js';
 import { type Batch, EntryDraft, type Settle, type Write } from '../state/batch.js';
 import { isUnreadable, type LatestState, textOf } from '../state/latest-state.js';
 import { decodeLock, encodeLock, isSystemKey, lockKey, ownedKey } from '../state/system-keys.js';
-import type { Lifetimes } from './lifetimes.js';
+import type { Keyspace, KeyspaceOf } from './keyspace.js';
 import type { Sessions } from './sessions.js';
 import { keepOutcome, type Slot, slotOf, slotReused } from './slots.js';
 
@@ -32,7 +32,7 @@ const REFUSALS = [
 export interface LocksComponents {
   readonly clock: Clock;
   readonly sessions: Sessions;
-  readonly lifetimes: Lifetimes;
+  readonly keyspaceOf: KeyspaceOf;
   readonly push: (write: Write) => void;
   /** Called when the store could not be read. */
   readonly failed: (error: DleError) => void;
@@ -79,7 +79,13 @@ export class Locks {
    * If the slot of `call` holds the lock, adds the release to `draft` and returns true. Otherwise,
    * removes the waiting call of this slot and returns false.
    */
-  release(state: LatestState, draft: EntryDraft, name: Uint8Array, call: SessionCall): boolean {
+  release(
+    state: LatestState,
+    keys: Keyspace,
+    draft: EntryDraft,
+    name: Uint8Array,
+    call: SessionCall,
+  ): boolean {
     const { sessions } = this.#components;
     const { session } = call;
     const key = lockKey(name);
@@ -92,7 +98,7 @@ export class Locks {
     draft.delete(key);
     draft.delete(ownedKey(session, key));
     draft.whenAccepted(() => sessions.keyRemoved(session, key));
-    if (lock.hasValue) this.#deleteValue(state, draft, name, session);
+    if (lock.hasValue) deleteValue(keys, name, session);
     this.grantNext(draft, name);
     return true;
   }
@@ -159,7 +165,7 @@ export class Locks {
         if (batch.state.read(lockKey(name)) !== undefined) return undefined;
         const slot = slotOf(batch.state, waiter.call);
         if (slot.kept === undefined) {
-          const token = batch.add(this.#grantDraft(batch.state, slot, waiter));
+          const token = batch.add(this.#grantDraft(batch, slot, waiter));
           return { settle: waiter.settle, token };
         }
         // The call has already got the lock. Its repetition gets the stored outcome.
@@ -185,11 +191,12 @@ export class Locks {
     this.#stalled.set(textOf(name), name);
   }
 
-  #grantDraft(state: LatestState, slot: Slot, waiter: Waiter): EntryDraft {
+  #grantDraft(batch: Batch, slot: Slot, waiter: Waiter): EntryDraft {
     const { call, key: name, value, caller } = waiter;
+    const { state } = batch;
     // The role of the caller may have changed while the call waited.
     caller.check(state, (permissions) => authorizeLock(permissions, waiter));
-    const { sessions, lifetimes } = this.#components;
+    const { sessions, keyspaceOf } = this.#components;
     const { session } = call;
     const key = lockKey(name);
     const draft = new EntryDraft();
@@ -201,22 +208,13 @@ export class Locks {
       this.#remove(textOf(name), waiterKey(call));
     });
     if (value !== undefined) {
-      draft.put(name, value);
-      lifetimes.set(state, draft, name, 'session', session);
+      const keys = keyspaceOf(state);
+      keys.put(name, value, { session });
+      keys.deleteExpired(batch);
+      keys.write(batch, draft);
     }
     keepOutcome(sessions, draft, slot, call, { results: [] });
     return draft;
-  }
-
-  /** Deletes the value that was put with the lock, unless it has been replaced. */
-  #deleteValue(state: LatestState, draft: EntryDraft, name: Uint8Array, session: Uint8Array): void {
-    const { lifetimes } = this.#components;
-    const found = state.read(name);
-    const lifetime = found && lifetimes.get(state, name, found);
-    if (lifetime === undefined || !('session' in lifetime)) return;
-    if (!equalBytes(lifetime.session, session)) return;
-    draft.delete(name);
-    lifetimes.set(state, draft, name, undefined, undefined);
   }
 
   /** Removes a waiting call if its slot has a later call. */
@@ -301,6 +299,12 @@ class GrantLock implements Write {
     else if (error.effect === 'none') this.#locks.stall(this.#name);
     else settle?.(error, undefined);
   }
+}
+
+/** Deletes the value that was put with the lock, unless it has been replaced. */
+function deleteValue(keys: Keyspace, name: Uint8Array, session: Uint8Array): void {
+  const owner = keys.ownerOf(name);
+  if (owner !== undefined && equalBytes(owner, session)) keys.delete(name);
 }
 
 function bytesOf({ key, value }: LockCall): number {

@@ -43,26 +43,34 @@ export function slotOf(state: LatestState, call: SessionCall): Slot {
   return { key, isNew: false, kept: { revision: index, outcome: value.subarray(HEADER_BYTES) } };
 }
 
-/**
- * Stores the outcome of `call` in its slot. A repeated request then gets the same answer. @throws
- * DleError `DLE_LIMIT`
- */
+/** Stores the outcome of `call` in its slot. A repeated request then gets the same answer. */
 export function keepOutcome(
+  sessions: Sessions,
+  draft: EntryDraft,
+  slot: Slot,
+  call: SessionCall,
+  outcome: Outcome,
+): void {
+  const whole = encodeOutcome(outcome);
+  const kept = whole.length <= MAX_KEPT_BYTES ? whole : encodeOutcome({ failed: outcome.failed });
+  keepBytes(sessions, draft, slot, call, kept);
+}
+
+/** Does the same for an outcome in any form. It must be the last record of the entry. */
+export function keepBytes(
   sessions: Sessions,
   draft: EntryDraft,
   { key, isNew }: Slot,
   call: SessionCall,
-  outcome: Outcome,
+  kept: Uint8Array,
 ): void {
   if (isNew) draft.whenAccepted(() => sessions.slotAdded(call.session));
-  const whole = encodeOutcome(outcome);
-  const kept = whole.length <= MAX_KEPT_BYTES ? whole : encodeOutcome({ failed: outcome.failed });
   const value = pooledBytes(HEADER_BYTES + kept.length);
   writeUint32(value, 0, call.sequence);
   writeUint32(value, 4, call.sequence / 2 ** 32);
   writeUint32(value, 8, call.random);
   value.set(kept, HEADER_BYTES);
-  draft.put(key, value);
+  draft.putBeside(key, value);
 }
 
 export function sessionEnded(): DleError {

@@ -1,71 +1,193 @@
-import { type Clock, DleError } from '@dle/common';
+import type { SessionCall } from '@dle/client/protocol';
+import { type Clock, DleError, isDleError, type Random } from '@dle/common';
 import { errorReply, type RunOptions, type Step, type Watch } from '@dle/redis';
 import type { Caller } from '../access/access.js';
-import type { Commands } from '../api/commands.js';
+import { type Commands, onlyReads } from '../api/commands.js';
 import type { Consensus } from '../consensus/raft-runner.js';
+import type { StepsCall, StepsResult } from '../coordination/redis-steps.js';
+import { levelOf, REDIS_LEVEL } from '../shared/level.js';
+import { NodeSession } from './node-session.js';
 
-/** How long commands wait for a leader, in milliseconds. Some clients give up after two seconds. */
-const MAX_WAIT_MS = 1_500;
+/**
+ * Commands wait this many election timeouts for a leader. That outlasts a split vote, and is less
+ * than the three seconds after which many clients give up.
+ */
+const WAIT_TIMEOUTS = 5;
+/** While there is a leader, a write of unknown outcome is retried for this many election timeouts. */
+const UNKNOWN_TIMEOUTS = 40;
 const RETRY_MS = 25;
 
 export interface CommandRunnerComponents {
   readonly clock: Clock;
+  readonly random: Random;
   readonly commands: Commands;
   readonly consensus: () => Consensus | undefined;
 }
 
-/** Runs the commands of the Redis clients of this node, and retries them while there is no leader. */
+type Done = (replies: readonly Uint8Array[]) => void;
+
+/** The steps of one connection, from their first attempt to their replies. */
+interface Run extends StepsCall {
+  call: SessionCall | undefined;
+  isRepeated: boolean;
+  from: Uint8Array | undefined;
+  /** Whether the steps can change something, and so should run through a slot. */
+  readonly wantsSlot: boolean;
+  /** When the first attempt failed. */
+  failedAt: number | undefined;
+  /** When an attempt last found a leader, or else the same as `failedAt`. */
+  ledAt: number;
+  /** The error of an attempt that may have taken effect. */
+  doubt: DleError | undefined;
+  readonly done: Done;
+}
+
+/**
+ * Runs the commands of the Redis clients of this node. It retries them while there is no leader.
+ * It also retries a write whose outcome it does not know: the slot of the write makes the next
+ * leader return the replies if the write has taken effect.
+ */
 export class CommandRunner {
   readonly #components: CommandRunnerComponents;
+  readonly #session: NodeSession;
 
   constructor(components: CommandRunnerComponents) {
     this.#components = components;
+    this.#session = new NodeSession(components);
   }
 
   get keyCount(): number {
     return this.#components.consensus()?.replica.figures.keys ?? 0;
   }
 
-  run(
-    steps: readonly Step[],
-    { protocol, caller }: RunOptions,
-    done: (replies: readonly Uint8Array[]) => void,
-  ): void {
-    const { clock, commands } = this.#components;
-    const call = { steps, protocol, caller: caller as Caller };
-    const since = clock.now();
-    const settle = (error: DleError | undefined, replies: readonly Uint8Array[]): void => {
-      if (error === undefined) done(replies);
-      else if (this.#triesAgain(error, since)) clock.setTimer(attempt, RETRY_MS);
-      else {
-        const reply = errorReply(error);
-        done(steps.map(() => reply));
-      }
-    };
-    const attempt = (): void => {
-      try {
-        commands.run(call, settle);
-      } catch (thrown) {
-        settle(DleError.from(thrown), []);
-      }
-    };
-    attempt();
+  /** The number of keys with a time to live, and the mean of their remaining times. */
+  get expiring(): { readonly keys: number; readonly averageTtlMs: number } {
+    const consensus = this.#components.consensus();
+    if (consensus === undefined) return { keys: 0, averageTtlMs: 0 };
+    return consensus.replica.counts.expiring(consensus.coordinator.ownTime().now);
+  }
+
+  run(steps: readonly Step[], { protocol, caller }: RunOptions, done: Done): void {
+    this.#attempt({
+      steps,
+      protocol,
+      caller: caller as Caller,
+      call: undefined,
+      isRepeated: false,
+      from: undefined,
+      wantsSlot: !onlyReads({ steps }),
+      failedAt: undefined,
+      ledAt: 0,
+      doubt: undefined,
+      done,
+    });
   }
 
   async watch(keys: readonly Uint8Array[], caller: object): Promise<Watch> {
     const { clock, commands } = this.#components;
-    for (const since = clock.now(); ; ) {
+    for (const end = clock.now() + WAIT_TIMEOUTS * commands.electionTimeoutMs; ; ) {
       try {
         return await commands.watch(keys, caller as Caller);
       } catch (thrown) {
-        if (!this.#triesAgain(DleError.from(thrown), since)) throw thrown;
+        if (!DleError.from(thrown).retryable || clock.now() >= end) throw thrown;
         await new Promise<void>((resolve) => clock.setTimer(resolve, RETRY_MS));
       }
     }
   }
 
-  /** Whether a command that began at `since` still waits for a leader. */
-  #triesAgain({ effect, retryable }: DleError, since: number): boolean {
-    return effect === 'none' && retryable && this.#components.clock.now() - since < MAX_WAIT_MS;
+  #attempt(run: Run): void {
+    if (!run.wantsSlot || run.call !== undefined || !this.#hasSlots) {
+      this.#send(run);
+      return;
+    }
+    this.#session.take(run.caller, this.#components.clock.now(), (call) => {
+      if (!(call instanceof DleError)) run.call = call;
+      else if (!isWithoutSlot(call)) {
+        // Whatever has become of the session, the steps have not run.
+        this.#retry(run, new DleError(call.code, call.message, { retryable: isPassing(call) }));
+        return;
+      }
+      this.#send(run);
+    });
   }
+
+  #send(run: Run): void {
+    try {
+      this.#components.commands.run(run, (error, result) => {
+        if (error === undefined) this.#succeed(run, result!);
+        else this.#fail(run, error);
+      });
+    } catch (thrown) {
+      this.#fail(run, DleError.from(thrown));
+    }
+  }
+
+  #succeed(run: Run, { replies, rest }: StepsResult): void {
+    this.#release(run);
+    if (replies.length > 0) {
+      run.done(replies);
+      return;
+    }
+    this.#attempt({ ...run, from: rest, isRepeated: false, failedAt: undefined, doubt: undefined });
+  }
+
+  #fail(run: Run, error: DleError): void {
+    const hasSlot = run.call !== undefined;
+    if (error.effect === 'unknown') {
+      if (run.wantsSlot) run.doubt = error;
+      run.isRepeated = hasSlot;
+      if (hasSlot || !run.wantsSlot) this.#retry(run, error);
+      else this.#giveUp(run, error);
+      return;
+    }
+    const hasEnded = error.code === 'DLE_SESSION_ENDED';
+    if (!hasSlot || run.isRepeated || !(hasEnded || isWithoutSlot(error))) {
+      this.#retry(run, error);
+      return;
+    }
+    this.#release(run, hasEnded);
+    if (hasEnded) this.#attempt(run);
+    else this.#send(run);
+  }
+
+  #retry(run: Run, error: DleError): void {
+    const { clock, commands, consensus } = this.#components;
+    const now = clock.now();
+    const hasLeader = (consensus()?.raft.core.leader ?? 0) !== 0;
+    if (run.failedAt === undefined || (hasLeader && run.doubt !== undefined)) run.ledAt = now;
+    run.failedAt ??= now;
+    const isInTime =
+      now - run.ledAt < WAIT_TIMEOUTS * commands.electionTimeoutMs &&
+      now - run.failedAt < UNKNOWN_TIMEOUTS * commands.electionTimeoutMs;
+    if (isInTime && isPassing(error)) clock.setTimer(() => this.#attempt(run), RETRY_MS);
+    else this.#giveUp(run, error);
+  }
+
+  /** An error that lasts may be that of the first step alone, so the others get their own attempt. */
+  #giveUp(run: Run, error: DleError): void {
+    this.#release(run, error.code === 'DLE_SESSION_ENDED');
+    const reply = errorReply(run.doubt ?? error);
+    run.done(run.doubt !== undefined || isPassing(error) ? run.steps.map(() => reply) : [reply]);
+  }
+
+  #release(run: Run, hasEnded?: boolean): void {
+    const { call } = run;
+    run.call = undefined;
+    if (call !== undefined) this.#session.release(call, hasEnded);
+  }
+
+  /** Whether every node that can lead knows the slots of commands. */
+  get #hasSlots(): boolean {
+    const configuration = this.#components.consensus()?.raft.core.configuration;
+    return levelOf(configuration?.configuration) >= REDIS_LEVEL;
+  }
+}
+
+function isPassing({ retryable, effect }: DleError): boolean {
+  return retryable || effect === 'unknown';
+}
+
+/** Whether the cluster has no room for a session or a slot. Deletes must work all the same. */
+function isWithoutSlot(error: DleError): boolean {
+  return isDleError(error, 'DLE_DISK_FULL', 'DLE_LIMIT');
 }

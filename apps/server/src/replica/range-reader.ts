@@ -1,7 +1,8 @@
 import type { KeyBounds } from '@dle/client/protocol';
 import { type PackedPage, PackedReader } from '@dle/common/internal';
 import type { LogStore, StoredKey, StoreIterator } from '@dle/storage';
-import { clientKeysIn } from '../state/system-keys.js';
+import { clientKeysIn, type Moment } from '../state/system-keys.js';
+import { ExpiredKeys } from './expired-keys.js';
 
 export interface RangeQuery {
   readonly range: KeyBounds;
@@ -11,6 +12,8 @@ export interface RangeQuery {
   readonly limit: number;
   /** Whether the store contains records of the cluster itself, which are left out. */
   readonly hasSystemKeys: boolean;
+  /** Keys that have expired by this time are left out. Undefined if the store has none. */
+  readonly expiredAt?: Moment | undefined;
 }
 
 export interface ReadEntries {
@@ -34,9 +37,10 @@ export class RangeReader {
   #limit: number;
   /** Entries that were read and not returned yet. */
   #read: PackedPage[] = [];
+  readonly #expired: ExpiredKeys | undefined;
 
   constructor(store: LogStore, query: RangeQuery) {
-    const { range, reverse, keysOnly, limit, hasSystemKeys } = query;
+    const { range, reverse, keysOnly, limit, hasSystemKeys, expiredAt } = query;
     const parts = hasSystemKeys ? clientKeysIn(range) : [range];
     if (reverse) parts.reverse();
     this.#parts = parts.map((part) => {
@@ -45,6 +49,7 @@ export class RangeReader {
     });
     this.index = store.appliedIndex;
     this.#limit = limit;
+    this.#expired = expiredAt && new ExpiredKeys(store, expiredAt);
   }
 
   /** Returns the next entries, up to `maxBytes` in total, or a single larger entry. */
@@ -77,17 +82,17 @@ export class RangeReader {
 
   close(): void {
     for (const part of this.#parts) void part.close();
+    this.#expired?.close();
   }
 
   /** Reads about `maxBytes` of entries into `#read`, which stays empty at the end of the range. */
   async #readMore(maxBytes: number): Promise<void> {
     for (let part = this.#parts[0]; part !== undefined; part = this.#parts[0]) {
-      const packed = await part.nextPacked(
-        Math.min(this.#limit, MAX_ENTRIES_PER_READ),
-        Math.max(maxBytes, 1),
-      );
-      this.#read = [...packed.pages];
+      const most = Math.min(this.#limit, MAX_ENTRIES_PER_READ);
+      const { pages } = await part.nextPacked(most, Math.max(maxBytes, 1));
+      this.#read = this.#expired === undefined ? [...pages] : await this.#expired.without(pages);
       if (this.#read.length > 0) return;
+      if (pages.length > 0) continue;
       void part.close();
       this.#parts.shift();
     }

@@ -8,6 +8,7 @@ import {
   type LogStoreOptions,
 } from '@dle/storage';
 import type { ReadableState } from '../access/access.js';
+import { KeyCounts } from '../state/key-counts.js';
 import { BackupExports } from './backup-exports.js';
 import { RangeCursors } from './range-cursors.js';
 
@@ -67,10 +68,12 @@ class ReportingLog extends RaftLog {
 export class StoreMachine implements StateMachine {
   readonly #store: LogStore;
   readonly #applied: (index: number) => void;
+  readonly #counts: KeyCounts | undefined;
 
   /** `applied` is called with the applied index after entries have been applied. */
-  constructor(store: LogStore, applied: (index: number) => void) {
+  constructor(store: LogStore, applied: (index: number) => void, counts?: KeyCounts) {
     this.#store = store;
+    this.#counts = counts;
     this.#applied = applied;
   }
 
@@ -79,6 +82,7 @@ export class StoreMachine implements StateMachine {
   }
 
   apply(index: number): void {
+    this.#counts?.beforeApply(index);
     this.#store.apply(index);
     this.#applied(index);
   }
@@ -105,6 +109,7 @@ export class Replica {
   readonly log: RaftLog;
   /** The applied state. */
   readonly state: ReadableState;
+  readonly counts: KeyCounts;
   readonly machine: StoreMachine;
   readonly ranges: RangeCursors;
   readonly backups: BackupExports;
@@ -127,7 +132,8 @@ export class Replica {
     this.store = store;
     this.state = { read: (key) => store.getEntry(key) };
     this.log = new ReportingLog(store, (error) => options.damaged(error, 'log'));
-    this.machine = new StoreMachine(store, options.applied);
+    this.counts = new KeyCounts({ ...components, store });
+    this.machine = new StoreMachine(store, options.applied, this.counts);
     this.ranges = new RangeCursors({ ...components, store });
     this.backups = new BackupExports({ ...components, store });
     store.log.onSubmitted(() => options.appended?.(store.log.lastIndex));
@@ -137,13 +143,13 @@ export class Replica {
   get figures(): ReplicaFigures {
     if (this.#last !== undefined) return this.#last;
     const { log, appliedIndex } = this.store;
-    const { keys, segments, bytes } = this.store.stats();
+    const { segments, bytes } = this.store.stats();
     return {
       applied: appliedIndex,
       firstIndex: log.firstIndex,
       lastIndex: log.lastIndex,
       logBytes: log.bytesFrom(log.firstIndex),
-      keys,
+      keys: this.counts.keys,
       segments,
       bytes,
     };
@@ -166,6 +172,7 @@ export class Replica {
   /** Ends all range reads and backups, flushes the store and unlocks the directory. Idempotent. */
   async close(): Promise<void> {
     this.#last ??= this.figures;
+    this.counts.close();
     this.ranges.closeAll();
     this.backups.closeAll();
     await this.store.close();

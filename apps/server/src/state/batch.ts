@@ -1,9 +1,9 @@
 import { MAX_CALL_BYTES, MAX_CALL_KEYS } from '@dle/client/protocol';
-import { DleError, toText } from '@dle/common';
+import { DleError } from '@dle/common';
 import type { Answer } from '@dle/net';
 import type { LogProposal } from '@dle/raft';
 import { type EntryBatchBuilder, recordBytes } from '@dle/storage/internal';
-import { type LatestState, textOf } from './latest-state.js';
+import type { LatestState } from './latest-state.js';
 import { isSystemKey } from './system-keys.js';
 
 const NONE: readonly never[] = [];
@@ -51,9 +51,7 @@ export class EntryDraft {
   /** Whether the entry contains the time of the cluster. */
   isStamped = false;
   readonly #records: DraftRecord[] = [];
-  readonly #isBounded: boolean;
-  /** The keys of the records, if they are checked. */
-  #keys: Set<string> | undefined;
+  #isBounded: boolean;
   #accepted: (() => void)[] | undefined;
   #next: Write[] | undefined;
   #clientKeys = 0;
@@ -109,12 +107,10 @@ export class EntryDraft {
     this.#add({ key, value: undefined, checksum: undefined });
   }
 
-  /**
-   * Refuses from now on to change a key twice. Only needed for keys that are not known before the
-   * transaction is evaluated: `checkChangedOnce` has checked the others.
-   */
-  checkKeys(): void {
-    this.#keys ??= new Set(this.#records.map(({ key }) => textOf(key)));
+  /** Puts a record that does not count against the limits of the call: the outcome of the call. */
+  putBeside(key: Uint8Array, value: Uint8Array): void {
+    this.#isBounded = false;
+    this.put(key, value);
   }
 
   /** Adds the records to `state`, with the index of the entry. */
@@ -130,10 +126,6 @@ export class EntryDraft {
   }
 
   #add(record: DraftRecord): void {
-    if (this.#keys !== undefined) {
-      const { size } = this.#keys;
-      if (this.#keys.add(textOf(record.key)).size === size) throw changedTwice(record.key);
-    }
     this.#bytes += recordBytes(record.key.length, record.value?.length ?? 0);
     if (!isSystemKey(record.key)) this.#clientKeys++;
     if (this.#isBounded) this.#checkSize();
@@ -142,14 +134,15 @@ export class EntryDraft {
 
   #checkSize(): void {
     if (this.#bytes <= MAX_CALL_BYTES && this.#clientKeys <= MAX_CALL_KEYS) return;
-    const message = `one call can change at most ${MAX_CALL_KEYS} keys and ${MAX_CALL_BYTES} bytes`;
-    throw new DleError('DLE_LIMIT', message);
+    throw tooManyChanges();
   }
 }
 
 /** Entries that are proposed together. Each one is made from the state after the entries before it. */
 export class Batch implements LogProposal {
   readonly state: LatestState;
+  /** Whether the log is known to take only entries that delete. */
+  readonly isDiskFull: boolean;
   readonly #firstIndex: number;
   readonly #parts: Pick<LogProposal, 'write'>[] = [];
   readonly #sizes: number[] = [];
@@ -158,8 +151,9 @@ export class Batch implements LogProposal {
   #bytes = 0;
   #givesBack = true;
 
-  constructor(state: LatestState, firstIndex: number) {
+  constructor(state: LatestState, firstIndex: number, isDiskFull: boolean) {
     this.state = state;
+    this.isDiskFull = isDiskFull;
     this.#firstIndex = firstIndex;
   }
 
@@ -230,7 +224,7 @@ export class Batch implements LogProposal {
   }
 }
 
-function changedTwice(key: Uint8Array): DleError {
-  const message = `a transaction can change each key only once, but it changes "${toText(key)}" twice`;
-  return new DleError('DLE_INVALID_ARGUMENT', message);
+export function tooManyChanges(): DleError {
+  const message = `one call can change at most ${MAX_CALL_KEYS} keys and ${MAX_CALL_BYTES} bytes`;
+  return new DleError('DLE_LIMIT', message);
 }

@@ -6,7 +6,7 @@ import { unavailable } from '../shared/errors.js';
 import { FirstKeys } from './first-keys.js';
 import { PendingWrites } from './pending-writes.js';
 import { RecentDeletes } from './recent-deletes.js';
-import { isSystemKey, SYSTEM_KEYS } from './system-keys.js';
+import { isLifetimeKey, isSystemKey } from './system-keys.js';
 
 /** The leader evaluates no writes while more bytes of its log than this are not applied. */
 const MAX_TAIL_BYTES: number = 64 * 1024 * 1024;
@@ -15,6 +15,12 @@ const MAX_NOTED_BYTES: number = 4 * 1024 * 1024;
 /** Number of keys that are read from the store at a time. */
 const LISTED_AT_ONCE = 1_024;
 
+/** What is known about the applied state without reading it. */
+export interface AppliedCounts {
+  readonly keyCount: number;
+  readonly mayHaveLifetimes: boolean;
+}
+
 /**
  * The state after the last entry of the leader's log. It combines the applied state with the
  * entries that are not applied yet. Plain puts do not update it. Instead, it reads the end of the
@@ -22,6 +28,9 @@ const LISTED_AT_ONCE = 1_024;
  */
 export class LatestState {
   readonly #store: LogStore;
+  readonly #counts: AppliedCounts;
+  /** Index of the last entry with a lifetime that was added as pending. */
+  #lifetimeIndex = 0;
   readonly #pending = new PendingWrites();
   /** All entries up to this index are applied, or in `#pending`. */
   #index = 0;
@@ -29,8 +38,9 @@ export class LatestState {
   /** Undefined until the log was read. */
   #deletes: RecentDeletes | undefined;
 
-  constructor(store: LogStore) {
+  constructor(store: LogStore, counts: AppliedCounts) {
     this.#store = store;
+    this.#counts = counts;
     this.#firstKeys = new FirstKeys({
       list: (range, most) => this.keysInOrder(range, most),
       exists: (key) => this.read(key) !== undefined,
@@ -71,6 +81,7 @@ export class LatestState {
   addPending(key: Uint8Array, value: Uint8Array | undefined, index: number): void {
     this.#pending.add(key, value, index);
     this.#index = index;
+    if (isSystemKey(key) && isLifetimeKey(key)) this.#lifetimeIndex = index;
     if (value === undefined) this.#deletes?.add(textOf(key), index);
     else this.#firstKeys.added(key);
   }
@@ -96,9 +107,14 @@ export class LatestState {
     return value && { value, index };
   }
 
-  /** Number of keys of clients. */
+  /** False if no key has a time to live or an owner. */
+  get mayHaveLifetimes(): boolean {
+    return this.#counts.mayHaveLifetimes || this.#lifetimeIndex > this.#store.appliedIndex;
+  }
+
+  /** Number of keys of clients. @throws DleError `DLE_UNAVAILABLE` */
   get keyCount(): number {
-    let count = countKeys(this.#store);
+    let count = this.#counts.keyCount;
     for (const { key, value } of this.#pending.values()) {
       if (isSystemKey(key)) continue;
       const [before, after] = [this.#store.has(key), value !== undefined];
@@ -115,6 +131,12 @@ export class LatestState {
   /** Whether `key` may have been deleted after the entry `index`. Certain for recent entries. */
   mayBeDeletedSince(key: Uint8Array, index: number): boolean {
     return this.#deletes?.mayInclude(textOf(key), index) ?? true;
+  }
+
+  /** Whether an entry that is not applied yet deletes `key`. */
+  isDeleted(key: Uint8Array): boolean {
+    const pending = this.#pending.get(key);
+    return pending !== undefined && pending.value === undefined;
   }
 
   has(key: Uint8Array): boolean {
@@ -195,19 +217,11 @@ export function firstKeysIn(store: LogStore, { gte, lt }: KeyBounds, most: numbe
   }
 }
 
-/** Returns the number of keys of clients. Reads the keys of the cluster, which may be many. */
-export function countKeys(store: LogStore): number {
-  let { keys } = store.stats();
-  const iterator = store.keys(SYSTEM_KEYS);
-  try {
-    for (;;) {
-      const { length } = iterator.nextvSync(LISTED_AT_ONCE);
-      if (length === 0) return keys;
-      keys -= length;
-    }
-  } finally {
-    void iterator.close();
-  }
+/** Returns the first key after `key`. */
+export function successor(key: Uint8Array): Uint8Array {
+  const next = new Uint8Array(key.length + 1);
+  next.set(key);
+  return next;
 }
 
 /** Whether the store could not be read. The key may or may not exist. */

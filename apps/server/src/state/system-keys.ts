@@ -2,6 +2,7 @@ import { type KeyBounds, SESSION_ID_BYTES } from '@dle/client/protocol';
 import {
   compareBytes,
   concatBytes,
+  DleError,
   prefixEnd,
   readUint64,
   toBytes,
@@ -39,6 +40,13 @@ export function isSystemKey(key: Uint8Array): boolean {
   );
 }
 
+/** @throws DleError `DLE_INVALID_ARGUMENT` */
+export function refuseSystemKey(key: Uint8Array): void {
+  if (!isSystemKey(key)) return;
+  const message = 'keys that begin with the bytes ff 64 6c 65 belong to the cluster itself';
+  throw new DleError('DLE_INVALID_ARGUMENT', message);
+}
+
 function tag(letter: string): Uint8Array {
   return concatBytes([PREFIX, toBytes(letter)]);
 }
@@ -47,7 +55,7 @@ const SESSION: Uint8Array = tag('s');
 const SLOT: Uint8Array = tag('r');
 const OWNED: Uint8Array = tag('o');
 const LIFETIME: Uint8Array = tag('t');
-const DEADLINE: Uint8Array = tag('d');
+const DEADLINES: Readonly<Record<ClockName, Uint8Array>> = { slow: tag('d'), real: tag('x') };
 const LOCK: Uint8Array = tag('l');
 const ROLE: Uint8Array = tag('g');
 const TOKEN: Uint8Array = tag('k');
@@ -123,20 +131,39 @@ export function lifetimeKey(key: Uint8Array): Uint8Array {
   return joinKey(LIFETIME, key);
 }
 
-/** Key of a record that says when `key` expires. These keys are ordered by time. */
-export function deadlineKey(due: number, key: Uint8Array): Uint8Array {
-  return joinKey(DEADLINE, bigEndian(due), key);
+/** Returns the key in a key from `lifetimeKey`. */
+export function keyInLifetime(key: Uint8Array): Uint8Array {
+  return key.subarray(TAG_BYTES);
 }
 
-export function deadlinesFrom(due: number): KeyBounds {
-  return { gte: concatBytes([DEADLINE, bigEndian(due)]), lt: prefixEnd(DEADLINE) };
+/** `key` must be a key of the cluster. */
+export function isLifetimeKey(key: Uint8Array): boolean {
+  return key[TAG_BYTES - 1] === LIFETIME[TAG_BYTES - 1];
 }
 
-/** Returns the time and the expiring key in a key from `deadlineKey`. */
-export function deadlineIn(key: Uint8Array): { due: number; key: Uint8Array } {
+/** Key of a record that says when `key` expires. The keys of each clock are ordered by time. */
+export function deadlineKey({ clock, due }: Deadline, key: Uint8Array): Uint8Array {
+  return joinKey(DEADLINES[clock], bigEndian(due), key);
+}
+
+/** `key` must be a key of the cluster. */
+export function isDeadlineKey(key: Uint8Array): boolean {
+  const letter = key[TAG_BYTES - 1];
+  const isTagged = letter === DEADLINES.slow[TAG_BYTES - 1] || letter === DEADLINES.real.at(-1);
+  return isTagged && key.length >= TAG_BYTES + 8;
+}
+
+export function deadlinesFrom({ clock, due }: Deadline): KeyBounds {
+  const prefix = DEADLINES[clock];
+  return { gte: concatBytes([prefix, bigEndian(due)]), lt: prefixEnd(prefix) };
+}
+
+/** Returns the deadline and the expiring key in a key from `deadlineKey`. */
+export function deadlineIn(key: Uint8Array): Deadline & { readonly key: Uint8Array } {
   const view = new DataView(key.buffer, key.byteOffset + TAG_BYTES);
   const due = view.getUint32(0) * 2 ** 32 + view.getUint32(4);
-  return { due, key: key.subarray(TAG_BYTES + 8) };
+  const clock = key[TAG_BYTES - 1] === DEADLINES.real[TAG_BYTES - 1] ? 'real' : 'slow';
+  return { clock, due, key: key.subarray(TAG_BYTES + 8) };
 }
 
 export function roleKey(name: string): Uint8Array {
@@ -172,25 +199,49 @@ export function lockNameIn(key: Uint8Array): Uint8Array | undefined {
   return isLock ? key.subarray(TAG_BYTES) : undefined;
 }
 
-/**
- * A key lives until the time `due` of the cluster, or as long as `session`. `expiresAt` is the time
- * of day that a Redis client has asked for, in milliseconds since 1970.
- */
-export type StoredLifetime =
-  | { readonly due: number; readonly expiresAt?: number | undefined }
-  | { readonly session: Uint8Array };
+/** The two hands of the clock of the cluster. See `ClusterClock`. */
+export const CLOCK_NAMES = ['slow', 'real'] as const;
+export type ClockName = (typeof CLOCK_NAMES)[number];
 
+/** A time of the cluster, in milliseconds. */
+export interface Moment extends Readonly<Record<ClockName, number>> {
+  /** The time of day at the leader. Undefined as long as no key has used the real hand. */
+  readonly day?: number | undefined;
+}
+
+/** A key expires when `clock` shows `due`. */
+export interface Deadline {
+  readonly clock: ClockName;
+  readonly due: number;
+  /** The time of day that a Redis client has asked for, in milliseconds since 1970. */
+  readonly expiresAt?: number | undefined;
+}
+
+/** A key lives until a deadline, or as long as `session`. */
+export type StoredLifetime = Deadline | { readonly session: Uint8Array };
+
+export function isDue(lifetime: StoredLifetime, now: Moment): boolean {
+  return 'due' in lifetime && lifetime.due <= now[lifetime.clock];
+}
+
+/** The lengths tell the kinds apart. A deadline of the real hand ends with the byte 1. */
 export function encodeLifetime(lifetime: StoredLifetime): Uint8Array {
   if ('session' in lifetime) return lifetime.session;
-  const due = encodeNumber(lifetime.due);
-  const { expiresAt } = lifetime;
-  return expiresAt === undefined ? due : concatBytes([due, encodeNumber(expiresAt)]);
+  const { clock, due, expiresAt } = lifetime;
+  if (expiresAt === undefined) return encodeNumber(due);
+  const value = pooledBytes(clock === 'real' ? 17 : 16);
+  const view = new DataView(value.buffer, value.byteOffset);
+  writeUint64(view, 0, due);
+  writeUint64(view, 8, expiresAt);
+  if (clock === 'real') value[16] = 1;
+  return value;
 }
 
 export function decodeLifetime(value: Uint8Array): StoredLifetime {
   if (value.length === SESSION_ID_BYTES) return { session: value };
-  const due = decodeNumber(value);
-  return value.length === 8 ? { due } : { due, expiresAt: decodeNumber(value.subarray(8)) };
+  const view = new DataView(value.buffer, value.byteOffset, value.length);
+  const expiresAt = value.length === 8 ? undefined : readUint64(view, 8);
+  return { clock: value.length === 17 ? 'real' : 'slow', due: readUint64(view, 0), expiresAt };
 }
 
 export interface StoredLock {

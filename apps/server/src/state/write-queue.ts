@@ -1,4 +1,5 @@
 import { type Clock, DleError, isDleError } from '@dle/common';
+import type { FairTurns } from '@dle/net';
 import type { LogProposal, RaftNode } from '@dle/raft';
 import { unavailable } from '../shared/errors.js';
 import { Batch, type Write } from './batch.js';
@@ -7,9 +8,15 @@ import type { LatestState } from './latest-state.js';
 /** A batch with this many entries or bytes accepts no further write. */
 const MAX_BATCH_ENTRIES = 2_048;
 const MAX_BATCH_BYTES: number = 1024 * 1024;
+/**
+ * Writes are evaluated for this time even if reading requests has used up the turn, in
+ * milliseconds. Otherwise requests would arrive faster than they end.
+ */
+const MIN_SLICE_MS = 10;
 
 export interface WriteQueueComponents {
   readonly clock: Clock;
+  readonly turns: Pick<FairTurns, 'hasTime'>;
   readonly raft: RaftNode<LogProposal>;
   readonly state: LatestState;
   /** Whether this leader has applied an entry of its own term. Writes wait until then. */
@@ -38,11 +45,13 @@ interface Evaluated {
 export class WriteQueue {
   readonly #components: WriteQueueComponents;
   #queue: Write[] = [];
-  /** When the oldest write in the queue arrived. */
+  /** When the queue got its first write, or last made progress. */
   #queuedSince = 0;
   #readOnly: ReadOnlyWrites[] = [];
   #isScheduled = false;
   #isEvaluating = false;
+  /** Until this time, the present run goes on without a look at the time budget. */
+  #sliceEndsAt = 0;
   /** Why the queue accepts no more writes. */
   #closed: DleError | undefined;
 
@@ -106,11 +115,12 @@ export class WriteQueue {
     this.fail(error);
   }
 
-  /** Evaluates the queue at once. */
+  /** Evaluates the queue at once, as far as the time of this turn allows. */
   run(): void {
-    const { raft, isReady, state } = this.#components;
+    const { raft, isReady, state, clock } = this.#components;
     if (this.#isEvaluating) return;
     this.#isEvaluating = true;
+    this.#sliceEndsAt = clock.now() + MIN_SLICE_MS;
     try {
       while (!this.isEmpty) {
         // Appends the plain puts that were proposed earlier.
@@ -128,10 +138,21 @@ export class WriteQueue {
           return;
         }
         this.#propose(this.#nextBatch());
+        if (this.#isTurnOver()) {
+          this.#queuedSince = clock.now();
+          this.schedule();
+          return;
+        }
       }
     } finally {
       this.#isEvaluating = false;
     }
+  }
+
+  #isTurnOver(): boolean {
+    const { clock, turns } = this.#components;
+    const now = clock.now();
+    return now >= this.#sliceEndsAt && !turns.hasTime(now);
   }
 
   #nextBatch(): Evaluated {
@@ -139,7 +160,7 @@ export class WriteQueue {
     // On a full disk, each write gets its own batch. Deletes are then accepted while puts are
     // refused.
     const isAlone = raft.refusal !== undefined || raft.core.isClusterFull;
-    const batch = new Batch(state, raft.core.lastIndex + 1);
+    const batch = new Batch(state, raft.core.lastIndex + 1, isAlone);
     const writes: Write[] = [];
     const changing: boolean[] = [];
     let taken = 0;
@@ -156,7 +177,7 @@ export class WriteQueue {
       const next = batch.takeNext();
       if (next.length > 0) this.#queue.splice(taken, 0, ...next);
       const isFull = batch.bytes >= MAX_BATCH_BYTES || batch.sizes.length >= MAX_BATCH_ENTRIES;
-      if (isAlone || isFull) break;
+      if (isAlone || isFull || this.#isTurnOver()) break;
     }
     this.#queue.splice(0, taken);
     return { batch, writes, changing };

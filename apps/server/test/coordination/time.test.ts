@@ -134,8 +134,8 @@ it('continues from the newest stamp of another leader, not from the highest time
   await node.loseLead(0, (entries) => {
     entries.put(key, toBytes('1'));
     entries.put(CLOCK_KEY, encodeNumber(1_000));
-    entries.put(lifetimeKey(key), encodeLifetime({ due: 11_000 }));
-    entries.put(deadlineKey(11_000, key), EMPTY_BYTES);
+    entries.put(lifetimeKey(key), encodeLifetime({ clock: 'slow', due: 11_000 }));
+    entries.put(deadlineKey({ clock: 'slow', due: 11_000 }, key), EMPTY_BYTES);
     entries.endEntry();
   });
   await node.live(1_000);
@@ -294,4 +294,18 @@ it('keeps a key that a plain put has taken from a session when the session ends'
   await node.txn({ do: [del('b')] });
   await node.txn({ call: session.call(), do: [{ type: 'closeSession' }] });
   expect(await node.keys()).toEqual(['a']);
+});
+
+it('keeps a value that an earlier release has put without removing the old lifetime', async () => {
+  await node.txn({ do: [put('k', '1', 1_000)] });
+  await node.loseLead(0, (entries) => {
+    entries.put(toBytes('k'), toBytes('2'));
+    entries.endEntry();
+  });
+  await node.lead();
+  node.clock.pause(2_000);
+  expect(await ttlOf('k')).toBeUndefined();
+  await node.live(1_000);
+  expect(node.text('k')).toBe('2');
+  expect(await node.keys(true)).toEqual(['\xffdlec']);
 });

@@ -28,3 +28,32 @@ it('KEYS keeps its place in a pipeline', async () => {
   expect(replies!.map(([, reply]) => reply)).toEqual(['OK', ['a'], 'OK', ['a', 'b']]);
   await expect(redis.keys('*'.repeat(8_193))).rejects.toThrow('at most 8192 bytes');
 });
+
+it('10,000 APPENDs in one transaction take no longer than their bytes', async () => {
+  const { redis } = await startRedisCluster(1, { electionTimeoutMs: 5_000 });
+  const multi = redis.multi();
+  const parts = Array.from({ length: 10_000 }, (_, at) => `${at}`.padEnd(800, '.'));
+  for (const part of parts) multi.append('log', part);
+  expect((await multi.exec())!.at(-1)).toEqual([null, 8_000_000]);
+  expect((await redis.get('log')) === parts.join('')).toBe(true);
+});
+
+it('each command of a pipeline has the limits of a call to itself', async () => {
+  const { connect } = await startRedisCluster(2);
+  const redis = connect(2);
+  const keys = (batch: number, count = 3_000) =>
+    Array.from({ length: count }, (_, at) => `k${batch}:${at}`);
+  const pipeline = redis.pipeline();
+  for (let batch = 0; batch < 4; batch++) pipeline.mset(keys(batch).flatMap((key) => [key, '']));
+  pipeline.incr('n').set('k'.repeat(4_050), 1, 'EX', 9).incr('n');
+  pipeline.mset(keys(9, 10_001).flatMap((key) => [key, ''])).incr('n');
+  pipeline.dbsize().flushall().dbsize();
+  const replies = (await pipeline.exec())!.map(([error, reply]) => error?.message ?? reply);
+  expect(replies).toEqual([
+    ...['OK', 'OK', 'OK', 'OK', 1],
+    expect.stringContaining('at most 4000 bytes'),
+    2,
+    expect.stringContaining('at most 10000 keys'),
+    ...[3, 12_001, 'OK', 0],
+  ]);
+});

@@ -25,6 +25,7 @@ export * from './reads.js';
 export * from './requests.js';
 export * from './sessions.js';
 export * from './status.js';
+export * from './time.js';
 export * from './transactions.js';
 export * from './watches.js';
 export * from './writes.js';

@@ -1,6 +1,7 @@
 import { crc32, EMPTY_BYTES } from '@dle/common';
 import { parseAccessChange } from './access.js';
 import { ByteReader } from './byte-reader.js';
+import type { CommandsRequest } from './commands.js';
 import { badRequest, FieldReader } from './field-reader.js';
 import {
   MAX_ADDRESS_LENGTH,
@@ -17,6 +18,7 @@ import { parsePuts } from './puts.js';
 import { type KeyBounds, type RangeRequest, readBounds } from './ranges.js';
 import { READ_LEVELS } from './reads.js';
 import type { ClientRequest } from './requests.js';
+import { readCall } from './transactions.js';
 import type { DelRequest } from './writes.js';
 
 /** Maximum length of the flags for key-space events. Each flag is one letter. */
@@ -36,7 +38,8 @@ type MappedOp = Exclude<ClientRequest['op'], 'put'>;
 const FIELDS: Readonly<Record<MappedOp, ReadonlySet<string>>> = {
   txn: new Set(['op', 'repeated', 'forwarded', 'caller']),
   wait: new Set(['op', 'repeated', 'waitMs', 'forwarded', 'caller']),
-  commands: new Set(['op', 'resp3', 'forwarded', 'caller']),
+  commands: new Set(['op', 'resp3', 'call', 'repeated', 'from', 'forwarded', 'caller']),
+  time: new Set(['op', 'forwarded', 'caller']),
   eventFlags: new Set(['op', 'flags', 'forwarded', 'caller']),
   question: new Set(['op', 'forwarded', 'caller']),
   read: new Set(['op', 'level', 'forwarded', 'caller']),
@@ -96,7 +99,7 @@ export function parseRequest(control: unknown, raw: Uint8Array): ClientRequest {
       return { op, raw, waitMs, repeated: fields.flag('repeated'), ...readForwarding(fields) };
     }
     case 'commands':
-      return { op, raw, resp3: fields.flag('resp3'), ...readForwarding(fields) };
+      return parseCommands(fields, raw);
     case 'eventFlags':
       return { op, flags: fields.text('flags', MAX_EVENT_FLAGS), ...readForwarding(fields) };
     case 'question':
@@ -108,6 +111,7 @@ export function parseRequest(control: unknown, raw: Uint8Array): ClientRequest {
     case 'keepAlive':
       if (raw.length !== SESSION_ID_BYTES) throw badRequest('the id of a session is invalid');
       return { op, session: raw, ...readForwarding(fields) };
+    case 'time':
     case 'finishUpgrade':
       return { op, ...readForwarding(fields) };
     case 'access':
@@ -156,6 +160,19 @@ export function parseRequest(control: unknown, raw: Uint8Array): ClientRequest {
     case 'release':
       return { op, cursor: readCursor(fields) };
   }
+}
+
+function parseCommands(fields: FieldReader, raw: Uint8Array): CommandsRequest {
+  const call = fields.optionalBytes('call');
+  return {
+    op: 'commands',
+    raw,
+    resp3: fields.flag('resp3'),
+    call: call && readCall(new ByteReader(call, badRequest)),
+    repeated: fields.optionalFlag('repeated'),
+    from: fields.optionalBytes('from'),
+    ...readForwarding(fields),
+  };
 }
 
 function parseDel(fields: FieldReader, raw: Uint8Array): DelRequest {

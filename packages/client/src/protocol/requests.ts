@@ -26,6 +26,7 @@ import type { RangeRequest } from './ranges.js';
 import type { GetRequest, ReadRequest } from './reads.js';
 import { type KeepAliveRequest, keepAliveRequest, type LockRequest } from './sessions.js';
 import type { StatusRequest } from './status.js';
+import type { TimeRequest } from './time.js';
 import {
   type TransactionsRequest,
   transactionsRequest,
@@ -42,6 +43,7 @@ export type LeaderRequest =
   | CommandsRequest
   | EventFlagsRequest
   | ReadRequest
+  | TimeRequest
   | LockRequest
   | KeepAliveRequest
   | FinishUpgradeRequest
@@ -81,11 +83,13 @@ function envelopeOf(request: Exclude<LeaderRequest, PutRequest>): Envelope {
     case 'wait':
       return waitRequest(request.raw, request.repeated, request.waitMs);
     case 'commands':
-      return commandsRequest([request.raw], request.resp3);
+      return commandsRequest([request.raw], request.resp3, request);
     case 'eventFlags':
       return eventFlagsRequest(request.flags);
     case 'read':
       return { control: { op: 'read', level: request.level }, raw: [request.raw] };
+    case 'time':
+      return { control: { op: 'time' }, raw: [] };
     case 'lock':
       return { control: { op: 'lock' }, raw: [request.raw] };
     case 'keepAlive':

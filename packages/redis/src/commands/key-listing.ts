@@ -54,14 +54,18 @@ export class KeyListing {
 }
 
 /**
- * Returns the listing for a step that is a `KEYS` outside a transaction. A backend can fill it over
- * many turns of the event loop, instead of calling `runStep`.
+ * Whether the step is a `KEYS` outside a transaction. A backend can fill its listing over many
+ * turns of the event loop, instead of calling `runStep`.
  */
-export function listingOf({ commands, isTransaction }: Step): KeyListing | undefined {
-  const [words] = commands;
-  if (isTransaction || words!.length !== 2 || !isWord(words![0]!, 'keys')) return undefined;
+export function isListing({ commands, isTransaction }: Step): boolean {
+  const words = commands[0]!;
+  if (isTransaction || words.length !== 2 || !isWord(words[0]!, 'keys')) return false;
   // `runStep` refuses a longer pattern.
-  return words![1]!.length > MAX_PATTERN_BYTES ? undefined : new KeyListing(words![1]!);
+  return words[1]!.length <= MAX_PATTERN_BYTES;
+}
+
+export function listingOf({ commands }: Step): KeyListing {
+  return new KeyListing(commands[0]![1]!);
 }
 
 /** @throws DleError `DLE_LIMIT` */

@@ -109,7 +109,7 @@ function move(words: Command, keyspace: Keyspace): boolean {
   const stored = keyspace.get(from);
   if (stored === undefined) return false;
   if (Buffer.compare(from, to) === 0) return true;
-  keyspace.set(to, stored.value, stored.expiresAt);
+  keyspace.set(to, stored.value, stored.expiresAt, stored);
   keyspace.delete(from);
   keyspace.event('rename_from', from);
   keyspace.event('rename_to', to);
@@ -135,7 +135,7 @@ function copy(words: Command, keyspace: Keyspace): Uint8Array {
   const stored = keyspace.get(from);
   if (stored === undefined) return integerReply(0);
   if (!replaces && keyspace.get(to) !== undefined) return integerReply(0);
-  keyspace.set(to, stored.value, stored.expiresAt);
+  keyspace.set(to, stored.value, stored.expiresAt, stored);
   keyspace.event('copy_to', to);
   return integerReply(1);
 }
@@ -167,7 +167,8 @@ function timeOf(words: Command, keyspace: Keyspace, unit: TimeUnit): Uint8Array 
   const stored = keyspace.get(words[1]!);
   if (stored === undefined) return integerReply(NO_KEY);
   if (stored.expiresAt === undefined) return integerReply(NO_EXPIRY);
-  const time = stored.expiresAt - (unit.isRelative ? keyspace.now : 0);
+  const { expiresAt, ttlMs = Math.max(0, expiresAt - keyspace.now) } = stored;
+  const time = unit.isRelative ? ttlMs : expiresAt;
   return integerReply(Math.floor(time / unit.milliseconds + 0.5));
 }
 

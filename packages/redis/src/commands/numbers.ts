@@ -1,5 +1,5 @@
 import type { Command } from '../backend.js';
-import type { Keyspace } from '../keyspace.js';
+import type { Keyspace, StoredString } from '../keyspace.js';
 import { NOT_A_FLOAT, NOT_AN_INTEGER } from '../protocol/errors.js';
 import { isInt64, parseInt64, parseSmallInteger } from '../protocol/integers.js';
 import { bulkReply, errorMessage, integerReply } from '../protocol/replies.js';
@@ -10,6 +10,9 @@ import { addDecimals } from './long-double.js';
 const OVERFLOW = errorMessage('ERR increment or decrement would overflow');
 const DECREMENT_OVERFLOW = errorMessage('ERR decrement would overflow');
 const NO_NUMBER = errorMessage('ERR increment would produce NaN or Infinity');
+
+/** Numbers with large exponents take up to a millisecond. */
+const FLOAT_WORK = 1024 * 1024;
 
 const MIN_INT64 = -(2n ** 63n);
 
@@ -42,7 +45,7 @@ function add(key: Uint8Array, increment: number, keyspace: Keyspace): Uint8Array
   const stored = keyspace.get(key);
   const value = stored === undefined ? 0 : parseSmallInteger(stored.value);
   if (Number.isNaN(value)) return addLarge(key, BigInt(increment), keyspace);
-  return putSum(key, value + increment, stored?.expiresAt, keyspace);
+  return putSum(key, value + increment, stored, keyspace);
 }
 
 function addLarge(key: Uint8Array, increment: bigint, keyspace: Keyspace): Uint8Array {
@@ -50,18 +53,18 @@ function addLarge(key: Uint8Array, increment: bigint, keyspace: Keyspace): Uint8
   const value = stored === undefined ? 0n : parseInt64(stored.value);
   if (value === undefined) return NOT_AN_INTEGER;
   const sum = value + increment;
-  return isInt64(sum) ? putSum(key, sum, stored?.expiresAt, keyspace) : OVERFLOW;
+  return isInt64(sum) ? putSum(key, sum, stored, keyspace) : OVERFLOW;
 }
 
 function putSum(
   key: Uint8Array,
   sum: number | bigint,
-  expiresAt: number | undefined,
+  stored: StoredString | undefined,
   keyspace: Keyspace,
 ): Uint8Array {
   const reply = integerReply(sum);
   // The reply holds the digits between `:` and the end of the line.
-  keyspace.set(key, reply.subarray(1, -2), expiresAt);
+  keyspace.set(key, reply.subarray(1, -2), stored?.expiresAt, stored);
   keyspace.event('incrby', key);
   return reply;
 }
@@ -69,11 +72,12 @@ function putSum(
 function addFloat(words: Command, keyspace: Keyspace): Uint8Array {
   const key = words[1]!;
   const stored = keyspace.get(key);
+  keyspace.spend?.(FLOAT_WORK);
   const sum = addDecimals(stored === undefined ? '0' : latin1(stored.value), latin1(words[2]!));
   if (sum === undefined) return NOT_A_FLOAT;
   if (sum === 'infinite') return NO_NUMBER;
   const value = Buffer.from(sum);
-  keyspace.set(key, value, stored?.expiresAt);
+  keyspace.set(key, value, stored?.expiresAt, stored);
   keyspace.event('incrbyfloat', key);
   return bulkReply(value);
 }

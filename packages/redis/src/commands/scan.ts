@@ -13,6 +13,8 @@ import { checkPattern, KeyListing } from './key-listing.js';
 const MAX_PAGE = 10_000;
 const DEFAULT_PAGE = 10;
 const RANDOM_KEYS = 997;
+/** The work of one step of matching a pattern. */
+const MATCH_WORK = 4;
 const EVERYTHING = Buffer.from('*');
 const INVALID_CURSOR = errorMessage('ERR invalid cursor');
 
@@ -45,12 +47,19 @@ function successor(key: Uint8Array): Uint8Array {
   return next;
 }
 
+function existing(page: readonly Uint8Array[], keyspace: Keyspace): readonly Uint8Array[] {
+  return page.filter((key) => keyspace.exists?.(key) !== false);
+}
+
 function listKeys(words: Command, keyspace: Keyspace): Uint8Array {
   const listing = new KeyListing(words[1]!);
   const { prefix } = listing;
   for (let from = prefix; ; ) {
     const page = keyspace.keysFrom(prefix, from, MAX_PAGE);
-    for (const key of page) listing.add(key);
+    for (const key of existing(page, keyspace)) {
+      const steps = listing.add(key);
+      keyspace.spend?.(steps * MATCH_WORK);
+    }
     listing.checkSize();
     if (page.length < MAX_PAGE) return listing.reply();
     from = successor(page.at(-1)!);
@@ -70,7 +79,8 @@ function scan(words: Command, keyspace: Keyspace): Uint8Array {
   const from = Buffer.compare(after, prefix) > 0 ? after : prefix;
   const page = keyspace.keysFrom(prefix, from, limit);
   const found: Uint8Array[] = [];
-  for (const key of page) {
+  for (const key of existing(page, keyspace)) {
+    keyspace.spend?.(pattern.length * key.length * MATCH_WORK);
     if (isForStrings && matchesGlob(pattern, key)) found.push(bulkReply(key));
   }
   const next = page.length < limit ? SCAN_START : positionAt(successor(page.at(-1)!));
@@ -107,7 +117,13 @@ function scanOptions(words: Command): ScanOptions | Uint8Array {
 
 /** Returns one of the first keys: the others would have to be counted. */
 function randomKey(_words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
-  const keys = keyspace.keysFrom(EMPTY_BYTES, EMPTY_BYTES, RANDOM_KEYS);
+  let keys: readonly Uint8Array[] = [];
+  for (let from: Uint8Array = EMPTY_BYTES; keys.length === 0; ) {
+    const page = keyspace.keysFrom(EMPTY_BYTES, from, RANDOM_KEYS);
+    keys = existing(page, keyspace);
+    if (page.length < RANDOM_KEYS) break;
+    from = successor(page.at(-1)!);
+  }
   // Steps are spread over the milliseconds, so their last digits are as good as chance here.
   const key = keys[keyspace.now % keys.length];
   return key === undefined ? nullReply(protocol) : bulkReply(key);

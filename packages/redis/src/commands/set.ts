@@ -34,7 +34,8 @@ export function set(words: Command, keyspace: Keyspace, protocol: Protocol): Uin
   const reply = options.returnsOld ? valueReply(old, protocol) : OK;
   if (!isAllowed(options, old)) return options.returnsOld ? reply : nullReply(protocol);
   if (expiresAt === undefined) {
-    keyspace.set(key, value, options.keepsExpiry ? old?.expiresAt : undefined);
+    const kept = options.keepsExpiry ? old : undefined;
+    keyspace.set(key, value, kept?.expiresAt, kept);
     keyspace.event('set', key);
     return reply;
   }

@@ -12,6 +12,7 @@ import {
   OK,
 } from '../protocol/replies.js';
 import { isWord } from '../protocol/words.js';
+import { appended } from './appended.js';
 import { ALL_KEYS, KEYS_AND_VALUES, type KeyCommand, ONE_KEY, read, write } from './command.js';
 import {
   findUnit,
@@ -174,10 +175,7 @@ function append(words: Command, keyspace: Keyspace): Uint8Array {
   const old = stored?.value ?? EMPTY_BYTES;
   const length = old.length + added.length;
   if (length > MAX_VALUE_BYTES) return TOO_LONG;
-  const value = Buffer.allocUnsafe(length);
-  value.set(old);
-  value.set(added, old.length);
-  keyspace.set(key, value, stored?.expiresAt);
+  keyspace.set(key, appended(old, added), stored?.expiresAt, stored);
   keyspace.event('append', key);
   return integerReply(length);
 }
@@ -196,7 +194,7 @@ function setRange(words: Command, keyspace: Keyspace): Uint8Array {
   const value = Buffer.alloc(length);
   value.set(old);
   value.set(patch, offset);
-  keyspace.set(key, value, stored?.expiresAt);
+  keyspace.set(key, value, stored?.expiresAt, stored);
   keyspace.event('setrange', key);
   return integerReply(length);
 }

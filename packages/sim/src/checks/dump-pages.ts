@@ -9,6 +9,8 @@ export interface DumpRules {
   readonly least: () => number;
   /** Requested size of each page. */
   readonly maxBytes: number;
+  /** A stale dump leaves out keys that have expired by the clock of its node. */
+  readonly isStale: boolean;
 }
 
 /**
@@ -61,7 +63,11 @@ export class DumpPages {
   }
 
   #missing(): string | undefined {
-    const missing = [...this.#state.keys()].filter((key) => !this.#found.has(key));
+    const mayHaveExpired = (key: string): boolean =>
+      this.#rules.isStale && this.#ledger.hasDeadline(key, this.#index!);
+    const missing = [...this.#state.keys()].filter(
+      (key) => !this.#found.has(key) && !mayHaveExpired(key),
+    );
     return missing.length === 0 ? undefined : `missing: ${missing.join(', ')} at ${this.#index}`;
   }
 }

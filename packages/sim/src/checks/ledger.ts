@@ -1,7 +1,8 @@
+import { SESSION_ID_BYTES } from '@dle/client/protocol';
 import { nameOfPayload } from '@dle/server/testing';
 import { RecordKind } from '@dle/storage/internal';
 import { type Store, textOf } from './state.js';
-import { isSystemKey } from './system-records.js';
+import { isSystemKey, systemKey } from './system-records.js';
 
 /** The effect of an entry on a key of clients. */
 export interface Write {
@@ -53,8 +54,13 @@ export class Ledger {
     return this.#entries;
   }
 
-  /** All existing keys, including system keys. */
+  /** The existing keys of clients. */
   get keys(): ReadonlySet<string> {
+    return new Set([...this.#keys].filter((key) => !isSystemKey(key)));
+  }
+
+  /** All existing keys, including system keys. */
+  get allKeys(): ReadonlySet<string> {
     return this.#keys;
   }
 
@@ -89,6 +95,20 @@ export class Ledger {
       else pairs.set(write.key, write.value);
     }
     return pairs;
+  }
+
+  /** Whether the value that `key` has after the entry at `index` has a time to live. */
+  hasDeadline(key: string, index: number): boolean {
+    const written = this.#writes.findLast((write) => write.key === key && write.index <= index);
+    const { records = [] } = this.#entries.find((entry) => entry.index === written?.index) ?? {};
+    const lifetime = records.find((record) => record.key === systemKey('lifetime', key))?.value;
+    return lifetime !== undefined && lifetime.length !== SESSION_ID_BYTES;
+  }
+
+  /** Whether `key` had a time to live after some entry from `least` on. */
+  hasHadDeadline(key: string, least: number): boolean {
+    const later = this.#writes.filter((write) => write.key === key && write.index > least);
+    return [least, ...later.map(({ index }) => index)].some((at) => this.hasDeadline(key, at));
   }
 
   /** Whether `key` had this value, or none, after some entry from `least` on. */

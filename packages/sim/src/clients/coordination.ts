@@ -103,7 +103,7 @@ export class Coordination {
 
   /** What the cluster still stores for clients that have ended. */
   get leftovers(): readonly string[] {
-    return leftovers(this.#cluster.invariants.ledger.keys, this.#plan.outlivesSessions);
+    return leftovers(this.#cluster.invariants.ledger.allKeys, this.#plan.outlivesSessions);
   }
 
   /** All contradictions between the log and the answers to clients. */

@@ -114,6 +114,8 @@ export class Reader {
     const name = value && nameOfPayload(value);
     const what = `stale get ${key}: ${name}`;
     if (ledger.hasHeld(key, name, least())) return what;
+    // The node leaves out a key that has expired by its own clock.
+    if (name === undefined && ledger.hasHadDeadline(key, least())) return what;
     return this.#complain(`${what}, which it was not at ${least()} or later`);
   }
 
@@ -123,7 +125,11 @@ export class Reader {
     const maxBytes = this.#dice.magnitude(this.#maxBytes);
     const acknowledged = this.#acknowledged();
     const least = level === 'stale' ? this.#appliedAt(source.machine) : () => acknowledged;
-    const pages = new DumpPages(this.#cluster.invariants.ledger, { least, maxBytes });
+    const pages = new DumpPages(this.#cluster.invariants.ledger, {
+      least,
+      maxBytes,
+      isStale: level === 'stale',
+    });
     let cursor: string | undefined;
     for (let count = 1; ; count++) {
       const { control, raw } = await this.#ask(source, dumpRequest(maxBytes, level, cursor));

@@ -25,13 +25,15 @@ import {
   toBytes,
   toText,
 } from '@dle/common';
-import type { Answer } from '@dle/net';
+import { type Answer, FairTurns } from '@dle/net';
 import { type LogProposal, RaftLog, type RaftNode } from '@dle/raft';
 import { LogStore } from '@dle/storage';
 import { EntryBatchBuilder, Namespace } from '@dle/storage/internal';
 import { MemVfs } from '@dle/storage/testing';
 import type { Caller } from '../../../src/access/access.js';
 import { Coordinator } from '../../../src/coordination/coordinator.js';
+import type { StepsCall, StepsResult } from '../../../src/coordination/redis-steps.js';
+import { KeyCounts } from '../../../src/state/key-counts.js';
 import { PutEntries } from '../../../src/state/put-entries.js';
 import { isSystemKey } from '../../../src/state/system-keys.js';
 import { ANONYMOUS } from '../../support/anonymous-caller.js';
@@ -96,7 +98,9 @@ export class ScriptedNode {
   readonly clock: ManualTurns = new ManualTurns();
   readonly vfs: MemVfs;
   readonly store: LogStore;
+  readonly counts: KeyCounts;
   coordinator: Coordinator;
+  level = 4;
   /** Errors that the coordinator has reported. */
   readonly failures: DleError[] = [];
   /** If set, all proposals fail with this error. With `DLE_DISK_FULL`, deletes still succeed. */
@@ -106,6 +110,7 @@ export class ScriptedNode {
   readonly #log: RaftLog;
   #term = 0;
   #leads = false;
+  #otherLeader = 0;
   #refused: DleError | undefined;
   #queued: { readonly proposal: LogProposal; readonly settle: Settle }[] = [];
   #proposed: Proposed[] = [];
@@ -128,6 +133,7 @@ export class ScriptedNode {
     this.vfs = vfs;
     this.store = store;
     this.#log = log;
+    this.counts = new KeyCounts({ store, clock: this.clock });
     this.coordinator = this.#begin();
   }
 
@@ -152,6 +158,7 @@ export class ScriptedNode {
   async loseLead(kept: number = 0, write: Filling = nothing): Promise<void> {
     const { appliedIndex } = this.store;
     this.#endLead();
+    this.#otherLeader = 2;
     this.coordinator.roleChanged('follower');
     this.#replaceFrom(Math.min(this.lastIndex, appliedIndex + kept) + 1, write);
     await this.commit();
@@ -165,6 +172,7 @@ export class ScriptedNode {
     if (term !== this.#term) return;
     if (index > this.store.appliedIndex) {
       this.#log.setCommit(index);
+      this.counts.beforeApply(index);
       this.store.apply(index);
       this.coordinator.applied();
       for (const changed of this.#awaiting.splice(0)) changed();
@@ -186,6 +194,7 @@ export class ScriptedNode {
   async restart(): Promise<void> {
     await this.loseLead();
     this.stop();
+    this.#otherLeader = 0;
     this.coordinator = this.#begin();
   }
 
@@ -241,7 +250,8 @@ export class ScriptedNode {
     const reply = new Reply();
     const { control, raw } = putRequest([newPut(toBytes(key), toBytes(value))]);
     const request = parseRequest(control, Buffer.concat(raw)) as PutRequest;
-    if (!this.coordinator.isIdle) this.coordinator.put(request, ANONYMOUS, reply.settle);
+    if (!this.coordinator.arePlain(request.puts))
+      this.coordinator.put(request, ANONYMOUS, reply.settle);
     else {
       const settle: Settle = (error, index) => {
         reply.settle(error, error === undefined ? putResult({ index }) : undefined);
@@ -260,6 +270,34 @@ export class ScriptedNode {
     const { outcome, revision } = reply.outcomes[0]!;
     if (outcome.refusal !== undefined) throw outcome.refusal;
     return { ...outcome, revision };
+  }
+
+  /** Sends Redis commands, each a line of words. `result` is set when they are answered. */
+  send(
+    lines: readonly string[],
+    more: Partial<StepsCall> = {},
+  ): { result?: StepsResult | DleError } {
+    const steps = lines.map((line) => {
+      const commands = line.split('; ').map((one) => one.split(' ').map((word) => toBytes(word)));
+      return { commands, isTransaction: commands.length > 1, watches: [] };
+    });
+    const sent: { result?: StepsResult | DleError } = {};
+    const call = { protocol: 2, caller: ANONYMOUS, isRepeated: false } as const;
+    this.coordinator.run(
+      { ...call, call: undefined, from: undefined, steps, ...more },
+      (error, result) => {
+        sent.result = error ?? result!;
+      },
+    );
+    return sent;
+  }
+
+  /** Runs Redis commands once, and returns the replies as text. @throws DleError */
+  async redis(lines: readonly string[], more?: Partial<StepsCall>): Promise<string[]> {
+    const sent = this.send(lines, more);
+    const result = await this.until(() => sent.result);
+    if (result instanceof DleError) throw result;
+    return result.replies.map((reply) => toText(reply)!.trimEnd().replaceAll('\r\n', ' '));
   }
 
   lock(call: SessionCall, key: string, value?: string): Reply {
@@ -301,6 +339,7 @@ export class ScriptedNode {
 
   async close(): Promise<void> {
     this.stop();
+    this.counts.close();
     await this.store.close();
   }
 
@@ -318,7 +357,18 @@ export class ScriptedNode {
     const raft = this.#raft() as unknown as RaftNode<LogProposal>;
     const awaitChange = (_: KeyBounds, changed: () => void): void =>
       void this.#awaiting.push(changed);
-    const parts = { clock: this.clock, raft, store: this.store, failed, awaitChange };
+    const { clock, store, counts } = this;
+    const turns = new FairTurns({ clock });
+    const parts = {
+      clock,
+      turns,
+      raft,
+      store,
+      counts,
+      electionTimeoutMs: 500,
+      failed,
+      awaitChange,
+    };
     return new Coordinator(parts, DRIFT);
   }
 
@@ -335,7 +385,12 @@ export class ScriptedNode {
       },
       core: {
         isClusterFull: false,
-        configuration: { index: 1, configuration: { voters: [1], members: { level: 2 } } },
+        get configuration() {
+          return { index: 1, configuration: { voters: [1], members: { level: node.level } } };
+        },
+        get leader() {
+          return node.#leads ? 1 : node.#otherLeader;
+        },
         get term() {
           return node.#term;
         },

@@ -1,14 +1,14 @@
 import { ByteReader, ByteWriter } from '@dle/client/protocol';
 import { DleError } from '@dle/common';
 import { decodeSteps, encodeSteps, type Step } from '@dle/redis';
-import { KeyWatch, WatchedKey, watchedBy } from '../coordination/steps.js';
+import { KeyWatch, WatchedKey, watchedBy } from './redis-watches.js';
 
 /*
  * How members send each other the steps of Redis clients, and their replies: watched keys first,
  * then what `encodeSteps` returns.
  */
 
-/** Returns the steps as bytes. The view is valid until the next write of `writer`. */
+/** Returns the steps as bytes. */
 export function writeSteps(steps: readonly Step[]): Uint8Array {
   const writer = new ByteWriter();
   const watches = steps.flatMap((step, place) =>

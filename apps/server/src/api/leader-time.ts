@@ -1,0 +1,120 @@
+import { parseTimeResult, timeResult } from '@dle/client/protocol';
+import { type Clock, DleError } from '@dle/common';
+import type { Answer } from '@dle/net';
+import type { Caller } from '../access/access.js';
+import type { Consensus } from '../consensus/raft-runner.js';
+import { waitForReadIndex } from '../consensus/read-index.js';
+import type { Seen } from '../coordination/cluster-clock.js';
+import type { SettledTime } from '../coordination/expiry.js';
+import type { Keyspace, KnownTime } from '../coordination/keyspace.js';
+import { unavailable } from '../shared/errors.js';
+import { REDIS_LEVEL } from '../shared/level.js';
+import { isUnreadable } from '../state/latest-state.js';
+import type { Moment } from '../state/system-keys.js';
+import { type ForwardedRequests, isLeaderOutdated } from './forwarded-requests.js';
+
+/** A follower asks again when the answer of the leader is older than this, in milliseconds. */
+const MAX_AGE_MS = 10_000;
+const END_OF_TIME: Moment = { slow: Number.POSITIVE_INFINITY, real: Number.POSITIVE_INFINITY };
+
+export interface LeaderTimeComponents {
+  readonly clock: Clock;
+  readonly forwardedRequests: ForwardedRequests;
+}
+
+/**
+ * Lets every node read keys by the time of the leader. Only the leader can declare that a key has
+ * expired, and it does so in the log. A read that meets a key at or near its deadline therefore
+ * asks the leader first, and no later read finds the key again.
+ */
+export class LeaderTime {
+  readonly #components: LeaderTimeComponents;
+  /** The last answer of the leader of `term`. */
+  #known: (Seen & { readonly askedAt: number; readonly term: number }) | undefined;
+
+  constructor(components: LeaderTimeComponents) {
+    this.#components = components;
+  }
+
+  /**
+   * Returns what `read` returns for the applied keys. It may be called twice. The caller must have
+   * waited for a read index.
+   */
+  read<T>(consensus: Consensus, caller: Caller, read: (keys: Keyspace) => T): T | Promise<T> {
+    const { coordinator } = consensus;
+    const keys = coordinator.appliedKeys(this.#knownTime(consensus));
+    try {
+      const result = read(keys);
+      if (!keys.hasExpired && !(keys.hasCounted && this.mayHaveExpired(consensus))) return result;
+    } catch (thrown) {
+      if (!keys.hasExpired) throw thrown;
+    }
+    return this.settle(consensus, caller).then(({ time }) =>
+      read(coordinator.appliedKeys({ now: time, latest: time, isSettled: true })),
+    );
+  }
+
+  /** Whether the applied state may contain expired keys. */
+  mayHaveExpired({ coordinator, replica }: Consensus): boolean {
+    return replica.counts.mayHaveDeadlines && coordinator.mayHaveExpired;
+  }
+
+  /** Asks the leader for its time, and waits until this node has applied what the leader has done. */
+  async settle(consensus: Consensus, caller: Caller): Promise<SettledTime> {
+    const { raft, coordinator } = consensus;
+    const { term } = raft.core;
+    const isOutdated = isLeaderOutdated(consensus, REDIS_LEVEL);
+    const settled = isOutdated ? undefined : await this.#ask(consensus, caller).catch(asRead);
+    await waitForReadIndex(raft, raft.isLeader ? 'linearizable' : 'follower');
+    if (raft.core.term !== term) throw unavailable('the leader has changed; try again');
+    return settled ?? { time: coordinator.ownTime().now, hasBacklog: true };
+  }
+
+  /** Answers a member that asks this one, as the leader. */
+  async answer(consensus: Consensus): Promise<Answer> {
+    const { time, hasBacklog } = await settleHere(consensus).catch(asRead);
+    return timeResult({ ...time, hasBacklog });
+  }
+
+  async #ask(consensus: Consensus, caller: Caller): Promise<SettledTime> {
+    const { clock, forwardedRequests } = this.#components;
+    const { raft } = consensus;
+    if (raft.isLeader) return settleHere(consensus);
+    const [askedAt, { term }] = [clock.now(), raft.core];
+    const request = { op: 'time', forwarded: false } as const;
+    const { control } = await forwardedRequests.forward(consensus, request, caller);
+    const { hasBacklog, ...time } = parseTimeResult(control);
+    this.#known = { time, term, askedAt, seenAt: clock.now() };
+    return { time, hasBacklog };
+  }
+
+  #knownTime(consensus: Consensus): KnownTime {
+    const { raft, coordinator, replica } = consensus;
+    if (raft.isLeader) return coordinator.leaderTime();
+    const own = coordinator.ownTime();
+    // An older leader cannot be asked.
+    if (!replica.counts.mayHaveDeadlines || isLeaderOutdated(consensus, REDIS_LEVEL)) return own;
+    const known = this.#known;
+    if (
+      known?.term !== raft.core.term ||
+      this.#components.clock.now() - known.askedAt > MAX_AGE_MS
+    ) {
+      return { now: own.now, latest: END_OF_TIME, isSettled: false };
+    }
+    const { clock } = coordinator;
+    const latest = clock.latest(known.time, known.askedAt);
+    return { now: clock.estimate(known), latest, isSettled: false };
+  }
+}
+
+async function settleHere({ raft, coordinator }: Consensus): Promise<SettledTime> {
+  if (!coordinator.isLeading) await waitForReadIndex(raft, 'linearizable');
+  return coordinator.settleTime();
+}
+
+/** Whatever has become of the deletes of expired keys, the read has changed nothing. */
+function asRead(thrown: unknown): never {
+  const error = DleError.from(thrown);
+  if (isUnreadable(error) || error.code === 'DLE_UNAUTHENTICATED') throw error;
+  throw unavailable(`the leader could not tell which keys have expired (${error.message})`, error);
+}

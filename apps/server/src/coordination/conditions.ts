@@ -1,0 +1,63 @@
+import type { Condition, FailedCondition, KeyBounds } from '@dle/client/protocol';
+import { equalBytes } from '@dle/common';
+import type { StoredValue } from '@dle/storage';
+import { LIST_WORK } from '../shared/work.js';
+import type { LatestState } from '../state/latest-state.js';
+import { clientKeysIn, lockKey } from '../state/system-keys.js';
+import type { Keyspace } from './keyspace.js';
+
+/** A condition that depends on one key. */
+type KeyCondition = Exclude<Condition, { readonly range: KeyBounds }>;
+
+/** Returns the first condition of a transaction that is not met. */
+export function findFailedCondition(
+  state: LatestState,
+  keys: Keyspace,
+  conditions: readonly Condition[],
+): FailedCondition | undefined {
+  for (const [place, condition] of conditions.entries()) {
+    if ('range' in condition) {
+      const isEmpty = firstKeyIn(state, keys, condition.range) === undefined;
+      if (isEmpty !== (condition.type === 'none')) return { place, revision: 0 };
+      continue;
+    }
+    const { type, key } = condition;
+    const found = type === 'held' ? state.read(lockKey(key)) : keys.stored(key);
+    if (!isMet(condition, found)) return { place, revision: found?.index ?? 0 };
+  }
+  return undefined;
+}
+
+/** Whether a later change can make the condition true. A revision or a lock never comes back. */
+export function canStillBeMet(condition: Condition): boolean {
+  if (condition.type === 'revision') return condition.revision === 0;
+  return condition.type !== 'held';
+}
+
+function isMet(condition: KeyCondition, found: StoredValue | undefined): boolean {
+  switch (condition.type) {
+    case 'revision':
+      return condition.revision === (found?.index ?? 0);
+    case 'exists':
+      return found !== undefined;
+    case 'held':
+      return condition.token === found?.index;
+    case 'value':
+      return found !== undefined && equalBytes(found.value, condition.value);
+  }
+}
+
+/** Returns the first key of clients in `range`. */
+export function firstKeyIn(
+  state: LatestState,
+  keys: Keyspace,
+  range: KeyBounds,
+): Uint8Array | undefined {
+  for (const part of clientKeysIn(range)) {
+    keys.work.spend(LIST_WORK);
+    const listed = state.firstKeyIn(part);
+    const first = listed && keys.firstFrom(listed, part);
+    if (first !== undefined) return first;
+  }
+  return undefined;
+}

@@ -1,0 +1,390 @@
+import {
+  checkKeyLength,
+  checkValueLength,
+  type FoundEntry,
+  type KeyBounds,
+  MAX_CALL_KEYS,
+} from '@dle/client/protocol';
+import { compareBytes, type DleError } from '@dle/common';
+import type { StoredValue } from '@dle/storage';
+import { unavailable } from '../shared/errors.js';
+import { KEY_WORK, LIST_WORK, Work, type WorkComponents } from '../shared/work.js';
+import { type Batch, EntryDraft, tooManyChanges } from '../state/batch.js';
+import { addEvents, type KeyEvent } from '../state/key-events.js';
+import { isWithin, type LatestState, successor, textOf } from '../state/latest-state.js';
+import {
+  clientKeysIn,
+  decodeLifetime,
+  isDue,
+  isSystemKey,
+  type Moment,
+  refuseSystemKey,
+  type StoredLifetime,
+} from '../state/system-keys.js';
+import { checkOwnedKey, type Lifetimes, lifetimeOf, lifetimeRecord } from './lifetimes.js';
+
+/** Maximum number of expired keys that one entry deletes. Millions may expire in the same second. */
+export const MAX_EXPIRED_PER_ENTRY = 500;
+/** A larger value is read only once, because each read verifies its checksum. */
+const LARGE_BYTES = 16 * 1024;
+export const ABSENT: FoundEntry = { value: undefined, revision: 0, ttlMs: undefined };
+
+/** The applied state, or the state after the last entry of the log. */
+export interface KeyState {
+  read(key: Uint8Array): StoredValue | undefined;
+  /** Does the same as `read`, faster and without the index. */
+  view(key: Uint8Array): Uint8Array | undefined;
+  /** Returns the first `most` keys of a range. Some may not exist. */
+  keysInOrder(range: KeyBounds, most: number): Uint8Array[];
+  /** Whether a key from `keysInOrder` is being deleted. */
+  isDeleted(key: Uint8Array): boolean;
+  /** Number of keys of clients. @throws DleError `DLE_UNAVAILABLE` */
+  readonly keyCount: number;
+  /** False if no key has a time to live or an owner. */
+  readonly mayHaveLifetimes: boolean;
+}
+
+/** What a node knows about the time of the leader. */
+export interface KnownTime {
+  /** The best estimate. Remaining times count from here. */
+  readonly now: Moment;
+  /** Keys with a later deadline have not expired. */
+  readonly latest: Moment;
+  /** Whether the other keys count as expired without a word of the leader in the log. */
+  readonly isSettled: boolean;
+}
+
+/** A key of a client that exists. */
+export interface KeyEntry {
+  readonly value: Uint8Array;
+  /** 0 for a value that is not in the log yet. */
+  readonly index: number;
+  readonly lifetime: StoredLifetime | undefined;
+}
+
+interface Change {
+  readonly key: Uint8Array;
+  /** Undefined for a delete. */
+  readonly entry: KeyEntry | undefined;
+  readonly checksum: number | undefined;
+  /** Whether the key is known to exist in the state. */
+  readonly isStored: boolean;
+}
+
+export interface KeyspaceComponents extends WorkComponents {
+  readonly lifetimes: Lifetimes;
+}
+
+/** Returns the keys for one write at the leader. */
+export type KeyspaceOf = (state: LatestState) => Keyspace;
+
+/**
+ * The keys of clients, as one request sees and changes them. Every request does so through this
+ * class, whichever port it came through, so the rules are the same for all:
+ *
+ * - Keys of the cluster are absent, and cannot be written.
+ * - An expired key is absent. Its delete is an entry of its own, before that of the request.
+ * - A put replaces the lifetime of the key: its deadline, or its owner.
+ * - The changes are one entry, with limits for its size and for the time to make it.
+ */
+export class Keyspace {
+  readonly time: KnownTime;
+  readonly work: Work;
+  /** The size of the changed keys and values. */
+  bytes = 0;
+  /** Rises with each change. */
+  version = 0;
+  /** Whether the request has asked for the number of keys. */
+  hasCounted = false;
+  readonly #lifetimes: Lifetimes;
+  readonly #state: KeyState;
+  /** These maps are by `textOf` the key. Most requests need none of them. */
+  #changes: Map<string, Change> | undefined;
+  #large: Map<string, StoredValue> | undefined;
+  /** Keys that were taken as expired, although the time is not settled. */
+  #expired: Map<string, Uint8Array> | undefined;
+
+  constructor(components: KeyspaceComponents, state: KeyState, time: KnownTime) {
+    this.#lifetimes = components.lifetimes;
+    this.#state = state;
+    this.time = time;
+    this.work = new Work(components);
+  }
+
+  /** Whether the request has taken a key as expired that only the leader can declare so. */
+  get hasExpired(): boolean {
+    return this.#expired !== undefined;
+  }
+
+  /** Number of changed keys. */
+  get changed(): number {
+    return this.#changes?.size ?? 0;
+  }
+
+  hasChanged(key: Uint8Array): boolean {
+    return this.#changes?.has(textOf(key)) === true;
+  }
+
+  /** Reads a key as it was before the changes of this request. */
+  stored(key: Uint8Array): KeyEntry | undefined {
+    return isSystemKey(key) ? undefined : this.#stored(key, this.#record(key));
+  }
+
+  /** Reads a key with the changes of this request. The index may be 0. */
+  get(key: Uint8Array): KeyEntry | undefined {
+    const change = this.#changes?.get(textOf(key));
+    if (change !== undefined) {
+      this.work.spend(KEY_WORK + (change.entry?.value.length ?? 0));
+      return change.entry;
+    }
+    if (isSystemKey(key)) return undefined;
+    const record = this.#record(key);
+    if (record !== undefined || this.#large !== undefined) return this.#stored(key, record);
+    const value = this.#state.view(key);
+    this.work.spend(KEY_WORK + (value?.length ?? 0));
+    if (value === undefined) return undefined;
+    if (value.length > LARGE_BYTES) this.#large = new Map();
+    return { value, index: 0, lifetime: undefined };
+  }
+
+  /** Whether the stored key has expired. Reads its value only if its deadline is over. */
+  isExpired(key: Uint8Array): boolean {
+    const record = this.#record(key);
+    if (record === undefined || !isDue(decodeLifetime(record.value), this.time.latest))
+      return false;
+    const found = this.#state.read(key);
+    this.work.spend(KEY_WORK + (found?.value.length ?? 0));
+    return found !== undefined && this.#live(key, found, record) === undefined;
+  }
+
+  /** Returns what clients get for `found`, a value with the record of its lifetime. */
+  entryOf(key: Uint8Array, found: StoredValue | undefined, record?: StoredValue): FoundEntry {
+    this.work.spend(KEY_WORK + (found?.value.length ?? 0));
+    return this.describe(found && this.#live(key, found, record));
+  }
+
+  describe(entry: KeyEntry | undefined): FoundEntry {
+    if (entry === undefined) return ABSENT;
+    return { value: entry.value, revision: entry.index, ttlMs: this.ttlMs(entry) };
+  }
+
+  /** Returns the lifetime that a put with the option `keep` gives the key. */
+  lifetimeOf(key: Uint8Array): StoredLifetime | undefined {
+    const record = this.#record(key);
+    return record && this.#stored(key, record)?.lifetime;
+  }
+
+  /** Returns the session that owns the stored key. */
+  ownerOf(key: Uint8Array): Uint8Array | undefined {
+    const record = this.#record(key);
+    const found = record && this.#state.read(key);
+    const lifetime = found && lifetimeOf(found, record);
+    return lifetime !== undefined && 'session' in lifetime ? lifetime.session : undefined;
+  }
+
+  /** Returns the deadline of a Redis key that expires in `ttlMs`, at the time of day `expiresAt`. */
+  exactlyAfter(ttlMs: number, expiresAt: number): StoredLifetime {
+    return this.#lifetimes.exactlyAfter(ttlMs, expiresAt, this.time.now);
+  }
+
+  /** Returns the remaining time to live. Undefined if the key has no deadline. */
+  ttlMs({ lifetime }: KeyEntry): number | undefined {
+    if (lifetime === undefined || !('due' in lifetime)) return undefined;
+    return this.#lifetimes.remainingMs(lifetime, this.time.now);
+  }
+
+  /** Returns the first `most` keys of a range in order. `exists` tells which of them count. */
+  list(range: KeyBounds, most: number): Uint8Array[] {
+    let keys: Uint8Array[] = [];
+    for (const part of clientKeysIn(range)) {
+      if (keys.length < most) keys = keys.concat(this.#state.keysInOrder(part, most - keys.length));
+    }
+    this.work.spend(LIST_WORK + keys.length * KEY_WORK);
+    if (this.#changes === undefined) return keys;
+    const listed = new Set(keys.map(textOf));
+    this.work.spend(this.#changes.size * KEY_WORK);
+    for (const [text, { key, entry }] of this.#changes) {
+      if (entry !== undefined && !listed.has(text) && isWithin(range, key)) keys.push(key);
+    }
+    return keys.sort(compareBytes).slice(0, most);
+  }
+
+  /** Whether a key from a list of the state exists. Its value is not read. */
+  exists(listed: Uint8Array): boolean {
+    this.work.spend(KEY_WORK);
+    const change = this.#changes?.get(textOf(listed));
+    if (change !== undefined) return change.entry !== undefined;
+    return !this.#state.isDeleted(listed) && !this.isExpired(listed);
+  }
+
+  /** Returns the first stored key of a range from `key` on that has not expired. */
+  firstFrom(key: Uint8Array, { lt }: KeyBounds): Uint8Array | undefined {
+    if (!this.isExpired(key)) return key;
+    for (let gte = successor(key); ; ) {
+      const keys = this.#state.keysInOrder({ gte, lt }, MAX_EXPIRED_PER_ENTRY);
+      const first = keys.find((one) => !this.#state.isDeleted(one) && !this.isExpired(one));
+      if (first !== undefined || keys.length < MAX_EXPIRED_PER_ENTRY) return first;
+      gte = successor(keys.at(-1)!);
+    }
+  }
+
+  /** Returns the number of keys. It includes expired keys that are not deleted yet. */
+  count(): number {
+    let { keyCount } = this.#state;
+    this.hasCounted = true;
+    for (const { key, entry } of this.#changes?.values() ?? []) {
+      this.work.spend(KEY_WORK);
+      if (this.#state.view(key) !== undefined) keyCount--;
+      if (entry !== undefined) keyCount++;
+    }
+    for (const text of this.#expired?.keys() ?? []) if (!this.#changes?.has(text)) keyCount--;
+    return keyCount;
+  }
+
+  /**
+   * Without `lifetime`, the key lives until it is deleted. `checksum`: of key and value, if the
+   * client has sent one.
+   *
+   * @throws DleError `DLE_KEY_TOO_LARGE`, `DLE_VALUE_TOO_LARGE`, `DLE_INVALID_ARGUMENT`, `DLE_LIMIT`
+   */
+  put(key: Uint8Array, value: Uint8Array, lifetime?: StoredLifetime, checksum?: number): void {
+    checkKeyLength(key.length);
+    checkValueLength(value.length);
+    refuseSystemKey(key);
+    if (lifetime !== undefined) checkOwnedKey(key);
+    this.work.spend(KEY_WORK + value.length);
+    this.#change({ key, entry: { value, index: 0, lifetime }, checksum, isStored: false });
+  }
+
+  /** Returns whether the key existed. @throws DleError `DLE_LIMIT` */
+  delete(key: Uint8Array): boolean {
+    if (this.get(key) === undefined) return false;
+    this.#remove(key);
+    return true;
+  }
+
+  /** Does the same as `delete` for a key from a list of the state, without reading its value. */
+  deleteListed(key: Uint8Array): boolean {
+    if (!this.exists(key)) return false;
+    this.#remove(key);
+    return true;
+  }
+
+  forgetChanges(): void {
+    this.#changes = undefined;
+    this.bytes = 0;
+  }
+
+  /** Adds the entries that delete the expired keys which the request has met, if there are any. */
+  deleteExpired(batch: Batch): boolean {
+    for (const { key } of this.#changes?.values() ?? []) this.isExpired(key);
+    if (this.#expired === undefined) return false;
+    const keys = [...this.#expired.values()];
+    this.#expired = undefined;
+    this.#large = undefined;
+    for (let at = 0; at < keys.length; at += MAX_EXPIRED_PER_ENTRY) {
+      const draft = new EntryDraft();
+      deleteExpired(this.#lifetimes, batch, draft, keys.slice(at, at + MAX_EXPIRED_PER_ENTRY));
+      batch.add(draft);
+    }
+    return true;
+  }
+
+  /**
+   * Adds the changes to `draft`, which must be the next entry of `batch`. Call `deleteExpired`
+   * before. `events`: what Redis clients hear of the entry, if its puts and deletes do not tell.
+   *
+   * @throws DleError `DLE_LIMIT`, `DLE_UNAVAILABLE`
+   */
+  write(batch: Batch, draft: EntryDraft, events?: readonly KeyEvent[]): void {
+    if (this.#changes === undefined) return;
+    const { state } = batch;
+    for (const { key, entry, checksum, isStored } of this.#changes.values()) {
+      if (entry !== undefined) draft.put(key, entry.value, checksum);
+      else if (isStored || state.has(key)) draft.delete(key);
+      // The request has put the key and deleted it again.
+      else state.noteDelete(key, batch.index);
+      const record = this.#record(key);
+      this.#lifetimes.replace(draft, key, record && decodeLifetime(record.value), entry?.lifetime);
+    }
+    if (events !== undefined) addEvents(batch, draft, events);
+  }
+
+  #remove(key: Uint8Array): void {
+    const isStored = this.#changes?.get(textOf(key))?.isStored ?? true;
+    this.#change({ key, entry: undefined, checksum: undefined, isStored });
+  }
+
+  #change(change: Change): void {
+    this.#changes ??= new Map();
+    const text = textOf(change.key);
+    const earlier = this.#changes.get(text);
+    if (earlier === undefined && this.#changes.size === MAX_CALL_KEYS) throw tooManyChanges();
+    this.bytes += bytesOf(change) - (earlier === undefined ? 0 : bytesOf(earlier));
+    this.#changes.set(text, change);
+    this.version++;
+  }
+
+  #record(key: Uint8Array): StoredValue | undefined {
+    return this.#state.mayHaveLifetimes ? lifetimeRecord(this.#state, key) : undefined;
+  }
+
+  #stored(key: Uint8Array, record: StoredValue | undefined): KeyEntry | undefined {
+    const found = this.#large?.get(textOf(key)) ?? this.#state.read(key);
+    this.work.spend(KEY_WORK + (found?.value.length ?? 0));
+    if (found === undefined) return undefined;
+    if (found.value.length > LARGE_BYTES) {
+      this.#large ??= new Map();
+      // Without the native addon, each value is a copy.
+      if (this.#large.size === 4) this.#large.clear();
+      this.#large.set(textOf(key), found);
+    }
+    return this.#live(key, found, record);
+  }
+
+  #live(key: Uint8Array, found: StoredValue, record?: StoredValue): KeyEntry | undefined {
+    const lifetime = lifetimeOf(found, record);
+    if (lifetime !== undefined && isDue(lifetime, this.time.latest)) {
+      if (!this.time.isSettled) this.#noteExpired(key);
+      return undefined;
+    }
+    return { value: found.value, index: found.index, lifetime };
+  }
+
+  #noteExpired(key: Uint8Array): void {
+    this.#expired ??= new Map();
+    if (this.#expired.size >= 2 * MAX_CALL_KEYS) throw stillExpiring();
+    this.#expired.set(textOf(key), key);
+  }
+}
+
+/**
+ * Adds the deletes of keys whose deadline is over, with their lifetimes and the event `expired`.
+ * A key whose value is newer than its lifetime stays.
+ */
+export function deleteExpired(
+  lifetimes: Lifetimes,
+  batch: Batch,
+  draft: EntryDraft,
+  keys: readonly Uint8Array[],
+): void {
+  const events: KeyEvent[] = [];
+  for (const key of keys) {
+    const record = lifetimeRecord(batch.state, key)!;
+    lifetimes.replace(draft, key, decodeLifetime(record.value), undefined);
+    // A later plain put has replaced the value and does not expire.
+    const isSame = batch.state.read(key)?.index === record.index;
+    if (!isSame) continue;
+    draft.delete(key);
+    events.push({ name: 'expired', key });
+  }
+  if (events.length > 0) addEvents(batch, draft, events);
+}
+
+function bytesOf({ key, entry }: Change): number {
+  return key.length + (entry?.value.length ?? 0);
+}
+
+function stillExpiring(): DleError {
+  return unavailable('many of these keys have expired and are being deleted; try again');
+}

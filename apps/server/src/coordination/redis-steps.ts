@@ -1,0 +1,220 @@
+import { MAX_CALL_KEYS, type SessionCall } from '@dle/client/protocol';
+import { concatBytes, DleError, MAX_VALUE_BYTES } from '@dle/common';
+import {
+  abortedReply,
+  errorReply,
+  isReadOnly,
+  MAX_RUN_BYTES,
+  type Protocol,
+  runStep,
+  type Step,
+} from '@dle/redis';
+import type { Caller } from '../access/access.js';
+import type { Permissions } from '../access/permissions.js';
+import { type Batch, EntryDraft, type Write } from '../state/batch.js';
+import { isUnreadable, type LatestState } from '../state/latest-state.js';
+import type { Keyspace, KeyspaceOf } from './keyspace.js';
+import { readReplies, writeReplies } from './redis-encoding.js';
+import { RedisKeyspace } from './redis-keyspace.js';
+import { watchedBy } from './redis-watches.js';
+import type { Sessions } from './sessions.js';
+import { keepBytes, type Slot, slotOf } from './slots.js';
+
+/** An entry gets no further step when it changes so many bytes or keys. */
+const MAX_ENTRY_BYTES: number = 1024 * 1024;
+const MAX_ENTRY_KEYS = MAX_CALL_KEYS / 2;
+/** No further write joins replies of this size, because the slot would have to store them. */
+const MAX_EARLIER_REPLY_BYTES: number = 64 * 1024;
+/** The replies in a slot are the value of a record. */
+const MAX_KEPT_BYTES = MAX_VALUE_BYTES - 4 * 1024;
+
+const REPLY_LOST = errorReply(
+  new DleError('DLE_LIMIT', 'the command has run, but its large reply was lost with the leader'),
+);
+
+/** The commands that a Redis client has sent together. The watches of their steps are `KeyWatch`es. */
+export interface StepsCall {
+  readonly steps: readonly Step[];
+  readonly protocol: Protocol;
+  readonly caller: Caller;
+  /** The slot that keeps the replies. Without one, the call must not be repeated. */
+  readonly call: SessionCall | undefined;
+  /** Whether an earlier copy of the call may have arrived, or may still arrive. */
+  readonly isRepeated: boolean;
+  /** The key from which the first step, a `FLUSHALL`, goes on. */
+  readonly from: Uint8Array | undefined;
+}
+
+export interface StepsResult {
+  /** The replies of the first steps. The other steps have not run. */
+  readonly replies: readonly Uint8Array[];
+  /** Without a reply: the key from which `FLUSHALL` goes on in the next call. */
+  readonly rest?: Uint8Array | undefined;
+}
+
+/** Called once, with a result or with an error. */
+export type SettleSteps = (error: DleError | undefined, result?: StepsResult) => void;
+
+/** Steps that have run on a keyspace. */
+interface Run extends StepsResult {
+  /** Undefined if none of its changes may take effect. */
+  readonly keyspace: RedisKeyspace | undefined;
+  /** The number of steps up to the last one that has changed something. */
+  readonly changing: number;
+}
+
+/**
+ * Runs the first of `steps`, at least one and as many as fit into one entry and one turn. A refused
+ * step gets an error reply and does not concern the others. `begin` returns an unchanged keyspace.
+ *
+ * @throws DleError if the first step should be tried again, or at another node
+ */
+export function runSteps(
+  call: Pick<StepsCall, 'steps' | 'protocol' | 'call' | 'from'>,
+  begin: () => RedisKeyspace,
+  state?: LatestState,
+): Run {
+  const { steps, protocol } = call;
+  const keyspace = begin();
+  const { keys } = keyspace;
+  const replies: Uint8Array[] = [];
+  let [bytes, changing] = [0, 0];
+  keyspace.clearsFrom = call.from;
+  for (const step of steps) {
+    const { version } = keys;
+    const at = replies.length;
+    if (at > 0 && isFull(keys, bytes)) break;
+    if (call.call !== undefined && bytes > MAX_EARLIER_REPLY_BYTES && !isReadOnly(step)) break;
+    keys.work.beginStep();
+    let reply: Uint8Array;
+    try {
+      const isAborted = state !== undefined && hasChanged(step, state, keys);
+      reply = isAborted ? abortedReply(protocol) : runStep(step, keyspace, protocol);
+      if (keyspace.clearsFrom !== undefined) {
+        if (at > 0 || step.isTransaction) throw tooManyKeys();
+        return { replies, rest: keyspace.clearsFrom, keyspace, changing };
+      }
+    } catch (thrown) {
+      const error = DleError.from(thrown);
+      const isPassing = error.retryable || isUnreadable(error);
+      const isUndone = isPassing || keys.version !== version || keyspace.clearsFrom !== undefined;
+      // The step begins the next run, where it has the limits of an entry to itself.
+      if (isUndone && at > 0) return runSteps({ ...call, steps: steps.slice(0, at) }, begin, state);
+      if (isPassing) throw error;
+      if (isUndone) return refused(error);
+      reply = errorReply(error);
+    }
+    bytes += reply.length;
+    replies.push(reply);
+    if (keys.version !== version) changing = replies.length;
+  }
+  return { replies, keyspace, changing };
+}
+
+function isFull(keys: Keyspace, replyBytes: number): boolean {
+  if (replyBytes >= MAX_RUN_BYTES || keys.bytes >= MAX_ENTRY_BYTES) return true;
+  return keys.changed >= MAX_ENTRY_KEYS || keys.work.isTurnOver;
+}
+
+function hasChanged(step: Step, state: LatestState, keys: Keyspace): boolean {
+  for (const watched of watchedBy(step)) if (watched.hasChanged(state, keys)) return true;
+  return false;
+}
+
+function refused(error: DleError): Run {
+  return { replies: [errorReply(error)], keyspace: undefined, changing: 0 };
+}
+
+export interface StepsWriteComponents {
+  readonly sessions: Sessions;
+  readonly keyspaceOf: KeyspaceOf;
+  /** Evaluates the write, after those that wait already. */
+  readonly push: (write: Write) => void;
+}
+
+/** Runs the first steps of a call at the leader. They become one entry, with their replies. */
+export class StepsWrite implements Write {
+  readonly #components: StepsWriteComponents;
+  readonly #settle: SettleSteps;
+  #call: StepsCall;
+  #result: StepsResult | undefined;
+
+  constructor(call: StepsCall, components: StepsWriteComponents, settle: SettleSteps) {
+    this.#call = call;
+    this.#components = components;
+    this.#settle = settle;
+  }
+
+  evaluate(batch: Batch): void {
+    const { caller, call, from } = this.#call;
+    const slot = call && slotOf(batch.state, call);
+    // Before the caller is checked: the steps have run, even if its token was revoked meanwhile.
+    if (slot?.kept !== undefined) {
+      const replies = readReplies(slot.kept.outcome);
+      this.#result = { replies, rest: replies.length === 0 ? from : undefined };
+      return;
+    }
+    if (slot?.isNew === true) this.#components.sessions.checkSlotLimit();
+    if (!caller.isChecked) this.#run(batch, slot, undefined);
+    else caller.check(batch.state, (permissions) => this.#run(batch, slot, permissions));
+  }
+
+  settle(error: DleError | undefined): void {
+    const { steps, call } = this.#call;
+    const isDiskFull = error?.code === 'DLE_DISK_FULL' && error.effect === 'none';
+    // The node of a call with a slot sends it again without one.
+    if (!isDiskFull || call !== undefined) this.#settle(error, this.#result);
+    else if (steps.length === 1) this.#settle(undefined, refused(error));
+    else {
+      // A step that only deletes can still succeed.
+      this.#keepFirstStep();
+      this.#components.push(this);
+    }
+  }
+
+  #run(batch: Batch, slot: Slot | undefined, permissions: Permissions | undefined): void {
+    const { keyspaceOf, sessions } = this.#components;
+    const { state } = batch;
+    const begin = (): RedisKeyspace => new RedisKeyspace(keyspaceOf(state), permissions);
+    let run = runSteps(this.#call, begin, state);
+    let draft = new EntryDraft();
+    try {
+      run.keyspace?.keys.deleteExpired(batch);
+      run.keyspace?.keys.write(batch, draft, run.keyspace.events);
+    } catch (thrown) {
+      const error = DleError.from(thrown);
+      if (error.code !== 'DLE_LIMIT') throw error;
+      if (run.replies.length > 1) {
+        this.#keepFirstStep();
+        this.#run(batch, slot, permissions);
+        return;
+      }
+      [run, draft] = [refused(error), new EntryDraft()];
+    }
+    const { call, isRepeated } = this.#call;
+    // Without a change, the slot only keeps an earlier copy of the call from running later.
+    if (slot !== undefined && (isRepeated || !draft.isEmpty)) {
+      keepBytes(sessions, draft, slot, call!, keptOf(run));
+    }
+    if (!draft.isEmpty) batch.add(draft);
+    this.#result = { replies: run.replies, rest: run.rest };
+  }
+
+  #keepFirstStep(): void {
+    this.#call = { ...this.#call, steps: this.#call.steps.slice(0, 1) };
+  }
+}
+
+/** Returns the replies that a repeated call gets. Its other steps have changed nothing and run again. */
+function keptOf({ replies, changing }: Run): Uint8Array {
+  const kept = replies.slice(0, changing);
+  let bytes = 0;
+  for (const { length } of kept) bytes += length;
+  if (bytes > MAX_KEPT_BYTES) kept[changing - 1] = REPLY_LOST;
+  return concatBytes(writeReplies(kept));
+}
+
+function tooManyKeys(): DleError {
+  const message = `a transaction can delete at most ${MAX_CALL_KEYS} keys: send FLUSHALL alone`;
+  return new DleError('DLE_LIMIT', message);
+}

@@ -1,0 +1,38 @@
+import type { KeyBounds } from '@dle/client/protocol';
+import type { LogStore, StoredValue } from '@dle/storage';
+import { type AppliedCounts, firstKeysIn } from './latest-state.js';
+
+/** The state that this node has applied. It is read in the same way as `LatestState`. */
+export class AppliedState {
+  readonly #store: LogStore;
+  readonly #counts: AppliedCounts;
+
+  constructor(store: LogStore, counts: AppliedCounts) {
+    this.#store = store;
+    this.#counts = counts;
+  }
+
+  get keyCount(): number {
+    return this.#counts.keyCount;
+  }
+
+  get mayHaveLifetimes(): boolean {
+    return this.#counts.mayHaveLifetimes;
+  }
+
+  read(key: Uint8Array): StoredValue | undefined {
+    return this.#store.getEntry(key);
+  }
+
+  view(key: Uint8Array): Uint8Array | undefined {
+    return this.#store.getView(key);
+  }
+
+  keysInOrder(range: KeyBounds, most: number): Uint8Array[] {
+    return firstKeysIn(this.#store, range, most);
+  }
+
+  isDeleted(): boolean {
+    return false;
+  }
+}

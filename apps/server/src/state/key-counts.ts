@@ -1,0 +1,153 @@
+import { type Clock, DleError } from '@dle/common';
+import type { LogStore } from '@dle/storage';
+import { RecordKind, type RecordView } from '@dle/storage/internal';
+import { unavailable } from '../shared/errors.js';
+import { textOf } from './latest-state.js';
+import {
+  type ClockName,
+  deadlineIn,
+  isDeadlineKey,
+  isLifetimeKey,
+  isSystemKey,
+  type Moment,
+  SYSTEM_KEYS,
+} from './system-keys.js';
+
+const LISTED_AT_ONCE = 1_024;
+/** After an error of the store, counting begins again after this time, in milliseconds. */
+const RETRY_MS = 5_000;
+
+/** Numbers of records of the cluster. */
+class Tally {
+  all = 0;
+  lifetimes = 0;
+  readonly deadlines: Record<ClockName, number> = { slow: 0, real: 0 };
+  /** The sums of their times. */
+  readonly dues: Record<ClockName, number> = { slow: 0, real: 0 };
+
+  add(key: Uint8Array, by: 1 | -1): void {
+    this.all += by;
+    if (isLifetimeKey(key)) this.lifetimes += by;
+    if (!isDeadlineKey(key)) return;
+    const { clock, due } = deadlineIn(key);
+    this.deadlines[clock] += by;
+    this.dues[clock] += by * due;
+  }
+}
+
+/**
+ * Counts the keys of clients in the applied state. The store counts all records, so this class
+ * counts those of the cluster: once when the store has opened, and then with each applied entry.
+ */
+export class KeyCounts {
+  readonly #store: LogStore;
+  readonly #clock: Clock;
+  #tally = new Tally();
+  #isComplete = false;
+  #cancel: () => void = () => {};
+  /** The records of the cluster in the entries that are being applied: the last for each key. */
+  readonly #changes = new Map<string, { readonly key: Uint8Array; readonly isPut: boolean }>();
+
+  constructor(components: { readonly store: LogStore; readonly clock: Clock }) {
+    this.#store = components.store;
+    this.#clock = components.clock;
+    this.#begin();
+  }
+
+  /** Number of keys of clients. It is too high for a moment after the store has opened. */
+  get keys(): number {
+    return this.#store.stats().keys - this.#tally.all;
+  }
+
+  /** The same, exactly. @throws DleError `DLE_UNAVAILABLE` */
+  get keyCount(): number {
+    if (this.#isComplete) return this.keys;
+    throw unavailable('this node is still counting its keys; try again');
+  }
+
+  /** Whether a key may have a time to live or an owner. */
+  get mayHaveLifetimes(): boolean {
+    return this.#tally.lifetimes > 0 || !this.#isComplete;
+  }
+
+  /** Whether a key may have a time to live. */
+  get mayHaveDeadlines(): boolean {
+    const { slow, real } = this.#tally.deadlines;
+    return slow + real > 0 || !this.#isComplete;
+  }
+
+  /** Returns the number of keys with a time to live, and the mean of their remaining times. */
+  expiring(now: Moment): { readonly keys: number; readonly averageTtlMs: number } {
+    const { deadlines, dues } = this.#tally;
+    const keys = deadlines.slow + deadlines.real;
+    if (keys <= 0) return { keys: 0, averageTtlMs: 0 };
+    const totalMs = dues.slow + dues.real - deadlines.slow * now.slow - deadlines.real * now.real;
+    return { keys, averageTtlMs: Math.max(0, Math.round(totalMs / keys)) };
+  }
+
+  /** To be called just before the store applies the entries up to `index`. Never throws. */
+  beforeApply(index: number): void {
+    const store = this.#store;
+    if (index <= store.appliedIndex) return;
+    try {
+      store.log.entries.visit(store.appliedIndex + 1, index, (batch, first, last) => {
+        batch.slice(first, last).forEachRecord(this.#note);
+      });
+      for (const { key, isPut } of this.#changes.values()) {
+        if (store.has(key) !== isPut) this.#tally.add(key, isPut ? 1 : -1);
+      }
+    } catch {
+      this.#retry();
+    }
+    if (this.#changes.size > 0) this.#changes.clear();
+  }
+
+  close(): void {
+    this.#cancel();
+  }
+
+  readonly #note = (record: RecordView): void => {
+    // This runs for every record. The first byte rules out nearly all keys.
+    if (record.bytes[record.keyStart] !== SYSTEM_KEYS.gte[0]) return;
+    const { kind, key } = record;
+    const isPut = kind === RecordKind.put;
+    if (!isSystemKey(key) || !(isPut || kind === RecordKind.delete)) return;
+    this.#changes.set(textOf(key), { key, isPut });
+  };
+
+  #begin(): void {
+    const controller = new AbortController();
+    this.#cancel = () => controller.abort();
+    this.#count(controller.signal).catch((thrown: unknown) => {
+      const isOver = controller.signal.aborted || DleError.from(thrown).code === 'DLE_CLOSED';
+      if (!isOver) this.#retry();
+    });
+  }
+
+  /** The iterator shows the state of this moment. `beforeApply` adds the later changes. */
+  async #count(signal: AbortSignal): Promise<void> {
+    const tally = new Tally();
+    this.#tally = tally;
+    // An ordered read is not free: it sorts the keys of the newest segments.
+    if (this.#store.stats().keys > 0) {
+      const keys = this.#store.keys({ ...SYSTEM_KEYS, signal });
+      try {
+        for (;;) {
+          const some = await keys.nextv(LISTED_AT_ONCE);
+          if (some.length === 0) break;
+          for (const key of some) tally.add(key, 1);
+        }
+      } finally {
+        await keys.close();
+      }
+    }
+    this.#isComplete = !signal.aborted;
+  }
+
+  /** The store reports damage by itself, and a repair replaces the store and its counts. */
+  #retry(): void {
+    this.#cancel();
+    this.#isComplete = false;
+    this.#cancel = this.#clock.setTimer(() => this.#begin(), RETRY_MS);
+  }
+}

@@ -1,0 +1,65 @@
+import { DleError } from '@dle/common';
+import { expect, it, vi } from 'vitest';
+import { eventually } from '../support/memory-cluster.js';
+import { startRedisCluster } from './redis-cluster.js';
+
+const lost = () => new DleError('DLE_OUTCOME_UNKNOWN', 'the answer is lost', { effect: 'unknown' });
+
+it.each([1, 2])('node %d repeats a write whose answer is lost, and it counts once', async (id) => {
+  const { cluster, connect } = await startRedisCluster(2);
+  const redis = connect(id);
+  const { coordinator } = cluster.node(1).internals.consensus!;
+  const run = coordinator.run.bind(coordinator);
+  let attempts = 0;
+  vi.spyOn(coordinator, 'run').mockImplementation((call, settle) => {
+    run(call, attempts++ % 3 < 2 ? () => settle(lost()) : settle);
+  });
+  expect(await redis.incr('n')).toBe(1);
+  const replies = await redis.multi().incr('n').getdel('n').exec();
+  expect(replies!.map(([, reply]) => reply)).toEqual([2, '2']);
+  expect(attempts).toBe(6);
+});
+
+it('a node whose session has ended opens another one', async () => {
+  const { cluster, redis } = await startRedisCluster(1);
+  const { coordinator } = cluster.node(1).internals.consensus!;
+  const run = vi.spyOn(coordinator, 'run');
+  await redis.incr('n');
+  const call = { ...run.mock.calls[0]![0].call! };
+  const { store } = cluster.node(1).internals;
+  const session = (await store.keys().all()).find((key) => key[4] === 's'.charCodeAt(0))!;
+  const close = {
+    call: { ...call, session: session.subarray(5), slot: 9, sequence: 1, random: 1 },
+  };
+  const transaction = {
+    ...close,
+    conditions: [],
+    whenMet: [{ type: 'closeSession' }],
+    otherwise: [],
+  };
+  const { caller } = run.mock.calls[0]![0];
+  coordinator.transact([transaction as never], { isRepeated: false, caller }, () => {});
+  await eventually('the end of the session', () => !store.has(session) || undefined);
+  expect(await redis.incr('n')).toBe(2);
+});
+
+it('on a full disk, deletes work without a slot, also beside a refused put', async () => {
+  const { cluster, redis } = await startRedisCluster(1);
+  await redis.mset('a', 1, 'b', 1);
+  await redis.config('SET', 'notify-keyspace-events', 'KEA');
+  const { vfs } = cluster.disks[0]!;
+  vfs.capacityBytes = vfs.usedBytes;
+  const value = 'x'.repeat(256 * 1024);
+  await eventually('a full disk', () =>
+    redis.set('filler', value).then(
+      () => undefined,
+      (error: Error) => error,
+    ),
+  );
+  const replies = await redis.pipeline().del('a').set('c', value).del('b').exec();
+  expect(replies!.map(([error, reply]) => error?.message.slice(0, 3) ?? reply)).toEqual([
+    1,
+    'OOM',
+    1,
+  ]);
+});

@@ -1,0 +1,100 @@
+import type { Client } from '@dle/client';
+import type { Redis } from 'ioredis';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { Expiry } from '../../src/coordination/expiry.js';
+import { eventually } from '../support/memory-cluster.js';
+import { startRedisCluster } from './redis-cluster.js';
+
+type Read = (ways: { readonly client: Client; readonly redis: Redis }) => Promise<unknown>;
+
+const count = async (entries: AsyncIterable<unknown>): Promise<number> => {
+  let found = 0;
+  for await (const _ of entries) found++;
+  return found;
+};
+
+/** Each returns something that counts as true if it finds a key. */
+const READS: Readonly<Record<string, Read>> = {
+  get: ({ client }) => client.get('k0'),
+  'get at a follower': ({ client }) => client.get('k0', { level: 'follower' }),
+  'stale get': ({ client }) => client.get('k0', { level: 'stale' }),
+  entry: async ({ client }) => (await client.entry('k0', { level: 'follower' })).revision,
+  range: ({ client }) => count(client.range({ prefix: 'k' })),
+  'stale range': ({ client }) => count(client.range({ prefix: 'k' }, { level: 'stale' })),
+  dump: ({ client }) => count(client.dump()),
+  GET: ({ redis }) => redis.get('k0'),
+  PTTL: async ({ redis }) => (await redis.pttl('k0')) !== -2,
+  KEYS: async ({ redis }) => (await redis.keys('*')).length,
+  SCAN: async ({ redis }) => (await redis.scan(0, 'COUNT', 5_000))[1].length,
+  RANDOMKEY: ({ redis }) => redis.randomkey(),
+  DBSIZE: ({ redis }) => redis.dbsize(),
+};
+
+/** Starts two nodes whose leader deletes expired keys only when a read makes it. */
+async function start() {
+  const { cluster, connect, redis: writer } = await startRedisCluster(2);
+  const review = vi.spyOn(Expiry.prototype, 'review').mockResolvedValue();
+  onTestFinished(() => review.mockRestore());
+  /** Resolves when the keys have expired by the clock of node `id`. That of a follower is late. */
+  const expire = async (keys: number, id: number): Promise<void> => {
+    const multi = writer.multi();
+    for (let at = keys - 1; at >= 0; at--) multi.set(`k${at}`, 'x', 'PX', 20);
+    await multi.exec();
+    await cluster.converged();
+    const timeAt = (at: number) =>
+      cluster.node(at).internals.consensus!.coordinator.clock.now().real;
+    const due = timeAt(1) + 21;
+    await eventually('the deadline', () => timeAt(id) > due || undefined);
+  };
+  const waysOf = (id: number) => {
+    const client = cluster.clientOf(id);
+    onTestFinished(() => client.close());
+    return { client, redis: connect(id) };
+  };
+  return { cluster, writer, expire, waysOf };
+}
+
+it.each([1, 2])('no read at node %d returns a key that has expired', async (id) => {
+  const { expire, waysOf } = await start();
+  const ways = waysOf(id);
+  for (const [name, read] of Object.entries(READS)) {
+    await expire(1, name.startsWith('stale') ? id : 1);
+    expect(await read(ways), name).toBeFalsy();
+  }
+});
+
+it('no read waits for the deletes of thousands of expired keys, or returns one', async () => {
+  const { cluster, writer, expire, waysOf } = await start();
+  const ways = waysOf(2);
+  await writer.set('z', 'stays');
+  await expire(4_000, 2);
+  for (const name of ['range', 'stale range']) expect(await READS[name]!(ways), name).toBe(0);
+  expect(await ways.redis.keys('*')).toEqual(['z']);
+  expect(await ways.redis.scan(0, 'COUNT', 5_000)).toEqual(['0', ['z']]);
+  expect(await count(ways.client.range({}, { reverse: true, limit: 2 }))).toBe(1);
+  expect(cluster.node(1).status().keys).toBeGreaterThan(1_000);
+});
+
+it('a follower that has just started gives the remaining time of the leader', async () => {
+  const { cluster, connect, redis } = await startRedisCluster(3);
+  await redis.set('k', 'x', 'EX', 600);
+  await cluster.client.put('n', 'x', { ttlMs: 600_000 });
+  await cluster.converged();
+  await cluster.stopNode(3);
+  // Less than an election timeout, and more than the error that the test allows.
+  for (let leaps = 0; leaps < 20; leaps++) {
+    cluster.clock.leap(200);
+    await cluster.client.get('k');
+  }
+  await cluster.startNode(3);
+  const follower = connect(3);
+  for (const key of ['k', 'n']) {
+    await eventually('an answer', () => follower.exists(key).catch(() => undefined));
+    const before = (await cluster.client.entry(key)).ttlMs!;
+    const here = await follower.pttl(key);
+    const after = (await cluster.client.entry(key)).ttlMs!;
+    expect(here).toBeLessThan(before + 1_000);
+    expect(here).toBeGreaterThan(after - 5);
+  }
+  expect(cluster.node(3).status().keys).toBe(2);
+});
