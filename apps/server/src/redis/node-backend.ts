@@ -133,6 +133,10 @@ export class NodeBackend implements Backend {
     return this.#runner.keyCount;
   }
 
+  get expiring(): CommandRunner['expiring'] {
+    return this.#runner.expiring;
+  }
+
   get limits(): NonNullable<Backend['limits']> {
     const { maxConnections, memory } = this.#components.admission;
     return { clients: maxConnections, clientBytes: memory.maxBytes };

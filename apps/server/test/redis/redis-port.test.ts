@@ -59,6 +59,17 @@ it('every node takes every command, and the keys are those of all clients', asyn
   ]);
 });
 
+it('INFO counts the newest keys and their expiry at every node', async () => {
+  const { clients } = await start(3);
+  for (const [at, redis] of clients.entries()) {
+    await redis.multi().set(`plain ${at}`, '').set(`short ${at}`, '', 'EX', 100).exec();
+    const info = await redis.info();
+    expect(info).toContain(`db0:keys=${2 * (at + 1)},expires=${at + 1},`);
+    expect(info).toMatch(/avg_ttl=([5-9]\d{4}|100000)\r/);
+    expect(info).toMatch(/maxclients:[1-9]/);
+  }
+});
+
 it('a key expires on time, for all nodes at once', async () => {
   const { clients } = await start(3);
   await clients[0]!.set('short', 'x', 'PX', 1_000);
