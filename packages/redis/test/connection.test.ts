@@ -47,8 +47,10 @@ class Wire extends EventEmitter implements PortSocket {
   }
 
   write(bytes: Uint8Array, taken?: () => void): boolean {
-    if (this.#reads) this.received += Buffer.from(bytes).toString('latin1');
-    else {
+    if (this.#reads) {
+      this.received += Buffer.from(bytes).toString('latin1');
+      if (taken !== undefined) queueMicrotask(taken);
+    } else {
       this.writableLength += bytes.length;
       this.#unread.push([bytes, taken]);
     }
@@ -298,6 +300,34 @@ describe('memory', () => {
     expect(seen.usedBytes).toBeGreaterThan(2 * MIB);
     for (const wire of [reader, subscriber]) wire.setReading(true);
     expect(seen.usedBytes).toBe(before);
+  });
+
+  test('a message counts once, until its last subscriber has read it', async () => {
+    const { open, ask, seen } = start({ maxBytes: 4 * MIB });
+    const subscribers = Array.from({ length: 8 }, open);
+    for (const wire of subscribers) await ask(wire, 'SUBSCRIBE a\n');
+    const before = seen.usedBytes;
+    for (const wire of subscribers.slice(1)) wire.setReading(false);
+    for (let count = 0; count < 3; count++) {
+      expect(await ask(open(), command('PUBLISH', 'a', large))).toBe(':8\r\n');
+    }
+    for (const at of [1, 5, 2, 7, 3, 4, 6]) {
+      expect(Math.round(seen.usedBytes / MIB)).toBe(3);
+      subscribers[at]!.setReading(true);
+      expect(subscribers[at]!.received.length).toBeGreaterThan(3 * MIB);
+    }
+    expect(seen.usedBytes).toBe(before);
+  });
+
+  test('without memory, a subscriber that is behind loses its connection', async () => {
+    const { open, ask, seen } = start({ maxBytes: 2 * MIB });
+    const [slow, fast] = [open(), open()];
+    for (const wire of [slow, fast]) await ask(wire, 'SUBSCRIBE a\n');
+    slow.setReading(false);
+    const message = command('PUBLISH', 'a', 'x'.repeat(50 * KIB));
+    for (let count = 0; count < 50; count++) await ask(open(), message);
+    expect([slow.destroyed, fast.destroyed]).toEqual([true, false]);
+    expect(seen.usedBytes).toBeLessThan(KIB);
   });
 
   const refusal = '-LOADING no memory\r\n';

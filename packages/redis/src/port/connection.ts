@@ -95,10 +95,11 @@ export class Connection implements HostedConnection, Link {
     this.client = clientOf(this);
     this.memory = host.open(this);
     this.#tally = new Tally(host);
-    this.#output = new Output(socket, () => {
+    const taken = (): void => {
       this.memory.hasMoved = true;
       if (this.#hasUnsent) this.#advance();
-    });
+    };
+    this.#output = new Output(socket, taken, () => this.retry());
     socket.on('data', (chunk) => {
       if (!socket.writable) return;
       this.memory.hasMoved = true;
@@ -149,13 +150,13 @@ export class Connection implements HostedConnection, Link {
   push(message: Uint8Array): void {
     if (!this.#socket.writable) return;
     const unsent = this.#socket.writableLength;
-    const isBehind = unsent > MAX_UNSENT_BYTES && !this.memory.hasRoom(message.length, true);
+    const isBehind = unsent > MAX_UNSENT_BYTES && !this.memory.hasRoom(0, true);
     if (isBehind || unsent > MAX_UNSENT_MESSAGES) {
       const message = `the subscriber reads too slowly: ${unsent} bytes wait for it`;
       this.fail(new DleError('DLE_OVERLOADED', message));
       return;
     }
-    this.#output.write(message);
+    this.#output.writeShared(message);
     // The question lets the host notice that memory is short.
     if (this.#socket.writableLength > 0) this.#hasRoom(0, false);
   }

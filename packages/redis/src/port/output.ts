@@ -5,15 +5,27 @@ import type { PortSocket } from './port-socket.js';
 const MAX_JOINED = 64 * 1024;
 /** What a write that waits takes in memory in addition to its bytes. */
 const WRITE_OVERHEAD = 256;
+/** Shorter messages count for each subscriber, which takes less time than to share them. */
+const MIN_SHARED = 1_024;
+
+/** Who still has to send a message. Its bytes exist once, so they count only for the first. */
+const SENDERS = new WeakMap<Uint8Array, Set<Output>>();
 
 /** Writes to the socket of a client, and knows the memory of what is not sent yet. */
 export class Output {
   readonly #socket: PortSocket;
   readonly #taken: () => void;
+  readonly #grown: () => void;
   #writes = 0;
+  /** The unsent bytes that count for other connections. */
+  #sharedBytes = 0;
 
-  /** `taken` is called whenever the operating system has accepted bytes. */
-  constructor(socket: PortSocket, taken: () => void) {
+  /**
+   * `taken` is called whenever the operating system has accepted bytes, and `grown` when `bytes`
+   * has grown without a write.
+   */
+  constructor(socket: PortSocket, taken: () => void, grown: () => void) {
+    this.#grown = grown;
     this.#socket = socket;
     this.#taken = () => {
       if (this.#writes > 0) this.#writes--;
@@ -25,12 +37,33 @@ export class Output {
   get bytes(): number {
     const { writableLength } = this.#socket;
     if (writableLength === 0) this.#writes = 0;
-    return writableLength + this.#writes * WRITE_OVERHEAD;
+    return Math.max(0, writableLength - this.#sharedBytes) + this.#writes * WRITE_OVERHEAD;
   }
 
   write(bytes: Uint8Array): void {
     this.#writes++;
     this.#socket.write(bytes, this.#taken);
+  }
+
+  /** Writes bytes that other connections may write as well. */
+  writeShared(message: Uint8Array): void {
+    const senders = message.length < MIN_SHARED ? undefined : (SENDERS.get(message) ?? new Set());
+    if (senders === undefined || senders.has(this)) {
+      this.write(message);
+      return;
+    }
+    if (senders.size === 0) SENDERS.set(message, senders);
+    else this.#sharedBytes += message.length;
+    senders.add(this);
+    this.#writes++;
+    this.#socket.write(message, () => {
+      const [first, second] = senders;
+      senders.delete(this);
+      const changed = first === this ? second : this;
+      if (changed !== undefined) changed.#sharedBytes -= message.length;
+      if (changed !== undefined && changed !== this) changed.#grown();
+      this.#taken();
+    });
   }
 
   writeAll(replies: readonly Uint8Array[]): void {
