@@ -433,3 +433,11 @@ it.each(['off', 'optional'] as const)(
     await hears(silent, /^\+PONG\r\n$/);
   },
 );
+
+it('the latency plot of the console includes Redis commands', async () => {
+  const node = await ThreePorts.start();
+  const raw = await send(node, 'redis', Buffer.from('SET a 1\r\nGET a\r\nPING\r\n'));
+  await hears(raw, /PONG/);
+  const response = await fetch(`http://127.0.0.1:${node.ports.http}/console/latency`);
+  expect(await response.json()).toMatchObject({ requests: [{ count: 3 }] });
+});
