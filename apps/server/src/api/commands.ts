@@ -54,7 +54,7 @@ export interface CommandsComponents extends RedisListingsComponents {
 /** Runs the commands of Redis clients: reads at this node, and everything else at the leader. */
 export class Commands {
   /** Undefined if this node has no port for Redis clients. */
-  port: Pick<RedisPort, 'answer'> | undefined;
+  port: Pick<RedisPort, 'answerInTurns'> | undefined;
   readonly electionTimeoutMs: number;
   readonly #components: CommandsComponents;
   readonly #listings: RedisListings;
@@ -98,9 +98,14 @@ export class Commands {
   }
 
   /** Answers the port of another member. */
-  answerMember({ raw, forwarded }: QuestionRequest): Answer {
+  answerMember({ raw, forwarded }: QuestionRequest): Answer | Promise<Answer> {
     if (!forwarded) throw new DleError('DLE_INVALID_ARGUMENT', 'only members send questions');
-    return { control: {}, raw: encodeWords(this.port?.answer(decodeWords(raw)) ?? []) };
+    const answerOf = (words: readonly Uint8Array[]): Answer => ({
+      control: {},
+      raw: encodeWords(words),
+    });
+    const words = this.port?.answerInTurns(decodeWords(raw)) ?? [];
+    return words instanceof Promise ? words.then(answerOf) : answerOf(words);
   }
 
   /** Notes the revisions of keys, so that a later step can see whether they have changed. */

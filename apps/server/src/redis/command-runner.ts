@@ -1,6 +1,6 @@
 import type { SessionCall } from '@dle/client/protocol';
 import { type Clock, DleError, isDleError, type Random } from '@dle/common';
-import { errorReply, type RunOptions, type Step, type Watch } from '@dle/redis';
+import { errorReply, type RunOptions, type Step } from '@dle/redis';
 import type { Caller } from '../access/access.js';
 import { type Commands, onlyReads } from '../api/commands.js';
 import type { Consensus } from '../consensus/raft-runner.js';
@@ -12,10 +12,10 @@ import { NodeSession } from './node-session.js';
  * Commands wait this many election timeouts for a leader. That outlasts a split vote, and is less
  * than the three seconds after which many clients give up.
  */
-const WAIT_TIMEOUTS = 5;
+export const WAIT_TIMEOUTS = 5;
 /** While there is a leader, a write of unknown outcome is retried for this many election timeouts. */
 const UNKNOWN_TIMEOUTS = 40;
-const RETRY_MS = 25;
+export const RETRY_MS = 25;
 
 export interface CommandRunnerComponents {
   readonly clock: Clock;
@@ -81,18 +81,6 @@ export class CommandRunner {
       doubt: undefined,
       done,
     });
-  }
-
-  async watch(keys: readonly Uint8Array[], caller: object): Promise<Watch> {
-    const { clock, commands } = this.#components;
-    for (const end = clock.now() + WAIT_TIMEOUTS * commands.electionTimeoutMs; ; ) {
-      try {
-        return await commands.watch(keys, caller as Caller);
-      } catch (thrown) {
-        if (!DleError.from(thrown).retryable || clock.now() >= end) throw thrown;
-        await new Promise<void>((resolve) => clock.setTimer(resolve, RETRY_MS));
-      }
-    }
   }
 
   #attempt(run: Run): void {

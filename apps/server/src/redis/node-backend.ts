@@ -8,15 +8,19 @@ import { waitForReadIndex } from '../consensus/read-index.js';
 import type { Peer } from '../peers/peer.js';
 import { unavailable } from '../shared/errors.js';
 import { EVENT_FLAGS_KEY } from '../state/system-keys.js';
-import { CommandRunner, type CommandRunnerComponents } from './command-runner.js';
+import {
+  CommandRunner,
+  type CommandRunnerComponents,
+  RETRY_MS,
+  WAIT_TIMEOUTS,
+} from './command-runner.js';
 import { PeerQuestions } from './peer-questions.js';
 
 /** A node without a leader is cut off after so many election timeouts. An election takes fewer. */
 const CUT_OFF_TIMEOUTS = 6;
-/** So many election timeouts a call waits for a leader, or for the answer of another member. */
-const WAIT_TIMEOUTS = 3;
+/** So many election timeouts this node waits to catch up, or for the answer of another member. */
+const ANSWER_TIMEOUTS = 3;
 const MIN_WAIT_MS = 1_500;
-const RETRY_MS = 25;
 
 export interface NodeBackendComponents extends CommandRunnerComponents {
   readonly clock: Clock;
@@ -51,7 +55,7 @@ export class NodeBackend implements Backend {
   constructor(components: NodeBackendComponents, options: NodeBackendOptions) {
     this.#components = components;
     this.#options = options;
-    this.#waitMs = Math.max(MIN_WAIT_MS, WAIT_TIMEOUTS * options.electionTimeoutMs);
+    this.#waitMs = Math.max(MIN_WAIT_MS, ANSWER_TIMEOUTS * options.electionTimeoutMs);
     this.#runner = new CommandRunner(components);
     this.#questions = new PeerQuestions(() => components.consensus()?.transport, this.#waitMs);
     this.node = options.id;
@@ -76,7 +80,7 @@ export class NodeBackend implements Backend {
   }
 
   watch(keys: readonly Uint8Array[], caller: object): Promise<Watch> {
-    return this.#runner.watch(keys, caller);
+    return this.#withLeader(() => this.#components.commands.watch(keys, caller as Caller));
   }
 
   mayRead(caller: object, key?: Uint8Array): boolean {
@@ -109,7 +113,7 @@ export class NodeBackend implements Backend {
       const raft = this.#components.consensus()?.raft;
       if (raft === undefined) throw unavailable('the node has not joined its cluster; try again');
       return waitForReadIndex(raft, raft.isLeader ? 'linearizable' : 'follower');
-    });
+    }, this.#waitMs);
     this.#options.caughtUp();
     return revision;
   }
@@ -157,7 +161,10 @@ export class NodeBackend implements Backend {
   }
 
   /** Retries a call that may safely run twice, until there is a leader or the time is over. */
-  #withLeader<T>(call: () => Promise<T>): Promise<T> {
+  #withLeader<T>(
+    call: () => Promise<T>,
+    waitMs: number = WAIT_TIMEOUTS * this.#options.electionTimeoutMs,
+  ): Promise<T> {
     const { clock } = this.#components;
     return new Promise((resolve, reject) => {
       let failure: DleError | undefined;
@@ -165,7 +172,7 @@ export class NodeBackend implements Backend {
       const cancel = clock.setTimer(() => {
         isOver = true;
         reject(failure ?? unavailable('the leader does not answer; try again'));
-      }, this.#waitMs);
+      }, waitMs);
       const attempt = async (): Promise<void> => {
         if (isOver) return;
         try {

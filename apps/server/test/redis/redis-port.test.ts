@@ -306,3 +306,9 @@ it('events of many keys for many patterns come in order, and let other work run'
   expect(heard).toEqual(keys);
   expect(counts.size).toBeGreaterThan(5);
 });
+
+it('PUBLISH counts the receivers at another node, also if that takes several turns', async () => {
+  const { clients, connect } = await start(2);
+  await connect(1).psubscribe(`*${'a'.repeat(4_000)}b`);
+  expect(await clients[0]!.publish(`${'a'.repeat(8_000)}b`, 'x')).toBe(1);
+});
