@@ -90,6 +90,13 @@ export class Access {
     }
   }
 
+  /** Whether `state` or the settings have the token. Counts no refusal. */
+  knows(hash: Uint8Array | undefined, state: ReadableState): boolean {
+    if (hash === undefined) return false;
+    const text = textOf(hash);
+    return this.#adminTokens.has(text) || this.#readCached(text, state, hash) !== undefined;
+  }
+
   #permissionsOf(hash: Uint8Array | undefined, state: ReadableState): Permissions {
     if (hash === undefined) {
       throw new DleError('DLE_UNAUTHENTICATED', 'this cluster requires a token, and none was sent');

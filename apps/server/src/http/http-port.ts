@@ -75,7 +75,7 @@ export class HttpPort {
   }
 
   /** Returns the address with the actual port. Rejects with the error of the operating system. */
-  async listen(address: Address, _sockets?: unknown): Promise<string> {
+  async listen(address: Address): Promise<string> {
     this.#listening = await this.#components.admission.listen(address, {
       name: 'http',
       others: 'probes',

@@ -95,7 +95,7 @@ export class Monitoring {
   async #listen(): Promise<void> {
     const { host, port } = this.#address;
     try {
-      const address = await this.#port.listen(this.#address, this.#components.sockets);
+      const address = await this.#port.listen(this.#address);
       this.#components.logger.info({ address }, `console, health and metrics on http://${address}`);
     } catch (thrown) {
       const { code, message, retryable } = listenError(thrown as Error, host, port);

@@ -126,7 +126,9 @@ export class NodeBackend implements Backend {
     }
     const caller = access.callerWith(password);
     // This node may not have applied the entry that added the token yet.
-    if (state() === undefined || !this.mayRead(caller)) await this.catchUp();
+    const before = state();
+    const isBehind = before === undefined || (access.isOn && !access.knows(caller.hash, before));
+    if (isBehind) await this.catchUp();
     const applied = state();
     if (applied === undefined) throw unavailable('the node is opening its data; try again');
     caller.check(applied, () => {});

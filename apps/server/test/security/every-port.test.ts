@@ -367,7 +367,7 @@ const RULES: Readonly<Record<string, Rule>> = {
     },
   },
 
-  'the metrics count each request once, and refused tokens': {
+  'each request and each refused token counts once in the metrics': {
     texts: [],
     async check(port) {
       const node = await ThreePorts.start({ adminToken });
@@ -385,11 +385,10 @@ const RULES: Readonly<Record<string, Rule>> = {
       const failures = () => node.metric(/^dle_auth_failures_total/);
       expect(await failures()).toBe(0);
       await (await node.visit(port, { token: 'wrong' })).get('key');
-      const wrong = await failures();
-      expect(wrong).toBeGreaterThan(0);
+      expect(await failures()).toBe(1);
       await (await node.visit(port)).get('key');
       // A page asks without a login to learn that it needs one.
-      if (port !== 'http') expect(await failures()).toBe(wrong + 1);
+      if (port !== 'http') expect(await failures()).toBe(2);
     },
   },
 };
