@@ -1,3 +1,4 @@
 /** Tools for the other packages of this repository. They may change in any release. */
 export { isListing, type KeyListing, listingOf } from './commands/key-listing.js';
+export { copyBytes } from './protocol/copy-bytes.js';
 export { MAX_REPLY_BYTES } from './protocol/replies.js';

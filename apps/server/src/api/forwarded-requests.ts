@@ -26,7 +26,7 @@ const CHECK_MS = 200;
 const TIMEOUT_MS = 5_000;
 
 /** Requests that change nothing. The client can repeat them if the answer is lost. */
-const READS: ReadonlySet<ClientRequest['op']> = new Set(['get', 'read', 'keepAlive']);
+const READS: ReadonlySet<ClientRequest['op']> = new Set(['get', 'read', 'keepAlive', 'time']);
 
 interface PendingRequest {
   readonly isLeading: () => boolean;

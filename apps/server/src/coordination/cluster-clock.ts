@@ -1,4 +1,5 @@
-import { type Clock, concatBytes, timeOfDay } from '@dle/common';
+import { type Clock, concatBytes } from '@dle/common';
+import { timeOfDayOn } from '@dle/common/internal';
 import type { LogStore } from '@dle/storage';
 import type { EntryDraft } from '../state/batch.js';
 import { CLOCK_KEY, decodeNumber, encodeNumber, type Moment } from '../state/system-keys.js';
@@ -155,7 +156,7 @@ export class ClusterClock {
   }
 
   #day(): number | undefined {
-    return this.#hasRealHand ? timeOfDay() : undefined;
+    return this.#hasRealHand ? timeOfDayOn(this.#clock) : undefined;
   }
 
   get #age(): number {

@@ -103,6 +103,8 @@ export class Keyspace {
   #large: Map<string, StoredValue> | undefined;
   /** Keys that were taken as expired, although the time is not settled. */
   #expired: Map<string, Uint8Array> | undefined;
+  #lastKey: Uint8Array | undefined;
+  #lastText = '';
 
   constructor(components: KeyspaceComponents, state: KeyState, time: KnownTime) {
     this.#lifetimes = components.lifetimes;
@@ -122,7 +124,7 @@ export class Keyspace {
   }
 
   hasChanged(key: Uint8Array): boolean {
-    return this.#changes?.has(textOf(key)) === true;
+    return this.#changes?.has(this.#textOf(key)) === true;
   }
 
   /** Reads a key as it was before the changes of this request. */
@@ -132,7 +134,7 @@ export class Keyspace {
 
   /** Reads a key with the changes of this request. The index may be 0. */
   get(key: Uint8Array): KeyEntry | undefined {
-    const change = this.#changes?.get(textOf(key));
+    const change = this.#changes?.get(this.#textOf(key));
     if (change !== undefined) {
       this.work.spend(KEY_WORK + (change.entry?.value.length ?? 0));
       return change.entry;
@@ -212,7 +214,7 @@ export class Keyspace {
   /** Whether a key from a list of the state exists. Its value is not read. */
   exists(listed: Uint8Array): boolean {
     this.work.spend(KEY_WORK);
-    const change = this.#changes?.get(textOf(listed));
+    const change = this.#changes?.get(this.#textOf(listed));
     if (change !== undefined) return change.entry !== undefined;
     return !this.#state.isDeleted(listed) && !this.isExpired(listed);
   }
@@ -277,7 +279,9 @@ export class Keyspace {
 
   /** Adds the entries that delete the expired keys which the request has met, if there are any. */
   deleteExpired(batch: Batch): boolean {
-    for (const { key } of this.#changes?.values() ?? []) this.isExpired(key);
+    if (this.#changes !== undefined && this.#state.mayHaveLifetimes) {
+      for (const { key } of this.#changes.values()) this.isExpired(key);
+    }
     if (this.#expired === undefined) return false;
     const keys = [...this.#expired.values()];
     this.#expired = undefined;
@@ -311,13 +315,13 @@ export class Keyspace {
   }
 
   #remove(key: Uint8Array): void {
-    const isStored = this.#changes?.get(textOf(key))?.isStored ?? true;
+    const isStored = this.#changes?.get(this.#textOf(key))?.isStored ?? true;
     this.#change({ key, entry: undefined, checksum: undefined, isStored });
   }
 
   #change(change: Change): void {
     this.#changes ??= new Map();
-    const text = textOf(change.key);
+    const text = this.#textOf(change.key);
     const earlier = this.#changes.get(text);
     if (earlier === undefined && this.#changes.size === MAX_CALL_KEYS) throw tooManyChanges();
     this.bytes += bytesOf(change) - (earlier === undefined ? 0 : bytesOf(earlier));
@@ -325,19 +329,28 @@ export class Keyspace {
     this.version++;
   }
 
+  /** A command usually names one key several times. */
+  #textOf(key: Uint8Array): string {
+    if (key !== this.#lastKey) {
+      this.#lastKey = key;
+      this.#lastText = textOf(key);
+    }
+    return this.#lastText;
+  }
+
   #record(key: Uint8Array): StoredValue | undefined {
     return this.#state.mayHaveLifetimes ? lifetimeRecord(this.#state, key) : undefined;
   }
 
   #stored(key: Uint8Array, record: StoredValue | undefined): KeyEntry | undefined {
-    const found = this.#large?.get(textOf(key)) ?? this.#state.read(key);
+    const found = this.#large?.get(this.#textOf(key)) ?? this.#state.read(key);
     this.work.spend(KEY_WORK + (found?.value.length ?? 0));
     if (found === undefined) return undefined;
     if (found.value.length > LARGE_BYTES) {
       this.#large ??= new Map();
       // Without the native addon, each value is a copy.
       if (this.#large.size === 4) this.#large.clear();
-      this.#large.set(textOf(key), found);
+      this.#large.set(this.#textOf(key), found);
     }
     return this.#live(key, found, record);
   }
@@ -354,7 +367,7 @@ export class Keyspace {
   #noteExpired(key: Uint8Array): void {
     this.#expired ??= new Map();
     if (this.#expired.size >= 2 * MAX_CALL_KEYS) throw stillExpiring();
-    this.#expired.set(textOf(key), key);
+    this.#expired.set(this.#textOf(key), key);
   }
 }
 

@@ -1,6 +1,8 @@
-import { ByteReader, ByteWriter } from '@dle/client/protocol';
+import { ByteReader, ByteWriter, writeUint32 } from '@dle/client/protocol';
 import { DleError } from '@dle/common';
+import { pooledBytes } from '@dle/common/internal';
 import { decodeSteps, encodeSteps, type Step } from '@dle/redis';
+import { copyBytes } from '@dle/redis/internal';
 import { KeyWatch, WatchedKey, watchedBy } from './redis-watches.js';
 
 /*
@@ -43,10 +45,26 @@ export function readSteps(raw: Uint8Array): Step[] {
 }
 
 export function writeReplies(replies: readonly Uint8Array[]): readonly Uint8Array[] {
-  const writer = new ByteWriter(4 + 4 * replies.length);
-  writer.uint32(replies.length);
-  for (const { length } of replies) writer.uint32(length);
-  return [writer.finish(), ...replies];
+  const lengths = pooledBytes(4 + 4 * replies.length);
+  writeLengths(lengths, replies);
+  return [lengths, ...replies];
+}
+
+/** Does the same as `writeReplies`, in one array. */
+export function joinReplies(replies: readonly Uint8Array[]): Uint8Array {
+  let at = 4 + 4 * replies.length;
+  const bytes = pooledBytes(replies.reduce((sum, { length }) => sum + length, at));
+  writeLengths(bytes, replies);
+  for (const reply of replies) {
+    copyBytes(reply, bytes, at);
+    at += reply.length;
+  }
+  return bytes;
+}
+
+function writeLengths(bytes: Uint8Array, replies: readonly Uint8Array[]): void {
+  writeUint32(bytes, 0, replies.length);
+  for (let at = 0; at < replies.length; at++) writeUint32(bytes, 4 + 4 * at, replies[at]!.length);
 }
 
 /** @throws DleError `DLE_INVALID_ARGUMENT` */

@@ -1,5 +1,5 @@
 import { MAX_CALL_KEYS, type SessionCall } from '@dle/client/protocol';
-import { concatBytes, DleError, MAX_VALUE_BYTES } from '@dle/common';
+import { DleError, MAX_VALUE_BYTES } from '@dle/common';
 import {
   abortedReply,
   errorReply,
@@ -14,7 +14,7 @@ import type { Permissions } from '../access/permissions.js';
 import { type Batch, EntryDraft, type Write } from '../state/batch.js';
 import { isUnreadable, type LatestState } from '../state/latest-state.js';
 import type { Keyspace, KeyspaceOf } from './keyspace.js';
-import { readReplies, writeReplies } from './redis-encoding.js';
+import { joinReplies, readReplies } from './redis-encoding.js';
 import { RedisKeyspace } from './redis-keyspace.js';
 import { watchedBy } from './redis-watches.js';
 import type { Sessions } from './sessions.js';
@@ -211,7 +211,7 @@ function keptOf({ replies, changing }: Run): Uint8Array {
   let bytes = 0;
   for (const { length } of kept) bytes += length;
   if (bytes > MAX_KEPT_BYTES) kept[changing - 1] = REPLY_LOST;
-  return concatBytes(writeReplies(kept));
+  return joinReplies(kept);
 }
 
 function tooManyKeys(): DleError {

@@ -10,15 +10,15 @@ import type { Configuration } from '@dle/raft';
  *   2  Transactions, sessions, locks and times to live. Keys that begin with ff 'dle' are reserved
  *      for the cluster.
  *   3  Roles and tokens of clients. A member without this level would serve every client.
- *   4  Redis commands run exactly once, keys can expire at a time of day, and a member can ask the
- *      leader for its time.
+ *   4  Redis commands run exactly once, their keys expire by the real hand of the cluster's clock,
+ *      and a member can ask the leader for its time.
  */
 
 /** From this level on, the cluster stores its own records beside those of clients. */
 export const COORDINATION_LEVEL = 2;
 /** From this level on, the cluster can require tokens from clients. */
 export const ACCESS_LEVEL = 3;
-/** From this level on, Redis commands run through slots, and keys can expire at a time of day. */
+/** From this level on, Redis commands run through slots, and their expiry counts downtime. */
 export const REDIS_LEVEL = 4;
 
 /**
