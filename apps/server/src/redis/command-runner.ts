@@ -7,6 +7,7 @@ import type { Consensus } from '../consensus/raft-runner.js';
 import type { StepsCall, StepsResult } from '../coordination/redis-steps.js';
 import { levelOf, REDIS_LEVEL } from '../shared/level.js';
 import { NodeSession } from './node-session.js';
+import { type RedisWrite, WriteGroups } from './write-groups.js';
 
 /**
  * Commands wait this many election timeouts for a leader. That outlasts a split vote, and is less
@@ -24,9 +25,9 @@ export interface CommandRunnerComponents {
   readonly consensus: () => Consensus | undefined;
 }
 
-type Done = (replies: readonly Uint8Array[]) => void;
+type Done = RedisWrite['done'];
 
-/** The steps of one connection, from their first attempt to their replies. */
+/** The steps of a connection, or of a group, from their first attempt to their replies. */
 interface Run extends StepsCall {
   call: SessionCall | undefined;
   isRepeated: boolean;
@@ -40,6 +41,8 @@ interface Run extends StepsCall {
   /** The error of an attempt that may have taken effect. */
   doubt: DleError | undefined;
   readonly done: Done;
+  /** The writes of a group. */
+  readonly parts: readonly RedisWrite[] | undefined;
 }
 
 /**
@@ -50,10 +53,14 @@ interface Run extends StepsCall {
 export class CommandRunner {
   readonly #components: CommandRunnerComponents;
   readonly #session: NodeSession;
+  readonly #groups: WriteGroups;
 
   constructor(components: CommandRunnerComponents) {
     this.#components = components;
     this.#session = new NodeSession(components);
+    this.#groups = new WriteGroups(components.clock, (write, parts) =>
+      this.#attempt(runOf(write, true, parts)),
+    );
   }
 
   get keyCount(): number {
@@ -68,19 +75,9 @@ export class CommandRunner {
   }
 
   run(steps: readonly Step[], { protocol, caller }: RunOptions, done: Done): void {
-    this.#attempt({
-      steps,
-      protocol,
-      caller: caller as Caller,
-      call: undefined,
-      isRepeated: false,
-      from: undefined,
-      wantsSlot: !onlyReads({ steps }),
-      failedAt: undefined,
-      ledAt: 0,
-      doubt: undefined,
-      done,
-    });
+    const sent = { steps, protocol, caller: caller as Caller, done };
+    if (onlyReads(sent)) this.#send(runOf(sent, false));
+    else this.#groups.add(sent);
   }
 
   #attempt(run: Run): void {
@@ -129,6 +126,12 @@ export class CommandRunner {
       return;
     }
     const hasEnded = error.code === 'DLE_SESSION_ENDED';
+    if (run.parts !== undefined && run.doubt === undefined) {
+      // The error may be that of one client, and must not fail the others.
+      this.#release(run, hasEnded);
+      for (const part of run.parts) this.#attempt(runOf(part, true));
+      return;
+    }
     if (!hasSlot || run.isRepeated || !(hasEnded || isWithoutSlot(error))) {
       this.#retry(run, error);
       return;
@@ -169,6 +172,27 @@ export class CommandRunner {
     const configuration = this.#components.consensus()?.raft.core.configuration;
     return levelOf(configuration?.configuration) >= REDIS_LEVEL;
   }
+}
+
+function runOf(
+  { steps, protocol, caller, done }: RedisWrite,
+  wantsSlot: boolean,
+  parts?: readonly RedisWrite[],
+): Run {
+  return {
+    steps,
+    protocol,
+    caller,
+    call: undefined,
+    isRepeated: false,
+    from: undefined,
+    wantsSlot,
+    failedAt: undefined,
+    ledAt: 0,
+    doubt: undefined,
+    done,
+    parts,
+  };
 }
 
 function isPassing({ retryable, effect }: DleError): boolean {

@@ -46,7 +46,7 @@ export class KeyCounts {
   #isComplete = false;
   #cancel: () => void = () => {};
   /** The records of the cluster in the entries that are being applied: the last for each key. */
-  readonly #changes = new Map<string, { readonly key: Uint8Array; readonly isPut: boolean }>();
+  #changes = new Map<string, { readonly key: Uint8Array; readonly isPut: boolean }>();
 
   constructor(components: { readonly store: LogStore; readonly clock: Clock }) {
     this.#store = components.store;
@@ -99,7 +99,9 @@ export class KeyCounts {
     } catch {
       this.#retry();
     }
-    if (this.#changes.size > 0) this.#changes.clear();
+    // After `clear`, the old table of a map points to the new one. That chain keeps all later keys
+    // alive until a full garbage collection.
+    if (this.#changes.size > 0) this.#changes = new Map();
   }
 
   close(): void {

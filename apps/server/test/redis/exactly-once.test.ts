@@ -63,3 +63,31 @@ it('on a full disk, deletes work without a slot, also beside a refused put', asy
     1,
   ]);
 });
+
+it('writes of many connections share entries, and a watch still sees each value of a key', async () => {
+  const { cluster, connect } = await startRedisCluster(2);
+  const connections = Array.from({ length: 20 }, () => connect(2));
+  await Promise.all(connections.map((redis) => redis.set('own', 0)));
+  const { revision: after } = await cluster.client.entry('own');
+  const { coordinator } = cluster.node(1).internals.consensus!;
+  const run = coordinator.run.bind(coordinator);
+  let attempts = 0;
+  vi.spyOn(coordinator, 'run').mockImplementation((call, settle) => {
+    run(call, attempts++ % 3 === 0 ? () => settle(lost()) : settle);
+  });
+  for (let round = 1; round <= 5; round++) {
+    const long = 'k'.repeat(4_001);
+    const own = connections.map((redis, at) =>
+      at === 7 ? redis.setex(long, 9, '').catch(() => round) : redis.incr(`own${at}`),
+    );
+    expect(await Promise.all(own)).toEqual(connections.map(() => round));
+  }
+  expect(cluster.node(1).status().applied - after).toBeLessThan(5 * 19);
+  await Promise.all(connections.map((redis) => redis.incr('shared')));
+  const until = cluster.node(1).status().applied;
+  const values: number[] = [];
+  for await (const { changes } of cluster.client.watch({ key: 'shared' }, { after, until })) {
+    values.push(...changes.map(({ value }) => Number(`${value}`)));
+  }
+  expect(values).toEqual(connections.map((_, at) => at + 1));
+});

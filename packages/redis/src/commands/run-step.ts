@@ -3,7 +3,7 @@ import type { Command, Protocol, Step } from '../backend.js';
 import type { Keyspace } from '../keyspace.js';
 import { unknownCommand, wrongArity } from '../protocol/errors.js';
 import { arrayReply, MAX_REPLY_BYTES } from '../protocol/replies.js';
-import { hasArity, type KeyCommand } from './command.js';
+import { hasArity, type KeyCommand, NO_KEYS } from './command.js';
 import { GENERIC_COMMANDS } from './keys.js';
 import { NUMBER_COMMANDS } from './numbers.js';
 import { LIST_COMMANDS } from './scan.js';
@@ -46,5 +46,18 @@ function runCommand(command: Command, keyspace: Keyspace, protocol: Protocol): U
 /** Whether no command of the step can change anything. */
 export function isReadOnly(step: Step): boolean {
   for (const command of step.commands) if (KEY_COMMANDS.find(command[0]!)?.isWrite) return false;
+  return true;
+}
+
+/**
+ * Calls `visit` with each key of a single command until it returns false. Returns whether it has
+ * seen all keys that the step can read or change: not for a transaction, or for `FLUSHALL`.
+ */
+export function visitKeys(step: Step, visit: (key: Uint8Array) => boolean): boolean {
+  const words = step.commands[0];
+  const positions = step.isTransaction ? undefined : KEY_COMMANDS.find(words![0]!)?.keys;
+  if (positions === undefined || positions === NO_KEYS) return false;
+  const last = positions[1] < 0 ? words!.length - 1 : Math.min(positions[1], words!.length - 1);
+  for (let at = positions[0]; at <= last; at += positions[2]) if (!visit(words![at]!)) return false;
   return true;
 }
