@@ -62,6 +62,7 @@ const ROWS = {
     ['shared', 'metrics', 'security'],
     ['membership', 'state'],
     ['access', 'peers'],
+    ['waiting'],
     ['replica', 'coordination', 'watches'],
     ['snapshots'],
     ['consensus'],

@@ -2,3 +2,4 @@
 export { isUnknownRequest } from './call-errors.js';
 export { describeHealth } from './cli/status/health.js';
 export { type Finding, refusalIn, type Survey, surveyCluster } from './cli/status/survey.js';
+export { FIRST_WAIT_MS } from './watch-polls.js';

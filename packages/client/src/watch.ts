@@ -8,31 +8,27 @@ import {
   type StoredBytes,
 } from '@dle/common';
 import type { Reply } from '@dle/net';
-import type { Calls, Request } from './calls.js';
+import type { Calls } from './calls.js';
 import { checkSignal } from './client-options.js';
 import { NO_TIMEOUT_MS } from './duration.js';
 import { boundsOf, type KeyRange } from './key-range.js';
+import type { NodeConnection } from './node-connection.js';
 import { type Batch, oneByOne } from './one-by-one.js';
 import { PAGE_BYTES, pagesOf } from './pages.js';
 import {
   type KeyBounds,
-  type LeaderHint,
   MAX_WAIT_MS,
-  type MemberStatus,
   parseRangePage,
   parseReadResult,
-  parseStatus,
-  parseWatchPage,
   rangeRequest,
   readRangeEntries,
   readRequest,
-  statusRequest,
   type WatchPage,
   type WrittenChange,
-  watchRequest,
 } from './protocol/index.js';
 import { pauseBeforeRetry } from './retry-pause.js';
-import { routeTo } from './route.js';
+import { WatchNodes } from './watch-nodes.js';
+import { FIRST_WAIT_MS, WatchPolls } from './watch-polls.js';
 
 export interface WatchOptions {
   /**
@@ -79,18 +75,8 @@ const OPTIONS: OptionNames<WatchOptions> = {
   signal: true,
 };
 
-/** A node answers at most this much later than requested, in milliseconds. */
-const ANSWER_DELAY_MS = 1_000;
-/**
- * How long a node waits for the first change, in milliseconds. It does not notice that the caller
- * leaves the loop, so programs with many short loops would otherwise reach its limit of watches.
- * The time doubles with each request.
- */
-const FIRST_WAIT_MS = 1_000;
 /** Longest time between two events, in milliseconds. */
 const PROGRESS_MS = MAX_WAIT_MS;
-/** Time limit for asking the other members for older changes, in milliseconds. */
-const ASK_OTHERS_MS = 3_000;
 /** Maximum size of a state that is returned as one event, in bytes. */
 const MAX_STATE_BYTES = 32 * 1024 * 1024;
 /** Time limit for one page of the state, in milliseconds. */
@@ -104,12 +90,6 @@ interface WatchState {
   readonly signal: AbortSignal;
 }
 
-interface WatchQuery {
-  readonly range: KeyBounds;
-  readonly after: number;
-  readonly waitMs: number;
-}
-
 /** What one step of a watch has found. */
 interface Found {
   /** The last event comes first, so that `pop` returns the events in order. */
@@ -120,9 +100,11 @@ interface Found {
 
 export class Watches {
   readonly #calls: Calls;
+  readonly #nodes: WatchNodes;
 
   constructor(calls: Calls) {
     this.#calls = calls;
+    this.#nodes = new WatchNodes(calls);
   }
 
   /** @throws DleError `DLE_INVALID_ARGUMENT` */
@@ -171,6 +153,7 @@ export class Watches {
     // The cluster usually has the revision `until`, and then answers at once.
     let mostMs = until === undefined ? FIRST_WAIT_MS : 0;
     const isOver = (): boolean => until !== undefined && after !== undefined && after >= until;
+    const polls = new WatchPolls(this.#calls, this.#nodes, signal);
     try {
       while (!isOver()) {
         let found: Found;
@@ -182,7 +165,7 @@ export class Watches {
           const remainingMs = Math.ceil(Math.max(0, progressAt - clock.now()));
           const waitMs = Math.min(mostMs, MAX_WAIT_MS, remainingMs);
           mostMs = mostMs * 2 || 1;
-          found = await this.#changes({ range, after, waitMs }, signal, initial);
+          found = await changesOf(polls.ask({ range, after, waitMs }), initial);
         }
         const { events, through } = found;
         after = through;
@@ -198,17 +181,8 @@ export class Watches {
     } catch (thrown) {
       const isClosing = pool.closed && !wasClosed && !signal.aborted;
       if (!left.aborted && !isClosing) throw thrown;
-    }
-  }
-
-  /** With `initial`, missing changes are no error: the watch then continues with the state. */
-  async #changes(query: WatchQuery, signal: AbortSignal, initial: boolean): Promise<Found> {
-    try {
-      const { changes, through } = await this.#ask(query, signal);
-      return { events: eventsOf(changes), through };
-    } catch (thrown) {
-      if (!initial || !isDleError(thrown, 'DLE_HISTORY_GONE')) throw thrown;
-      return { events: [], through: undefined };
+    } finally {
+      polls.end();
     }
   }
 
@@ -255,76 +229,27 @@ export class Watches {
       name: 'watch',
       envelope: readRequest([], 'linearizable'),
       repeatable: true,
-      parse: this.#following(parseReadResult),
+      parse: ({ control, raw }: Reply, connection: NodeConnection) => {
+        const result = parseReadResult(control, raw);
+        this.#calls.components.pool.followLeader(connection, result.leader);
+        return result;
+      },
     };
     return this.#calls.components.watchStarts.decide(async () => {
       return (await this.#calls.perform(request, { timeoutMs: NO_TIMEOUT_MS, signal })).index;
     });
   }
-
-  /**
-   * Asks the leader, which learns of changes first. If the leader has forgotten the changes, asks
-   * the other members.
-   */
-  async #ask(query: WatchQuery, signal: AbortSignal): Promise<WatchPage> {
-    try {
-      const request = { ...requestOf(query), parse: this.#following(parseWatchPage) };
-      return await this.#calls.perform(request, { timeoutMs: NO_TIMEOUT_MS, signal });
-    } catch (thrown) {
-      if (!isDleError(thrown, 'DLE_HISTORY_GONE', 'DLE_LIMIT')) throw thrown;
-      const page = await this.#askOthers({ ...query, waitMs: 0 }, signal);
-      if (page === undefined) throw thrown;
-      return page;
-    }
-  }
-
-  /**
-   * Returns the first answer that has changes after `query.after`, or `undefined` if no member
-   * has any.
-   */
-  async #askOthers(query: WatchQuery, signal: AbortSignal): Promise<WatchPage | undefined> {
-    const { pool } = this.#calls.components;
-    const options = { timeoutMs: ASK_OTHERS_MS, signal };
-    const status = {
-      ...{ name: 'watch', envelope: statusRequest(), repeatable: true, anyNode: true },
-      parse: ({ control }: Reply) => parseStatus(control),
-    };
-    const askOne = async ({ address }: MemberStatus): Promise<WatchPage> => {
-      const { connection, release } = pool.acquire(address, false);
-      try {
-        const parse = ({ control, raw }: Reply) => parseWatchPage(control, raw);
-        const request = { ...requestOf(query), route: routeTo(connection), parse };
-        const page = await this.#calls.perform(request, options);
-        if (page.through > query.after) return page;
-        throw new DleError('DLE_UNAVAILABLE', `${address} knows no more`);
-      } finally {
-        await release();
-      }
-    };
-    try {
-      const { members } = await this.#calls.perform(status, options);
-      return await Promise.any(members.map(askOne));
-    } catch {
-      // The error of the leader is reported instead.
-      return undefined;
-    }
-  }
-
-  /** Returns a parser that also follows the leader that the answer names. */
-  #following<Result extends LeaderHint>(
-    parse: (control: unknown, raw: Uint8Array) => Result,
-  ): Request<Result>['parse'] {
-    return ({ control, raw }, connection) => {
-      const result = parse(control, raw);
-      this.#calls.components.pool.followLeader(connection, result.leader);
-      return result;
-    };
-  }
 }
 
-function requestOf({ range, after, waitMs }: WatchQuery): Omit<Request<WatchPage>, 'parse'> {
-  const envelope = watchRequest(range, after, waitMs);
-  return { name: 'watch', envelope, repeatable: true, waitMs: waitMs + ANSWER_DELAY_MS };
+/** With `initial`, missing changes are no error: the watch then continues with the state. */
+async function changesOf(page: Promise<WatchPage>, initial: boolean): Promise<Found> {
+  try {
+    const { changes, through } = await page;
+    return { events: eventsOf(changes), through };
+  } catch (thrown) {
+    if (!initial || !isDleError(thrown, 'DLE_HISTORY_GONE')) throw thrown;
+    return { events: [], through: undefined };
+  }
 }
 
 /** Removes each event that it returns, because a waiting generator keeps its variables in memory. */

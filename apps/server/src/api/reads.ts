@@ -1,3 +1,4 @@
+import { FIRST_WAIT_MS } from '@dle/client/internal';
 import {
   type ClientRequest,
   type FoundEntry,
@@ -16,7 +17,7 @@ import {
   type WatchRequest,
   watchResult,
 } from '@dle/client/protocol';
-import { DleError } from '@dle/common';
+import { DleError, isDleError } from '@dle/common';
 import { type Answer, type Control, DeferredAnswer, type Rpc } from '@dle/net';
 import type { LogStore } from '@dle/storage';
 import type { Caller, ReadableState } from '../access/access.js';
@@ -26,8 +27,11 @@ import type { Coordinator } from '../coordination/coordinator.js';
 import { ABSENT, type Keyspace } from '../coordination/keyspace.js';
 import { isNodeFailure } from '../repair/error-mapper.js';
 import type { Replica } from '../replica/replica.js';
+import { unavailable } from '../shared/errors.js';
 import { COORDINATION_LEVEL } from '../shared/level.js';
 import { isSystemKey, lifetimeKey, NOOP_KEY } from '../state/system-keys.js';
+import { MAX_POLLS } from '../waiting/long-polls.js';
+import type { SettlePoll } from '../watches/poll.js';
 import { historyReplaced } from '../watches/watches.js';
 import { isLeaderOutdated } from './forwarded-requests.js';
 import type { LeaderTime } from './leader-time.js';
@@ -41,6 +45,9 @@ type IndexedLevel = Exclude<ReadLevel, 'stale'>;
  * large values would take longer until it is refused.
  */
 const READ_AT_ONCE = 16;
+
+/** The waiting time with which clients of earlier releases begin a watch, in milliseconds. */
+const EARLIER_FIRST_WAIT_MS = 1_000;
 
 export interface ReadsComponents {
   readonly responder: Responder;
@@ -64,6 +71,8 @@ export interface ReadsComponents {
 /** Answers reads of keys, watches and status requests. */
 export class Reads {
   readonly #components: ReadsComponents;
+  /** The connections on which this node has answered a watch. */
+  readonly #watching = new WeakSet<Rpc>();
 
   constructor(components: ReadsComponents) {
     this.#components = components;
@@ -114,21 +123,32 @@ export class Reads {
     const { raft, transport, watches, replica } = consensus;
     const later = new DeferredAnswer();
     const check = (): DleError | undefined => refusalOf(caller, replica.state, request);
-    const isGone = (): boolean =>
-      rpc.closedReason !== undefined || (caller.isChecked && check() !== undefined);
+    let refusal: DleError | undefined;
+    const isGone = (): boolean => {
+      if (caller.isChecked) refusal = check();
+      return refusal !== undefined || rpc.closedReason !== undefined;
+    };
+    const settle: SettlePoll = (error, found) => {
+      const failure = refusal ?? error ?? check();
+      if (found === undefined || failure !== undefined) {
+        responder.fail(later, failure);
+        return;
+      }
+      this.#watching.add(rpc);
+      // The client may send its next poll to the leader, if the leader knows watches.
+      const staysHere = raft.isLeader || isLeaderOutdated(consensus, COORDINATION_LEVEL);
+      const leader = staysHere ? undefined : transport.peer(raft.core.leader)?.member.address;
+      later.answer(watchResult({ leader, ...found }));
+    };
     const poll = (): void => {
-      watches.poll(request, isGone, (error, found) => {
-        const failure = error ?? check();
-        if (found === undefined || failure !== undefined) {
-          responder.fail(later, failure);
-          return;
-        }
-        // The client sends its next poll to the leader, if the leader knows watches.
-        const staysHere = raft.isLeader || isLeaderOutdated(consensus, COORDINATION_LEVEL);
-        const leader = staysHere ? undefined : transport.peer(raft.core.leader)?.member.address;
-        // One change can complete thousands of polls.
-        responder.inTurn(() => later.answer(watchResult({ leader, ...found })));
-      });
+      const most = this.#watchLimit(request, rpc, consensus);
+      try {
+        watches.poll(request, isGone, settle, most);
+      } catch (thrown) {
+        const isNew = most === MAX_POLLS || request.waitMs === EARLIER_FIRST_WAIT_MS;
+        if (isNew || !isDleError(thrown, 'DLE_LIMIT')) throw thrown;
+        throw unavailable('this node has no room for the watch; ask another node', thrown);
+      }
       later.wait();
     };
     const { after } = request;
@@ -144,6 +164,18 @@ export class Reads {
       else responder.fail(later, failure);
     }, 'follower');
     return later;
+  }
+
+  /**
+   * The limit of a node refuses new watches, and never ends one that runs: a new watch may take its
+   * place between two polls. Clients of earlier releases bring all watches to the leader, so it
+   * takes as many of those as all members together.
+   */
+  #watchLimit({ waitMs }: WatchRequest, rpc: Rpc, { transport }: Consensus): number {
+    if (waitMs === 0 || waitMs === FIRST_WAIT_MS) return MAX_POLLS;
+    const members = 1 + [...transport.peers].length;
+    const isRunning = waitMs !== EARLIER_FIRST_WAIT_MS && this.#watching.has(rpc);
+    return MAX_POLLS * (isRunning ? members + 1 : members);
   }
 
   /** A node that cannot read its roles and tokens answers every caller that sends a token. */

@@ -2,13 +2,14 @@ import { DleError } from '@dle/common';
 import { TaskQueue } from '@dle/common/internal';
 import type { FairTurns } from '@dle/net';
 import { type CoreOptions, DEFAULT_RAFT_CONFIG, type LogProposal, RaftNode } from '@dle/raft';
-import { Coordinator, type CoordinatorComponents } from '../coordination/coordinator.js';
+import { Coordinator } from '../coordination/coordinator.js';
 import type { IdentifyComponents } from '../peers/identify.js';
 import type { PeerTransport } from '../peers/peer-transport.js';
 import type { Replica } from '../replica/replica.js';
 import { unavailable } from '../shared/errors.js';
 import type { Member } from '../shared/member.js';
 import type { SnapshotSender } from '../snapshots/snapshot-sender.js';
+import { LongPolls } from '../waiting/long-polls.js';
 import { Watches } from '../watches/watches.js';
 import { MemberChanges } from './member-changes.js';
 
@@ -27,6 +28,7 @@ export interface Consensus {
   readonly transport: PeerTransport;
   readonly changes: MemberChanges;
   readonly coordinator: Coordinator;
+  readonly polls: LongPolls;
   readonly watches: Watches;
 }
 
@@ -129,20 +131,20 @@ export class RaftRunner {
     );
     const { failedToRead } = this.#options;
     const drift = core?.maxClockDriftPercent ?? DEFAULT_RAFT_CONFIG.maxClockDriftPercent;
-    const hasLeader = (): boolean => raft.core.leader !== 0;
-    const watches = new Watches({ clock, random, store: replica.store, hasLeader });
-    const awaitChange: CoordinatorComponents['awaitChange'] = (range, changed) =>
-      watches.awaitChange(range, changed);
     const { store, counts } = replica;
+    const polls = new LongPolls({ clock, turns, hasLeader: () => raft.core.leader !== 0 });
+    const parts = { clock, turns, store, polls };
+    const watches = new Watches({ ...parts, random });
+    const awaitChange = watches.awaitChange.bind(watches);
     const coordinator = new Coordinator(
-      { clock, turns, raft, store, counts, electionTimeoutMs, failed: failedToRead, awaitChange },
+      { ...parts, raft, counts, electionTimeoutMs, failed: failedToRead, awaitChange },
       drift,
     );
     const changes = new MemberChanges(
       { ...this.#components, raft, coordinator },
       { self, retryMs: electionTimeoutMs, silentMs: electionTimeoutMs / 2 },
     );
-    const consensus = { replica, raft, transport, changes, coordinator, watches };
+    const consensus = { replica, raft, transport, changes, coordinator, polls, watches };
     this.#consensus = consensus;
     const enterRole = (): void => {
       if (raft.stopped !== undefined) return;
@@ -158,7 +160,7 @@ export class RaftRunner {
     raft.onFailure((error) => {
       logger.error({ code: error.code }, `Raft has stopped on this node: ${error.message}`);
       coordinator.close();
-      watches.close(error);
+      polls.close(error);
       entered({ name: 'halted', consensus });
     });
     if (this.#isStopped) {
@@ -224,10 +226,10 @@ export class RaftRunner {
   /** Rejects waiting requests with `why`, unless they may have taken effect. */
   #endConsensus(why: DleError | undefined): void {
     if (this.#consensus === undefined) return;
-    const { raft, coordinator, watches } = this.#consensus;
+    const { raft, coordinator, polls } = this.#consensus;
     raft.stop(why);
     coordinator.close();
-    watches.close(raft.stopped!);
+    polls.close(raft.stopped!);
   }
 
   #checkOpen(): void {

@@ -32,6 +32,7 @@ import {
   slotsOf,
 } from '../state/system-keys.js';
 import { WriteQueue } from '../state/write-queue.js';
+import type { LongPolls } from '../waiting/long-polls.js';
 import {
   DeleteWrite,
   endsLifetime,
@@ -63,6 +64,7 @@ const COMMIT_TIMEOUT_MS = 5_000;
 
 export interface CoordinatorComponents extends WorkComponents {
   readonly counts: KeyCounts;
+  readonly polls: LongPolls;
   readonly raft: RaftNode<LogProposal>;
   readonly store: LogStore;
   /** Called when the store could not be read. */
@@ -98,7 +100,7 @@ export class Coordinator {
 
   /** `maxDriftPercent`: how much the clocks of members may differ in speed. */
   constructor(components: CoordinatorComponents, maxDriftPercent: number) {
-    const { clock, turns, raft, store, counts, electionTimeoutMs, failed } = components;
+    const { clock, turns, raft, store, counts, polls, electionTimeoutMs, failed } = components;
     this.#components = components;
     this.#state = new LatestState(store, counts);
     this.#applied = new AppliedState(store, counts);
@@ -122,11 +124,11 @@ export class Coordinator {
     };
     const parts = { clock, sessions, lifetimes, keyspaceOf, push, failed };
     this.#writeParts = parts;
-    this.#locks = new Locks(parts);
+    this.#locks = new Locks({ ...parts, polls });
     this.#evaluator = new Evaluator({ ...parts, locks: this.#locks });
     const { awaitChange } = components;
     const evaluator = this.#evaluator;
-    this.#waiting = new WaitingTransactions({ clock, push, awaitChange, evaluator });
+    this.#waiting = new WaitingTransactions({ clock, polls, push, awaitChange, evaluator });
     this.#cancelReview = clock.setTimer(() => this.#review(), REVIEW_MS);
     this.#readStamp();
   }
@@ -299,8 +301,7 @@ export class Coordinator {
 
   /** Fails all calls that wait for locks or conditions. */
   failWaits(error: DleError): void {
-    this.#locks.fail(error);
-    this.#waiting.fail(error);
+    this.#components.polls.stopLeading(error);
   }
 
   /** Fails all waiting calls and all later writes. Idempotent. */
@@ -363,8 +364,6 @@ export class Coordinator {
 
   #runLeaderTasks(signal: AbortSignal): void {
     this.clock.noteOwnStamp();
-    this.#locks.review();
-    this.#waiting.review();
     this.#locks.grantStalled();
     if (this.#sessions.hasLoadFailed) this.#loadSessions(signal);
     const overdue = this.#sessions.advance();

@@ -7,10 +7,10 @@ import {
 import { type Clock, DleError, EMPTY_BYTES, equalBytes, isDleError } from '@dle/common';
 import type { Caller } from '../access/access.js';
 import { authorizeLock } from '../access/permissions.js';
-import { WaitingCalls } from '../shared/waiting-calls.js';
 import { type Batch, EntryDraft, type Settle, type Write } from '../state/batch.js';
 import { isUnreadable, type LatestState, textOf } from '../state/latest-state.js';
 import { decodeLock, encodeLock, isSystemKey, lockKey, ownedKey } from '../state/system-keys.js';
+import { type LongPoll, type LongPolls, MAX_POLLS, type PollKind } from '../waiting/long-polls.js';
 import type { Keyspace, KeyspaceOf } from './keyspace.js';
 import type { Sessions } from './sessions.js';
 import { keepOutcome, type Slot, slotOf, slotReused } from './slots.js';
@@ -31,6 +31,7 @@ const REFUSALS = [
 
 export interface LocksComponents {
   readonly clock: Clock;
+  readonly polls: LongPolls;
   readonly sessions: Sessions;
   readonly keyspaceOf: KeyspaceOf;
   readonly push: (write: Write) => void;
@@ -38,12 +39,12 @@ export interface LocksComponents {
   readonly failed: (error: DleError) => void;
 }
 
-interface Waiter extends LockCall {
+/** A call stays in the queue without its client, which may come back on another connection. */
+interface Waiter extends LockCall, LongPoll {
   readonly caller: Caller;
   /** Undefined after the call was answered without the lock. The client may repeat it. */
   settle: Settle | undefined;
-  /** When the client sent the call last, in monotonic milliseconds. */
-  askedAt: number;
+  until: number;
 }
 
 /** The calls that wait for one lock, by `waiterKey`, in order of arrival. */
@@ -59,7 +60,19 @@ export class Locks {
   readonly #queues = new Map<string, Queue>();
   /** Names of free locks that could not be granted, for example because the disk is full. */
   readonly #stalled = new Map<string, Uint8Array>();
-  readonly #waiting = new WaitingCalls('calls for locks');
+  readonly #kind: PollKind<Waiter> = {
+    name: 'calls for locks',
+    isLeadersOnly: true,
+    expire: (waiter) => {
+      if (waiter.settle === undefined) this.#remove(waiter);
+      waiter.until += ABANDONED_AFTER_MS;
+      answer(waiter);
+    },
+    fail: (waiter, error) => {
+      this.#remove(waiter);
+      waiter.settle?.(error, undefined);
+    },
+  };
 
   constructor(components: LocksComponents) {
     this.#components = components;
@@ -103,46 +116,23 @@ export class Locks {
     return true;
   }
 
-  /** Answers calls that have waited for `LOCK_WAIT_MS`, and removes abandoned ones. */
-  review(): void {
-    const now = this.#components.clock.now();
-    for (const [name, queue] of this.#queues) {
-      for (const [key, waiter] of queue) {
-        const waitedMs = now - waiter.askedAt;
-        if (waitedMs >= LOCK_WAIT_MS) answer(waiter);
-        if (waitedMs >= LOCK_WAIT_MS + ABANDONED_AFTER_MS) this.#remove(name, key);
-      }
-    }
-  }
-
   /** Tries again to grant the locks that could not be granted. */
   grantStalled(): void {
     for (const name of this.#stalled.values()) this.#components.push(new GrantLock(this, name));
     this.#stalled.clear();
   }
 
-  /** Fails all waiting calls, because this node has stopped leading. */
-  fail(error: DleError): void {
-    const waiters = [...this.#queues.values()].flatMap((queue) => [...queue.values()]);
-    this.#queues.clear();
-    this.#stalled.clear();
-    for (const waiter of waiters) {
-      this.#waiting.remove(bytesOf(waiter));
-      waiter.settle?.(error, undefined);
-    }
-  }
-
   /** Adds a call to the queue of its lock. A repeated call keeps its place. */
   enqueue(state: LatestState, call: LockCall & Pick<Waiter, 'caller'>, settle: Settle): void {
     const name = textOf(call.key);
     const key = waiterKey(call.call);
-    const askedAt = this.#components.clock.now();
+    const until = this.#components.clock.now() + LOCK_WAIT_MS;
     const known = this.#queues.get(name)?.get(key);
     if (known !== undefined && known.call.sequence > call.call.sequence) throw slotReused();
     if (known?.call.sequence === call.call.sequence) {
       if (known.settle !== settle) answer(known);
       known.settle = settle;
-      known.askedAt = askedAt;
+      known.until = until;
       settle.wait?.();
       return;
     }
@@ -150,39 +140,40 @@ export class Locks {
     // Calls for free locks have as many places of their own. Otherwise waiting calls could keep a
     // holder from taking the second lock that it needs to finish.
     const isFree = !this.#queues.has(name) && state.read(lockKey(call.key)) === undefined;
-    this.#waiting.add(bytesOf(call), isFree ? 2 : 1);
+    const waiter = { ...call, settle, until, bytes: call.key.length + (call.value?.length ?? 0) };
+    this.#components.polls.add(this.#kind, waiter, isFree ? 2 * MAX_POLLS : MAX_POLLS);
     const queue = this.#queues.get(name) ?? new Map<string, Waiter>();
     this.#queues.set(name, queue);
-    queue.set(key, { ...call, settle, askedAt });
+    queue.set(key, waiter);
     settle.wait?.();
   }
 
   /** Adds the entry that grants a free lock to the next waiting call. Used by `GrantLock`. */
   grant(batch: Batch, name: Uint8Array): Granted | undefined {
-    const text = textOf(name);
-    for (const [key, waiter] of this.#queues.get(text) ?? []) {
-      try {
-        if (batch.state.read(lockKey(name)) !== undefined) return undefined;
-        const slot = slotOf(batch.state, waiter.call);
-        if (slot.kept === undefined) {
-          const token = batch.add(this.#grantDraft(batch, slot, waiter));
-          return { settle: waiter.settle, token };
-        }
-        // The call has already got the lock. Its repetition gets the stored outcome.
-        this.#remove(text, key);
-        answer(waiter);
-      } catch (thrown) {
-        const error = DleError.from(thrown);
-        if (!isDleError(error, ...REFUSALS)) {
-          // The error does not concern the call, so the call keeps its place.
-          this.stall(name);
-          if (isUnreadable(error)) this.#components.failed(error);
-          return undefined;
-        }
-        this.#remove(text, key);
-        waiter.settle?.(error, undefined);
+    const [waiter] = this.#queues.get(textOf(name))?.values() ?? [];
+    if (waiter === undefined) return undefined;
+    try {
+      if (batch.state.read(lockKey(name)) !== undefined) return undefined;
+      const slot = slotOf(batch.state, waiter.call);
+      if (slot.kept === undefined) {
+        const token = batch.add(this.#grantDraft(batch, slot, waiter));
+        return { settle: waiter.settle, token };
       }
+      // The call has already got the lock. Its repetition gets the stored outcome.
+      this.#remove(waiter);
+      answer(waiter);
+    } catch (thrown) {
+      const error = DleError.from(thrown);
+      if (!isDleError(error, ...REFUSALS)) {
+        // The error does not concern the call, so the call keeps its place.
+        this.stall(name);
+        if (isUnreadable(error)) this.#components.failed(error);
+        return undefined;
+      }
+      this.#kind.fail(waiter, error);
     }
+    // Each call is a write of its own, because thousands may belong to a session that has ended.
+    batch.evaluateNext(new GrantLock(this, name));
     return undefined;
   }
 
@@ -205,7 +196,7 @@ export class Locks {
     draft.put(ownedKey(session, key), EMPTY_BYTES);
     draft.whenAccepted(() => {
       sessions.keyAdded(session, key);
-      this.#remove(textOf(name), waiterKey(call));
+      this.#remove(waiter);
     });
     if (value !== undefined) {
       const keys = keyspaceOf(state);
@@ -219,20 +210,20 @@ export class Locks {
 
   /** Removes a waiting call if its slot has a later call. */
   #cancelEarlierCall(name: Uint8Array, { session, slot, sequence }: SessionCall): void {
-    const [text, key] = [textOf(name), waiterKey({ session, slot })];
-    const waiter = this.#queues.get(text)?.get(key);
+    const waiter = this.#queues.get(textOf(name))?.get(waiterKey({ session, slot }));
     if (waiter === undefined || waiter.call.sequence >= sequence) return;
-    this.#remove(text, key);
+    this.#remove(waiter);
     answer(waiter);
   }
 
-  #remove(name: string, key: string): void {
-    const queue = this.#queues.get(name);
-    const waiter = queue?.get(key);
-    if (queue === undefined || waiter === undefined) return;
-    queue.delete(key);
-    this.#waiting.remove(bytesOf(waiter));
-    if (queue.size === 0) this.#queues.delete(name);
+  #remove(waiter: Waiter): void {
+    if (!this.#components.polls.remove(waiter)) return;
+    const name = textOf(waiter.key);
+    const queue = this.#queues.get(name)!;
+    queue.delete(waiterKey(waiter.call));
+    if (queue.size > 0) return;
+    this.#queues.delete(name);
+    this.#stalled.delete(name);
   }
 }
 
@@ -305,10 +296,6 @@ class GrantLock implements Write {
 function deleteValue(keys: Keyspace, name: Uint8Array, session: Uint8Array): void {
   const owner = keys.ownerOf(name);
   if (owner !== undefined && equalBytes(owner, session)) keys.delete(name);
-}
-
-function bytesOf({ key, value }: LockCall): number {
-  return key.length + (value?.length ?? 0);
 }
 
 /** Answers a waiting call without the lock. The client repeats the call. */

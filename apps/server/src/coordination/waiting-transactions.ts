@@ -10,15 +10,16 @@ import {
 import { type Clock, concatBytes, DleError } from '@dle/common';
 import type { Caller } from '../access/access.js';
 import { unavailable } from '../shared/errors.js';
-import { WaitingCalls } from '../shared/waiting-calls.js';
 import type { Batch, Settle, Write } from '../state/batch.js';
 import { textOf } from '../state/latest-state.js';
+import type { LongPolls, PollKind } from '../waiting/long-polls.js';
 import { retryableOutcome, TransactionsRequest } from './client-writes.js';
 import type { Evaluator } from './evaluator.js';
 import { slotReused } from './slots.js';
 
 export interface WaitingTransactionsComponents {
   readonly clock: Clock;
+  readonly polls: LongPolls;
   readonly evaluator: Evaluator;
   readonly push: (write: Write) => void;
   /** Calls `changed` once, after the next change in `range` or earlier. */
@@ -61,11 +62,18 @@ interface Group {
  */
 export class WaitingTransactions {
   readonly #components: WaitingTransactionsComponents;
-  readonly #all = new Set<Waiter>();
   /** The transactions of sessions, by session and slot. */
   readonly #bySlot = new Map<string, Waiter>();
   readonly #groups = new Map<string, Group>();
-  readonly #waiting = new WaitingCalls('transactions');
+  readonly #kind: PollKind<Waiter> = {
+    name: 'transactions',
+    isLeadersOnly: true,
+    expire: (waiter) => {
+      if (waiter.waitMs <= MAX_WAIT_MS) this.#evaluate(waiter);
+      else this.#askAgain(waiter, unavailable('the conditions are not met yet; try again'));
+    },
+    fail: (waiter, error) => this.fail(waiter, error),
+  };
 
   constructor(components: WaitingTransactionsComponents) {
     this.#components = components;
@@ -74,16 +82,15 @@ export class WaitingTransactions {
   /**
    * Calls `settle` when the conditions are met, or after `waitMs`.
    *
-   * @throws DleError `DLE_LIMIT`, `DLE_OVERLOADED`
+   * @throws DleError `DLE_LIMIT`, `DLE_OVERLOADED`, `DLE_UNAVAILABLE`
    */
   add(call: WaitingCall, settle: Settle): void {
     const slot = call.transaction.call && slotNameOf(call.transaction.call);
     if (slot !== undefined) this.#endEarlier(slot, call);
     const bytes = bytesOf(call.transaction);
-    this.#waiting.add(bytes);
     const until = this.#components.clock.now() + Math.min(call.waitMs, MAX_WAIT_MS);
     const waiter: Waiter = { ...call, until, settle, bytes, slot, group: undefined };
-    this.#all.add(waiter);
+    this.#components.polls.add(this.#kind, waiter);
     if (slot !== undefined) this.#bySlot.set(slot, waiter);
     this.#evaluate(waiter);
     settle.wait?.();
@@ -94,18 +101,7 @@ export class WaitingTransactions {
     const earlier = this.#bySlot.get(slot);
     if (earlier === undefined) return;
     if (earlier.transaction.call!.sequence > transaction.call!.sequence) throw slotReused();
-    this.fail(unavailable('the slot has a later request'), earlier);
-  }
-
-  /** Answers transactions that have waited long enough, and forgets those of lost clients. */
-  review(): void {
-    const now = this.#components.clock.now();
-    for (const waiter of this.#all) {
-      if (waiter.isGone()) this.fail(unavailable('the client has stopped waiting'), waiter);
-      else if (waiter.until > now) continue;
-      else if (waiter.waitMs <= MAX_WAIT_MS) this.#evaluate(waiter);
-      else this.#askAgain(waiter, unavailable('the conditions are not met yet; try again'));
-    }
+    this.fail(earlier, unavailable('the slot has a later request'));
   }
 
   /** The client sends the transaction again, to the same node. */
@@ -115,19 +111,16 @@ export class WaitingTransactions {
     waiter.settle(undefined, transactionsResult([outcome]));
   }
 
-  /** Fails `waiter`, or by default all transactions because this node has stopped leading. */
-  fail(error: DleError, waiter?: Waiter): void {
-    for (const one of waiter === undefined ? [...this.#all] : [waiter]) {
-      if (this.#remove(one)) one.settle(error, undefined);
-    }
+  fail(waiter: Waiter, error: DleError): void {
+    if (this.#remove(waiter)) waiter.settle(error, undefined);
   }
 
   /**
    * Returns the write of the transaction if it need not wait any longer. Used by `Attempt`.
    */
   attempt(waiter: Waiter, batch: Batch): Write | undefined {
-    if (!this.#all.has(waiter)) return undefined;
-    const { clock, evaluator } = this.#components;
+    const { clock, evaluator, polls } = this.#components;
+    if (!polls.has(waiter)) return undefined;
     const { transaction, isRepeated, caller, settle } = waiter;
     const isOver = waiter.waitMs <= MAX_WAIT_MS && waiter.until <= clock.now();
     let condition: Condition | undefined;
@@ -182,8 +175,7 @@ export class WaitingTransactions {
 
   /** Returns whether `waiter` was still waiting. */
   #remove(waiter: Waiter): boolean {
-    if (!this.#all.delete(waiter)) return false;
-    this.#waiting.remove(waiter.bytes);
+    if (!this.#components.polls.remove(waiter)) return false;
     if (waiter.slot !== undefined) this.#bySlot.delete(waiter.slot);
     this.#leaveGroup(waiter);
     return true;
@@ -217,7 +209,7 @@ class Attempt implements Write {
 
   settle(error: DleError | undefined): void {
     if (this.#write !== undefined) this.#write.settle(error);
-    else if (error !== undefined) this.#waiting.fail(error, this.#waiter);
+    else if (error !== undefined) this.#waiting.fail(this.#waiter, error);
   }
 }
 

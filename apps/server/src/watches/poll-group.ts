@@ -1,6 +1,6 @@
 import { ByteWriter, writeChange } from '@dle/client/protocol';
-import { type DleError, EMPTY_BYTES, type Random } from '@dle/common';
-import { type EntryBatch, RecordKind, type RecordView } from '@dle/storage/internal';
+import type { Random } from '@dle/common';
+import { type EntryBatch, RecordKind, RecordView } from '@dle/storage/internal';
 import { isSystemKey } from '../state/system-keys.js';
 import type { Poll } from './poll.js';
 import { RangeIndex, type RangeNode } from './range-index.js';
@@ -8,14 +8,15 @@ import { RangeIndex, type RangeNode } from './range-index.js';
 /** First byte of all keys of the cluster itself. */
 const SYSTEM_BYTE = 0xff;
 
+/** A scan can pause after it has compared so many records and polls. */
+const STEP_WORK = 20_000;
+/** A scan ends with the entry in which it has found so many changes for all its polls together. */
+const MAX_CHANGES = 1_000_000;
+
 /** Polls that are answered from the same scan of the log. */
 export class PollGroup {
   readonly #ranges: RangeIndex<Poll>;
   readonly #nodes = new Map<Poll, RangeNode<Poll>>();
-  /** Polls for which the scan has found a change. */
-  readonly #changed = new Set<Poll>();
-  /** The changes that the scan has found. Polls with overlapping ranges share them. */
-  #changes = new ByteWriter();
 
   constructor(components: { readonly random: Random }) {
     this.#ranges = new RangeIndex(components);
@@ -33,9 +34,11 @@ export class PollGroup {
     this.#nodes.set(poll, this.#ranges.add(poll.range, poll));
   }
 
-  moveTo(group: PollGroup, poll: Poll): void {
-    this.#remove(poll);
-    group.add(poll);
+  /** Returns whether `poll` was in the group. */
+  remove(poll: Poll): boolean {
+    const node = this.#nodes.get(poll);
+    if (node !== undefined) this.#ranges.remove(node);
+    return this.#nodes.delete(poll);
   }
 
   /** The lowest position of a poll in the group. The group must not be empty. */
@@ -45,63 +48,52 @@ export class PollGroup {
     return lowest;
   }
 
-  /** Scans the entries `from` to `to` of `batch` for changes. */
-  scan(batch: EntryBatch, from: number, to: number): void {
-    const changes = this.#changes;
+  /**
+   * Scans consecutive entries, and answers the polls that have changes there. Returns the revision
+   * at which it has ended. While it pauses, polls may be removed, but none may be added.
+   */
+  *scan(batches: readonly EntryBatch[]): Generator<void, number> {
+    // Polls with overlapping ranges share the changes.
+    const changes = new ByteWriter();
+    const changed: Poll[] = [];
+    let [work, found, through] = [0, 0, 0];
     let record: RecordView;
+    let entryBytes: number;
     /** Where the change begins in `changes`; -1 until a poll accepts it. */
     let start = -1;
     const offer = (poll: Poll): void => {
       const { index: revision, kind } = record;
-      if (!poll.accepts(revision, batch.bytesAt(revision))) return;
+      work++;
+      if (!poll.accepts(revision, entryBytes)) return;
       if (start < 0) {
         start = changes.length;
         const value = kind === RecordKind.delete ? undefined : record.value;
         writeChange(changes, { revision, key: record.key, value });
       }
+      if (!poll.hasChanges) changed.push(poll);
       poll.add(start, changes.length);
-      this.#changed.add(poll);
+      found++;
     };
-    batch.slice(from, to).forEachRecord((next) => {
-      if (!isClientChange(next)) return;
-      record = next;
-      start = -1;
-      this.#ranges.find(next, offer);
-    });
-  }
-
-  /** Answers and removes the polls that have changes. The scan has ended at `through`. */
-  answerChanged(through: number): void {
-    if (this.#changed.size === 0) return;
-    const changes = this.#changes.finish();
-    this.#changes = new ByteWriter();
-    for (const poll of this.#changed) {
-      this.#remove(poll);
-      poll.answer(through, changes);
+    scanning: for (const batch of batches) {
+      record = new RecordView(batch.bytes);
+      while (record.end < batch.bytes.length) {
+        record.moveTo(record.end);
+        if (found >= MAX_CHANGES && record.index > through) break scanning;
+        through = record.index;
+        entryBytes = batch.bytesAt(through);
+        start = -1;
+        if (isClientChange(record)) this.#ranges.find(record, offer);
+        if (++work < STEP_WORK) continue;
+        work = 0;
+        yield;
+      }
     }
-    this.#changed.clear();
-  }
-
-  /** Answers and removes a poll that has no change up to its position. */
-  answerUnchanged(poll: Poll): void {
-    this.#remove(poll);
-    poll.answer(poll.position, EMPTY_BYTES);
-  }
-
-  fail(poll: Poll, error: DleError): void {
-    this.#remove(poll);
-    poll.fail(error);
-  }
-
-  failAll(error: DleError): void {
-    this.#changed.clear();
-    this.#changes = new ByteWriter();
-    for (const poll of [...this]) this.fail(poll, error);
-  }
-
-  #remove(poll: Poll): void {
-    this.#ranges.remove(this.#nodes.get(poll)!);
-    this.#nodes.delete(poll);
+    const bytes = changes.finish();
+    for (const poll of changed) {
+      if (this.#nodes.has(poll)) poll.answer(through, bytes);
+      yield;
+    }
+    return through;
   }
 }
 

@@ -1,5 +1,6 @@
 import type { KeyBounds, WatchAnswer } from '@dle/client/protocol';
 import type { DleError } from '@dle/common';
+import type { LongPoll } from '../waiting/long-polls.js';
 
 /** Maximum size of an answer, in bytes. A single larger revision is sent whole. */
 const MAX_ANSWER_BYTES = 1024 * 1024;
@@ -14,21 +15,22 @@ export interface PollOptions {
   readonly range: KeyBounds;
   readonly after: number;
   /** When the poll is answered without a change, in monotonic milliseconds. */
-  readonly until: number;
-  /** Whether the client has stopped waiting. */
+  readonly deadline: number;
   readonly isGone: () => boolean;
+  /** Whether the client should continue from a later revision than `after`, even without a change. */
+  readonly isOutdated: (after: number) => boolean;
   readonly settle: SettlePoll;
 }
 
 /** One long poll of a watch. It asks for the changes in `range` after the revision `after`. */
-export class Poll {
+export class Poll implements LongPoll {
   readonly range: KeyBounds;
-  readonly after: number;
-  readonly until: number;
+  readonly bytes: number;
+  readonly deadline: number;
   readonly isGone: () => boolean;
   /** No key in the range has changed between the revisions `after` and `position`. */
   position: number;
-  readonly #settle: SettlePoll;
+  readonly #options: PollOptions;
   /** The changes for this poll, as pairs of start and end in the changes of the scan. */
   #places: number[] = [];
   #bytes = 0;
@@ -37,13 +39,24 @@ export class Poll {
   /** Last revision in the answer. Set when the answer is full. */
   #through: number | undefined;
 
-  constructor({ range, after, until, isGone, settle }: PollOptions) {
+  constructor(options: PollOptions) {
+    const { range, after, deadline, isGone } = options;
+    this.#options = options;
     this.range = range;
-    this.after = after;
-    this.until = until;
+    this.bytes = range.gte.length + (range.lt?.length ?? 0);
+    this.deadline = deadline;
     this.isGone = isGone;
     this.position = after;
-    this.#settle = settle;
+  }
+
+  get until(): number {
+    const { after, isOutdated } = this.#options;
+    return isOutdated(after) ? Number.NEGATIVE_INFINITY : this.deadline;
+  }
+
+  /** Whether a scan has found a change for this poll. */
+  get hasChanges(): boolean {
+    return this.#places.length > 0;
   }
 
   /** Whether a change of `revision` belongs into the answer. Its entry has `entryBytes` bytes. */
@@ -74,10 +87,10 @@ export class Poll {
       // A small part is copied. Otherwise a slow client would keep all changes in memory.
       parts.push(part.length * 2 < changes.buffer.byteLength ? part.slice() : part);
     }
-    this.#settle(undefined, { through: this.#through ?? through, changes: parts });
+    this.#options.settle(undefined, { through: this.#through ?? through, changes: parts });
   }
 
   fail(error: DleError): void {
-    this.#settle(error, undefined);
+    this.#options.settle(error, undefined);
   }
 }

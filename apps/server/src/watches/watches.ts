@@ -1,16 +1,14 @@
 import { type KeyBounds, MAX_WAIT_MS, type WatchRequest } from '@dle/client/protocol';
-import { type Clock, DleError, type Random } from '@dle/common';
+import { DleError, EMPTY_BYTES, type Random } from '@dle/common';
 import type { LogStore } from '@dle/storage';
-import { unavailable } from '../shared/errors.js';
-import { WaitingCalls } from '../shared/waiting-calls.js';
+import type { EntryBatch } from '@dle/storage/internal';
+import { inTurns, type TurnComponents } from '../waiting/in-turns.js';
+import { type LongPolls, type PollKind, SWEEP_MS } from '../waiting/long-polls.js';
 import { Poll, type SettlePoll } from './poll.js';
 import { PollGroup } from './poll-group.js';
 
 /** Bytes of entries that one scan reads. This takes a few milliseconds. */
 const SCAN_BYTES = 512 * 1024;
-
-/** Time between two checks for polls that have waited long enough, in milliseconds. */
-const REVIEW_MS = 500;
 
 /**
  * A poll is answered without a change when the log has grown by this part of its size, and by at
@@ -20,13 +18,13 @@ const REVIEW_MS = 500;
 const OUTDATED_PART = 1 / 4;
 const MIN_OUTDATED_BYTES = 1024 * 1024;
 
-export interface WatchesComponents {
-  readonly clock: Clock;
+export interface WatchesComponents extends TurnComponents {
   readonly random: Random;
   readonly store: Pick<LogStore, 'log' | 'appliedIndex'>;
-  /** Whether this node leads, or hears from a leader. */
-  readonly hasLeader: () => boolean;
+  readonly polls: LongPolls;
 }
+
+type Query = Omit<WatchRequest, 'op'>;
 
 /**
  * Answers watches from the log. A watch is a series of long polls. Each poll asks for the changes
@@ -35,7 +33,8 @@ export interface WatchesComponents {
  */
 export class Watches {
   readonly #components: WatchesComponents;
-  readonly #polls = new Set<Poll>();
+  /** Polls that join a group in the next round of scans. */
+  readonly #arrived = new Set<Poll>();
   /** Polls that have seen all entries up to `#position`. */
   readonly #synced: PollGroup;
   #position = 0;
@@ -43,17 +42,28 @@ export class Watches {
   readonly #near: PollGroup;
   /** Polls that are further behind. They need several scans. */
   readonly #behind: PollGroup;
-  readonly #waiting = new WaitingCalls(
-    'watches',
-    'watch one larger range instead of many small ones',
-  );
+  readonly #watches: PollKind<Poll> = {
+    name: 'watches',
+    advice: 'watch one larger range instead of many small ones',
+    isLeadersOnly: false,
+    expire: (poll) => {
+      // A scan that has paused is about to answer it.
+      if (poll.hasChanges) return;
+      if (this.#synced.remove(poll)) poll.position = Math.max(poll.position, this.#position);
+      poll.answer(poll.position, EMPTY_BYTES);
+    },
+    fail: (poll, error) => poll.fail(error),
+  };
   /** The polls of `awaitChange`, which must not take the place of watches. */
-  readonly #awaited = new WaitingCalls('changes');
-  #isScheduled = false;
-  #cancelReview: (() => void) | undefined;
-  /** The last review has found no leader. */
-  #hadNoLeader = false;
-  #closed: DleError | undefined;
+  readonly #changes: PollKind<Poll> = { ...this.#watches, name: 'changes' };
+  /** Whether a round of scans is scheduled or running. */
+  #isScanning = false;
+  /** The result of `#outdatedRevision`, until more entries are applied. */
+  #outdated: number | undefined;
+  readonly #isOutdated = (after: number): boolean => {
+    this.#outdated ??= this.#outdatedRevision();
+    return after < this.#outdated;
+  };
 
   constructor(components: WatchesComponents) {
     this.#components = components;
@@ -64,17 +74,18 @@ export class Watches {
 
   /** Number of polls that have not been answered. */
   get size(): number {
-    return this.#polls.size;
+    return this.#arrived.size + this.#synced.size + this.#near.size + this.#behind.size;
   }
 
   /**
    * Calls `settle` with the changes after the revision `after`. It waits for the first change, for
-   * `waitMs` at most. `isGone` says whether the client has stopped waiting.
+   * `waitMs` at most. `isGone` says whether the client has stopped waiting. `most`: the limit of
+   * waiting polls.
    *
-   * @throws DleError `DLE_HISTORY_GONE`, `DLE_LIMIT`, `DLE_OVERLOADED`, `DLE_UNAVAILABLE`
+   * @throws DleError `DLE_LIMIT`, `DLE_OVERLOADED`, `DLE_UNAVAILABLE`
    */
-  poll(request: Omit<WatchRequest, 'op'>, isGone: () => boolean, settle: SettlePoll): void {
-    this.#poll(request, isGone, settle, this.#waiting);
+  poll(query: Query, isGone: () => boolean, settle: SettlePoll, most?: number): void {
+    this.#poll(this.#watches, query, isGone, settle, most);
   }
 
   /** Calls `changed` once: after the next change in `range`, after `MAX_WAIT_MS`, or on failure. */
@@ -82,143 +93,118 @@ export class Watches {
     const { clock, store } = this.#components;
     try {
       const query = { range, after: store.appliedIndex, waitMs: MAX_WAIT_MS };
-      this.#poll(query, () => false, changed, this.#awaited);
+      this.#poll(this.#changes, query, () => false, changed);
     } catch {
-      clock.setTimer(changed, REVIEW_MS);
+      clock.setTimer(changed, SWEEP_MS);
     }
   }
 
   #poll(
-    { range, after, waitMs }: Omit<WatchRequest, 'op'>,
+    kind: PollKind<Poll>,
+    { range, after, waitMs }: Query,
     isGone: () => boolean,
     settle: SettlePoll,
-    waiting: WaitingCalls,
+    most?: number,
   ): void {
-    const { clock, store, hasLeader } = this.#components;
-    if (this.#closed !== undefined) throw this.#closed;
-    if (!hasLeader()) throw noLeader();
-    if (after + 1 < store.log.firstIndex) throw historyGone(after, store.log.firstIndex);
-    const bytes = range.gte.length + (range.lt?.length ?? 0);
-    waiting.add(bytes);
+    const { clock, polls } = this.#components;
     const poll = new Poll({
       range,
       after,
-      until: clock.now() + waitMs,
+      deadline: clock.now() + waitMs,
       isGone,
+      isOutdated: this.#isOutdated,
       settle: (error, answer) => {
-        this.#polls.delete(poll);
-        waiting.remove(bytes);
+        polls.remove(poll);
+        this.#arrived.delete(poll);
+        for (const group of [this.#synced, this.#near, this.#behind]) group.remove(poll);
         settle(error, answer);
       },
     });
-    this.#polls.add(poll);
-    if (this.#synced.size === 0) this.#position = store.appliedIndex;
-    (this.#isNear(after) ? this.#near : this.#behind).add(poll);
+    polls.add(kind, poll, most);
+    this.#arrived.add(poll);
     this.#schedule();
-    this.#cancelReview ??= clock.setTimer(() => this.#review(), REVIEW_MS);
   }
 
   /** To be called when more entries have been applied. */
   applied(): void {
-    if (this.#polls.size > 0) this.#schedule();
+    this.#outdated = undefined;
+    if (this.size > 0) this.#schedule();
   }
 
-  /** Fails all polls, and all later ones, with `error`. */
+  /** Fails all long polls of the node, and all later ones, with `error`. */
   close(error: DleError): void {
-    this.#closed ??= error;
-    this.#cancelReview?.();
-    for (const group of this.#groups) group.failAll(this.#closed);
-  }
-
-  get #groups(): readonly PollGroup[] {
-    return [this.#synced, this.#near, this.#behind];
+    this.#components.polls.close(error);
   }
 
   #schedule(): void {
-    if (this.#isScheduled) return;
-    this.#isScheduled = true;
-    this.#components.clock.defer(() => this.#scanNext());
+    if (this.#isScanning) return;
+    this.#isScanning = true;
+    this.#components.clock.defer(() => inTurns(this.#components, this.#scanAll()));
   }
 
-  #scanNext(): void {
-    this.#isScheduled = false;
-    if (this.#closed !== undefined) return;
-    const { appliedIndex } = this.#components.store;
-    const to = this.#synced.size === 0 ? appliedIndex : this.#scanEnd(this.#position, appliedIndex);
-    this.#scan(this.#synced, this.#position, to);
-    this.#position = to;
-    this.#advanceBehind();
-    this.#advanceNear();
-    if (to < appliedIndex || this.#behind.size > 0) this.#schedule();
+  /** Scans once for each group. */
+  *#scanAll(): Generator<void> {
+    const { store } = this.#components;
+    if (this.#synced.size === 0) this.#position = store.appliedIndex;
+    else this.#position = yield* this.#scan(this.#synced, this.#position, store.appliedIndex);
+    for (const poll of [...this.#arrived]) {
+      if (this.#arrived.delete(poll)) this.#place(poll);
+      yield;
+    }
+    yield* this.#advance(this.#behind);
+    yield* this.#advance(this.#near);
+    this.#isScanning = false;
+    const isBehind = this.#synced.size > 0 && this.#position < store.appliedIndex;
+    if (isBehind || this.size > this.#synced.size) this.#schedule();
   }
 
   /** Scans once from the lowest position. Polls that the scan reaches move on with it. */
-  #advanceBehind(): void {
-    if (this.#behind.size === 0) return;
-    const from = this.#behind.lowestPosition;
-    const to = this.#scanEnd(from, this.#position);
-    this.#scan(this.#behind, from, to);
-    const isNear = this.#isNear(to);
-    for (const poll of this.#behind) {
+  *#advance(group: PollGroup): Generator<void> {
+    if (group.size === 0) return;
+    const to = yield* this.#scan(group, group.lowestPosition, this.#position);
+    const isMoving = this.#groupAt(to) !== group;
+    for (const poll of group) {
       if (poll.position > to) continue;
       poll.position = to;
-      if (isNear) this.#behind.moveTo(this.#near, poll);
+      if (!isMoving) continue;
+      group.remove(poll);
+      this.#place(poll);
+      yield;
     }
   }
 
-  /** Scans up to `#position`. Polls without a change then become synced. */
-  #advanceNear(): void {
-    if (this.#near.size === 0) return;
-    this.#scan(this.#near, this.#near.lowestPosition, this.#position);
-    const now = this.#components.clock.now();
-    for (const poll of this.#near) {
-      poll.position = Math.max(poll.position, this.#position);
-      if (poll.until <= now) this.#near.answerUnchanged(poll);
-      else this.#near.moveTo(this.#synced, poll);
-    }
+  /** Adds a poll to the group for its position, or answers it if it need not wait. */
+  #place(poll: Poll): void {
+    const group = this.#groupAt(poll.position);
+    const isOver = group === this.#synced && poll.deadline <= this.#components.clock.now();
+    if (isOver) poll.answer(poll.position, EMPTY_BYTES);
+    else group.add(poll);
   }
 
-  /** Scans the entries after `from`, up to `to`, and answers the polls that have changes there. */
-  #scan(group: PollGroup, from: number, to: number): void {
+  /**
+   * Scans some entries after `from`, at most up to `last`, and answers the polls that have changes
+   * there. Returns the revision that it has reached.
+   */
+  *#scan(group: PollGroup, from: number, last: number): Generator<void, number> {
     const { log } = this.#components.store;
-    if (group.size === 0 || from >= to) return;
     const start = Math.max(from + 1, log.firstIndex);
-    if (start > from + 1) {
-      // The log has purged entries that these polls have not seen.
-      for (const poll of group) {
-        const position = Math.max(poll.position, from);
-        if (position + 1 < start) group.fail(poll, historyGone(position, start));
-      }
-    }
+    const to = this.#scanEnd(from, last);
+    const batches: EntryBatch[] = [];
     try {
-      if (start <= to) log.entries.visit(start, to, (...part) => group.scan(...part));
-      group.answerChanged(to);
-    } catch (thrown) {
-      group.failAll(DleError.from(thrown));
-    }
-  }
-
-  #review(): void {
-    const { clock, hasLeader } = this.#components;
-    const hadNoLeader = this.#hadNoLeader;
-    this.#hadNoLeader = !hasLeader();
-    // Polls fail at the second review without a leader. Most elections are over by then.
-    if (hadNoLeader && this.#hadNoLeader) {
-      for (const group of this.#groups) group.failAll(noLeader());
-    }
-    const now = clock.now();
-    const outdated = this.#outdatedRevision();
-    for (const group of this.#groups) {
-      // An answer may start the next poll at once. That one waits for the next review.
-      for (const poll of [...group]) {
-        const { after, until, isGone } = poll;
-        if (until > now && after >= outdated && !isGone()) continue;
-        if (group === this.#synced) poll.position = Math.max(poll.position, this.#position);
-        group.answerUnchanged(poll);
+      if (start <= to) {
+        log.entries.visit(start, to, (batch, ...part) => batches.push(batch.slice(...part)));
       }
+      // The log may have purged entries that some polls have not seen.
+      for (const poll of start > from + 1 ? group : []) {
+        const position = Math.max(poll.position, from);
+        if (position + 1 < start) poll.fail(historyGone(position, start));
+        yield;
+      }
+      if (start <= to) return yield* group.scan(batches);
+    } catch (thrown) {
+      for (const poll of group) poll.fail(DleError.from(thrown));
     }
-    const isIdle = this.#polls.size === 0;
-    this.#cancelReview = isIdle ? undefined : clock.setTimer(() => this.#review(), REVIEW_MS);
+    return to;
   }
 
   /** Polls that ask for changes after a lower revision than this are answered without a change. */
@@ -229,9 +215,11 @@ export class Watches {
     return lowest(first, log.lastIndex, (index) => this.#bytesAfter(index) <= bytes);
   }
 
-  #isNear(position: number): boolean {
-    if (position >= this.#position) return true;
-    return this.#bytesAfter(position) - this.#bytesAfter(this.#position) <= SCAN_BYTES;
+  #groupAt(position: number): PollGroup {
+    if (position >= this.#position) return this.#synced;
+    if (position + 1 < this.#components.store.log.firstIndex) return this.#behind;
+    const bytes = this.#bytesAfter(position) - this.#bytesAfter(this.#position);
+    return bytes <= SCAN_BYTES ? this.#near : this.#behind;
   }
 
   /** Returns the last index of a scan that begins after `from`. It is at most `last`. */
@@ -260,12 +248,6 @@ function lowest(low: number, high: number, test: (number: number) => boolean): n
     else from = middle + 1;
   }
   return from;
-}
-
-function noLeader(): DleError {
-  return unavailable(
-    'this node hears no leader and may miss changes; try again, or ask another node',
-  );
 }
 
 function historyGone(after: number, firstIndex: number): DleError {

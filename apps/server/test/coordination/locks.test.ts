@@ -1,5 +1,5 @@
 import { DleError, toBytes } from '@dle/common';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { put, type Reply, ScriptedNode, type TestSession } from './support/scripted-node.js';
 
 let node: ScriptedNode;
@@ -178,4 +178,23 @@ it('fails waiting calls when the leader changes, so that clients repeat them', a
   await release(session);
   await settled(again);
   expect(again.token).toBeGreaterThan(0);
+});
+
+it('skips the many waiting calls of an ended session in short turns', async () => {
+  await lock(session);
+  const ended = Array.from({ length: 200 }, (_, slot) => node.lock(other.call(slot), 'l'));
+  const next = node.lock(session.call(1), 'l');
+  await node.txn({ call: other.call(200), do: [{ type: 'closeSession' }] });
+  const getEntry = node.store.getEntry.bind(node.store);
+  vi.spyOn(node.store, 'getEntry').mockImplementation((key) => {
+    node.clock.spend(1);
+    return getEntry(key);
+  });
+  node.ask([{ call: session.call(0), do: [{ type: 'release', key: toBytes('l') }] }]);
+  const began = node.clock.now();
+  node.clock.oneTurn();
+  expect(node.clock.now() - began).toBeLessThan(50);
+  await settled(next);
+  expect(next.token).toBeGreaterThan(0);
+  expect(new Set(ended.map(({ error }) => error?.code))).toEqual(new Set(['DLE_SESSION_ENDED']));
 });

@@ -1,37 +1,18 @@
 import type { Condition } from '@dle/client/protocol';
 import { prefixEnd, toBytes } from '@dle/common';
 import { Dice, rounds } from '@dle/common/testing';
-import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { WaitingCalls } from '../../src/shared/waiting-calls.js';
+import { afterEach, beforeEach, expect, it, type MockInstance, vi } from 'vitest';
+import { LongPolls } from '../../src/waiting/long-polls.js';
 import { del, put, type Reply, ScriptedNode } from './support/scripted-node.js';
 
 const MIB = 1024 * 1024;
 
 let node: ScriptedNode;
-/** What each part of the node has counted and not given back. */
-const counted = new Map<WaitingCalls, { calls: number; bytes: number }>();
+/** What the node counts for each kind of long poll. */
+let counted: MockInstance<LongPolls['usage']>;
 
 beforeEach(async () => {
-  counted.clear();
-  const { add, remove } = WaitingCalls.prototype;
-  const note = (waiting: WaitingCalls, calls: number, bytes: number): void => {
-    const before = counted.get(waiting) ?? { calls: 0, bytes: 0 };
-    counted.set(waiting, { calls: before.calls + calls, bytes: before.bytes + bytes });
-  };
-  vi.spyOn(WaitingCalls.prototype, 'add').mockImplementation(function (
-    this: WaitingCalls,
-    ...call
-  ) {
-    add.apply(this, call);
-    note(this, 1, call[0]);
-  });
-  vi.spyOn(WaitingCalls.prototype, 'remove').mockImplementation(function (
-    this: WaitingCalls,
-    bytes,
-  ) {
-    remove.call(this, bytes);
-    note(this, -1, -bytes);
-  });
+  counted = vi.spyOn(LongPolls.prototype, 'usage');
   node = await ScriptedNode.start();
 });
 
@@ -41,9 +22,9 @@ afterEach(async () => {
 });
 
 const total = (): { calls: number; bytes: number } => {
-  const all = [...counted.values()];
-  const sum = (part: 'calls' | 'bytes') => all.reduce((result, one) => result + one[part], 0);
-  return { calls: sum('calls'), bytes: sum('bytes') };
+  const all = [...new Set(counted.mock.results.map(({ value }) => value))];
+  const sum = (part: 'count' | 'bytes') => all.reduce((result, one) => result + one[part], 0);
+  return { calls: sum('count'), bytes: sum('bytes') };
 };
 
 function exists(key: string): Condition {

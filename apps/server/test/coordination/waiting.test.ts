@@ -139,10 +139,12 @@ it('fails waiting transactions when this node stops leading', async () => {
 });
 
 it('asks the client to send a transaction again that waits for long', async () => {
+  // This one starts the sweeps, so that the deadline of the next lies between two of them.
+  node.wait(take('b/'), 90_000);
   await node.live(250);
   const reply = node.wait({ ...take('a/'), else: [put('late', '1')] }, 90_000);
   await node.live(30_000);
-  // Evaluated before the next review.
+  // Evaluated before the next sweep.
   node.put('other', 'x');
   await settle();
   expect(reply.isSettled).toBe(false);

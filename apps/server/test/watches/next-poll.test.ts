@@ -1,6 +1,8 @@
 import { EMPTY_BYTES, SeededRandom } from '@dle/common';
 import { ManualClock } from '@dle/common/testing';
+import { FairTurns } from '@dle/net';
 import { expect, it } from 'vitest';
+import { LongPolls } from '../../src/waiting/long-polls.js';
 import { Watches, type WatchesComponents } from '../../src/watches/watches.js';
 
 it('a node does not hang if an answer starts the next poll while a large entry is not applied', () => {
@@ -8,7 +10,11 @@ it('a node does not hang if an answer starts the next poll while a large entry i
   // Entry 2 has 4 MB. Each poll after entry 1 is therefore outdated as soon as it begins.
   const log = { firstIndex: 1, lastIndex: 2, bytesFrom: (index: number) => (index > 2 ? 0 : 4e6) };
   const store = { log, appliedIndex: 1 } as WatchesComponents['store'];
-  const watches = new Watches({ clock, random: new SeededRandom(1), store, hasLeader: () => true });
+  const parts = { clock, turns: new FairTurns({ clock }), random: new SeededRandom(1), store };
+  const watches = new Watches({
+    ...parts,
+    polls: new LongPolls({ ...parts, hasLeader: () => true }),
+  });
   let polls = 0;
   const poll = (): void => {
     if (++polls < 100) watches.awaitChange({ gte: EMPTY_BYTES, lt: undefined }, poll);

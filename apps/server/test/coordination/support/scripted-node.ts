@@ -36,6 +36,7 @@ import type { StepsCall, StepsResult } from '../../../src/coordination/redis-ste
 import { KeyCounts } from '../../../src/state/key-counts.js';
 import { PutEntries } from '../../../src/state/put-entries.js';
 import { isSystemKey } from '../../../src/state/system-keys.js';
+import { LongPolls } from '../../../src/waiting/long-polls.js';
 import { ANONYMOUS } from '../../support/anonymous-caller.js';
 import { ManualTurns } from './manual-turns.js';
 
@@ -359,9 +360,11 @@ export class ScriptedNode {
       void this.#awaiting.push(changed);
     const { clock, store, counts } = this;
     const turns = new FairTurns({ clock });
+    const polls = new LongPolls({ clock, turns, hasLeader: () => true });
     const parts = {
       clock,
       turns,
+      polls,
       raft,
       store,
       counts,

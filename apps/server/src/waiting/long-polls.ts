@@ -1,0 +1,153 @@
+import { DleError } from '@dle/common';
+import { unavailable } from '../shared/errors.js';
+import { inTurns, type TurnComponents } from './in-turns.js';
+
+/** Maximum number of long polls of one kind. */
+export const MAX_POLLS = 10_000;
+/** Maximum size of their requests, in bytes. */
+const MAX_BYTES: number = 64 * 1024 * 1024;
+/** Time between two sweeps, in milliseconds. */
+export const SWEEP_MS = 500;
+/** The sweep reads the clock once for so many polls that go on waiting. */
+const POLLS_PER_STEP = 256;
+
+/** A request that waits on this node for a change. */
+export interface LongPoll {
+  /** Size of the request. */
+  readonly bytes: number;
+  /** The deadline, in monotonic milliseconds. */
+  readonly until: number;
+  /** Whether the client has stopped waiting. */
+  readonly isGone?: () => boolean;
+}
+
+/** What locks, transactions and watches do differently. Each kind has limits of its own. */
+export interface PollKind<Poll extends LongPoll> {
+  /** What waits, in the plural. */
+  readonly name: string;
+  /** How to do with fewer. */
+  readonly advice?: string;
+  /** Whether the polls end when this node stops leading. Others end when it hears no leader. */
+  readonly isLeadersOnly: boolean;
+  /** Called in each sweep after the deadline, until the poll is removed or has a later one. */
+  expire(poll: Poll): void;
+  /** Removes the poll, and answers it with `error`. */
+  fail(poll: Poll, error: DleError): void;
+}
+
+export interface LongPollsComponents extends TurnComponents {
+  /** Whether this node leads, or hears from a leader. */
+  readonly hasLeader: () => boolean;
+}
+
+/**
+ * All long polls of a node. It limits them, and ends them at their deadline, when their client or
+ * the leader is lost, and when the node stops. Their owners decide when a change answers them.
+ */
+export class LongPolls {
+  readonly #components: LongPollsComponents;
+  readonly #polls = new Map<LongPoll, PollKind<LongPoll>>();
+  readonly #usage = new Map<PollKind<LongPoll>, { count: number; bytes: number }>();
+  /** Set from the first poll to the end of a sweep that leaves none. */
+  #cancelSweep: (() => void) | undefined;
+  /** The last sweep has found no leader. */
+  #hadNoLeader = false;
+  #closed: DleError | undefined;
+
+  constructor(components: LongPollsComponents) {
+    this.#components = components;
+  }
+
+  /** The number of polls of `kind`, and the size of their requests. */
+  usage(kind: PollKind<LongPoll>): { count: number; bytes: number } {
+    if (!this.#usage.has(kind)) this.#usage.set(kind, { count: 0, bytes: 0 });
+    return this.#usage.get(kind)!;
+  }
+
+  /**
+   * Adds a poll unless `most` of its kind are waiting.
+   *
+   * @throws DleError `DLE_LIMIT` if there are too many polls, `DLE_OVERLOADED` if they are too
+   *   large, `DLE_UNAVAILABLE`
+   */
+  add<Poll extends LongPoll>(kind: PollKind<Poll>, poll: Poll, most: number = MAX_POLLS): void {
+    if (this.#closed !== undefined) throw this.#closed;
+    if (!kind.isLeadersOnly && !this.#components.hasLeader()) throw noLeader();
+    const usage = this.usage(kind);
+    if (usage.count >= most) {
+      const advice = kind.advice === undefined ? '' : `: ${kind.advice}`;
+      const message = `${usage.count} ${kind.name} are already waiting, which is the maximum${advice}`;
+      throw new DleError('DLE_LIMIT', message);
+    }
+    if (usage.bytes + poll.bytes > MAX_BYTES) {
+      const message = `${usage.bytes} bytes of ${kind.name} are already waiting; try again later`;
+      throw new DleError('DLE_OVERLOADED', message, { retryable: true });
+    }
+    usage.count++;
+    usage.bytes += poll.bytes;
+    this.#polls.set(poll, kind);
+    if (this.#cancelSweep === undefined) this.#sweepLater();
+  }
+
+  has(poll: LongPoll): boolean {
+    return this.#polls.has(poll);
+  }
+
+  /** Returns whether `poll` was still waiting. */
+  remove(poll: LongPoll): boolean {
+    const kind = this.#polls.get(poll);
+    if (kind === undefined) return false;
+    const usage = this.usage(kind);
+    usage.count--;
+    usage.bytes -= poll.bytes;
+    return this.#polls.delete(poll);
+  }
+
+  /** Fails the polls that only a leader can answer. */
+  stopLeading(error: DleError): void {
+    for (const [poll, kind] of this.#polls) if (kind.isLeadersOnly) kind.fail(poll, error);
+  }
+
+  /** Fails all polls, and all later ones, with `error`. */
+  close(error: DleError): void {
+    this.#closed ??= error;
+    this.#cancelSweep?.();
+    for (const [poll, kind] of this.#polls) kind.fail(poll, this.#closed);
+  }
+
+  #sweepLater(): void {
+    const sweep = (): void => inTurns(this.#components, this.#sweep());
+    this.#cancelSweep = this.#components.clock.setTimer(sweep, SWEEP_MS);
+  }
+
+  *#sweep(): Generator<void> {
+    const { clock, hasLeader } = this.#components;
+    const hadNoLeader = this.#hadNoLeader;
+    this.#hadNoLeader = !hasLeader();
+    // Polls fail at the second sweep without a leader. Most elections are over by then.
+    const failure = hadNoLeader && this.#hadNoLeader ? noLeader() : undefined;
+    const now = clock.now();
+    let gone: DleError | undefined;
+    let seen = 0;
+    // An answer may start the next poll at once. That one waits for the next sweep.
+    for (const poll of [...this.#polls.keys()]) {
+      if (++seen % POLLS_PER_STEP === 0) yield;
+      const kind = this.#polls.get(poll);
+      if (kind === undefined) continue;
+      let error = failure;
+      if (poll.isGone?.()) error = gone ??= unavailable('the client has stopped waiting');
+      if (error === undefined && poll.until > now) continue;
+      if (error === undefined) kind.expire(poll);
+      else kind.fail(poll, error);
+      yield;
+    }
+    if (this.#polls.size > 0) this.#sweepLater();
+    else this.#cancelSweep = undefined;
+  }
+}
+
+function noLeader(): DleError {
+  return unavailable(
+    'this node hears no leader and may miss changes; try again, or ask another node',
+  );
+}

@@ -1,0 +1,132 @@
+import { Client } from '@dle/client';
+import { watchRequest } from '@dle/client/protocol';
+import { toBytes } from '@dle/common';
+import { afterEach, expect, it, onTestFinished } from 'vitest';
+import { MAX_POLLS } from '../../src/waiting/long-polls.js';
+import { eventually, MemoryCluster } from '../support/memory-cluster.js';
+import { connect } from '../support/raw-connection.js';
+
+let cluster: MemoryCluster;
+
+afterEach(() => cluster.close());
+
+const watchesOf = (id: number) => cluster.node(id).internals.consensus!.watches;
+
+/** Adds watches that never end, until the node has no room even if all others leave. */
+async function fill(id: number): Promise<void> {
+  const { revision: after } = await cluster.client.put('before', 'x');
+  await eventually('the revision', () => cluster.node(id).status().applied! >= after || undefined);
+  const query = { range: { gte: toBytes('idle'), lt: toBytes('idlf') }, after, waitMs: 600_000 };
+  const never = (): boolean => false;
+  // They come back at once if an election has ended them.
+  const poll = (): void => watchesOf(id).poll(query, never, () => setImmediate(again), Infinity);
+  const again = (): void => {
+    try {
+      poll();
+    } catch {
+      // The node has stopped.
+    }
+  };
+  for (let at = 0; at < MAX_POLLS; at++) poll();
+}
+
+/** Starts a watch, and returns a function that checks that it gets the next change. */
+async function running(client: Client): Promise<() => Promise<void>> {
+  const { revision: after } = await cluster.client.put('key', 'start');
+  const events = client.watch({ key: 'key' }, { after });
+  onTestFinished(async () => void (await events.return()));
+  const next = async (): Promise<void> => {
+    const event = events.next();
+    event.catch(() => {});
+    const { revision } = await cluster.client.put('key', 'next');
+    expect((await event).value).toMatchObject({ revision });
+  };
+  await next();
+  return next;
+}
+
+function clientOf(id: number): Client {
+  const client = new Client([cluster.addresses[id - 1]!]);
+  onTestFinished(() => client.close());
+  return client;
+}
+
+it('a new watch stays at a member that has room, and is refused if none has', async () => {
+  cluster = await MemoryCluster.start(3);
+  const leader = await cluster.leader();
+  const [full, spare] = [1, 2, 3].filter((id) => id !== leader) as [number, number];
+  await fill(leader);
+  await fill(full);
+  const { revision: after } = await cluster.client.put('key', 'start');
+  const client = clientOf(leader);
+  const events = client.watch({ key: 'key' }, { after });
+  const event = events.next();
+  event.catch(() => {});
+  await eventually('the watch', () => watchesOf(spare).size === 1 || undefined);
+  const { revision } = await client.put('key', 'next');
+  expect((await event).value).toMatchObject({ revision });
+  await events.return();
+  await fill(spare);
+  const refused = client.watch({ key: 'key' }, { after: revision }).next();
+  await expect(refused).rejects.toMatchObject({ code: 'DLE_LIMIT' });
+}, 30_000);
+
+it('a watch goes on if its node is lost and all others are full', async () => {
+  cluster = await MemoryCluster.start(3);
+  const leader = await cluster.leader();
+  const next = await running(cluster.client);
+  for (const id of [1, 2, 3]) if (id !== leader) await fill(id);
+  await cluster.stopNode(leader);
+  await cluster.leader();
+  await next();
+  await next();
+}, 30_000);
+
+it('a watch goes on if new ones take its place between two polls', async () => {
+  cluster = await MemoryCluster.start(1);
+  const rpc = await connect(cluster.addresses[0]!);
+  const ask = (waitMs: number) => {
+    const { control, raw } = watchRequest({ gte: toBytes('key'), lt: undefined }, 0, waitMs);
+    return rpc.request(control, raw);
+  };
+  await cluster.client.put('key', 'x');
+  await ask(1_000);
+  await fill(1);
+  await ask(2_000);
+  for (const waitMs of [0, 900, 1_000]) {
+    await expect(ask(waitMs)).rejects.toMatchObject({ code: 'DLE_LIMIT', retryable: false });
+  }
+}, 30_000);
+
+it('the leader takes as many watches of earlier releases as all members together', async () => {
+  cluster = await MemoryCluster.start(3);
+  const leader = await cluster.leader();
+  await cluster.client.put('key', 'x');
+  const ask = async (waitMs: number) => {
+    const { control, raw } = watchRequest({ gte: toBytes('key'), lt: undefined }, 0, waitMs);
+    return (await connect(cluster.addresses[leader - 1]!)).request(control, raw);
+  };
+  const [first, later] = [1_000, 30_000];
+  await fill(leader);
+  await Promise.all([ask(first), ask(later)]);
+  await fill(leader);
+  await fill(leader);
+  await expect(ask(first)).rejects.toMatchObject({ code: 'DLE_LIMIT', retryable: false });
+  await expect(ask(later)).rejects.toMatchObject({ code: 'DLE_UNAVAILABLE', retryable: true });
+}, 30_000);
+
+it('a client with many watches does not move them all to the next leader', async () => {
+  cluster = await MemoryCluster.start(3);
+  const leader = await cluster.leader();
+  const { client } = cluster;
+  const { revision: after } = await client.put('key', 'start');
+  const watches = Array.from({ length: 1_000 }, () => client.watch({ key: 'key' }, { after }));
+  const nextOfAll = () => Promise.all(watches.map((events) => events.next()));
+  await Promise.all([nextOfAll(), client.put('key', 'first')]);
+  await cluster.node(leader).internals.consensus!.changes.transfer(undefined);
+  await cluster.leader();
+  await Promise.all([nextOfAll(), client.put('key', 'second')]);
+  const waiting = nextOfAll();
+  await eventually('the watches', () => watchesOf(leader).size === 1_000 || undefined);
+  await Promise.all([waiting, ...watches.map((events) => events.return())]);
+}, 30_000);
