@@ -81,7 +81,7 @@ export class WatchPolls {
     preferred = this.#spare?.connection ?? preferred;
     let asked: NodeConnection | undefined;
     const pick = (now: number): NodeConnection | undefined => {
-      asked = preferred?.isHealthy(now) === true ? preferred : pool.leaderRoute.pick(now);
+      asked = preferred?.isOpen === true ? preferred : pool.leaderRoute.pick(now);
       if (asked !== this.#spare?.connection) this.#setSpare(undefined);
       preferred = undefined;
       return asked;

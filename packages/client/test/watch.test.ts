@@ -2,7 +2,12 @@ import { DleError, EMPTY_BYTES } from '@dle/common';
 import { PackedEntries } from '@dle/common/internal';
 import { afterEach, describe, expect, it } from 'vitest';
 import { Client, utf8, type WatchEvent } from '../src/index.js';
-import { type ClientRequest, rangeResult, type WatchRequest } from '../src/protocol/index.js';
+import {
+  type ClientRequest,
+  rangeResult,
+  type WatchRequest,
+  watchResult,
+} from '../src/protocol/index.js';
 import { comparedWatch } from '../src/testing/index.js';
 import { eventually, startCoordinating } from './support/coordinating-node.js';
 import { MemoryStore } from './support/memory-store.js';
@@ -94,6 +99,34 @@ it.each([
   expect(await revisions(comparedWatch(client, {}, { after: 4 }), 1)).toEqual([5]);
   nodes[2]!.behaviour = refuse;
   await expect(client.watch({}, { after: 4 }).next()).rejects.toMatchObject({ code });
+});
+
+it('a running watch waits for room at a node of an earlier release', async () => {
+  const { client, nodes } = await start();
+  await write(client, 1);
+  const events = client.watch({}, { after: 0 });
+  await events.next();
+  await write(client, 1);
+  // The poll, the question to all members, and the poll above the limit.
+  let refusals = 3;
+  nodes[0]!.behaviour = ({ op }) => {
+    if (op !== 'watch' || refusals-- <= 0) return undefined;
+    throw new DleError('DLE_LIMIT', 'no room');
+  };
+  expect(await revisions(events, 1)).toEqual([2]);
+});
+
+it('a client with many watches does not move them all to the leader', async () => {
+  const { nodes } = await start(2);
+  const [follower, leader] = nodes as [TestNode, TestNode];
+  const answer = watchResult({ through: 1, changes: [], leader: leader.address });
+  follower.behaviour = (request, rpc) =>
+    request.op === 'watch' && request.after === 0 ? answer : silence(request, rpc);
+  const client = new Client([follower.address]);
+  clients.push(client);
+  for (let at = 0; at < 1_000; at++) void client.watch({}, { after: 0 }).next();
+  await eventually(() => questionsOf(follower).length + questionsOf(leader).length === 2_000);
+  expect(questionsOf(leader)).toEqual([]);
 });
 
 it('a watch returns the state again only if changes are lost', async () => {

@@ -114,19 +114,3 @@ it('the leader takes as many watches of earlier releases as all members together
   await expect(ask(first)).rejects.toMatchObject({ code: 'DLE_LIMIT', retryable: false });
   await expect(ask(later)).rejects.toMatchObject({ code: 'DLE_UNAVAILABLE', retryable: true });
 }, 30_000);
-
-it('a client with many watches does not move them all to the next leader', async () => {
-  cluster = await MemoryCluster.start(3);
-  const leader = await cluster.leader();
-  const { client } = cluster;
-  const { revision: after } = await client.put('key', 'start');
-  const watches = Array.from({ length: 1_000 }, () => client.watch({ key: 'key' }, { after }));
-  const nextOfAll = () => Promise.all(watches.map((events) => events.next()));
-  await Promise.all([nextOfAll(), client.put('key', 'first')]);
-  await cluster.node(leader).internals.consensus!.changes.transfer(undefined);
-  await cluster.leader();
-  await Promise.all([nextOfAll(), client.put('key', 'second')]);
-  const waiting = nextOfAll();
-  await eventually('the watches', () => watchesOf(leader).size === 1_000 || undefined);
-  await Promise.all([waiting, ...watches.map((events) => events.return())]);
-}, 30_000);
