@@ -127,18 +127,23 @@ export class LongPolls {
     // Polls fail at the second sweep without a leader. Most elections are over by then.
     const failure = hadNoLeader && this.#hadNoLeader ? noLeader() : undefined;
     const now = clock.now();
+    const isOver = (poll: LongPoll): boolean =>
+      failure !== undefined || poll.until <= now || poll.isGone?.() === true;
     let gone: DleError | undefined;
-    let seen = 0;
     // An answer may start the next poll at once. That one waits for the next sweep.
-    for (const poll of [...this.#polls.keys()]) {
-      if (++seen % POLLS_PER_STEP === 0) yield;
-      const kind = this.#polls.get(poll);
-      if (kind === undefined) continue;
-      let error = failure;
-      if (poll.isGone?.()) error = gone ??= unavailable('the client has stopped waiting');
-      if (error === undefined && poll.until > now) continue;
-      if (error === undefined) kind.expire(poll);
-      else kind.fail(poll, error);
+    const polls = [...this.#polls.keys()];
+    for (let at = 0; at < polls.length && this.#closed === undefined; at += POLLS_PER_STEP) {
+      for (const poll of polls.slice(at, at + POLLS_PER_STEP).filter(isOver)) {
+        const kind = this.#polls.get(poll);
+        if (kind === undefined || !isOver(poll)) continue;
+        if (failure !== undefined) kind.fail(poll, failure);
+        else if (poll.isGone?.() !== true) kind.expire(poll);
+        else {
+          gone ??= unavailable('the client has stopped waiting');
+          kind.fail(poll, gone);
+        }
+        yield;
+      }
       yield;
     }
     if (this.#polls.size > 0) this.#sweepLater();

@@ -30,7 +30,9 @@ export class Poll implements LongPoll {
   readonly isGone: () => boolean;
   /** No key in the range has changed between the revisions `after` and `position`. */
   position: number;
-  readonly #options: PollOptions;
+  readonly #after: number;
+  readonly #isOutdated: PollOptions['isOutdated'];
+  readonly #settle: SettlePoll;
   /** The changes for this poll, as pairs of start and end in the changes of the scan. */
   #places: number[] = [];
   #bytes = 0;
@@ -39,19 +41,19 @@ export class Poll implements LongPoll {
   /** Last revision in the answer. Set when the answer is full. */
   #through: number | undefined;
 
-  constructor(options: PollOptions) {
-    const { range, after, deadline, isGone } = options;
-    this.#options = options;
+  constructor({ range, after, deadline, isGone, isOutdated, settle }: PollOptions) {
     this.range = range;
     this.bytes = range.gte.length + (range.lt?.length ?? 0);
     this.deadline = deadline;
     this.isGone = isGone;
     this.position = after;
+    this.#after = after;
+    this.#isOutdated = isOutdated;
+    this.#settle = settle;
   }
 
   get until(): number {
-    const { after, isOutdated } = this.#options;
-    return isOutdated(after) ? Number.NEGATIVE_INFINITY : this.deadline;
+    return this.#isOutdated(this.#after) ? Number.NEGATIVE_INFINITY : this.deadline;
   }
 
   /** Whether a scan has found a change for this poll. */
@@ -87,10 +89,10 @@ export class Poll implements LongPoll {
       // A small part is copied. Otherwise a slow client would keep all changes in memory.
       parts.push(part.length * 2 < changes.buffer.byteLength ? part.slice() : part);
     }
-    this.#options.settle(undefined, { through: this.#through ?? through, changes: parts });
+    this.#settle(undefined, { through: this.#through ?? through, changes: parts });
   }
 
   fail(error: DleError): void {
-    this.#options.settle(error, undefined);
+    this.#settle(error, undefined);
   }
 }
