@@ -1,6 +1,7 @@
 import dns from 'node:dns';
 import { type AddressInfo, connect, createServer, isIP } from 'node:net';
 import { type Address, formatAddress } from './address.js';
+import { endInTurn } from './per-turn.js';
 
 /** The events of a socket, with their arguments. */
 export interface SocketEvents {
@@ -143,7 +144,9 @@ export const nodeSockets: Sockets = {
   connect: dial,
   listen: ({ host, port }, arrivals) =>
     new Promise((resolve, reject) => {
-      const server = createServer({ noDelay: true }, (socket) => arrivals.arrived(socket));
+      const server = createServer({ noDelay: true }, (socket) =>
+        arrivals.arrived(endInTurn(socket)),
+      );
       server.once('error', reject);
       server.listen({ host, port, backlog: BACKLOG }, () => {
         server.off('error', reject);

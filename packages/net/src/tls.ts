@@ -8,8 +8,9 @@ import {
   type Server,
   TLSSocket,
 } from 'node:tls';
-import { systemClock } from '@dle/common';
+import { domainToASCII } from 'node:url';
 import { mismatchIn } from './connect-error.js';
+import { endInTurn, handshakeTurn } from './per-turn.js';
 import { type Arrivals, addressesOf, nodeSockets, type Socket, type Sockets } from './sockets.js';
 import { contextsOf, serverOptions } from './tls-material.js';
 import type { NodeTlsMaterial } from './types.js';
@@ -87,13 +88,14 @@ export class TlsSockets implements Sockets {
    * does not keep the process running.
    */
   connect({ host, port }: { host: string; port: number }, name: string = host, tries = 0): Socket {
+    const servername = tlsNameOf(name);
     const socket = connect({
       host,
       port,
       secureContext: this.#contexts[tries] ?? this.#contexts[0],
       // The server name of TLS must not be an IP address.
-      ...(isIP(name) === 0 && { servername: name }),
-      checkServerIdentity: (_, certificate) => checkServerIdentity(name, certificate),
+      ...(isIP(servername) === 0 && { servername }),
+      checkServerIdentity: (_, certificate) => checkServerIdentity(servername, certificate),
     });
     return socket.setNoDelay(true).unref();
   }
@@ -113,7 +115,7 @@ export class TlsSockets implements Sockets {
         // Clears the errors of OpenSSL. If it has tried the wrong one of two authorities with the
         // same name, the error would end the next read, and with it the connection.
         socket.getPeerCertificate();
-        detector.passed(socket);
+        detector.passed(endInTurn(socket));
       },
     );
     // Node does not close a connection after a handshake timeout.
@@ -133,13 +135,18 @@ export class TlsSockets implements Sockets {
   }
 }
 
+/** Returns a host as TLS and certificates write it: in ASCII, and without a dot at the end. */
+function tlsNameOf(host: string): string {
+  return (domainToASCII(host) || host).replace(/\.$/, '');
+}
+
 /**
  * Explains why a certificate is not valid for `host`. Returns undefined if it is valid. The text
  * continues a sentence that starts with "the certificate". It compares names only, because behind a
  * proxy the address of the caller means nothing.
  */
 export function mismatchOf(host: string, certificate: PeerCertificate): string | undefined {
-  const error = checkServerIdentity(host, certificate as unknown as NodeCertificate);
+  const error = checkServerIdentity(tlsNameOf(host), certificate as unknown as NodeCertificate);
   return error && mismatchIn(error);
 }
 
@@ -240,25 +247,3 @@ function destroyOldest(sockets: Set<NetSocket>): void {
 }
 
 function ignore(): void {}
-
-/**
- * The number of TLS handshakes that start in one event-loop turn. Each takes up to a millisecond of
- * the thread. If thousands started at once, none would finish before its timeout, and heartbeats
- * would be late.
- */
-const HANDSHAKES_PER_TURN = 8;
-
-const waitingHandshakes: (() => void)[] = [];
-let isHandshaking = false;
-
-/** Calls `begin` when a handshake may start, in the order of the calls. */
-function handshakeTurn(begin: () => void): void {
-  waitingHandshakes.push(begin);
-  if (!isHandshaking) startNext();
-}
-
-function startNext(): void {
-  isHandshaking = waitingHandshakes.length > 0;
-  for (const begin of waitingHandshakes.splice(0, HANDSHAKES_PER_TURN)) begin();
-  if (isHandshaking) systemClock.defer(startNext);
-}

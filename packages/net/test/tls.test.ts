@@ -4,10 +4,20 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { connect, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { createServer as createTlsServer } from 'node:tls';
 import { SeededRandom, systemClock } from '@dle/common';
 import { FaultLog } from '@dle/common/internal';
+import { turns } from '@dle/common/testing';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { nodeSockets, type PeerTls, TcpClient, TcpServer, TlsSockets } from '../src/index.js';
+import {
+  mismatchOf,
+  nodeSockets,
+  type PeerTls,
+  TcpClient,
+  TcpServer,
+  TlsSockets,
+} from '../src/index.js';
+import { tlsOf } from '../src/tls.js';
 import { RecordingLogger } from './support/recording-logger.js';
 import { CLIENT_HELLO, failure, until, WELCOME } from './support/world.js';
 
@@ -154,6 +164,68 @@ test('new certificates apply to the next connections, and invalid ones change no
   await clientOf(port, new TlsSockets({ ca: other.ca })).connect();
   expect((await first.request({ n: 2 })).control).toEqual({ n: 2 });
 });
+
+test.each([
+  ['localhost.', 'localhost'],
+  ['Zürich.example', 'xn--zrich-kva.example'],
+])('the host %s is sent and checked as %s', async (host, name) => {
+  const own = certificate(name);
+  const server = createTlsServer(own).listen(0, '127.0.0.1');
+  onTestFinished(() => void server.close());
+  await once(server, 'listening');
+  const { port } = server.address() as { port: number };
+  const socket = new TlsSockets({ ca: own.ca }).connect({ host: '127.0.0.1', port }, host);
+  const [[accepted]] = await Promise.all([
+    once(server, 'secureConnection'),
+    once(socket as Socket, 'secureConnect'),
+  ]);
+  expect(mismatchOf(host, tlsOf(socket)!.certificate!)).toBeUndefined();
+  socket.destroy();
+  expect(accepted.on('error', () => {}).servername).toBe(name);
+});
+
+test.each(['ended', 'reset', 'ended with TLS'])(
+  'connections that are %s at once are closed over several turns',
+  async (how) => {
+    const sockets = new TlsSockets(localhost);
+    const [count, perTurn] = [200, 64];
+    let [arrived, closed] = [0, 0];
+    const way = how === 'ended with TLS' ? sockets : nodeSockets;
+    const listening = await way.listen(
+      { host: '127.0.0.1', port: 0 },
+      {
+        arrived: (socket) => {
+          arrived++;
+          // The listener of a port does its work here.
+          const close = (): void => {
+            closed++;
+            socket.destroy();
+          };
+          socket.on('end', close);
+          socket.on('error', close);
+          socket.resume();
+        },
+        failed: () => {},
+      },
+    );
+    const address = { host: '127.0.0.1', port: listening.port };
+    const clients = Array.from({ length: count }, () => way.connect(address) as Socket);
+    await until(() => arrived === count);
+    for (const client of clients) {
+      if (how === 'reset') client.resetAndDestroy();
+      else client.destroy();
+    }
+    let most = 0;
+    while (closed < count) {
+      const before = closed;
+      await turns(1);
+      most = Math.max(most, closed - before);
+    }
+    // The first one does not wait.
+    expect(most).toBeLessThanOrEqual(perTurn + 1);
+    await listening.close();
+  },
+);
 
 test('a stalled handshake is closed after five seconds', async () => {
   const { port } = await startServer(new TlsSockets(localhost));
