@@ -117,14 +117,24 @@ export class Access {
     return isOn;
   }
 
+  /**
+   * Ends a login of this client's token to the console.
+   *
+   * @internal
+   * @throws DleError `DLE_UNSUPPORTED`: the leader runs an earlier release
+   */
+  async logOut(login: string, options?: CallOptions): Promise<void> {
+    await this.#ask({ action: 'logOut', login }, options);
+  }
+
   async #ask(change: AccessChange, options: CallOptions | undefined): Promise<AccessPage> {
     checkOptions(options, CALL_OPTIONS, 'access');
     const { pool } = this.#calls.components;
     const request = {
       name: 'request about access',
       envelope: accessRequest(change),
-      // Adding a token twice has the same effect as adding it once.
-      repeatable: change.action === 'list' || change.action === 'addToken',
+      // Doing these twice has the same effect as doing them once.
+      repeatable: ['list', 'addToken', 'logOut'].includes(change.action),
     };
     return this.#calls.perform(
       {

@@ -1,6 +1,7 @@
 import { DleError, type DleErrorCode } from '@dle/common';
 import { describeDuration } from './duration.js';
 import type { NodeConnection } from './node-connection.js';
+import { UNKNOWN_ACTION } from './protocol/access.js';
 import { UNKNOWN_CONDITION, UNKNOWN_OP, UNKNOWN_OPERATION } from './protocol/index.js';
 import type { Route } from './route.js';
 
@@ -15,7 +16,7 @@ interface FailedCall {
 
 /** Whether the node runs an earlier release that does not know the request or its condition. */
 export function isUnknownRequest(error: DleError): boolean {
-  const texts = [UNKNOWN_OP, UNKNOWN_CONDITION, UNKNOWN_OPERATION];
+  const texts = [UNKNOWN_OP, UNKNOWN_CONDITION, UNKNOWN_OPERATION, UNKNOWN_ACTION];
   return (
     hasCode(error, 'DLE_INVALID_ARGUMENT') && texts.some((text) => error.message.includes(text))
   );

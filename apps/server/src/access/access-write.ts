@@ -11,6 +11,7 @@ import { type Batch, EntryDraft, type Settle, type Write } from '../state/batch.
 import type { LatestState } from '../state/latest-state.js';
 import {
   ACCESS_KEY,
+  logoutsKey,
   ROLES,
   roleKey,
   roleNameIn,
@@ -19,7 +20,7 @@ import {
   tokenKey,
 } from '../state/system-keys.js';
 import type { Caller } from './access.js';
-import { loginEndedBy, logoutsKey, withLogout } from './logouts.js';
+import { withLogout } from './logouts.js';
 import { authorizeChange } from './permissions.js';
 import { readRole, readToken, writeRole, writeToken } from './records.js';
 
@@ -61,11 +62,10 @@ export class AccessWrite implements Write {
       return;
     }
     const draft = new EntryDraft(false);
-    const login = loginEndedBy(change);
-    if (login !== undefined) {
+    if (change.action === 'logOut') {
       // A leader that needs no tokens has not checked the caller.
       if (!isOn || caller.hash === undefined) throw conflict('clients of the leader need no token');
-      draft.put(logoutsKey(caller.hash), withLogout(state, caller.hash, login));
+      draft.put(logoutsKey(caller.hash), withLogout(state, caller.hash, change.login));
       batch.add(draft);
       return;
     }
@@ -84,7 +84,7 @@ export class AccessWrite implements Write {
   }
 
   #carryOut(
-    change: Exclude<AccessChange, { action: 'list' }>,
+    change: Exclude<AccessChange, { action: 'list' | 'logOut' }>,
     state: LatestState,
     draft: EntryDraft,
   ): void {

@@ -1,6 +1,5 @@
-import type { AccessChange } from '@dle/client/protocol';
-import { concatBytes, toBytes, toText } from '@dle/common';
-import { SYSTEM_KEYS } from '../state/system-keys.js';
+import { toBytes, toText } from '@dle/common';
+import { logoutsKey } from '../state/system-keys.js';
 import type { ReadableState } from './records.js';
 
 /*
@@ -11,25 +10,6 @@ import type { ReadableState } from './records.js';
 
 /** How many ended logins the cluster remembers for each token. All older ones count as ended. */
 export const MAX_LOGOUTS = 100;
-
-/** A logout revokes a login like a token. No hash of a token begins with these digits. */
-const LOGIN_MARK = '0'.repeat(40);
-const LOGOUT = new RegExp(`^${LOGIN_MARK}([0-9a-f]{24})$`);
-
-/** Returns the id under which the owner of a login revokes it. */
-export function revocationOf(login: string): string {
-  return LOGIN_MARK + login;
-}
-
-/** Returns the login that a change ends. Undefined if the change is no logout. */
-export function loginEndedBy(change: AccessChange): string | undefined {
-  return change.action === 'revokeToken' ? LOGOUT.exec(change.hash)?.[1] : undefined;
-}
-
-/** `hash`: SHA-256 of the token. */
-export function logoutsKey(hash: Uint8Array): Uint8Array {
-  return concatBytes([SYSTEM_KEYS.gte, toBytes('u'), hash]);
-}
 
 export function isLoggedOut(state: ReadableState, hash: Uint8Array, login: string): boolean {
   const ended = endedLogins(state, hash);

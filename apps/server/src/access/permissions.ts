@@ -11,7 +11,6 @@ import {
   type Transaction,
 } from '@dle/client/protocol';
 import { compareBytes, DleError, prefixEnd, toBytes } from '@dle/common';
-import { loginEndedBy } from './logouts.js';
 
 type KeyVerb = 'read' | 'write';
 type NodeVerb = 'admin' | 'backup' | 'metrics';
@@ -131,7 +130,7 @@ export function authorize(permissions: Permissions, request: ClientRequest): voi
 
 /** Every token may end its own logins to the console. @throws DleError `DLE_FORBIDDEN` */
 export function authorizeChange(permissions: Permissions, change: AccessChange): void {
-  if (loginEndedBy(change) === undefined) permissions.require('admin');
+  if (change.action !== 'logOut') permissions.require('admin');
 }
 
 /** Checks all operations, even those that may not run. @throws DleError `DLE_FORBIDDEN` */

@@ -1,8 +1,8 @@
 import { Client } from '@dle/client';
-import { DleError, isDleError, prefixEnd, timeOfDay } from '@dle/common';
+import { DleError, prefixEnd, timeOfDay } from '@dle/common';
 import { idleSockets } from '@dle/net';
 import type { Access, Caller, ReadableState } from '../access/access.js';
-import { isLoggedOut, revocationOf } from '../access/logouts.js';
+import { isLoggedOut } from '../access/logouts.js';
 import type { IdentifyComponents } from '../peers/identify.js';
 import type { Replica } from '../replica/replica.js';
 import { unavailable } from '../shared/errors.js';
@@ -80,12 +80,7 @@ export class ConsoleLogins {
   /** Ends the login at all members. Rejects if the cluster cannot store this. */
   async logOut({ client, login }: Visitor): Promise<void> {
     if (login === undefined) return;
-    try {
-      await client.access.revokeToken(revocationOf(login.id));
-    } catch (thrown) {
-      if (!isDleError(thrown, 'DLE_FORBIDDEN', 'DLE_INVALID_ARGUMENT')) throw thrown;
-      throw new DleError('DLE_UNSUPPORTED', 'the leader runs an older release', { cause: thrown });
-    }
+    await client.access.logOut(login.id);
     await this.#node.catchUp();
   }
 

@@ -59,6 +59,7 @@ const DEADLINES: Readonly<Record<ClockName, Uint8Array>> = { slow: tag('d'), rea
 const LOCK: Uint8Array = tag('l');
 const ROLE: Uint8Array = tag('g');
 const TOKEN: Uint8Array = tag('k');
+const LOGOUTS: Uint8Array = tag('u');
 const TAG_BYTES = SESSION.length;
 const SLOT_NUMBER = new Uint8Array(2);
 
@@ -174,15 +175,22 @@ export function roleNameIn(key: Uint8Array): string {
   return Buffer.from(key.subarray(TAG_BYTES)).toString();
 }
 
-/** Whether the key stores a role, a token or their version. */
+/** Whether the key stores a role, a token, its logouts, or their version. */
 export function isAccessKey(key: Uint8Array): boolean {
   const letter = key[TAG_BYTES - 1];
-  return isSystemKey(key) && [ACCESS_KEY, ROLE, TOKEN].some((one) => one.at(-1) === letter);
+  return (
+    isSystemKey(key) && [ACCESS_KEY, ROLE, TOKEN, LOGOUTS].some((one) => one.at(-1) === letter)
+  );
 }
 
 /** `hash`: SHA-256 of the token. */
 export function tokenKey(hash: Uint8Array): Uint8Array {
   return joinKey(TOKEN, hash);
+}
+
+/** The logins of a token to the console that have ended. `hash`: SHA-256 of the token. */
+export function logoutsKey(hash: Uint8Array): Uint8Array {
+  return joinKey(LOGOUTS, hash);
 }
 
 export function tokenHashIn(key: Uint8Array): Uint8Array {

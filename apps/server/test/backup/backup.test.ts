@@ -5,9 +5,11 @@ import { Client } from '@dle/client';
 import { isDleError, randomBelow, SeededRandom } from '@dle/common';
 import { rounds } from '@dle/common/testing';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { hashOf } from '../../src/access/access.js';
 import { restoreBackup, verifyBackup } from '../../src/backup/restore.js';
 import { writeBackup } from '../../src/backup/write-backup.js';
 import { createNode, type DleNode } from '../../src/index.js';
+import { logoutsKey } from '../../src/state/system-keys.js';
 import { freePorts } from '../../src/testing/index.js';
 
 const RECORDS = 3_000;
@@ -16,6 +18,7 @@ let root: string;
 let node: DleNode;
 let client: Client;
 let file: string;
+let logouts: Uint8Array;
 
 beforeAll(async () => {
   root = mkdtempSync(join(tmpdir(), 'dle-backup-'));
@@ -29,7 +32,9 @@ beforeAll(async () => {
   await client.put('short', 'lived', { ttlMs: 3_600_000 });
   await client.access.createToken().then(({ token }) => {
     client = new Client({ endpoints: [node.address], token });
+    logouts = logoutsKey(hashOf(token));
   });
+  await client.access.logOut('0'.repeat(24));
   file = join(root, 'all.backup');
 });
 afterAll(async () => {
@@ -92,11 +97,13 @@ describe('a backup', () => {
     expect(next).toBeGreaterThan(written.index + 999_999_999);
     expect(other.status().cluster).not.toBe(before.cluster);
     expect((await reader.access.list()).tokens).toEqual([]);
+    expect(await other.internals.store!.get(logouts)).toBeUndefined();
   });
 
   it('restores tokens on request', async () => {
-    const { client: reader } = await restored({ keepsTokens: true });
+    const { node: other, client: reader } = await restored({ keepsTokens: true });
     expect(await codeOf(reader.get('short'))).toBe('DLE_UNAUTHENTICATED');
+    expect(await other.internals.store!.get(logouts)).toBeDefined();
   });
 
   it('continues after an interruption', async () => {

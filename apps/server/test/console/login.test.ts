@@ -57,6 +57,12 @@ describe('a login', () => {
     },
   );
 
+  it('cannot be ended as if it were a token, or with an id of another form', async () => {
+    const { access } = cluster.client;
+    await expect(access.revokeToken('0'.repeat(64))).rejects.toThrow('there is no token');
+    await expect(access.logOut('1')).rejects.toThrow('24 hexadecimal digits');
+  });
+
   it('expires, whatever the browser does', async () => {
     const as = await logIn(cluster.urls[0]!, ADMIN);
     const { now } = Date;

@@ -118,6 +118,16 @@ for (const [name, hasRedis] of RELEASES) {
         }
       });
 
+      it('refuses a logout from the console with the reason, at both nodes', async () => {
+        for (const id of [1, 2]) {
+          await using here = new Client(cluster.server(id).address);
+          await expect(here.access.logOut('0'.repeat(24))).rejects.toMatchObject({
+            code: 'DLE_UNSUPPORTED',
+            message: expect.stringMatching(/runs an earlier release.*'dle upgrade'/),
+          });
+        }
+      });
+
       // The further steps do not differ between the releases.
       if (!hasRedis) return;
 

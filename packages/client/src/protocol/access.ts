@@ -31,7 +31,7 @@ export interface TokenInfo {
   readonly createdAt: number;
 }
 
-/** A request of an administrator about roles and tokens. */
+/** A request about roles and tokens. All except `logOut` are for administrators. */
 export type AccessChange =
   /** Returns one page. `after`: the field `next` of the previous page. */
   | { readonly action: 'list'; readonly after?: string | undefined }
@@ -40,6 +40,8 @@ export type AccessChange =
   | ({ readonly action: 'addToken' } & TokenInfo)
   /** `hash`: the hash of the token, or its first digits. */
   | { readonly action: 'revokeToken'; readonly hash: string }
+  /** Ends a login of the caller's token to the console. */
+  | { readonly action: 'logOut'; readonly login: string }
   /** Revokes all tokens. Clients then need none. */
   | { readonly action: 'off' };
 
@@ -65,6 +67,9 @@ export interface AccessPage extends AccessList {
 /** The role that allows everything. It exists in every cluster. */
 export const ADMIN_ROLE = 'admin';
 
+/** How the refusal of an action begins that the node does not know. */
+export const UNKNOWN_ACTION = 'unknown action: ';
+
 /** Maximum number of prefixes for each permission. */
 const MAX_PREFIXES = 100;
 /** Maximum length of all prefixes of one permission. Every role must fit into a page. */
@@ -78,6 +83,7 @@ const ROLE_NAME = /^[\w.-]{1,64}$/;
 const HASH = /^[0-9a-f]{64}$/;
 /** Enough digits to identify one token. */
 const HASH_START = /^[0-9a-f]{12,64}$/;
+const LOGIN = /^[0-9a-f]{24}$/;
 const GRANTS: ReadonlySet<string> = new Set(['read', 'write', 'admin', 'backup', 'metrics']);
 
 export function accessRequest(change: AccessChange): Envelope {
@@ -104,8 +110,13 @@ export function parseAccessChange(value: unknown): AccessChange {
       if (HASH_START.test(hash)) return { action, hash };
       throw badRequest("the id of a token has 12 hexadecimal digits; 'dle token list' shows it");
     }
+    case 'logOut': {
+      const login = fields.text('login');
+      if (LOGIN.test(login)) return { action, login };
+      throw badRequest('the id of a login has 24 hexadecimal digits');
+    }
     default:
-      throw badRequest(`unknown action: ${action.slice(0, 64)}`);
+      throw badRequest(`${UNKNOWN_ACTION}${action.slice(0, 64)}`);
   }
 }
 
