@@ -176,8 +176,7 @@ export class Admission {
       get hasSlot() {
         return entry.hasSlot;
       },
-      checkTls: () => this.#components.checkClient?.(tlsOf(socket)),
-      admitClient: () => this.#admitClient(entry, admitted),
+      admitClient: () => this.#admitClient(entry, socket),
       admitMember: () => this.#takeSlot(entry),
     };
     if (listener.others === undefined) {
@@ -205,9 +204,9 @@ export class Admission {
     }, listener.authenticateMs);
   }
 
-  #admitClient(entry: Entry, admitted: Admitted): void {
+  #admitClient(entry: Entry, socket: Socket): void {
     try {
-      admitted.checkTls();
+      this.#components.checkClient?.(tlsOf(socket));
     } catch (thrown) {
       count(entry, 'tls');
       throw thrown;

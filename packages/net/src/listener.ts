@@ -20,8 +20,7 @@ export type Listener = {
       /**
        * Who connects besides clients. Only their messages tell them apart, so `serve` gets every
        * connection. A port for members calls `admitClient` or `admitMember` after the first
-       * message. A port for probes calls `checkTls` for a request of a client. Its connections get
-       * no slot, and may be closed at any time.
+       * message. The connections of a port for probes get no slot, and may be closed at any time.
        */
       readonly others: 'members' | 'probes';
     }
@@ -32,9 +31,10 @@ export interface Admitted {
   readonly socket: Socket;
   /** Whether it has one of the slots that `maxConnections` limits. */
   readonly hasSlot: boolean;
-  /** @throws DleError if a client may not connect without TLS, or with this certificate */
-  checkTls(): void;
-  /** @throws DleError as `checkTls`, and `DLE_OVERLOADED` if no slot is free */
+  /**
+   * @throws DleError if a client may not connect without TLS, or with this certificate;
+   *   `DLE_OVERLOADED` if no slot is free
+   */
   admitClient(): void;
   /** Gives it a slot, even if none is free. The listener has checked its certificate. */
   admitMember(): void;

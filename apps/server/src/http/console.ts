@@ -1,6 +1,6 @@
 import type { Client } from '@dle/client';
 import type { NodeStatus } from '@dle/client/protocol';
-import { type Clock, DleError, isDleError, timeOfDay, toText } from '@dle/common';
+import { type Clock, DleError, isDleError, MAX_VALUE_BYTES, timeOfDay, toText } from '@dle/common';
 import { type ClusterView, findAsset, type LatencyView, type ProblemView } from '@dle/console';
 import type { CredentialOptions } from '../security/credentials.js';
 import { farEndOf, isPrivate, NEEDS_TLS } from './channel.js';
@@ -25,11 +25,13 @@ const SHARED_MS = 500;
 const MAX_LOGIN_BYTES = 2_048;
 /** Only values that are shown as a whole can be edited. In JSON, a character has up to 6 bytes. */
 const MAX_WRITE_BYTES = 512 * 1024;
-/** Maximum number of requests for keys in progress. Each can hold a value of the largest size. */
+/** Maximum number of requests for keys in progress. */
 const MAX_RUNNING = 8;
 const PREFIX = '/console/';
 /** The requests that change something. */
 const POSTED: ReadonlySet<string> = new Set(['login', 'logout', 'write']);
+/** The requests for which the client of the console may get a value of the largest size. */
+const READS_VALUES: ReadonlySet<string> = new Set(['value', 'download', 'changes']);
 
 /** The options of a node that concern its console. */
 export interface ConsoleOptions extends Pick<CredentialOptions, 'tls' | 'tlsClientCa'> {
@@ -127,7 +129,10 @@ export class Console {
       return json({ ...this.#node.latency(), node: this.#node.status().node });
     }
     const text = await body();
-    return this.#keyRequests.run(() => this.#keys(what, visitor.client, request.query, text));
+    return this.#keyRequests.run(() => {
+      if (READS_VALUES.has(name)) request.reserve(MAX_VALUE_BYTES);
+      return this.#keys(what, visitor.client, request.query, text);
+    });
   }
 
   async #keys(

@@ -19,15 +19,14 @@ export interface HttpRequest {
   readonly isEncrypted: boolean;
   /** Whether the connection comes from this machine. */
   readonly isLocal: boolean;
-  /**
-   * Checks TLS and the client certificate as the other ports do. The port itself does not, because
-   * health checks have neither.
-   *
-   * @throws DleError `DLE_HELLO_REFUSED` if the other ports would refuse this connection
-   */
-  readonly checkTls: () => void;
   /** Reads the body. Rejects if it has more than `most` bytes, or if memory is short. */
   readonly body: (most: number) => Promise<Uint8Array>;
+  /**
+   * Takes memory of all clients for the work on this request, until the handler has answered.
+   *
+   * @throws DleError `DLE_OVERLOADED`
+   */
+  readonly reserve: (bytes: number) => void;
 }
 
 export interface HttpAnswer {
@@ -120,6 +119,13 @@ export class HttpPort {
   async #ask({ admitted, memory }: HttpConnection, request: IncomingMessage): Promise<HttpAnswer> {
     const { method, url = '/', headers } = request;
     const [path = '/', query] = url.split(/\?(.*)/s);
+    let heldBytes = 0;
+    const reserve = (bytes: number): void => {
+      const isLarge = heldBytes + bytes > ALWAYS_ALLOWED_BYTES;
+      if (isLarge && !memory.hasRoom(bytes, false)) throw memory.shortage();
+      heldBytes += bytes;
+      memory.hold(bytes);
+    };
     try {
       return await this.#handler({
         method: method === 'POST' ? 'POST' : 'GET',
@@ -128,13 +134,15 @@ export class HttpPort {
         headers,
         isEncrypted: 'encrypted' in admitted.socket,
         isLocal: isLocal(admitted.socket as Socket),
-        checkTls: () => admitted.checkTls(),
-        body: (most) => bodyOf(request, most, memory),
+        body: (most) => bodyOf(request, most, reserve),
+        reserve,
       });
     } catch (thrown) {
       const message = thrown instanceof Error ? thrown.message : String(thrown);
       this.#components.logger.error({ path }, `an HTTP request failed: ${message}`);
       return { status: 500, type: TEXT, body: `${message}\n` };
+    } finally {
+      memory.hold(-heldBytes);
     }
   }
 }
@@ -149,10 +157,13 @@ function refusalOf({ httpVersion, headers }: IncomingMessage): HttpAnswer | unde
   return { status: 400, type: TEXT, body: 'the header Host is missing\n' };
 }
 
-/** Returns an error in place of a large answer for which there is no memory. */
+/**
+ * Returns an error in place of a large answer for which there is no memory. Each answer is the
+ * first one of its connection, so the higher limit for those would apply to all.
+ */
 function affordable(answer: HttpAnswer, memory: MemoryAccount): HttpAnswer {
   const { length } = answer.body;
-  if (length <= ALWAYS_ALLOWED_BYTES || memory.hasRoom(length, true)) return answer;
+  if (length <= ALWAYS_ALLOWED_BYTES || memory.hasRoom(length, false)) return answer;
   const body = `${memory.shortage().message}; try again\n`;
   return { status: 503, type: TEXT, body, headers: { 'retry-after': '2' } };
 }
@@ -160,7 +171,7 @@ function affordable(answer: HttpAnswer, memory: MemoryAccount): HttpAnswer {
 async function bodyOf(
   request: IncomingMessage,
   most: number,
-  memory: MemoryAccount,
+  reserve: HttpRequest['reserve'],
 ): Promise<Uint8Array> {
   const refusal = new DleError('DLE_INVALID_ARGUMENT', `the request has more than ${most} bytes`);
   if (Number(request.headers['content-length']) > most) throw refusal;
@@ -169,14 +180,12 @@ async function bodyOf(
   try {
     for await (const chunk of request.iterator({ destroyOnReturn: false })) {
       bytes += chunk.length;
-      memory.add(chunk.length);
       if (bytes > most) throw refusal;
-      if (bytes > ALWAYS_ALLOWED_BYTES && !memory.hasRoom(0, false)) throw memory.shortage();
+      reserve(chunk.length);
       chunks.push(chunk);
     }
     return Buffer.concat(chunks);
   } finally {
-    memory.add(-bytes);
     // The rest of a refused body is dropped, so that the client gets to read the answer.
     request.resume();
   }

@@ -1,6 +1,7 @@
+import { once } from 'node:events';
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
-import { DleError, silentLogger, systemClock } from '@dle/common';
+import { silentLogger, systemClock } from '@dle/common';
 import { turns } from '@dle/common/testing';
 import { Admission, type AdmissionOptions, parseAddress } from '@dle/net';
 import { expect, it, onTestFinished } from 'vitest';
@@ -11,10 +12,7 @@ const MIB = 1024 * 1024;
 
 async function start(handler: HttpHandler, limits?: AdmissionOptions) {
   const components = { clock: systemClock, logger: silentLogger };
-  const checkClient = (): void => {
-    throw new DleError('DLE_HELLO_REFUSED', 'no TLS');
-  };
-  const admission = new Admission({ ...components, checkClient }, limits);
+  const admission = new Admission(components, limits);
   const port = new HttpPort({ ...components, admission }, handler);
   const address = parseAddress(await port.listen({ host: '127.0.0.1', port: 0 }));
   onTestFinished(() => port.close());
@@ -99,11 +97,37 @@ it.each([
   expect(await talk(said)).toMatch(answer);
 });
 
-it('lets a handler apply the rules of the other ports', async () => {
-  const { talk } = await start(async ({ checkTls, isLocal, isEncrypted }) => {
-    expect([isLocal, isEncrypted]).toEqual([true, false]);
-    checkTls();
+it('keeps the answers that nobody reads within the memory of all clients', async () => {
+  const large = Buffer.alloc(8 * MIB);
+  const { address, admission } = await start(async () => ok(large), { maxSharedBytes: 20 * MIB });
+  const statuses: string[] = [];
+  for (let count = 0; count < 4; count++) {
+    const socket = connect(address);
+    onTestFinished(() => void socket.destroy());
+    socket.write(get('/'));
+    await once(socket, 'readable');
+    statuses.push(`${socket.read(12)}`.slice(-3));
+  }
+  expect(statuses).toEqual(['200', '200', '503', '503']);
+  expect(admission.memory.usedBytes).toBeLessThan(20 * MIB);
+});
+
+it('counts a body and reserved memory until the handler has answered, also if the client has left', async () => {
+  let answer: (() => void) | undefined;
+  const { address, admission } = await start(async ({ body, reserve }) => {
+    await body(MIB);
+    reserve(MIB);
+    await new Promise<void>((resolve) => {
+      answer = resolve;
+    });
     return ok('');
   });
-  expect(await talk(get('/'))).toMatch(/no TLS\n$/);
+  const socket = connect(address);
+  socket.write(post('x'.repeat(100_000)));
+  await eventually('the handler', () => answer);
+  socket.resetAndDestroy();
+  await eventually('the end', () => admission.ports[0]!.connections === 0 || undefined);
+  expect(admission.memory.usedBytes).toBe(MIB + 100_000);
+  answer!();
+  await eventually('free memory', () => admission.memory.usedBytes === 0 || undefined);
 });

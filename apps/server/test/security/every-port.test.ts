@@ -433,6 +433,16 @@ it.each(['off', 'optional'] as const)(
   },
 );
 
+it('the console reads no value for which there may be no memory, and still lists keys', async () => {
+  const node = await ThreePorts.start({}, { maxSharedBytes: 4 * MIB });
+  const { revision } = await node.client().put('a', 'value');
+  const status = async (path: string) =>
+    (await fetch(`http://127.0.0.1:${node.ports.http}/console/${path}`)).status;
+  const paths = ['keys', 'value?key=61', 'download?key=61', `changes?after=${revision - 1}`];
+  expect(await Promise.all(paths.map(status))).toEqual([200, 503, 503, 503]);
+  expect(await node.metric(/^dle_requests_total{op="(get|read|watch)"/)).toBe(0);
+});
+
 it('the latency plot of the console includes Redis commands', async () => {
   const node = await ThreePorts.start();
   const raw = await send(node, 'redis', Buffer.from('SET a 1\r\nGET a\r\nPING\r\n'));
