@@ -1,3 +1,4 @@
+import type { Verdict } from './listener.js';
 import type { Rpc, RpcHandler } from './rpc.js';
 import type { PeerTls } from './tls.js';
 import type { Hello, Welcome } from './types.js';
@@ -13,8 +14,9 @@ export interface Acceptor {
   /** Returns the handler for a new connection. Called before anything is handled. */
   accepted(rpc: Rpc): RpcHandler;
   /**
-   * Asked once for each accepted connection, when the timeout for its hello ends. If the result is
-   * false, the connection is closed with DLE_UNAUTHENTICATED. Never rejects. Default: true.
+   * Asked for each accepted connection when the timeout for its hello ends, and again at this
+   * interval until the result is true. If it is false and no request has come in the interval, the
+   * connection is closed with DLE_UNAUTHENTICATED. Never rejects. Default: true.
    */
-  isAuthenticated?(hello: Hello): boolean | Promise<boolean>;
+  isAuthenticated?(hello: Hello): Verdict | Promise<Verdict>;
 }

@@ -3,7 +3,7 @@ import { FaultLog } from '@dle/common/internal';
 import type { Address } from './address.js';
 import { FairTurns } from './fair-turns.js';
 import { DEFAULT_MAX_SHARED_BYTES } from './limits.js';
-import type { Admitted, Listener, PortStats, RefusalReason } from './listener.js';
+import type { Admitted, Listener, PortStats, RefusalReason, Served, Verdict } from './listener.js';
 import { defaultMaxConnections, reserveFor } from './max-connections.js';
 import { SharedMemory } from './shared-memory.js';
 import { type Listening, nodeSockets, remoteOf, type Socket, type Sockets } from './sockets.js';
@@ -191,17 +191,24 @@ export class Admission {
       this.#takeSlot(entry);
     }
     entry.isServed = true;
-    const served = listener.serve(admitted);
+    this.#awaitAuthentication(entry, listener.serve(admitted));
+  }
+
+  #awaitAuthentication(entry: Entry, served: Served): void {
+    const decide = (verdict: Verdict): void => {
+      if (verdict === true || !entry.isOpen) return;
+      if (verdict === undefined) {
+        this.#awaitAuthentication(entry, served);
+        return;
+      }
+      count(entry, 'timeout');
+      served.timedOut();
+    };
     entry.cancelTimer = this.#components.clock.setTimer(() => {
-      const decide = (isAuthenticated: boolean): void => {
-        if (isAuthenticated || !entry.isOpen) return;
-        count(entry, 'timeout');
-        served.timedOut();
-      };
       const found = served.isAuthenticated();
-      if (typeof found === 'boolean') decide(found);
-      else void found.then(decide);
-    }, listener.authenticateMs);
+      if (found instanceof Promise) void found.then(decide);
+      else decide(found);
+    }, entry.port.listener.authenticateMs);
   }
 
   #admitClient(entry: Entry, socket: Socket): void {

@@ -6,7 +6,7 @@ import type { FairTurns } from './fair-turns.js';
 import { FrameKind } from './frame.js';
 import type { FrameParser } from './frame-parser.js';
 import { commonProtocol, readHello } from './greeting.js';
-import type { Served } from './listener.js';
+import type { Served, Verdict } from './listener.js';
 import { Rpc } from './rpc.js';
 import type { SharedMemory } from './shared-memory.js';
 import type { Socket } from './sockets.js';
@@ -17,7 +17,7 @@ export interface IncomingConnectionComponents {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly faults: FaultLog;
-  readonly acceptor: Acceptor;
+  readonly acceptor: Required<Acceptor>;
   readonly socket: Socket;
   readonly memory: SharedMemory;
   readonly turns: FairTurns;
@@ -34,12 +34,14 @@ export interface IncomingConnectionOptions {
 export class IncomingConnection implements Served {
   /** Undefined until the hello is accepted. */
   rpc: Rpc | undefined;
-  readonly #acceptor: Acceptor;
+  readonly #acceptor: Required<Acceptor>;
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #options: IncomingConnectionOptions;
   readonly #socket: Socket;
   readonly #connection: Connection;
+  /** The number of requests at the last check of the token. */
+  #requestCount = 0;
 
   constructor(components: IncomingConnectionComponents, options: IncomingConnectionOptions) {
     const { clock, logger, faults, socket, memory, turns } = components;
@@ -70,9 +72,21 @@ export class IncomingConnection implements Served {
     this.#connection.close(reason, reason);
   }
 
-  isAuthenticated(): boolean | Promise<boolean> {
+  isAuthenticated(): Verdict | Promise<Verdict> {
     if (this.#connection.closedReason !== undefined) return true;
-    return this.rpc !== undefined && (this.#acceptor.isAuthenticated?.(this.rpc.hello) ?? true);
+    return this.rpc !== undefined && this.#verdictOn(this.rpc);
+  }
+
+  /**
+   * A client that still sends requests stays, and each of them is refused with the reason. If its
+   * connection were closed, it could not tell whether its last writes have taken effect.
+   */
+  async #verdictOn(rpc: Rpc): Promise<Verdict> {
+    const verdict = await this.#acceptor.isAuthenticated(rpc.hello);
+    if (this.#connection.closedReason !== undefined) return true;
+    const isActive = rpc.requestCount > this.#requestCount;
+    this.#requestCount = rpc.requestCount;
+    return verdict === false && isActive ? undefined : verdict;
   }
 
   timedOut(): void {

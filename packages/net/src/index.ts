@@ -19,7 +19,7 @@ export {
   PROTOCOL_RANGE,
 } from './limits.js';
 export { listenError } from './listen-error.js';
-export type { Admitted, Listener, PortStats, RefusalReason, Served } from './listener.js';
+export type { Admitted, Listener, PortStats, RefusalReason, Served, Verdict } from './listener.js';
 export { openSocket } from './open-socket.js';
 export { type RequestOptions, Rpc, type RpcHandler } from './rpc.js';
 export type { MemoryAccount, MemoryHolder, SharedMemory } from './shared-memory.js';

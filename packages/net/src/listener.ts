@@ -40,10 +40,13 @@ export interface Admitted {
   admitMember(): void;
 }
 
+/** Whether a connection has authenticated. Undefined: ask again after the same time. */
+export type Verdict = boolean | undefined;
+
 /** A connection that a listener serves. */
 export interface Served {
-  /** Called once, when the time to authenticate is over. Never rejects. */
-  isAuthenticated(): boolean | Promise<boolean>;
+  /** Called when the time to authenticate is over. Never rejects. */
+  isAuthenticated(): Verdict | Promise<Verdict>;
   /** Closes the connection because it has not authenticated, and tells the other side so. */
   timedOut(): void;
 }

@@ -98,6 +98,8 @@ export class Rpc {
   readonly welcome: Welcome;
   /** The address of the other side, as `host:port`. */
   readonly remote: string;
+  /** How many requests the other side has sent. */
+  requestCount = 0;
   readonly #logger: Logger;
   readonly #connection: Connection;
   #handler: RpcHandler = {};
@@ -259,6 +261,7 @@ export class Rpc {
   #frame(frames: FrameParser): void {
     switch (frames.kind) {
       case FrameKind.request:
+        this.requestCount++;
         if (frames.isDropped) this.#refuse(frames.id);
         else this.#serve(frames.id, frames.control(), frames.raw(), frames.frameBytes);
         break;

@@ -162,10 +162,10 @@ export class TcpServer {
     const { clock, logger, acceptor: own } = this.#components;
     const { faults, memory, turns } = this.#admission;
     const { socket } = admitted;
-    const acceptor: Acceptor = {
+    const acceptor: Required<Acceptor> = {
       hello: (...said) => this.#hello(admitted, ...said),
       accepted: (rpc) => own.accepted(rpc),
-      isAuthenticated: (hello) => own.isAuthenticated?.(hello) ?? true,
+      isAuthenticated: (hello) => own.isAuthenticated === undefined || own.isAuthenticated(hello),
     };
     const components = { clock, logger, faults, memory, turns, acceptor, socket };
     const connection = new IncomingConnection(components, this.#options);

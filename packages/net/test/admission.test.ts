@@ -81,6 +81,33 @@ test('a flood at one port stays within the reserve, and closes no member and no 
   expect(member.hasSlot).toBe(true);
 });
 
+test('a connection that cannot be judged at its deadline is judged at the next one', async () => {
+  const clock = new ManualClock();
+  const admission = new Admission({ clock, logger: new RecordingLogger() });
+  const verdicts = [undefined, undefined, false];
+  const listening = await admission.listen(
+    { host: '127.0.0.1', port: 0 },
+    {
+      name: 'port',
+      others: 'members',
+      authenticateMs: 1_000,
+      serve: ({ socket }) => ({
+        isAuthenticated: () => verdicts.shift(),
+        timedOut: () => socket.destroy(),
+      }),
+    },
+  );
+  const socket = connect(listening.port, '127.0.0.1').resume();
+  const stats = admission.ports[0]!;
+  await until(() => stats.connections === 1);
+  clock.pass(2_999);
+  expect(stats.refused.timeout).toBe(0);
+  clock.pass(1);
+  expect(stats.refused.timeout).toBe(1);
+  await once(socket, 'close');
+  await listening.close();
+});
+
 test('idle probes give way to clients', async () => {
   const { open } = start(100);
   const [clients, probes] = [await open(), await open('probes')];

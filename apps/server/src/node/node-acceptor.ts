@@ -1,6 +1,16 @@
 import { NEWEST_LEVEL } from '@dle/client/protocol';
-import { DleError, isDleError } from '@dle/common';
-import type { Acceptor, Answer, Control, Hello, PeerTls, Rpc, RpcHandler, Welcome } from '@dle/net';
+import { DleError } from '@dle/common';
+import type {
+  Acceptor,
+  Answer,
+  Control,
+  Hello,
+  PeerTls,
+  Rpc,
+  RpcHandler,
+  Verdict,
+  Welcome,
+} from '@dle/net';
 import { commonProtocol, parseAddress } from '@dle/net';
 import type { Access } from '../access/access.js';
 import type { ClientApi } from '../api/client-api.js';
@@ -90,18 +100,21 @@ export class NodeAcceptor implements Acceptor {
   }
 
   /** A node that is behind does not know new tokens, so it refuses one only when it has caught up. */
-  isAuthenticated({ role, token }: Hello): boolean | Promise<boolean> {
+  async isAuthenticated({ role, token }: Hello): Promise<Verdict> {
     const { access, node } = this.#components;
     if (role === 'member' || !access.isOn) return true;
     if (token === undefined) return false;
-    const raft = node.running?.raft;
-    if (raft === undefined) return true;
-    return waitForReadIndex(raft, raft.isLeader ? 'linearizable' : 'follower')
-      .then(() => access.callerWith(token).check(node.completeReplica.state, () => {}))
-      .then(
-        () => true,
-        (thrown: unknown) => !isDleError(thrown, 'DLE_UNAUTHENTICATED'),
-      );
+    const { hash } = access.callerWith(token);
+    const isKnown = (): boolean => access.knows(hash, node.completeReplica.state);
+    try {
+      if (isKnown()) return true;
+      const raft = node.running?.raft;
+      if (raft === undefined) return undefined;
+      await waitForReadIndex(raft, raft.isLeader ? 'linearizable' : 'follower');
+      return isKnown();
+    } catch {
+      return undefined;
+    }
   }
 
   /**

@@ -243,6 +243,12 @@ const RULES: Readonly<Record<string, Rule>> = {
       for (const one of refused) strangers.push(await send(node, port, one));
       const known = await send(node, port, right);
       await hears(known, /./);
+      if (port === 'dle') {
+        // Those that have sent a request get another interval.
+        for (const stranger of strangers.slice(2)) await hears(stranger, /UNAUTHENTICATED/);
+        node.clock.endDeadlines();
+        await node.client({ token: adminToken }).get('key');
+      }
       node.clock.endDeadlines();
       await Promise.all(strangers.map(({ closed }) => closed));
       expect(silent.heard()).toMatch(
@@ -430,6 +436,30 @@ it.each(['off', 'optional'] as const)(
     node.clock.endDeadlines();
     silent.socket.write('PING\r\n');
     await hears(silent, /^\+PONG\r\n$/);
+  },
+);
+
+it.each([undefined, 'wrong'])(
+  'a client with the token %s is not left in doubt about its writes at the deadline',
+  async (token) => {
+    const node = await ThreePorts.start({ adminToken });
+    const [client, admin] = [node.client({ token }), node.client({ token: adminToken })];
+    const codes = new Set<unknown>();
+    let calls = 0;
+    let isOver = false;
+    const writing = Array.from({ length: 2 }, async () => {
+      for (; !isOver; calls++) await client.put('key', '').catch(({ code }) => codes.add(code));
+    });
+    for (let round = 0; round < 3; round++) {
+      const before = calls;
+      await until('further writes', () => calls > before + 4);
+      node.clock.endDeadlines();
+      await admin.get('key');
+    }
+    isOver = true;
+    await Promise.all(writing);
+    expect([...codes]).toEqual(['DLE_UNAUTHENTICATED']);
+    expect(await node.metric(/reason="timeout"/)).toBe(0);
   },
 );
 
