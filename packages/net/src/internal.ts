@@ -5,3 +5,4 @@
 
 export { maxDescriptors } from './max-connections.js';
 export { certificatesIn, chainOf, textIn } from './pem.js';
+export { ALWAYS_HELD_BYTES } from './shared-memory.js';

@@ -3,6 +3,7 @@ import type { NodeStatus } from '@dle/client/protocol';
 import { type Clock, DleError, isDleError, MAX_VALUE_BYTES, timeOfDay, toText } from '@dle/common';
 import { type ClusterView, findAsset, type LatencyView, type ProblemView } from '@dle/console';
 import type { CredentialOptions } from '../security/credentials.js';
+import { isLoopback } from '../security/hosts.js';
 import { farEndOf, isPrivate, NEEDS_TLS } from './channel.js';
 import { type ClusterHealth, viewCluster } from './cluster-view.js';
 import { ConcurrencyLimit } from './concurrency-limit.js';
@@ -35,6 +36,8 @@ const READS_VALUES: ReadonlySet<string> = new Set(['value', 'download', 'changes
 
 /** The options of a node that concern its console. */
 export interface ConsoleOptions extends Pick<CredentialOptions, 'tls' | 'tlsClientCa'> {
+  readonly host: string;
+  readonly insecure: boolean;
   readonly httpNames: readonly string[];
 }
 
@@ -106,7 +109,7 @@ export class Console {
   }
 
   async #serve(request: HttpRequest, name: string): Promise<HttpAnswer> {
-    const { tls, tlsClientCa } = this.#node.options;
+    const { tls, tlsClientCa, host, insecure } = this.#node.options;
     if (tlsClientCa !== undefined) {
       const message = 'clients of this cluster need a certificate: use the command dle';
       throw new DleError('DLE_FORBIDDEN', message);
@@ -127,6 +130,13 @@ export class Console {
     if (what === 'GET latency') {
       visitor.caller.check(this.#logins.state, (permissions) => permissions.require('metrics'));
       return json({ ...this.#node.latency(), node: this.#node.status().node });
+    }
+    // A port that is open for health checks must not open the keys of a node for one machine.
+    if (visitor.login === undefined && !request.isLocal && isLoopback(host) && !insecure) {
+      const message =
+        'without tokens, only the machine of this node may use its keys: ' +
+        'open the console there, create a token, or start the node with --insecure';
+      throw new DleError('DLE_FORBIDDEN', message);
     }
     const text = await body();
     return this.#keyRequests.run(() => {

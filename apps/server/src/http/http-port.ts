@@ -8,6 +8,7 @@ import {
 import type { Socket } from 'node:net';
 import { DleError, type Logger } from '@dle/common';
 import { type Address, formatAddress, type Listening, type MemoryAccount } from '@dle/net';
+import { ALWAYS_HELD_BYTES } from '@dle/net/internal';
 import { isLoopback } from '../security/hosts.js';
 import { HttpConnection, type HttpConnectionComponents } from './http-connection.js';
 
@@ -40,8 +41,6 @@ export type HttpHandler = (request: HttpRequest) => Promise<HttpAnswer>;
 
 /** How long a new connection has for its first request, in milliseconds. */
 const FIRST_REQUEST_MS = 10_000;
-/** Bodies up to this size pass even when memory is short, in bytes. */
-const ALWAYS_ALLOWED_BYTES = 64 * 1024;
 export const TEXT = 'text/plain; charset=utf-8';
 
 export const ONLY_GET: HttpAnswer = {
@@ -121,7 +120,7 @@ export class HttpPort {
     const [path = '/', query] = url.split(/\?(.*)/s);
     let heldBytes = 0;
     const reserve = (bytes: number): void => {
-      const isLarge = heldBytes + bytes > ALWAYS_ALLOWED_BYTES;
+      const isLarge = heldBytes + bytes > ALWAYS_HELD_BYTES;
       if (isLarge && !memory.hasRoom(bytes, false)) throw memory.shortage();
       heldBytes += bytes;
       memory.hold(bytes);
@@ -163,7 +162,7 @@ function refusalOf({ httpVersion, headers }: IncomingMessage): HttpAnswer | unde
  */
 function affordable(answer: HttpAnswer, memory: MemoryAccount): HttpAnswer {
   const { length } = answer.body;
-  if (length <= ALWAYS_ALLOWED_BYTES || memory.hasRoom(length, false)) return answer;
+  if (length <= ALWAYS_HELD_BYTES || memory.hasRoom(length, false)) return answer;
   const body = `${memory.shortage().message}; try again\n`;
   return { status: 503, type: TEXT, body, headers: { 'retry-after': '2' } };
 }
