@@ -1,6 +1,7 @@
 import { type Clock, concatBytes } from '@dle/common';
 import { timeOfDayOn } from '@dle/common/internal';
 import type { LogStore } from '@dle/storage';
+import type { ClockReading } from '../shared/clock-reading.js';
 import type { EntryDraft } from '../state/batch.js';
 import { CLOCK_KEY, decodeNumber, encodeNumber, type Moment } from '../state/system-keys.js';
 
@@ -40,8 +41,10 @@ export class ClusterClock {
   #stamp: Seen & { readonly index: number };
   /** Whether a key has used the real hand. Until then, stamps leave it out. */
   #hasRealHand = false;
-  /** Whether this node has known a leader since its start. That leader has counted the downtime. */
-  #hasKnownLeader = false;
+  /** Whether a leader has counted the downtime: this node, or one that the others have heard of. */
+  #isRunning = false;
+  /** The last reading of another member. */
+  #heard: (Seen & { readonly index: number }) | undefined;
   /** Slow time of the last stamp that this node wrote as the leader. */
   #stampedAt = Number.NEGATIVE_INFINITY;
 
@@ -117,25 +120,45 @@ export class ClusterClock {
       decodeNumber(value.subarray(8 * at)),
     );
     this.#hasRealHand = day !== undefined;
-    this.#stamp = { index, time: { slow: slow!, real, day }, seenAt: this.#clock.now() };
+    const read = { index, time: { slow: slow!, real, day }, seenAt: this.#clock.now() };
+    this.#stamp = this.#heard?.index === index ? this.#heard : read;
   }
 
-  /** To be called when another node leads. */
-  follow(): void {
-    this.#hasKnownLeader = true;
+  /** What this node tells the other members. Undefined while it may have missed downtime. */
+  get reading(): ClockReading | undefined {
+    if (!this.#isRunning) return undefined;
+    const { slow, real } = this.#after(
+      this.#stamp.time,
+      this.#clock.now() - this.#stamp.seenAt,
+      undefined,
+    );
+    return { stamp: this.#stamp.index, slow, real };
   }
+
+  /**
+   * Sets the clock of a follower by that of the leader, or at first by that of any member. A stamp
+   * does not say how old it is when a node starts or catches up.
+   */
+  hear({ stamp: index, slow, real }: ClockReading, isOfLeader: boolean): void {
+    if (this.#isRunning && !isOfLeader) return;
+    this.#isRunning = true;
+    this.#heard = { index, time: { slow, real }, seenAt: this.#clock.now() };
+    if (index === this.#stamp.index) this.#stamp = this.#heard;
+  }
+
+  follow(): void {}
 
   /** @throws DleError `DLE_CORRUPT` */
   startLeading(): void {
     this.update();
     this.#stampedAt = Number.NEGATIVE_INFINITY;
     const { time } = this.#stamp;
-    if (!this.#hasKnownLeader && time.day !== undefined) {
+    if (!this.#isRunning && time.day !== undefined) {
       const now = this.now();
       const real = Math.max(now.real, time.real + now.day! - time.day);
       this.#stamp = { ...this.#stamp, time: { ...now, real }, seenAt: this.#clock.now() };
     }
-    this.#hasKnownLeader = true;
+    this.#isRunning = true;
   }
 
   /**

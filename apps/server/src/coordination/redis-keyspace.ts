@@ -1,9 +1,8 @@
-import { MAX_CALL_KEYS } from '@dle/client/protocol';
+import { MAX_CALL_BYTES, MAX_CALL_KEYS } from '@dle/client/protocol';
 import { EMPTY_BYTES, prefixEnd, timeOfDay } from '@dle/common';
 import type { Keyspace as CommandKeyspace, StoredString } from '@dle/redis';
 import type { Permissions } from '../access/permissions.js';
 import type { KeyEvent } from '../state/key-events.js';
-import { successor } from '../state/latest-state.js';
 import type { StoredLifetime } from '../state/system-keys.js';
 import type { Keyspace } from './keyspace.js';
 
@@ -12,6 +11,9 @@ import type { Keyspace } from './keyspace.js';
  * this much from the remaining time, in milliseconds. A change of leader can delay a key a little.
  */
 const TOLERANCE_MS = 2_000;
+
+/** One entry of `clear` deletes keys of this size. With its lifetime, each is in three records. */
+const MAX_CLEARED_BYTES = MAX_CALL_BYTES / 4;
 
 interface LivingString extends StoredString {
   readonly lifetime: StoredLifetime | undefined;
@@ -76,9 +78,13 @@ export class RedisKeyspace implements CommandKeyspace {
     this.#permissions?.requireRange('write', { gte: EMPTY_BYTES, lt: undefined });
     const range = { gte: this.clearsFrom ?? EMPTY_BYTES, lt: undefined };
     const listed = this.keys.list(range, MAX_CALL_KEYS + 1);
-    const deleted = listed.slice(0, MAX_CALL_KEYS);
-    for (const key of deleted) this.keys.deleteListed(key);
-    this.clearsFrom = listed.length > MAX_CALL_KEYS ? successor(deleted.at(-1)!) : undefined;
+    let [count, bytes] = [0, 0];
+    while (count < Math.min(listed.length, MAX_CALL_KEYS) && bytes < MAX_CLEARED_BYTES) {
+      const key = listed[count++]!;
+      this.keys.deleteListed(key);
+      bytes += key.length;
+    }
+    this.clearsFrom = listed[count];
   }
 
   event(name: string, key: Uint8Array): void {

@@ -24,7 +24,7 @@ import { keepBytes, type Slot, slotOf } from './slots.js';
 const MAX_ENTRY_BYTES: number = 1024 * 1024;
 const MAX_ENTRY_KEYS = MAX_CALL_KEYS / 2;
 /** No further write joins replies of this size, because the slot would have to store them. */
-const MAX_EARLIER_REPLY_BYTES: number = 64 * 1024;
+const MAX_EARLIER_REPLY_BYTES: number = 1024 * 1024;
 /** The replies in a slot are the value of a record. */
 const MAX_KEPT_BYTES = MAX_VALUE_BYTES - 4 * 1024;
 
@@ -215,6 +215,6 @@ function keptOf({ replies, changing }: Run): Uint8Array {
 }
 
 function tooManyKeys(): DleError {
-  const message = `a transaction can delete at most ${MAX_CALL_KEYS} keys: send FLUSHALL alone`;
+  const message = `a transaction can delete at most ${MAX_CALL_KEYS} short keys: send FLUSHALL alone`;
   return new DleError('DLE_LIMIT', message);
 }

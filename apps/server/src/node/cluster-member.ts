@@ -12,6 +12,7 @@ import { membershipOf } from '../membership/membership.js';
 import type { Roster } from '../membership/roster.js';
 import type { NodeMetrics } from '../metrics/node-metrics.js';
 import type { NodeInfo } from '../peers/identify.js';
+import type { Peer } from '../peers/peer.js';
 import { PeerTransport } from '../peers/peer-transport.js';
 import { type DamageFoundBy, missingDirectory } from '../repair/damage.js';
 import { IdentityKeeper } from '../repair/identity.js';
@@ -101,6 +102,7 @@ export class ClusterMember {
       replaced: () => roster.replaced,
       refused: options.refused,
     });
+    this.transport.onProbed((peer) => this.#setClockBy(peer));
     this.sender = new SnapshotSender(
       {
         ...components,
@@ -230,6 +232,12 @@ export class ClusterMember {
     this.#reopener.close();
     await this.repairs.close();
     await this.raftRunner.close();
+  }
+
+  #setClockBy({ member, isAnswering, report }: Peer): void {
+    const { raft, coordinator } = this.consensus ?? {};
+    if (!isAnswering || report?.reading === undefined || raft?.isLeader !== false) return;
+    coordinator?.clock.hear(report.reading, raft.core.leader === member.id);
   }
 
   #entered(state: MemberState): void {

@@ -151,7 +151,8 @@ export class NodeState {
     const { retired, replaced = [] } = this.roster.membership ?? {};
     const before = replaced.map((one) => one.cluster);
     const own = this.parts.member?.transport.ownReport;
-    return { ...info, ...own, cluster, members: this.members, retired, replaced: before };
+    const reading = this.consensus?.coordinator.clock.reading;
+    return { ...info, ...own, reading, cluster, members: this.members, retired, replaced: before };
   }
 
   /** For simulations and tests, which call this only while the node has a store. */

@@ -12,6 +12,7 @@ import {
   TcpClient,
 } from '@dle/net';
 import { isIdList, isTextList } from '../membership/membership.js';
+import type { ClockReading } from '../shared/clock-reading.js';
 import { isMemberList, type Member } from '../shared/member.js';
 import type { Timing } from './delays.js';
 
@@ -53,6 +54,8 @@ export interface NodeInfo extends Member {
   /** Its time of day. Only from a member. */
   readonly time?: number | undefined;
   readonly timing?: Timing | undefined;
+  /** The time by which keys expire. Only from a member. */
+  readonly reading?: ClockReading | undefined;
 }
 
 export interface IdentifyComponents {
@@ -121,8 +124,9 @@ export async function identify(
  */
 export function answerIdentify(control: Control, info: NodeInfo): Answer {
   if (control.op === CLOCK) {
-    const { time = timeOfDay(), redisPort, redisAddress, http, timing } = info;
-    return { control: { time, version: BUILD_VERSION, redisPort, redisAddress, http, ...timing } };
+    const { time = timeOfDay(), redisPort, redisAddress, http, timing, reading } = info;
+    const version = BUILD_VERSION;
+    return { control: { time, version, redisPort, redisAddress, http, reading, ...timing } };
   }
   if (control.op === IDENTIFY) return { control: { ...info } };
   const message = `connections of the lane '${FORMING_LANE}' can only send '${IDENTIFY}' requests`;

@@ -1,6 +1,7 @@
 import type { Clock, DleError } from '@dle/common';
 import { timeOfDayOn } from '@dle/common/internal';
 import type { Control, Rpc } from '@dle/net';
+import { type ClockReading, parseClockReading } from '../shared/clock-reading.js';
 import type { Timing } from './delays.js';
 import { CLOCK } from './identify.js';
 
@@ -18,6 +19,8 @@ export interface PeerReport extends Timing {
   readonly usualRoundTripMs: number;
   /** How far its time of day is ahead of that of this node, in milliseconds. */
   readonly clockOffsetMs: number | undefined;
+  /** The time by which keys expire, as it has read it. */
+  readonly reading: ClockReading | undefined;
   readonly version: string | undefined;
   /** `host:port` of its console, metrics and health checks, if it serves them. */
   readonly http: string | undefined;
@@ -131,6 +134,7 @@ export class Probe {
       roundTripMs,
       usualRoundTripMs: Math.min(...this.#roundTrips),
       clockOffsetMs: typeof time === 'number' ? time - ownTime : undefined,
+      reading: parseClockReading(answer.reading),
       version: textOf(version),
       http: textOf(http),
       redisPort: numberOf(redisPort),

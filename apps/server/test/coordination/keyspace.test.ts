@@ -125,6 +125,21 @@ it.each([
   expect(await node.keys()).toEqual(left);
 });
 
+it('FLUSHALL deletes long keys with their lifetimes in parts, and PEXPIRETIME is exact', async () => {
+  await node.redis([`SET k x PXAT ${Number.MAX_SAFE_INTEGER}`]);
+  expect(await node.redis(['PEXPIRETIME k'])).toEqual([`:${Number.MAX_SAFE_INTEGER}`]);
+  for (let part = 0; part < 3; part++) {
+    const keys = Array.from({ length: 500 }, (_, at) => `${part} ${at}`.padEnd(4_000));
+    await node.txn({ do: keys.map((key) => put(key, '', DAY_MS)) });
+  }
+  let from: Uint8Array | undefined;
+  do {
+    const sent = node.send(['FLUSHALL'], { from });
+    from = ((await node.until(() => sent.result)) as { rest?: Uint8Array }).rest;
+  } while (from !== undefined);
+  expect(await node.keys()).toEqual([]);
+});
+
 it('increment says that a number of 64 bits is too large', async () => {
   await node.redis(['SET k 1790000000000000001', 'SET t 17x']);
   await expect(node.txn({ do: [increment('k')] })).rejects.toThrow('too large');
@@ -158,14 +173,17 @@ describe('the remaining time', () => {
     expect(await node.redis(['MGET a b', 'TTL a'])).toEqual(['*2 $-1 $-1', ':-2']);
   });
 
-  it('does not depend on the time of day of the next leader', async () => {
+  it('depends neither on the time of day of the next leader, nor on its restart', async () => {
     await node.redis(['SET k x PX 9000']);
+    await node.live(3_000);
+    const { reading } = node.coordinator.clock;
     await node.restart();
-    await node.loseLead();
+    // A member that has kept running says what time it is.
+    node.coordinator.clock.hear(reading!, false);
     dayOffset += DAY_MS;
     await node.live(1_000);
     await node.lead();
-    expect(await both('k')).toEqual([8_000, 8_000]);
+    expect(await both('k')).toEqual([5_000, 5_000]);
   });
 
   it('of a Redis key counts the time for which the cluster was down', async () => {
@@ -174,6 +192,8 @@ describe('the remaining time', () => {
     node.stop();
     node.clock.pause(8_000);
     await node.restart();
+    // Another leader comes and goes before it has written or told its time.
+    await node.loseLead();
     await node.lead();
     expect(await node.redis(['GET short', 'TTL long', 'TTL native'])).toEqual(['$-1', ':52', ':5']);
   });

@@ -97,4 +97,14 @@ it('a follower that has just started gives the remaining time of the leader', as
     expect(here).toBeGreaterThan(after - 5);
   }
   expect(cluster.node(3).status().keys).toBe(2);
+
+  // It keeps that time when it leads.
+  const clockOf = (id: number) => cluster.node(id).internals.consensus!.coordinator.clock;
+  await eventually(
+    'a clock that is set',
+    () => clockOf(1).now().real - clockOf(3).now().real < 500 || undefined,
+  );
+  const before = await redis.pttl('k');
+  await cluster.client.transferLeadership(3);
+  expect(await follower.pttl('k')).toBeLessThan(before + 1_000);
 });

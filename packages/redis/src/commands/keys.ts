@@ -169,7 +169,7 @@ function timeOf(words: Command, keyspace: Keyspace, unit: TimeUnit): Uint8Array 
   if (stored.expiresAt === undefined) return integerReply(NO_EXPIRY);
   const { expiresAt, ttlMs = Math.max(0, expiresAt - keyspace.now) } = stored;
   const time = unit.isRelative ? ttlMs : expiresAt;
-  return integerReply(Math.floor(time / unit.milliseconds + 0.5));
+  return integerReply(Math.round(time / unit.milliseconds));
 }
 
 function clear(words: Command, keyspace: Keyspace): Uint8Array {
