@@ -241,7 +241,11 @@ export class ClusterMember {
   }
 
   #entered(state: MemberState): void {
-    const { metrics } = this.#components;
+    const { metrics, roster } = this.#components;
+    // After a snapshot, the applied index can be beyond a configuration that the old log had and
+    // that was never committed. The roster must forget it before anything asks what is committed.
+    const core = this.consensus?.raft.core;
+    if (core !== undefined) roster.update(core.configuration, core.commit);
     this.#options.entered(state);
     switch (state.name) {
       case 'following':
