@@ -102,6 +102,8 @@ export class ClientApi {
     const startedAt = clock.now();
     const request = parseRequest(control, raw);
     try {
+      // The flag `forwarded` proves nothing: a client can set it.
+      if (request.op === 'question') throw forMembersOnly();
       return metrics.watch(request.op, startedAt, this.#answer(request, rpc, caller));
     } catch (thrown) {
       const error = this.#toClientError(thrown);
@@ -328,6 +330,10 @@ export class ClientApi {
     if (consensus === undefined) throw unavailable('the cluster is still being formed; try again');
     return consensus;
   }
+}
+
+function forMembersOnly(): DleError {
+  return new DleError('DLE_INVALID_ARGUMENT', 'this request is for members of the cluster only');
 }
 
 /** @throws the error that stopped consensus, so that the client asks another node */

@@ -98,8 +98,7 @@ export class Commands {
   }
 
   /** Answers the port of another member. */
-  answerMember({ raw, forwarded }: QuestionRequest): Answer | Promise<Answer> {
-    if (!forwarded) throw new DleError('DLE_INVALID_ARGUMENT', 'only members send questions');
+  answerMember({ raw }: QuestionRequest): Answer | Promise<Answer> {
     const answerOf = (words: readonly Uint8Array[]): Answer => ({
       control: {},
       raw: encodeWords(words),

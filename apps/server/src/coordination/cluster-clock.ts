@@ -146,8 +146,6 @@ export class ClusterClock {
     if (index === this.#stamp.index) this.#stamp = this.#heard;
   }
 
-  follow(): void {}
-
   /** @throws DleError `DLE_CORRUPT` */
   startLeading(): void {
     this.update();

@@ -295,13 +295,7 @@ export class Coordinator {
   /** To be called when the role of this node changes. */
   roleChanged(role: Role): void {
     if (role === 'leader') return;
-    if (this.#components.raft.core.leader !== 0) this.clock.follow();
     this.#stopLeading(unavailable('the leader has changed; try again'));
-  }
-
-  /** Fails all calls that wait for locks or conditions. */
-  failWaits(error: DleError): void {
-    this.#components.polls.stopLeading(error);
   }
 
   /** Fails all waiting calls and all later writes. Idempotent. */
@@ -345,7 +339,7 @@ export class Coordinator {
     this.#leadership?.abort();
     this.#leadership = undefined;
     this.#writes.fail(error);
-    this.failWaits(error);
+    this.#components.polls.stopLeading(error);
     this.#sessions.clear();
   }
 

@@ -164,8 +164,7 @@ export class DleNode {
       endWaitingRequests: () => {
         stopping.abort();
         state.replica?.ranges.closeAll();
-        state.consensus?.watches.close(isStopping);
-        state.consensus?.coordinator.failWaits(isStopping);
+        state.consensus?.polls.close(isStopping);
       },
       // A leader without other voters can still commit the writes that it has accepted.
       finishWritesIfAlone: () => isAlone(state.consensus) && server.close(),

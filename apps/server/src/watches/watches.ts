@@ -131,11 +131,6 @@ export class Watches {
     if (this.size > 0) this.#schedule();
   }
 
-  /** Fails all long polls of the node, and all later ones, with `error`. */
-  close(error: DleError): void {
-    this.#components.polls.close(error);
-  }
-
   #schedule(): void {
     if (this.#isScanning) return;
     this.#isScanning = true;

@@ -111,7 +111,6 @@ export class ScriptedNode {
   readonly #log: RaftLog;
   #term = 0;
   #leads = false;
-  #otherLeader = 0;
   #refused: DleError | undefined;
   #queued: { readonly proposal: LogProposal; readonly settle: Settle }[] = [];
   #proposed: Proposed[] = [];
@@ -159,7 +158,6 @@ export class ScriptedNode {
   async loseLead(kept: number = 0, write: Filling = nothing): Promise<void> {
     const { appliedIndex } = this.store;
     this.#endLead();
-    this.#otherLeader = 2;
     this.coordinator.roleChanged('follower');
     this.#replaceFrom(Math.min(this.lastIndex, appliedIndex + kept) + 1, write);
     await this.commit();
@@ -195,7 +193,6 @@ export class ScriptedNode {
   async restart(): Promise<void> {
     await this.loseLead();
     this.stop();
-    this.#otherLeader = 0;
     this.coordinator = this.#begin();
   }
 
@@ -390,9 +387,6 @@ export class ScriptedNode {
         isClusterFull: false,
         get configuration() {
           return { index: 1, configuration: { voters: [1], members: { level: node.level } } };
-        },
-        get leader() {
-          return node.#leads ? 1 : node.#otherLeader;
         },
         get term() {
           return node.#term;
