@@ -262,6 +262,9 @@ export function tuneEngine(nodeVersion: string = process.versions.node): void {
   const major = Number.parseInt(nodeVersion, 10);
   if (major > NEWEST_KNOWN_NODE) return;
   setFlagsFromString(`--heap-growing-percent=${HEAP_GROWING_PERCENT}`);
+  // Requests that wait for a flush survive a collection. In some runs, V8 concludes that all later
+  // ones live long, and then needs full collections for them: a third of the time of a busy node.
+  setFlagsFromString('--no-allocation-site-pretenuring');
   setFlagsFromString(
     major === 20
       ? `--interrupt-budget=${BYTES_BEFORE_OPTIMIZING}`

@@ -118,10 +118,8 @@ export class Coordinator {
     });
     this.#expiry = new Expiry({ store, clock: this.clock, lifetimes, push });
     this.#keyspaceParts = { clock, turns, electionTimeoutMs, lifetimes };
-    const keyspaceOf: KeyspaceOf = (state) => {
-      const now = this.clock.now();
-      return new Keyspace(this.#keyspaceParts, state, { now, latest: now, isSettled: false });
-    };
+    const time = (): KnownTime => this.#timeNow(false);
+    const keyspaceOf: KeyspaceOf = (state) => new Keyspace(this.#keyspaceParts, state, time);
     const parts = { clock, sessions, lifetimes, keyspaceOf, push, failed };
     this.#writeParts = parts;
     this.#locks = new Locks({ ...parts, polls });
@@ -230,14 +228,12 @@ export class Coordinator {
   /** The time for a read at the leader, which has waited for a read index. */
   leaderTime(): KnownTime {
     this.#isReady();
-    const now = this.clock.now();
-    return { now, latest: now, isSettled: false };
+    return this.#timeNow(false);
   }
 
   /** The time for a read that does not ask the leader. */
   ownTime(): KnownTime {
-    const now = this.clock.now();
-    return { now, latest: now, isSettled: true };
+    return this.#timeNow(true);
   }
 
   /** False if this node leads and knows that no stored key has expired. */
@@ -393,6 +389,11 @@ export class Coordinator {
     const draft = new EntryDraft(false);
     endSession({ sessions: this.#sessions, locks: this.#locks }, batch.state, draft, id);
     batch.add(draft);
+  }
+
+  #timeNow(isSettled: boolean): KnownTime {
+    const now = this.clock.now();
+    return { now, latest: now, isSettled };
   }
 
   #requireLevel(level: number): void {

@@ -62,14 +62,15 @@ export interface KeyEntry {
   readonly lifetime: StoredLifetime | undefined;
 }
 
-interface Change {
+interface Put extends KeyEntry {
   readonly key: Uint8Array;
-  /** Undefined for a delete. */
-  readonly entry: KeyEntry | undefined;
   readonly checksum: number | undefined;
   /** Whether the key is known to exist in the state. */
   readonly isStored: boolean;
 }
+
+/** A put, or a delete without a value. */
+type Change = Put | (Omit<Put, 'value'> & { readonly value: undefined });
 
 export interface KeyspaceComponents extends WorkComponents {
   readonly lifetimes: Lifetimes;
@@ -88,9 +89,8 @@ export type KeyspaceOf = (state: LatestState) => Keyspace;
  * - The changes are one entry, with limits for its size and for the time to make it.
  */
 export class Keyspace {
-  readonly time: KnownTime;
   readonly work: Work;
-  /** The size of the changed keys and values. */
+  /** The size of the keys and values of all changes. */
   bytes = 0;
   /** Rises with each change. */
   version = 0;
@@ -98,6 +98,7 @@ export class Keyspace {
   hasCounted = false;
   readonly #lifetimes: Lifetimes;
   readonly #state: KeyState;
+  #time: KnownTime | (() => KnownTime);
   /** These maps are by `textOf` the key. Most requests need none of them. */
   #changes: Map<string, Change> | undefined;
   #large: Map<string, StoredValue> | undefined;
@@ -106,11 +107,21 @@ export class Keyspace {
   #lastKey: Uint8Array | undefined;
   #lastText = '';
 
-  constructor(components: KeyspaceComponents, state: KeyState, time: KnownTime) {
+  /** A function for `time` is called once, if the request needs the time. */
+  constructor(
+    components: KeyspaceComponents,
+    state: KeyState,
+    time: KnownTime | (() => KnownTime),
+  ) {
     this.#lifetimes = components.lifetimes;
     this.#state = state;
-    this.time = time;
+    this.#time = time;
     this.work = new Work(components);
+  }
+
+  get time(): KnownTime {
+    if (typeof this.#time === 'function') this.#time = this.#time();
+    return this.#time;
   }
 
   /** Whether the request has taken a key as expired that only the leader can declare so. */
@@ -136,8 +147,8 @@ export class Keyspace {
   get(key: Uint8Array): KeyEntry | undefined {
     const change = this.#changes?.get(this.#textOf(key));
     if (change !== undefined) {
-      this.work.spend(KEY_WORK + (change.entry?.value.length ?? 0));
-      return change.entry;
+      this.work.spend(KEY_WORK + (change.value?.length ?? 0));
+      return change.value === undefined ? undefined : change;
     }
     if (isSystemKey(key)) return undefined;
     const record = this.#record(key);
@@ -205,8 +216,8 @@ export class Keyspace {
     if (this.#changes === undefined) return keys;
     const listed = new Set(keys.map(textOf));
     this.work.spend(this.#changes.size * KEY_WORK);
-    for (const [text, { key, entry }] of this.#changes) {
-      if (entry !== undefined && !listed.has(text) && isWithin(range, key)) keys.push(key);
+    for (const [text, { key, value }] of this.#changes) {
+      if (value !== undefined && !listed.has(text) && isWithin(range, key)) keys.push(key);
     }
     return keys.sort(compareBytes).slice(0, most);
   }
@@ -215,7 +226,7 @@ export class Keyspace {
   exists(listed: Uint8Array): boolean {
     this.work.spend(KEY_WORK);
     const change = this.#changes?.get(this.#textOf(listed));
-    if (change !== undefined) return change.entry !== undefined;
+    if (change !== undefined) return change.value !== undefined;
     return !this.#state.isDeleted(listed) && !this.isExpired(listed);
   }
 
@@ -234,10 +245,10 @@ export class Keyspace {
   count(): number {
     let { keyCount } = this.#state;
     this.hasCounted = true;
-    for (const { key, entry } of this.#changes?.values() ?? []) {
+    for (const { key, value } of this.#changes?.values() ?? []) {
       this.work.spend(KEY_WORK);
       if (this.#state.view(key) !== undefined) keyCount--;
-      if (entry !== undefined) keyCount++;
+      if (value !== undefined) keyCount++;
     }
     for (const text of this.#expired?.keys() ?? []) if (!this.#changes?.has(text)) keyCount--;
     return keyCount;
@@ -255,7 +266,7 @@ export class Keyspace {
     refuseSystemKey(key);
     if (lifetime !== undefined) checkOwnedKey(key);
     this.work.spend(KEY_WORK + value.length);
-    this.#change({ key, entry: { value, index: 0, lifetime }, checksum, isStored: false });
+    this.#change({ key, value, index: 0, lifetime, checksum, isStored: false });
   }
 
   /** Returns whether the key existed. @throws DleError `DLE_LIMIT` */
@@ -303,30 +314,36 @@ export class Keyspace {
   write(batch: Batch, draft: EntryDraft, events?: readonly KeyEvent[]): void {
     if (this.#changes === undefined) return;
     const { state } = batch;
-    for (const { key, entry, checksum, isStored } of this.#changes.values()) {
-      if (entry !== undefined) draft.put(key, entry.value, checksum);
+    for (const { key, value, lifetime, checksum, isStored } of this.#changes.values()) {
+      if (value !== undefined) draft.put(key, value, checksum);
       else if (isStored || state.has(key)) draft.delete(key);
       // The request has put the key and deleted it again.
       else state.noteDelete(key, batch.index);
       const record = this.#record(key);
-      this.#lifetimes.replace(draft, key, record && decodeLifetime(record.value), entry?.lifetime);
+      if (record === undefined && lifetime === undefined) continue;
+      this.#lifetimes.replace(draft, key, record && decodeLifetime(record.value), lifetime);
     }
     if (events !== undefined) addEvents(batch, draft, events);
   }
 
   #remove(key: Uint8Array): void {
     const isStored = this.#changes?.get(this.#textOf(key))?.isStored ?? true;
-    this.#change({ key, entry: undefined, checksum: undefined, isStored });
+    this.#change({
+      key,
+      value: undefined,
+      index: 0,
+      lifetime: undefined,
+      checksum: undefined,
+      isStored,
+    });
   }
 
   #change(change: Change): void {
     this.#changes ??= new Map();
-    const text = this.#textOf(change.key);
-    const earlier = this.#changes.get(text);
-    if (earlier === undefined && this.#changes.size === MAX_CALL_KEYS) throw tooManyChanges();
-    this.bytes += bytesOf(change) - (earlier === undefined ? 0 : bytesOf(earlier));
-    this.#changes.set(text, change);
+    this.#changes.set(this.#textOf(change.key), change);
+    this.bytes += change.key.length + (change.value?.length ?? 0);
     this.version++;
+    if (this.#changes.size > MAX_CALL_KEYS) throw tooManyChanges();
   }
 
   /** A command usually names one key several times. */
@@ -392,10 +409,6 @@ export function deleteExpired(
     events.push({ name: 'expired', key });
   }
   if (events.length > 0) addEvents(batch, draft, events);
-}
-
-function bytesOf({ key, entry }: Change): number {
-  return key.length + (entry?.value.length ?? 0);
 }
 
 function stillExpiring(): DleError {

@@ -21,17 +21,21 @@ interface LivingString extends StoredString {
 
 /** Shows a `Keyspace` to the commands of `@dle/redis`, as far as the role of the caller allows. */
 export class RedisKeyspace implements CommandKeyspace {
-  readonly now: number;
   readonly keys: Keyspace;
   readonly events: KeyEvent[] = [];
   /** Where `clear` begins. It is set to the next key if one entry cannot delete them all. */
   clearsFrom: Uint8Array | undefined;
   readonly #permissions: Permissions | undefined;
+  #now: number | undefined;
 
   constructor(keys: Keyspace, permissions: Permissions | undefined) {
-    this.now = keys.time.now.day ?? timeOfDay();
     this.keys = keys;
     this.#permissions = permissions;
+  }
+
+  get now(): number {
+    this.#now ??= this.keys.time.now.day ?? timeOfDay();
+    return this.#now;
   }
 
   get(key: Uint8Array): LivingString | undefined {

@@ -6,6 +6,8 @@ import type { Caller } from '../access/access.js';
 /** A group gets no further write when it has so many steps or bytes. */
 const MAX_STEPS = 256;
 const MAX_BYTES = 256 * 1024;
+/** A power of two. Different keys in the same place only keep their writes apart. */
+const PLACES = 32_768;
 
 /** Steps that may change keys. `done` gets the replies of the first ones, or none. */
 export interface RedisWrite {
@@ -26,8 +28,11 @@ export class WriteGroups {
   #parts: RedisWrite[] = [];
   #steps = 0;
   #bytes = 0;
-  /** The writes by the hashes of their keys. A new map is cheaper to collect than a cleared one. */
-  #owners = new Map<number, RedisWrite>();
+  /** The number of the last write that has named a key, by the hash of the key. */
+  readonly #owners = new Float64Array(PLACES);
+  /** The numbers of the newest write, and of the first one in the group. */
+  #write = 0;
+  #firstWrite = 0;
   #isScheduled = false;
 
   /** `send` gets the `parts` of a write that is a group. */
@@ -60,30 +65,30 @@ export class WriteGroups {
   };
 
   /** Returns the size of the write, or `Infinity` if it cannot join the group. */
-  #claimKeys(write: RedisWrite): number {
-    const claim = (key: Uint8Array): boolean => {
-      const hash = hashOf(key);
-      const isFree = (this.#owners.get(hash) ?? write) === write;
-      if (isFree) this.#owners.set(hash, write);
-      return isFree;
-    };
+  #claimKeys({ steps }: RedisWrite): number {
+    this.#write++;
+    if (this.#parts.length === 0) this.#firstWrite = this.#write;
     let bytes = 0;
-    for (const step of write.steps) {
-      for (const word of step.commands[0] ?? []) bytes += word.length;
-      if (bytes > MAX_BYTES || !visitKeys(step, claim)) {
-        if (this.#parts.length === 0) this.#owners = new Map();
-        return Number.POSITIVE_INFINITY;
-      }
+    for (const step of steps) {
+      if (!visitKeys(step, this.#claim)) return Number.POSITIVE_INFINITY;
+      const words = step.commands[0]!;
+      for (let at = 1; at < words.length; at++) bytes += words[at]!.length;
     }
     return bytes;
   }
+
+  readonly #claim = (key: Uint8Array): boolean => {
+    const place = hashOf(key) & (PLACES - 1);
+    const owner = this.#owners[place]!;
+    this.#owners[place] = this.#write;
+    return owner < this.#firstWrite || owner === this.#write;
+  };
 
   #flush(): void {
     const parts = this.#parts;
     const [first] = parts;
     if (first === undefined) return;
     [this.#parts, this.#steps, this.#bytes] = [[], 0, 0];
-    this.#owners = new Map();
     if (parts.length === 1) {
       this.#send(first);
       return;
@@ -107,9 +112,9 @@ function isAlike(one: RedisWrite, other: RedisWrite): boolean {
   return one.protocol === other.protocol && isSameToken === true;
 }
 
-/** FNV-1a, as a small integer. Keys with the same hash only keep their writes apart. */
+/** FNV-1a. */
 function hashOf(key: Uint8Array): number {
   let hash = 0x811c_9dc5 | 0;
-  for (let at = 0; at < key.length; at++) hash = Math.imul(hash ^ key[at]!, 0x0100_0193);
-  return hash >> 2;
+  for (let at = 0, end = key.length; at < end; at++) hash = Math.imul(hash ^ key[at]!, 0x0100_0193);
+  return hash ^ (hash >>> 16);
 }

@@ -12,6 +12,7 @@ import {
   type Moment,
   SYSTEM_KEYS,
 } from './system-keys.js';
+import { UsedSlots } from './used-slots.js';
 
 const LISTED_AT_ONCE = 1_024;
 /** After an error of the store, counting begins again after this time, in milliseconds. */
@@ -44,6 +45,7 @@ export class KeyCounts {
   readonly #clock: Clock;
   #tally = new Tally();
   #isComplete = false;
+  readonly #slots = new UsedSlots();
   #cancel: () => void = () => {};
   /** The records of the cluster in the entries that are being applied: the last for each key. */
   #changes = new Map<string, { readonly key: Uint8Array; readonly isPut: boolean }>();
@@ -109,11 +111,13 @@ export class KeyCounts {
   }
 
   readonly #note = (record: RecordView): void => {
-    // This runs for every record. The first byte rules out nearly all keys.
-    if (record.bytes[record.keyStart] !== SYSTEM_KEYS.gte[0]) return;
-    const { kind, key } = record;
+    const { bytes, keyStart, keyLength, kind } = record;
+    // This runs for every record, so it makes no view of the key before it has to.
+    if (keyLength < SYSTEM_KEYS.gte.length || !isSystemKey(bytes, keyStart)) return;
     const isPut = kind === RecordKind.put;
-    if (!isSystemKey(key) || !(isPut || kind === RecordKind.delete)) return;
+    if (!isPut && kind !== RecordKind.delete) return;
+    if (this.#slots.replaces(bytes, keyStart, keyLength, isPut)) return;
+    const { key } = record;
     this.#changes.set(textOf(key), { key, isPut });
   };
 

@@ -34,9 +34,13 @@ export function clientKeysIn({ gte, lt }: KeyBounds): KeyBounds[] {
   ];
 }
 
-export function isSystemKey(key: Uint8Array): boolean {
+/** The key begins at `start`. */
+export function isSystemKey(bytes: Uint8Array, start: number = 0): boolean {
   return (
-    key[0] === PREFIX[0] && key[1] === PREFIX[1] && key[2] === PREFIX[2] && key[3] === PREFIX[3]
+    bytes[start] === PREFIX[0] &&
+    bytes[start + 1] === PREFIX[1] &&
+    bytes[start + 2] === PREFIX[2] &&
+    bytes[start + 3] === PREFIX[3]
   );
 }
 
