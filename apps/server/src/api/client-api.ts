@@ -25,7 +25,6 @@ import type { Replica } from '../replica/replica.js';
 import { unavailable } from '../shared/errors.js';
 import { PutEntries } from '../state/put-entries.js';
 import { changeAccess } from './change-access.js';
-import { Commands } from './commands.js';
 import {
   ForwardedRequests,
   isLeaderOutdated,
@@ -35,6 +34,7 @@ import {
 import { LeaderTime } from './leader-time.js';
 import { PagedReads } from './paged-reads.js';
 import { Reads } from './reads.js';
+import { Commands } from './redis-commands.js';
 import { Responder } from './responder.js';
 
 export interface ClientApiComponents {

@@ -1,4 +1,4 @@
-import type { Commands } from '../api/commands.js';
+import type { Commands } from '../api/redis-commands.js';
 import { RedisService } from '../redis/redis-service.js';
 import type { NodeServices } from './node-services.js';
 import type { NodeState } from './node-state.js';

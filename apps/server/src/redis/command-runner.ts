@@ -2,7 +2,7 @@ import type { SessionCall } from '@dle/client/protocol';
 import { type Clock, DleError, isDleError, type Random } from '@dle/common';
 import { errorReply, type RunOptions, type Step } from '@dle/redis';
 import type { Caller } from '../access/access.js';
-import { type Commands, onlyReads } from '../api/commands.js';
+import { type Commands, onlyReads } from '../api/redis-commands.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import type { StepsCall, StepsResult } from '../coordination/redis-steps.js';
 import { levelOf, REDIS_LEVEL } from '../shared/level.js';

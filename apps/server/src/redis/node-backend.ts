@@ -2,7 +2,7 @@ import { type Clock, DleError } from '@dle/common';
 import { type Address, type Admission, parseAddress } from '@dle/net';
 import type { Backend, Command, Endpoint, Watch } from '@dle/redis';
 import type { Access, Caller, ReadableState } from '../access/access.js';
-import type { Commands } from '../api/commands.js';
+import type { Commands } from '../api/redis-commands.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { waitForReadIndex } from '../consensus/read-index.js';
 import type { Peer } from '../peers/peer.js';
