@@ -1,5 +1,5 @@
 import { DleError, type Logger } from '@dle/common';
-import { Admission, type AdmissionOptions, type FairTurns } from '@dle/net';
+import { Admission, type FairTurns } from '@dle/net';
 import type { Vfs } from '@dle/storage/internal';
 import { Access } from '../access/access.js';
 import { Monitoring } from '../http/monitoring.js';
@@ -7,7 +7,7 @@ import { NodeMetrics } from '../metrics/node-metrics.js';
 import type { IdentifyComponents } from '../peers/identify.js';
 import { Credentials } from '../security/credentials.js';
 import { isLoopback } from '../security/hosts.js';
-import type { ResolvedOptions } from './options.js';
+import type { LowerLimits, ResolvedOptions } from './options.js';
 
 /** The services that a node starts before it opens its data, and closes last. */
 export interface NodeServices {
@@ -20,11 +20,6 @@ export interface NodeServices {
   readonly turns: FairTurns;
   readonly monitoring: Monitoring | undefined;
   close(): Promise<void>;
-}
-
-/** For tests, which cannot afford to reach the real limits. */
-export interface LowerLimits {
-  readonly limits?: AdmissionOptions;
 }
 
 /**

@@ -20,14 +20,10 @@ import { ClusterMember } from './cluster-member.js';
 import { CLOSING_STEPS, type ClosingStep, Life } from './life.js';
 import { NodeAcceptor } from './node-acceptor.js';
 import { type NodeData, openData } from './node-data.js';
-import {
-  type LowerLimits,
-  type NodeServices,
-  openServices,
-  refuseOpenAccess,
-} from './node-services.js';
+import { type NodeServices, openServices, refuseOpenAccess } from './node-services.js';
 import { type NodeInternals, NodeState } from './node-state.js';
 import {
+  type LowerLimits,
   type NodeComponents,
   type NodeOptions,
   type ResolvedOptions,

@@ -8,7 +8,7 @@ import {
   type OptionNames,
   type Random,
 } from '@dle/common';
-import { parseAddress, type Sockets } from '@dle/net';
+import { type AdmissionOptions, parseAddress, type Sockets } from '@dle/net';
 import type { LogStoreOptions } from '@dle/storage';
 import { absolutePath, type Vfs } from '@dle/storage/internal';
 import { z } from 'zod';
@@ -16,6 +16,11 @@ import type { CoreTuning } from '../consensus/raft-runner.js';
 import { type CredentialOptions, type TlsMode, TOKEN_PATTERN } from '../security/credentials.js';
 import { isWildcard } from '../security/hosts.js';
 import type { PeerHint } from '../shared/member.js';
+
+/** For tests, which cannot afford to reach the real limits. */
+export interface LowerLimits {
+  readonly limits?: AdmissionOptions;
+}
 
 export interface NodeOptions {
   /** Id of this node, unique in its cluster. Default 1. */
