@@ -110,6 +110,7 @@ export class ScriptedNode {
   isQuick = true;
   readonly #log: RaftLog;
   #term = 0;
+  #polls!: LongPolls;
   #leads = false;
   #refused: DleError | undefined;
   #queued: { readonly proposal: LogProposal; readonly settle: Settle }[] = [];
@@ -187,6 +188,7 @@ export class ScriptedNode {
   stop(): void {
     this.#endLead();
     this.coordinator.close();
+    this.#polls.close(new DleError('DLE_UNAVAILABLE', 'the node has stopped'));
   }
 
   /** Starts consensus again on the same data. */
@@ -357,11 +359,11 @@ export class ScriptedNode {
       void this.#awaiting.push(changed);
     const { clock, store, counts } = this;
     const turns = new FairTurns({ clock });
-    const polls = new LongPolls({ clock, turns, hasLeader: () => true });
+    this.#polls = new LongPolls({ clock, turns, hasLeader: () => true });
     const parts = {
       clock,
       turns,
-      polls,
+      polls: this.#polls,
       raft,
       store,
       counts,
