@@ -39,7 +39,7 @@ export class LateAnswers {
     return undefined;
   }
 
-  /** To be called after each entry with the state after it. */
+  /** To be called before and after each entry. Keys may have expired since the last one. */
   look(writtenAt: number, isMet: (content: Content) => boolean): void {
     for (const waiting of this.#waiting) {
       if (isMet(waiting.call)) waiting.since ??= writtenAt;

@@ -104,6 +104,16 @@ export class Model {
     return conditions.every((condition) => this.#isMet(condition));
   }
 
+  /** Whether the conditions are met with and without the keys that may have expired at `now`. */
+  isSurelyMet(content: Pick<Content, 'conditions'>, now: number): boolean {
+    if (!this.isMet(content)) return false;
+    const living = new Model();
+    for (const [key, found] of this.#keys) {
+      if (found.endsAt === undefined || found.endsAt > now) living.#keys.set(key, found);
+    }
+    return living.isMet(content);
+  }
+
   /** `revision`: that of the call, if it changes anything. */
   evaluate(content: Content, revision: number): Evaluation {
     const { whenMet, otherwise } = content;

@@ -68,10 +68,13 @@ class Replay {
     }
     const { lifetimes = new Map() } = typeof cause === 'string' ? {} : cause;
     const kept = records.filter(({ key }) => written.has(key) || nameIn('lock', key) !== undefined);
+    const look = (): void =>
+      this.#lateAnswers.look(writtenAt, (content) => this.#model.isSurelyMet(content, writtenAt));
+    if (kept.length > 0) look();
     const late = this.#lateAnswers.find(index, writtenAt);
     if (late !== undefined) this.#complain(late.call, `it was done ${late.lateMs} ms too late`);
     this.#model.apply(index, writtenAt, kept, lifetimes);
-    if (kept.length > 0) this.#lateAnswers.look(writtenAt, (content) => this.#model.isMet(content));
+    if (kept.length > 0) look();
     for (const { key, value } of kept) {
       const steps = this.#steps.get(key) ?? [];
       steps.push({ index, revision: value === undefined ? 0 : index });
