@@ -18,7 +18,7 @@ export type Listener = {
     }
   | {
       /**
-       * Who connects besides clients. Only their messages tell them apart, so `serve` gets every
+       * The other users of the port. Only messages tell them from clients, so `serve` gets every
        * connection. A port for members calls `admitClient` or `admitMember` after the first
        * message. The connections of a port for probes get no slot, and may be closed at any time.
        */

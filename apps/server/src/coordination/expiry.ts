@@ -85,7 +85,7 @@ export class Expiry {
    * time.
    */
   async settle(signal: AbortSignal): Promise<SettledTime> {
-    // This round has read the clock before the call.
+    // This round has read the clock before the call. Its error goes to its own callers.
     if (this.#round !== undefined) await this.#round.catch(() => {});
     const time = this.#components.clock.now();
     return this.isIdle(time) ? { time, hasBacklog: false } : this.#joinRound(signal);

@@ -159,7 +159,7 @@ export class Locks {
         const token = batch.add(this.#grantDraft(batch, slot, waiter));
         return { settle: waiter.settle, token };
       }
-      // The call has already got the lock. Its repetition gets the stored outcome.
+      // The call has already got the lock. Its retry gets the stored outcome.
       this.#remove(waiter);
       answer(waiter);
     } catch (thrown) {

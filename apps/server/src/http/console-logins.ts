@@ -13,9 +13,9 @@ import { hintIn, type Login, makeTicket, readTicket } from './console-ticket.js'
 export const LOGIN_MS: number = 12 * 3_600_000;
 /** Maximum number of tokens with an open client. A further one closes the least recently used. */
 const MAX_CLIENTS = 100;
-/** A client that nobody has used for this time is closed, in milliseconds. */
+/** A client that is idle for this time is closed, in milliseconds. */
 const IDLE_MS = 60_000;
-/** Time-out of calls, in milliseconds. After six seconds, a page takes the node for dead. */
+/** Timeout of calls, in milliseconds. After six seconds, the page reports the node as down. */
 const CALL_MS = 4_000;
 
 const NO_STATE: ReadableState = { read: () => undefined };
@@ -24,7 +24,7 @@ export interface LoginsComponents extends IdentifyComponents {
   readonly access: Access;
 }
 
-/** The parts of a node that say who may log in. */
+/** The parts of a node that a login is checked against. */
 export interface LoginsNode {
   /** Undefined while the node has no open store. */
   readonly replica: () => Pick<Replica, 'state' | 'store'> | undefined;
@@ -34,7 +34,7 @@ export interface LoginsNode {
   readonly catchUp: () => Promise<unknown>;
 }
 
-/** A person who looks at the console. Client and caller have the permissions of their token. */
+/** A user of the console. `client` and `caller` have the permissions of the user's token. */
 export interface Visitor {
   readonly client: Client;
   readonly caller: Caller;

@@ -5,8 +5,8 @@ import { hashOf } from '../access/access.js';
 /*
  * A ticket is what a browser keeps of a login: the token, encrypted with a key that follows from
  * the hash of the token. Every member has that hash, so each can read the ticket without asking
- * another one, and none can after the token was revoked. Whoever has only a ticket can neither read
- * the token nor change the time of expiry. Whoever has only the hash cannot make a ticket.
+ * another one, and none can after the token was revoked. A ticket alone is not enough to read the
+ * token or to change the time of expiry. The hash alone is not enough to make a ticket.
  *
  *   start of the hash (8) | expiry in ms since 1970 (6) | random (6) | token | tag of AES-GCM (16)
  */

@@ -39,7 +39,7 @@ export interface ProbeComponents {
 }
 
 /**
- * Asks one member for a sign of life, again and again. An open connection proves nothing, because a
+ * Checks at an interval whether one member answers. An open connection proves nothing, because a
  * frozen process keeps its sockets. At most one request is pending.
  */
 export class Probe {
@@ -85,7 +85,7 @@ export class Probe {
     this.#expectAnswer(round, PATIENCE_MS + (this.#report?.usualRoundTripMs ?? 0));
     rpc.ask({ op: CLOCK }, undefined, {
       succeed: ({ control }) => settle(control),
-      // The first release does not know the request. Its refusal is a sign of life too.
+      // The first release does not know the request. Its refusal counts as an answer.
       fail: ({ code }: DleError) => settle(code === 'DLE_INVALID_ARGUMENT' ? {} : undefined),
     });
   }

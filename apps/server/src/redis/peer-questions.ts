@@ -8,7 +8,7 @@ type Request = ReturnType<typeof questionRequest>;
 
 /**
  * Carries the questions of the Redis port to the other members. A member that does not answer the
- * probe still gets them, in order, but nobody waits for it.
+ * probe still gets them, in order, but this node does not wait for its answers.
  */
 export class PeerQuestions {
   readonly #transport: () => Transport | undefined;

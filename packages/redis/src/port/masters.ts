@@ -83,7 +83,7 @@ export class Masters {
     );
     const limit = MISSED_REVIEWS + before.length * REVIEWS_PER_NODE;
     const lost = others.filter(([, { missed, endpoint }]) => endpoint && missed >= limit);
-    // Nobody asks for sentinels.
+    // No client uses this cluster as its sentinels.
     if (allNames.length === 0) {
       for (const [node] of lost) this.forget(node);
       return;

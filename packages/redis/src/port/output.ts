@@ -8,7 +8,7 @@ const WRITE_OVERHEAD = 256;
 /** Shorter messages count for each subscriber, which takes less time than to share them. */
 const MIN_SHARED = 1_024;
 
-/** Who still has to send a message. Its bytes exist once, so they count only for the first. */
+/** The outputs that still have to send a message. Its bytes count only for the first one. */
 const SENDERS = new WeakMap<Uint8Array, Set<Output>>();
 
 /** Writes to the socket of a client, and knows the memory of what is not sent yet. */
