@@ -174,6 +174,9 @@ importers:
       '@axe-core/playwright':
         specifier: 4.14.1
         version: 4.14.1(playwright-core@1.66.1)
+      '@dle/virtual':
+        specifier: workspace:*
+        version: link:../../packages/virtual
       '@keyv/redis':
         specifier: 6.1.0
         version: 6.1.0(keyv@6.1.0)
@@ -235,6 +238,9 @@ importers:
         specifier: 2.1.3
         version: 2.1.3
     devDependencies:
+      '@dle/virtual':
+        specifier: workspace:*
+        version: link:../virtual
       '@types/yargs':
         specifier: 17.0.35
         version: 17.0.35
@@ -350,6 +356,9 @@ importers:
       '@dle/storage':
         specifier: workspace:*
         version: link:../storage
+      '@dle/virtual':
+        specifier: workspace:*
+        version: link:../virtual
     devDependencies:
       fast-check:
         specifier: 4.10.2
@@ -376,6 +385,25 @@ importers:
       tape:
         specifier: 5.10.2
         version: 5.10.2
+
+  packages/virtual:
+    dependencies:
+      '@dle/common':
+        specifier: workspace:*
+        version: link:../common
+      '@dle/net':
+        specifier: workspace:*
+        version: link:../net
+      '@dle/raft':
+        specifier: workspace:*
+        version: link:../raft
+    devDependencies:
+      fast-check:
+        specifier: 4.10.2
+        version: 4.10.2
+      vitest:
+        specifier: 4.1.12
+        version: 4.1.12(@types/node@20.19.43)(vite@8.3.8(@types/node@20.19.43)(esbuild@0.28.2)(jiti@2.7.0)(terser@5.51.4)(yaml@2.9.1))
 
 packages:
 

@@ -16,6 +16,7 @@ const ALLOWED_IMPORTS = {
   '@dle/storage': ['@dle/common'],
   '@dle/net': ['@dle/common'],
   '@dle/raft': ['@dle/common', '@dle/storage'],
+  '@dle/virtual': ['@dle/common', '@dle/net', '@dle/raft'],
   '@dle/client': ['@dle/common', '@dle/net'],
   '@dle/redis': ['@dle/common'],
   // Only the built page, as one of its files.
@@ -75,12 +76,13 @@ const ROWS = {
 };
 const FOLDER = /^(packages\/storage|packages\/redis|apps\/server)\/src\/(?!testing\/)([^/]+)\//;
 
+const VIRTUAL = '@dle/virtual';
 const RAFT = /^packages\/raft\//;
 /** The only folders of @dle/raft that may import @dle/storage. */
 const RAFT_WITH_STORAGE = /^packages\/raft\/(?:src\/log|src\/testing|test)\//;
 /** Files that may import test helpers. */
 const TESTS =
-  /^(?:(?:packages|apps)\/[^/]+\/(?:test|src\/testing)|apps\/bench|packages\/(?:sim|playground))\//;
+  /^(?:(?:packages|apps)\/[^/]+\/(?:test|src\/testing)|apps\/bench|packages\/(?:sim|virtual|playground))\//;
 const ENTRY_POINTS = new Set(['', 'internal', 'cli', 'testing', 'protocol', 'package.json']);
 
 /**
@@ -123,6 +125,8 @@ export function* layerProblems(tree) {
  */
 function layerProblem(owner, name) {
   if (!owner || !(owner in ALLOWED_IMPORTS) || !name?.startsWith('@dle/')) return undefined;
+  // Any package may use it in its tests. `entryPointProblem` keeps it out of published code.
+  if (name === VIRTUAL) return undefined;
   if (name === owner || ALLOWED_IMPORTS[owner].includes(name)) return undefined;
   return `${owner} may not import ${name}: imports only point down; move the code, or pass it in`;
 }
@@ -165,7 +169,7 @@ function entryPointProblem(path, specifier) {
   if (!ENTRY_POINTS.has(entryPoint)) {
     return `${specifier} is not an entry point: import ${name}, or ${name}/internal`;
   }
-  if (entryPoint === 'testing' && !TESTS.test(path)) {
+  if ((entryPoint === 'testing' || name === VIRTUAL) && !TESTS.test(path)) {
     return `${specifier} is for tests: use it in test/ or src/testing/, not in published code`;
   }
   if (name === '@dle/storage' && RAFT.test(path) && !RAFT_WITH_STORAGE.test(path)) {

@@ -1,7 +1,7 @@
 import type { Dice } from '@dle/common/testing';
 import type { NodeComponents, NodeOptions } from '@dle/server';
+import { drawNetworkPlan, type NetworkPlan } from '@dle/virtual';
 import type { DevicePlan } from './cluster/device.js';
-import { drawNetworkPlan, type NetworkPlan } from './network/network-plan.js';
 
 type Tuning = NonNullable<NodeComponents['tuning']> & {
   readonly core: { readonly diskTimeoutMs: number };

@@ -5,6 +5,7 @@ import { audit, History } from '@dle/server/testing';
 import { nativeStatus } from '@dle/storage';
 import type { Vfs } from '@dle/storage/internal';
 import type { MemVfs } from '@dle/storage/testing';
+import { isolated } from '@dle/virtual';
 import { Coverage } from './checks/coverage.js';
 import { RunHistory } from './checks/run-history.js';
 import { contentOf } from './checks/state.js';
@@ -23,7 +24,6 @@ import type { Machine } from './cluster/machine.js';
 import { SimCluster } from './cluster/sim-cluster.js';
 import { Nemesis } from './faults/nemesis.js';
 import { OneFault } from './faults/one-fault.js';
-import { isolated } from './isolation.js';
 import { drawPlan, type Plan } from './plan.js';
 
 const OPERATOR_HOST = 509;

@@ -1,14 +1,14 @@
 import { Client, json, type Queue } from '@dle/client';
 import { silentLogger } from '@dle/common';
 import { Dice, rounds } from '@dle/common/testing';
+import type { Life } from '@dle/virtual';
+import { isolated } from '@dle/virtual';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { Coverage } from '../src/checks/coverage.js';
 import { RunHistory } from '../src/checks/run-history.js';
 import { isServing } from '../src/cluster/at-rest.js';
 import { SimCluster } from '../src/cluster/sim-cluster.js';
-import { isolated } from '../src/isolation.js';
 import { drawPlan } from '../src/plan.js';
-import type { Life } from '../src/time/life.js';
 
 const JOBS = 40;
 const WORKERS = 3;

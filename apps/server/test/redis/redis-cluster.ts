@@ -2,7 +2,8 @@ import { LeapClock } from '@dle/common/testing';
 import { Redis } from 'ioredis';
 import { onTestFinished } from 'vitest';
 import type { NodeState } from '../../src/node/node-state.js';
-import { MemoryCluster, type MemoryClusterOptions } from '../support/memory-cluster.js';
+import { MemoryCluster } from '../support/memory-cluster.js';
+import type { TestClusterOptions } from '../support/test-cluster.js';
 
 export interface RedisCluster {
   readonly cluster: MemoryCluster;
@@ -15,7 +16,7 @@ export interface RedisCluster {
 /** Starts nodes with Redis ports in this process. Their clock runs at the real speed. */
 export async function startRedisCluster(
   size: number,
-  options: MemoryClusterOptions = {},
+  options: TestClusterOptions = {},
 ): Promise<RedisCluster> {
   const cluster = await MemoryCluster.start(size, { redisPort: 0, ...options }, new LeapClock(1));
   onTestFinished(() => cluster.close());

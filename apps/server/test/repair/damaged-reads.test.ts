@@ -1,11 +1,14 @@
 import type { Client } from '@dle/client';
 import { DleError, toText } from '@dle/common';
+import { onVirtualTime, world } from '@dle/virtual/testing';
 import { afterEach, describe, expect, it } from 'vitest';
-import { eventually, MemoryCluster } from '../support/memory-cluster.js';
+import { VirtualCluster } from '../support/virtual-cluster.js';
 
 const NEEDLE = 'the value of the needle';
 
-let cluster: MemoryCluster;
+onVirtualTime();
+
+let cluster: VirtualCluster;
 
 afterEach(() => cluster.close());
 
@@ -13,7 +16,7 @@ describe('a leader that cannot read some of its data and stays the leader', () =
   it.each(['linearizable', 'lease'] as const)(
     'does not prevent %s reads, which other members answer',
     async (level) => {
-      cluster = await MemoryCluster.start(3);
+      cluster = await VirtualCluster.start(3);
       await cluster.client.put('needle', NEEDLE);
       const leader = await cluster.leader();
       const { raft } = cluster.node(leader).internals.consensus!;
@@ -32,7 +35,7 @@ describe('a leader that cannot read some of its data and stays the leader', () =
 
 describe('a dump that reaches a damaged record', () => {
   it.each([1, 3])('fails with that error in a cluster of %i', async (size) => {
-    cluster = await MemoryCluster.start(size);
+    cluster = await VirtualCluster.start(size);
     const { client } = cluster;
     const large = 'x'.repeat(200_000);
     for (let key = 0; key < 15; key++) await client.put(`key ${key}`, large);
@@ -53,7 +56,7 @@ describe('a dump that reaches a damaged record', () => {
     });
     if (size === 1) return;
     // Until another node leads, the same error can occur again.
-    const seen = await eventually('a whole dump', () => countOf(client).catch(() => undefined));
+    const seen = await world.until('a whole dump', () => countOf(client).catch(() => undefined));
     expect(seen).toBe(16);
   });
 });

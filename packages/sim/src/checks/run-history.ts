@@ -1,5 +1,5 @@
 import type { Logger } from '@dle/common';
-import type { VirtualTime } from '../time/virtual-time.js';
+import type { VirtualTime } from '@dle/virtual';
 
 /** Number of recent lines to keep, for the report of a failure. */
 const KEPT_LINES = 150;

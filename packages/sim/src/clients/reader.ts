@@ -11,10 +11,10 @@ import { DleError, type DleErrorCode, isDleError, silentLogger, toBytes } from '
 import { Dice } from '@dle/common/testing';
 import { PROTOCOL_RANGE, type Reply, TcpClient } from '@dle/net';
 import { type History, nameOfPayload } from '@dle/server/testing';
+import type { Life } from '@dle/virtual';
 import { DumpPages } from '../checks/dump-pages.js';
 import type { Machine } from '../cluster/machine.js';
 import type { SimCluster } from '../cluster/sim-cluster.js';
-import type { Life } from '../time/life.js';
 import { EXPECTED_CODES } from './call-log.js';
 
 const LEVELS: readonly ReadLevel[] = ['linearizable', 'lease', 'follower', 'stale'];

@@ -3,9 +3,9 @@ import { isDleError } from '@dle/common';
 import { sleep } from '@dle/common/internal';
 import { Dice } from '@dle/common/testing';
 import { type History, nameOfPayload, PinnedClient, payloadOf } from '@dle/server/testing';
+import type { Life } from '@dle/virtual';
 import type { Machine } from '../cluster/machine.js';
 import type { SimCluster } from '../cluster/sim-cluster.js';
-import type { Life } from '../time/life.js';
 import { EXPECTED_CODES } from './call-log.js';
 
 /** The key that only this client writes. */

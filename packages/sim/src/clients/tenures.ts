@@ -1,7 +1,6 @@
 import type { Client, Lock, Session } from '@dle/client';
+import type { Life, VirtualTime } from '@dle/virtual';
 import { latin1 } from '../checks/model.js';
-import type { Life } from '../time/life.js';
-import type { VirtualTime } from '../time/virtual-time.js';
 
 /** A period in which a client relies on something that it holds. */
 export interface Tenure {

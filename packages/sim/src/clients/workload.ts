@@ -9,11 +9,10 @@ import {
   PinnedClient,
   payloadOf,
 } from '@dle/server/testing';
+import type { Life } from '@dle/virtual';
 import type { SimEvent } from '../checks/coverage.js';
 import type { SimCluster } from '../cluster/sim-cluster.js';
-
 import type { Plan, WorkloadPlan } from '../plan.js';
-import type { Life } from '../time/life.js';
 import { EXPECTED_CODES } from './call-log.js';
 import { Coordination } from './coordination.js';
 import { Reader } from './reader.js';

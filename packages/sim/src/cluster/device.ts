@@ -1,7 +1,6 @@
 import type { Clock } from '@dle/common';
 import type { Dice } from '@dle/common/testing';
-import type { Life } from '../time/life.js';
-import type { VirtualTime } from '../time/virtual-time.js';
+import type { Life, VirtualTime } from '@dle/virtual';
 
 /** Longest operation after the faults, in milliseconds. */
 const CALM_MS = 1;

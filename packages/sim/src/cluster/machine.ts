@@ -4,11 +4,10 @@ import { createNode, type DleNode } from '@dle/server';
 import type { LogStore } from '@dle/storage';
 import type { Vfs } from '@dle/storage/internal';
 import { MemVfs } from '@dle/storage/testing';
+import type { VirtualTime } from '@dle/virtual';
+import { addressOf, Life, type VirtualNetwork } from '@dle/virtual';
 import { loggerFor, type RunHistory } from '../checks/run-history.js';
-import { addressOf, type VirtualNetwork } from '../network/virtual-network.js';
 import type { Plan } from '../plan.js';
-import { Life } from '../time/life.js';
-import type { VirtualTime } from '../time/virtual-time.js';
 import { Device } from './device.js';
 
 const PORT = 9_001;

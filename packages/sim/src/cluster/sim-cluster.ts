@@ -1,13 +1,11 @@
 import type { DleError } from '@dle/common';
 import { Dice } from '@dle/common/testing';
 import { InvariantViolation } from '@dle/raft/testing';
+import { type Actor, Life, VirtualNetwork, VirtualTime, WORLD } from '@dle/virtual';
 import type { Coverage } from '../checks/coverage.js';
 import { Invariants } from '../checks/invariants.js';
 import type { RunHistory } from '../checks/run-history.js';
-import { VirtualNetwork } from '../network/virtual-network.js';
 import type { Plan } from '../plan.js';
-import { Life } from '../time/life.js';
-import { type Actor, VirtualTime, WORLD } from '../time/virtual-time.js';
 import { settledConfiguration } from './at-rest.js';
 import { Machine, type MachineComponents } from './machine.js';
 

@@ -1,7 +1,6 @@
 import type { Dice } from '@dle/common/testing';
 import type { Address, Arrivals, Listening, Sockets } from '@dle/net';
 import { Links } from '@dle/raft/testing';
-import { Coverage, type SimEvent } from '../checks/coverage.js';
 import type { Life } from '../time/life.js';
 import { NETWORK, type VirtualTime } from '../time/virtual-time.js';
 import type { NetworkPlan } from './network-plan.js';
@@ -12,6 +11,14 @@ const CALM_LATENCY_MS = 1;
 const FIRST_RETRY_MS = 500;
 const MAX_RETRY_MS = 4_000;
 const FIRST_FREE_PORT = 40_000;
+
+/** What the network can do to a message. */
+type Mishap = 'message lost' | 'message duplicated' | 'message reordered';
+
+/** Counts the mishaps, so that a simulation can show that they happened. */
+interface Coverage {
+  count(event: Mishap): void;
+}
 
 interface Door {
   readonly life: Life;
@@ -28,7 +35,7 @@ export class VirtualNetwork implements SocketWire {
   readonly plan: NetworkPlan;
   readonly links: Links = new Links();
   readonly #dice: Dice;
-  readonly #coverage: Coverage;
+  readonly #coverage: Coverage | undefined;
   readonly #doors = new Map<string, Door>();
   readonly #sockets = new Set<VirtualSocket>();
   readonly #unpowered = new Set<number>();
@@ -48,7 +55,7 @@ export class VirtualNetwork implements SocketWire {
     plan: NetworkPlan,
   ) {
     this.time = components.time;
-    this.#coverage = components.coverage ?? new Coverage();
+    this.#coverage = components.coverage;
     this.#dice = components.dice;
     this.plan = plan;
   }
@@ -150,9 +157,9 @@ export class VirtualNetwork implements SocketWire {
     }
   }
 
-  #happens(probability: number, event: SimEvent): boolean {
+  #happens(probability: number, event: Mishap): boolean {
     const happens = !this.#isCalm && this.#dice.chance(probability);
-    if (happens) this.#coverage.count(event);
+    if (happens) this.#coverage?.count(event);
     return happens;
   }
 

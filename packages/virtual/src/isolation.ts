@@ -17,9 +17,9 @@ const NEVER_MS = 2 ** 30;
 /**
  * Runs `action` without access to the clock, random numbers and network of the machine, because a
  * run that uses them cannot be repeated. Other code cannot run meanwhile, since a run does not use
- * the event loop.
+ * the event loop. `timeOfDay` replaces `Date.now`, for code that only labels things with the date.
  */
-export async function isolated<T>(action: () => Promise<T>): Promise<T> {
+export async function isolated<T>(action: () => Promise<T>, timeOfDay?: () => number): Promise<T> {
   const kept = OUTSIDE.map(([owner, name]) => Object.getOwnPropertyDescriptor(owner, name));
   const reached: string[] = [];
   for (const [owner, name] of OUTSIDE) {
@@ -29,6 +29,7 @@ export async function isolated<T>(action: () => Promise<T>): Promise<T> {
     };
     define(owner, name, refuse);
   }
+  if (timeOfDay !== undefined) define(Date, 'now', timeOfDay);
   const { setInterval } = globalThis;
   define(globalThis, 'setInterval', (callback: () => void, delayMs: number) => {
     if (delayMs < NEVER_MS) throw new InvariantViolation('the code uses the real setInterval');

@@ -1,0 +1,115 @@
+import { Client, type ClientOptions } from '@dle/client';
+import { type Clock, SeededRandom } from '@dle/common';
+import { MemVfs } from '@dle/storage/testing';
+import { addressOf, type VirtualProcess } from '@dle/virtual';
+import { world } from '@dle/virtual/testing';
+import { createNode, type DleNode } from '../../src/index.js';
+import type { NodeComponents } from '../../src/node/options.js';
+import { TestCluster, type TestClusterOptions } from './test-cluster.js';
+
+const PORT = 9_001;
+
+/** Returns the address of the node on `host`. Node `id` of a cluster is on the host `id`. */
+export function endpointOf(host: number): string {
+  return `${addressOf(host)}:${PORT}`;
+}
+
+/** Returns a client in a process of its own. */
+export function virtualClient(
+  options: ClientOptions,
+  process: VirtualProcess = world.process(),
+): Client {
+  return new Client(process.components, options);
+}
+
+/** A cluster on virtual time and the virtual network. The test file calls `onVirtualTime()`. */
+export class VirtualCluster extends TestCluster {
+  readonly disks: readonly { readonly vfs: MemVfs }[];
+  readonly addresses: readonly string[];
+  readonly client: Client;
+  readonly #options: TestClusterOptions;
+  readonly #processes: VirtualProcess[] = [];
+
+  /** Resolves when all nodes run and one leads. */
+  static async start(size: number, options: TestClusterOptions = {}): Promise<VirtualCluster> {
+    const cluster = new VirtualCluster(size, options);
+    await Promise.all(cluster.disks.map((_, at) => cluster.startNode(at + 1)));
+    await cluster.formed();
+    await cluster.leader();
+    return cluster;
+  }
+
+  /** Starts no node yet. */
+  constructor(size: number, options: TestClusterOptions = {}) {
+    super();
+    const ids = Array.from({ length: size }, (_, at) => at + 1);
+    // The virtual hosts are not this machine, where a node would need no credentials.
+    this.#options = { insecure: true, ...options };
+    this.addresses = ids.map(endpointOf);
+    this.disks = ids.map((id) => ({ vfs: this.#newDisk(id) }));
+    this.client = this.newClient();
+  }
+
+  /** Starts a new process. `options` and `components` replace those of the cluster. */
+  async startNode(
+    id: number,
+    options: TestClusterOptions = {},
+    components: Partial<NodeComponents> = {},
+  ): Promise<DleNode> {
+    const { vfs } = this.disks[id - 1]!;
+    if (vfs.down) vfs.restart();
+    const process = world.process(id);
+    this.#processes[id - 1] = process;
+    const { options: common, tuning } = this.settingsOf(id, this.#options);
+    const parts = { ...process.components, vfs, tuning, ...components };
+    const node = await createNode({ ...common, ...options }, parts);
+    this.nodes[id - 1] = node;
+    return node;
+  }
+
+  /** Returns the newest process of node `id`, for example to pause it. */
+  processOf(id: number): VirtualProcess {
+    return this.#processes[id - 1]!;
+  }
+
+  killNode(id: number): void {
+    this.disks[id - 1]!.vfs.kill();
+    this.processOf(id).kill();
+    this.nodes[id - 1] = undefined;
+  }
+
+  /** Cuts node `id` off from the other nodes, not from clients. `heal` ends the partition. */
+  partition(id: number): void {
+    const others = this.addresses.map((_, at) => at + 1).filter((other) => other !== id);
+    world.network.links.split([id], others);
+  }
+
+  heal(): void {
+    world.network.links.heal();
+  }
+
+  /** Returns a further client, by default of all nodes and in a process of its own. */
+  newClient(options: Partial<ClientOptions> = {}, process?: VirtualProcess): Client {
+    return virtualClient({ endpoints: this.addresses, ...options }, process);
+  }
+
+  /** Returns a client that only knows node `id`. */
+  clientOf(id: number): Client {
+    return this.newClient({ endpoints: [endpointOf(id)] });
+  }
+
+  protected until<T>(what: string, condition: () => T | undefined | Promise<T | undefined>) {
+    return world.until<T>(what, condition);
+  }
+
+  /** The operations of a disk complete in the process that uses it at that time. */
+  #newDisk(id: number): MemVfs {
+    const current = (): Clock => this.#processes[id - 1]?.components.clock ?? world.clock;
+    const clock: Clock = {
+      now: () => world.now,
+      setTimer: (callback, delayMs) => current().setTimer(callback, delayMs),
+      defer: (callback) => current().defer(callback),
+    };
+    return new MemVfs({ random: new SeededRandom(id), clock });
+  }
+}
