@@ -112,12 +112,18 @@ importers:
 
   apps/dle:
     dependencies:
+      '@dle/cli-kit':
+        specifier: workspace:*
+        version: link:../../packages/cli-kit
       '@dle/client':
         specifier: workspace:*
         version: link:../../packages/client
       '@dle/common':
         specifier: workspace:*
         version: link:../../packages/common
+      '@dle/protocol':
+        specifier: workspace:*
+        version: link:../../packages/protocol
       '@dle/server':
         specifier: workspace:*
         version: link:../server
@@ -143,6 +149,9 @@ importers:
 
   apps/server:
     dependencies:
+      '@dle/cli-kit':
+        specifier: workspace:*
+        version: link:../../packages/cli-kit
       '@dle/client':
         specifier: workspace:*
         version: link:../../packages/client
@@ -155,6 +164,9 @@ importers:
       '@dle/net':
         specifier: workspace:*
         version: link:../../packages/net
+      '@dle/protocol':
+        specifier: workspace:*
+        version: link:../../packages/protocol
       '@dle/raft':
         specifier: workspace:*
         version: link:../../packages/raft
@@ -226,14 +238,39 @@ importers:
         specifier: 2.9.1
         version: 2.9.1
 
+  packages/cli-kit:
+    dependencies:
+      '@dle/common':
+        specifier: workspace:*
+        version: link:../common
+      csv-parse:
+        specifier: 7.0.3
+        version: 7.0.3
+      yargs:
+        specifier: 18.2.0
+        version: 18.2.0
+    devDependencies:
+      '@types/yargs':
+        specifier: 17.0.35
+        version: 17.0.35
+      fast-check:
+        specifier: 4.10.2
+        version: 4.10.2
+
   packages/client:
     dependencies:
+      '@dle/cli-kit':
+        specifier: workspace:*
+        version: link:../cli-kit
       '@dle/common':
         specifier: workspace:*
         version: link:../common
       '@dle/net':
         specifier: workspace:*
         version: link:../net
+      '@dle/protocol':
+        specifier: workspace:*
+        version: link:../protocol
       msgpackr:
         specifier: 2.1.3
         version: 2.1.3
@@ -248,18 +285,7 @@ importers:
         specifier: 4.10.2
         version: 4.10.2
 
-  packages/common:
-    dependencies:
-      csv-parse:
-        specifier: 7.0.3
-        version: 7.0.3
-      yargs:
-        specifier: 18.2.0
-        version: 18.2.0
-    devDependencies:
-      '@types/yargs':
-        specifier: 17.0.35
-        version: 17.0.35
+  packages/common: {}
 
   packages/console:
     devDependencies:
@@ -310,8 +336,24 @@ importers:
         specifier: 8.3.8
         version: 8.3.8(@types/node@20.19.43)(esbuild@0.28.2)(jiti@2.7.0)(terser@5.51.4)(yaml@2.9.1)
 
+  packages/protocol:
+    dependencies:
+      '@dle/common':
+        specifier: workspace:*
+        version: link:../common
+      '@dle/net':
+        specifier: workspace:*
+        version: link:../net
+    devDependencies:
+      fast-check:
+        specifier: 4.10.2
+        version: 4.10.2
+
   packages/raft:
     dependencies:
+      '@dle/cli-kit':
+        specifier: workspace:*
+        version: link:../cli-kit
       '@dle/common':
         specifier: workspace:*
         version: link:../common
@@ -338,6 +380,9 @@ importers:
 
   packages/sim:
     dependencies:
+      '@dle/cli-kit':
+        specifier: workspace:*
+        version: link:../cli-kit
       '@dle/client':
         specifier: workspace:*
         version: link:../client
@@ -347,6 +392,9 @@ importers:
       '@dle/net':
         specifier: workspace:*
         version: link:../net
+      '@dle/protocol':
+        specifier: workspace:*
+        version: link:../protocol
       '@dle/raft':
         specifier: workspace:*
         version: link:../raft
@@ -366,6 +414,9 @@ importers:
 
   packages/storage:
     dependencies:
+      '@dle/cli-kit':
+        specifier: workspace:*
+        version: link:../cli-kit
       '@dle/common':
         specifier: workspace:*
         version: link:../common

@@ -137,8 +137,8 @@ async function importEverything(packages, consumer) {
     await run(process.execPath, ['smoke.mjs', ...entries], consumer, environment);
   }
 
-  // `/cli` is internal, and its types need those of yargs.
-  const typed = entries.filter((entry) => !entry.endsWith('/cli'));
+  // These are internal, and their types need those of yargs.
+  const typed = entries.filter((entry) => !/\/cli(?:-kit)?$/.test(entry));
   const lines = typed.map((entry, index) => `export * as entry${index} from '${entry}';`);
   writeFileSync(join(consumer, 'entries.ts'), lines.join('\n'));
   const typeRoots = join(REPOSITORY, 'node_modules/@types');

@@ -1,6 +1,7 @@
 /** A copy of some packages of the working tree, in which mutants are applied, compiled and run. */
+
 import { execFile } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { cp, mkdtemp, readFile, realpath, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
@@ -175,6 +176,8 @@ async function copyPackage(folder, packageFolder) {
   const from = join(REPOSITORY, packageFolder);
   const to = join(folder, packageFolder);
   for (const part of ['src', 'dist', 'node_modules', 'package.json']) {
+    // A package without dependencies has no node_modules.
+    if (part === 'node_modules' && !existsSync(join(from, part))) continue;
     await cp(join(from, part), join(to, part), {
       recursive: true,
       // Keep relative links, so that they refer to the copies.

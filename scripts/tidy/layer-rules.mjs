@@ -13,19 +13,23 @@ import { packageOf } from './tree.mjs';
  */
 const ALLOWED_IMPORTS = {
   '@dle/common': [],
-  '@dle/storage': ['@dle/common'],
+  '@dle/cli-kit': ['@dle/common'],
+  '@dle/storage': ['@dle/common', '@dle/cli-kit'],
   '@dle/net': ['@dle/common'],
-  '@dle/raft': ['@dle/common', '@dle/storage'],
+  '@dle/raft': ['@dle/common', '@dle/cli-kit', '@dle/storage'],
   '@dle/virtual': ['@dle/common', '@dle/net', '@dle/raft'],
-  '@dle/client': ['@dle/common', '@dle/net'],
+  '@dle/protocol': ['@dle/common', '@dle/net'],
+  '@dle/client': ['@dle/common', '@dle/cli-kit', '@dle/net', '@dle/protocol'],
   '@dle/redis': ['@dle/common'],
   // Only the built page, as one of its files.
   '@dle/console': ['@dle/playground'],
   '@dle/server': [
     '@dle/common',
+    '@dle/cli-kit',
     '@dle/storage',
     '@dle/net',
     '@dle/raft',
+    '@dle/protocol',
     '@dle/client',
     '@dle/redis',
     '@dle/console',
@@ -58,6 +62,16 @@ const ROWS = {
     ['store'],
     ['cli'],
   ],
+  'packages/net': [['sockets'], ['wire'], ['rpc', 'tls'], ['admission'], ['tcp']],
+  'packages/client': [
+    ['base'],
+    ['transport'],
+    ['sessions'],
+    ['kv'],
+    ['watch', 'admin'],
+    ['queue'],
+    ['cli'],
+  ],
   'packages/redis': [['protocol'], ['commands'], ['port']],
   'apps/server': [
     ['shared', 'metrics', 'security'],
@@ -65,7 +79,7 @@ const ROWS = {
     ['access', 'peers'],
     ['waiting'],
     ['replica', 'coordination', 'watches'],
-    ['snapshots'],
+    ['snapshots', 'data'],
     ['consensus'],
     ['repair'],
     ['formation', 'api', 'backup'],
@@ -74,7 +88,7 @@ const ROWS = {
     ['cli'],
   ],
 };
-const FOLDER = /^(packages\/storage|packages\/redis|apps\/server)\/src\/(?!testing\/)([^/]+)\//;
+const FOLDER = new RegExp(`^(${Object.keys(ROWS).join('|')})/src/(?!testing/)([^/]+)/`);
 
 const VIRTUAL = '@dle/virtual';
 const RAFT = /^packages\/raft\//;
@@ -83,7 +97,7 @@ const RAFT_WITH_STORAGE = /^packages\/raft\/(?:src\/log|src\/testing|test)\//;
 /** Files that may import test helpers. */
 const TESTS =
   /^(?:(?:packages|apps)\/[^/]+\/(?:test|src\/testing)|apps\/bench|packages\/(?:sim|virtual|playground))\//;
-const ENTRY_POINTS = new Set(['', 'internal', 'cli', 'testing', 'protocol', 'package.json']);
+const ENTRY_POINTS = new Set(['', 'internal', 'cli', 'testing', 'package.json']);
 
 /**
  * @typedef {import('./tree.mjs').Tree} Tree

@@ -8,7 +8,7 @@ const CORE = /^packages\/raft\/src\/core\//;
 const CORE_IMPORTS = /^(?:\.\/|@dle\/common$)/;
 
 /** Sources that must use `Clock` and `Random`. */
-const PORTED = /^(?:packages\/(?:storage|net|raft|client|redis)|apps\/server)\/src\//;
+const PORTED = /^(?:packages\/(?:storage|net|raft|protocol|client|redis)|apps\/server)\/src\//;
 /** Command-line programs and test helpers may use the real clock. */
 const UNPORTED = /\/src\/(?:(?:cli|testing)\/|main\.ts$)/;
 

@@ -1,5 +1,5 @@
+import { runProgram } from '@dle/cli-kit';
 import { run } from '@dle/client/cli';
-import { runProgram } from '@dle/common/cli';
 import { backupCommand } from './backup/backup-command.js';
 import { restoreCommand } from './backup/restore-command.js';
 import { upCommand } from './up/command.js';

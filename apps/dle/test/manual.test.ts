@@ -30,6 +30,7 @@ const PAGES = [
   'packages/client/README.md',
   'packages/common/README.md',
   'packages/net/README.md',
+  'packages/protocol/README.md',
   'packages/storage/README.md',
   'apps/server/README.md',
   // Last, because it changes the members.
@@ -42,6 +43,7 @@ const PACKAGES = {
   '@dle/client': 'packages/client',
   '@dle/common': 'packages/common',
   '@dle/net': 'packages/net',
+  '@dle/protocol': 'packages/protocol',
   '@dle/server': 'apps/server',
   '@dle/storage': 'packages/storage',
   ioredis: 'apps/server/node_modules/ioredis',

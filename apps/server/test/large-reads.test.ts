@@ -1,6 +1,6 @@
-import { getRequest } from '@dle/client/protocol';
 import { systemClock } from '@dle/common';
 import { DeferredAnswer, FairTurns, type Rpc } from '@dle/net';
+import { getRequest } from '@dle/protocol';
 import { expect, it } from 'vitest';
 import { ClientApi, type ClientApiComponents } from '../src/api/client-api.js';
 import type { Consensus } from '../src/consensus/raft-runner.js';

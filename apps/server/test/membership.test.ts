@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import type { MemberStatus } from '@dle/client/protocol';
 import { refusingAddress } from '@dle/common/testing';
+import type { MemberStatus } from '@dle/protocol';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ProcessCluster, ServerProcess } from '../src/testing/index.js';
 import { type CommandResult, dle } from './dle-command.js';

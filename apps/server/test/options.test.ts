@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { commandLine } from '@dle/common/cli';
+import { commandLine } from '@dle/cli-kit';
 import { describe, expect, it } from 'vitest';
 import { readConfiguration } from '../src/cli/configuration.js';
 import { checkedArguments, withFlags } from '../src/cli/flags.js';

@@ -1,14 +1,14 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { type Clock, concatBytes, DleError, SeededRandom, systemClock, toBytes } from '@dle/common';
 import {
   FIRST_LEVEL,
   type KeyEntry,
   NEWEST_LEVEL,
   type RangeRequest,
   readRangeEntries,
-} from '@dle/client/protocol';
-import { type Clock, concatBytes, DleError, SeededRandom, systemClock, toBytes } from '@dle/common';
+} from '@dle/protocol';
 import { LogStore } from '@dle/storage';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { pagedRangeOf } from '../src/api/range-requests.js';

@@ -1,4 +1,4 @@
-import { type MemberStatus, parseStatus } from '@dle/client/protocol';
+import { type MemberStatus, parseStatus } from '@dle/protocol';
 import type { CoreStatus } from '@dle/raft';
 import { describe, expect, it } from 'vitest';
 import type { NodeState } from '../src/node/node-state.js';

@@ -9,17 +9,17 @@ import {
 } from '@dle/common';
 import { KeepAlive } from '@dle/common/internal';
 import { idleSockets, type Sockets, TlsSockets } from '@dle/net';
-import type { CallComponents } from './call.js';
-import { CallQueue } from './call-queue.js';
-import { Calls } from './calls.js';
-import { type ClientOptions, checkClientOptions } from './client-options.js';
-import { ConnectionPool, type PoolComponents } from './connection-pool.js';
-import { GetGroups } from './get-groups.js';
-import { PutGroups } from './put-groups.js';
-import { Sessions } from './sessions.js';
-import { StateEvents } from './state-events.js';
-import { Transactions } from './transactions.js';
-import { WatchStarts } from './watch-starts.js';
+import { type ClientOptions, checkClientOptions } from './base/client-options.js';
+import { GetGroups } from './kv/get-groups.js';
+import { PutGroups } from './kv/put-groups.js';
+import { Sessions } from './sessions/sessions.js';
+import { StateEvents } from './sessions/state-events.js';
+import { Transactions } from './sessions/transactions.js';
+import type { CallComponents } from './transport/call.js';
+import { CallQueue } from './transport/call-queue.js';
+import { Calls } from './transport/calls.js';
+import { ConnectionPool, type PoolComponents } from './transport/connection-pool.js';
+import { WatchStarts } from './transport/watch-starts.js';
 
 export interface ClientComponents {
   readonly clock?: Clock;

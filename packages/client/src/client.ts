@@ -1,23 +1,23 @@
 import type { Codec } from '@dle/common';
-import { Access } from './access.js';
-import { type BackupOptions, noteBackup, type ReadPart, readBackup } from './backups.js';
+import type { NodeStatus, Pair } from '@dle/protocol';
+import { Access } from './admin/access.js';
+import { type BackupOptions, noteBackup, type ReadPart, readBackup } from './admin/backups.js';
+import { Membership } from './admin/membership.js';
 import {
   type CallOptions,
   type ClientOptions,
   clientOptionsOf,
   type DumpOptions,
   type Endpoints,
-} from './client-options.js';
+} from './base/client-options.js';
 import { type ClientComponents, type ClientParts, createParts } from './client-parts.js';
 import { KeyValueClient } from './key-value-client.js';
-import { Membership } from './membership.js';
-import type { NodeStatus, Pair } from './protocol/index.js';
+import { readDump } from './kv/ranges.js';
 import { Queue, type QueueOptions } from './queue/queue.js';
-import { readDump } from './ranges.js';
-import type { Session } from './session.js';
-import type { SessionOptions } from './sessions.js';
+import type { Session } from './sessions/session.js';
+import type { SessionOptions } from './sessions/sessions.js';
+import type { StateListener } from './sessions/state-events.js';
 import { Space } from './space.js';
-import type { StateListener } from './state-events.js';
 
 /**
  * A client of a dle cluster. It connects on first use, finds the leader, and follows it when

@@ -1,5 +1,6 @@
 /** For the other packages of this repository. The console says the same as `dle status`. */
-export { isUnknownRequest } from './call-errors.js';
-export { describeHealth } from './cli/status/health.js';
-export { type Finding, refusalIn, type Survey, surveyCluster } from './cli/status/survey.js';
-export { FIRST_WAIT_MS } from './watch-polls.js';
+
+export { describeHealth } from './admin/health.js';
+export { type Finding, refusalIn, type Survey, surveyCluster } from './admin/survey.js';
+export { isUnknownRequest } from './transport/call-errors.js';
+export { FIRST_WAIT_MS } from './watch/watch-polls.js';

@@ -7,41 +7,41 @@ import {
 } from '@dle/common';
 import { transientBytesOf } from '@dle/common/internal';
 import type { Reply } from '@dle/net';
-import { type Bytes, keyOf, transientKeyOf } from './bytes.js';
-import type { Calls } from './calls.js';
-import { checkSignal, READ_OPTIONS, type ReadOptions } from './client-options.js';
+import { delRequest, type KeyEntry, newPut, parseDelResult } from '@dle/protocol';
+import { type Bytes, keyOf, transientKeyOf } from './base/bytes.js';
+import { checkSignal, READ_OPTIONS, type ReadOptions } from './base/client-options.js';
+import type { KeyRange } from './base/key-range.js';
+import { quietly } from './base/quiet-end.js';
+import { type Written, writtenWith } from './base/written.js';
 import type { ClientParts } from './client-parts.js';
-import type { GetGroups } from './get-groups.js';
-import type { KeyRange } from './key-range.js';
-import type { Live, LiveOptions } from './live/live.js';
-import { LiveMaps } from './live/live-maps.js';
-import { type Lock, type LockOptions, Locks } from './locks.js';
-import type { NodeConnection } from './node-connection.js';
-import { delRequest, type KeyEntry, newPut, parseDelResult } from './protocol/index.js';
-import type { PutGroups } from './put-groups.js';
-import { quietly } from './quiet-end.js';
-import { type RangeOptions, readRange } from './ranges.js';
-import { type Entry, Reads } from './reads.js';
-import type { Transactions } from './transactions.js';
-import { Turns } from './turns.js';
-import type { Txn } from './txn.js';
-import { type Change, type UpdateOptions, Updates } from './updates.js';
-import { type WatchEvent, Watches, type WatchOptions } from './watch.js';
-import {
-  isPlain,
-  PUT_OPTIONS,
-  type PutOptions,
-  WRITE_OPTIONS,
-  type WriteOptions,
-} from './write-options.js';
+import type { GetGroups } from './kv/get-groups.js';
+import type { PutGroups } from './kv/put-groups.js';
+import { type RangeOptions, readRange } from './kv/ranges.js';
+import { type Entry, Reads } from './kv/reads.js';
+import { Turns } from './kv/turns.js';
+import type { Txn } from './kv/txn.js';
+import { type Change, type UpdateOptions, Updates } from './kv/updates.js';
 import {
   type IncrementOptions,
   type RangeWriteOptions,
   type TxnAnswer,
   type TxnOptions,
   Writes,
-} from './writes.js';
-import { type Written, writtenWith } from './written.js';
+} from './kv/writes.js';
+import { type Lock, type LockOptions, Locks } from './sessions/locks.js';
+import type { Transactions } from './sessions/transactions.js';
+import {
+  isPlain,
+  PUT_OPTIONS,
+  type PutOptions,
+  WRITE_OPTIONS,
+  type WriteOptions,
+} from './sessions/write-options.js';
+import type { Calls } from './transport/calls.js';
+import type { NodeConnection } from './transport/node-connection.js';
+import type { Live, LiveOptions } from './watch/live.js';
+import { LiveMaps } from './watch/live-maps.js';
+import { type WatchEvent, Watches, type WatchOptions } from './watch/watch.js';
 
 /** The calls of a client that read, write and lock keys. */
 export class KeyValueClient {

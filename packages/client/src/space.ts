@@ -1,22 +1,22 @@
 import { type Codec, prefixEnd, toBytes } from '@dle/common';
 import { TypedRecords } from '@dle/common/internal';
-import { keyOf } from './bytes.js';
-import type { ReadOptions } from './client-options.js';
-import { deletedBoundsOf, type KeyRange } from './key-range.js';
+import type { FoundEntry, KeyEntry } from '@dle/protocol';
+import { keyOf } from './base/bytes.js';
+import type { ReadOptions } from './base/client-options.js';
+import { deletedBoundsOf, type KeyRange } from './base/key-range.js';
+import { quietly } from './base/quiet-end.js';
+import type { SpaceChange } from './base/space-change.js';
+import { type Written, writtenWith } from './base/written.js';
 import type { KeyValueClient } from './key-value-client.js';
-import type { Live, LiveOptions } from './live/live.js';
-import type { Lock, LockOptions } from './locks.js';
-import type { FoundEntry, KeyEntry } from './protocol/index.js';
-import { quietly } from './quiet-end.js';
-import type { RangeOptions } from './ranges.js';
-import type { Entry } from './reads.js';
-import type { SpaceChange } from './space-change.js';
-import type { Test, Txn, TxnOperation, TxnResult } from './txn.js';
-import type { UpdateOptions } from './updates.js';
-import type { Change, WatchEvent, WatchOptions } from './watch.js';
-import type { PutOptions, WriteOptions } from './write-options.js';
-import type { IncrementOptions, RangeWriteOptions, TxnAnswer, TxnOptions } from './writes.js';
-import { type Written, writtenWith } from './written.js';
+import type { RangeOptions } from './kv/ranges.js';
+import type { Entry } from './kv/reads.js';
+import type { Test, Txn, TxnOperation, TxnResult } from './kv/txn.js';
+import type { UpdateOptions } from './kv/updates.js';
+import type { IncrementOptions, RangeWriteOptions, TxnAnswer, TxnOptions } from './kv/writes.js';
+import type { Lock, LockOptions } from './sessions/locks.js';
+import type { PutOptions, WriteOptions } from './sessions/write-options.js';
+import type { Live, LiveOptions } from './watch/live.js';
+import type { Change, WatchEvent, WatchOptions } from './watch/watch.js';
 
 /**
  * One key of a space, the keys that begin with `prefix`, or the keys from `gte` up to but not

@@ -1,7 +1,7 @@
 import { DleError, MAX_KEY_BYTES, MAX_VALUE_BYTES } from '@dle/common';
+import { putResult } from '@dle/protocol';
 import { describe, expect, it } from 'vitest';
 import { type CallOptions, Client } from '../src/index.js';
-import { putResult } from '../src/protocol/index.js';
 import {
   connectTo,
   createClient,

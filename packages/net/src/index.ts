@@ -1,28 +1,27 @@
-export type { Acceptor } from './acceptor.js';
-export { type Address, formatAddress, parseAddress } from './address.js';
-export { Admission, type AdmissionComponents, type AdmissionOptions } from './admission.js';
-export type { Backoff } from './backoff.js';
-export { certificateProblem } from './connect-error.js';
-export type { ConnectOptions } from './connect-waiters.js';
+export {
+  Admission,
+  type AdmissionComponents,
+  type AdmissionOptions,
+} from './admission/admission.js';
+export type {
+  Admitted,
+  Listener,
+  PortStats,
+  RefusalReason,
+  Served,
+  Verdict,
+} from './admission/listener.js';
 export {
   DeferredAnswer,
   /** @deprecated Use `DeferredAnswer`. */
   DeferredAnswer as Later,
-} from './deferred-answer.js';
-export { FairTurns } from './fair-turns.js';
-export { commonProtocol } from './greeting.js';
-export {
-  MAX_CLIENT_BODY_BYTES,
-  MAX_CONTROL_BYTES,
-  MAX_HELLO_BYTES,
-  MAX_MEMBER_BODY_BYTES,
-  PROTOCOL_RANGE,
-} from './limits.js';
-export { listenError } from './listen-error.js';
-export type { Admitted, Listener, PortStats, RefusalReason, Served, Verdict } from './listener.js';
-export { openSocket } from './open-socket.js';
-export { type RequestOptions, Rpc, type RpcHandler } from './rpc.js';
-export type { MemoryAccount, MemoryHolder, SharedMemory } from './shared-memory.js';
+} from './rpc/deferred-answer.js';
+export { FairTurns } from './rpc/fair-turns.js';
+export { type RequestOptions, Rpc, type RpcHandler } from './rpc/rpc.js';
+export { type Address, formatAddress, parseAddress } from './sockets/address.js';
+export { certificateProblem } from './sockets/connect-error.js';
+export { listenError } from './sockets/listen-error.js';
+export { openSocket } from './sockets/open-socket.js';
 export {
   type Arrivals,
   idleSockets,
@@ -31,21 +30,33 @@ export {
   type Socket,
   type SocketEvents,
   type Sockets,
-} from './sockets.js';
-export { TcpClient, type TcpClientComponents, type TcpClientOptions } from './tcp-client.js';
+} from './sockets/sockets.js';
+export type { Acceptor } from './tcp/acceptor.js';
+export type { Backoff } from './tcp/backoff.js';
+export type { ConnectOptions } from './tcp/connect-waiters.js';
+export { TcpClient, type TcpClientComponents, type TcpClientOptions } from './tcp/tcp-client.js';
 export {
   TcpServer,
   type TcpServerComponents,
   type TcpServerOptions,
   type TcpServerStats,
-} from './tcp-server.js';
+} from './tcp/tcp-server.js';
 export {
   mismatchOf,
   type PeerCertificate,
   type PeerTls,
   TlsSockets,
   tlsOf,
-} from './tls.js';
+} from './tls/tls.js';
+export { commonProtocol } from './wire/greeting.js';
+export {
+  MAX_CLIENT_BODY_BYTES,
+  MAX_CONTROL_BYTES,
+  MAX_HELLO_BYTES,
+  MAX_MEMBER_BODY_BYTES,
+  PROTOCOL_RANGE,
+} from './wire/limits.js';
+export type { MemoryAccount, MemoryHolder, SharedMemory } from './wire/shared-memory.js';
 export {
   type Answer,
   type Control,
@@ -57,4 +68,4 @@ export {
   type TlsMaterial,
   type Waiter,
   type Welcome,
-} from './types.js';
+} from './wire/types.js';

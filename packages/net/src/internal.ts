@@ -3,6 +3,6 @@
  * `@types/node`, which the types of the public API do without.
  */
 
-export { maxDescriptors } from './max-connections.js';
-export { certificatesIn, chainOf, textIn } from './pem.js';
-export { ALWAYS_HELD_BYTES } from './shared-memory.js';
+export { maxDescriptors } from './admission/max-connections.js';
+export { certificatesIn, chainOf, textIn } from './tls/pem.js';
+export { ALWAYS_HELD_BYTES } from './wire/shared-memory.js';

@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 import { availableParallelism } from 'node:os';
-import { parseFlags, wholeNumber } from '@dle/common/cli';
+import { parseFlags, wholeNumber } from '@dle/cli-kit';
 import type { FailureReport, SeedReport } from './seed-report.js';
 import type { SimulationOptions } from './simulation.js';
 

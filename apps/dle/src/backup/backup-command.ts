@@ -1,6 +1,7 @@
 import { mkdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { complain, failureLine, showProgress, UsageError } from '@dle/cli-kit';
 import type { Client } from '@dle/client';
 import {
   type ClusterArguments,
@@ -9,7 +10,6 @@ import {
   withClient,
 } from '@dle/client/cli';
 import { DleError } from '@dle/common';
-import { complain, failureLine, showProgress, UsageError } from '@dle/common/cli';
 import type { BackupProgress } from '@dle/server/internal';
 import { type Keep, lastBackupTime, nameOfBackup, parseKeep, tidyBackups } from './kept-backups.js';
 

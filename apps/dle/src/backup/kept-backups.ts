@@ -1,7 +1,7 @@
 /** The directory of regular backups: names, times, and which backups are deleted. */
 import { readdir, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
-import { UsageError } from '@dle/common/cli';
+import { UsageError } from '@dle/cli-kit';
 
 const DAY_MS = 86_400_000;
 /** No minutes or months: `m` would mean either. */

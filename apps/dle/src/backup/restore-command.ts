@@ -1,7 +1,7 @@
 import { dirname, join, resolve } from 'node:path';
+import { showProgress, UsageError } from '@dle/cli-kit';
 import { type FurtherCommand, interruptible } from '@dle/client/cli';
-import { NEWEST_LEVEL } from '@dle/client/protocol';
-import { showProgress, UsageError } from '@dle/common/cli';
+import { NEWEST_LEVEL } from '@dle/protocol';
 
 interface RestoreFlags {
   readonly file: string;

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
+import { UsageError } from '@dle/cli-kit';
 import type { FurtherCommand } from '@dle/client/cli';
-import { UsageError } from '@dle/common/cli';
 import { startCluster, stopCluster, type UpOptions } from './cluster.js';
 import { DEFAULT_BASE_PORT, DEFAULT_NODES, MAX_NODES } from './layout.js';
 

@@ -1,3 +1,4 @@
+import { compareBytes, DleError, type Random, randomId, toBytes } from '@dle/common';
 import {
   type AccessChange,
   type AccessPage,
@@ -5,8 +6,7 @@ import {
   accessResult,
   type Role,
   type TokenInfo,
-} from '@dle/client/protocol';
-import { compareBytes, DleError, type Random, randomId, toBytes } from '@dle/common';
+} from '@dle/protocol';
 import { type Batch, EntryDraft, type Settle, type Write } from '../state/batch.js';
 import type { LatestState } from '../state/latest-state.js';
 import {

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
-import { type AccessChange, ADMIN_ROLE, type ClientRequest } from '@dle/client/protocol';
 import { DleError, equalBytes, isDleError, toBytes } from '@dle/common';
+import { type AccessChange, ADMIN_ROLE, type ClientRequest } from '@dle/protocol';
 import { textOf } from '../state/latest-state.js';
 import { ACCESS_KEY, roleKey, tokenKey } from '../state/system-keys.js';
 import { authorize, Permissions } from './permissions.js';

@@ -1,3 +1,4 @@
+import { compareBytes, DleError, prefixEnd, toBytes } from '@dle/common';
 import {
   type AccessChange,
   type ClientRequest,
@@ -9,8 +10,7 @@ import {
   type Puts,
   readKeys,
   type Transaction,
-} from '@dle/client/protocol';
-import { compareBytes, DleError, prefixEnd, toBytes } from '@dle/common';
+} from '@dle/protocol';
 
 type KeyVerb = 'read' | 'write';
 type NodeVerb = 'admin' | 'backup' | 'metrics';

@@ -1,5 +1,5 @@
-import type { Grants, TokenInfo } from '@dle/client/protocol';
 import { toBytes, toText } from '@dle/common';
+import type { Grants, TokenInfo } from '@dle/protocol';
 
 /* Roles and tokens are stored as JSON. docs/format.md describes it under "Keys of the cluster". */
 

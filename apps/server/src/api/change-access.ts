@@ -1,6 +1,6 @@
-import type { AccessChange } from '@dle/client/protocol';
 import { isDleError, type Random } from '@dle/common';
 import type { Answer } from '@dle/net';
+import type { AccessChange } from '@dle/protocol';
 import type { Access, Caller } from '../access/access.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { unavailable } from '../shared/errors.js';

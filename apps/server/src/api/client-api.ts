@@ -1,3 +1,5 @@
+import { type Clock, DleError, type Random } from '@dle/common';
+import { type Answer, type Control, DeferredAnswer, type FairTurns, type Rpc } from '@dle/net';
 import {
   type ClientRequest,
   changeResult,
@@ -13,9 +15,7 @@ import {
   readTransactions,
   transferResult,
   type WaitRequest,
-} from '@dle/client/protocol';
-import { type Clock, DleError, type Random } from '@dle/common';
-import { type Answer, type Control, DeferredAnswer, type FairTurns, type Rpc } from '@dle/net';
+} from '@dle/protocol';
 import type { Access, Caller } from '../access/access.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import type { WaitingCall } from '../coordination/waiting-transactions.js';

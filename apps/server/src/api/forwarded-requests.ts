@@ -1,4 +1,6 @@
 import { isUnknownRequest } from '@dle/client/internal';
+import { type Clock, DleError } from '@dle/common';
+import type { Answer, Reply, Rpc, Waiter } from '@dle/net';
 import {
   type ClientRequest,
   FIRST_LEVEL,
@@ -6,9 +8,7 @@ import {
   LEADER_HINT,
   type LeaderRequest,
   MAX_WAIT_MS,
-} from '@dle/client/protocol';
-import { type Clock, DleError } from '@dle/common';
-import type { Answer, Reply, Rpc, Waiter } from '@dle/net';
+} from '@dle/protocol';
 import type { Caller } from '../access/access.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { LOCK_WAIT_MS } from '../coordination/locks.js';

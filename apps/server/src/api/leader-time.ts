@@ -1,6 +1,6 @@
-import { parseTimeResult, timeResult } from '@dle/client/protocol';
 import { type Clock, DleError } from '@dle/common';
 import type { Answer } from '@dle/net';
+import { parseTimeResult, timeResult } from '@dle/protocol';
 import type { Caller } from '../access/access.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { waitForReadIndex } from '../consensus/read-index.js';

@@ -1,9 +1,9 @@
-import type { BackupRequest, RangeRequest, ReleaseRequest } from '@dle/client/protocol';
-import { backupResult, emptyResult } from '@dle/client/protocol';
 import type { Clock } from '@dle/common';
 import { DleError } from '@dle/common';
 import { endOfTurn } from '@dle/common/internal';
 import type { Answer, Rpc } from '@dle/net';
+import type { BackupRequest, RangeRequest, ReleaseRequest } from '@dle/protocol';
+import { backupResult, emptyResult } from '@dle/protocol';
 import type { Caller } from '../access/access.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { waitForReadIndex } from '../consensus/read-index.js';

@@ -1,7 +1,7 @@
-import { dumpResult, PairsWriter, type RangeRequest, rangeResult } from '@dle/client/protocol';
 import { DleError } from '@dle/common';
 import { PackedReader } from '@dle/common/internal';
 import type { Answer } from '@dle/net';
+import { dumpResult, PairsWriter, type RangeRequest, rangeResult } from '@dle/protocol';
 import { FAILURE_CODE } from '../repair/error-mapper.js';
 import type { PagedRange, UndoablePage } from '../replica/range-cursors.js';
 import { COORDINATION_LEVEL } from '../shared/level.js';

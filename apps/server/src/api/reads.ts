@@ -1,4 +1,6 @@
 import { FIRST_WAIT_MS } from '@dle/client/internal';
+import { DleError, isDleError } from '@dle/common';
+import { type Answer, type Control, DeferredAnswer, type Rpc } from '@dle/net';
 import {
   type ClientRequest,
   type FoundEntry,
@@ -16,9 +18,7 @@ import {
   tooManyBytes,
   type WatchRequest,
   watchResult,
-} from '@dle/client/protocol';
-import { DleError, isDleError } from '@dle/common';
-import { type Answer, type Control, DeferredAnswer, type Rpc } from '@dle/net';
+} from '@dle/protocol';
 import type { LogStore } from '@dle/storage';
 import type { Caller, ReadableState } from '../access/access.js';
 import type { Consensus } from '../consensus/raft-runner.js';

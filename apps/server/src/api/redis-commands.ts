@@ -1,3 +1,5 @@
+import { concatBytes, DleError } from '@dle/common';
+import { type Answer, DeferredAnswer } from '@dle/net';
 import {
   type CommandsRequest,
   commandsResult,
@@ -6,9 +8,7 @@ import {
   parseCommandsResult,
   parseTransactionsResult,
   type QuestionRequest,
-} from '@dle/client/protocol';
-import { concatBytes, DleError } from '@dle/common';
-import { type Answer, DeferredAnswer } from '@dle/net';
+} from '@dle/protocol';
 import { decodeWords, encodeWords, errorReply, isReadOnly, type RedisPort } from '@dle/redis';
 import { isListing, listingOf } from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';

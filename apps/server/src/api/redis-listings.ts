@@ -1,6 +1,6 @@
-import type { RangeRequest } from '@dle/client/protocol';
 import { DleError, prefixEnd } from '@dle/common';
 import { PackedReader } from '@dle/common/internal';
+import type { RangeRequest } from '@dle/protocol';
 import { type KeyListing, MAX_REPLY_BYTES } from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';
 import type { Replica } from '../replica/replica.js';

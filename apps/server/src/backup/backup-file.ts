@@ -2,8 +2,8 @@ import { createHash } from 'node:crypto';
 import { type FileHandle, open } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { ReadPart } from '@dle/client';
-import { NEWEST_LEVEL } from '@dle/client/protocol';
 import { DleError, toBytes, toText } from '@dle/common';
+import { NEWEST_LEVEL } from '@dle/protocol';
 import type { SnapshotChunk } from '@dle/storage';
 import { giveToOwnerOf } from '@dle/storage/internal';
 

@@ -1,7 +1,7 @@
 import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { UsageError } from '@dle/cli-kit';
 import { DleError } from '@dle/common';
-import { UsageError } from '@dle/common/cli';
 import { withOwner } from './owner.js';
 
 /** An id that the node has chosen itself. */

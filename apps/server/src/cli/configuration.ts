@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { inspect, isDeepStrictEqual } from 'node:util';
+import { readWholeText, UsageError, variableIn, withoutQuotes } from '@dle/cli-kit';
 import { DleError } from '@dle/common';
-import { readWholeText, UsageError, variableIn, withoutQuotes } from '@dle/common/cli';
 import { closest } from '@dle/common/internal';
 import { formatAddress } from '@dle/net';
 import { type NameOption, type NodeOptions, resolveOptions } from '../node/options.js';

@@ -1,4 +1,4 @@
-import { UsageError } from '@dle/common/cli';
+import { UsageError } from '@dle/cli-kit';
 import type { Argv, Options } from 'yargs';
 import { flagOf, hasFlag, LOG_LEVELS, SETTING_NAMES, SETTINGS } from './settings.js';
 

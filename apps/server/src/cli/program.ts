@@ -1,7 +1,6 @@
 import { join } from 'node:path';
 import { isDeepStrictEqual, styleText } from 'node:util';
 import { setFlagsFromString } from 'node:v8';
-import { DleError, isDleError, silentLogger, systemClock } from '@dle/common';
 import {
   commandLine,
   complain,
@@ -9,7 +8,8 @@ import {
   EXIT_USAGE,
   failureLine,
   UsageError,
-} from '@dle/common/cli';
+} from '@dle/cli-kit';
+import { DleError, isDleError, silentLogger, systemClock } from '@dle/common';
 import { BUILD_VERSION } from '@dle/common/internal';
 import { NodeVfs } from '@dle/storage/internal';
 import { type Logger, pino } from 'pino';

@@ -1,12 +1,12 @@
+import { DleError, type DleErrorCode } from '@dle/common';
+import { sleep } from '@dle/common/internal';
+import { parseAddress } from '@dle/net';
 import {
   type AddMemberRequest,
   LEADER_HINT,
   type MembershipRequest,
   NEWEST_LEVEL,
-} from '@dle/client/protocol';
-import { DleError, type DleErrorCode } from '@dle/common';
-import { sleep } from '@dle/common/internal';
-import { parseAddress } from '@dle/net';
+} from '@dle/protocol';
 import type { Configuration, LogProposal, MembershipChange, RaftNode } from '@dle/raft';
 import type { Coordinator } from '../coordination/coordinator.js';
 import {

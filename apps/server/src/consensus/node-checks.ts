@@ -1,6 +1,6 @@
-import { FIRST_LEVEL } from '@dle/client/protocol';
 import { DleError, isDleError } from '@dle/common';
 import { FaultLog, sleep } from '@dle/common/internal';
+import { FIRST_LEVEL } from '@dle/protocol';
 import {
   IDENTIFY_TIMEOUT_MS,
   type IdentifyComponents,

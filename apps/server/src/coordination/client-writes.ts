@@ -1,3 +1,5 @@
+import { DleError, isDleError, toBytes } from '@dle/common';
+import type { Answer } from '@dle/net';
 import {
   type ClientRequest,
   changeResult,
@@ -13,9 +15,7 @@ import {
   putResult,
   type Transaction,
   transactionsResult,
-} from '@dle/client/protocol';
-import { DleError, isDleError, toBytes } from '@dle/common';
-import type { Answer } from '@dle/net';
+} from '@dle/protocol';
 import type { Caller } from '../access/access.js';
 import { unavailable } from '../shared/errors.js';
 import { type Batch, EntryDraft, type Settle, type Write } from '../state/batch.js';

@@ -1,5 +1,5 @@
-import type { Condition, FailedCondition, KeyBounds } from '@dle/client/protocol';
 import { equalBytes } from '@dle/common';
+import type { Condition, FailedCondition, KeyBounds } from '@dle/protocol';
 import type { StoredValue } from '@dle/storage';
 import { LIST_WORK } from '../shared/work.js';
 import type { LatestState } from '../state/latest-state.js';

@@ -1,3 +1,4 @@
+import { DleError } from '@dle/common';
 import {
   type DelRequest,
   type EventFlagsRequest,
@@ -9,8 +10,7 @@ import {
   type PutRequest,
   type Puts,
   type Transaction,
-} from '@dle/client/protocol';
-import { DleError } from '@dle/common';
+} from '@dle/protocol';
 import type { LogProposal, RaftNode, Role } from '@dle/raft';
 import type { LogStore } from '@dle/storage';
 import type { Caller } from '../access/access.js';

@@ -1,3 +1,4 @@
+import { concatBytes, DleError, isDleError, prefixEnd, toBytes, toText } from '@dle/common';
 import {
   type Condition,
   checkChangedOnce,
@@ -15,8 +16,7 @@ import {
   type Outcome,
   type SessionCall,
   type Transaction,
-} from '@dle/client/protocol';
-import { concatBytes, DleError, isDleError, prefixEnd, toBytes, toText } from '@dle/common';
+} from '@dle/protocol';
 import type { Caller } from '../access/access.js';
 import { authorizeTransaction } from '../access/permissions.js';
 import { unavailable } from '../shared/errors.js';

@@ -1,11 +1,11 @@
+import { compareBytes, type DleError } from '@dle/common';
 import {
   checkKeyLength,
   checkValueLength,
   type FoundEntry,
   type KeyBounds,
   MAX_CALL_KEYS,
-} from '@dle/client/protocol';
-import { compareBytes, type DleError } from '@dle/common';
+} from '@dle/protocol';
 import type { StoredValue } from '@dle/storage';
 import { unavailable } from '../shared/errors.js';
 import { KEY_WORK, LIST_WORK, Work, type WorkComponents } from '../shared/work.js';

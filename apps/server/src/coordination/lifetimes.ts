@@ -1,5 +1,5 @@
-import { MAX_OWNED_KEY_BYTES, MAX_TTL_MS } from '@dle/client/protocol';
 import { DleError, EMPTY_BYTES, equalBytes } from '@dle/common';
+import { MAX_OWNED_KEY_BYTES, MAX_TTL_MS } from '@dle/protocol';
 import type { StoredValue } from '@dle/storage';
 import type { EntryDraft } from '../state/batch.js';
 import type { LatestState } from '../state/latest-state.js';

@@ -1,10 +1,5 @@
-import {
-  type LockCall,
-  lockResult,
-  MAX_OWNED_KEY_BYTES,
-  type SessionCall,
-} from '@dle/client/protocol';
 import { type Clock, DleError, EMPTY_BYTES, equalBytes, isDleError } from '@dle/common';
+import { type LockCall, lockResult, MAX_OWNED_KEY_BYTES, type SessionCall } from '@dle/protocol';
 import type { Caller } from '../access/access.js';
 import { authorizeLock } from '../access/permissions.js';
 import { type Batch, EntryDraft, type Settle, type Write } from '../state/batch.js';

@@ -1,6 +1,6 @@
-import { ByteReader, ByteWriter, writeUint32 } from '@dle/client/protocol';
 import { DleError } from '@dle/common';
 import { pooledBytes } from '@dle/common/internal';
+import { ByteReader, ByteWriter, writeUint32 } from '@dle/protocol';
 import { decodeSteps, encodeSteps, type Step } from '@dle/redis';
 import { copyBytes } from '@dle/redis/internal';
 import { KeyWatch, WatchedKey, watchedBy } from './redis-watches.js';

@@ -1,5 +1,5 @@
-import { MAX_CALL_BYTES, MAX_CALL_KEYS } from '@dle/client/protocol';
 import { EMPTY_BYTES, prefixEnd, timeOfDay } from '@dle/common';
+import { MAX_CALL_BYTES, MAX_CALL_KEYS } from '@dle/protocol';
 import type { Keyspace as CommandKeyspace, StoredString } from '@dle/redis';
 import type { Permissions } from '../access/permissions.js';
 import type { KeyEvent } from '../state/key-events.js';

@@ -1,5 +1,5 @@
-import { MAX_CALL_KEYS, type SessionCall } from '@dle/client/protocol';
 import { DleError, MAX_VALUE_BYTES } from '@dle/common';
+import { MAX_CALL_KEYS, type SessionCall } from '@dle/protocol';
 import {
   abortedReply,
   errorReply,

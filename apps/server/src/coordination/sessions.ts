@@ -1,5 +1,5 @@
-import { MAX_CALL_BYTES, MAX_CALL_KEYS } from '@dle/client/protocol';
 import { type Clock, DleError } from '@dle/common';
+import { MAX_CALL_BYTES, MAX_CALL_KEYS } from '@dle/protocol';
 import type { LogStore } from '@dle/storage';
 import { recordBytes } from '@dle/storage/internal';
 import { unavailable } from '../shared/errors.js';

@@ -1,12 +1,12 @@
+import { DleError } from '@dle/common';
+import { pooledBytes } from '@dle/common/internal';
 import {
   type EncodedOutcome,
   encodeOutcome,
   type Outcome,
   type SessionCall,
   writeUint32,
-} from '@dle/client/protocol';
-import { DleError } from '@dle/common';
-import { pooledBytes } from '@dle/common/internal';
+} from '@dle/protocol';
 import type { EntryDraft } from '../state/batch.js';
 import type { LatestState } from '../state/latest-state.js';
 import { decodeNumber, sessionKey, slotKey } from '../state/system-keys.js';

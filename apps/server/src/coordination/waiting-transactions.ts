@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { type Clock, concatBytes, DleError } from '@dle/common';
 import {
   type Condition,
   type KeyBounds,
@@ -6,8 +7,7 @@ import {
   type SessionCall,
   type Transaction,
   transactionsResult,
-} from '@dle/client/protocol';
-import { type Clock, concatBytes, DleError } from '@dle/common';
+} from '@dle/protocol';
 import type { Caller } from '../access/access.js';
 import { unavailable } from '../shared/errors.js';
 import type { Batch, Settle, Write } from '../state/batch.js';

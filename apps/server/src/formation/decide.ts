@@ -1,5 +1,5 @@
-import { FIRST_LEVEL, NEWEST_LEVEL } from '@dle/client/protocol';
 import { DleError, type DleErrorCode } from '@dle/common';
+import { FIRST_LEVEL, NEWEST_LEVEL } from '@dle/protocol';
 import { wipedAdvice } from '../membership/identity-conflicts.js';
 import type { NodeInfo } from '../peers/identify.js';
 import type { Member, PeerHint } from '../shared/member.js';

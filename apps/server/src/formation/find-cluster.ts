@@ -1,13 +1,13 @@
 import { DleError, randomId, toBytes } from '@dle/common';
 import { sleep } from '@dle/common/internal';
 import { awaitCopyStopped } from '../consensus/node-checks.js';
+import { CLUSTER_STATE, type OpenedReplica } from '../data/open-replica.js';
+import { readStoredMembership } from '../data/stored-membership.js';
 import { ownIdentityConflict } from '../membership/identity-conflicts.js';
 import { firstConfiguration } from '../membership/membership.js';
 import type { Roster } from '../membership/roster.js';
 import { askNodes } from '../peers/ask-nodes.js';
 import type { IdentifyComponents, NodeInfo } from '../peers/identify.js';
-import { CLUSTER_STATE, type OpenedReplica } from '../repair/open-replica.js';
-import { readStoredMembership } from '../repair/stored-membership.js';
 import { Formation, type FormationOptions } from './formation.js';
 
 /**

@@ -6,8 +6,8 @@ import {
   type Survey,
   surveyCluster,
 } from '@dle/client/internal';
-import type { NodeRole, NodeStatus } from '@dle/client/protocol';
 import type { MemberView } from '@dle/console';
+import type { NodeRole, NodeStatus } from '@dle/protocol';
 
 /** How long to wait for nodes that do not answer, in milliseconds. */
 const SURVEY_MS = 2_000;

@@ -1,7 +1,7 @@
 import type { Client } from '@dle/client';
-import type { NodeStatus } from '@dle/client/protocol';
 import { type Clock, DleError, isDleError, MAX_VALUE_BYTES, timeOfDay, toText } from '@dle/common';
 import { type ClusterView, findAsset, type LatencyView, type ProblemView } from '@dle/console';
+import type { NodeStatus } from '@dle/protocol';
 import type { CredentialOptions } from '../security/credentials.js';
 import { isLoopback } from '../security/hosts.js';
 import { farEndOf, isPrivate, NEEDS_TLS } from './channel.js';

@@ -1,6 +1,6 @@
-import { type MemberStatus, type NodeStatus, spareVoters } from '@dle/client/protocol';
 import { DleError, isDleError } from '@dle/common';
 import { type Address, listenError, parseAddress } from '@dle/net';
+import { type MemberStatus, type NodeStatus, spareVoters } from '@dle/protocol';
 import type { Access } from '../access/access.js';
 import type { NodeMetrics } from '../metrics/node-metrics.js';
 import type { IdentifyComponents } from '../peers/identify.js';

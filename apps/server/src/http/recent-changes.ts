@@ -1,5 +1,5 @@
-import type { NodeStatus } from '@dle/client/protocol';
 import type { ChangeView } from '@dle/console';
+import type { NodeStatus } from '@dle/protocol';
 
 /** Maximum number of changes that are kept. */
 const MAX_CHANGES = 50;

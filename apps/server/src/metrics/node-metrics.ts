@@ -1,6 +1,6 @@
-import type { NodeStatus } from '@dle/client/protocol';
 import type { Clock } from '@dle/common';
 import type { Admission } from '@dle/net';
+import type { NodeStatus } from '@dle/protocol';
 import { Histogram, MetricsText } from './instruments.js';
 import { LatencyHistory } from './latency-history.js';
 import { RequestMetrics } from './request-metrics.js';

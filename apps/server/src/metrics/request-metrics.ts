@@ -1,6 +1,6 @@
-import type { ClientRequest } from '@dle/client/protocol';
 import { type Clock, DleError, type DleErrorCode } from '@dle/common';
 import { type Answer, DeferredAnswer } from '@dle/net';
+import type { ClientRequest } from '@dle/protocol';
 import type { Outcome } from '@dle/redis';
 import { Histogram, type MetricsText } from './instruments.js';
 

@@ -8,16 +8,16 @@ import {
   type MemberState,
   RaftRunner,
 } from '../consensus/raft-runner.js';
+import { type DamageFoundBy, missingDirectory } from '../data/damage.js';
+import { IdentityKeeper } from '../data/identity.js';
+import type { OpenedReplica } from '../data/open-replica.js';
 import { membershipOf } from '../membership/membership.js';
 import type { Roster } from '../membership/roster.js';
 import type { NodeMetrics } from '../metrics/node-metrics.js';
 import type { NodeInfo } from '../peers/identify.js';
 import type { Peer } from '../peers/peer.js';
 import { PeerTransport } from '../peers/peer-transport.js';
-import { type DamageFoundBy, missingDirectory } from '../repair/damage.js';
-import { IdentityKeeper } from '../repair/identity.js';
 import { installSnapshot } from '../repair/install-snapshot.js';
-import type { OpenedReplica } from '../repair/open-replica.js';
 import { RepairPermits } from '../repair/repair-permits.js';
 import { Repairs } from '../repair/repairs.js';
 import { ReplicaReopener } from '../repair/replica-reopener.js';

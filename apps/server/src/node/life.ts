@@ -1,7 +1,8 @@
 import { assert, type DleError, type Logger } from '@dle/common';
 import type { Consensus, MemberState } from '../consensus/raft-runner.js';
+import type { OpenedReplica } from '../data/open-replica.js';
 import type { Formation } from '../formation/formation.js';
-import type { OpenedReplica, RepairWait } from '../repair/open-replica.js';
+import type { RepairWait } from '../repair/await-repair.js';
 import type { ClusterMember } from './cluster-member.js';
 
 /** The states in the life of a node, with what exists in each. Requests get `refusal`, if any. */

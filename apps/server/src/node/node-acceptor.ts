@@ -1,4 +1,3 @@
-import { NEWEST_LEVEL } from '@dle/client/protocol';
 import { DleError } from '@dle/common';
 import type {
   Acceptor,
@@ -12,6 +11,7 @@ import type {
   Welcome,
 } from '@dle/net';
 import { commonProtocol, parseAddress } from '@dle/net';
+import { NEWEST_LEVEL } from '@dle/protocol';
 import type { Access } from '../access/access.js';
 import type { ClientApi } from '../api/client-api.js';
 import { waitForReadIndex } from '../consensus/read-index.js';

@@ -1,7 +1,8 @@
 import { withResolvers } from '@dle/common/internal';
 import type { Vfs } from '@dle/storage/internal';
+import { type OpenedReplica, openReplica } from '../data/open-replica.js';
 import type { NodeMetrics } from '../metrics/node-metrics.js';
-import { type OpenedReplica, openReplica } from '../repair/open-replica.js';
+import { type AwaitRepairOptions, awaitRepair } from '../repair/await-repair.js';
 import type { Life } from './life.js';
 import type { NodeComponents, ResolvedOptions } from './options.js';
 
@@ -32,24 +33,29 @@ export function openData(
 ): NodeData {
   const { vfs, tuning, life, metrics } = components;
   const waiting = withResolvers<string>();
-  const options = {
-    ...{ id, directory, signal },
+  const repair: AwaitRepairOptions = {
+    id,
+    directory,
+    signal,
     hints: peers.map(({ address }) => address),
-    store: { ...tuning?.store, segmentSize },
+    waits: (wait) => {
+      const { refusal, identity } = wait;
+      life.enter({ ...life.parts, name: 'waitingForRepair', wait, refusal });
+      waiting.resolve(identity.instance);
+    },
   };
   const open = (): Promise<OpenedReplica> =>
     openReplica(components, {
-      ...options,
+      id,
+      directory,
+      store: { ...tuning?.store, segmentSize },
       applied: (index) => life.parts.member?.applied(index),
       appended: (index) => life.parts.member?.appended(index),
       flushed: (ms) => metrics.flushes.observe(ms),
       damaged: (error, foundBy) => life.parts.member?.repairs.report(error, foundBy),
       rolled: (segment) => life.parts.member?.identity.updateSegment(segment),
-      waits: (wait) => {
-        const { refusal, identity } = wait;
-        life.enter({ ...life.parts, name: 'waitingForRepair', wait, refusal });
-        waiting.resolve(identity.instance);
-      },
+      awaitRepair: (identity, damage, attempts) =>
+        awaitRepair(components, repair, identity, damage, attempts),
     });
   const first = open().then((opened) => {
     life.enter({ name: 'opened', opened });

@@ -1,5 +1,4 @@
 import { inspect } from 'node:util';
-import { MAX_NODE_ID } from '@dle/client/protocol';
 import {
   type Clock,
   checkOptions,
@@ -9,6 +8,7 @@ import {
   type Random,
 } from '@dle/common';
 import { type AdmissionOptions, parseAddress, type Sockets } from '@dle/net';
+import { MAX_NODE_ID } from '@dle/protocol';
 import type { LogStoreOptions } from '@dle/storage';
 import { absolutePath, type Vfs } from '@dle/storage/internal';
 import { z } from 'zod';

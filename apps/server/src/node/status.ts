@@ -1,3 +1,5 @@
+import { toText } from '@dle/common';
+import { BUILD_VERSION } from '@dle/common/internal';
 import {
   type MemberKind,
   type MemberStatus,
@@ -6,9 +8,7 @@ import {
   type NodeStatus,
   type RepairStatus,
   type SnapshotsStatus,
-} from '@dle/client/protocol';
-import { toText } from '@dle/common';
-import { BUILD_VERSION } from '@dle/common/internal';
+} from '@dle/protocol';
 import type { CoreStatus } from '@dle/raft';
 import type { ReadableState } from '../access/access.js';
 import { NO_FIGURES } from '../replica/replica.js';

@@ -1,4 +1,3 @@
-import { NEWEST_LEVEL } from '@dle/client/protocol';
 import { type Clock, DleError, type Logger, type Random, timeOfDay } from '@dle/common';
 import { BUILD_VERSION } from '@dle/common/internal';
 import {
@@ -11,6 +10,7 @@ import {
   type Sockets,
   TcpClient,
 } from '@dle/net';
+import { NEWEST_LEVEL } from '@dle/protocol';
 import { isIdList, isTextList } from '../membership/membership.js';
 import type { ClockReading } from '../shared/clock-reading.js';
 import { isMemberList, type Member } from '../shared/member.js';

@@ -1,7 +1,7 @@
-import { NEWEST_LEVEL } from '@dle/client/protocol';
 import { DleError } from '@dle/common';
 import { FaultLog, Listeners, timeOfDayOn } from '@dle/common/internal';
 import { type Hello, PROTOCOL_RANGE, type Rpc, type RpcHandler } from '@dle/net';
+import { NEWEST_LEVEL } from '@dle/protocol';
 import { type Message, parseMessage, type Transport } from '@dle/raft';
 import type { ReplacedCluster } from '../membership/membership.js';
 import type { Member, PeerHint } from '../shared/member.js';

@@ -1,7 +1,7 @@
-import { FIRST_LEVEL } from '@dle/client/protocol';
 import { DleError, type Logger } from '@dle/common';
 import type { FaultLog } from '@dle/common/internal';
 import { type Hello, type Rpc, type RpcHandler, TcpClient } from '@dle/net';
+import { FIRST_LEVEL } from '@dle/protocol';
 import { wipedAdvice } from '../membership/identity-conflicts.js';
 import { outdated } from '../shared/level.js';
 import type { Member } from '../shared/member.js';

@@ -1,5 +1,5 @@
-import type { SessionCall } from '@dle/client/protocol';
 import { type Clock, DleError, isDleError, type Random } from '@dle/common';
+import type { SessionCall } from '@dle/protocol';
 import { errorReply, type RunOptions, type Step } from '@dle/redis';
 import type { Caller } from '../access/access.js';
 import { type Commands, onlyReads } from '../api/redis-commands.js';

@@ -1,5 +1,5 @@
-import { MAX_SLOTS, type SessionCall } from '@dle/client/protocol';
 import { type Clock, DleError, type Random } from '@dle/common';
+import { MAX_SLOTS, type SessionCall } from '@dle/protocol';
 import type { Caller } from '../access/access.js';
 import type { Commands } from '../api/redis-commands.js';
 

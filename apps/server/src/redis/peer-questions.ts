@@ -1,4 +1,4 @@
-import { questionRequest } from '@dle/client/protocol';
+import { questionRequest } from '@dle/protocol';
 import { type Command, decodeWords, encodeWords } from '@dle/redis';
 import type { Peer } from '../peers/peer.js';
 import type { PeerTransport } from '../peers/peer-transport.js';

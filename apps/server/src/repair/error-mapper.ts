@@ -1,8 +1,8 @@
-import { LEADER_HINT } from '@dle/client/protocol';
 import { DleError, type DleErrorCode } from '@dle/common';
+import { LEADER_HINT } from '@dle/protocol';
 import type { Consensus } from '../consensus/raft-runner.js';
+import { isKeyFileDamage } from '../data/damage.js';
 import { unavailable } from '../shared/errors.js';
-import { isKeyFileDamage } from './damage.js';
 
 /** Field in the details of an error: the code of a failure that only the answering node has. */
 export const FAILURE_CODE = 'failure';

@@ -1,8 +1,8 @@
 import { DleError } from '@dle/common';
 import type { Floor, SnapshotImporter } from '@dle/storage';
 import type { RaftRunner } from '../consensus/raft-runner.js';
+import type { IdentityKeeper } from '../data/identity.js';
 import type { Replica } from '../replica/replica.js';
-import type { IdentityKeeper } from './identity.js';
 
 /** What it takes to replace the replica. */
 export interface ReplacementComponents {

@@ -2,22 +2,22 @@ import { DleError, toBytes } from '@dle/common';
 import { doubledDelay, FaultLog, sleep, TaskQueue } from '@dle/common/internal';
 import { lostDataStates } from '@dle/raft';
 import { DamagedLeader } from '../consensus/leadership-transfer.js';
-import type { IdentifyComponents } from '../peers/identify.js';
-import type { Replica } from '../replica/replica.js';
-import type { Member } from '../shared/member.js';
-import type { DiskShortage } from '../snapshots/snapshot-receiver.js';
-import { type DamageFoundBy, isDamage, type NodeDamage } from './damage.js';
-import { canBeRepaired } from './identity.js';
-import type { ReplacementComponents } from './install-snapshot.js';
-import { CLUSTER_STATE } from './open-replica.js';
-import { PERMIT_RETRY_MS, type RepairPermit, requestRepairPermit } from './repair-permits.js';
+import { type DamageFoundBy, isDamage, type NodeDamage } from '../data/damage.js';
+import { canBeRepaired } from '../data/identity.js';
+import { CLUSTER_STATE } from '../data/open-replica.js';
 import {
   deleteDamagedFiles,
   finishStoreReset,
   resumeStoreReset,
   type StoreResetComponents,
   scheduleStoreReset,
-} from './store-reset.js';
+} from '../data/store-reset.js';
+import type { IdentifyComponents } from '../peers/identify.js';
+import type { Replica } from '../replica/replica.js';
+import type { Member } from '../shared/member.js';
+import type { DiskShortage } from '../snapshots/snapshot-receiver.js';
+import type { ReplacementComponents } from './install-snapshot.js';
+import { PERMIT_RETRY_MS, type RepairPermit, requestRepairPermit } from './repair-permits.js';
 
 /**
  * Shortest and longest time between two resets in one run of the node, in milliseconds. It doubles

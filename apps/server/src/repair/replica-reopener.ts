@@ -1,6 +1,6 @@
 import type { Clock, DleError, Logger } from '@dle/common';
 import { sleep } from '@dle/common/internal';
-import { isDamage, isDiskFailure } from './damage.js';
+import { isDamage, isDiskFailure } from '../data/damage.js';
 import type { ReplacementComponents } from './install-snapshot.js';
 
 /**

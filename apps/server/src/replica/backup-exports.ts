@@ -1,5 +1,5 @@
-import type { BackupPart, BackupRequest } from '@dle/client/protocol';
 import { type Clock, DleError, EMPTY_BYTES, type Random, randomId } from '@dle/common';
+import type { BackupPart, BackupRequest } from '@dle/protocol';
 import type { LogStore, SnapshotExport } from '@dle/storage';
 import { RecordView } from '@dle/storage/internal';
 import type { Membership } from '../membership/membership.js';

@@ -1,5 +1,5 @@
-import type { KeyBounds } from '@dle/client/protocol';
 import { type PackedPage, PackedReader } from '@dle/common/internal';
+import type { KeyBounds } from '@dle/protocol';
 import type { LogStore, StoredKey, StoreIterator } from '@dle/storage';
 import { clientKeysIn, type Moment } from '../state/system-keys.js';
 import { ExpiredKeys } from './expired-keys.js';

@@ -1,5 +1,5 @@
-import type { NodeStatus } from '@dle/client/protocol';
 import { type Clock, DleError, type Logger, type Random } from '@dle/common';
+import type { NodeStatus } from '@dle/protocol';
 import { RaftLog, type StateMachine } from '@dle/raft';
 import {
   type FoundDamage,

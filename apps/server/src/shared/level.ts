@@ -1,5 +1,5 @@
-import { FIRST_LEVEL } from '@dle/client/protocol';
 import { DleError } from '@dle/common';
+import { FIRST_LEVEL } from '@dle/protocol';
 import type { Configuration } from '@dle/raft';
 
 /*

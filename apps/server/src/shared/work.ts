@@ -1,6 +1,6 @@
-import { MAX_CALL_KEYS } from '@dle/client/protocol';
 import { type Clock, DleError } from '@dle/common';
 import type { FairTurns } from '@dle/net';
+import { MAX_CALL_KEYS } from '@dle/protocol';
 
 /* Work is counted in bytes: the unit is about the time to verify and copy one byte of a value. */
 

@@ -1,7 +1,7 @@
-import type { TransferStatus } from '@dle/client/protocol';
 import { type Clock, DleError, equalBytes, isDleError, type Logger } from '@dle/common';
 import { TaskQueue } from '@dle/common/internal';
 import type { Answer, Control, Rpc } from '@dle/net';
+import type { TransferStatus } from '@dle/protocol';
 import type { LogProposal, RaftNode } from '@dle/raft';
 import {
   type Floor,

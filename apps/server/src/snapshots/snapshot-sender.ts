@@ -1,7 +1,7 @@
-import type { TransferStatus } from '@dle/client/protocol';
 import { assert, type Clock, DleError, type Logger } from '@dle/common';
 import { sleep } from '@dle/common/internal';
 import type { Rpc, TcpClient } from '@dle/net';
+import type { TransferStatus } from '@dle/protocol';
 import type { LogBase, NodeId, SnapshotTransfer } from '@dle/raft';
 import type { SnapshotExport } from '@dle/storage';
 import type { Replica } from '../replica/replica.js';

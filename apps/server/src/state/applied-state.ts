@@ -1,4 +1,4 @@
-import type { KeyBounds } from '@dle/client/protocol';
+import type { KeyBounds } from '@dle/protocol';
 import type { LogStore, StoredValue } from '@dle/storage';
 import { type AppliedCounts, firstKeysIn } from './latest-state.js';
 

@@ -1,6 +1,6 @@
-import { MAX_CALL_BYTES, MAX_CALL_KEYS } from '@dle/client/protocol';
 import { DleError } from '@dle/common';
 import type { Answer } from '@dle/net';
+import { MAX_CALL_BYTES, MAX_CALL_KEYS } from '@dle/protocol';
 import type { LogProposal } from '@dle/raft';
 import { type EntryBatchBuilder, recordBytes } from '@dle/storage/internal';
 import type { LatestState } from './latest-state.js';

@@ -1,5 +1,5 @@
-import type { KeyBounds } from '@dle/client/protocol';
 import { compareBytes } from '@dle/common';
+import type { KeyBounds } from '@dle/protocol';
 
 /** Number of keys that are read from the store at a time. */
 const READ_AHEAD = 1_000;

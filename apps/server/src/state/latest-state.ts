@@ -1,5 +1,5 @@
-import type { KeyBounds } from '@dle/client/protocol';
 import { compareBytes, type DleError, isDleError } from '@dle/common';
+import type { KeyBounds } from '@dle/protocol';
 import type { LogStore, StoredValue } from '@dle/storage';
 import { RecordKind } from '@dle/storage/internal';
 import { unavailable } from '../shared/errors.js';

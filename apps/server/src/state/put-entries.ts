@@ -1,4 +1,4 @@
-import type { Puts } from '@dle/client/protocol';
+import type { Puts } from '@dle/protocol';
 import { type EntryBatchBuilder, recordBytes } from '@dle/storage/internal';
 import type { PreparedEntries } from './batch.js';
 import type { LatestState } from './latest-state.js';

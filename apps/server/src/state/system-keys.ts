@@ -1,4 +1,3 @@
-import { type KeyBounds, SESSION_ID_BYTES } from '@dle/client/protocol';
 import {
   compareBytes,
   concatBytes,
@@ -9,6 +8,7 @@ import {
   writeUint64,
 } from '@dle/common';
 import { pooledBytes } from '@dle/common/internal';
+import { type KeyBounds, SESSION_ID_BYTES } from '@dle/protocol';
 
 /*
  * The cluster stores its own records under keys with this prefix. It is not valid UTF-8, so text

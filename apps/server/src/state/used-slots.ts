@@ -1,4 +1,4 @@
-import { MAX_SLOTS, SESSION_ID_BYTES } from '@dle/client/protocol';
+import { MAX_SLOTS, SESSION_ID_BYTES } from '@dle/protocol';
 import { SLOTS } from './system-keys.js';
 
 const PREFIX_BYTES = SLOTS.gte.length;

@@ -1,5 +1,5 @@
-import { ByteWriter, writeChange } from '@dle/client/protocol';
 import type { Random } from '@dle/common';
+import { ByteWriter, writeChange } from '@dle/protocol';
 import { type EntryBatch, RecordKind, RecordView } from '@dle/storage/internal';
 import { isSystemKey } from '../state/system-keys.js';
 import type { Poll } from './poll.js';

@@ -1,5 +1,5 @@
-import type { KeyBounds, WatchAnswer } from '@dle/client/protocol';
 import type { DleError } from '@dle/common';
+import type { KeyBounds, WatchAnswer } from '@dle/protocol';
 import type { LongPoll } from '../waiting/long-polls.js';
 
 /** Maximum size of an answer, in bytes. A single larger revision is sent whole. */

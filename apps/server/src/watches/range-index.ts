@@ -1,5 +1,5 @@
-import type { KeyBounds } from '@dle/client/protocol';
 import { compareBytes, EMPTY_BYTES, type Random } from '@dle/common';
+import type { KeyBounds } from '@dle/protocol';
 
 /** A key within a larger buffer, for example in a `RecordView`. */
 export interface KeyView {

@@ -1,5 +1,5 @@
-import { type KeyBounds, MAX_WAIT_MS, type WatchRequest } from '@dle/client/protocol';
 import { DleError, EMPTY_BYTES, type Random } from '@dle/common';
+import { type KeyBounds, MAX_WAIT_MS, type WatchRequest } from '@dle/protocol';
 import type { LogStore } from '@dle/storage';
 import type { EntryBatch } from '@dle/storage/internal';
 import { inTurns, type TurnComponents } from '../waiting/in-turns.js';

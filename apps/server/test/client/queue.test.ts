@@ -9,8 +9,8 @@ import {
   type Worker,
   type WorkOptions,
 } from '@dle/client';
-import { CLUSTER_CLOCK_LAG } from '@dle/client/protocol';
 import { rounds } from '@dle/common/testing';
+import { CLUSTER_CLOCK_LAG } from '@dle/protocol';
 import { DEFAULT_RAFT_CONFIG } from '@dle/raft';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { eventually, MemoryCluster } from '../support/memory-cluster.js';

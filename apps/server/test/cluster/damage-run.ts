@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import type { Client } from '@dle/client';
-import type { NodeStatus } from '@dle/client/protocol';
 import { DleError, randomBelow, SeededRandom } from '@dle/common';
+import type { NodeStatus } from '@dle/protocol';
 import { ProcessCluster } from '../../src/testing/index.js';
 import { contentOf } from '../support/content.js';
 import { DAMAGE_KINDS, damageFile } from './file-damage.js';

@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import type { MemberStatus, NodeStatus } from '@dle/client/protocol';
 import { isDleError } from '@dle/common';
+import type { MemberStatus, NodeStatus } from '@dle/protocol';
 import { ProcessCluster, type ServerProcess } from '../../src/testing/index.js';
 import { logProblems } from './log-problems.js';
 import { type LinkFault, Network } from './network.js';

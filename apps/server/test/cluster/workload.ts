@@ -1,6 +1,6 @@
 import type { Client, ReadLevel } from '@dle/client';
-import { newPut } from '@dle/client/protocol';
 import { isDleError, type Random, randomBelow, SeededRandom, toBytes } from '@dle/common';
+import { newPut } from '@dle/protocol';
 import type { History, Intent, Result } from '../../src/testing/history/history.js';
 import { nameOfPayload, payloadOf } from '../../src/testing/history/payload.js';
 import { PinnedClient } from '../../src/testing/history/pinned-client.js';

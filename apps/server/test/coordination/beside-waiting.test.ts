@@ -1,13 +1,7 @@
-import {
-  type Envelope,
-  encodeTransactions,
-  newPut,
-  putRequest,
-  waitRequest,
-} from '@dle/client/protocol';
 import { isDleError, toBytes } from '@dle/common';
 import { LeapClock } from '@dle/common/testing';
 import type { Reply, Rpc } from '@dle/net';
+import { type Envelope, encodeTransactions, newPut, putRequest, waitRequest } from '@dle/protocol';
 import { expect, it, onTestFinished } from 'vitest';
 import { MemoryCluster } from '../support/memory-cluster.js';
 import { connect } from '../support/raw-connection.js';

@@ -1,5 +1,5 @@
-import { MAX_CALL_KEYS, type SessionCall } from '@dle/client/protocol';
 import { toBytes } from '@dle/common';
+import { MAX_CALL_KEYS, type SessionCall } from '@dle/protocol';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { put, ScriptedNode, type TestSession, type Wish } from './support/scripted-node.js';
 

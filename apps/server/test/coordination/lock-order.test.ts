@@ -1,6 +1,6 @@
-import type { Operation, SessionCall } from '@dle/client/protocol';
 import { DleError, toBytes } from '@dle/common';
 import { rounds } from '@dle/common/testing';
+import type { Operation, SessionCall } from '@dle/protocol';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { type Reply, ScriptedNode, type TestSession } from './support/scripted-node.js';

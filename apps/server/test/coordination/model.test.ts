@@ -1,6 +1,6 @@
-import type { Condition, Lifetime, Operation, OperationResult } from '@dle/client/protocol';
 import { DleError, prefixEnd, toBytes, toText } from '@dle/common';
 import { rounds } from '@dle/common/testing';
+import type { Condition, Lifetime, Operation, OperationResult } from '@dle/protocol';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { sessionKey } from '../../src/state/system-keys.js';

@@ -1,6 +1,6 @@
-import type { Condition } from '@dle/client/protocol';
 import { prefixEnd, toBytes } from '@dle/common';
 import { Dice, rounds } from '@dle/common/testing';
+import type { Condition } from '@dle/protocol';
 import { afterEach, beforeEach, expect, it, type MockInstance, vi } from 'vitest';
 import { LongPolls } from '../../src/waiting/long-polls.js';
 import { del, put, type Reply, ScriptedNode } from './support/scripted-node.js';

@@ -1,5 +1,5 @@
-import type { Condition, Operation } from '@dle/client/protocol';
 import { prefixEnd, toBytes, toText } from '@dle/common';
+import type { Condition, Operation } from '@dle/protocol';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { put, type Reply, revisionIs, ScriptedNode } from './support/scripted-node.js';
 

@@ -1,8 +1,8 @@
 import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { NEWEST_LEVEL } from '@dle/client/protocol';
 import { DleError, silentLogger, systemClock, systemRandom } from '@dle/common';
 import { PROTOCOL_RANGE, TcpClient } from '@dle/net';
+import { NEWEST_LEVEL } from '@dle/protocol';
 import type { MemVfs } from '@dle/storage/testing';
 import { expect, it, onTestFinished } from 'vitest';
 import { ProcessCluster } from '../../src/testing/index.js';

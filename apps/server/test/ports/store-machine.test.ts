@@ -1,5 +1,5 @@
-import { newPut, type PutRequest, parseRequest, putRequest } from '@dle/client/protocol';
 import { SeededRandom, systemClock, toBytes, toText } from '@dle/common';
+import { newPut, type PutRequest, parseRequest, putRequest } from '@dle/protocol';
 import { type LogProposal, RaftLog } from '@dle/raft';
 import { type StateMachineUnderTest, stateMachineComplianceSuite } from '@dle/raft/testing';
 import { LogStore } from '@dle/storage';

@@ -1,4 +1,4 @@
-import { questionRequest } from '@dle/client/protocol';
+import { questionRequest } from '@dle/protocol';
 import { encodeWords } from '@dle/redis';
 import { expect, it } from 'vitest';
 import { connect } from '../support/raw-connection.js';

@@ -3,8 +3,8 @@ import { toBytes } from '@dle/common';
 import { refusingAddress } from '@dle/common/testing';
 import { lostDataStates } from '@dle/raft';
 import { expect, it } from 'vitest';
+import { resetStore } from '../../src/data/store-reset.js';
 import { createNode } from '../../src/index.js';
-import { resetStore } from '../../src/repair/store-reset.js';
 import { diskOf } from '../support/disk.js';
 
 it('a node that has lost its data never answers reads on its own', async () => {

@@ -2,9 +2,9 @@ import { type Clock, DleError, silentLogger, systemClock } from '@dle/common';
 import { type Acceptor, TcpServer } from '@dle/net';
 import { lostDataStates } from '@dle/raft';
 import { afterEach, expect, it } from 'vitest';
-import { IdentityKeeper } from '../../src/repair/identity.js';
+import { IdentityKeeper } from '../../src/data/identity.js';
+import { resetStore } from '../../src/data/store-reset.js';
 import { Repairs, type RepairsComponents } from '../../src/repair/repairs.js';
-import { resetStore } from '../../src/repair/store-reset.js';
 import { diskOf } from '../support/disk.js';
 import { eventually } from '../support/memory-cluster.js';
 

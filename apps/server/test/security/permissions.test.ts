@@ -1,5 +1,5 @@
-import type { ClientRequest, KeyBounds, Transaction } from '@dle/client/protocol';
 import { compareBytes, toBytes } from '@dle/common';
+import type { ClientRequest, KeyBounds, Transaction } from '@dle/protocol';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { authorize, authorizeTransaction, Permissions } from '../../src/access/permissions.js';

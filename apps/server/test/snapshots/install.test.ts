@@ -1,7 +1,7 @@
 import { silentLogger } from '@dle/common';
 import type { SnapshotImporter } from '@dle/storage';
 import { expect, it } from 'vitest';
-import { IdentityKeeper, readIdentity } from '../../src/repair/identity.js';
+import { IdentityKeeper, readIdentity } from '../../src/data/identity.js';
 import { installSnapshot, type ReplacementComponents } from '../../src/repair/install-snapshot.js';
 import { diskOf } from '../support/disk.js';
 

@@ -1,6 +1,6 @@
 import { Client } from '@dle/client';
-import { watchRequest } from '@dle/client/protocol';
 import { toBytes } from '@dle/common';
+import { watchRequest } from '@dle/protocol';
 import { afterEach, expect, it, onTestFinished } from 'vitest';
 import { MAX_POLLS } from '../../src/waiting/long-polls.js';
 import { eventually, MemoryCluster } from '../support/memory-cluster.js';

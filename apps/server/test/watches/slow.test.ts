@@ -1,6 +1,6 @@
-import { watchRequest } from '@dle/client/protocol';
 import { EMPTY_BYTES, isDleError, silentLogger, systemClock, systemRandom } from '@dle/common';
 import { nodeSockets, type Socket, TcpClient } from '@dle/net';
+import { watchRequest } from '@dle/protocol';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { put } from '../support/content.js';
 import { eventually, MemoryCluster } from '../support/memory-cluster.js';

@@ -1,6 +1,6 @@
-import { parseWatchPage, type WatchPage } from '@dle/client/protocol';
 import { type DleError, prefixEnd, SeededRandom, toBytes } from '@dle/common';
 import { FairTurns } from '@dle/net';
+import { parseWatchPage, type WatchPage } from '@dle/protocol';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { LongPolls, SWEEP_MS } from '../../src/waiting/long-polls.js';
 import { Poll } from '../../src/watches/poll.js';

@@ -1,6 +1,6 @@
 import { Client, type WatchEvent } from '@dle/client';
-import { parseWatchPage, statusRequest, watchRequest } from '@dle/client/protocol';
 import { comparedWatch } from '@dle/client/testing';
+import { parseWatchPage, statusRequest, watchRequest } from '@dle/protocol';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { put } from '../support/content.js';
 import { eventually, MemoryCluster } from '../support/memory-cluster.js';

@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process';
 import { constants } from 'node:os';
 import { isatty } from 'node:tty';
+import { complain } from '@dle/cli-kit';
 import { DleError } from '@dle/common';
-import { complain } from '@dle/common/cli';
 import { CommandProcesses, RUN_VARIABLE } from './process-table.js';
 
 /** The signals that are passed on to the command of `dle lock`. */

@@ -1,11 +1,11 @@
-import { UsageError, variableIn } from '@dle/common/cli';
+import { UsageError, variableIn } from '@dle/cli-kit';
 import { parseAddress } from '@dle/net';
 import type { Argv, CommandModule } from 'yargs';
+import { DEFAULT_ENDPOINTS } from '../admin/default-endpoints.js';
+import { describeDuration, NO_TIMEOUT_MS } from '../base/duration.js';
 import { Client } from '../client.js';
-import { describeDuration, NO_TIMEOUT_MS } from '../duration.js';
 import { reportSilence } from './connection-notice.js';
 import { CREDENTIALS, type CredentialArguments, credentialsOf } from './credentials.js';
-import { DEFAULT_ENDPOINTS } from './default-endpoints.js';
 import { durationOf } from './duration.js';
 
 /** Default of `--timeout`, in milliseconds. */

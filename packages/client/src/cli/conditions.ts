@@ -1,7 +1,7 @@
-import { UsageError } from '@dle/common/cli';
+import { UsageError } from '@dle/cli-kit';
+import { MAX_TTL_MS } from '@dle/protocol';
 import type { Argv } from 'yargs';
-import { MAX_TTL_MS } from '../protocol/index.js';
-import type { WriteOptions } from '../write-options.js';
+import type { WriteOptions } from '../sessions/write-options.js';
 import { durationOf } from './duration.js';
 
 /** The environment variable in which `dle lock` passes the fencing token to its command. */

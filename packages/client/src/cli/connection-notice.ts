@@ -1,7 +1,7 @@
+import { complain } from '@dle/cli-kit';
 import { type DleError, isDleError } from '@dle/common';
-import { complain } from '@dle/common/cli';
+import { NO_TIMEOUT_MS } from '../base/duration.js';
 import type { Client } from '../client.js';
-import { NO_TIMEOUT_MS } from '../duration.js';
 
 /** When to check for the first time whether a node answers, in milliseconds. */
 const FIRST_CHECK_MS = 300;

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
-import { UsageError, variableIn } from '@dle/common/cli';
+import { UsageError, variableIn } from '@dle/cli-kit';
 import { textIn } from '@dle/net/internal';
 import type { Options } from 'yargs';
-import type { ClientOptions } from '../client-options.js';
+import type { ClientOptions } from '../base/client-options.js';
 
 /** The options for the token and for TLS. */
 export interface CredentialArguments {

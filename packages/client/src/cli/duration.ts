@@ -1,4 +1,4 @@
-import { UsageError } from '@dle/common/cli';
+import { UsageError } from '@dle/cli-kit';
 
 const UNITS: Readonly<Record<string, number>> = {
   ms: 1,

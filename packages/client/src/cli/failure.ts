@@ -1,7 +1,7 @@
+import { failureLine } from '@dle/cli-kit';
 import { DleError, type DleErrorCode, isDleError } from '@dle/common';
-import { failureLine } from '@dle/common/cli';
+import { startOrName } from '../admin/default-endpoints.js';
 import { isUnanswered } from './connection-notice.js';
-import { startOrName } from './default-endpoints.js';
 
 type Advice = Partial<Record<DleErrorCode, string>>;
 

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { complain } from '@dle/common/cli';
-import { NO_TIMEOUT_MS } from '../duration.js';
+import { complain } from '@dle/cli-kit';
+import { NO_TIMEOUT_MS } from '../base/duration.js';
 import type { Queue } from '../queue/queue.js';
 import type { JobRun, WorkOptions } from '../queue/worker.js';
 import { ChildCommand } from './child-command.js';

@@ -1,6 +1,6 @@
-import { UsageError } from '@dle/common/cli';
+import { UsageError } from '@dle/cli-kit';
 import type { Argv } from 'yargs';
-import type { KeyRange } from '../key-range.js';
+import type { KeyRange } from '../base/key-range.js';
 
 export interface RangeArguments {
   readonly prefix: string | undefined;

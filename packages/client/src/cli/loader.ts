@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { type Input, type ReadOptions, readRecords } from '@dle/cli-kit';
 import { DleError } from '@dle/common';
-import { type Input, type ReadOptions, readRecords } from '@dle/common/cli';
-import type { CallOptions } from '../client-options.js';
-import type { Pair } from '../protocol/index.js';
+import type { Pair } from '@dle/protocol';
+import type { CallOptions } from '../base/client-options.js';
 
 /** The part of `Client` that the loader uses. */
 export interface PutClient {

@@ -1,9 +1,9 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
+import { complain } from '@dle/cli-kit';
 import { DleError, systemClock } from '@dle/common';
-import { complain } from '@dle/common/cli';
-import { describeDuration } from '../duration.js';
-import type { Session } from '../session.js';
+import { describeDuration } from '../base/duration.js';
+import type { Session } from '../sessions/session.js';
 import type { ChildCommand } from './child-command.js';
 
 const WATCHDOG = fileURLToPath(new URL('./lock-watchdog.js', import.meta.url));

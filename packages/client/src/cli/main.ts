@@ -1,4 +1,4 @@
-import { runProgram } from '@dle/common/cli';
+import { runProgram } from '@dle/cli-kit';
 import { run } from './run.js';
 
 await runProgram('dle', run);

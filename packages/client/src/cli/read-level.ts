@@ -1,6 +1,6 @@
-import { UsageError } from '@dle/common/cli';
+import { UsageError } from '@dle/cli-kit';
+import { READ_LEVELS, type ReadLevel } from '@dle/protocol';
 import type { Argv } from 'yargs';
-import { READ_LEVELS, type ReadLevel } from '../protocol/index.js';
 
 export interface ReadLevelArguments {
   readonly level: ReadLevel | undefined;

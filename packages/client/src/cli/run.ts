@@ -1,5 +1,5 @@
+import { commandLine, reportFailure, wordsBehind } from '@dle/cli-kit';
 import { DleError } from '@dle/common';
-import { commandLine, reportFailure, wordsBehind } from '@dle/common/cli';
 import { type FurtherCommand, withClusterOptions } from './cluster-options.js';
 import { completionCommand } from './commands/completion.js';
 import { getCommand } from './commands/get.js';

@@ -1,6 +1,6 @@
+import type { KeyEntry } from '@dle/protocol';
 import type { KeyValueClient } from '../key-value-client.js';
-import type { KeyEntry } from '../protocol/index.js';
-import type { Test } from '../txn.js';
+import type { Test } from '../kv/txn.js';
 import {
   decodeTicket,
   encodeTicket,

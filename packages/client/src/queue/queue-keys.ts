@@ -1,5 +1,5 @@
 import { concatBytes, DleError, type Random, toBytes, toText } from '@dle/common';
-import { CLUSTER_CLOCK_LAG } from '../protocol/index.js';
+import { CLUSTER_CLOCK_LAG } from '@dle/protocol';
 
 /** Maximum length of an error in a ticket, in characters. */
 const MAX_ERROR_LENGTH = 200;

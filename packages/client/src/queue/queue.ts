@@ -9,12 +9,12 @@ import {
   type Random,
 } from '@dle/common';
 import { TypedRecords } from '@dle/common/internal';
+import { type KeyEntry, MAX_TTL_MS } from '@dle/protocol';
 import type { KeyValueClient } from '../key-value-client.js';
-import { type KeyEntry, MAX_TTL_MS } from '../protocol/index.js';
-import type { Session } from '../session.js';
-import type { SessionOptions } from '../sessions.js';
-import type { TxnOperation } from '../txn.js';
-import { checkTtl } from '../write-options.js';
+import type { TxnOperation } from '../kv/txn.js';
+import type { Session } from '../sessions/session.js';
+import type { SessionOptions } from '../sessions/sessions.js';
+import { checkTtl } from '../sessions/write-options.js';
 import {
   automaticId,
   decodeTicket,

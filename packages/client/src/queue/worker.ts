@@ -7,12 +7,12 @@ import {
   type Random,
   randomBelow,
 } from '@dle/common';
+import type { FoundEntry } from '@dle/protocol';
 import type { KeyValueClient } from '../key-value-client.js';
-import type { FoundEntry } from '../protocol/index.js';
-import type { Session } from '../session.js';
-import type { SessionOptions } from '../sessions.js';
-import type { Txn, TxnOperation } from '../txn.js';
-import type { TxnAnswer } from '../writes.js';
+import type { Txn, TxnOperation } from '../kv/txn.js';
+import type { TxnAnswer } from '../kv/writes.js';
+import type { Session } from '../sessions/session.js';
+import type { SessionOptions } from '../sessions/sessions.js';
 import { Keeper } from './keeper.js';
 import {
   decodeTicket,

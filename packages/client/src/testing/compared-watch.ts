@@ -1,4 +1,4 @@
-import type { WatchOptions } from '../watch.js';
+import type { WatchOptions } from '../watch/watch.js';
 import { type AnyWatchEvent, type FoundKey, WatchedState } from './watched-state.js';
 
 /** How long a missing event is waited for, in milliseconds. */

@@ -1,6 +1,6 @@
+import type { ClientRequest } from '@dle/protocol';
 import { onTestFinished } from 'vitest';
 import { Client, type ClientComponents } from '../../src/index.js';
-import type { ClientRequest } from '../../src/protocol/index.js';
 import { Coordination } from './coordination.js';
 import { silence, TestNode } from './test-node.js';
 

@@ -15,7 +15,7 @@ import {
   type SessionCall,
   type Transaction,
   transactionsResult,
-} from '../../src/protocol/index.js';
+} from '@dle/protocol';
 
 interface Kept extends EncodedOutcome {
   readonly call: SessionCall;

@@ -21,7 +21,7 @@ import {
   type WrittenChange,
   watchResult,
   writeChange,
-} from '../../src/protocol/index.js';
+} from '@dle/protocol';
 
 /** A pair without a revision has revision 1. */
 interface StoredPair extends Pair {

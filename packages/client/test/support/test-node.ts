@@ -1,8 +1,8 @@
 import { silentLogger, systemClock } from '@dle/common';
 import { type Answer, type Rpc, TcpServer } from '@dle/net';
+import { type ClientRequest, parseRequest } from '@dle/protocol';
+import { exampleStatus } from '@dle/protocol/testing';
 import type { NodeStatus } from '../../src/index.js';
-import { type ClientRequest, parseRequest } from '../../src/protocol/index.js';
-import { exampleStatus } from './example-status.js';
 import { MemoryStore } from './memory-store.js';
 
 /** Returns the answer to a request, or `undefined` for the default answer. */

@@ -1,6 +1,6 @@
-import { FrameParser } from '../frame-parser.js';
-import { readHello } from '../greeting.js';
-import { MAX_HELLO_BYTES } from '../limits.js';
+import { FrameParser } from '../wire/frame-parser.js';
+import { readHello } from '../wire/greeting.js';
+import { MAX_HELLO_BYTES } from '../wire/limits.js';
 
 /**
  * Identifies the sender of a hello for a FaultProxy. Returns `client`, the node id of a member in

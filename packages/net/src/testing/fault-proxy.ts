@@ -1,6 +1,6 @@
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
 import { type Clock, checkOptions, type OptionNames } from '@dle/common';
-import { formatAddress, parseAddress } from '../address.js';
+import { formatAddress, parseAddress } from '../sockets/address.js';
 import { FAULT_RULES, type FaultRules, OneWay } from './one-way.js';
 import { reset } from './reset.js';
 

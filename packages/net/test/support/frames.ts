@@ -1,7 +1,7 @@
 import { concatBytes, crc32, EMPTY_BYTES } from '@dle/common';
 import { pack } from 'msgpackr';
-import { FRAME_HEADER_BYTES, type FrameKind } from '../../src/frame.js';
 import type { Control } from '../../src/index.js';
+import { FRAME_HEADER_BYTES, type FrameKind } from '../../src/wire/frame.js';
 
 export interface HeaderFields {
   readonly magic?: string;

@@ -1,8 +1,6 @@
 import { connect, type Socket } from 'node:net';
 import { type Clock, DleError, SeededRandom, systemClock } from '@dle/common';
 import { onTestFinished } from 'vitest';
-import { FrameKind, type FrameKind as Kind } from '../../src/frame.js';
-import { FrameParser } from '../../src/frame-parser.js';
 import {
   type Acceptor,
   type Control,
@@ -17,6 +15,8 @@ import {
   type Welcome,
 } from '../../src/index.js';
 import { FaultProxy } from '../../src/testing/index.js';
+import { FrameKind, type FrameKind as Kind } from '../../src/wire/frame.js';
+import { FrameParser } from '../../src/wire/frame-parser.js';
 import { encodeFrame } from './frames.js';
 import { RecordingLogger } from './recording-logger.js';
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-import { parseFlags, wholeNumber } from '@dle/common/cli';
+import { parseFlags, wholeNumber } from '@dle/cli-kit';
 import { Coverage } from './coverage.js';
 import { SimulationFailure, simulate } from './simulation.js';
 

@@ -1,5 +1,5 @@
-import { type DumpPage, readPairs } from '@dle/client/protocol';
 import { compareBytes } from '@dle/common';
+import { type DumpPage, readPairs } from '@dle/protocol';
 import { nameOfPayload } from '@dle/server/testing';
 import type { Ledger, Pairs } from './ledger.js';
 import { textOf } from './state.js';

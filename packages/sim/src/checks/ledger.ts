@@ -1,4 +1,4 @@
-import { SESSION_ID_BYTES } from '@dle/client/protocol';
+import { SESSION_ID_BYTES } from '@dle/protocol';
 import { nameOfPayload } from '@dle/server/testing';
 import { RecordKind } from '@dle/storage/internal';
 import { type Store, textOf } from './state.js';

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { NEWEST_LEVEL, parseStatus } from '@dle/client/protocol';
+import { NEWEST_LEVEL, parseStatus } from '@dle/protocol';
 import { isSettled, leaderOf, membersOf } from '../cluster/at-rest.js';
 import type { Machine } from '../cluster/machine.js';
 import type { SimCluster } from '../cluster/sim-cluster.js';

@@ -1,3 +1,6 @@
+import { DleError, type DleErrorCode, isDleError, silentLogger, toBytes } from '@dle/common';
+import { Dice } from '@dle/common/testing';
+import { PROTOCOL_RANGE, type Reply, TcpClient } from '@dle/net';
 import {
   dumpRequest,
   type Envelope,
@@ -6,10 +9,7 @@ import {
   parseGetResult,
   type ReadLevel,
   releaseRequest,
-} from '@dle/client/protocol';
-import { DleError, type DleErrorCode, isDleError, silentLogger, toBytes } from '@dle/common';
-import { Dice } from '@dle/common/testing';
-import { PROTOCOL_RANGE, type Reply, TcpClient } from '@dle/net';
+} from '@dle/protocol';
 import { type History, nameOfPayload } from '@dle/server/testing';
 import type { Life } from '@dle/virtual';
 import { DumpPages } from '../checks/dump-pages.js';

@@ -1,5 +1,5 @@
+import { UsageError } from '@dle/cli-kit';
 import { toBytes } from '@dle/common';
-import { UsageError } from '@dle/common/cli';
 
 /** Encodings of keys and values in arguments and output. */
 export const ENCODINGS = ['text', 'hex', 'base64'] as const;

@@ -1,6 +1,6 @@
 import { existsSync, readdirSync } from 'node:fs';
+import { UsageError } from '@dle/cli-kit';
 import { DleError } from '@dle/common';
-import { UsageError } from '@dle/common/cli';
 import { isStoreName } from '../files/store-names.js';
 import { isUnfinishedName } from '../files/unfinished.js';
 import { LogStore } from '../store/log-store.js';

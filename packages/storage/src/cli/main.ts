@@ -1,4 +1,4 @@
-import { runProgram } from '@dle/common/cli';
+import { runProgram } from '@dle/cli-kit';
 import { PROGRAM } from './context.js';
 import { run } from './run.js';
 

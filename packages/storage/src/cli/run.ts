@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
+import { commandLine, failureOf, reportFailure, UsageError } from '@dle/cli-kit';
 import { DleError } from '@dle/common';
-import { commandLine, failureOf, reportFailure, UsageError } from '@dle/common/cli';
 import type { Argv, CommandModule } from 'yargs';
 import { ENCODINGS, type Encoding } from './bytes-text.js';
 import { backupCommand, restoreCommand } from './commands/backup.js';

@@ -1,3 +1,5 @@
+import { DleError, silentLogger, systemClock, systemRandom, toBytes } from '@dle/common';
+import { PROTOCOL_RANGE, type Reply, TcpClient, type TcpClientComponents } from '@dle/net';
 import {
   delRequest,
   type Envelope,
@@ -16,9 +18,7 @@ import {
   type ReadLevel,
   readRequest,
   transactionsRequest,
-} from '@dle/client/protocol';
-import { DleError, silentLogger, systemClock, systemRandom, toBytes } from '@dle/common';
-import { PROTOCOL_RANGE, type Reply, TcpClient, type TcpClientComponents } from '@dle/net';
+} from '@dle/protocol';
 
 /**
  * A client that always uses the same node and sends each request once. It finds errors that a

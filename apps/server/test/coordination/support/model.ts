@@ -1,5 +1,5 @@
-import type { FailedCondition, Operation, SessionCall } from '@dle/client/protocol';
 import { toText } from '@dle/common';
+import type { FailedCondition, Operation, SessionCall } from '@dle/protocol';
 import type { Wish } from './scripted-node.js';
 
 type Life = { readonly ttlMs: number; readonly since: number } | { readonly session: string };

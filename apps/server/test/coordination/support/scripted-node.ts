@@ -1,4 +1,14 @@
 import {
+  DleError,
+  EMPTY_BYTES,
+  isDleError,
+  SeededRandom,
+  systemClock,
+  toBytes,
+  toText,
+} from '@dle/common';
+import { type Answer, FairTurns } from '@dle/net';
+import {
   type Condition,
   type KeyBounds,
   type Lifetime,
@@ -15,17 +25,7 @@ import {
   type SessionCall,
   type Transaction,
   type TransactionsResult,
-} from '@dle/client/protocol';
-import {
-  DleError,
-  EMPTY_BYTES,
-  isDleError,
-  SeededRandom,
-  systemClock,
-  toBytes,
-  toText,
-} from '@dle/common';
-import { type Answer, FairTurns } from '@dle/net';
+} from '@dle/protocol';
 import { type LogProposal, RaftLog, type RaftNode } from '@dle/raft';
 import { LogStore } from '@dle/storage';
 import { EntryBatchBuilder, Namespace } from '@dle/storage/internal';

@@ -5,10 +5,10 @@ import {
   jsonlWriter,
   openOutput,
   tsvWriter,
-} from '@dle/common/cli';
+} from '@dle/cli-kit';
+import type { ReadLevel } from '@dle/protocol';
 import type { CommandModule } from 'yargs';
 import type { Client } from '../../client.js';
-import type { ReadLevel } from '../../protocol/index.js';
 import { type ClusterArguments, withClient } from '../cluster-options.js';
 import { KEY } from '../common-options.js';
 import { type ReadLevelArguments, readLevelOf, withReadLevel } from '../read-level.js';

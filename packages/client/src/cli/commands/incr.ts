@@ -1,4 +1,4 @@
-import { UsageError } from '@dle/common/cli';
+import { UsageError } from '@dle/cli-kit';
 import type { CommandModule } from 'yargs';
 import { type ClusterArguments, withClient } from '../cluster-options.js';
 import { KEY_TTL } from '../conditions.js';

@@ -9,7 +9,7 @@ import {
   readOptionsOf,
   showProgress,
   UsageError,
-} from '@dle/common/cli';
+} from '@dle/cli-kit';
 import type { Argv, CommandModule } from 'yargs';
 import { type ClusterArguments, withClient } from '../cluster-options.js';
 import { describeFailure } from '../failure.js';

@@ -1,12 +1,12 @@
 import { randomUUID } from 'node:crypto';
+import { complain, UsageError } from '@dle/cli-kit';
 import { isDleError } from '@dle/common';
-import { complain, UsageError } from '@dle/common/cli';
+import { MAX_SESSION_TTL_MS, MIN_SESSION_TTL_MS } from '@dle/protocol';
 import type { Argv, CommandModule } from 'yargs';
+import { describeDuration, NO_TIMEOUT_MS } from '../../base/duration.js';
 import type { Client } from '../../client.js';
-import { describeDuration, NO_TIMEOUT_MS } from '../../duration.js';
-import type { Lock } from '../../locks.js';
-import { MAX_SESSION_TTL_MS, MIN_SESSION_TTL_MS } from '../../protocol/index.js';
-import type { Session } from '../../session.js';
+import type { Lock } from '../../sessions/locks.js';
+import type { Session } from '../../sessions/session.js';
 import { ChildCommand, Signals } from '../child-command.js';
 import { type ClusterArguments, withClient } from '../cluster-options.js';
 import { TOKEN_VARIABLE } from '../conditions.js';

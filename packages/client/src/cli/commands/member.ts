@@ -1,11 +1,11 @@
-import { complain, EXIT_FAILED, UsageError } from '@dle/common/cli';
+import { complain, EXIT_FAILED, UsageError } from '@dle/cli-kit';
 import { parseAddress } from '@dle/net';
+import { MAX_NODE_ID, type NodeStatus } from '@dle/protocol';
 import type { CommandModule } from 'yargs';
-import { MAX_NODE_ID, type NodeStatus } from '../../protocol/index.js';
+import { surveyCluster, whyNoLeader } from '../../admin/survey.js';
 import { type ClusterArguments, withClient } from '../cluster-options.js';
 import { type JsonArguments, printResult, withJson } from '../common-options.js';
-import { surveyCluster, whyNoLeader } from '../status/survey.js';
-import { table } from '../status/table.js';
+import { table } from '../table.js';
 
 /** A new node needs time to catch up. */
 const CATCH_UP_TIMEOUT_MS = 60_000;

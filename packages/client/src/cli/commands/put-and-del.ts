@@ -1,7 +1,7 @@
-import { complain, EXIT_FAILED, readValue, STANDARD_INPUT, UsageError } from '@dle/common/cli';
+import { complain, EXIT_FAILED, readValue, STANDARD_INPUT, UsageError } from '@dle/cli-kit';
 import type { Argv, CommandModule } from 'yargs';
-import type { DeleteProgress } from '../../range-deletes.js';
-import type { PutOptions } from '../../write-options.js';
+import type { DeleteProgress } from '../../kv/range-deletes.js';
+import type { PutOptions } from '../../sessions/write-options.js';
 import { type ClusterArguments, withClient } from '../cluster-options.js';
 import { KEY, printResult } from '../common-options.js';
 import { type ConditionArguments, conditionsOf, KEY_TTL, withConditions } from '../conditions.js';

@@ -1,4 +1,3 @@
-import { bytes } from '@dle/common';
 import {
   bytesToJson,
   EXIT_FAILED,
@@ -6,10 +5,11 @@ import {
   STANDARD_INPUT,
   tsvWriter,
   UsageError,
-} from '@dle/common/cli';
+} from '@dle/cli-kit';
+import { bytes } from '@dle/common';
 import type { Argv, CommandModule } from 'yargs';
+import { NO_TIMEOUT_MS } from '../../base/duration.js';
 import type { Client } from '../../client.js';
-import { NO_TIMEOUT_MS } from '../../duration.js';
 import type { JobState, Queue, QueuedJob } from '../../queue/queue.js';
 import { type ClusterArguments, withClient } from '../cluster-options.js';
 import { type JsonArguments, printResult, withJson } from '../common-options.js';

@@ -1,4 +1,4 @@
-import { type DumpFlags, dumpFlags, dumpRecords } from '@dle/common/cli';
+import { type DumpFlags, dumpFlags, dumpRecords } from '@dle/cli-kit';
 import type { Argv, CommandModule } from 'yargs';
 import { type ClusterArguments, withClient } from '../cluster-options.js';
 import { interruptible } from '../interruption.js';

@@ -1,10 +1,10 @@
+import { WORDS_AS_THEY_STAND } from '@dle/cli-kit';
 import { DleError } from '@dle/common';
-import { WORDS_AS_THEY_STAND } from '@dle/common/cli';
+import { ADMIN_ROLE, type Grants } from '@dle/protocol';
 import type { CommandModule } from 'yargs';
-import { ADMIN_ROLE, type Grants } from '../../protocol/index.js';
 import { type ClusterArguments, withClient } from '../cluster-options.js';
 import { type JsonArguments, printResult, withJson } from '../common-options.js';
-import { table } from '../status/table.js';
+import { table } from '../table.js';
 
 interface RoleArguments extends ClusterArguments, JsonArguments {
   readonly name: string;

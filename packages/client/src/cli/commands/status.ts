@@ -1,15 +1,15 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { complain, EXIT_FAILED } from '@dle/cli-kit';
 import { DleError } from '@dle/common';
-import { complain, EXIT_FAILED } from '@dle/common/cli';
+import type { NodeStatus } from '@dle/protocol';
 import type { CommandModule } from 'yargs';
+import { describeHealth } from '../../admin/health.js';
+import { type Finding, type Survey, surveyCluster, whyNoLeader } from '../../admin/survey.js';
 import { Client } from '../../client.js';
-import type { NodeStatus } from '../../protocol/index.js';
 import { type ClusterArguments, withClient } from '../cluster-options.js';
 import { credentialsOf } from '../credentials.js';
 import { interruptible } from '../interruption.js';
-import { describeHealth } from '../status/health.js';
-import { type Finding, type Survey, surveyCluster, whyNoLeader } from '../status/survey.js';
-import { statusTable } from '../status/table.js';
+import { statusTable } from '../table.js';
 
 interface StatusArguments extends ClusterArguments {
   readonly json: boolean;

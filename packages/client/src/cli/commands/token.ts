@@ -1,9 +1,9 @@
-import { UsageError } from '@dle/common/cli';
+import { UsageError } from '@dle/cli-kit';
+import { ADMIN_ROLE } from '@dle/protocol';
 import type { CommandModule } from 'yargs';
-import { ADMIN_ROLE } from '../../protocol/index.js';
 import { type ClusterArguments, withClient } from '../cluster-options.js';
 import { type JsonArguments, printResult, withJson } from '../common-options.js';
-import { table } from '../status/table.js';
+import { table } from '../table.js';
 
 interface CreateArguments extends ClusterArguments, JsonArguments {
   readonly role: string;

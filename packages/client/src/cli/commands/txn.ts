@@ -1,9 +1,9 @@
+import { bytesToJson, EXIT_NOT_MET, readWholeText, tsvWriter } from '@dle/cli-kit';
 import { DleError } from '@dle/common';
-import { bytesToJson, EXIT_NOT_MET, readWholeText, tsvWriter } from '@dle/common/cli';
 import type { CommandModule } from 'yargs';
-import type { Bytes } from '../../bytes.js';
-import type { Txn, TxnOperation, TxnResult } from '../../txn.js';
-import type { TxnAnswer } from '../../writes.js';
+import type { Bytes } from '../../base/bytes.js';
+import type { Txn, TxnOperation, TxnResult } from '../../kv/txn.js';
+import type { TxnAnswer } from '../../kv/writes.js';
 import { type ClusterArguments, withClient } from '../cluster-options.js';
 
 interface TxnArguments extends ClusterArguments {

@@ -1,8 +1,6 @@
+import { complain, EXIT_FAILED } from '@dle/cli-kit';
 import { DleError } from '@dle/common';
-import { complain, EXIT_FAILED } from '@dle/common/cli';
 import type { CommandModule } from 'yargs';
-import { type ClusterArguments, withClient } from '../cluster-options.js';
-import { type JsonArguments, printResult, withJson } from '../common-options.js';
 import {
   clusterLevel,
   isOlder,
@@ -11,9 +9,11 @@ import {
   type Program,
   programOf,
   programsIn,
-} from '../status/programs.js';
-import { type Finding, surveyCluster, whyNoLeader } from '../status/survey.js';
-import { table } from '../status/table.js';
+} from '../../admin/programs.js';
+import { type Finding, surveyCluster, whyNoLeader } from '../../admin/survey.js';
+import { type ClusterArguments, withClient } from '../cluster-options.js';
+import { type JsonArguments, printResult, withJson } from '../common-options.js';
+import { table } from '../table.js';
 
 interface UpgradeArguments extends ClusterArguments, JsonArguments {
   readonly step: 'finish' | undefined;

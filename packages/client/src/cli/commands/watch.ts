@@ -1,7 +1,7 @@
-import { bytesToJson, tsvWriter } from '@dle/common/cli';
+import { bytesToJson, tsvWriter } from '@dle/cli-kit';
 import type { Argv, CommandModule } from 'yargs';
-import { NO_TIMEOUT_MS } from '../../duration.js';
-import type { Change, WatchEvent } from '../../watch.js';
+import { NO_TIMEOUT_MS } from '../../base/duration.js';
+import type { Change, WatchEvent } from '../../watch/watch.js';
 import { type ClusterArguments, withClient } from '../cluster-options.js';
 import { revisionOf } from '../conditions.js';
 import { interruptible } from '../interruption.js';

@@ -1,4 +1,3 @@
-import { DleError } from '@dle/common';
 import {
   describeStored,
   type FileRecord,
@@ -9,7 +8,8 @@ import {
   readOptionsOf,
   readRecords,
   showProgress,
-} from '@dle/common/cli';
+} from '@dle/cli-kit';
+import { DleError } from '@dle/common';
 import type { Argv, CommandModule } from 'yargs';
 import type { LogStore } from '../../store/log-store.js';
 import { type CommonArguments, type Context, PROGRAM } from '../context.js';

@@ -1,4 +1,4 @@
-import { readValue, STANDARD_INPUT, UsageError } from '@dle/common/cli';
+import { readValue, STANDARD_INPUT, UsageError } from '@dle/cli-kit';
 import type { CommandModule } from 'yargs';
 import { parseBytes } from '../bytes-text.js';
 import type { CommonArguments, Context } from '../context.js';

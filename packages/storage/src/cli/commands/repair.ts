@@ -1,4 +1,4 @@
-import { bytesToJson } from '@dle/common/cli';
+import { bytesToJson } from '@dle/cli-kit';
 import type { CommandModule } from 'yargs';
 import { LogStore } from '../../store/log-store.js';
 import type { CommonArguments, Context } from '../context.js';

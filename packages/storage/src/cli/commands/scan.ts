@@ -1,4 +1,4 @@
-import { bytesToJson, jsonlWriter, UsageError } from '@dle/common/cli';
+import { bytesToJson, jsonlWriter, UsageError } from '@dle/cli-kit';
 import type { CommandModule } from 'yargs';
 import { formatBytes, parseBytes } from '../bytes-text.js';
 import type { CommonArguments, Context } from '../context.js';

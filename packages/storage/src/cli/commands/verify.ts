@@ -1,4 +1,4 @@
-import { EXIT_FAILED } from '@dle/common/cli';
+import { EXIT_FAILED } from '@dle/cli-kit';
 import type { CommandModule } from 'yargs';
 import type { CommonArguments, Context } from '../context.js';
 import { print, report } from '../output.js';

@@ -1,0 +1,56 @@
+import { VERSION } from '@dle/common/internal';
+import yargs, { type Argv } from 'yargs';
+import { UsageError } from './failure.js';
+import { type CommandHelp, explainMistake, seeHelp } from './mistakes.js';
+import { markOperands, unmarkArguments, WORDS_AS_THEY_STAND } from './words.js';
+
+/** The highest width of the help, because longer lines are hard to read. */
+const MAX_WIDTH = 100;
+
+/** The width if that of the terminal is unknown. */
+const USUAL_WIDTH = 80;
+
+/**
+ * Creates the parser for a command line with the parts that all programs share: `--help`,
+ * `--version`, and the messages about mistakes. The caller adds options and commands.
+ *
+ * `parseAsync` rejects with a `UsageError` for a mistake, and with the errors of the commands.
+ */
+export function commandLine(program: string, words: readonly string[]): Argv {
+  // For completion, the shell passes on the words of the user unchanged.
+  const isCompletion = words[0] === '--get-yargs-completions';
+  const marked = isCompletion ? words : markOperands(spelledOut(words));
+  const line: Argv = yargs(marked)
+    .scriptName(program)
+    .parserConfiguration(WORDS_AS_THEY_STAND)
+    .middleware(unmarkArguments)
+    .strict()
+    .locale('en')
+    .help('help', 'Show help (also -h)')
+    .version('version', 'Show the version (also -v)', VERSION)
+    .wrap(Math.min(process.stdout.columns || USUAL_WIDTH, MAX_WIDTH))
+    .exitProcess(false)
+    .fail((message, error, yargsHelp) => {
+      const help = yargsHelp as unknown as CommandHelp;
+      if (error instanceof UsageError) error.advice ??= seeHelp(program, help);
+      // For a mistake in the command line, yargs passes no error or a `YError`.
+      if (error != null && error.name !== 'YError') throw error;
+      const parsed = line.parsed === false ? { _: [] } : line.parsed.argv;
+      const mistake = explainMistake(message, { program, words: marked, parsed }, help);
+      mistake.advice ??= seeHelp(program, help);
+      throw mistake;
+    });
+  return line;
+}
+
+/**
+ * Replaces the short options. They are not aliases of yargs, because yargs would also find them in
+ * a value such as `-value` and print the version.
+ */
+function spelledOut([first, ...words]: readonly string[]): string[] {
+  if (first === undefined) return [];
+  const end = words.indexOf('--');
+  const isHelp = (word: string, index: number) => word === '-h' && (end === -1 || index < end);
+  const rest = words.map((word, index) => (isHelp(word, index) ? '--help' : word));
+  return [first === '-h' ? '--help' : first === '-v' ? '--version' : first, ...rest];
+}

@@ -1,0 +1,49 @@
+import { toBytes } from '@dle/common';
+import { atLine, badLine, type Pair } from './record-format.js';
+
+/** The columns of a table in which one column holds the keys, and the others form the values. */
+export class Columns {
+  readonly #keyColumn: string;
+  /** Undefined before the first row, which names the columns. */
+  #names: readonly string[] | undefined;
+
+  constructor(keyColumn: string) {
+    this.#keyColumn = keyColumn;
+  }
+
+  /**
+   * Whether the row names the columns: the first one does, and joined files repeat it.
+   *
+   * @throws DleError `DLE_INVALID_ARGUMENT`: the first row does not name the column of the keys, or
+   *   names a column twice
+   */
+  areIn(row: readonly string[], line: number): boolean {
+    if (this.#names !== undefined) return row.every((cell, at) => cell === this.#names![at]);
+    const twice = row.find((name, at) => name !== '' && row.indexOf(name) !== at);
+    if (twice !== undefined) {
+      throw atLine(line, badLine(`two columns have the name ${JSON.stringify(twice)}`));
+    }
+    if (!row.includes(this.#keyColumn)) {
+      const names = row.map((name) => JSON.stringify(name)).join(', ');
+      const wanted = JSON.stringify(this.#keyColumn);
+      throw atLine(line, badLine(`no column has the name ${wanted}; the columns are ${names}`));
+    }
+    this.#names = row;
+    return true;
+  }
+
+  /** Returns the key, and the other cells as a JSON object of strings. */
+  pairOf(row: readonly string[]): Pair {
+    const names = this.#names!;
+    const rest: [name: string, cell: string][] = [];
+    let key = '';
+    for (const [at, cell] of row.entries()) {
+      const name = names[at] ?? '';
+      if (name === this.#keyColumn) key = cell;
+      else if (name !== '') rest.push([name, cell]);
+      else if (cell !== '') throw badLine(`cell ${at + 1} is in a column without a name`);
+    }
+    if (key === '') throw badLine(`the column ${JSON.stringify(this.#keyColumn)} is empty`);
+    return { key: toBytes(key), value: toBytes(JSON.stringify(Object.fromEntries(rest))) };
+  }
+}

@@ -1,0 +1,177 @@
+import { DleError, EMPTY_BYTES, toBytes, toText } from '@dle/common';
+import type { Parser } from 'csv-parse';
+import { Columns } from './columns.js';
+import { MAX_LINE_BYTES } from './lines.js';
+import {
+  atLine,
+  badLine,
+  type FileRecord,
+  type RecordReader,
+  type RecordWriter,
+  recordAt,
+} from './record-format.js';
+import { type Separated, TOO_MANY_COLUMNS } from './table.js';
+
+interface Row {
+  readonly record: string[];
+  /** The text of the row in the file, including skipped text before it. */
+  readonly raw: string;
+}
+
+/** All rows of a chunk are read after the whole chunk was parsed. */
+const STREAM = { readableHighWaterMark: Number.MAX_SAFE_INTEGER };
+
+/**
+ * Reads cells with a delimiter between them. Cells are in quotes if they contain a delimiter, a
+ * quote or a line break.
+ */
+export class CsvReader implements RecordReader {
+  readonly #parser: Parser;
+  readonly #table: Separated;
+  readonly #columns: Columns | undefined;
+  /** The header row. */
+  readonly #names: string | undefined;
+  /** The line of the next row. */
+  #nextLine = 1;
+  #endsInReturn = false;
+  line = 1;
+
+  /**
+   * Loads the CSV library only when it is needed. `keyColumn` names the column of the keys, if the
+   * other columns form the values.
+   */
+  static async open(table: Separated, keyColumn?: string): Promise<CsvReader> {
+    const { parse } = await import('csv-parse');
+    const columns = keyColumn === undefined ? undefined : new Columns(keyColumn);
+    return new CsvReader(parse, table, columns);
+  }
+
+  private constructor(
+    parse: typeof import('csv-parse')['parse'],
+    table: Separated,
+    columns: Columns | undefined,
+  ) {
+    this.#table = table;
+    this.#columns = columns;
+    this.#names = table.header.text?.toString();
+    this.#parser = parse({
+      delimiter: table.isSpaced ? [`${table.delimiter} `, table.delimiter] : table.delimiter,
+      record_delimiter: ['\r\n', '\n', '\r'],
+      relax_column_count: true,
+      skip_empty_lines: true,
+      max_record_size: MAX_LINE_BYTES,
+      bom: true,
+      raw: true,
+      ...STREAM,
+    });
+    // The callbacks of the calls receive the errors.
+    this.#parser.on('error', () => {});
+  }
+
+  async push(chunk: Buffer): Promise<Iterable<FileRecord>> {
+    const failure = await new Promise<Error | null | undefined>((resolve) => {
+      this.#parser.write(chunk, resolve);
+    });
+    const text = chunk.toString('latin1');
+    this.line += lineBreaks(text) - (this.#endsInReturn && text.startsWith('\n') ? 1 : 0);
+    if (text !== '') this.#endsInReturn = text.endsWith('\r');
+    return this.#take(failure);
+  }
+
+  async end(): Promise<Iterable<FileRecord>> {
+    const failure = await new Promise<Error | undefined>((resolve) => {
+      this.#parser.once('error', resolve);
+      this.#parser.end(() => resolve(undefined));
+    });
+    return this.#take(failure);
+  }
+
+  *#take(failure: Error | null | undefined): Generator<FileRecord, void, undefined> {
+    for (let row = this.#next(); row !== null; row = this.#next()) {
+      const { record, raw } = row;
+      const text = raw.replace(/^[\r\n]+/, '');
+      const line = this.#nextLine + lineBreaks(raw.slice(0, raw.length - text.length));
+      this.#nextLine += lineBreaks(raw);
+      if (!this.#holdsNothing(record, text, line)) yield this.#parse(record, text, line);
+    }
+    if (failure) throw atLine(this.#nextLine, badLine(describe(failure)));
+  }
+
+  #next(): Row | null {
+    return this.#parser.read() as Row | null;
+  }
+
+  #holdsNothing(record: readonly string[], text: string, line: number): boolean {
+    if (line <= this.#table.header.lines) return true;
+    if (this.#columns !== undefined) {
+      return record.every((cell) => cell.trim() === '') || this.#columns.areIn(record, line);
+    }
+    if (withoutMark(text.trimEnd()) === this.#names) return true;
+    return !text.includes('"') && record.every((cell) => cell.trim() === '');
+  }
+
+  #parse(record: readonly string[], text: string, line: number): FileRecord {
+    return recordAt(line, () => {
+      if (this.#columns !== undefined) return this.#columns.pairOf(record);
+      const [key = '', value, ...more] = record;
+      if (value === undefined) {
+        const delimiter = JSON.stringify(this.#table.delimiter);
+        throw badLine(`no value: no ${delimiter} separates it from the key (see --delimiter)`);
+      }
+      if (more.some((cell) => cell !== '')) {
+        throw badLine(`${record.length} columns; expected 2: key and value. ${TOO_MANY_COLUMNS}`);
+      }
+      if (key === '' && !text.startsWith('"')) {
+        throw badLine('no key; an empty one is written ""');
+      }
+      return { key: toBytes(text.startsWith('"') ? key : withoutMark(key)), value: toBytes(value) };
+    });
+  }
+}
+
+function withoutMark(text: string): string {
+  return text.startsWith('\ufeff') ? text.slice(1) : text;
+}
+
+function lineBreaks(text: string): number {
+  let count = 0;
+  for (let at = 0; at < text.length; at++) {
+    const code = text.charCodeAt(at);
+    if (code === 0x0a || (code === 0x0d && text.charCodeAt(at + 1) !== 0x0a)) count++;
+  }
+  return count;
+}
+
+function describe(failure: Error): string {
+  const code = 'code' in failure ? failure.code : undefined;
+  if (code === 'CSV_QUOTE_NOT_CLOSED') return 'the quotes of a cell do not end';
+  if (code === 'CSV_MAX_RECORD_SIZE') return `longer than ${MAX_LINE_BYTES} bytes`;
+  return `no CSV: ${failure.message}; a quote within quotes is written ""`;
+}
+
+const SPECIAL = /["\r\n,;\t]|^[\s\ufeff]|\s$/;
+
+/** Writes cells with commas. Only text is possible in such a file. */
+export const csvWriter: RecordWriter = {
+  begin: 'key,value\n',
+  between: '',
+  end: '',
+  format({ key, value = EMPTY_BYTES }) {
+    const [name, text] = [textOf(key, 'key', key), textOf(value, 'value', key)];
+    // In quotes, a record is not taken for the names of the columns.
+    const isHeader = name === 'key' && text === 'value';
+    return toBytes(`${cellOf(name, isHeader)},${cellOf(text, isHeader)}\n`);
+  },
+};
+
+function textOf(bytes: Uint8Array, what: string, key: Uint8Array): string {
+  const text = toText(bytes);
+  if (text !== undefined && !text.includes('\0')) return text;
+  const name = JSON.stringify(Buffer.from(key.subarray(0, 64)).toString());
+  const message = `the ${what} of ${name} is not text, and CSV holds only text: use jsonl or tsv`;
+  throw new DleError('DLE_INVALID_ARGUMENT', message);
+}
+
+function cellOf(text: string, isQuoted: boolean): string {
+  return isQuoted || text === '' || SPECIAL.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
+}

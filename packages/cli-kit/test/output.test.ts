@@ -1,0 +1,91 @@
+import { execFileSync } from 'node:child_process';
+import {
+  chmodSync,
+  linkSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { openOutput } from '../src/index.js';
+
+let directory: string;
+let file: string;
+
+beforeEach(() => {
+  directory = mkdtempSync(join(tmpdir(), 'dle-output-'));
+  file = join(directory, 'file');
+});
+
+afterEach(() => rmSync(directory, { recursive: true }));
+
+async function write(path: string, ...parts: readonly Uint8Array[]): Promise<void> {
+  const output = await openOutput(path);
+  for (const part of parts) await output.write(part);
+  await output.finish();
+}
+
+const modeOf = (path: string) => (statSync(path).mode & 0o777).toString(8);
+
+describe('an existing file', () => {
+  it('keeps its mode and its links', async () => {
+    writeFileSync(file, 'a longer text than the new one');
+    chmodSync(file, 0o600);
+    linkSync(file, join(directory, 'hard'));
+    symlinkSync('file', join(directory, 'soft'));
+    const { ino } = statSync(file);
+    await write(join(directory, 'soft'), Buffer.from('new'));
+    expect(readFileSync(join(directory, 'hard'), 'utf8')).toBe('new');
+    expect(statSync(file)).toMatchObject({ ino, nlink: 2 });
+    expect(modeOf(file)).toBe('600');
+    expect(readdirSync(directory).sort()).toEqual(['file', 'hard', 'soft']);
+  });
+
+  it('keeps its content until the new content is complete', async () => {
+    writeFileSync(file, 'old');
+    const output = await openOutput(file);
+    await output.write(Buffer.alloc(3_000_000, 'x'));
+    expect(readFileSync(file, 'utf8')).toBe('old');
+    await output.abandon();
+    expect(readFileSync(file, 'utf8')).toBe('old');
+    expect(readdirSync(directory)).toEqual(['file']);
+  });
+
+  it('receives all bytes of large content', async () => {
+    writeFileSync(file, 'old');
+    const parts = Array.from({ length: 35 }, (_, n) => Buffer.alloc(100_003, n + 1));
+    await write(file, ...parts);
+    expect(readFileSync(file).equals(Buffer.concat(parts))).toBe(true);
+  });
+});
+
+describe('a new file', () => {
+  it('has the default mode and appears when it is complete', async () => {
+    execFileSync('sh', ['-c', ': > "$0"', join(directory, 'shell')]);
+    const output = await openOutput(file);
+    await output.write(Buffer.from('new'));
+    expect(readdirSync(directory)).not.toContain('file');
+    await output.finish();
+    expect(readFileSync(file, 'utf8')).toBe('new');
+    expect(modeOf(file)).toBe(modeOf(join(directory, 'shell')));
+  });
+
+  it('is created at the target of a dangling link', async () => {
+    mkdirSync(join(directory, 'below'));
+    symlinkSync('below/target', file);
+    await write(file, Buffer.from('new'));
+    expect(readFileSync(join(directory, 'below', 'target'), 'utf8')).toBe('new');
+  });
+});
+
+it('an output can be a device', async () => {
+  await write('/dev/null', Buffer.from('new'));
+  expect(statSync('/dev/null').isCharacterDevice()).toBe(true);
+});

@@ -1,0 +1,160 @@
+import { createHash, randomBytes } from 'node:crypto';
+import { checkOptions, checkWriteOptions, type OptionNames, timeOfDay, toBytes } from '@dle/common';
+import {
+  type AccessChange,
+  type AccessList,
+  type AccessPage,
+  ADMIN_ROLE,
+  accessRequest,
+  type Grants,
+  parseAccessList,
+  type Role,
+  type TokenInfo,
+} from '@dle/protocol';
+import { CALL_OPTIONS, type CallOptions } from '../base/client-options.js';
+import type { Calls } from '../transport/calls.js';
+
+/** Helps secret scanners to find tokens in repositories and logs. */
+const TOKEN_PREFIX = 'dle_';
+const TOKEN_BYTES = 32;
+/** Number of hexadecimal digits of the hash that identify a token to users. */
+const ID_DIGITS = 12;
+
+export interface TokenOptions {
+  /** Default: `admin`. */
+  readonly role?: string;
+  /** A description for users. */
+  readonly note?: string;
+}
+
+const TOKEN_OPTIONS: OptionNames<TokenOptions> = { role: true, note: true };
+const GRANTS: OptionNames<Grants> = {
+  read: true,
+  write: true,
+  admin: true,
+  backup: true,
+  metrics: true,
+};
+
+/** A new token. The cluster stores only its hash, so the token cannot be shown again. */
+export interface NewToken {
+  readonly token: string;
+  readonly id: string;
+}
+
+/** A token as the cluster stores it. */
+export interface KnownToken extends Omit<TokenInfo, 'hash'> {
+  /** Identifies the token. Not secret. */
+  readonly id: string;
+}
+
+export interface KnownAccess extends Omit<AccessList, 'tokens'> {
+  readonly tokens: readonly KnownToken[];
+}
+
+/**
+ * Roles and tokens of a cluster. Once there is a token, every client needs one, and these calls
+ * need a token of the role `admin`.
+ */
+export class Access {
+  readonly #calls: Calls;
+
+  constructor(calls: Calls) {
+    this.#calls = calls;
+  }
+
+  async list(options?: CallOptions): Promise<KnownAccess> {
+    const roles: Role[] = [];
+    const tokens: KnownToken[] = [];
+    let after: string | undefined;
+    for (;;) {
+      const page = await this.#ask({ action: 'list', after }, options);
+      roles.push(...page.roles);
+      for (const { hash, ...token } of page.tokens) tokens.push({ id: idOf(hash), ...token });
+      after = page.next;
+      if (after === undefined) return { isOn: page.isOn, roles, tokens };
+    }
+  }
+
+  /** Creates a role or replaces its permissions. */
+  async setRole(role: string, grants: Grants, options?: CallOptions): Promise<void> {
+    checkWriteOptions(grants, GRANTS, 'setRole');
+    await this.#ask({ action: 'setRole', role, grants }, options);
+  }
+
+  /** @throws DleError `DLE_CONFLICT`: tokens have this role */
+  async deleteRole(role: string, options?: CallOptions): Promise<void> {
+    await this.#ask({ action: 'deleteRole', role }, options);
+  }
+
+  /** Creates a token. The first token of a cluster must have the role `admin`. */
+  async createToken(given: TokenOptions = {}, options?: CallOptions): Promise<NewToken> {
+    // Without this check, a program that has lost the role would create an administrator.
+    checkWriteOptions(given, TOKEN_OPTIONS, 'createToken');
+    const { role = ADMIN_ROLE, note = '' } = given;
+    const token = TOKEN_PREFIX + randomBytes(TOKEN_BYTES).toString('base64url');
+    const hash = hashOfToken(token);
+    await this.#ask({ action: 'addToken', hash, role, note, createdAt: timeOfDay() }, options);
+    return { token, id: idOf(hash) };
+  }
+
+  /**
+   * Revokes a token immediately, also for open watches.
+   *
+   * @throws DleError `DLE_INVALID_ARGUMENT`: the token does not exist; `DLE_CONFLICT`: it is the
+   *   last token of an administrator
+   */
+  async revokeToken(id: string, options?: CallOptions): Promise<void> {
+    await this.#ask({ action: 'revokeToken', hash: id }, options);
+  }
+
+  /**
+   * Revokes all tokens. Clients then need no token, unless the nodes were started with an
+   * administrator's token. Returns whether clients need a token.
+   */
+  async turnOff(options?: CallOptions): Promise<boolean> {
+    const { isOn } = await this.#ask({ action: 'off' }, options);
+    return isOn;
+  }
+
+  /**
+   * Ends a login of this client's token to the console.
+   *
+   * @internal
+   * @throws DleError `DLE_UNSUPPORTED`: the leader runs an earlier release
+   */
+  async logOut(login: string, options?: CallOptions): Promise<void> {
+    await this.#ask({ action: 'logOut', login }, options);
+  }
+
+  async #ask(change: AccessChange, options: CallOptions | undefined): Promise<AccessPage> {
+    checkOptions(options, CALL_OPTIONS, 'access');
+    const { pool } = this.#calls.components;
+    const request = {
+      name: 'request about access',
+      envelope: accessRequest(change),
+      // Doing these twice has the same effect as doing them once.
+      repeatable: ['list', 'addToken', 'logOut'].includes(change.action),
+    };
+    return this.#calls.perform(
+      {
+        ...request,
+        parse: ({ control }, connection) => {
+          const list = parseAccessList(control);
+          pool.followLeader(connection, list.leader);
+          return list;
+        },
+      },
+      options,
+    );
+  }
+}
+
+/** Returns the SHA-256 of a token in hexadecimal digits. */
+function hashOfToken(token: string): string {
+  return createHash('sha256').update(toBytes(token)).digest('hex');
+}
+
+function idOf(hash: string): string {
+  return hash.slice(0, ID_DIGITS);
+}

@@ -1,0 +1,37 @@
+/** Says that a cluster cannot keep a leader, and why. */
+import type { NodeStatus } from '@dle/protocol';
+import type { Survey } from './survey.js';
+
+function statusesIn({ findings, cluster }: Survey): NodeStatus[] {
+  return findings.flatMap(({ status }) =>
+    status === undefined || status.cluster !== cluster ? [] : [status],
+  );
+}
+
+/** Whether the trouble is that of the cluster, and not of a few nodes that the others do without. */
+export function isUnstable(survey: Survey): boolean {
+  // Earlier releases do not report it.
+  const able = statusesIn(survey).filter(
+    ({ electionTimeoutMs }) => electionTimeoutMs !== undefined,
+  );
+  const unstable = able.filter(({ instability }) => instability !== undefined);
+  if (survey.leader === undefined) return unstable.length > 0;
+  return 2 * unstable.length > able.length;
+}
+
+export function describeInstability(survey: Survey): string[] {
+  const statuses = statusesIn(survey);
+  const lines = statuses.flatMap(({ node, address, instability }) =>
+    instability === undefined ? [] : [`Node ${node} at ${address} ${instability}.`],
+  );
+  // Each node also knows the delays of the others, so they all say much the same.
+  return [...(isUnstable(survey) ? lines.slice(0, 1) : lines), ...describeTimeouts(statuses)];
+}
+
+/** Lease reads depend on equal timeouts, also while the leader is stable. */
+function describeTimeouts(statuses: readonly NodeStatus[]): string[] {
+  const known = statuses.filter(({ electionTimeoutMs }) => electionTimeoutMs !== undefined);
+  if (new Set(known.map(({ electionTimeoutMs }) => electionTimeoutMs)).size < 2) return [];
+  const values = known.map(({ node, electionTimeoutMs }) => `${electionTimeoutMs} at node ${node}`);
+  return [`electionTimeoutMs is ${values.join(', ')}. Use the same value on all nodes.`];
+}

@@ -1,0 +1,33 @@
+import { bytesOf, StoredBytes } from '@dle/common';
+import { transientBytesOf } from '@dle/common/internal';
+import { checkKeyLength } from '@dle/protocol';
+
+/**
+ * Bytes, or a string, which is encoded as UTF-8. Do not change the bytes before the call has
+ * settled.
+ */
+export type Bytes = Uint8Array | string;
+
+/**
+ * Returns the bytes of a key, and checks their length.
+ *
+ * @throws DleError `DLE_INVALID_ARGUMENT`, `DLE_KEY_TOO_LARGE`
+ */
+export function keyOf(key: Bytes, name: string = 'key'): Uint8Array {
+  const bytes = bytesOf(key, name);
+  checkKeyLength(bytes.length);
+  return bytes;
+}
+
+/** Does the same as `keyOf` for a key that only goes into a request. */
+export function transientKeyOf(key: Bytes): Uint8Array {
+  return keyOf(transientBytesOf(key, 'key'));
+}
+
+/**
+ * Copies a value out of an answer that several values share. The copy does not keep the answer in
+ * memory, and transferring it to another thread does not detach the other values.
+ */
+export function copyBytes(value: Uint8Array): StoredBytes {
+  return new StoredBytes(value);
+}

@@ -1,0 +1,114 @@
+import { checkOptions, DleError, type OptionNames, pooledCopy, storedView } from '@dle/common';
+import {
+  dumpRequest,
+  type KeyEntry,
+  type Pair,
+  parseDumpPage,
+  parseRangePage,
+  RangeEntries,
+  rangeRequest,
+  readPairs,
+} from '@dle/protocol';
+import { copyBytes } from '../base/bytes.js';
+import {
+  checkSignal,
+  DUMP_OPTIONS,
+  type DumpOptions,
+  READ_OPTIONS,
+  type ReadOptions,
+} from '../base/client-options.js';
+import { boundsOf, type KeyRange } from '../base/key-range.js';
+import { type Batch, oneByOne } from '../base/one-by-one.js';
+import type { Calls } from '../transport/calls.js';
+import { routeTo } from '../transport/route.js';
+import { PAGE_BYTES, pagesOf } from './pages.js';
+
+export interface RangeOptions extends ReadOptions {
+  /** Returns at most this number of entries, the first ones in the chosen order. Default: all. */
+  readonly limit?: number | undefined;
+  /** Returns the entries from the highest key to the lowest. Default `false`. */
+  readonly reverse?: boolean;
+  /** Leaves out the values: `value` is `undefined`. Default `false`. */
+  readonly keysOnly?: boolean;
+}
+
+const OPTIONS: OptionNames<RangeOptions> = {
+  limit: true,
+  reverse: true,
+  keysOnly: true,
+  ...READ_OPTIONS,
+};
+
+/** Returns the entries of a range in key order, all read at one revision. */
+export function readRange(
+  calls: Calls,
+  range: KeyRange,
+  options: RangeOptions | undefined,
+): AsyncGenerator<KeyEntry, void, undefined> {
+  return oneByOne(readPages(calls, range, options));
+}
+
+async function* readPages(
+  calls: Calls,
+  range: KeyRange,
+  options: RangeOptions | undefined,
+): AsyncGenerator<Batch<KeyEntry>, void, undefined> {
+  checkOptions(options, OPTIONS, 'range');
+  const { level = 'linearizable', limit, reverse = false, keysOnly = false } = options ?? {};
+  checkLimit(limit);
+  const common = { range: boundsOf(range, 'range'), limit, reverse, keysOnly, level };
+  const signal = checkSignal(options?.signal);
+  const pages = pagesOf(calls.components, {
+    name: 'range',
+    route: calls.route(level),
+    timeoutMs: calls.timeout(options),
+    signal,
+    request: (cursor) => rangeRequest({ ...common, cursor, maxBytes: PAGE_BYTES }),
+    parse: ({ control, raw }) => parseRangePage(control, raw),
+  });
+  for await (const page of pages) {
+    const entries = new RangeEntries(page);
+    const next = (): KeyEntry | undefined => {
+      const entry = entries.next();
+      if (entry === undefined || signal?.aborted !== true) return entry;
+      throw new DleError('DLE_ABORTED', 'the range was aborted', { cause: signal.reason });
+    };
+    yield { next };
+  }
+}
+
+/** Returns all pairs as they were at one log index, page by page from one node. */
+export async function* readDump(
+  calls: Calls,
+  options: DumpOptions | undefined,
+): AsyncGenerator<Pair, void, undefined> {
+  checkOptions(options, DUMP_OPTIONS, 'dump');
+  const { level = 'linearizable', endpoint } = options ?? {};
+  const { pool } = calls.components;
+  const timeoutMs = calls.timeout(options);
+  const signal = checkSignal(options?.signal);
+  const acquired = endpoint === undefined ? undefined : pool.acquire(endpoint, false);
+  try {
+    const pages = pagesOf(calls.components, {
+      name: 'dump',
+      route: acquired === undefined ? calls.route(level) : routeTo(acquired.connection),
+      timeoutMs,
+      signal,
+      request: (cursor) => dumpRequest(PAGE_BYTES, level, cursor),
+      parse: ({ control, raw }) => parseDumpPage(control, raw),
+    });
+    for await (const { count, pairs } of pages) {
+      for (const { key, value } of readPairs(pairs)) {
+        yield { key: pooledCopy(key), value: count === 1 ? storedView(value) : copyBytes(value) };
+      }
+    }
+  } finally {
+    await acquired?.release();
+  }
+}
+
+function checkLimit(limit: number | undefined): void {
+  if (limit === undefined || (Number.isSafeInteger(limit) && limit >= 0)) return;
+  const message = `range: limit must be a whole number from 0, not ${String(limit)}`;
+  throw new DleError('DLE_INVALID_ARGUMENT', message);
+}

@@ -1,0 +1,176 @@
+import { bytesOf, checkWriteOptions, DleError } from '@dle/common';
+import {
+  type Condition,
+  checkValueLength,
+  type FoundEntry,
+  newPut,
+  type Operation,
+} from '@dle/protocol';
+import { type Bytes, keyOf } from '../base/bytes.js';
+import { boundsOf, deletedBoundsOf, type KeyRange } from '../base/key-range.js';
+import {
+  checkRevision,
+  checkTtl,
+  type HeldLock,
+  heldOf,
+  lifetimeOf,
+  type PutOptions,
+} from '../sessions/write-options.js';
+
+/** A condition of a transaction. */
+export type Test<Key = Bytes, Value = Bytes, Range = KeyRange> =
+  /** The key has this revision, or does not exist (0). */
+  | { readonly key: Key; readonly revision: number }
+  | { readonly key: Key; readonly absent: true }
+  | { readonly key: Key; readonly exists: true }
+  | { readonly key: Key; readonly value: Value }
+  | { readonly held: HeldLock }
+  /** The range has at least one key. */
+  | { readonly range: Range; readonly exists: true }
+  /** The range has no key. */
+  | { readonly range: Range; readonly absent: true };
+
+/** One operation of a transaction. A transaction may change each key once. */
+export type TxnOperation<Key = Bytes, Value = Bytes, Range = KeyRange> =
+  | ({ readonly put: Key; readonly value: Value } & Pick<PutOptions, 'ttlMs' | 'session'>)
+  | { readonly del: Key }
+  | { readonly deleteRange: Range }
+  | { readonly increment: Key; readonly by?: number; readonly ttlMs?: number }
+  /** Reads the state before the transaction. */
+  | { readonly get: Key }
+  /**
+   * Stores the value under a new key: the given one, followed by the revision of the transaction
+   * with 16 digits. These keys are in the order of the writes.
+   */
+  | ({ readonly append: Key; readonly value: Value } & Pick<PutOptions, 'ttlMs' | 'session'>)
+  /**
+   * Moves the first key that begins with `move`: replaces this beginning by `to`. The key has no
+   * time to live then, and belongs to no session.
+   */
+  | { readonly move: Key; readonly to: Key };
+
+export interface Txn<Key = Bytes, Value = Bytes, Range = KeyRange> {
+  /** The tests that must all be met. Default: none. */
+  readonly if?: readonly Test<Key, Value, Range>[];
+  readonly do?: readonly TxnOperation<Key, Value, Range>[];
+  /** The operations if a test is not met. */
+  readonly else?: readonly TxnOperation<Key, Value, Range>[];
+}
+
+/**
+ * The result of an operation. `put`: nothing. `del`: whether the key existed. `deleteRange`: the
+ * number of deleted keys. `increment`: the new value. `get`: the entry. `append`: nothing. `move`:
+ * the entry with its new `key`, or nothing if there was none.
+ */
+export type TxnResult<Found = FoundEntry> = undefined | boolean | number | Found;
+
+const TESTS = {
+  range: { range: true, exists: true, absent: true },
+  revision: { key: true, revision: true },
+  absent: { key: true, absent: true },
+  exists: { key: true, exists: true },
+  value: { key: true, value: true },
+  held: { held: true },
+} as const;
+
+const OPERATIONS = {
+  put: { put: true, value: true, ttlMs: true, session: true },
+  del: { del: true },
+  deleteRange: { deleteRange: true },
+  increment: { increment: true, by: true, ttlMs: true },
+  get: { get: true },
+  append: { append: true, value: true, ttlMs: true, session: true },
+  move: { move: true, to: true },
+} as const;
+
+/** @throws DleError `DLE_INVALID_ARGUMENT`, `DLE_KEY_TOO_LARGE` */
+export function conditionOf(test: Test): Condition {
+  const kinds =
+    '{ key, revision }, { key, absent: true }, { key, exists: true }, { key, value }, { held }, ' +
+    '{ range, exists: true } or { range, absent: true }';
+  checkKind(test, TESTS, kinds);
+  if ('held' in test) return heldOf(test.held, 'held');
+  if ('range' in test) {
+    return { type: isAbsent(test) ? 'none' : 'some', range: boundsOf(test.range, 'txn') };
+  }
+  const key = keyOf(test.key);
+  if ('value' in test) return { type: 'value', key, value: bytesOf(test.value, 'value') };
+  if ('revision' in test) {
+    return { type: 'revision', key, revision: checkRevision(test.revision, 'revision') };
+  }
+  return isAbsent(test) ? { type: 'revision', key, revision: 0 } : { type: 'exists', key };
+}
+
+/** @throws DleError `DLE_INVALID_ARGUMENT` unless exactly one of the two fields is `true` */
+function isAbsent(test: object): boolean {
+  const { absent, exists } = test as { readonly absent?: unknown; readonly exists?: unknown };
+  if (absent === true && exists === undefined) return true;
+  if (exists === true && absent === undefined) return false;
+  const message = 'txn: a key or range is tested with exists: true or absent: true';
+  throw new DleError('DLE_INVALID_ARGUMENT', message);
+}
+
+/** Returns the lifetime of a put that names none. */
+export type UsualLifetime = (key: Uint8Array) => 'keep' | 'unlimited';
+
+/** @throws DleError `DLE_INVALID_ARGUMENT`, `DLE_KEY_TOO_LARGE`, `DLE_VALUE_TOO_LARGE` */
+export function operationOf(operation: TxnOperation, usual: UsualLifetime): Operation {
+  const kinds =
+    '{ put, value }, { del }, { deleteRange }, { increment }, { get }, { append, value } or { move, to }';
+  checkKind(operation, OPERATIONS, kinds);
+  if ('put' in operation) {
+    const key = keyOf(operation.put);
+    return putOf(key, bytesOf(operation.value, 'value'), operation, usual(key));
+  }
+  if ('del' in operation) return { type: 'delete', key: keyOf(operation.del) };
+  if ('get' in operation) return { type: 'get', key: keyOf(operation.get) };
+  if ('append' in operation) {
+    const [key, value] = [keyOf(operation.append), bytesOf(operation.value, 'value')];
+    checkValueLength(value.length);
+    return { type: 'append', key, value, lifetime: lifetimeOf(operation, 'unlimited') };
+  }
+  if ('move' in operation) {
+    return { type: 'move', from: keyOf(operation.move, 'move'), to: keyOf(operation.to, 'to') };
+  }
+  if ('increment' in operation) {
+    return incrementOf(keyOf(operation.increment), operation.by ?? 1, operation.ttlMs);
+  }
+  return { type: 'deleteRange', range: deletedBoundsOf(operation.deleteRange) };
+}
+
+/**
+ * Checks that `given` has the fields of exactly one kind. @throws DleError `DLE_INVALID_ARGUMENT`
+ */
+function checkKind(
+  given: object,
+  kinds: Readonly<Record<string, Readonly<Record<string, true>>>>,
+  example: string,
+): void {
+  const isObject = typeof given === 'object' && given !== null;
+  const kind = isObject ? Object.keys(kinds).find((name) => name in given) : undefined;
+  if (kind === undefined) {
+    throw new DleError(
+      'DLE_INVALID_ARGUMENT',
+      `txn: each test and operation must be one of ${example}`,
+    );
+  }
+  checkWriteOptions(given, kinds[kind] as never, `txn: ${kind}`);
+}
+
+export function putOf(
+  key: Uint8Array,
+  value: Uint8Array,
+  options: Pick<PutOptions, 'ttlMs' | 'session'>,
+  usual: 'keep' | 'unlimited',
+): Operation {
+  const { checksum } = newPut(key, value);
+  return { type: 'put', key, value, checksum, lifetime: lifetimeOf(options, usual) };
+}
+
+/** @throws DleError `DLE_INVALID_ARGUMENT` */
+export function incrementOf(key: Uint8Array, by: number, ttlMs: number | undefined): Operation {
+  if (!Number.isSafeInteger(by)) {
+    throw new DleError('DLE_INVALID_ARGUMENT', `by must be a safe integer, not ${by}`);
+  }
+  return { type: 'increment', key, by, ttlMs: ttlMs === undefined ? undefined : checkTtl(ttlMs) };
+}

@@ -1,0 +1,123 @@
+import {
+  bytesOf,
+  checkWriteOptions,
+  DleError,
+  isDleError,
+  type OptionNames,
+  randomBelow,
+  StoredBytes,
+} from '@dle/common';
+import type { Bytes } from '../base/bytes.js';
+import { CALL_OPTIONS } from '../base/client-options.js';
+import { describeDuration } from '../base/duration.js';
+import { type Written, writtenWith } from '../base/written.js';
+import type { PutOptions } from '../sessions/write-options.js';
+import type { Calls } from '../transport/calls.js';
+import type { Reads } from './reads.js';
+import type { Turns } from './turns.js';
+import type { Writes } from './writes.js';
+
+export type UpdateOptions = Omit<PutOptions, 'ifRevision' | 'ifExists' | 'exactlyOnce'>;
+
+const OPTIONS: OptionNames<UpdateOptions> = {
+  ttlMs: true,
+  session: true,
+  whileHeld: true,
+  ...CALL_OPTIONS,
+};
+
+/**
+ * Bounds of the random pause before an update without a turn is tried again, in milliseconds. The
+ * upper limit doubles with each try.
+ */
+const MIN_BACKOFF_MS = 2;
+const MAX_BACKOFF_MS = 200;
+
+/** After a conflict, an update is tried again for this many times its time limit. */
+const PATIENCE = 3;
+
+export type Change = (
+  value: StoredBytes | undefined,
+) => Promise<Bytes | undefined> | Bytes | undefined;
+
+export interface UpdatesComponents {
+  readonly calls: Calls;
+  readonly reads: Reads;
+  readonly writes: Writes;
+  readonly turns: Turns;
+}
+
+/** Reads a value, changes it and writes it back, unless another client has written meanwhile. */
+export class Updates {
+  readonly #components: UpdatesComponents;
+
+  constructor(components: UpdatesComponents) {
+    this.#components = components;
+  }
+
+  /** See `Client.update`. */
+  async update(
+    key: Uint8Array,
+    change: Change,
+    options: UpdateOptions | undefined,
+  ): Promise<Written & { value: StoredBytes | undefined }> {
+    checkWriteOptions(options, OPTIONS, 'update');
+    const { calls, turns } = this.#components;
+    const { clock, pool, random } = calls.components;
+    const limits = calls.limits(options);
+    const { signal } = limits;
+    const patienceMs = PATIENCE * limits.timeoutMs;
+    const turn = await turns.take(key, signal);
+    try {
+      let deadline: number | undefined;
+      for (let tries = 1; ; tries++) {
+        const result = await this.#try(key, change, options);
+        if (!isDleError(result)) return result;
+        deadline ??= clock.now() + patienceMs;
+        if (clock.now() >= deadline) throw tooManyConflicts(patienceMs, tries, result);
+        if (await turn.extend(limits)) continue;
+        const boundMs = Math.min(MIN_BACKOFF_MS * 2 ** tries, MAX_BACKOFF_MS);
+        await pool.closing.wait(randomBelow(random, boundMs), signal);
+      }
+    } finally {
+      turn.end();
+    }
+  }
+
+  /**
+   * Returns the error if another client has changed the key meanwhile. Each request has the whole
+   * time limit: with the rest of it, a write could be sent without time for its answer.
+   */
+  async #try(
+    key: Uint8Array,
+    change: Change,
+    options: UpdateOptions = {},
+  ): Promise<(Written & { value: StoredBytes | undefined }) | DleError> {
+    const { reads, writes } = this.#components;
+    const { ttlMs, session, ...common } = options;
+    const { whileHeld: _, ...limits } = common;
+    const { value: before, revision } = await reads.entry(key, limits);
+    const next = await change(before);
+    const value = next === undefined ? undefined : new StoredBytes(bytesOf(next, 'value'));
+    if (value === undefined && before === undefined) return writtenWith(revision, { value });
+    const checked = { ifRevision: revision, exactlyOnce: true };
+    const lifetime = ttlMs === undefined && session === undefined ? { ttlMs: 'keep' as const } : {};
+    try {
+      const result =
+        value === undefined
+          ? await writes.del(key, { ...common, ...checked })
+          : await writes.put(key, value, { ...options, ...lifetime, ...checked });
+      return writtenWith(result.revision, { value });
+    } catch (thrown) {
+      if (isDleError(thrown, 'DLE_CONFLICT')) return thrown;
+      throw thrown;
+    }
+  }
+}
+
+function tooManyConflicts(timeoutMs: number, tries: number, cause: DleError): DleError {
+  const message =
+    `the update did not succeed within ${describeDuration(timeoutMs)}: ` +
+    `other clients changed the key during each of ${tries} attempts`;
+  return new DleError('DLE_TIMEOUT', message, { cause, retryable: true });
+}

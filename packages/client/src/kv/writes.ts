@@ -1,0 +1,367 @@
+import {
+  bytesOf,
+  checkWriteOptions,
+  DleError,
+  EMPTY_BYTES,
+  isDleError,
+  type OptionNames,
+} from '@dle/common';
+import {
+  checkChangedOnce,
+  type FoundEntry,
+  MAX_CALL_KEYS,
+  type Operation,
+  type Outcome,
+} from '@dle/protocol';
+import { type Bytes, copyBytes } from '../base/bytes.js';
+import { CALL_OPTIONS, type CallOptions } from '../base/client-options.js';
+import { NO_TIMEOUT_MS } from '../base/duration.js';
+import { deletedBoundsOf, type KeyRange } from '../base/key-range.js';
+import { Written, writtenWith } from '../base/written.js';
+import type { Lock } from '../sessions/locks.js';
+import { releaseSlot } from '../sessions/release-slot.js';
+import type { Session } from '../sessions/session.js';
+import type { Sessions } from '../sessions/sessions.js';
+import type { ReadOutcome, TransactionContent, Transactions } from '../sessions/transactions.js';
+import {
+  checkFlag,
+  checkSession,
+  conditionsOf,
+  PUT_OPTIONS,
+  type PutOptions,
+  throwIfFailed,
+  WRITE_OPTIONS,
+  type WriteOptions,
+} from '../sessions/write-options.js';
+import type { Calls } from '../transport/calls.js';
+import { type DeleteProgress, deleteInParts, type PartsOptions } from './range-deletes.js';
+import {
+  conditionOf,
+  incrementOf,
+  operationOf,
+  putOf,
+  type Txn,
+  type TxnOperation,
+  type TxnResult,
+  type UsualLifetime,
+} from './txn.js';
+
+export interface IncrementOptions extends CallOptions {
+  /** Time to live of the key in milliseconds, if the increment creates it. */
+  readonly ttlMs?: number;
+}
+
+export interface RangeWriteOptions extends Omit<WriteOptions, 'ifRevision'> {
+  /**
+   * Deletes any number of keys, if necessary in several steps. Without this option, the call
+   * deletes up to 10,000 keys in one step, or none.
+   */
+  readonly inParts?: boolean;
+  /** Called after each step. */
+  readonly onProgress?: (progress: DeleteProgress) => void;
+}
+
+export interface TxnOptions extends CallOptions {
+  /**
+   * How long the cluster waits for the tests to be met, in milliseconds. Then it carries out
+   * `else`. If several transactions wait for the same test, a change wakes them one after the
+   * other. Default 0.
+   */
+  readonly waitMs?: number;
+}
+
+export interface TxnAnswer<Result = TxnResult> extends Written {
+  /**
+   * `true` if all tests of `if` were met and `do` was carried out; `false` if `else` was carried
+   * out.
+   */
+  readonly succeeded: boolean;
+  /**
+   * The result of each operation, in order. The list is empty if the first answer was lost and the
+   * results have more than 1,000 bytes: the cluster does not keep those for a repeated request.
+   */
+  readonly results: readonly Result[];
+}
+
+const INCREMENT_OPTIONS: OptionNames<IncrementOptions> = { ttlMs: true, ...CALL_OPTIONS };
+const RANGE_WRITE_OPTIONS: OptionNames<RangeWriteOptions> = {
+  whileHeld: true,
+  exactlyOnce: true,
+  inParts: true,
+  onProgress: true,
+  ...CALL_OPTIONS,
+};
+const TXN_OPTIONS: OptionNames<TxnOptions> = { waitMs: true, ...CALL_OPTIONS };
+const TXN: OptionNames<Txn> = { if: true, do: true, else: true };
+
+const NOTHING: readonly Operation[] = [];
+
+export interface WritesComponents {
+  readonly calls: Calls;
+  readonly transactions: Transactions;
+  readonly sessions: Sessions;
+}
+
+/**
+ * The writes of a client that depend on the state of the cluster: conditions, counters and
+ * transactions.
+ */
+export class Writes {
+  readonly #components: WritesComponents;
+  /** The keys under which this client has stored its value as the leader. */
+  readonly #led = new Set<string>();
+
+  constructor(components: WritesComponents) {
+    this.#components = components;
+  }
+
+  /** Notes that this client leads with a value under the key of `lock`. */
+  lead({ key, signal }: Lock): void {
+    const name = nameOf(key);
+    this.#led.add(name);
+    signal.addEventListener('abort', () => this.#led.delete(name), { once: true });
+  }
+
+  /** Whether this client leads with a value under `key`. */
+  isLed(key: Bytes): boolean {
+    return this.#led.size > 0 && this.#led.has(nameOf(bytesOf(key, 'key')));
+  }
+
+  put(key: Uint8Array, value: Uint8Array, options: PutOptions): Promise<Written> {
+    checkWriteOptions(options, PUT_OPTIONS, 'put');
+    const usual = this.#usualLifetime(options.whileHeld !== undefined);
+    const whenMet = [putOf(key, value, options, usual(key))];
+    const content = { conditions: conditionsOf(key, options), whenMet, otherwise: NOTHING };
+    return this.#send('put', content, options, options.session ?? ownSessionIf(options), readPut);
+  }
+
+  del(key: Uint8Array, options: WriteOptions): Promise<Written & { existed: boolean }> {
+    checkWriteOptions(options, WRITE_OPTIONS, 'del');
+    const whenMet = [{ type: 'delete', key } as const];
+    const content = { conditions: conditionsOf(key, options), whenMet, otherwise: NOTHING };
+    return this.#send('del', content, options, ownSessionIf(options), readDel);
+  }
+
+  async deleteRange(
+    range: KeyRange,
+    options: RangeWriteOptions | undefined,
+  ): Promise<Written & { deleted: number }> {
+    checkWriteOptions(options, RANGE_WRITE_OPTIONS, 'deleteRange');
+    const bounds = deletedBoundsOf(range);
+    const held = conditionsOf(bounds.gte, options);
+    const { inParts = false, onProgress } = options ?? {};
+    checkFlag(inParts, 'inParts');
+    const whenMet = [{ type: 'deleteRange', range: bounds } as const];
+    const content = { conditions: held, whenMet, otherwise: NOTHING };
+    const session = inParts ? 'own' : ownSessionIf(options);
+    try {
+      const done = await this.#send('deleteRange', content, options, session, readDeleteRange);
+      onProgress?.({ deleted: done.deleted });
+      return done;
+    } catch (thrown) {
+      if (!inParts || !isDleError(thrown, 'DLE_LIMIT')) throw thrown;
+    }
+    const { calls } = this.#components;
+    const deleteKeys: PartsOptions['deleteKeys'] = (keys, conditions) => {
+      const part = {
+        conditions: [...held, ...conditions],
+        whenMet: keys.map((key) => ({ type: 'delete', key }) as const),
+        otherwise: NOTHING,
+      };
+      return this.#send('deleteRange', part, options, 'own', readDeletedPart);
+    };
+    return deleteInParts(calls, bounds, { ...calls.limits(options), onProgress, deleteKeys });
+  }
+
+  increment(
+    key: Uint8Array,
+    by: number,
+    options: IncrementOptions | undefined,
+  ): Promise<Written & { value: number }> {
+    checkWriteOptions(options, INCREMENT_OPTIONS, 'increment');
+    const whenMet = [incrementOf(key, by, options?.ttlMs)];
+    const content = { conditions: [], whenMet, otherwise: NOTHING };
+    return this.#send('increment', content, options, 'own', readIncrement);
+  }
+
+  txn(txn: Txn, options: TxnOptions | undefined): Promise<TxnAnswer> {
+    checkWriteOptions(txn, TXN, 'txn');
+    checkWriteOptions(options, TXN_OPTIONS, 'txn');
+    const { if: tests = [], do: whenMet = [], else: otherwise = [] } = txn ?? {};
+    const isObject = typeof txn === 'object' && txn !== null;
+    if (!isObject || ![tests, whenMet, otherwise].every(Array.isArray)) {
+      throw new DleError('DLE_INVALID_ARGUMENT', 'txn: if, do and else are arrays');
+    }
+    if (Math.max(tests.length, whenMet.length, otherwise.length) > MAX_CALL_KEYS) {
+      const message = `a transaction has at most ${MAX_CALL_KEYS} tests, and as many operations`;
+      throw new DleError('DLE_LIMIT', message);
+    }
+    const conditions = tests.map(conditionOf);
+    const usual = this.#usualLifetime(conditions.some(({ type }) => type === 'held'));
+    const content = {
+      conditions,
+      whenMet: whenMet.map((operation) => operationOf(operation, usual)),
+      otherwise: otherwise.map((operation) => operationOf(operation, usual)),
+    };
+    checkChangedOnce(content.whenMet);
+    checkChangedOnce(content.otherwise);
+    const operations = [...whenMet, ...otherwise];
+    const isRead = operations.every((operation) => 'get' in operation);
+    const session = isRead ? undefined : (ownerOf(operations) ?? 'own');
+    const waitMs = checkWait(options?.waitMs ?? 0);
+    if (waitMs > 0) return this.#wait(content, session, options!, waitMs);
+    return this.#send('txn', content, options, session, readTxn, isRead);
+  }
+
+  /**
+   * Sends a transaction that may wait in the cluster. Its slot is one of those for locks, so that
+   * it holds up no other call of the session.
+   */
+  async #wait(
+    content: TransactionContent,
+    owner: Session | 'own' | undefined,
+    options: CallOptions,
+    waitMs: number,
+  ): Promise<TxnAnswer> {
+    const { calls, sessions, transactions } = this.#components;
+    const { signal, timeoutMs: answerMs } = calls.limits(options);
+    const timeoutMs = Math.min(waitMs + answerMs, NO_TIMEOUT_MS);
+    const waitUntil = calls.components.clock.now() + waitMs;
+    const sending = { name: 'txn', timeoutMs, signal, waitUntil };
+    const send = async (session: Session): Promise<TxnAnswer> => {
+      const slot = session.takeLockSlot();
+      if (slot === undefined) throw tooManyWaits();
+      const place = { session, slot };
+      try {
+        const answer = await transactions.send(content, { ...sending, ...place }, readTxn);
+        sessions.releaseLockSlot(session, place);
+        return answer;
+      } catch (thrown) {
+        void releaseSlot(this.#components, session, place, EMPTY_BYTES);
+        throw thrown;
+      }
+    };
+    if (owner === undefined) {
+      return transactions.send(content, { ...sending, session: undefined, isRead: true }, readTxn);
+    }
+    return owner === 'own' ? sessions.withOwn({ timeoutMs, signal }, send) : send(owner);
+  }
+
+  /**
+   * Returns the lifetime of a put that names none. The holder of a lock and the leader change what
+   * is there, so that the key keeps its lifetime.
+   */
+  #usualLifetime(isHolder: boolean): UsualLifetime {
+    return (key) => (isHolder || this.isLed(key) ? 'keep' : 'unlimited');
+  }
+
+  /**
+   * `session`: the session that makes the write safe to repeat. `'own'` uses the client's own
+   * session.
+   */
+  #send<Result>(
+    name: string,
+    content: TransactionContent,
+    options: CallOptions | undefined,
+    session: Session | 'own' | undefined,
+    readOutcome: ReadOutcome<Result>,
+    isRead: boolean = false,
+  ): Promise<Result> {
+    const { calls, transactions, sessions } = this.#components;
+    const limits = calls.limits(options);
+    if (session !== 'own') {
+      const { timeoutMs, signal } = limits;
+      return transactions.send(content, { name, session, isRead, timeoutMs, signal }, readOutcome);
+    }
+    return sessions.withOwn(limits, (own, { timeoutMs, signal }) =>
+      transactions.send(content, { name, session: own, isRead, timeoutMs, signal }, readOutcome),
+    );
+  }
+}
+
+function ownSessionIf({ exactlyOnce = false }: WriteOptions = {}): 'own' | undefined {
+  return checkFlag(exactlyOnce, 'exactlyOnce') ? 'own' : undefined;
+}
+
+/** @throws DleError `DLE_INVALID_ARGUMENT` */
+function checkWait(waitMs: number): number {
+  if (waitMs >= 0) return Math.min(waitMs, NO_TIMEOUT_MS);
+  throw new DleError('DLE_INVALID_ARGUMENT', 'waitMs must be a number of milliseconds from 0');
+}
+
+function tooManyWaits(): DleError {
+  const message = 'too many transactions of this session wait for their tests: use another session';
+  return new DleError('DLE_LIMIT', message);
+}
+
+function nameOf(key: Uint8Array): string {
+  return Buffer.from(key.buffer, key.byteOffset, key.length).toString('latin1');
+}
+
+const readPut: ReadOutcome<Written> = (outcome, revision, { conditions }) => {
+  throwIfFailed(outcome, conditions);
+  return new Written(revision);
+};
+
+const readDel: ReadOutcome<Written & { existed: boolean }> = (
+  outcome,
+  revision,
+  { conditions },
+) => {
+  throwIfFailed(outcome, conditions);
+  return writtenWith(revision, { existed: firstOf(outcome) === true });
+};
+
+const readDeleteRange: ReadOutcome<Written & { deleted: number }> = (
+  outcome,
+  revision,
+  { conditions },
+) => {
+  throwIfFailed(outcome, conditions);
+  return writtenWith(revision, { deleted: Number(firstOf(outcome)) });
+};
+
+/** Returns the revision, or undefined if a key has changed. */
+const readDeletedPart: ReadOutcome<number | undefined> = (outcome, revision, { conditions }) => {
+  const { failed } = outcome;
+  if (failed === undefined) return revision;
+  if (conditions[failed.place]?.type === 'held') throwIfFailed(outcome, conditions);
+  return undefined;
+};
+
+const readIncrement: ReadOutcome<Written & { value: number }> = (outcome, revision) =>
+  writtenWith(revision, { value: Number(firstOf(outcome)) });
+
+const readTxn: ReadOutcome<TxnAnswer> = ({ failed, results = [] }, revision) =>
+  writtenWith(revision, {
+    succeeded: failed === undefined,
+    results: (results as readonly TxnResult[]).map((result) =>
+      typeof result === 'object' ? copyEntry(result) : result,
+    ),
+  });
+
+function copyEntry({ key, value, ...rest }: FoundEntry): FoundEntry {
+  const entry = { ...rest, value: value && copyBytes(value) };
+  return key === undefined ? entry : { ...entry, key: copyBytes(key) };
+}
+
+function firstOf({ results }: Outcome): unknown {
+  return results?.[0];
+}
+
+/**
+ * Returns the session that owns the keys of a transaction, if there is one.
+ *
+ * @throws DleError `DLE_INVALID_ARGUMENT`: there are several
+ */
+function ownerOf(operations: readonly TxnOperation[]): Session | undefined {
+  const owners = new Set<Session>();
+  for (const operation of operations) {
+    const isNew = 'put' in operation || 'append' in operation;
+    const owner = isNew ? checkSession(operation.session) : undefined;
+    if (owner !== undefined) owners.add(owner);
+  }
+  if (owners.size <= 1) return [...owners][0];
+  const message = 'all keys of a transaction must belong to the same session';
+  throw new DleError('DLE_INVALID_ARGUMENT', message);
+}

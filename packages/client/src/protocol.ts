@@ -1,0 +1,2 @@
+/** The entry point `@dle/client/protocol`. */
+export * from '@dle/protocol';

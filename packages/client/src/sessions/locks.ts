@@ -1,0 +1,324 @@
+import {
+  anySignal,
+  checkWriteOptions,
+  DleError,
+  isDleError,
+  type OptionNames,
+  StoredBytes,
+} from '@dle/common';
+import { allowListeners } from '@dle/common/internal';
+import type { Reply } from '@dle/net';
+import { lockRequest, parseLockResult } from '@dle/protocol';
+import type { CallLimits } from '../base/client-options.js';
+import { CALL_OPTIONS, type CallOptions, checkSignal } from '../base/client-options.js';
+import { describeDuration, NO_TIMEOUT_MS } from '../base/duration.js';
+import { endedByProgram } from '../base/quiet-end.js';
+import type { NodeConnection } from '../transport/node-connection.js';
+import { LockQueue } from './lock-queue.js';
+import { type ReleaseComponents, releaseSlot } from './release-slot.js';
+import type { Session } from './session.js';
+import type { LockPlace } from './sessions.js';
+import { closedError } from './shared-session.js';
+import { checkSession } from './write-options.js';
+
+/** A node answers a waiting request at least this often, in milliseconds. */
+const MAX_WAIT_MS = 12_000;
+/**
+ * How long the cluster may take to answer after the time of a call is over, in milliseconds. An
+ * election takes less. If the cluster does not answer, nobody knows whether the lock is taken.
+ */
+const ANSWER_MS = 2_000;
+
+export interface LockOptions extends CallOptions {
+  /**
+   * How long to wait for the lock, in milliseconds. With 0, the call takes the lock only if it is
+   * free. If the cluster does not answer, the call takes up to two seconds longer. Default: without
+   * a limit.
+   */
+  readonly timeoutMs?: number;
+  /**
+   * The session that holds the lock. The lock is released when the session ends. Default: the
+   * client's own session.
+   */
+  readonly session?: Session;
+}
+
+const OPTIONS: OptionNames<LockOptions> = { session: true, ...CALL_OPTIONS };
+
+interface LockAttempt {
+  readonly key: StoredBytes;
+  /** The key as text. */
+  readonly name: string;
+  /** Stored under the key while the lock is held. */
+  readonly value: Uint8Array | undefined;
+  /** Whether the call does not wait for a lock that is taken. */
+  readonly ifFree: boolean;
+  /** Time of the clock, in milliseconds. */
+  readonly deadline: number;
+  /** How long the cluster may take to answer after that, in milliseconds. */
+  readonly answerMs: number;
+  /** How long it may take to open a session for the lock. */
+  readonly limits: CallLimits;
+}
+
+/** A lock that this client holds. */
+export class Lock implements AsyncDisposable {
+  readonly key: StoredBytes;
+  /**
+   * The fencing token, which is higher for each holder of the lock. A resource that rejects lower
+   * tokens is protected from writes of earlier holders.
+   */
+  readonly token: number;
+  /** Aborts with `DLE_LOCK_LOST` when the lock is released, is lost, or may be lost. */
+  readonly signal: AbortSignal;
+  readonly #session: Session;
+  readonly #release: () => Promise<void>;
+  #released: Promise<void> | undefined;
+  readonly #ending = new AbortController();
+  readonly #sessionEnded = (): void => {
+    const cause = this.#session.signal.reason as DleError;
+    this.#ending.abort(lockLostError(`the lock may be lost: ${cause.message}`, cause));
+  };
+
+  /** @internal */
+  constructor(key: StoredBytes, token: number, session: Session, release: () => Promise<void>) {
+    this.key = key;
+    this.token = token;
+    this.signal = this.#ending.signal;
+    this.#session = session;
+    this.#release = release;
+    allowListeners(this.signal);
+    session.signal.addEventListener('abort', this.#sessionEnded);
+    if (session.signal.aborted) this.#sessionEnded();
+  }
+
+  /**
+   * Releases the lock for the next client. Idempotent. Retries until it succeeds or the session has
+   * ended.
+   */
+  release(): Promise<void> {
+    if (this.#released === undefined) {
+      this.#session.signal.removeEventListener('abort', this.#sessionEnded);
+      this.#ending.abort(lockLostError('the lock was released'));
+      this.#released = this.#release();
+    }
+    return this.#released;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.release();
+  }
+}
+
+export class Locks {
+  readonly #components: ReleaseComponents;
+  readonly #queue: LockQueue;
+  /** The locks that this client holds, by name. */
+  readonly #held = new Map<string, Lock>();
+  #hasWarned = false;
+  readonly #parseLock = ({ control }: Reply, connection: NodeConnection): number | undefined => {
+    const { token, leader } = parseLockResult(control);
+    this.#components.calls.components.pool.followLeader(connection, leader);
+    return token;
+  };
+
+  constructor(components: ReleaseComponents) {
+    this.#components = components;
+    this.#queue = new LockQueue(components.calls.components);
+  }
+
+  /**
+   * Resolves when the lock is held.
+   *
+   * @throws DleError `DLE_TIMEOUT`: the lock is taken; `DLE_UNAVAILABLE`: the cluster did not answer
+   *   in time; `DLE_ABORTED`, `DLE_SESSION_ENDED`, `DLE_CLOSED`, `DLE_LIMIT`
+   */
+  async take(
+    key: Uint8Array,
+    value: Uint8Array | undefined,
+    options: LockOptions | undefined,
+  ): Promise<Lock> {
+    const lock = await this.#take(key, value, options, options?.timeoutMs === 0);
+    if (lock !== undefined) return lock;
+    throw takenError(options?.timeoutMs, this.#held.has(nameOf(key)));
+  }
+
+  /** Takes the lock if it is free, and resolves with `undefined` otherwise. */
+  takeIfFree(key: Uint8Array, options: LockOptions | undefined): Promise<Lock | undefined> {
+    return this.#take(key, undefined, options, true);
+  }
+
+  /** Resolves with `undefined` if the lock is taken until the time is over. */
+  async #take(
+    key: Uint8Array,
+    value: Uint8Array | undefined,
+    options: LockOptions | undefined,
+    ifFree: boolean,
+  ): Promise<Lock | undefined> {
+    checkWriteOptions(options, OPTIONS, 'lock');
+    const { calls, sessions } = this.#components;
+    const session = checkSession(options?.session);
+    const isEnded = (): boolean => sessions.isClosed || session?.isClosing === true;
+    const wasEnded = isEnded();
+    const timeoutMs = calls.timeout(options?.timeoutMs === 0 ? undefined : options);
+    const [waitMs, answerMs] = ifFree ? [0, timeoutMs] : [timeoutMs, ANSWER_MS];
+    const limits = {
+      timeoutMs: Math.min(waitMs + answerMs, NO_TIMEOUT_MS),
+      signal: checkSignal(options?.signal),
+    };
+    const isLimited = ifFree || options?.timeoutMs !== undefined;
+    const attempt = {
+      ...{ key: new StoredBytes(key), name: nameOf(key), value, ifFree, limits, answerMs },
+      deadline: calls.components.clock.now() + (isLimited ? waitMs : NO_TIMEOUT_MS),
+    };
+    try {
+      if (session !== undefined) return await this.#takeInSession(session, attempt);
+      return await sessions.withOwn(limits, (own) => this.#takeInSession(own, attempt));
+    } catch (thrown) {
+      if (isEnded() && !wasEnded) throw endedByProgram(DleError.from(thrown));
+      throw isDleError(thrown, 'DLE_TIMEOUT') ? unansweredError(timeoutMs, thrown) : thrown;
+    }
+  }
+
+  async #takeInSession(owner: Session, attempt: LockAttempt): Promise<Lock | undefined> {
+    const { name, ifFree, limits } = attempt;
+    if (ifFree) return this.#takeInSlot(owner, attempt);
+    const signal = eitherSignal(owner.signal, limits.signal);
+    if (!(await this.#queue.enter(name, { timeoutMs: this.#remainingMs(attempt), signal }))) {
+      if (limits.signal?.aborted === true) throw closedError(false, limits.signal);
+      if (owner.signal.aborted) throw owner.signal.reason;
+      return undefined;
+    }
+    try {
+      return await this.#takeInSlot(owner, attempt);
+    } finally {
+      this.#queue.leave(name);
+    }
+  }
+
+  async #takeInSlot(owner: Session, attempt: LockAttempt): Promise<Lock | undefined> {
+    const { signal } = attempt.limits;
+    const place = await this.#components.sessions.takeLockSlot(owner, attempt.limits);
+    const { session } = place;
+    const letExit = this.#holdProcess(session);
+    const release = () => releaseSlot(this.#components, owner, place, attempt.key).finally(letExit);
+    try {
+      const token = await this.#wait(place, attempt);
+      if (token !== undefined) return this.#hold(new Lock(attempt.key, token, session, release));
+    } catch (thrown) {
+      // The leader may still grant the lock to this request. Release it in that case, too.
+      void release();
+      if (signal?.aborted === true) throw thrown;
+      if (session.signal.aborted || isDleError(thrown, 'DLE_SESSION_ENDED')) {
+        if (session === owner || owner.signal.aborted) throw owner.signal.reason ?? thrown;
+        // Only a further session has ended.
+        session.markEnded(DleError.from(thrown));
+        return this.#takeInSlot(owner, attempt);
+      }
+      throw thrown;
+    }
+    void release();
+    return undefined;
+  }
+
+  #hold(lock: Lock): Lock {
+    const name = nameOf(lock.key);
+    this.#held.set(name, lock);
+    const forget = (): void => {
+      if (this.#held.get(name) === lock) this.#held.delete(name);
+    };
+    lock.signal.addEventListener('abort', forget);
+    if (lock.signal.aborted) forget();
+    return lock;
+  }
+
+  /** Keeps the process running until the session has ended or the returned function is called. */
+  #holdProcess({ signal }: Session): () => void {
+    const { keepAlive } = this.#components.calls.components;
+    const letExit = (): void => {
+      signal.removeEventListener('abort', letExit);
+      if (isHolding) keepAlive.end();
+      isHolding = false;
+    };
+    let isHolding = true;
+    keepAlive.begin();
+    signal.addEventListener('abort', letExit);
+    return letExit;
+  }
+
+  /** Resolves with the fencing token. Undefined if the lock is taken until the time is over. */
+  async #wait({ session, slot }: LockPlace, attempt: LockAttempt): Promise<number | undefined> {
+    const { calls } = this.#components;
+    const { key, value, limits } = attempt;
+    const request = {
+      name: 'wait for a lock',
+      envelope: lockRequest({ call: session.nextCall(slot), key, value }),
+      repeatable: true,
+      isWrite: true,
+      waitMs: MAX_WAIT_MS,
+      parse: this.#parseLock,
+    };
+    const signal = eitherSignal(session.signal, limits.signal);
+    for (let timeoutMs: number; ; ) {
+      timeoutMs = this.#remainingMs(attempt);
+      if (timeoutMs <= 0) break;
+      try {
+        const token = await calls.perform(request, { timeoutMs, signal });
+        if (token !== undefined) return token;
+        this.#warnIfHeld(attempt);
+      } catch (thrown) {
+        if (!isDleError(thrown, 'DLE_TIMEOUT')) throw thrown;
+      }
+    }
+    // The leader answers a waiting request at once when it gets another copy of it.
+    const options = { timeoutMs: attempt.answerMs, signal };
+    return Promise.race([calls.perform(request, options), calls.perform(request, options)]);
+  }
+
+  #remainingMs({ deadline }: LockAttempt): number {
+    return Math.min(deadline - this.#components.calls.components.clock.now(), NO_TIMEOUT_MS);
+  }
+
+  /** Warns once about a call that may wait for itself. It has waited for ten seconds. */
+  #warnIfHeld({ name, key }: LockAttempt): void {
+    if (this.#hasWarned || !this.#held.has(name)) return;
+    this.#hasWarned = true;
+    process.emitWarning(
+      `a call has waited for ten seconds for the lock ${Buffer.from(key)}, which this dle client ` +
+        'holds itself. A lock is not re-entrant: a task that holds it and asks again waits for ever.',
+    );
+  }
+}
+
+function nameOf(key: Uint8Array): string {
+  return Buffer.from(key).toString('latin1');
+}
+
+function eitherSignal(one: AbortSignal, other: AbortSignal | undefined): AbortSignal {
+  return other === undefined ? one : anySignal([one, other]);
+}
+
+function lockLostError(message: string, cause?: DleError): DleError {
+  return new DleError('DLE_LOCK_LOST', message, { cause });
+}
+
+/** `isOwn`: this client itself holds the lock. */
+function takenError(timeoutMs: number | undefined, isOwn: boolean): DleError {
+  const what = timeoutMs
+    ? `the lock was not granted within ${describeDuration(timeoutMs)}`
+    : 'the lock is taken';
+  const why = isOwn ? ': this client holds it itself, and a lock is not re-entrant' : '';
+  return new DleError('DLE_TIMEOUT', what + why, { retryable: true });
+}
+
+function unansweredError(timeoutMs: number, cause: DleError): DleError {
+  const message =
+    `the cluster did not answer within ${describeDuration(timeoutMs)}, so it is not known whether ` +
+    `the lock is free: ${cause.message}`;
+  const { details } = cause;
+  return new DleError('DLE_UNAVAILABLE', message, {
+    cause,
+    retryable: true,
+    ...(details && { details }),
+  });
+}

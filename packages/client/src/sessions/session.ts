@@ -1,0 +1,125 @@
+import { type Clock, DleError, type Random } from '@dle/common';
+import { allowListeners } from '@dle/common/internal';
+import { MAX_SLOTS, type SessionCall } from '@dle/protocol';
+import type { CallLimits } from '../base/client-options.js';
+import { Slots } from './slots.js';
+
+/** Slots from here on are for locks, the ones before for all other calls. */
+const FIRST_LOCK_SLOT: number = MAX_SLOTS / 2;
+/** Reserved for the call that ends the session, so that it never has to wait. */
+const LAST_SLOT: number = MAX_SLOTS - 1;
+
+export interface SessionComponents {
+  readonly clock: Clock;
+  readonly random: Random;
+  /** Ends the session in the cluster. */
+  readonly end: (session: Session) => Promise<void>;
+}
+
+/**
+ * The presence of a client in the cluster. It owns keys and locks, which are deleted when it ends.
+ * Calls of a session take effect once, even if they are sent several times. A session lives as long
+ * as the client keeps it alive, and survives lost connections and changes of leader.
+ */
+export class Session implements AsyncDisposable {
+  /** How long the session lives without a sign of life from the client, in milliseconds. */
+  readonly ttlMs: number;
+  /** Aborts with `DLE_SESSION_ENDED` when the session has ended or may have ended. */
+  readonly signal: AbortSignal;
+  /** @internal */
+  readonly id: Uint8Array;
+  /** The slot of the call that ends the session. @internal */
+  readonly lastSlot: number = LAST_SLOT;
+  /**
+   * When the last answered sign of life was sent, by the clock of the client. The cluster keeps the
+   * session, its keys and locks for `ttlMs` from then on. @internal
+   */
+  renewedAt: number;
+  readonly #components: SessionComponents;
+  readonly #ending = new AbortController();
+  readonly #sequences = new Uint32Array(MAX_SLOTS);
+  readonly #forCalls: Slots;
+  readonly #freeLockSlots: number[] = [];
+  #isClosing = false;
+  #closing: Promise<void> | undefined;
+
+  /** @internal */
+  constructor(components: SessionComponents, id: Uint8Array, ttlMs: number, openedAt: number) {
+    this.#components = components;
+    this.#forCalls = new Slots(components.clock, 0, FIRST_LOCK_SLOT);
+    for (let slot = LAST_SLOT - 1; slot >= FIRST_LOCK_SLOT; slot--) this.#freeLockSlots.push(slot);
+    this.id = id;
+    this.ttlMs = ttlMs;
+    this.renewedAt = openedAt;
+    this.signal = this.#ending.signal;
+    allowListeners(this.signal);
+  }
+
+  /**
+   * Ends the session, and deletes its keys and locks. Idempotent. If the call fails, the session
+   * ends after its time to live.
+   */
+  close(): Promise<void> {
+    this.#isClosing = true;
+    this.#closing ??= this.#components.end(this);
+    return this.#closing;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close();
+  }
+
+  get isClosing(): boolean {
+    return this.#isClosing;
+  }
+
+  /**
+   * Returns a slot for a call, as soon as one is free.
+   *
+   * @internal
+   * @throws DleError `DLE_SESSION_ENDED`, `DLE_ABORTED`, `DLE_TIMEOUT`
+   */
+  acquireSlot(limits: CallLimits): number | Promise<number> {
+    return this.#forCalls.acquire(limits);
+  }
+
+  /** @internal */
+  releaseSlot(slot: number, isAnswered: boolean): void {
+    this.#forCalls.release(slot, isAnswered);
+  }
+
+  /**
+   * Returns a slot for a call that waits for a lock and then holds it. Undefined if all are in use.
+   * @internal
+   */
+  takeLockSlot(): number | undefined {
+    return this.#freeLockSlots.pop();
+  }
+
+  /** @internal */
+  releaseLockSlot(slot: number): void {
+    this.#freeLockSlots.push(slot);
+  }
+
+  /** Whether the session holds no lock and waits for none. @internal */
+  get isWithoutLocks(): boolean {
+    return this.#freeLockSlots.length === LAST_SLOT - FIRST_LOCK_SLOT;
+  }
+
+  /** Returns the identity of the next call in `slot`. @internal */
+  nextCall(slot: number): SessionCall {
+    const sequence = ++this.#sequences[slot]!;
+    return { session: this.id, slot, sequence, random: this.#components.random.nextUint32() };
+  }
+
+  /** Ends the session on this side. @internal */
+  markEnded(reason: DleError): void {
+    if (this.signal.aborted) return;
+    this.#forCalls.end(reason);
+    this.#ending.abort(reason);
+  }
+}
+
+export function sessionEndedError(why: string, cause?: DleError): DleError {
+  return new DleError('DLE_SESSION_ENDED', `the session has ended: ${why}`, { cause });
+}

@@ -1,0 +1,316 @@
+import { checkWriteOptions, DleError, isBytes, isDleError, type OptionNames } from '@dle/common';
+import { keepAliveRequest } from '@dle/protocol';
+import type { CallLimits } from '../base/client-options.js';
+import { CALL_OPTIONS, type CallOptions } from '../base/client-options.js';
+import { type CallComponents, perform } from '../transport/call.js';
+import type { Calls } from '../transport/calls.js';
+import { Session, sessionEndedError } from './session.js';
+import { closedError, notOpenedError, SharedSession } from './shared-session.js';
+import type { StateEvents } from './state-events.js';
+import type { Transactions } from './transactions.js';
+
+/** Time to live of the client's own session. */
+const DEFAULT_TTL_MS = 30_000;
+/** Number of keep-alive requests within the time to live of a session, apart from an election. */
+const KEEP_ALIVES = 3;
+/** How long the cluster may take to elect a leader and answer again, in milliseconds. */
+const ELECTION_MS = 2_000;
+/**
+ * Interval for checking all sessions, in milliseconds. One long timer per session would fire too
+ * late after the machine has slept.
+ */
+const CHECK_MS = 500;
+/**
+ * After a call has waited for a session, its remaining time is rounded up to a multiple of this.
+ * Calls with the same remaining time are sent together.
+ */
+const ROUNDING_MS = 100;
+/** How long `close` waits until the sessions have ended, in milliseconds. */
+const CLOSE_MS = 2_000;
+
+export interface SessionOptions extends CallOptions {
+  /**
+   * How long the session lives without a sign of life from the client, 5,000 to 600,000 ms. Default
+   * 30,000.
+   */
+  readonly ttlMs?: number;
+}
+
+const OPTIONS: OptionNames<SessionOptions> = { ttlMs: true, ...CALL_OPTIONS };
+
+export interface SessionsComponents {
+  readonly calls: Calls;
+  readonly transactions: Transactions;
+  /**
+   * Opens separate connections for keep-alive requests. Otherwise they could wait behind a large
+   * answer, and the session would end.
+   */
+  readonly openConnections: () => CallComponents;
+  readonly states: StateEvents;
+}
+
+/** A session, and the slot in it for a lock. */
+export interface LockPlace {
+  readonly session: Session;
+  readonly slot: number;
+}
+
+/** Opens the sessions of a client and keeps them alive. */
+export class Sessions {
+  readonly #components: SessionsComponents;
+  readonly #open = new Set<Session>();
+  /** Sessions that are being opened. */
+  readonly #opening = new Set<Promise<Session>>();
+  /** Sessions with a keep-alive request in progress. */
+  readonly #renewing = new Set<Session>();
+  readonly #own: SharedSession;
+  /** Further sessions, for the locks for which a session has no slot. */
+  readonly #lockSessions = new WeakMap<Session, SharedSession[]>();
+  #connections: CallComponents | undefined;
+  #isCheckScheduled = false;
+  #isClosed = false;
+
+  constructor(components: SessionsComponents) {
+    this.#components = components;
+    this.#own = this.#shared(DEFAULT_TTL_MS);
+  }
+
+  /** Whether there are sessions to close. */
+  get isInUse(): boolean {
+    return this.#open.size > 0 || this.#opening.size > 0;
+  }
+
+  /** Whether the program has closed the client. */
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
+  /**
+   * Calls `work` with the client's own session. Opens the session on first use. If the session has
+   * ended, `work` had no effect, and is called again with a new session.
+   */
+  async withOwn<Result>(
+    limits: CallLimits,
+    work: (session: Session, limits: CallLimits) => Promise<Result>,
+  ): Promise<Result> {
+    for (let remaining = limits; ; ) {
+      let session = this.#own.current;
+      if (session === undefined) {
+        const { clock } = this.#components.calls.components;
+        const deadline = clock.now() + remaining.timeoutMs;
+        session = await this.#own.get(remaining);
+        // Rounded, so that calls that have waited together are sent together.
+        const steps = Math.ceil(Math.max(1, deadline - clock.now()) / ROUNDING_MS);
+        remaining = { ...remaining, timeoutMs: steps * ROUNDING_MS };
+      }
+      try {
+        return await work(session, remaining);
+      } catch (thrown) {
+        if (!isDleError(thrown, 'DLE_SESSION_ENDED')) throw thrown;
+        if (this.#isClosed) throw closedError(true, undefined);
+        session.markEnded(thrown);
+      }
+    }
+  }
+
+  /**
+   * @throws DleError `DLE_INVALID_ARGUMENT`, `DLE_LIMIT`, `DLE_UNSUPPORTED`, and those of every
+   *   call
+   */
+  async open(options?: SessionOptions): Promise<Session> {
+    checkWriteOptions(options, OPTIONS, 'session');
+    const { ttlMs = DEFAULT_TTL_MS } = options ?? {};
+    return this.#openWithin(ttlMs, this.#components.calls.limits(options));
+  }
+
+  /**
+   * Returns a free slot for a lock in `owner`, or in a further session that ends with it. So a call
+   * that holds a lock never waits for a slot that others hold.
+   *
+   * @throws DleError `DLE_SESSION_ENDED`, and those of `open`
+   */
+  async takeLockSlot(owner: Session, limits: CallLimits): Promise<LockPlace> {
+    if (owner.signal.aborted) throw owner.signal.reason;
+    const slot = owner.takeLockSlot();
+    if (slot !== undefined) return { session: owner, slot };
+    const further = this.#lockSessions.get(owner) ?? [];
+    this.#lockSessions.set(owner, further);
+    for (let at = 0; ; ) {
+      further[at] ??= this.#shared(owner.ttlMs, owner);
+      const session = await further[at]!.get(limits);
+      if (owner.signal.aborted) throw owner.signal.reason;
+      // It was closed in the meantime, because the others did not need it any more.
+      if (session.signal.aborted) continue;
+      const free = session.takeLockSlot();
+      if (free !== undefined) return { session, slot: free };
+      at++;
+    }
+  }
+
+  /** Frees the slot, and closes a further session that no call needs any more. */
+  releaseLockSlot(owner: Session, { session, slot }: LockPlace): void {
+    session.releaseLockSlot(slot);
+    // If this fails, the session ends after its time to live.
+    if (session !== owner && session.isWithoutLocks) session.close().catch(() => {});
+  }
+
+  /** `owner`: the session that ends the new one at its own end. */
+  #shared(ttlMs: number, owner?: Session): SharedSession {
+    const { clock, pool } = this.#components.calls.components;
+    const open = async (limits: CallLimits): Promise<Session> => {
+      const session = await this.#openWithin(ttlMs, limits);
+      const end = (): void => void session.close().catch(() => {});
+      owner?.signal.addEventListener('abort', end);
+      session.signal.addEventListener('abort', () => {
+        owner?.signal.removeEventListener('abort', end);
+      });
+      if (owner?.signal.aborted === true) end();
+      return session;
+    };
+    return new SharedSession({ clock, pool, open });
+  }
+
+  #openWithin(ttlMs: number, limits: CallLimits): Promise<Session> {
+    const opening = this.#tryToOpen(ttlMs, limits).finally(() => this.#opening.delete(opening));
+    this.#opening.add(opening);
+    return opening;
+  }
+
+  async #tryToOpen(ttlMs: number, { timeoutMs, signal }: CallLimits): Promise<Session> {
+    const { calls, transactions } = this.#components;
+    const { clock, random, pool } = calls.components;
+    const deadline = clock.now() + timeoutMs;
+    if (this.#isClosed) throw closedError(true, signal);
+    for (let remainingMs = timeoutMs; ; remainingMs = Math.max(1, deadline - clock.now())) {
+      const sentAt = clock.now();
+      const operation = { type: 'openSession', ttlMs, random: random.nextUint32() } as const;
+      const content = { conditions: [], whenMet: [operation], otherwise: [] };
+      const sending = { name: 'opening of a session', session: undefined, signal };
+      try {
+        const id = await transactions.send(
+          content,
+          { ...sending, timeoutMs: remainingMs },
+          ({ results }) => results?.[0],
+        );
+        if (!isBytes(id)) throw new DleError('DLE_FORMAT', 'bad answer: no session');
+        return this.#addSession(id, ttlMs, sentAt);
+      } catch (thrown) {
+        // If the cluster has opened the session after all, it ends by itself.
+        if (isDleError(thrown, 'DLE_ABORTED')) throw closedError(false, signal);
+        if (!isDleError(thrown, 'DLE_OUTCOME_UNKNOWN')) throw thrown;
+        if (pool.closed) throw closedError(true, signal);
+        if (clock.now() >= deadline) throw notOpenedError(timeoutMs, thrown);
+      }
+    }
+  }
+
+  /** Ends all sessions, if the cluster can be reached. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    const { pool } = this.#components.calls.components;
+    const sessions = [...this.#open];
+    const ends = sessions.map((session) => session.close().catch(() => {}));
+    const late = [...this.#opening].map((one) => one.then((session) => session.close()));
+    const timeLimit = pool.isConnected ? pool.closing.wait(CLOSE_MS, undefined) : undefined;
+    await Promise.race([Promise.allSettled([...ends, ...late]), timeLimit]);
+    for (const session of sessions) session.markEnded(sessionEndedError('the client was closed'));
+    await this.#connections?.pool.close();
+  }
+
+  #addSession(id: Uint8Array, ttlMs: number, sentAt: number): Session {
+    const { clock, random } = this.#components.calls.components;
+    const parts = { clock, random, end: (one: Session) => this.#end(one) };
+    // Copied, because the bytes are a view of the whole answer.
+    const session = new Session(parts, new Uint8Array(id), ttlMs, sentAt);
+    session.signal.addEventListener('abort', () => {
+      const { reason } = session.signal;
+      if (!session.isClosing)
+        this.#components.states.tell({ state: 'sessionLost', session, reason });
+    });
+    this.#open.add(session);
+    if (!this.#isCheckScheduled) this.#scheduleCheck();
+    return session;
+  }
+
+  async #end(session: Session): Promise<void> {
+    const { calls, transactions } = this.#components;
+    if (session.signal.aborted) return;
+    const content = { conditions: [], whenMet: [{ type: 'closeSession' } as const], otherwise: [] };
+    const sending = { name: 'end of a session', session, slot: session.lastSlot };
+    const further = this.#lockSessions.get(session)?.map(({ current }) => current) ?? [];
+    // The cluster may grant the locks of the session to other clients before it answers.
+    session.markEnded(sessionEndedError('the program closed it'));
+    try {
+      await transactions.send(content, { ...sending, ...calls.limits(undefined) }, () => {});
+    } catch (thrown) {
+      // The session has already ended in the cluster.
+      if (!isDleError(thrown, 'DLE_SESSION_ENDED', 'DLE_OUTCOME_UNKNOWN')) throw thrown;
+    }
+    await Promise.all(further.map((one) => one?.close()));
+  }
+
+  #scheduleCheck(): void {
+    this.#isCheckScheduled = true;
+    const { clock } = this.#components.calls.components;
+    // After a pause of the process, the answers that have arrived meanwhile count first.
+    clock.setTimer(() => clock.defer(() => this.#check()), CHECK_MS);
+  }
+
+  /** Sends keep-alive requests, and ends the sessions that may expire before the next check. */
+  #check(): void {
+    const now = this.#components.calls.components.clock.now();
+    for (const session of this.#open) {
+      const quietMs = now - session.renewedAt;
+      if (quietMs + CHECK_MS >= session.ttlMs) {
+        session.markEnded(sessionEndedError('the cluster could not be reached for too long'));
+      }
+      if (session.signal.aborted) this.#open.delete(session);
+      else if (!this.#renewing.has(session) && quietMs >= keepAliveMs(session)) {
+        void this.#keepAlive(session);
+      }
+    }
+    this.#isCheckScheduled = this.#open.size > 0;
+    if (this.#isCheckScheduled) this.#scheduleCheck();
+  }
+
+  /** A request that fails is sent again after the next check. */
+  async #keepAlive(session: Session): Promise<void> {
+    const sentAt = this.#components.calls.components.clock.now();
+    this.#renewing.add(session);
+    try {
+      await this.#sendKeepAlive(session, session.renewedAt + session.ttlMs - sentAt);
+      session.renewedAt = sentAt;
+    } catch (thrown) {
+      if (isDleError(thrown, 'DLE_SESSION_ENDED')) session.markEnded(thrown);
+    } finally {
+      this.#renewing.delete(session);
+    }
+  }
+
+  #sendKeepAlive({ id, signal }: Session, timeoutMs: number): Promise<void> {
+    this.#connections ??= this.#components.openConnections();
+    const connections = this.#connections;
+    return perform(connections, {
+      name: 'keep-alive of a session',
+      envelope: keepAliveRequest(id),
+      repeatable: true,
+      route: connections.pool.leaderRoute,
+      parse: ({ control }, connection) => {
+        connections.pool.followLeader(
+          connection,
+          typeof control.leader === 'string' ? control.leader : undefined,
+        );
+      },
+      timeoutMs,
+      signal,
+    });
+  }
+}
+
+/**
+ * Interval of the keep-alive requests. It leaves time for an election, which matters for sessions
+ * with a short time to live.
+ */
+function keepAliveMs({ ttlMs }: Session): number {
+  return (ttlMs - ELECTION_MS) / KEEP_ALIVES;
+}

@@ -1,0 +1,65 @@
+import { type Clock, DleError, isDleError } from '@dle/common';
+import type { CallLimits } from '../base/client-options.js';
+import { describeDuration } from '../base/duration.js';
+import type { Notifier } from '../base/notifier.js';
+import type { Session } from './session.js';
+
+export interface SharedSessionComponents {
+  readonly clock: Clock;
+  readonly pool: { readonly closed: boolean; readonly closing: Notifier };
+  readonly open: (limits: CallLimits) => Promise<Session>;
+}
+
+/** A session for all calls that need one. The first call opens it, and again after it has ended. */
+export class SharedSession {
+  readonly #components: SharedSessionComponents;
+  #session: Session | undefined;
+  /** Pending while the session is being opened. */
+  #opening: Promise<void> | undefined;
+
+  constructor(components: SharedSessionComponents) {
+    this.#components = components;
+  }
+
+  /** Undefined if no session is open. */
+  get current(): Session | undefined {
+    return this.#session?.signal.aborted === false ? this.#session : undefined;
+  }
+
+  /** @throws DleError `DLE_TIMEOUT`, `DLE_ABORTED`, `DLE_CLOSED`, and the refusal of the cluster */
+  async get({ timeoutMs, signal }: CallLimits): Promise<Session> {
+    const { clock, pool, open } = this.#components;
+    const deadline = clock.now() + timeoutMs;
+    for (let remainingMs = timeoutMs; ; remainingMs = Math.max(1, deadline - clock.now())) {
+      if (this.current !== undefined) return this.current;
+      this.#opening ??= open({ timeoutMs: remainingMs, signal })
+        .then((session) => {
+          this.#session = session;
+        })
+        .finally(() => {
+          this.#opening = undefined;
+        });
+      const failed = this.#opening.then(
+        () => undefined,
+        (thrown: unknown) => DleError.from(thrown),
+      );
+      const failure = await Promise.race([failed, pool.closing.wait(remainingMs, signal)]);
+      if (this.current !== undefined) return this.current;
+      // The call that started to open the session may have had less time, or was aborted.
+      const isFinal = failure && !isDleError(failure, 'DLE_TIMEOUT', 'DLE_ABORTED');
+      if (signal?.aborted === true || pool.closed) throw closedError(pool.closed, signal);
+      if (isFinal || clock.now() >= deadline) throw failure ?? notOpenedError(timeoutMs);
+    }
+  }
+}
+
+export function closedError(isClosed: boolean, signal: AbortSignal | undefined): DleError {
+  if (isClosed) return new DleError('DLE_CLOSED', 'the client is closed');
+  return new DleError('DLE_ABORTED', 'the call was aborted', { cause: signal?.reason });
+}
+
+export function notOpenedError(timeoutMs: number, cause?: DleError): DleError {
+  const why = cause === undefined ? '' : ` (${cause.message})`;
+  const message = `no session was opened within ${describeDuration(timeoutMs)}${why}`;
+  return new DleError('DLE_TIMEOUT', message, { cause, retryable: true });
+}

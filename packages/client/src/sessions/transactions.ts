@@ -1,0 +1,305 @@
+import { DleError, isDleError } from '@dle/common';
+import type { Reply } from '@dle/net';
+import {
+  type Condition,
+  type Envelope,
+  encodeTransactions,
+  MAX_WAIT_MS,
+  type Operation,
+  type Outcome,
+  parseTransactionsResult,
+  type SessionCall,
+  type Transaction,
+  type TransactionsResult,
+  transactionsRequest,
+  waitRequest,
+} from '@dle/protocol';
+import { type CallComponents, perform } from '../transport/call.js';
+import { outcomeUnknown } from '../transport/call-errors.js';
+import type { NodeConnection } from '../transport/node-connection.js';
+import { type Session, sessionEndedError } from './session.js';
+
+/** Approximate size of a request with several transactions, in bytes. See `PutGroups`. */
+const MAX_GROUP_BYTES: number = 16 * 1024;
+/** Maximum number of transactions in one request. */
+const MAX_GROUP = 1_024;
+/** Pause before a transaction that the leader could not evaluate is sent again, in milliseconds. */
+const RETRY_MS = 50;
+/** It is not sent again if less than this time would be left for the answer, in milliseconds. */
+const MIN_TRY_MS = 50;
+
+/** Conditions and operations that nodes of earlier releases do not know. */
+const RECENT: ReadonlySet<string> = new Set(['exists', 'some', 'none', 'append', 'move']);
+
+export interface SendOptions {
+  /** Names the call in error messages. */
+  readonly name: string;
+  /** The session that makes the transaction safe to repeat. */
+  readonly session: Session | undefined;
+  /** A slot of the session, if the caller has already taken one. */
+  readonly slot?: number | undefined;
+  /** Whether the transaction changes nothing. */
+  readonly isRead?: boolean;
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal | undefined;
+  /** The cluster waits until this time for the conditions to be met. */
+  readonly waitUntil?: number | undefined;
+}
+
+export type TransactionContent = Omit<Transaction, 'call'>;
+
+/** Returns the result for the caller, or throws the error of the call. */
+export type ReadOutcome<Result> = (
+  outcome: Outcome,
+  revision: number,
+  content: TransactionContent,
+) => Result;
+
+/** A transaction that waits for its answer. */
+interface PendingCall extends Transaction {
+  call: SessionCall | undefined;
+  /** The slot to free after the answer. */
+  slot: number | undefined;
+  succeed(outcome: Outcome, revision: number): void;
+  fail(error: unknown): void;
+}
+
+/** A class without closures, because thousands of objects are created each second. */
+class PendingTransaction<Result> implements PendingCall {
+  readonly conditions: Transaction['conditions'];
+  readonly whenMet: Transaction['whenMet'];
+  readonly otherwise: Transaction['otherwise'];
+  call: SessionCall | undefined;
+  slot: number | undefined;
+  readonly session: Session | undefined;
+  readonly #readOutcome: ReadOutcome<Result>;
+  readonly #resolve: (result: Result) => void;
+  readonly #reject: (error: unknown) => void;
+
+  constructor(
+    { conditions, whenMet, otherwise }: TransactionContent,
+    session: Session | undefined,
+    readOutcome: ReadOutcome<Result>,
+    resolve: (result: Result) => void,
+    reject: (error: unknown) => void,
+  ) {
+    this.conditions = conditions;
+    this.whenMet = whenMet;
+    this.otherwise = otherwise;
+    this.session = session;
+    this.#readOutcome = readOutcome;
+    this.#resolve = resolve;
+    this.#reject = reject;
+  }
+
+  succeed(outcome: Outcome, revision: number): void {
+    if (this.slot !== undefined) this.session!.releaseSlot(this.slot, true);
+    try {
+      this.#resolve(this.#readOutcome(outcome, revision, this));
+    } catch (thrown) {
+      this.#reject(thrown);
+    }
+  }
+
+  fail(error: unknown): void {
+    if (this.slot !== undefined) this.session!.releaseSlot(this.slot, false);
+    this.#reject(error);
+  }
+}
+
+/** Transactions that are sent in one request. */
+interface Group {
+  readonly options: SendOptions;
+  /**
+   * Whether nodes of earlier releases refuse the request. It then contains no transactions that
+   * they accept.
+   */
+  readonly isRecent: boolean;
+  readonly waiting: PendingCall[];
+  bytes: number;
+}
+
+/**
+ * Sends the transactions of one turn of the event loop together. A transaction of a session is
+ * repeated until it is answered, and takes effect once.
+ */
+export class Transactions {
+  readonly #components: CallComponents;
+  #group: Group | undefined;
+  #isScheduled = false;
+  readonly #endTurn = (): void => {
+    this.#isScheduled = false;
+    this.flush();
+  };
+  readonly #parse = (
+    { control, raw }: Reply,
+    connection: NodeConnection,
+  ): TransactionsResult['outcomes'] => {
+    const { outcomes, leader } = parseTransactionsResult(control, raw);
+    this.#components.pool.followLeader(connection, leader);
+    return outcomes;
+  };
+
+  constructor(components: CallComponents) {
+    this.#components = components;
+  }
+
+  /**
+   * Resolves with the result of `readOutcome`.
+   *
+   * @throws DleError the refusal of the cluster, and the errors of `perform`
+   */
+  send<Result>(
+    content: TransactionContent,
+    options: SendOptions,
+    readOutcome: ReadOutcome<Result>,
+  ): Promise<Result> {
+    return new Promise((resolve, reject) => {
+      const { session, slot: ownSlot } = options;
+      const waiting = new PendingTransaction(content, session, readOutcome, resolve, reject);
+      if (session === undefined || ownSlot !== undefined) {
+        waiting.call = ownSlot === undefined ? undefined : session?.nextCall(ownSlot);
+        this.#add(options, waiting);
+        return;
+      }
+      const slot = session.acquireSlot(options);
+      if (typeof slot === 'number') this.#addIn(slot, session, options, waiting);
+      else slot.then((free) => this.#addIn(free, session, options, waiting), reject);
+    });
+  }
+
+  /** Sends the gathered transactions at once, before the turn of the event loop ends. */
+  flush(): void {
+    const group = this.#group;
+    if (group === undefined) return;
+    this.#group = undefined;
+    this.#perform(group, false, group.options.timeoutMs);
+  }
+
+  #addIn(slot: number, session: Session, options: SendOptions, waiting: PendingCall): void {
+    waiting.slot = slot;
+    waiting.call = session.nextCall(slot);
+    this.#add(options, waiting);
+  }
+
+  #add(options: SendOptions, waiting: PendingCall): void {
+    const group = this.#group;
+    const isFull = group && (group.bytes > MAX_GROUP_BYTES || group.waiting.length === MAX_GROUP);
+    const { conditions, whenMet, otherwise } = waiting;
+    const isRecent =
+      conditions.some(isRecentPart) || whenMet.some(isRecentPart) || otherwise.some(isRecentPart);
+    const isOther =
+      group && (group.isRecent !== isRecent || !canShareRequest(group.options, options));
+    if (isFull === true || isOther === true) this.flush();
+    this.#group ??= { options, isRecent, waiting: [], bytes: 0 };
+    this.#group.waiting.push(waiting);
+    this.#group.bytes += sizeOf(waiting);
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.#components.clock.defer(this.#endTurn);
+  }
+
+  #perform(group: Group, wasRepeated: boolean, timeoutMs: number): void {
+    const { pool, clock } = this.#components;
+    const { name, session, isRead = false, signal, waitUntil } = group.options;
+    const deadline = clock.now() + timeoutMs;
+    const raw = encodeTransactions(group.waiting, group.bytes);
+    let isRepeated = wasRepeated;
+    const envelopeOf = (): Envelope => {
+      if (waitUntil === undefined) return transactionsRequest(raw, isRepeated);
+      const waitMs = Math.max(0, Math.floor(waitUntil - clock.now()));
+      return waitRequest(raw, isRepeated, waitMs);
+    };
+    const repetition = () => {
+      isRepeated = true;
+      return envelopeOf();
+    };
+    perform(this.#components, {
+      name,
+      envelope: envelopeOf(),
+      // The time to wait is that of the moment when the request is sent.
+      renewed: waitUntil === undefined ? undefined : envelopeOf,
+      waitMs: waitUntil && MAX_WAIT_MS,
+      operations: group.waiting.length,
+      repeatable: session !== undefined || isRead,
+      repetition: session === undefined ? undefined : repetition,
+      isRepeated,
+      isBatched: true,
+      route: pool.leaderRoute,
+      parse: this.#parse,
+      timeoutMs,
+      signal,
+    }).then(
+      (outcomes) => this.#settle(group, outcomes, isRepeated, deadline),
+      (error: unknown) => {
+        for (const one of group.waiting) one.fail(error);
+      },
+    );
+  }
+
+  #settle(
+    { waiting, ...group }: Group,
+    outcomes: TransactionsResult['outcomes'],
+    isRepeated: boolean,
+    deadline: number,
+  ): void {
+    const { clock, pool, keepAlive } = this.#components;
+    const { options } = group;
+    const { session, signal } = options;
+    const retries: PendingCall[] = [];
+    for (let place = 0; place < waiting.length; place++) {
+      const one = waiting[place]!;
+      const answer = outcomes[place];
+      const refusal = answer === undefined ? missingOutcome() : answer.outcome.refusal;
+      if (refusal === undefined) one.succeed(answer!.outcome, answer!.revision);
+      else if (!isDleError(refusal, 'DLE_UNAVAILABLE')) {
+        // The session has ended, so the cluster cannot know whether the call took effect.
+        if (isDleError(refusal, 'DLE_SESSION_ENDED', 'DLE_OUTCOME_UNKNOWN')) {
+          session?.markEnded(sessionEndedError('the cluster has removed it', refusal));
+        }
+        one.fail(refusal);
+      } else if (clock.now() + RETRY_MS + MIN_TRY_MS < deadline) retries.push(one);
+      else one.fail(isRepeated ? outcomeUnknown(options, refusal) : refusal);
+    }
+    if (retries.length === 0) return;
+    void keepAlive.hold(pool.closing.wait(RETRY_MS, signal)).then(() => {
+      const remainingMs = Math.max(1, deadline - clock.now());
+      this.#perform({ ...group, waiting: retries }, isRepeated, remainingMs);
+    });
+  }
+}
+
+/** Whether nodes of earlier releases do not know the condition or operation. */
+function isRecentPart({ type }: Condition | Operation): boolean {
+  return RECENT.has(type);
+}
+
+/** Whether two transactions can be sent, repeated and aborted together. */
+function canShareRequest(one: SendOptions, other: SendOptions): boolean {
+  return (
+    one.waitUntil === undefined &&
+    other.waitUntil === undefined &&
+    one.session === other.session &&
+    one.timeoutMs === other.timeoutMs &&
+    one.signal === other.signal &&
+    one.isRead === other.isRead
+  );
+}
+
+/** Returns the approximate size of a transaction in a request. */
+function sizeOf({ call, conditions, whenMet, otherwise }: Transaction): number {
+  let bytes = call === undefined ? 7 : 33;
+  for (const condition of conditions) bytes += bytesOf(condition);
+  for (const operation of whenMet) bytes += bytesOf(operation);
+  for (const operation of otherwise) bytes += bytesOf(operation);
+  return bytes;
+}
+
+function bytesOf(part: Condition | Operation): number {
+  const keyBytes = 'key' in part ? part.key.length : 0;
+  return 12 + keyBytes + ('value' in part ? part.value.length : 0);
+}
+
+function missingOutcome(): DleError {
+  return new DleError('DLE_FORMAT', 'bad answer: an outcome is missing', { effect: 'unknown' });
+}

@@ -1,0 +1,110 @@
+import { DleError, type DleErrorCode } from '@dle/common';
+import { UNKNOWN_ACTION, UNKNOWN_CONDITION, UNKNOWN_OP, UNKNOWN_OPERATION } from '@dle/protocol';
+import { describeDuration } from '../base/duration.js';
+import type { NodeConnection } from './node-connection.js';
+import type { Route } from './route.js';
+
+/** The parts of a call that its errors depend on. */
+interface FailedCall {
+  readonly name: string;
+  readonly repeatable: boolean;
+  readonly route: Route;
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal | undefined;
+}
+
+/** Whether the node runs an earlier release that does not know the request or its condition. */
+export function isUnknownRequest(error: DleError): boolean {
+  const texts = [UNKNOWN_OP, UNKNOWN_CONDITION, UNKNOWN_OPERATION, UNKNOWN_ACTION];
+  return (
+    hasCode(error, 'DLE_INVALID_ARGUMENT') && texts.some((text) => error.message.includes(text))
+  );
+}
+
+export function unsupportedError({ address }: NodeConnection, cause: DleError): DleError {
+  const message =
+    `the node at ${address} runs an earlier release, which does not support this: ` +
+    "'dle upgrade' shows which nodes to upgrade";
+  return new DleError('DLE_UNSUPPORTED', message, { cause });
+}
+
+export function mayHaveEffect(error: DleError): boolean {
+  return error.effect === 'unknown' || hasCode(error, 'DLE_OUTCOME_UNKNOWN');
+}
+
+/** Returns the error that the caller receives. */
+export function finalError(
+  call: FailedCall,
+  connection: NodeConnection,
+  error: DleError,
+  isClosed: boolean,
+): DleError {
+  // An aborted read had no effect, whether it was sent or not.
+  if (hasCode(error, 'DLE_ABORTED')) return call.repeatable ? aborted(call) : error;
+  if (!mayHaveEffect(error) || hasCode(error, 'DLE_OUTCOME_UNKNOWN')) return error;
+  const reason = isClosed ? 'the client was closed before the answer arrived' : describe(error);
+  const message =
+    `the ${call.name} was sent to ${connection.address}, and it is not known whether it took effect ` +
+    `(${reason})`;
+  return new DleError('DLE_OUTCOME_UNKNOWN', message, { cause: error, effect: 'unknown' });
+}
+
+/** Returns the error for a call that may have taken effect in one of its tries. */
+export function outcomeUnknown({ name }: { readonly name: string }, cause: DleError): DleError {
+  if (hasCode(cause, 'DLE_OUTCOME_UNKNOWN')) return cause;
+  if (hasCode(cause, 'DLE_ABORTED')) {
+    const message = `the ${name} was aborted, and it is not known whether it took effect`;
+    return new DleError('DLE_ABORTED', message, { cause: cause.cause, effect: 'unknown' });
+  }
+  const message = `it is not known whether the ${name} took effect (${describe(cause)})`;
+  return new DleError('DLE_OUTCOME_UNKNOWN', message, { cause, effect: 'unknown' });
+}
+
+export function aborted(call: FailedCall): DleError {
+  const cause = call.signal?.reason;
+  return new DleError('DLE_ABORTED', `the ${call.name} was aborted`, { cause });
+}
+
+export function timeoutError(
+  call: FailedCall,
+  failures: ReadonlyMap<NodeConnection, DleError> = new Map(),
+): DleError {
+  // The reason for a refused change tells the user more than the timeout.
+  const refusal = [...failures.values()].find((error) => hasCode(error, 'DLE_CHANGE_REFUSED'));
+  if (refusal !== undefined) return refusal;
+  const tried = [...new Set([...call.route.connections(), ...failures.keys()])];
+  const errors = tried.map((connection) => failures.get(connection) ?? connection.lastError);
+  // Prefer an answer of a node to a failed connection.
+  const answer = errors.find((error) => error && !hasCode(error, 'DLE_CONNECTION_LOST'));
+  const cause = answer ?? errors.find((error) => error !== undefined);
+  const isAnswered = answer !== undefined || tried.some(({ rpc }) => rpc !== undefined);
+  const what = isAnswered ? `the ${call.name} did not succeed` : 'no node answered';
+  const reports = describeAll(tried, errors).join('; ');
+  const message = `${what} within ${describeDuration(call.timeoutMs)}: ${reports}`;
+  const details = isAnswered ? {} : { details: { answered: false } };
+  return new DleError('DLE_TIMEOUT', message, { cause, retryable: true, ...details });
+}
+
+/** Lists the addresses with their errors, and groups addresses with the same error. */
+function describeAll(
+  connections: readonly NodeConnection[],
+  errors: readonly (DleError | undefined)[],
+): string[] {
+  const addresses = new Map<string, string[]>();
+  for (const [index, { address }] of connections.entries()) {
+    const error = errors[index];
+    // Many messages begin with the address. Do not repeat it.
+    const report = error === undefined ? 'no answer yet' : describe(error);
+    const shared = report.replace(`: ${address} `, ': ').replace(` to ${address}`, '');
+    addresses.set(shared, [...(addresses.get(shared) ?? []), address]);
+  }
+  return [...addresses].map(([report, those]) => `${those.join(', ')} (${report})`);
+}
+
+function describe(error: DleError): string {
+  return `${error.code}: ${error.message}`;
+}
+
+export function hasCode(error: DleError, ...codes: readonly DleErrorCode[]): boolean {
+  return codes.includes(error.code);
+}

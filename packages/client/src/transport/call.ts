@@ -1,0 +1,369 @@
+import { type Clock, DleError, type Random, randomBelow } from '@dle/common';
+import type { KeepAlive } from '@dle/common/internal';
+import type { Reply, Waiter } from '@dle/net';
+import { type Envelope, LEADER_HINT } from '@dle/protocol';
+import type { Notifier } from '../base/notifier.js';
+import {
+  aborted,
+  finalError,
+  hasCode,
+  isUnknownRequest,
+  mayHaveEffect,
+  outcomeUnknown,
+  timeoutError,
+  unsupportedError,
+} from './call-errors.js';
+import type { CallQueue, QueuedCall } from './call-queue.js';
+import type { ConnectionPool } from './connection-pool.js';
+import type { NodeConnection } from './node-connection.js';
+import type { Route } from './route.js';
+import type { WatchStarts } from './watch-starts.js';
+
+export interface Call<Result> {
+  /** Names the call in error messages. */
+  readonly name: string;
+  readonly envelope: Envelope;
+  /**
+   * Creates the request anew for each try, if it depends on the time. A getter for `envelope` would
+   * move each call, with all that it refers to, into the old generation of the garbage collector.
+   */
+  readonly renewed?: (() => Envelope) | undefined;
+  /** Number of puts, gets and other operations in the request. Default 1. */
+  readonly operations?: number;
+  /**
+   * Whether the cluster may carry out the request twice. If not, the client sends it again only if
+   * it certainly had no effect.
+   */
+  readonly repeatable: boolean;
+  /**
+   * Creates the request for a further try, after an earlier try may have had an effect. Set for
+   * writes of a session: they can be repeated, because the cluster carries them out once.
+   */
+  readonly repetition?: (() => Envelope) | undefined;
+  /** Whether an earlier call may have sent the same request. */
+  readonly isRepeated?: boolean;
+  /** Whether the request may change keys. Default: it does if it is not safe to repeat. */
+  readonly isWrite?: boolean;
+  /**
+   * How long the node may wait before it answers, in milliseconds. Set for calls that wait for an
+   * event, such as a watch. They do not count as load.
+   */
+  readonly waitMs?: number | undefined;
+  /**
+   * Whether the request was gathered during a turn of the event loop. It is then flushed to the
+   * socket at once. Default `false`.
+   */
+  readonly isBatched?: boolean;
+  readonly route: Route;
+  /**
+   * Whether a node outside the client's cluster may answer. Set for `status`, whose answer names
+   * the cluster. Default `false`.
+   */
+  readonly anyNode?: boolean;
+  /** Parses the answer. @throws DleError `DLE_FORMAT` */
+  readonly parse: (reply: Reply, connection: NodeConnection) => Result;
+  /** Receives an answer that arrives after its try has ended. */
+  readonly late?: (reply: Reply, connection: NodeConnection) => void;
+  /**
+   * Ends the call after its first failed try, in place of further tries. `spentMs`: how much of
+   * `timeoutMs` has passed.
+   */
+  readonly instead?: (spentMs: number) => Result;
+  /** How much of `timeoutMs` an earlier call has used, in milliseconds. Default 0. */
+  readonly spentMs?: number;
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal | undefined;
+}
+
+export interface CallComponents {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly pool: ConnectionPool;
+  readonly queue: CallQueue;
+  readonly keepAlive: KeepAlive;
+  readonly watchStarts: WatchStarts;
+}
+
+/**
+ * Time limit of the first try of a repeatable call, in milliseconds. It doubles with each try. A
+ * try that is receiving its answer continues, so a large value arrives over a slow connection.
+ * Calls that are not repeatable have one try, which lasts until the deadline.
+ */
+const FIRST_TRY_MS = 2_000;
+
+/**
+ * A write is not sent if less than this time is left, in milliseconds. The answer would hardly
+ * arrive in time, and the outcome would be unknown.
+ */
+const MIN_WRITE_TRY_MS = 50;
+
+/**
+ * Bounds of the random pause between two tries, in milliseconds. The upper limit doubles with each
+ * try.
+ */
+const MIN_BACKOFF_MS = 20;
+const MAX_BACKOFF_MS = 100;
+
+/**
+ * Tries until the call succeeds, fails with an error that a further try cannot avoid, or runs out
+ * of time. A write of unknown outcome is not tried again: the caller decides whether to repeat it.
+ *
+ * @throws DleError `DLE_TIMEOUT` (effect `none`), `DLE_OUTCOME_UNKNOWN`, `DLE_ABORTED`,
+ *   `DLE_CLOSED`, `DLE_FORMAT`, and the errors of the cluster
+ */
+export function perform<Result>(components: CallComponents, call: Call<Result>): Promise<Result> {
+  call.route.start();
+  return new Promise((resolve, reject) => {
+    new CallAttempts(components, call, resolve, reject).start();
+  });
+}
+
+/**
+ * One call with all its tries. It uses callbacks instead of async functions: six promises for each
+ * call would double the cost of a put in the client.
+ */
+class CallAttempts<Result> implements Waiter, QueuedCall {
+  readonly bytes: number;
+  queuedAt = 0;
+  readonly #components: CallComponents;
+  readonly #call: Call<Result>;
+  readonly #resolve: (result: Result) => void;
+  readonly #reject: (error: DleError) => void;
+  /** Number of watches that had begun before this call. */
+  readonly #watches: number;
+  #deadline = 0;
+  #tries = 0;
+  #connection: NodeConnection | undefined;
+  /** Whether a try without an answer may have taken effect. */
+  #mayHaveEffect: boolean;
+  /** The last error of each node that was asked. */
+  #failures: Map<NodeConnection, DleError> | undefined;
+
+  constructor(
+    components: CallComponents,
+    call: Call<Result>,
+    resolve: (result: Result) => void,
+    reject: (error: DleError) => void,
+  ) {
+    this.#components = components;
+    this.#call = call;
+    this.#resolve = resolve;
+    this.#reject = reject;
+    this.#mayHaveEffect = call.isRepeated === true;
+    this.#watches = components.watchStarts.begun;
+    this.bytes = bytesOf(call.envelope);
+  }
+
+  get operations(): number {
+    return this.#call.operations ?? 1;
+  }
+
+  get timeoutMs(): number {
+    return this.#call.timeoutMs;
+  }
+
+  get signal(): AbortSignal | undefined {
+    return this.#call.signal;
+  }
+
+  /** Calls that `anyNode` may answer, and calls that wait for an event, start without queueing. */
+  start(): void {
+    const { keepAlive, queue } = this.#components;
+    keepAlive.begin();
+    if (!this.#isQueued || queue.tryStart(this)) this.run();
+  }
+
+  get #isQueued(): boolean {
+    return this.#call.anyNode !== true && !this.#waits;
+  }
+
+  get #waits(): boolean {
+    return this.#call.waitMs !== undefined;
+  }
+
+  run(): void {
+    const now = this.#components.clock.now();
+    this.#deadline = now + this.#call.timeoutMs - (this.#call.spentMs ?? 0);
+    this.#try(now);
+  }
+
+  expire(): void {
+    const { pool, keepAlive } = this.#components;
+    keepAlive.end();
+    this.#rejectWith(stopError(pool, this.#call) ?? timeoutError(this.#call));
+  }
+
+  succeed(reply: Reply): void {
+    const connection = this.#connection!;
+    connection.ended(this.#waits);
+    let result: Result;
+    try {
+      result = this.#call.parse(reply, connection);
+    } catch (cause) {
+      // The node has carried out the request, but its answer cannot be parsed.
+      const { code, message } = DleError.from(cause);
+      const { repeatable, repetition } = this.#call;
+      const effect = repeatable && repetition === undefined ? 'none' : 'unknown';
+      this.#failed(connection, new DleError(code, message, { cause, effect }));
+      return;
+    }
+    this.#ended(true);
+    this.#resolve(result);
+  }
+
+  fail(error: DleError): void {
+    const connection = this.#connection!;
+    connection.ended(this.#waits, error);
+    this.#failed(connection, isUnknownRequest(error) ? unsupportedError(connection, error) : error);
+  }
+
+  #try(now: number): void {
+    const { route } = this.#call;
+    const { pool, watchStarts } = this.#components;
+    const refusal = this.#refusal(now);
+    const connection = refusal === undefined ? route.pick(now) : undefined;
+    const end = refusal ?? (connection === undefined ? route.refusal() : undefined);
+    if (end !== undefined) this.#end(end);
+    else if (connection === undefined) this.#tryAfter(pool.connected, now);
+    else if (watchStarts.isUndecided(this.#watches) && this.#isWrite) {
+      this.#tryAfter(watchStarts.decided, now);
+    } else this.#ask(connection, now);
+  }
+
+  get #isWrite(): boolean {
+    const { isWrite, repeatable, repetition } = this.#call;
+    return isWrite ?? (!repeatable || repetition !== undefined);
+  }
+
+  #tryAfter(event: Notifier, now: number): void {
+    this.#tryAgainAfter(event.wait(this.#remainingMs(now), this.#call.signal));
+  }
+
+  /** Rounding may make the difference larger than the longest delay of a timer. */
+  #remainingMs(now: number): number {
+    return Math.min(this.#deadline - now, this.#call.timeoutMs);
+  }
+
+  /** Returns the error that ends the call before another try, if there is one. */
+  #refusal(now: number): DleError | undefined {
+    const call = this.#call;
+    const refusal = stopError(this.#components.pool, call);
+    if (refusal !== undefined) return refusal;
+    return isTooLate(call, this.#deadline - now) ? timeoutError(call, this.#failures) : undefined;
+  }
+
+  #ask(connection: NodeConnection, now: number): void {
+    const { envelope, renewed, repetition, repeatable, waitMs = 0 } = this.#call;
+    const { isBatched, anyNode = false, signal, late } = this.#call;
+    const isRepetition = this.#mayHaveEffect && repetition !== undefined;
+    const remainingMs = this.#remainingMs(now);
+    const patienceMs = repeatable ? waitMs + FIRST_TRY_MS * 2 ** this.#tries : remainingMs;
+    this.#connection = connection;
+    const options = {
+      timeoutMs: remainingMs,
+      patienceMs,
+      signal,
+      late: late && ((reply: Reply) => late(reply, connection)),
+    };
+    const request = isRepetition ? repetition() : (renewed?.() ?? envelope);
+    connection.ask(request, this, options, now, anyNode, this.#waits);
+    if (isBatched === true) connection.rpc?.flush();
+  }
+
+  #failed(connection: NodeConnection, error: DleError): void {
+    const { instead, timeoutMs } = this.#call;
+    if (instead !== undefined) {
+      this.#ended(false);
+      this.#resolve(instead(timeoutMs - this.#remainingMs(this.#components.clock.now())));
+      return;
+    }
+    this.#mayHaveEffect ||= mayHaveEffect(error);
+    const isUnknown = hasCode(error, 'DLE_UNSUPPORTED') && error.cause !== undefined;
+    const mayRetry = isUnknown ? this.#mayOtherSupport(connection) : canRetry(this.#call, error);
+    if (mayRetry) this.#tryAgain(connection, error);
+    else this.#end(finalError(this.#call, connection, error, this.#components.pool.closed));
+  }
+
+  /** Whether another node may support a request that the node of `connection` does not support. */
+  #mayOtherSupport(connection: NodeConnection): boolean {
+    const isOld = (one: NodeConnection): boolean =>
+      this.#failures?.get(one)?.code === 'DLE_UNSUPPORTED';
+    // The client connects to the other endpoints only after the first failure.
+    if (!isOld(connection)) return true;
+    const { pool } = this.#components;
+    return this.#call.route
+      .connections()
+      .some((one) => !isOld(one) && pool.mayUse(one) && (one.isOpen || one.isConnecting));
+  }
+
+  #tryAgain(connection: NodeConnection, error: DleError): void {
+    const { clock, random, pool } = this.#components;
+    if (pool.closed) {
+      // Ends the call at once, because the process may end soon after its client is closed.
+      this.#try(clock.now());
+      return;
+    }
+    this.#failures ??= new Map();
+    // Keep an earlier error of the node: it says more than a timeout.
+    const isBetter = !hasCode(error, 'DLE_TIMEOUT') || !this.#failures.has(connection);
+    if (isBetter) this.#failures.set(connection, error);
+    avoidNode(pool, connection, error);
+    const backoffMs = Math.min(MIN_BACKOFF_MS * 2 ** this.#tries++, MAX_BACKOFF_MS);
+    const boundMs = Math.min(backoffMs, this.#deadline - clock.now());
+    const pauseMs = Math.max(0, randomBelow(random, boundMs));
+    this.#tryAgainAfter(pool.closing.wait(pauseMs, this.#call.signal));
+  }
+
+  #tryAgainAfter(wait: Promise<void>): void {
+    void wait.then(() => this.#try(this.#components.clock.now()));
+  }
+
+  #end(error: DleError): void {
+    this.#ended(false);
+    this.#rejectWith(error);
+  }
+
+  #rejectWith(error: DleError): void {
+    const isUnknown = this.#mayHaveEffect && this.#call.repetition !== undefined;
+    this.#reject(isUnknown ? outcomeUnknown(this.#call, error) : error);
+  }
+
+  #ended(isAnswered: boolean): void {
+    const { keepAlive, queue } = this.#components;
+    keepAlive.end();
+    if (this.#isQueued) queue.finish(this, isAnswered);
+  }
+}
+
+function bytesOf({ raw }: Envelope): number {
+  let bytes = 0;
+  for (const part of raw) bytes += part.length;
+  return bytes;
+}
+
+/** Returns an error if the client is closed or the call was aborted. */
+function stopError<Result>({ closed }: ConnectionPool, call: Call<Result>): DleError | undefined {
+  if (closed) return new DleError('DLE_CLOSED', 'the client is closed');
+  return call.signal?.aborted === true ? aborted(call) : undefined;
+}
+
+function isTooLate<Result>(call: Call<Result>, remainingMs: number): boolean {
+  if (call.repeatable) return remainingMs <= 0;
+  return remainingMs < Math.min(MIN_WRITE_TRY_MS, call.timeoutMs / 2);
+}
+
+/** Whether another try is safe and may succeed. */
+function canRetry<Result>(call: Call<Result>, error: DleError): boolean {
+  if (hasCode(error, 'DLE_ABORTED')) return false;
+  if (mayHaveEffect(error)) return call.repeatable;
+  return error.retryable || hasCode(error, 'DLE_CONNECTION_LOST', 'DLE_TIMEOUT');
+}
+
+/** Chooses the node to ask next. */
+function avoidNode(pool: ConnectionPool, connection: NodeConnection, error: DleError): void {
+  // Every other node would forward the request to the same leader.
+  if (hasCode(error, 'DLE_OVERLOADED', 'DLE_CHANGE_REFUSED')) return;
+  pool.avoid(connection);
+  const hint = error.details?.[LEADER_HINT];
+  if (typeof hint === 'string') pool.followLeader(connection, hint);
+}

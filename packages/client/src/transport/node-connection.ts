@@ -1,0 +1,325 @@
+import { type Clock, DleError, isDleError, type Logger, type Random } from '@dle/common';
+import {
+  PROTOCOL_RANGE,
+  type RequestOptions,
+  type Rpc,
+  type RpcHandler,
+  type Sockets,
+  TcpClient,
+  type Waiter,
+} from '@dle/net';
+import { type Envelope, type NodeStatus, parseStatus, statusRequest } from '@dle/protocol';
+import type { ExpectedCluster } from './expected-cluster.js';
+
+/**
+ * If a node leaves all requests unanswered for this time, in milliseconds, new requests go to other
+ * nodes. The time is longer than a commit on a slow disk, and about as long as an election.
+ */
+const SILENT_AFTER_MS = 2_000;
+
+/**
+ * If a node shows no sign of life for this time, in milliseconds, new requests go to other nodes.
+ */
+const NO_SIGN_OF_LIFE_MS = 500;
+
+/**
+ * After a request to a node has timed out, the client prefers other nodes for this time, in
+ * milliseconds. Afterwards it tries the node again: it may only have paused.
+ */
+const AVOID_MS = 5_000;
+
+/**
+ * A short upper limit, because a restarting node returns within seconds. Until the client
+ * reconnects, other nodes have to forward its requests.
+ */
+const BACKOFF = { minMs: 50, maxMs: 1_000 };
+
+/** Time limit for asking a node for its cluster, in milliseconds. */
+const IDENTIFY_TIMEOUT_MS = 2_000;
+
+export interface ConnectionComponents {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly sockets?: Sockets | undefined;
+  /** Token of the client. */
+  readonly token?: string | undefined;
+  /** Undefined if a node of any cluster is accepted. */
+  readonly expectedCluster?: ExpectedCluster | undefined;
+}
+
+export interface ConnectionEvents {
+  /** A connection is open, and its node is not known to be in another cluster. */
+  readonly connected: () => void;
+  /** A connection was lost or could not be opened. */
+  readonly failed: () => void;
+  /** The node is in another cluster. `isFirst`: it said so on the first attempt to connect. */
+  readonly refused?: (reason: DleError, isFirst: boolean) => void;
+  /** The node has unanswered requests and shows no sign of life. */
+  readonly silent?: (connection: NodeConnection, rpc: Rpc) => void;
+}
+
+/**
+ * The connection to one address. It reconnects when the connection is lost, and tracks whether the
+ * node responds.
+ */
+export class NodeConnection {
+  readonly address: string;
+  readonly #components: ConnectionComponents;
+  readonly #events: ConnectionEvents;
+  readonly #clock: Clock;
+  /** Has not started to connect while this object is idle. */
+  #client: TcpClient;
+  #started = false;
+  #closing: Promise<void> = Promise.resolve();
+  #attempts = 0;
+  /** The connection, once its node is known to be in the client's cluster. */
+  #member: Rpc | undefined;
+  /** Why the node of the current connection gets no requests. */
+  #refusal: DleError | undefined;
+  /**
+   * Why waiting for a connection is useless: the last two attempts reached another program, or a
+   * node with incompatible settings.
+   */
+  #finalError: DleError | undefined;
+  #wasConnected = false;
+  /** Whether the last attempt failed with an error that will occur again. */
+  #isLastFinal = false;
+  #identifying: Promise<void> | undefined;
+  #pending = 0;
+  /** Number of requests that wait for an event. Their duration says nothing about the node. */
+  #waiting = 0;
+  /** Time of the last answer, or of the first request after the node had answered everything. */
+  #answeredAt = 0;
+  /**
+   * Until this time, other nodes are preferred: a request has timed out, and no later one was
+   * answered.
+   */
+  #avoidUntil = Number.NEGATIVE_INFINITY;
+
+  constructor(components: ConnectionComponents, address: string, events: ConnectionEvents) {
+    this.address = address;
+    this.#components = components;
+    this.#events = events;
+    this.#clock = components.clock;
+    this.#client = this.#newClient();
+  }
+
+  /** The current connection, to a node of any cluster. Undefined if there is none. */
+  get rpc(): Rpc | undefined {
+    return this.#client.rpc;
+  }
+
+  /** Whether a connection is open, and its node is not known to be in another cluster. */
+  get isOpen(): boolean {
+    return this.rpc !== undefined && this.#refusal === undefined;
+  }
+
+  /** Why the node gets no requests: it is in another cluster, or is not a dle node. */
+  get refusal(): DleError | undefined {
+    return this.rpc === undefined ? this.#finalError : this.#refusal;
+  }
+
+  /** Why no connection is open. */
+  get lastError(): DleError | undefined {
+    return this.refusal ?? this.#client.lastError;
+  }
+
+  /** Whether the first attempt to connect is in progress. */
+  get isConnecting(): boolean {
+    return this.#started && this.rpc === undefined && this.#client.lastError === undefined;
+  }
+
+  /** Whether the connection is open and the node responds. */
+  isHealthy(now: number): boolean {
+    if (!this.isOpen || now < this.#avoidUntil) return false;
+    if (this.rpc!.silentMs >= NO_SIGN_OF_LIFE_MS) return false;
+    return this.#pending === 0 || now - this.#answeredAt < SILENT_AFTER_MS;
+  }
+
+  /** Whether it has started to connect, and was not used for `ms` milliseconds. */
+  isIdle(now: number, ms: number): boolean {
+    return this.#started && this.#pending + this.#waiting === 0 && now - this.#answeredAt >= ms;
+  }
+
+  /**
+   * Starts to connect, and reconnects until `disconnect` or `close`. Returns false if it had
+   * already started.
+   */
+  start(): boolean {
+    if (this.#started) return false;
+    this.#started = true;
+    this.#answeredAt = this.#clock.now();
+    // The promise may reject: waiting calls are woken by the events, and the error is in
+    // `lastError`.
+    this.#client.connect({ timeoutMs: 1 }).catch(() => {});
+    return true;
+  }
+
+  /** Uses the node again before the pause after a timeout is over. */
+  markResponsive(): void {
+    this.#avoidUntil = Number.NEGATIVE_INFINITY;
+  }
+
+  /**
+   * Sends a request over the current connection, as `Rpc.ask` does. The waiter must call `ended`
+   * when it receives an answer or an error. `anyNode`: the node may be in any cluster. `waits`: the
+   * request waits for an event.
+   */
+  ask(
+    envelope: Envelope,
+    waiter: Waiter,
+    options: RequestOptions,
+    now: number,
+    anyNode: boolean,
+    waits: boolean,
+  ): void {
+    if (waits) this.#waiting++;
+    else if (this.#pending++ === 0) this.#answeredAt = now;
+    const { rpc } = this;
+    if (rpc !== undefined) {
+      if (anyNode || rpc === this.#member) {
+        rpc.ask(envelope.control, envelope.raw, waiter, options);
+        return;
+      }
+      this.#identify(rpc).then(
+        () => rpc.ask(envelope.control, envelope.raw, waiter, options),
+        (thrown: unknown) => waiter.fail(notSentError(DleError.from(thrown))),
+      );
+      return;
+    }
+    waiter.fail(this.#notConnected());
+  }
+
+  /**
+   * Records that a request was answered or has failed with `error`. `waits`: the value given to
+   * `ask`.
+   */
+  ended(waits: boolean, error?: DleError): void {
+    if (waits) this.#waiting--;
+    else this.#pending--;
+    if (isDleError(error, 'DLE_ABORTED')) return;
+    const now = this.#clock.now();
+    if (isDleError(error, 'DLE_TIMEOUT')) {
+      this.#avoidUntil = now + AVOID_MS;
+    } else {
+      this.#answeredAt = now;
+      this.markResponsive();
+    }
+  }
+
+  /** Asks the node for the id and the address of the leader. */
+  async askForLeader(timeoutMs: number): Promise<{ id?: number; address?: string }> {
+    const { rpc } = this;
+    if (rpc === undefined) throw this.#notConnected();
+    const { leader, members } = await askForStatus(rpc, timeoutMs);
+    return members.find(({ id }) => id === leader) ?? (leader === undefined ? {} : { id: leader });
+  }
+
+  /** Closes the connection until the next `start`. */
+  disconnect(): void {
+    const client = this.#client;
+    this.#started = false;
+    this.#refusal = undefined;
+    this.#client = this.#newClient();
+    this.#closing = Promise.all([this.#closing, client.close()]).then(() => {});
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([this.#closing, this.#client.close()]);
+  }
+
+  #newClient(): TcpClient {
+    const handler: RpcHandler = { silent: (rpc) => this.#events.silent?.(this, rpc) };
+    const client = new TcpClient(
+      { ...this.#components, handler },
+      {
+        addresses: [this.address],
+        hello: () => {
+          this.#attempts++;
+          const { token } = this.#components;
+          const hello = { protocol: PROTOCOL_RANGE, role: 'client', lane: 'client' } as const;
+          return token === undefined ? hello : { ...hello, token };
+        },
+        backoff: BACKOFF,
+      },
+    );
+    const failed = (): void => {
+      if (client === this.#client) this.#events.failed();
+    };
+    client.onConnected((rpc) => {
+      this.#wasConnected = true;
+      this.#finalError = undefined;
+      this.markResponsive();
+      this.#refusal = undefined;
+      if (rpc.welcome.cluster !== undefined) this.#checkCluster(rpc, rpc.welcome.cluster);
+      if (this.#refusal === undefined) this.#events.connected();
+    });
+    client.onFailed((error) => {
+      // Only two such errors in a row count, because an answer may have been damaged on its way.
+      const wasFinal = this.#isLastFinal;
+      this.#isLastFinal = !this.#wasConnected && isFinal(error);
+      this.#finalError = wasFinal && this.#isLastFinal ? error : undefined;
+      failed();
+    });
+    client.onDisconnected(failed);
+    return client;
+  }
+
+  /**
+   * Asks the node for its cluster before it gets a request. A node without a cluster at connection
+   * time may have joined any cluster since. Rejects if the node has no cluster yet, or is in
+   * another one.
+   */
+  #identify(rpc: Rpc): Promise<void> {
+    this.#identifying ??= this.#askForCluster(rpc).finally(() => {
+      this.#identifying = undefined;
+    });
+    return this.#identifying;
+  }
+
+  async #askForCluster(rpc: Rpc): Promise<void> {
+    const { cluster, reason = 'it is being formed' } = await askForStatus(rpc, IDENTIFY_TIMEOUT_MS);
+    if (cluster === undefined) {
+      const message = `the node is not in a cluster yet: ${reason}`;
+      throw new DleError('DLE_UNAVAILABLE', message, { retryable: true });
+    }
+    this.#checkCluster(rpc, cluster);
+    if (this.#refusal !== undefined) throw this.#refusal;
+  }
+
+  #notConnected(): DleError {
+    const details = { retryable: true, cause: this.lastError };
+    return new DleError('DLE_CONNECTION_LOST', `no connection to ${this.address}`, details);
+  }
+
+  #checkCluster(rpc: Rpc, cluster: string): void {
+    this.#refusal = this.#components.expectedCluster?.check(this.address, cluster);
+    if (this.#refusal === undefined) {
+      this.#member = rpc;
+      return;
+    }
+    this.#components.logger.warn({ address: this.address }, this.#refusal.message);
+    const isFirst = this.#attempts === 1 && rpc.welcome.cluster !== undefined;
+    this.#events.refused?.(this.#refusal, isFirst);
+  }
+}
+
+async function askForStatus(rpc: Rpc, timeoutMs: number): Promise<NodeStatus> {
+  const { control, raw } = statusRequest();
+  return parseStatus((await rpc.request(control, raw, { timeoutMs })).control);
+}
+
+/**
+ * Whether a further attempt would fail as well: another program listens at the address, or both
+ * sides have no version or TLS setting in common.
+ */
+function isFinal({ code, cause }: DleError): boolean {
+  if (code !== 'DLE_HELLO_REFUSED') return code === 'DLE_BAD_FRAME';
+  return !(cause instanceof DleError) || cause.code === 'DLE_HELLO_REFUSED';
+}
+
+/** Marks the error as retryable, because the request itself was not sent. */
+function notSentError({ code, message, cause }: DleError): DleError {
+  return new DleError(code, message, { retryable: true, cause });
+}

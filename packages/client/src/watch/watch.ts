@@ -1,0 +1,290 @@
+import {
+  anySignal,
+  checkOptions,
+  DleError,
+  isDleError,
+  type OptionNames,
+  pooledCopy,
+  type StoredBytes,
+} from '@dle/common';
+import type { Reply } from '@dle/net';
+import {
+  type KeyBounds,
+  MAX_WAIT_MS,
+  parseRangePage,
+  parseReadResult,
+  rangeRequest,
+  readRangeEntries,
+  readRequest,
+  type WatchPage,
+  type WrittenChange,
+} from '@dle/protocol';
+import { checkSignal } from '../base/client-options.js';
+import { NO_TIMEOUT_MS } from '../base/duration.js';
+import { boundsOf, type KeyRange } from '../base/key-range.js';
+import { type Batch, oneByOne } from '../base/one-by-one.js';
+import { pauseBeforeRetry } from '../base/retry-pause.js';
+import { PAGE_BYTES, pagesOf } from '../kv/pages.js';
+import type { Calls } from '../transport/calls.js';
+import type { NodeConnection } from '../transport/node-connection.js';
+import { WatchNodes } from './watch-nodes.js';
+import { FIRST_WAIT_MS, WatchPolls } from './watch-polls.js';
+
+export interface WatchOptions {
+  /**
+   * Returns all changes after this revision. 0 returns all changes since the cluster was formed.
+   * Default: only changes from now on.
+   */
+  readonly after?: number | undefined;
+  /**
+   * Starts with the current state, as one event with `reset`. If the watch is interrupted for so
+   * long that the cluster has forgotten changes in between, another such event brings the state
+   * again. With `after`, the watch starts with the state only if the cluster has forgotten changes
+   * after that revision.
+   */
+  readonly initial?: boolean;
+  /**
+   * Ends the loop when it has returned all changes up to this revision. It may return some later
+   * ones, too. Another watch continues after the `revision` of the last event.
+   */
+  readonly until?: number | undefined;
+  readonly signal?: AbortSignal;
+}
+
+export type Change = {
+  readonly key: StoredBytes;
+  readonly revision: number;
+} & (
+  | { readonly type: 'put'; readonly value: StoredBytes }
+  | { readonly type: 'del'; readonly value: undefined }
+);
+
+/** All changes of one revision. An event without changes reports the progress of the watch. */
+export interface WatchEvent {
+  /** Another watch with this revision as `after` continues where this one stopped. */
+  readonly revision: number;
+  /** If true, `changes` are all keys of the range. Keys that are not listed do not exist. */
+  readonly reset: boolean;
+  readonly changes: readonly Change[];
+}
+
+const OPTIONS: OptionNames<WatchOptions> = {
+  after: true,
+  initial: true,
+  until: true,
+  signal: true,
+};
+
+/** Longest time between two events, in milliseconds. */
+const PROGRESS_MS = MAX_WAIT_MS;
+/** Maximum size of a state that is returned as one event, in bytes. */
+const MAX_STATE_BYTES = 32 * 1024 * 1024;
+/** Time limit for one page of the state, in milliseconds. */
+const STATE_PAGE_MS = 10_000;
+
+interface WatchState {
+  readonly range: KeyBounds;
+  readonly after: number | undefined;
+  readonly initial: boolean;
+  readonly until: number | undefined;
+  readonly signal: AbortSignal;
+}
+
+/** What one step of a watch has found. */
+interface Found {
+  /** The last event comes first, so that `pop` returns the events in order. */
+  readonly events: WatchEvent[];
+  /** The events have all changes up to this revision. Undefined if changes are missing. */
+  readonly through: number | undefined;
+}
+
+export class Watches {
+  readonly #calls: Calls;
+  readonly #nodes: WatchNodes;
+
+  constructor(calls: Calls) {
+    this.#calls = calls;
+    this.#nodes = new WatchNodes(calls);
+  }
+
+  /** @throws DleError `DLE_INVALID_ARGUMENT` */
+  watch(
+    range: KeyRange,
+    options: WatchOptions | undefined,
+  ): AsyncGenerator<WatchEvent, void, undefined> {
+    checkOptions(options, OPTIONS, 'watch');
+    const { after, until, initial = false } = options ?? {};
+    if (!isRevision(after)) {
+      throw new DleError('DLE_INVALID_ARGUMENT', 'watch: after must be a revision, or 0 for all');
+    }
+    if (!isRevision(until)) {
+      throw new DleError('DLE_INVALID_ARGUMENT', 'watch: until must be a revision');
+    }
+    if (typeof initial !== 'boolean') {
+      throw new DleError('DLE_INVALID_ARGUMENT', 'watch: initial must be true or false');
+    }
+    const signal = checkSignal(options?.signal);
+    const left = new AbortController();
+    const stop = signal === undefined ? left.signal : anySignal([left.signal, signal]);
+    const request = { range: boundsOf(range, 'watch'), after, initial, until, signal: stop };
+    const events = oneByOne(this.#events(request, left.signal));
+    const end = events.return.bind(events);
+    // Without this, `return` would wait for the next event.
+    events.return = (value) => {
+      left.abort();
+      return end(value);
+    };
+    return events;
+  }
+
+  /**
+   * Ends without an error when the caller has left the loop, which aborts `left`, or has closed the
+   * client.
+   */
+  async *#events(
+    { range, initial, until, signal, ...request }: WatchState,
+    left: AbortSignal,
+  ): AsyncGenerator<Batch<WatchEvent>, void, undefined> {
+    const { clock, pool } = this.#calls.components;
+    const wasClosed = pool.closed;
+    let { after } = request;
+    let isRepeated = false;
+    let progressAt = clock.now() + PROGRESS_MS;
+    // The cluster usually has the revision `until`, and then answers at once.
+    let mostMs = until === undefined ? FIRST_WAIT_MS : 0;
+    const isOver = (): boolean => until !== undefined && after !== undefined && after >= until;
+    const polls = new WatchPolls(this.#calls, this.#nodes, signal);
+    try {
+      while (!isOver()) {
+        let found: Found;
+        if (after === undefined && initial) {
+          found = await this.#state(range, signal, isRepeated);
+        } else {
+          after ??= await this.#start(signal);
+          // Round up: a wait of less than 1 ms would repeat the request many times.
+          const remainingMs = Math.ceil(Math.max(0, progressAt - clock.now()));
+          const waitMs = Math.min(mostMs, MAX_WAIT_MS, remainingMs);
+          mostMs = mostMs * 2 || 1;
+          found = await changesOf(polls.ask({ range, after, waitMs }), initial);
+        }
+        const { events, through } = found;
+        after = through;
+        isRepeated = true;
+        if (events.length > 0) {
+          yield batchOf(events);
+          progressAt = clock.now() + PROGRESS_MS;
+        }
+        if (through === undefined || (clock.now() < progressAt && !isOver())) continue;
+        yield batchOf([{ revision: through, reset: false, changes: [] }]);
+        progressAt = clock.now() + PROGRESS_MS;
+      }
+    } catch (thrown) {
+      const isClosing = pool.closed && !wasClosed && !signal.aborted;
+      if (!left.aborted && !isClosing) throw thrown;
+    } finally {
+      polls.end();
+    }
+  }
+
+  /** Returns all keys of the range as one event. `isRepeated`: the watch has missed changes. */
+  async #state(range: KeyBounds, signal: AbortSignal, isRepeated: boolean): Promise<Found> {
+    for (let tries = isRepeated ? 1 : 0; ; tries++) {
+      if (tries > 0) await pauseBeforeRetry(this.#calls.components, tries, signal);
+      try {
+        const state = await this.#readState(range, signal);
+        return { events: [state], through: state.revision };
+      } catch (thrown) {
+        // The node that served the pages has failed, or no node can be reached.
+        if (!isDleError(thrown, 'DLE_CURSOR_LOST', 'DLE_TIMEOUT')) throw thrown;
+      }
+    }
+  }
+
+  async #readState(range: KeyBounds, signal: AbortSignal): Promise<WatchEvent> {
+    const request = { range, limit: undefined, reverse: false, keysOnly: false } as const;
+    const pages = pagesOf(this.#calls.components, {
+      name: 'range',
+      route: this.#calls.route('linearizable'),
+      timeoutMs: STATE_PAGE_MS,
+      signal,
+      request: (cursor) =>
+        rangeRequest({ ...request, cursor, maxBytes: PAGE_BYTES, level: 'linearizable' }),
+      parse: ({ control, raw }) => parseRangePage(control, raw),
+    });
+    const changes: Change[] = [];
+    let bytes = 0;
+    let revision = 0;
+    for await (const page of pages) {
+      bytes += page.entries.length;
+      if (bytes > MAX_STATE_BYTES) throw stateTooLarge();
+      for (const entry of readRangeEntries(page)) changes.push(copyChange(entry));
+      revision = page.index;
+    }
+    return { revision, reset: true, changes };
+  }
+
+  /** Returns the revision after which a watch starts that begins now. */
+  async #start(signal: AbortSignal): Promise<number> {
+    const request = {
+      name: 'watch',
+      envelope: readRequest([], 'linearizable'),
+      repeatable: true,
+      parse: ({ control, raw }: Reply, connection: NodeConnection) => {
+        const result = parseReadResult(control, raw);
+        this.#calls.components.pool.followLeader(connection, result.leader);
+        return result;
+      },
+    };
+    return this.#calls.components.watchStarts.decide(async () => {
+      return (await this.#calls.perform(request, { timeoutMs: NO_TIMEOUT_MS, signal })).index;
+    });
+  }
+}
+
+/** With `initial`, missing changes are no error: the watch then continues with the state. */
+async function changesOf(page: Promise<WatchPage>, initial: boolean): Promise<Found> {
+  try {
+    const { changes, through } = await page;
+    return { events: eventsOf(changes), through };
+  } catch (thrown) {
+    if (!initial || !isDleError(thrown, 'DLE_HISTORY_GONE')) throw thrown;
+    return { events: [], through: undefined };
+  }
+}
+
+/** Removes each event that it returns, because a waiting generator keeps its variables in memory. */
+function batchOf(events: WatchEvent[]): Batch<WatchEvent> {
+  return { next: () => events.pop() };
+}
+
+/** Groups the changes by revision. The last event comes first. */
+function eventsOf(changes: readonly WrittenChange[]): WatchEvent[] {
+  const events: WatchEvent[] = [];
+  let group: Change[] = [];
+  for (const [at, change] of changes.entries()) {
+    group.push(copyChange(change));
+    const { revision } = change;
+    if (changes[at + 1]?.revision === revision) continue;
+    events.push({ revision, reset: false, changes: group });
+    group = [];
+  }
+  return events.reverse();
+}
+
+/** Copies the change, so that it does not keep the whole answer in memory. */
+function copyChange({ revision, key, value }: WrittenChange): Change {
+  if (value === undefined) return { revision, key: pooledCopy(key), type: 'del', value };
+  return { revision, key: pooledCopy(key), type: 'put', value: pooledCopy(value) };
+}
+
+function isRevision(value: number | undefined): boolean {
+  return value === undefined || (Number.isSafeInteger(value) && value >= 0);
+}
+
+function stateTooLarge(): DleError {
+  const message =
+    `the range has more than ${MAX_STATE_BYTES} bytes, which is too much for one event: watch ` +
+    "smaller ranges, follow it with 'live', or read it with 'range' and pass its 'asOf' to 'watch' " +
+    "as 'after'";
+  return new DleError('DLE_LIMIT', message);
+}

@@ -1,0 +1,51 @@
+import { describe, expect, it } from 'vitest';
+import { type Batch, oneByOne } from '../../src/base/one-by-one.js';
+
+/** Returns the items of the batches. An error among them is thrown. */
+function itemsOf(...batches: (number | Error)[][]) {
+  const source = { isClosed: false };
+  async function* all(): AsyncGenerator<Batch<number>, void, undefined> {
+    try {
+      for (const batch of batches) {
+        const next = (): number | undefined => {
+          const item = batch.shift();
+          if (item instanceof Error) throw item;
+          return item;
+        };
+        yield { next };
+      }
+    } finally {
+      source.isClosed = true;
+    }
+  }
+  return { items: oneByOne(all()), source };
+}
+
+const END = { value: undefined, done: true };
+
+describe('the items of batches', () => {
+  it('keep their order if calls overlap', async () => {
+    const { items } = itemsOf([1], [], [2, 3, 4], [5]);
+    await items.next();
+    const second = items.next();
+    const results = [second, items.next(), items.next(), second.then(() => items.next())];
+    expect((await Promise.all(results)).map(({ value }) => value)).toEqual([2, 3, 4, 5]);
+    expect(await items.next()).toEqual(END);
+  });
+
+  it('end at once with `return`, which closes the source', async () => {
+    const { items, source } = itemsOf([1, 2, 3, 4]);
+    await items.next();
+    expect(await Promise.all([items.return(), items.next()])).toEqual([END, END]);
+    expect(await items.next()).toEqual(END);
+    expect(source.isClosed).toBe(true);
+  });
+
+  it('end with an error in a batch, which closes the source', async () => {
+    const { items, source } = itemsOf([1, new Error('cut off'), 3]);
+    await items.next();
+    await expect(items.next()).rejects.toThrow('cut off');
+    expect(await items.next()).toEqual(END);
+    expect(source.isClosed).toBe(true);
+  });
+});

@@ -1,0 +1,77 @@
+import { DleError } from '@dle/common';
+import { BUILD_VERSION } from '@dle/common/internal';
+import { changeResult, NEWEST_LEVEL } from '@dle/protocol';
+import { expect, it, onTestFinished } from 'vitest';
+import { Client } from '../../src/index.js';
+import { runHere } from '../support/run-dle.js';
+import { TestNode } from '../support/test-node.js';
+
+/** Starts a leader that supports the level `spoken` and reports every upgrade as finished. */
+async function startLeader(
+  spoken: number,
+  level: number,
+  version = spoken < NEWEST_LEVEL ? '0.1.0' : BUILD_VERSION,
+): Promise<TestNode> {
+  const node = await TestNode.start();
+  onTestFinished(() => node.stop());
+  const members = [{ id: 1, instance: 'i1', address: node.address, level: spoken }];
+  node.statusOverrides = { level, members, version };
+  node.behaviour = ({ op }) => (op === 'finishUpgrade' ? changeResult({ index: 1 }) : undefined);
+  return node;
+}
+
+it('an upgrade is not reported as finished while the leader runs the old program', async () => {
+  const older = NEWEST_LEVEL - 1;
+  const { address, requests } = await startLeader(older, older);
+  expect(await runHere(['upgrade', 'finish', '--endpoints', address])).toEqual({
+    code: 1,
+    stdout: '',
+    stderr: expect.stringMatching(
+      `^dle: DLE_CHANGE_REFUSED: .*start these nodes with the new program: node 1 at ${address}`,
+    ),
+  });
+  expect(requests).toEqual([]);
+});
+
+it('an upgrade can be finished, repeatedly, if all nodes run the new program', async () => {
+  for (const level of [NEWEST_LEVEL - 1, NEWEST_LEVEL]) {
+    const { address } = await startLeader(NEWEST_LEVEL, level);
+    const { code, stdout } = await runHere(['upgrade', 'finish', '--endpoints', address, '--json']);
+    expect({ code, result: JSON.parse(stdout) }).toEqual({
+      code: 0,
+      result: { index: 1, level: NEWEST_LEVEL },
+    });
+  }
+});
+
+it.each([
+  [NEWEST_LEVEL - 1, '0.1.0', 'old', 'start these nodes .* then run "dle upgrade finish": 1'],
+  [NEWEST_LEVEL, '0.1.0+1', 'old', 'start these nodes with the new program: 1'],
+  [NEWEST_LEVEL, BUILD_VERSION, 'new', 'its upgrade is finished'],
+  [NEWEST_LEVEL + 1, '99.0.0', 'new', 'run "dle upgrade finish"'],
+])('a node of level %i and version %s is %s', async (spoken, version, program, next) => {
+  const { address } = await startLeader(spoken, Math.min(spoken, NEWEST_LEVEL), version);
+  const { stdout } = await runHere(['upgrade', '--endpoints', address]);
+  const [, row, last] = stdout.split('\n');
+  expect(row!.split(/ +/)).toEqual(['1', address, program, version]);
+  expect(last).toMatch(new RegExp(next));
+});
+
+it('an unsupported request fails after one attempt per node', async () => {
+  const [follower, leader] = [await TestNode.start(), await TestNode.start({ node: 2 })];
+  for (const node of [follower, leader]) {
+    onTestFinished(() => node.stop());
+    node.behaviour = ({ op }) => {
+      if (op !== 'txn' && op !== 'access') return undefined;
+      throw new DleError('DLE_INVALID_ARGUMENT', `unknown op: ${op}`);
+    };
+  }
+  follower.leader = leader.address;
+  const client = new Client({ endpoints: [follower.address] });
+  onTestFinished(() => client.close());
+  while (leader.requests.length === 0) await client.put('key', 'value');
+  const unknown = { code: 'DLE_UNSUPPORTED' };
+  await expect(client.access.list()).rejects.toMatchObject(unknown);
+  await expect(client.txn({ do: [] })).rejects.toMatchObject(unknown);
+  expect(follower.requests.length + leader.requests.length).toBeLessThan(20);
+});

@@ -1,0 +1,350 @@
+import { type Clock, DleError, type Logger } from '@dle/common';
+import type { FaultLog } from '@dle/common/internal';
+import { remoteOf, type Socket } from '../sockets/sockets.js';
+import { FrameKind } from '../wire/frame.js';
+import { FrameParser } from '../wire/frame-parser.js';
+import { MAX_HELLO_BYTES } from '../wire/limits.js';
+import { Outbox } from '../wire/outbox.js';
+import type { MemoryAccount, SharedMemory } from '../wire/shared-memory.js';
+import type { Control, RawParts } from '../wire/types.js';
+import { refusalFrom, refusalOf } from '../wire/wire-error.js';
+import type { FairTurns } from './fair-turns.js';
+import { Keepalive } from './keepalive.js';
+
+/**
+ * How long a closed connection stays open for the other side to read the reason, in milliseconds.
+ */
+const LINGER_MS = 1_000;
+
+/** A frame counts as in transit if some of it has arrived within this time, in milliseconds. */
+const MOMENT_MS = 1_000;
+
+/** Handles the frames of a connection: first the greeting, then all others. */
+export interface ConnectionUser {
+  /**
+   * Called for each frame. `frames` describes the frame only during the call. If it throws a
+   * DleError, the connection is closed.
+   */
+  frame(frames: FrameParser): void;
+  /** Called whenever the operating system has accepted bytes. */
+  progress?(): void;
+  /**
+   * Called once, after the connection was closed. `refusal` is the reason that the other side has
+   * sent, if any.
+   */
+  closed(reason: DleError, refusal?: DleError): void;
+}
+
+export interface ConnectionComponents {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Logs the faults of the other side, by its host. */
+  readonly faults: FaultLog;
+  readonly socket: Socket;
+  readonly memory: SharedMemory;
+  /** Limits the time per turn. Undefined for connections that are always read immediately. */
+  readonly turns?: FairTurns;
+  readonly user: ConnectionUser;
+}
+
+export interface ConnectionOptions {
+  readonly maxQueuedBytes: number;
+  readonly keepaliveMs: number;
+}
+
+/**
+ * A socket that carries frames. It answers pings, handles refusals, and closes the connection after
+ * an invalid frame.
+ */
+export class Connection {
+  /** The address of the other side. */
+  readonly remote: string;
+  readonly memory: MemoryAccount;
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  readonly #faults: FaultLog;
+  readonly #socket: Socket;
+  #frames: FrameParser;
+  readonly #outbox: Outbox;
+  readonly #outboxOptions: { maxBodyBytes: number; maxQueuedBytes: number };
+  readonly #keepalive: Keepalive;
+  #user: ConnectionUser;
+  #closedReason: DleError | undefined;
+  #reading = true;
+  #parsing = false;
+  #turns: FairTurns | undefined;
+  /** Whether received data waits for a later turn. */
+  #isPostponed = false;
+  #receivedAt = Number.NEGATIVE_INFINITY;
+
+  constructor(components: ConnectionComponents, options: ConnectionOptions) {
+    const { clock, socket } = components;
+    this.#clock = clock;
+    this.#logger = components.logger;
+    this.#faults = components.faults;
+    this.#socket = socket;
+    this.#user = components.user;
+    this.#turns = components.turns;
+    this.remote = remoteOf(socket);
+    this.#outboxOptions = { maxBodyBytes: MAX_HELLO_BYTES, maxQueuedBytes: options.maxQueuedBytes };
+    this.memory = components.memory.open(this);
+    const { memory } = this;
+    this.#frames = new FrameParser(MAX_HELLO_BYTES, memory);
+    this.#outbox = new Outbox(
+      { clock, socket, memory, progress: () => this.#progress() },
+      this.#outboxOptions,
+    );
+    this.#keepalive = new Keepalive(
+      {
+        clock,
+        ping: () => this.ping(),
+        dead: (silentMs) => this.fail(lost(`${this.remote} was silent for ${silentMs} ms`)),
+      },
+      { intervalMs: options.keepaliveMs },
+    );
+    socket.on('data', (chunk) => this.#receive(chunk));
+    socket.on('end', () => this.fail(this.#endReason()));
+    socket.on('error', (error) => this.fail(lost(`${this.remote}: ${error.message}`, error)));
+    socket.on('close', () => {
+      this.fail(lost(`${this.remote} closed the connection`));
+      memory.close();
+    });
+  }
+
+  /** Why the connection is closed. Undefined while it is open. */
+  get closedReason(): DleError | undefined {
+    return this.#closedReason;
+  }
+
+  get bufferedBytes(): number {
+    return this.#outbox.bufferedBytes;
+  }
+
+  get bufferedAnswerBytes(): number {
+    return this.#outbox.bufferedAnswerBytes;
+  }
+
+  /** When data was last received. */
+  get receivedAt(): number {
+    return this.#receivedAt;
+  }
+
+  /** The number of bytes that the operating system has accepted in total. */
+  get takenBytes(): number {
+    return this.#outbox.takenBytes;
+  }
+
+  /** Sends a ping, which the other side answers with a pong. */
+  ping(): void {
+    if (this.#closedReason === undefined) this.#outbox.put(FrameKind.ping, 0);
+  }
+
+  /** Whether a frame is partly received, and some of it arrived recently. */
+  get isReceiving(): boolean {
+    return !this.#frames.between && this.#clock.now() - this.#receivedAt < MOMENT_MS;
+  }
+
+  /**
+   * Whether the other side has to receive or send data before memory is freed. See `MemoryHolder`.
+   */
+  get isWaiting(): boolean {
+    return this.bufferedBytes > 0 || (this.#reading && !this.#frames.between);
+  }
+
+  /** The number of the last frame that may have been sent, at least in part. */
+  get handedOver(): number {
+    return this.#outbox.handedOver;
+  }
+
+  /**
+   * Ends the greeting. `user` handles all further frames, with a higher size limit, and the
+   * keepalive starts.
+   */
+  welcome(user: ConnectionUser, maxBodyBytes: number): void {
+    this.#user = user;
+    this.#frames.maxBodyBytes = maxBodyBytes;
+    this.#outboxOptions.maxBodyBytes = maxBodyBytes;
+    this.#keepalive.start();
+  }
+
+  /**
+   * Marks the connection as that of a member. The limits for shared memory and for time per turn do
+   * not apply to members.
+   */
+  prefer(): void {
+    this.memory.close();
+    this.#turns = undefined;
+  }
+
+  /** Handles no more frames in this turn. */
+  yield(): void {
+    if (this.#isPostponed || this.#turns === undefined || this.#closedReason !== undefined) return;
+    this.#isPostponed = true;
+    this.#socket.pause();
+    this.#turns.postpone(() => {
+      this.#isPostponed = false;
+      this.#keepalive.heard();
+      this.#goOn();
+    });
+  }
+
+  /**
+   * Sends a frame and returns its number. Throws the errors of `Outbox.put`, and
+   * DLE_CONNECTION_LOST if the connection is closed.
+   */
+  send(kind: FrameKind, id: number, control?: Control, raw?: RawParts): number {
+    if (this.#closedReason !== undefined) {
+      throw lost(this.#closedReason.message, this.#closedReason);
+    }
+    const number = this.#outbox.put(kind, id, control, raw);
+    this.#keepalive.said();
+    return number;
+  }
+
+  /**
+   * Pauses or resumes reading. `deaf`: this side is busy, so silence does not mean that the other
+   * side is dead.
+   */
+  setReading(reading: boolean, deaf: boolean): void {
+    this.#keepalive.setPaused(deaf);
+    if (reading === this.#reading || this.#closedReason !== undefined) return;
+    this.#reading = reading;
+    if (!reading) {
+      this.#socket.pause();
+      return;
+    }
+    // Not immediately: a handler may call this while it is in the middle of something.
+    if (this.#turns === undefined) this.#clock.defer(() => this.#goOn());
+    else this.yield();
+  }
+
+  #goOn(): void {
+    this.#parse();
+    if (this.#reading && !this.#isPostponed) this.#socket.resume();
+  }
+
+  /** Sends the queued frames immediately, instead of at the end of the turn. */
+  flush(): void {
+    this.#outbox.flush();
+  }
+
+  /** Closes a broken connection immediately. Does nothing if it is closed. */
+  fail(reason: DleError, refusal?: DleError): void {
+    if (this.#closedReason === undefined) this.#close(reason, refusal);
+    this.#outbox.discard();
+    this.#socket.destroy();
+  }
+
+  /**
+   * Sends the queued frames and the `refusal`, if there is one, and closes the connection. This may
+   * take up to LINGER_MS. Does nothing if it is closed.
+   */
+  close(reason: DleError, refusal: DleError | undefined): void {
+    if (this.#closedReason !== undefined) return;
+    if (refusal !== undefined) this.#outbox.put(FrameKind.refusal, 0, refusalOf(refusal));
+    this.#outbox.end();
+    this.#close(reason);
+    // If a socket is closed with unread data, TCP resets the connection, and the other side loses
+    // data that it has not read.
+    this.#socket.resume();
+    const cancel = this.#clock.setTimer(() => this.#socket.destroy(), LINGER_MS);
+    this.#socket.once('close', cancel);
+  }
+
+  /**
+   * Closes the connection because of an error of the other side. Sends the error to it, and logs
+   * it.
+   */
+  refuse(error: DleError): void {
+    this.logFault(`closed the connection with ${this.remote}: ${error.message}`, error);
+    this.close(error, error);
+  }
+
+  /**
+   * Logs a fault between the two sides, once for repeated faults. A node that is starting or
+   * closing is normal, and is logged as `debug`.
+   */
+  logFault(message: string, reason: DleError): void {
+    const { remote } = this;
+    if (reason.code === 'DLE_UNAVAILABLE' || reason.code === 'DLE_CLOSED') {
+      this.#logger.debug({ remote, code: reason.code }, message);
+    } else {
+      this.#faults.report(remote.replace(/:\d+$/, ''), message, reason, { remote });
+    }
+  }
+
+  #close(reason: DleError, refusal?: DleError): void {
+    this.#closedReason = reason;
+    this.#keepalive.stop();
+    // A reference to a closed connection must not keep received data in memory.
+    this.#frames.end();
+    this.#frames = new FrameParser(0);
+    this.#user.closed(reason, refusal);
+  }
+
+  #receive(chunk: Uint8Array): void {
+    if (this.#closedReason !== undefined) return;
+    this.#keepalive.heard();
+    this.memory.hasMoved = true;
+    this.#receivedAt = this.#clock.now();
+    this.#frames.push(chunk);
+    if (this.#turns?.hasTime(this.#receivedAt) === false) this.yield();
+    this.#parse();
+  }
+
+  /**
+   * Handles all complete frames. Not re-entrant, because a handler that answers immediately may
+   * resume reading.
+   */
+  #parse(): void {
+    if (this.#parsing) return;
+    this.#parsing = true;
+    try {
+      while (this.#isTaking && this.#frames.next()) this.#take(this.#frames);
+    } catch (error) {
+      if (!(error instanceof DleError))
+        this.#logger.error({ err: error }, 'the handler of a frame failed');
+      this.refuse(DleError.from(error));
+    } finally {
+      this.#parsing = false;
+    }
+  }
+
+  get #isTaking(): boolean {
+    return this.#reading && !this.#isPostponed && this.#closedReason === undefined;
+  }
+
+  #take(frames: FrameParser): void {
+    if (frames.isDropped && frames.kind !== FrameKind.request) throw this.memory.shortage();
+    if (frames.kind === FrameKind.ping) this.#pong();
+    else if (frames.kind === FrameKind.refusal) this.#refused(refusalFrom(frames.control()));
+    else if (frames.kind !== FrameKind.pong) this.#user.frame(frames);
+  }
+
+  #refused(refusal: DleError): void {
+    const why = `${refusal.message} (${refusal.code})`;
+    this.fail(lost(`${this.remote} closed the connection: ${why}`, refusal), refusal);
+  }
+
+  /** Any queued frame is as good as a pong, and a flood of pings must not fill the outbox. */
+  #pong(): void {
+    if (this.#outbox.bufferedBytes === 0) this.send(FrameKind.pong, 0);
+  }
+
+  #progress(): void {
+    this.memory.hasMoved = true;
+    // Only counts while this side does not read. The operating system accepts some data even if the
+    // peer is dead.
+    if (!this.#reading) this.#keepalive.heard();
+    if (this.#closedReason === undefined) this.#user.progress?.();
+  }
+
+  #endReason(): DleError {
+    const where = this.#frames.between ? '' : ' in the middle of a frame';
+    return lost(`${this.remote} closed the connection${where}`);
+  }
+}
+
+function lost(message: string, cause?: unknown): DleError {
+  return new DleError('DLE_CONNECTION_LOST', message, { cause, retryable: true });
+}

@@ -1,0 +1,223 @@
+import { assert, type Clock, DleError } from '@dle/common';
+import type { Reply, Waiter } from '../wire/types.js';
+import { listenForAbort } from './listen-for-abort.js';
+
+/** The limit for pending requests on one connection. Each takes about 500 bytes. */
+export const MAX_PENDING_REQUESTS = 65_536;
+
+const MAX_ID = 0xffff_ffff;
+
+/** The longest delay of a Node timer. Longer ones fire immediately. */
+const MAX_TIMEOUT_MS = 2 ** 31 - 1;
+
+/** The initial number of slots. A power of two. */
+const FIRST_SLOTS = 16;
+
+interface Pending {
+  readonly id: number;
+  readonly waiter: Waiter;
+  /** The number of the frame in the outbox. */
+  readonly frame: number;
+  /**
+   * The request times out at `deadline`, or at most at `lastDeadline` if a long frame is being
+   * received.
+   */
+  deadline: number;
+  readonly lastDeadline: number;
+  readonly askedAt: number;
+  readonly signal: AbortSignal | undefined;
+  readonly onAbort: (() => void) | undefined;
+}
+
+export interface PendingOptions {
+  readonly frame: number;
+  readonly timeoutMs: number;
+  /** See `RequestOptions`. */
+  readonly patienceMs: number;
+  readonly signal: AbortSignal | undefined;
+}
+
+/** By how much a deadline is extended while a frame is being received, in milliseconds. */
+const EXTENSION_MS = 250;
+
+/**
+ * The requests that wait for their responses, by id. One timer serves all of them.
+ *
+ * The low bits of an id select a slot of an array. Ids whose slot is occupied are skipped. A `Map`
+ * with as many inserts as deletes is rebuilt frequently, and its old tables keep deleted entries
+ * alive in the old generation of the garbage collector. This took a third of a client's time for a
+ * put.
+ */
+export class PendingRequests {
+  readonly #clock: Clock;
+  /** Whether a frame is partly received, and some of it arrived recently. */
+  readonly #isReceiving: () => boolean;
+  /** The length is a power of two. At most half of the slots are occupied. */
+  #slots: (Pending | undefined)[] = new Array(FIRST_SLOTS).fill(undefined);
+  #size = 0;
+  #lastId = 0;
+  #cancelTimer: (() => void) | undefined;
+  #timerAt = Number.POSITIVE_INFINITY;
+
+  constructor(components: { readonly clock: Clock; readonly isReceiving: () => boolean }) {
+    this.#clock = components.clock;
+    this.#isReceiving = components.isReceiving;
+  }
+
+  get size(): number {
+    return this.#size;
+  }
+
+  /**
+   * Returns the next free id, 1 to 2^32 - 1, then again from 1. Throws DLE_OVERLOADED if there are
+   * too many pending requests.
+   */
+  nextId(): number {
+    if (this.#size >= MAX_PENDING_REQUESTS) {
+      throw new DleError(
+        'DLE_OVERLOADED',
+        `${MAX_PENDING_REQUESTS} requests are waiting for responses on this connection`,
+        { retryable: true },
+      );
+    }
+    if (this.#size * 2 >= this.#slots.length) this.#grow();
+    do this.#lastId = this.#lastId === MAX_ID ? 1 : this.#lastId + 1;
+    while (this.#slots[this.#slotOf(this.#lastId)] !== undefined);
+    return this.#lastId;
+  }
+
+  /**
+   * Registers `waiter` for the response to request `id`, which must be the last result of `nextId`.
+   * The waiter fails with DLE_TIMEOUT, DLE_ABORTED, or the error given to `fail` or `failAll`.
+   */
+  wait(id: number, waiter: Waiter, { frame, timeoutMs, patienceMs, signal }: PendingOptions): void {
+    const askedAt = this.#clock.now();
+    const lastDeadline = askedAt + timeoutMs;
+    const deadline = Math.min(askedAt + patienceMs, lastDeadline);
+    const onAbort = signal && this.#failOnAbort(id, signal);
+    const slot = this.#slotOf(id);
+    assert(this.#slots[slot] === undefined, 'the request has no slot');
+    this.#slots[slot] = { id, waiter, frame, deadline, lastDeadline, askedAt, signal, onAbort };
+    this.#size++;
+    this.#watch(deadline);
+  }
+
+  #failOnAbort(id: number, signal: AbortSignal): () => void {
+    // The request is queued and will be sent, so it may take effect.
+    const onAbort = (): void => this.fail(id, aborted(signal, 'unknown'));
+    listenForAbort(signal, onAbort);
+    return onAbort;
+  }
+
+  /** Whether request `id` still waits for its response. */
+  has(id: number): boolean {
+    return this.#slots[this.#slotOf(id)]?.id === id;
+  }
+
+  succeed(id: number, reply: Reply): void {
+    this.#take(id)?.waiter.succeed(reply);
+  }
+
+  fail(id: number, error: DleError): void {
+    this.#take(id)?.waiter.fail(error);
+  }
+
+  /**
+   * Fails all requests. The effect is `none` for frames after `handedOver`, which were not sent,
+   * and `unknown` for the others.
+   */
+  failAll(reason: DleError, handedOver: number): void {
+    this.#cancelTimer?.();
+    this.#timerAt = Number.POSITIVE_INFINITY;
+    const options = { cause: reason, retryable: true };
+    const left = new DleError('DLE_CONNECTION_LOST', reason.message, {
+      ...options,
+      effect: 'unknown',
+    });
+    const stayed = new DleError('DLE_CONNECTION_LOST', reason.message, {
+      ...options,
+      effect: 'none',
+    });
+    for (const { id, frame } of this.#all()) this.fail(id, frame > handedOver ? stayed : left);
+  }
+
+  #take(id: number): Pending | undefined {
+    const slot = this.#slotOf(id);
+    const pending = this.#slots[slot];
+    if (pending?.id !== id) return undefined;
+    this.#slots[slot] = undefined;
+    this.#size--;
+    if (pending.onAbort !== undefined)
+      pending.signal!.removeEventListener('abort', pending.onAbort);
+    return pending;
+  }
+
+  #slotOf(id: number): number {
+    return id & (this.#slots.length - 1);
+  }
+
+  /**
+   * Doubles the number of slots. Ids in different slots stay in different slots, because one more
+   * bit is used.
+   */
+  #grow(): void {
+    const all = this.#all();
+    this.#slots = new Array(this.#slots.length * 2).fill(undefined);
+    for (const pending of all) this.#slots[this.#slotOf(pending.id)] = pending;
+  }
+
+  /** Returns all pending requests, the oldest first. */
+  #all(): Pending[] {
+    const oldest = this.#slotOf(this.#lastId + 1);
+    const inOrder = [...this.#slots.slice(oldest), ...this.#slots.slice(0, oldest)];
+    return inOrder.filter((pending) => pending !== undefined);
+  }
+
+  /** Sets the timer to the earliest deadline. An answered request does not change the timer. */
+  #watch(deadline: number): void {
+    if (deadline >= this.#timerAt) return;
+    this.#cancelTimer?.();
+    this.#timerAt = deadline;
+    const delayMs = Math.max(1, Math.ceil(deadline - this.#clock.now()));
+    // After a delay of the event loop, the timer may fire before received responses are read.
+    // Deferring reads them first.
+    const readFirst = (): void => this.#clock.defer(() => this.#expire());
+    this.#cancelTimer = this.#clock.setTimer(readFirst, delayMs);
+  }
+
+  #expire(): void {
+    const now = this.#clock.now();
+    let next = Number.POSITIVE_INFINITY;
+    const isReceiving = this.#isReceiving();
+    for (const pending of this.#all()) {
+      const { id, deadline, lastDeadline, askedAt } = pending;
+      if (deadline <= now && isReceiving) {
+        pending.deadline = Math.min(now + EXTENSION_MS, lastDeadline);
+      }
+      if (pending.deadline > now) next = Math.min(next, pending.deadline);
+      else this.fail(id, timedOut(now - askedAt));
+    }
+    this.#timerAt = Number.POSITIVE_INFINITY;
+    if (next !== Number.POSITIVE_INFINITY) this.#watch(next);
+  }
+}
+
+/** Throws DLE_INVALID_ARGUMENT unless a timer supports this delay. */
+export function checkTimeout(timeoutMs: number): void {
+  if (timeoutMs > 0 && timeoutMs <= MAX_TIMEOUT_MS) return;
+  throw new DleError(
+    'DLE_INVALID_ARGUMENT',
+    `timeoutMs must be over 0 and below 2^31: ${timeoutMs}`,
+  );
+}
+
+export function aborted(signal: AbortSignal, effect: 'none' | 'unknown'): DleError {
+  return new DleError('DLE_ABORTED', 'aborted by the caller', { cause: signal.reason, effect });
+}
+
+function timedOut(waitedMs: number): DleError {
+  return new DleError('DLE_TIMEOUT', `no response within ${Math.round(waitedMs)} ms`, {
+    effect: 'unknown',
+    retryable: true,
+  });
+}

@@ -1,0 +1,425 @@
+import {
+  type Clock,
+  checkOptions,
+  DleError,
+  EMPTY_BYTES,
+  isBytes,
+  type Logger,
+  type OptionNames,
+} from '@dle/common';
+import { type Resolvers, withResolvers } from '@dle/common/internal';
+import { FrameKind } from '../wire/frame.js';
+import type { FrameParser } from '../wire/frame-parser.js';
+import { MAX_CLIENT_BODY_BYTES, MAX_MEMBER_BODY_BYTES } from '../wire/limits.js';
+import { ALWAYS_HELD_BYTES } from '../wire/shared-memory.js';
+import type { Answer, Control, Hello, RawParts, Reply, Waiter, Welcome } from '../wire/types.js';
+import { errorControl, errorFrom } from '../wire/wire-error.js';
+import type { Connection } from './connection.js';
+import { DeferredAnswer } from './deferred-answer.js';
+import { aborted, checkTimeout, PendingRequests } from './pending-requests.js';
+import { Silence } from './silence.js';
+
+const DEFAULT_TIMEOUT_MS = 30_000;
+
+/** The memory of a request in addition to its bytes: a promise, closures and a queue entry. */
+const REQUEST_OVERHEAD_BYTES = 512;
+
+/**
+ * After an answer of at least this size, the other requests of the connection wait for a later
+ * turn, because such an answer takes milliseconds to prepare.
+ */
+const LARGE_ANSWER_BYTES = 1024 * 1024;
+
+export interface RequestOptions {
+  /** Timeout for the response, in milliseconds. Default 30,000. */
+  readonly timeoutMs?: number;
+  /**
+   * A shorter timeout, in milliseconds. It is extended, up to `timeoutMs`, while a long frame is
+   * being received: the response may be that frame, or may be after it. Default `timeoutMs`.
+   */
+  readonly patienceMs?: number;
+  readonly signal?: AbortSignal | undefined;
+  /**
+   * Called with a successful response that arrives after the request was given up. The response may
+   * refer to a resource that has to be released.
+   */
+  readonly late?: ((reply: Reply) => void) | undefined;
+}
+
+const REQUEST_OPTIONS: OptionNames<RequestOptions> = {
+  timeoutMs: true,
+  patienceMs: true,
+  signal: true,
+  late: true,
+};
+
+/**
+ * Handles the requests and messages of the other side. The handler may keep `raw`, which never
+ * changes.
+ */
+export interface RpcHandler {
+  /**
+   * Answers a request. If it throws or rejects with a DleError, the caller receives the error with
+   * its code, message, `retryable` and `effect`. Any other error is logged, and the caller receives
+   * DLE_INTERNAL with an unknown effect.
+   */
+  request?(control: Control, raw: Uint8Array, rpc: Rpc): Answer | DeferredAnswer | Promise<Answer>;
+  /** Handles a one-way message. Errors are logged. */
+  message?(control: Control, raw: Uint8Array, rpc: Rpc): void;
+  /**
+   * Called once when the other side owes answers and has not sent anything for half a second,
+   * although it was pinged. It hangs or is unreachable. Called again after the next such silence.
+   */
+  silent?(rpc: Rpc): void;
+  /** Called once, after the connection was closed. */
+  closed?(rpc: Rpc, reason: DleError): void;
+}
+
+export interface RpcComponents {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly connection: Connection;
+  /** Returns the handler of the connection. Called once, before anything is handled. */
+  readonly handlerOf: (rpc: Rpc) => RpcHandler;
+}
+
+export interface RpcOptions {
+  readonly hello: Hello;
+  readonly welcome: Welcome;
+  readonly maxQueuedBytes: number;
+  readonly maxHandlingBytes: number;
+}
+
+/** One accepted connection, for use by either side. Only TcpServer and TcpClient create it. */
+export class Rpc {
+  /** The hello of the side that opened the connection. */
+  readonly hello: Hello;
+  /** The welcome of the side that listens. */
+  readonly welcome: Welcome;
+  /** The address of the other side, as `host:port`. */
+  readonly remote: string;
+  /** How many requests the other side has sent. */
+  requestCount = 0;
+  readonly #logger: Logger;
+  readonly #connection: Connection;
+  #handler: RpcHandler = {};
+  readonly #pending: PendingRequests;
+  /**
+   * The callbacks for responses that arrive after their request has timed out or was aborted, by
+   * request id.
+   */
+  readonly #late = new Map<number, (reply: Reply) => void>();
+  /** Undefined if the handler has no `silent`. */
+  readonly #silence: Silence | undefined;
+  readonly #maxAnswerBytes: number;
+  readonly #maxHandlingBytes: number;
+  readonly #gone: Resolvers<DleError> = withResolvers();
+  /** Resolves with the reason when the connection is closed. */
+  readonly gone: Promise<DleError> = this.#gone.promise;
+  /** The size of all requests in progress. */
+  #handlingBytes = 0;
+  /** The part of it that waits for other requests. */
+  #waitingBytes = 0;
+  readonly #waitingChanged = (bytes: number): void => {
+    this.#waitingBytes += bytes;
+    if (bytes > 0) this.#regulate();
+  };
+  #draining: (() => void) | undefined;
+
+  constructor(components: RpcComponents, options: RpcOptions) {
+    const { connection, clock } = components;
+    this.hello = options.hello;
+    this.welcome = options.welcome;
+    this.remote = connection.remote;
+    this.#logger = components.logger;
+    this.#connection = connection;
+    this.#pending = new PendingRequests({ clock, isReceiving: () => connection.isReceiving });
+    // Half of the queue, so that reading stops well before an answer does not fit.
+    this.#maxAnswerBytes = options.maxQueuedBytes / 2;
+    this.#maxHandlingBytes = options.maxHandlingBytes;
+    connection.welcome(
+      {
+        frame: (frames) => this.#frame(frames),
+        progress: () => this.#regulate(),
+        closed: (reason, refusal) => this.#closed(reason, refusal),
+      },
+      options.hello.role === 'member' ? MAX_MEMBER_BODY_BYTES : MAX_CLIENT_BODY_BYTES,
+    );
+    this.#handler = components.handlerOf(this);
+    if (this.#handler.silent === undefined) return;
+    const isAwaitingAnswers = (): boolean => this.#pending.size > 0;
+    const noticed = (): void => this.#handler.silent?.(this);
+    this.#silence = new Silence({ clock, connection, isAwaitingAnswers, noticed });
+  }
+
+  /** The number of bytes that the operating system has not accepted yet. */
+  get bufferedBytes(): number {
+    return this.#connection.bufferedBytes;
+  }
+
+  /** Why the connection is closed. Undefined while it is open. */
+  get closedReason(): DleError | undefined {
+    return this.#connection.closedReason;
+  }
+
+  /**
+   * How long the other side has owed answers and sent nothing, although it was pinged, in
+   * milliseconds. Always 0 if the handler has no `silent`.
+   */
+  get silentMs(): number {
+    return this.#silence?.ms ?? 0;
+  }
+
+  /** As `silentMs`, without the time that a slow network needs for the bytes sent since then. */
+  get unexplainedSilentMs(): number {
+    return this.#silence?.unexplainedMs ?? 0;
+  }
+
+  /**
+   * Sends a request and waits for the response. Many requests may be in progress, and their
+   * responses arrive in any order.
+   *
+   * Rejects (never throws) with the error of the handler on the other side, or with
+   * - DLE_CONNECTION_LOST, retryable: effect `none` if the request was not sent, otherwise
+   *   `unknown`;
+   * - DLE_OVERLOADED, retryable, effect `none`: too many bytes or requests are waiting on this
+   *   connection;
+   * - DLE_TIMEOUT, effect `unknown`;
+   * - DLE_ABORTED: effect `none` if `signal` was aborted before the call, otherwise `unknown`;
+   * - DLE_FRAME_TOO_LARGE, DLE_INVALID_ARGUMENT: the request cannot be sent.
+   */
+  request(control: Control, raw?: RawParts, options?: RequestOptions): Promise<Reply> {
+    return new Promise((resolve, reject) => {
+      this.ask(control, raw, { succeed: resolve, fail: reject }, options);
+    });
+  }
+
+  /** As `request`, without a promise, for callers that send very many requests. */
+  ask(
+    control: Control,
+    raw: RawParts | undefined,
+    waiter: Waiter,
+    options: RequestOptions = {},
+  ): void {
+    try {
+      checkOptions(options, REQUEST_OPTIONS, 'request');
+      const { signal, timeoutMs = DEFAULT_TIMEOUT_MS, patienceMs = timeoutMs, late } = options;
+      checkTimeout(timeoutMs);
+      if (signal?.aborted) throw aborted(signal, 'none');
+      const id = this.#pending.nextId();
+      const frame = this.#connection.send(FrameKind.request, id, control, raw);
+      this.#pending.wait(id, waiter, { frame, timeoutMs, patienceMs, signal });
+      if (late !== undefined) this.#late.set(id, late);
+      this.#silence?.begin();
+    } catch (thrown) {
+      waiter.fail(DleError.from(thrown));
+    }
+  }
+
+  /**
+   * Sends a one-way message. Throws the errors with which `request` rejects if it was not sent.
+   * Success does not mean that the message has arrived.
+   */
+  send(control: Control, raw?: RawParts): void {
+    this.#connection.send(FrameKind.message, 0, control, raw);
+  }
+
+  /** Sends the messages of this turn immediately, instead of at the end of the turn. */
+  flush(): void {
+    this.#connection.flush();
+  }
+
+  /**
+   * Closes the connection, and sends the `reason` to the other side, if there is one. Queued frames
+   * have one second to be sent. Pending requests fail with DLE_CONNECTION_LOST. Does nothing if the
+   * connection is closed.
+   */
+  close(reason?: DleError): void {
+    const closed = reason ?? new DleError('DLE_CLOSED', 'the connection was closed by this side');
+    this.#connection.close(closed, reason);
+  }
+
+  /**
+   * Closes a broken connection immediately. Requests that were not sent fail with effect `none`.
+   */
+  abandon(reason: DleError): void {
+    this.#connection.fail(reason);
+  }
+
+  /**
+   * Accepts no more requests. Resolves when all accepted requests are answered and the answers are
+   * sent.
+   */
+  drain(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#draining = resolve;
+      if (this.closedReason === undefined) this.#regulate();
+      else resolve();
+    });
+  }
+
+  #frame(frames: FrameParser): void {
+    switch (frames.kind) {
+      case FrameKind.request:
+        this.requestCount++;
+        if (frames.isDropped) this.#refuse(frames.id);
+        else this.#serve(frames.id, frames.control(), frames.raw(), frames.frameBytes);
+        break;
+      case FrameKind.response:
+        this.#settle(frames);
+        break;
+      case FrameKind.message:
+        this.#hear(frames.control(), frames.raw());
+        break;
+      default:
+        throw new DleError('DLE_BAD_FRAME', 'unexpected frame: a second greeting');
+    }
+  }
+
+  #settle(frames: FrameParser): void {
+    const late = this.#late.size > 0 ? this.#takeLate(frames.id) : undefined;
+    const isAwaited = this.#pending.has(frames.id);
+    // A late response is rarely needed, so it is not decoded.
+    if (!isAwaited && late === undefined) return;
+    const control = frames.control();
+    if (!isAwaited) {
+      if (control.error === undefined) late?.({ control, raw: frames.raw() });
+      return;
+    }
+    if (control.error === undefined) {
+      this.#pending.succeed(frames.id, { control, raw: frames.raw() });
+    } else {
+      this.#pending.fail(frames.id, errorFrom(control.error));
+    }
+  }
+
+  #takeLate(id: number): ((reply: Reply) => void) | undefined {
+    const late = this.#late.get(id);
+    this.#late.delete(id);
+    return late;
+  }
+
+  #hear(control: Control, raw: Uint8Array): void {
+    try {
+      this.#handler.message?.(control, raw, this);
+    } catch (error) {
+      this.#logger.error({ remote: this.remote, err: error }, 'the handler of a message failed');
+    }
+  }
+
+  #serve(id: number, control: Control, raw: Uint8Array, frameBytes: number): void {
+    const bytes = frameBytes + REQUEST_OVERHEAD_BYTES;
+    this.#hold(bytes);
+    let answer: Answer | DeferredAnswer | Promise<Answer>;
+    try {
+      if (this.#handler.request === undefined) {
+        throw new DleError('DLE_INVALID_ARGUMENT', 'this side answers no requests');
+      }
+      answer = this.#handler.request(control, raw, this);
+    } catch (error) {
+      this.#answerError(id, error, bytes);
+      return;
+    }
+    if (answer instanceof DeferredAnswer) {
+      answer.onWaiting(this.#waitingChanged, bytes);
+      answer.onSettled((error, settled) => {
+        if (settled === undefined) this.#answerError(id, error, bytes);
+        else this.#answer(id, settled, bytes);
+      });
+      this.#regulate();
+    } else if (isPromise(answer)) {
+      answer.then(
+        (settled) => this.#answer(id, settled, bytes),
+        (error: unknown) => this.#answerError(id, error, bytes),
+      );
+      this.#regulate();
+    } else {
+      this.#answer(id, answer, bytes);
+    }
+  }
+
+  #answer(id: number, answer: Answer, bytes: number): void {
+    try {
+      this.#respond(id, answer.control, answer.raw);
+      if (isLarge(answer.raw)) this.#connection.yield();
+    } catch (error) {
+      // The answer is too large, or the queue is full. The request was carried out nevertheless,
+      // and similar requests would cost as much.
+      this.#connection.yield();
+      const { code, message, retryable } = DleError.from(error);
+      answer.undo?.();
+      const effect = answer.undo === undefined ? 'unknown' : 'none';
+      this.#answerError(id, new DleError(code, message, { retryable, effect }), bytes);
+      return;
+    }
+    this.#handled(bytes);
+  }
+
+  #answerError(id: number, thrown: unknown, bytes: number): void {
+    if (!(thrown instanceof DleError)) {
+      this.#logger.error({ remote: this.remote, err: thrown }, 'the handler of a request failed');
+    }
+    const error = DleError.from(thrown, 'DLE_INTERNAL', { effect: 'unknown' });
+    this.#respond(id, errorControl(error), EMPTY_BYTES);
+    this.#handled(bytes);
+  }
+
+  #respond(id: number, control: Control, raw: RawParts | undefined): void {
+    if (this.closedReason !== undefined) return;
+    this.#connection.send(FrameKind.response, id, control, raw);
+  }
+
+  #handled(bytes: number): void {
+    this.#hold(-bytes);
+    this.#regulate();
+  }
+
+  #hold(bytes: number): void {
+    this.#handlingBytes += bytes;
+    this.#connection.memory.hold(bytes);
+  }
+
+  /** Refuses a request that was dropped for lack of memory. */
+  #refuse(id: number): void {
+    this.#respond(id, errorControl(this.#connection.memory.shortage()), EMPTY_BYTES);
+  }
+
+  /** Reads only while there is space for more requests and answers. */
+  #regulate(): void {
+    const { isShort } = this.#connection.memory;
+    const maxHandlingBytes = isShort ? ALWAYS_HELD_BYTES : this.#maxHandlingBytes;
+    const maxAnswerBytes = isShort ? ALWAYS_HELD_BYTES : this.#maxAnswerBytes;
+    const busy = this.#handlingBytes - this.#waitingBytes > maxHandlingBytes;
+    const full = this.#connection.bufferedAnswerBytes > maxAnswerBytes;
+    const draining = this.#draining !== undefined;
+    this.#connection.setReading(!busy && !full && !draining, busy || draining);
+    if (this.#handlingBytes === 0 && this.bufferedBytes === 0) this.#draining?.();
+  }
+
+  #closed(reason: DleError, refusal: DleError | undefined): void {
+    if (refusal === undefined) this.#logger.debug({ remote: this.remote }, reason.message);
+    else this.#connection.logFault(reason.message, refusal);
+    this.#silence?.end();
+    this.#pending.failAll(reason, this.#connection.handedOver);
+    this.#draining?.();
+    this.#gone.resolve(reason);
+    try {
+      this.#handler.closed?.(this, reason);
+    } catch (error) {
+      this.#logger.error(
+        { remote: this.remote, err: error },
+        'the handler of a closed connection failed',
+      );
+    }
+  }
+}
+
+function isLarge(raw: RawParts | undefined): boolean {
+  if (raw === undefined) return false;
+  if (isBytes(raw)) return raw.length >= LARGE_ANSWER_BYTES;
+  return raw.some((part) => part.length >= LARGE_ANSWER_BYTES);
+}
+
+function isPromise<T>(value: T | Promise<T>): value is Promise<T> {
+  return typeof (value as { then?: unknown }).then === 'function';
+}

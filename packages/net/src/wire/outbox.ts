@@ -1,0 +1,309 @@
+import { type Clock, crc32, DleError, isBytes } from '@dle/common';
+import { crc32Between } from '@dle/common/internal';
+import type { Socket } from '../sockets/sockets.js';
+import { type EncodedControl, encodeControl } from './control.js';
+import {
+  FRAME_HEADER_BYTES,
+  FrameKind,
+  type ViewedBytes,
+  viewed,
+  viewOf,
+  writeFrameHeader,
+} from './frame.js';
+import type { MemoryAccount } from './shared-memory.js';
+import type { Control, RawParts } from './types.js';
+import { writeParts } from './write-parts.js';
+
+/**
+ * The size of a pooled buffer. It holds about 150 small frames, which is typical for one turn of
+ * one connection.
+ */
+export const POOLED_BYTES: number = 16 * 1024;
+/** The pool keeps at most this many free buffers, 1 MiB in total. */
+const MAX_FREE = 64;
+
+const free: ViewedBytes[] = [];
+
+/** Returns a buffer of POOLED_BYTES for outgoing frames. Reuse is twice as fast as allocation. */
+function takeBuffer(): ViewedBytes {
+  return free.pop() ?? viewed(Buffer.allocUnsafeSlow(POOLED_BYTES));
+}
+
+/**
+ * Returns a buffer to the pool. The operating system must have finished reading it, because it will
+ * be overwritten.
+ */
+function giveBuffer(buffer: ViewedBytes): void {
+  if (free.length < MAX_FREE) free.push(buffer);
+}
+
+/**
+ * Raw parts of at least this size are written without a copy. For smaller parts, a copy costs less
+ * than another buffer in the write.
+ */
+const COPY_BELOW_BYTES = 4 * 1024;
+
+/**
+ * The outbox writes immediately once this many bytes are queued, instead of at the end of the turn.
+ * The other side can then start while this side prepares the rest. Otherwise client, leader and
+ * followers would take turns waiting under many parallel puts.
+ */
+const EARLY_BYTES = POOLED_BYTES;
+
+/** A response up to this size always finds space in the queue. An error with its message fits. */
+const SHORT_RESPONSE_BYTES = 8 * 1024;
+
+const NO_PARTS: readonly Uint8Array[] = [];
+const NO_CONTROL: EncodedControl = { bytes: new Uint8Array(0), start: 0, end: 0 };
+
+export interface OutboxComponents {
+  readonly clock: Clock;
+  readonly socket: Socket;
+  readonly memory: MemoryAccount;
+  /** Called whenever the operating system has accepted bytes. */
+  readonly progress: () => void;
+}
+
+export interface OutboxOptions {
+  /** The longest body of a frame, in bytes. */
+  maxBodyBytes: number;
+  /**
+   * The limit for queued bytes. A frame that would exceed it is refused, unless the queue is empty.
+   */
+  maxQueuedBytes: number;
+}
+
+/**
+ * Combines frames into few writes. One write contains all frames of one event-loop turn, or all
+ * frames that were queued during the previous write. After EARLY_BYTES, it writes before the turn
+ * ends.
+ */
+export class Outbox {
+  readonly #socket: Socket;
+  readonly #clock: Clock;
+  readonly #memory: MemoryAccount;
+  readonly #progress: () => void;
+  readonly #options: OutboxOptions;
+  /** The parts of the next write, in order. The unfinished part of `#buffer` is not included. */
+  #parts: Uint8Array[] = [];
+  /**
+   * The buffer that is being filled. It contains data up to `#used`. The first `#taken` bytes are
+   * already in `#parts`.
+   */
+  #buffer: ViewedBytes | undefined;
+  #taken = 0;
+  #used = 0;
+  /** The full buffers that `#parts` refers to. */
+  #full: ViewedBytes[] = [];
+  #queuedBytes = 0;
+  #queuedAnswerBytes = 0;
+  #writingBytes = 0;
+  #writingAnswerBytes = 0;
+  #frames = 0;
+  #handedOver = 0;
+  #writing = false;
+  #scheduled = false;
+  #ending = false;
+  /** Created once, because a closure per call would allocate memory. */
+  readonly #endTurn = (): void => {
+    this.#scheduled = false;
+    this.#flush();
+  };
+
+  constructor(components: OutboxComponents, options: OutboxOptions) {
+    this.#socket = components.socket;
+    this.#clock = components.clock;
+    this.#memory = components.memory;
+    this.#progress = components.progress;
+    this.#options = options;
+  }
+
+  /** The number of bytes that the operating system has accepted in total. */
+  takenBytes = 0;
+
+  /** The number of bytes that the operating system has not accepted yet. */
+  get bufferedBytes(): number {
+    return this.#queuedBytes + this.#writingBytes;
+  }
+
+  /** The bytes of responses among them. */
+  get bufferedAnswerBytes(): number {
+    return this.#queuedAnswerBytes + this.#writingAnswerBytes;
+  }
+
+  /** The number of the last frame that may have been sent, at least in part. */
+  get handedOver(): number {
+    return this.#handedOver;
+  }
+
+  /**
+   * Queues a frame and returns its number, counted from 1. Throws DLE_OVERLOADED,
+   * DLE_FRAME_TOO_LARGE or DLE_INVALID_ARGUMENT; nothing is queued then.
+   */
+  put(kind: FrameKind, id: number, control?: Control, raw?: RawParts): number {
+    const rawParts = raw === undefined ? NO_PARTS : isBytes(raw) ? [raw] : raw;
+    const encoded = control === undefined ? NO_CONTROL : encodeControl(control);
+    const controlLength = encoded.end - encoded.start;
+    let rawLength = 0;
+    for (const part of rawParts) rawLength += part.length;
+    const frameBytes = FRAME_HEADER_BYTES + controlLength + rawLength;
+    this.#checkLimits(kind, controlLength + rawLength, frameBytes);
+
+    let bodyChecksum = crc32Between(encoded.bytes, encoded.start, encoded.end);
+    for (const part of rawParts) bodyChecksum = crc32(part, bodyChecksum);
+    const header = { kind, id, controlLength, rawLength, bodyChecksum };
+    this.#putHead(header, encoded);
+    for (const part of rawParts) this.#putRaw(part);
+    this.#queuedBytes += frameBytes;
+    this.#memory.add(frameBytes);
+    if (kind === FrameKind.response) this.#queuedAnswerBytes += frameBytes;
+    this.#frames++;
+    if (this.#queuedBytes >= EARLY_BYTES && !this.#writing) this.#flush();
+    else this.#schedule();
+    return this.#frames;
+  }
+
+  /** Writes the queued frames immediately, instead of at the end of the turn. */
+  flush(): void {
+    if (this.#scheduled) this.#flush();
+  }
+
+  /** Writes the queued frames, then ends the sending side of the socket. No frame may follow. */
+  end(): void {
+    this.#ending = true;
+    this.#handedOver = this.#frames;
+    this.#flush();
+  }
+
+  /** Drops all frames that were not given to the operating system. */
+  discard(): void {
+    this.#parts = [];
+    this.#full = [];
+    this.#buffer = undefined;
+    this.#memory.add(-this.#queuedBytes);
+    this.#queuedBytes = 0;
+    this.#queuedAnswerBytes = 0;
+    this.#ending = true;
+  }
+
+  #checkLimits(kind: FrameKind, bodyBytes: number, frameBytes: number): void {
+    const { maxBodyBytes, maxQueuedBytes } = this.#options;
+    if (bodyBytes > maxBodyBytes) {
+      throw new DleError(
+        'DLE_FRAME_TOO_LARGE',
+        `a body of ${bodyBytes} bytes is over the limit of ${maxBodyBytes} on this connection`,
+      );
+    }
+    if (isAlwaysAccepted(kind, frameBytes)) return;
+    if (!this.#memory.hasRoom(frameBytes, this.bufferedBytes === 0)) throw this.#memory.shortage();
+    if (this.bufferedBytes === 0) return;
+    if (this.bufferedBytes + frameBytes > maxQueuedBytes) {
+      throw new DleError(
+        'DLE_OVERLOADED',
+        `${this.bufferedBytes} bytes are waiting to be sent; the limit is ${maxQueuedBytes}`,
+        { retryable: true },
+      );
+    }
+  }
+
+  #putHead(header: Parameters<typeof writeFrameHeader>[2], encoded: EncodedControl): void {
+    const length = FRAME_HEADER_BYTES + header.controlLength;
+    const target = this.#bufferFor(length);
+    writeFrameHeader(target, this.#used, header);
+    copyBytes(encoded, target.bytes, this.#used + FRAME_HEADER_BYTES);
+    this.#used += length;
+  }
+
+  #putRaw(part: Uint8Array): void {
+    if (part.length === 0) return;
+    if (part.length < COPY_BELOW_BYTES) {
+      this.#bufferFor(part.length).bytes.set(part, this.#used);
+      this.#used += part.length;
+    } else {
+      this.#takeWritten();
+      this.#parts.push(part);
+    }
+  }
+
+  /** Returns a buffer with `length` free bytes at `#used`: the current one or a new one. */
+  #bufferFor(length: number): ViewedBytes {
+    if (this.#buffer !== undefined && this.#buffer.bytes.length - this.#used >= length) {
+      return this.#buffer;
+    }
+    this.#closeBuffer();
+    this.#buffer = length <= POOLED_BYTES ? takeBuffer() : viewed(Buffer.allocUnsafeSlow(length));
+    return this.#buffer;
+  }
+
+  /** Appends the new data of the current buffer to `#parts`. */
+  #takeWritten(): void {
+    if (this.#buffer === undefined || this.#taken === this.#used) return;
+    this.#parts.push(viewOf(this.#buffer.bytes, this.#taken, this.#used));
+    this.#taken = this.#used;
+  }
+
+  #closeBuffer(): void {
+    if (this.#buffer === undefined) return;
+    this.#takeWritten();
+    if (this.#buffer.bytes.length === POOLED_BYTES) this.#full.push(this.#buffer);
+    this.#buffer = undefined;
+    this.#taken = 0;
+    this.#used = 0;
+  }
+
+  #schedule(): void {
+    if (this.#scheduled || this.#writing) return;
+    this.#scheduled = true;
+    this.#clock.defer(this.#endTurn);
+  }
+
+  #flush(): void {
+    if (this.#writing) return;
+    this.#closeBuffer();
+    if (this.#parts.length === 0) {
+      if (this.#ending && !this.#socket.destroyed) this.#socket.end();
+      return;
+    }
+    const parts = this.#parts;
+    const buffers = this.#full;
+    this.#parts = [];
+    this.#full = [];
+    this.#handedOver = this.#frames;
+    this.#writingBytes = this.#queuedBytes;
+    this.#writingAnswerBytes = this.#queuedAnswerBytes;
+    this.#queuedBytes = 0;
+    this.#queuedAnswerBytes = 0;
+    this.#writing = true;
+    writeParts(this.#socket, parts, {
+      progress: (bytes) => {
+        this.takenBytes += bytes;
+        this.#writingBytes -= bytes;
+        this.#memory.add(-bytes);
+        this.#writingAnswerBytes = Math.min(this.#writingAnswerBytes, this.#writingBytes);
+        this.#progress();
+      },
+      done: () => {
+        this.#writing = false;
+        for (const buffer of buffers) giveBuffer(buffer);
+        this.#flush();
+      },
+    });
+  }
+}
+
+/**
+ * Whether a frame ignores the limits of the queue. These are greetings, pings and pongs, and short
+ * responses, which report that a longer response did not fit. The number of short responses is
+ * bounded, because `Rpc` reads no more requests while responses are queued.
+ */
+function isAlwaysAccepted(kind: FrameKind, frameBytes: number): boolean {
+  if (kind === FrameKind.response) return frameBytes <= SHORT_RESPONSE_BYTES;
+  return kind !== FrameKind.request && kind !== FrameKind.message;
+}
+
+function copyBytes(encoded: EncodedControl, target: Uint8Array, offset: number): void {
+  const { bytes, start, end } = encoded;
+  // For a few bytes, which most control parts have, a loop is faster than the native copy.
+  if (end - start > 128) target.set(bytes.subarray(start, end), offset);
+  else for (let index = start; index < end; index++) target[offset + index - start] = bytes[index]!;
+}

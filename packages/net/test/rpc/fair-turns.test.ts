@@ -1,0 +1,77 @@
+import type { Clock } from '@dle/common';
+import { expect, test } from 'vitest';
+import { FairTurns } from '../../src/index.js';
+
+/** An event loop whose time passes only by `work`. */
+function loop() {
+  let now = 0;
+  const deferred: (() => void)[] = [];
+  const clock: Clock = {
+    now: () => now,
+    setTimer: () => () => {},
+    defer: (callback) => void deferred.push(callback),
+  };
+  const turns = new FairTurns({ clock });
+  const work = (ms: number): void => {
+    now += ms;
+  };
+  /** Runs one turn, and returns how long it took. */
+  const turn = (): number => {
+    const began = now;
+    for (const callback of deferred.splice(0)) callback();
+    return now - began;
+  };
+  const greedy = (): void => {
+    while (turns.hasTime(now)) work(0.125);
+    turns.postpone(greedy);
+  };
+  return { clock, turns, work, turn, greedy, deferred };
+}
+
+test('greedy work takes 20 ms of each turn, however much of it there is', () => {
+  for (const count of [1, 7, 5_000]) {
+    const { turns, turn, greedy } = loop();
+    for (let at = 0; at < count; at++) turns.postpone(greedy);
+    for (let round = 0; round < 5; round++) expect(Math.round(turn())).toBe(20);
+  }
+});
+
+test('new work does not wait a whole turn for each greedy one', () => {
+  const { clock, turns, turn, greedy } = loop();
+  for (let at = 0; at < 1_000; at++) turns.postpone(greedy);
+  turn();
+  const began = clock.now();
+  expect(turns.hasTime(began)).toBe(false);
+  let waitedMs: number | undefined;
+  turns.postpone(() => {
+    waitedMs = clock.now() - began;
+  });
+  while (waitedMs === undefined) turn();
+  expect(waitedMs).toBeLessThanOrEqual(250);
+});
+
+test('postponed work makes progress even if the process was paused just before it', () => {
+  const { clock, turns, work, turn } = loop();
+  const answers: boolean[] = [];
+  turns.postpone(() => {
+    work(1_000);
+    answers.push(turns.hasTime(clock.now()), turns.hasTime(clock.now()));
+  });
+  turn();
+  expect(answers).toEqual([true, false]);
+});
+
+test('a long list runs in order, one item for each turn if need be, and then leaves no callback', () => {
+  const { turns, work, turn, deferred } = loop();
+  // Copying the list in each turn would take minutes.
+  const count = 300_000;
+  let next = 0;
+  for (let at = 0; at < count; at++) {
+    turns.postpone(() => {
+      if (at === next) next++;
+      work(20);
+    });
+  }
+  while (deferred.length > 0) turn();
+  expect(next).toBe(count);
+});
