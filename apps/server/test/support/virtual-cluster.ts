@@ -1,10 +1,12 @@
 import { Client, type ClientOptions } from '@dle/client';
 import { type Clock, SeededRandom } from '@dle/common';
+import type { Rpc } from '@dle/net';
 import { MemVfs } from '@dle/storage/testing';
 import { addressOf, type VirtualProcess } from '@dle/virtual';
 import { world } from '@dle/virtual/testing';
 import { createNode, type DleNode } from '../../src/index.js';
 import type { NodeComponents } from '../../src/node/options.js';
+import { connect } from './raw-connection.js';
 import { TestCluster, type TestClusterOptions } from './test-cluster.js';
 
 const PORT = 9_001;
@@ -96,6 +98,11 @@ export class VirtualCluster extends TestCluster {
   /** Returns a client that only knows node `id`. */
   clientOf(id: number): Client {
     return this.newClient({ endpoints: [endpointOf(id)] });
+  }
+
+  /** Opens a connection to node `id`, on which the test sends requests itself. */
+  connect(id: number, components = world.process().components): Promise<Rpc> {
+    return connect(endpointOf(id), components);
   }
 
   protected until<T>(what: string, condition: () => T | undefined | Promise<T | undefined>) {
