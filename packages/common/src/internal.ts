@@ -7,6 +7,7 @@ export { closest } from './closest.js';
 export { crc32Between } from './crc32.js';
 export { FaultLog } from './fault-log.js';
 export { KeepAlive } from './keep-alive.js';
+export { latin1 } from './latin1.js';
 export { Listeners } from './listeners.js';
 export {
   type PackableEntry,

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { DleError, equalBytes, isDleError, toBytes } from '@dle/common';
+import { latin1 } from '@dle/common/internal';
 import { type AccessChange, ADMIN_ROLE, type ClientRequest } from '@dle/protocol';
-import { textOf } from '../state/latest-state.js';
 import { ACCESS_KEY, roleKey, tokenKey } from '../state/system-keys.js';
 import { authorize, Permissions } from './permissions.js';
 import { type ReadableState, readRole, readToken } from './records.js';
@@ -34,7 +34,7 @@ export class Access {
   /** Changes of roles and tokens that this node is making as the leader. */
   readonly pendingActions: AccessChange['action'][] = [];
   readonly #components: AccessComponents;
-  /** By `textOf` the hash of the token. */
+  /** By `latin1` the hash of the token. */
   readonly #cache = new Map<string, CachedPermissions>();
   /** Hashes of the administrator tokens in the settings of this node. */
   #adminTokens: ReadonlySet<string> = new Set();
@@ -60,7 +60,7 @@ export class Access {
 
   /** Sets the tokens that are administrators at this node, whatever the cluster stores. */
   setAdminTokens(tokens: readonly string[]): void {
-    this.#adminTokens = new Set(tokens.map((token) => textOf(hashOf(token))));
+    this.#adminTokens = new Set(tokens.map((token) => latin1(hashOf(token))));
   }
 
   callerWith(token: string | undefined): Caller {
@@ -93,7 +93,7 @@ export class Access {
   /** Whether `state` or the settings have the token. Counts no refusal. */
   knows(hash: Uint8Array | undefined, state: ReadableState): boolean {
     if (hash === undefined) return false;
-    const text = textOf(hash);
+    const text = latin1(hash);
     return this.#adminTokens.has(text) || this.#readCached(text, state, hash) !== undefined;
   }
 
@@ -101,7 +101,7 @@ export class Access {
     if (hash === undefined) {
       throw new DleError('DLE_UNAUTHENTICATED', 'this cluster requires a token, and none was sent');
     }
-    const text = textOf(hash);
+    const text = latin1(hash);
     if (this.#adminTokens.has(text)) return ADMIN;
     const permissions = this.#readCached(text, state, hash);
     if (permissions !== undefined) return permissions;

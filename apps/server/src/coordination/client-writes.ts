@@ -1,4 +1,5 @@
 import { DleError, isDleError, toBytes } from '@dle/common';
+import { latin1 } from '@dle/common/internal';
 import type { Answer } from '@dle/net';
 import {
   type ClientRequest,
@@ -19,7 +20,7 @@ import {
 import type { Caller } from '../access/access.js';
 import { unavailable } from '../shared/errors.js';
 import { type Batch, EntryDraft, type Settle, type Write } from '../state/batch.js';
-import { type LatestState, textOf } from '../state/latest-state.js';
+import type { LatestState } from '../state/latest-state.js';
 import { PutEntries } from '../state/put-entries.js';
 import { BACKUP_KEY, EVENT_FLAGS_KEY, NOOP_KEY } from '../state/system-keys.js';
 import type { Evaluator } from './evaluator.js';
@@ -174,9 +175,9 @@ function draftsOf(puts: Puts, batch: Batch, keyspaceOf: KeyspaceOf): EntryDraft[
       const draft = new EntryDraft();
       const checksum = puts.checksumAt(place);
       // The first put of a key has ended its lifetime.
-      if (seen.has(textOf(key))) draft.put(key, value, checksum);
+      if (seen.has(latin1(key))) draft.put(key, value, checksum);
       else {
-        seen.add(textOf(key));
+        seen.add(latin1(key));
         const keys = keyspaceOf(batch.state);
         keys.put(key, value, undefined, checksum);
         keys.write(batch, draft);

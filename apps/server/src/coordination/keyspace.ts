@@ -1,4 +1,5 @@
 import { compareBytes, type DleError } from '@dle/common';
+import { latin1 } from '@dle/common/internal';
 import {
   checkKeyLength,
   checkValueLength,
@@ -11,7 +12,7 @@ import { unavailable } from '../shared/errors.js';
 import { KEY_WORK, LIST_WORK, Work, type WorkComponents } from '../shared/work.js';
 import { type Batch, EntryDraft, tooManyChanges } from '../state/batch.js';
 import { addEvents, type KeyEvent } from '../state/key-events.js';
-import { isWithin, type LatestState, successor, textOf } from '../state/latest-state.js';
+import { isWithin, type LatestState, successor } from '../state/latest-state.js';
 import {
   clientKeysIn,
   decodeLifetime,
@@ -99,7 +100,7 @@ export class Keyspace {
   readonly #lifetimes: Lifetimes;
   readonly #state: KeyState;
   #time: KnownTime | (() => KnownTime);
-  /** These maps are by `textOf` the key. Most requests need none of them. */
+  /** These maps are by `latin1` the key. Most requests need none of them. */
   #changes: Map<string, Change> | undefined;
   #large: Map<string, StoredValue> | undefined;
   /** Keys that were taken as expired, although the time is not settled. */
@@ -135,7 +136,7 @@ export class Keyspace {
   }
 
   hasChanged(key: Uint8Array): boolean {
-    return this.#changes?.has(this.#textOf(key)) === true;
+    return this.#changes?.has(this.#latin1(key)) === true;
   }
 
   /** Reads a key as it was before the changes of this request. */
@@ -145,7 +146,7 @@ export class Keyspace {
 
   /** Reads a key with the changes of this request. The index may be 0. */
   get(key: Uint8Array): KeyEntry | undefined {
-    const change = this.#changes?.get(this.#textOf(key));
+    const change = this.#changes?.get(this.#latin1(key));
     if (change !== undefined) {
       this.work.spend(KEY_WORK + (change.value?.length ?? 0));
       return change.value === undefined ? undefined : change;
@@ -214,7 +215,7 @@ export class Keyspace {
     }
     this.work.spend(LIST_WORK + keys.length * KEY_WORK);
     if (this.#changes === undefined) return keys;
-    const listed = new Set(keys.map(textOf));
+    const listed = new Set(keys.map(latin1));
     this.work.spend(this.#changes.size * KEY_WORK);
     for (const [text, { key, value }] of this.#changes) {
       if (value !== undefined && !listed.has(text) && isWithin(range, key)) keys.push(key);
@@ -225,7 +226,7 @@ export class Keyspace {
   /** Whether a key from a list of the state exists. Its value is not read. */
   exists(listed: Uint8Array): boolean {
     this.work.spend(KEY_WORK);
-    const change = this.#changes?.get(this.#textOf(listed));
+    const change = this.#changes?.get(this.#latin1(listed));
     if (change !== undefined) return change.value !== undefined;
     return !this.#state.isDeleted(listed) && !this.isExpired(listed);
   }
@@ -327,7 +328,7 @@ export class Keyspace {
   }
 
   #remove(key: Uint8Array): void {
-    const isStored = this.#changes?.get(this.#textOf(key))?.isStored ?? true;
+    const isStored = this.#changes?.get(this.#latin1(key))?.isStored ?? true;
     this.#change({
       key,
       value: undefined,
@@ -340,17 +341,17 @@ export class Keyspace {
 
   #change(change: Change): void {
     this.#changes ??= new Map();
-    this.#changes.set(this.#textOf(change.key), change);
+    this.#changes.set(this.#latin1(change.key), change);
     this.bytes += change.key.length + (change.value?.length ?? 0);
     this.version++;
     if (this.#changes.size > MAX_CALL_KEYS) throw tooManyChanges();
   }
 
   /** A command usually names one key several times. */
-  #textOf(key: Uint8Array): string {
+  #latin1(key: Uint8Array): string {
     if (key !== this.#lastKey) {
       this.#lastKey = key;
-      this.#lastText = textOf(key);
+      this.#lastText = latin1(key);
     }
     return this.#lastText;
   }
@@ -360,14 +361,14 @@ export class Keyspace {
   }
 
   #stored(key: Uint8Array, record: StoredValue | undefined): KeyEntry | undefined {
-    const found = this.#large?.get(this.#textOf(key)) ?? this.#state.read(key);
+    const found = this.#large?.get(this.#latin1(key)) ?? this.#state.read(key);
     this.work.spend(KEY_WORK + (found?.value.length ?? 0));
     if (found === undefined) return undefined;
     if (found.value.length > LARGE_BYTES) {
       this.#large ??= new Map();
       // Without the native addon, each value is a copy.
       if (this.#large.size === 4) this.#large.clear();
-      this.#large.set(this.#textOf(key), found);
+      this.#large.set(this.#latin1(key), found);
     }
     return this.#live(key, found, record);
   }
@@ -384,7 +385,7 @@ export class Keyspace {
   #noteExpired(key: Uint8Array): void {
     this.#expired ??= new Map();
     if (this.#expired.size >= 2 * MAX_CALL_KEYS) throw stillExpiring();
-    this.#expired.set(this.#textOf(key), key);
+    this.#expired.set(this.#latin1(key), key);
   }
 }
 

@@ -1,9 +1,10 @@
 import { type Clock, DleError, EMPTY_BYTES, equalBytes, isDleError } from '@dle/common';
+import { latin1 } from '@dle/common/internal';
 import { type LockCall, lockResult, MAX_OWNED_KEY_BYTES, type SessionCall } from '@dle/protocol';
 import type { Caller } from '../access/access.js';
 import { authorizeLock } from '../access/permissions.js';
 import { type Batch, EntryDraft, type Settle, type Write } from '../state/batch.js';
-import { isUnreadable, type LatestState, textOf } from '../state/latest-state.js';
+import { isUnreadable, type LatestState } from '../state/latest-state.js';
 import { decodeLock, encodeLock, isSystemKey, lockKey, ownedKey } from '../state/system-keys.js';
 import { type LongPoll, type LongPolls, MAX_POLLS, type PollKind } from '../waiting/long-polls.js';
 import type { Keyspace, KeyspaceOf } from './keyspace.js';
@@ -80,7 +81,7 @@ export class Locks {
 
   /** Grants the lock to the next waiting call, directly after the entry of `draft`. */
   grantNext(draft: EntryDraft, name: Uint8Array): void {
-    if (this.#queues.has(textOf(name))) draft.evaluateNext(new GrantLock(this, name));
+    if (this.#queues.has(latin1(name))) draft.evaluateNext(new GrantLock(this, name));
   }
 
   /**
@@ -119,7 +120,7 @@ export class Locks {
 
   /** Adds a call to the queue of its lock. A repeated call keeps its place. */
   enqueue(state: LatestState, call: LockCall & Pick<Waiter, 'caller'>, settle: Settle): void {
-    const name = textOf(call.key);
+    const name = latin1(call.key);
     const key = waiterKey(call.call);
     const until = this.#components.clock.now() + LOCK_WAIT_MS;
     const known = this.#queues.get(name)?.get(key);
@@ -145,7 +146,7 @@ export class Locks {
 
   /** Adds the entry that grants a free lock to the next waiting call. Used by `GrantLock`. */
   grant(batch: Batch, name: Uint8Array): Granted | undefined {
-    const [waiter] = this.#queues.get(textOf(name))?.values() ?? [];
+    const [waiter] = this.#queues.get(latin1(name))?.values() ?? [];
     if (waiter === undefined) return undefined;
     try {
       if (batch.state.read(lockKey(name)) !== undefined) return undefined;
@@ -174,7 +175,7 @@ export class Locks {
 
   /** Notes that the lock is free but could not be granted. Used by `GrantLock`. */
   stall(name: Uint8Array): void {
-    this.#stalled.set(textOf(name), name);
+    this.#stalled.set(latin1(name), name);
   }
 
   #grantDraft(batch: Batch, slot: Slot, waiter: Waiter): EntryDraft {
@@ -205,7 +206,7 @@ export class Locks {
 
   /** Removes a waiting call if its slot has a later call. */
   #cancelEarlierCall(name: Uint8Array, { session, slot, sequence }: SessionCall): void {
-    const waiter = this.#queues.get(textOf(name))?.get(waiterKey({ session, slot }));
+    const waiter = this.#queues.get(latin1(name))?.get(waiterKey({ session, slot }));
     if (waiter === undefined || waiter.call.sequence >= sequence) return;
     this.#remove(waiter);
     answer(waiter);
@@ -213,7 +214,7 @@ export class Locks {
 
   #remove(waiter: Waiter): void {
     if (!this.#components.polls.remove(waiter)) return;
-    const name = textOf(waiter.key);
+    const name = latin1(waiter.key);
     const queue = this.#queues.get(name)!;
     queue.delete(waiterKey(waiter.call));
     if (queue.size > 0) return;
@@ -302,5 +303,5 @@ function answer(waiter: Waiter): void {
 
 /** A session has at most one waiting call per slot. */
 function waiterKey({ session, slot }: Pick<SessionCall, 'session' | 'slot'>): string {
-  return `${slot} ${textOf(session)}`;
+  return `${slot} ${latin1(session)}`;
 }

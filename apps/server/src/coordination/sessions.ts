@@ -1,9 +1,9 @@
 import { type Clock, DleError } from '@dle/common';
+import { latin1 } from '@dle/common/internal';
 import { MAX_CALL_BYTES, MAX_CALL_KEYS } from '@dle/protocol';
 import type { LogStore } from '@dle/storage';
 import { recordBytes } from '@dle/storage/internal';
 import { unavailable } from '../shared/errors.js';
-import { textOf } from '../state/latest-state.js';
 import {
   decodeNumber,
   lifetimeKey,
@@ -110,7 +110,7 @@ export class Sessions {
 
   /** Adds a session that the state contains, or gives it its full time to live again. */
   opened(id: Uint8Array, ttlMs: number): void {
-    const text = textOf(id);
+    const text = latin1(id);
     if (this.#endedWhileLoading.has(text)) return;
     const endsAt = this.#time + ttlMs * this.#margin;
     const session = this.#live.get(text);
@@ -120,7 +120,7 @@ export class Sessions {
   }
 
   ended(id: Uint8Array): void {
-    const text = textOf(id);
+    const text = latin1(id);
     this.#slots -= this.#live.get(text)?.slots ?? 0;
     this.#live.delete(text);
     if (!this.#isLoaded) this.#endedWhileLoading.add(text);
@@ -165,7 +165,7 @@ export class Sessions {
    */
   reserveKey(id: Uint8Array, key: Uint8Array, owned: { keys: number; bytes: number }): void {
     this.#checkLoaded();
-    const { keys = 0, bytes = 0 } = this.#live.get(textOf(id)) ?? {};
+    const { keys = 0, bytes = 0 } = this.#live.get(latin1(id)) ?? {};
     owned.keys++;
     owned.bytes += deleteBytes(id, key);
     if (keys + owned.keys <= MAX_CALL_KEYS && bytes + owned.bytes <= MAX_CALL_BYTES) return;
@@ -176,7 +176,7 @@ export class Sessions {
   }
 
   isOverdue(id: Uint8Array): boolean {
-    const session = this.#live.get(textOf(id));
+    const session = this.#live.get(latin1(id));
     return session !== undefined && session.endsAt <= this.#now;
   }
 
@@ -203,7 +203,7 @@ export class Sessions {
 
   /** Returns undefined if the session has ended. */
   #find(id: Uint8Array): LiveSession | undefined {
-    const text = textOf(id);
+    const text = latin1(id);
     const known = this.#live.get(text);
     if (known !== undefined || this.#isLoaded || this.#endedWhileLoading.has(text)) return known;
     return this.#add(id, UNKNOWN_END);
@@ -211,7 +211,7 @@ export class Sessions {
 
   #add(id: Uint8Array, endsAt: number): LiveSession {
     const session = { id: id.slice(), endsAt, ...NO_USAGE };
-    this.#live.set(textOf(id), session);
+    this.#live.set(latin1(id), session);
     return session;
   }
 

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { type Clock, concatBytes, DleError } from '@dle/common';
+import { latin1 } from '@dle/common/internal';
 import {
   type Condition,
   type KeyBounds,
@@ -11,7 +12,6 @@ import {
 import type { Caller } from '../access/access.js';
 import { unavailable } from '../shared/errors.js';
 import type { Batch, Settle, Write } from '../state/batch.js';
-import { textOf } from '../state/latest-state.js';
 import type { LongPolls, PollKind } from '../waiting/long-polls.js';
 import { retryableOutcome, TransactionsRequest } from './client-writes.js';
 import type { Evaluator } from './evaluator.js';
@@ -234,7 +234,7 @@ function copyOf({ gte, lt }: KeyBounds): KeyBounds {
 
 /** Returns the same text for all calls of a slot. */
 function slotNameOf({ session, slot }: SessionCall): string {
-  return `${slot} ${textOf(session)}`;
+  return `${slot} ${latin1(session)}`;
 }
 
 /** Returns the same text for the same condition. */
@@ -244,6 +244,6 @@ function nameOf(condition: Condition): string {
   const hash =
     condition.type === 'value' ? createHash('sha256').update(condition.value).digest() : undefined;
   return [condition.type, gte, lt, hash]
-    .map((part) => (part instanceof Uint8Array ? `${part.length} ${textOf(part)}` : part))
+    .map((part) => (part instanceof Uint8Array ? `${part.length} ${latin1(part)}` : part))
     .join(' ');
 }

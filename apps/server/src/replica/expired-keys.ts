@@ -1,7 +1,6 @@
 import { compareBytes, concatBytes } from '@dle/common';
-import { type PackedPage, PackedReader } from '@dle/common/internal';
+import { latin1, type PackedPage, PackedReader } from '@dle/common/internal';
 import type { LogStore, Snapshot } from '@dle/storage';
-import { textOf } from '../state/latest-state.js';
 import {
   decodeLifetime,
   isDue,
@@ -56,7 +55,7 @@ export class ExpiredKeys {
         if (some.length === 0) return expired;
         for (const { key, value, index } of some) {
           if (isDue(decodeLifetime(value), this.#time))
-            expired.set(textOf(keyInLifetime(key)), index);
+            expired.set(latin1(keyInLifetime(key)), index);
         }
       }
     } finally {
@@ -68,7 +67,7 @@ export class ExpiredKeys {
 function filter(bytes: Uint8Array, expired: ReadonlyMap<string, number>): PackedPage {
   const kept: Uint8Array[] = [];
   for (const reader = new PackedReader(bytes); reader.next(); ) {
-    const key = textOf(bytes.subarray(reader.keyStart, reader.valueStart));
+    const key = latin1(bytes.subarray(reader.keyStart, reader.valueStart));
     if (expired.get(key) !== reader.index) kept.push(bytes.subarray(reader.start, reader.end));
   }
   return { bytes: concatBytes(kept), count: kept.length };

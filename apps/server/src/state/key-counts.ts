@@ -1,8 +1,8 @@
 import { type Clock, DleError } from '@dle/common';
+import { latin1 } from '@dle/common/internal';
 import type { LogStore } from '@dle/storage';
 import { RecordKind, type RecordView } from '@dle/storage/internal';
 import { unavailable } from '../shared/errors.js';
-import { textOf } from './latest-state.js';
 import {
   type ClockName,
   deadlineIn,
@@ -118,7 +118,7 @@ export class KeyCounts {
     if (!isPut && kind !== RecordKind.delete) return;
     if (this.#slots.replaces(bytes, keyStart, keyLength, isPut)) return;
     const { key } = record;
-    this.#changes.set(textOf(key), { key, isPut });
+    this.#changes.set(latin1(key), { key, isPut });
   };
 
   #begin(): void {

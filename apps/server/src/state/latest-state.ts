@@ -1,4 +1,5 @@
 import { compareBytes, type DleError, isDleError } from '@dle/common';
+import { latin1 } from '@dle/common/internal';
 import type { KeyBounds } from '@dle/protocol';
 import type { LogStore, StoredValue } from '@dle/storage';
 import { RecordKind } from '@dle/storage/internal';
@@ -82,7 +83,7 @@ export class LatestState {
     this.#pending.add(key, value, index);
     this.#index = index;
     if (isSystemKey(key) && isLifetimeKey(key)) this.#lifetimeIndex = index;
-    if (value === undefined) this.#deletes?.add(textOf(key), index);
+    if (value === undefined) this.#deletes?.add(latin1(key), index);
     else this.#firstKeys.added(key);
   }
 
@@ -125,12 +126,12 @@ export class LatestState {
 
   /** Notes that the entry `index` has put `key` and deleted it again. */
   noteDelete(key: Uint8Array, index: number): void {
-    this.#deletes?.add(textOf(key), index);
+    this.#deletes?.add(latin1(key), index);
   }
 
   /** Whether `key` may have been deleted after the entry `index`. Certain for recent entries. */
   mayBeDeletedSince(key: Uint8Array, index: number): boolean {
-    return this.#deletes?.mayInclude(textOf(key), index) ?? true;
+    return this.#deletes?.mayInclude(latin1(key), index) ?? true;
   }
 
   /** Whether an entry that is not applied yet deletes `key`. */
@@ -153,7 +154,7 @@ export class LatestState {
   /** Returns the first key of a range. */
   firstKeyIn(range: KeyBounds): Uint8Array | undefined {
     const { gte, lt } = range;
-    return this.#firstKeys.find(`${textOf(gte)} ${lt === undefined ? '' : textOf(lt)}`, range);
+    return this.#firstKeys.find(`${latin1(gte)} ${lt === undefined ? '' : latin1(lt)}`, range);
   }
 
   /** Returns the keys of a range, unordered. It stops at `most + 1` keys. */
@@ -231,14 +232,4 @@ export function isUnreadable(error: DleError): boolean {
 
 export function isWithin({ gte, lt }: KeyBounds, key: Uint8Array): boolean {
   return compareBytes(key, gte) >= 0 && (lt === undefined || compareBytes(key, lt) < 0);
-}
-
-/** Does the same as `Buffer.toString('latin1')`, without creating a `Buffer` for each key. */
-const { latin1Slice } = Buffer.prototype as unknown as {
-  readonly latin1Slice: (this: Uint8Array, start: number, end: number) => string;
-};
-
-/** Converts bytes to a string that can be the key of a `Map`. */
-export function textOf(key: Uint8Array): string {
-  return latin1Slice.call(key, 0, key.length);
 }

@@ -1,3 +1,4 @@
+import { latin1 } from '@dle/common/internal';
 import type { Command } from '../backend.js';
 import type { Keyspace } from '../keyspace.js';
 import { NOT_AN_INTEGER } from '../protocol/errors.js';
@@ -78,7 +79,7 @@ export function expireConditions(words: Command): ExpireConditions | Uint8Array 
     else if (isWord(word, 'xx')) found.onlyExisting = true;
     else if (isWord(word, 'gt')) found.onlyLater = true;
     else if (isWord(word, 'lt')) found.onlyEarlier = true;
-    else return errorMessage(`ERR Unsupported option ${Buffer.from(word).toString('latin1')}`);
+    else return errorMessage(`ERR Unsupported option ${latin1(word)}`);
   }
   const { onlyNew, onlyExisting, onlyLater, onlyEarlier } = found;
   if (onlyNew && (onlyExisting || onlyLater || onlyEarlier)) return NX_AND_OTHERS;

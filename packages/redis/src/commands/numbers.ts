@@ -1,9 +1,9 @@
+import { latin1 } from '@dle/common/internal';
 import type { Command } from '../backend.js';
 import type { Keyspace, StoredString } from '../keyspace.js';
 import { NOT_A_FLOAT, NOT_AN_INTEGER } from '../protocol/errors.js';
 import { isInt64, parseInt64, parseSmallInteger } from '../protocol/integers.js';
 import { bulkReply, errorMessage, integerReply } from '../protocol/replies.js';
-import { latin1 } from '../protocol/words.js';
 import { type KeyCommand, ONE_KEY, write } from './command.js';
 import { addDecimals } from './long-double.js';
 

@@ -1,3 +1,4 @@
+import { latin1 } from '@dle/common/internal';
 import type { Command } from '../backend.js';
 import { hasArity } from '../commands/command.js';
 import {
@@ -10,7 +11,7 @@ import {
 import { parseInteger } from '../protocol/integers.js';
 import { errorMessage, QUEUED } from '../protocol/replies.js';
 import { Dropped } from '../protocol/request-parser.js';
-import { isWord, latin1 } from '../protocol/words.js';
+import { isWord } from '../protocol/words.js';
 import type { Answer } from './answers.js';
 import { type Client, stepOf } from './client.js';
 import { COMMANDS } from './commands.js';

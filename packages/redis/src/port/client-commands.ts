@@ -1,8 +1,9 @@
+import { latin1 } from '@dle/common/internal';
 import type { Command } from '../backend.js';
 import { CommandTable } from '../commands/table.js';
 import { SYNTAX_ERROR } from '../protocol/errors.js';
 import { integerReply, nullReply, OK, textReply, verbatimReply } from '../protocol/replies.js';
-import { isWord, latin1 } from '../protocol/words.js';
+import { isWord } from '../protocol/words.js';
 import { type Answer, Task, type TaskWork } from './answers.js';
 import { type Client, NAMES_AT_ONCE } from './client.js';
 import { setName } from './greeting.js';

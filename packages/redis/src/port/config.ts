@@ -1,10 +1,10 @@
 import { MAX_VALUE_BYTES } from '@dle/common';
+import { latin1 } from '@dle/common/internal';
 import type { Backend, Command } from '../backend.js';
 import { matchesGlob } from '../commands/glob.js';
 import { CommandTable } from '../commands/table.js';
 import { SYNTAX_ERROR } from '../protocol/errors.js';
 import { errorMessage, mapReply, OK, textReply } from '../protocol/replies.js';
-import { latin1 } from '../protocol/words.js';
 import { type Answer, Task, type TaskWork } from './answers.js';
 import type { Client } from './client.js';
 import { normalizeFlags } from './event-flags.js';

@@ -1,4 +1,5 @@
 import { DleError } from '@dle/common';
+import { latin1 } from '@dle/common/internal';
 import type { Command, Protocol } from '../backend.js';
 import { errorReply, NOT_AN_INTEGER } from '../protocol/errors.js';
 import { parseInteger } from '../protocol/integers.js';
@@ -12,7 +13,7 @@ import {
   statusReply,
   textReply,
 } from '../protocol/replies.js';
-import { isWord, latin1 } from '../protocol/words.js';
+import { isWord } from '../protocol/words.js';
 import { type Answer, Task, type TaskWork } from './answers.js';
 import type { Client } from './client.js';
 import { FREE, NOT_IN_TRANSACTION, type PortCommand, portCommand } from './port-command.js';

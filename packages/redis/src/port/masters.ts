@@ -1,5 +1,5 @@
+import { latin1 } from '@dle/common/internal';
 import type { Backend, Command, Endpoint } from '../backend.js';
-import { latin1 } from '../protocol/words.js';
 import { bytesOf, numberIn, numberWord, questionOf, tell } from './question-words.js';
 
 const CHANNEL = bytesOf('+switch-master');

@@ -1,4 +1,5 @@
 import { EMPTY_BYTES } from '@dle/common';
+import { latin1 } from '@dle/common/internal';
 import type { Command } from '../backend.js';
 import { GlobMatch } from '../commands/glob.js';
 import { CommandTable } from '../commands/table.js';
@@ -13,7 +14,6 @@ import {
   statusReply,
   textReply,
 } from '../protocol/replies.js';
-import { latin1 } from '../protocol/words.js';
 import { type Answer, Message, Task, type TaskWork, waitFor } from './answers.js';
 import { type Client, NAMES_AT_ONCE } from './client.js';
 import { unpackTopics } from './packed-topics.js';

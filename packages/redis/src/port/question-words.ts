@@ -1,5 +1,5 @@
+import { latin1 } from '@dle/common/internal';
 import type { Backend, Command } from '../backend.js';
-import { latin1 } from '../protocol/words.js';
 
 /** What the ports of a cluster ask each other. Numbers are decimal text. */
 export type Question =

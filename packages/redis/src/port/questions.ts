@@ -1,5 +1,5 @@
+import { latin1 } from '@dle/common/internal';
 import type { Command } from '../backend.js';
-import { latin1 } from '../protocol/words.js';
 import type { PortState } from './client.js';
 import { packTopics } from './packed-topics.js';
 import { numberIn, numberWord, type Question } from './question-words.js';

@@ -1,6 +1,6 @@
 import { type Clock, DleError, type Random, systemClock, systemRandom } from '@dle/common';
+import { latin1 } from '@dle/common/internal';
 import type { Backend, Command, KeyChange } from '../backend.js';
-import { latin1 } from '../protocol/words.js';
 import type { Client, PortState } from './client.js';
 import type { Connection } from './connection.js';
 import type { PortSocket } from './port-socket.js';

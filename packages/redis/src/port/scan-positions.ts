@@ -1,9 +1,9 @@
 import { DleError } from '@dle/common';
+import { latin1 } from '@dle/common/internal';
 import type { Command } from '../backend.js';
 import { SCAN_START } from '../commands/scan.js';
 import { arrayReply, textReply } from '../protocol/replies.js';
 import { contentOf, splitArray } from '../protocol/split-array.js';
-import { latin1 } from '../protocol/words.js';
 import type { Client } from './client.js';
 import { numberWord, questionOf, tell } from './question-words.js';
 import { nodeOf } from './scan-cursors.js';

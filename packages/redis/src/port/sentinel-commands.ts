@@ -1,3 +1,4 @@
+import { latin1 } from '@dle/common/internal';
 import type { Endpoint, Protocol } from '../backend.js';
 import { CommandTable } from '../commands/table.js';
 import { SYNTAX_ERROR } from '../protocol/errors.js';
@@ -9,7 +10,6 @@ import {
   mapReply,
   textReply,
 } from '../protocol/replies.js';
-import { latin1 } from '../protocol/words.js';
 import type { Client } from './client.js';
 import { type PortCommand, portCommand } from './port-command.js';
 

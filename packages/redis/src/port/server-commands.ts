@@ -1,5 +1,5 @@
 import { timeOfDay } from '@dle/common';
-import { VERSION as DLE_VERSION } from '@dle/common/internal';
+import { VERSION as DLE_VERSION, latin1 } from '@dle/common/internal';
 import type { Backend, Command } from '../backend.js';
 import { CommandTable } from '../commands/table.js';
 import { SYNTAX_ERROR } from '../protocol/errors.js';
@@ -12,7 +12,6 @@ import {
   textReply,
   verbatimReply,
 } from '../protocol/replies.js';
-import { latin1 } from '../protocol/words.js';
 import type { Later } from './answers.js';
 import type { Client } from './client.js';
 import { type PortCommand, portCommand } from './port-command.js';

@@ -1,7 +1,7 @@
+import { latin1 } from '@dle/common/internal';
 import type { Backend, KeyChange, Protocol } from '../backend.js';
 import { GlobMatch, globPrefix } from '../commands/glob.js';
 import { bulkReply, errorMessage, pushReply, textReply } from '../protocol/replies.js';
-import { latin1 } from '../protocol/words.js';
 import { includesEvent } from './event-flags.js';
 import { Masters } from './masters.js';
 import { bytesOf } from './question-words.js';

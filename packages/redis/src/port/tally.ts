@@ -1,4 +1,4 @@
-import { latin1 } from '../protocol/words.js';
+import { latin1 } from '@dle/common/internal';
 import type { CommandKind, Outcome, PortHost } from './host.js';
 
 const MINUS = 45;

@@ -1,3 +1,4 @@
+import { latin1 } from '@dle/common/internal';
 import type { Command, Watch } from '../backend.js';
 import {
   abortedReply,
@@ -8,7 +9,6 @@ import {
 } from '../protocol/replies.js';
 import { WORD_MEMORY } from '../protocol/request-parser.js';
 import { splitArray } from '../protocol/split-array.js';
-import { latin1 } from '../protocol/words.js';
 import { type Answer, Task, type TaskWork, waitFor, workOf } from './answers.js';
 import type { Client } from './client.js';
 import { NAME_OVERHEAD } from './names.js';

@@ -1,7 +1,7 @@
 import type { DleError } from '@dle/common';
+import { latin1 } from '@dle/common/internal';
 import type { Command } from '../backend.js';
 import { errorMessage } from './replies.js';
-import { latin1 } from './words.js';
 
 export const SYNTAX_ERROR: Uint8Array = errorMessage('ERR syntax error');
 export const NOT_AN_INTEGER: Uint8Array = errorMessage(

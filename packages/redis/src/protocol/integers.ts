@@ -1,3 +1,5 @@
+import { latin1 } from '@dle/common/internal';
+
 const MINUS = 45;
 const ZERO = 48;
 const NINE = 57;
@@ -33,7 +35,7 @@ export function parseSmallInteger(text: Uint8Array): number {
 /** Reads an integer of 64 bits, as Redis writes it. Returns undefined for anything else. */
 export function parseInt64(text: Uint8Array): bigint | undefined {
   if (text.length > MAX_LENGTH) return undefined;
-  const digits = Buffer.from(text).toString('latin1');
+  const digits = latin1(text);
   if (!/^(?:0|-?[1-9][0-9]*)$/.test(digits)) return undefined;
   const value = BigInt(digits);
   return isInt64(value) ? value : undefined;

@@ -1,3 +1,5 @@
+import { latin1 } from '@dle/common/internal';
+
 const QUOTE = 34;
 const APOSTROPHE = 39;
 const BACKSLASH = 92;
@@ -49,7 +51,7 @@ function readQuoted(line: Uint8Array, start: number, word: number[]): number {
 /** Returns the position after what follows a backslash. */
 function readEscape(line: Uint8Array, at: number, word: number[]): number {
   const letter = String.fromCharCode(line[at]!);
-  const digits = Buffer.from(line.subarray(at + 1, at + 3)).toString('latin1');
+  const digits = latin1(line.subarray(at + 1, at + 3));
   if (letter === 'x' && HEX.test(digits)) {
     word.push(Number.parseInt(digits, 16));
     return at + 3;

@@ -6,10 +6,3 @@ export function isWord(word: Uint8Array, name: string): boolean {
   }
   return true;
 }
-
-/** Returns each byte as one character, so that no byte is lost in messages. */
-export function latin1(word: Uint8Array): string {
-  const bytes =
-    word instanceof Buffer ? word : Buffer.from(word.buffer, word.byteOffset, word.length);
-  return bytes.toString('latin1');
-}

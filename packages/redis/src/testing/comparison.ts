@@ -1,7 +1,7 @@
 import { equalBytes } from '@dle/common';
+import { latin1 } from '@dle/common/internal';
 import type { Command, Endpoint } from '../backend.js';
 import { splitArray } from '../protocol/split-array.js';
-import { latin1 } from '../protocol/words.js';
 import type { Batch, Scenario } from './random-commands.js';
 import { RawClient } from './raw-client.js';
 

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
+import { latin1 } from '@dle/common/internal';
 import type { Endpoint } from '../backend.js';
-import { latin1 } from '../protocol/words.js';
 import { RawClient } from './raw-client.js';
 
 /** What clients send in one piece, a line for each command. At the end, the server hangs up. */

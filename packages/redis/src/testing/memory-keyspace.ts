@@ -1,8 +1,8 @@
 import { DleError, MAX_KEY_BYTES, MAX_VALUE_BYTES } from '@dle/common';
+import { latin1 } from '@dle/common/internal';
 import type { Protocol, Step, Watch } from '../backend.js';
 import { runStep } from '../commands/run-step.js';
 import type { Keyspace, StoredString } from '../keyspace.js';
-import { latin1 } from '../protocol/words.js';
 
 /** Returns Unix time in milliseconds. */
 export type Now = () => number;

@@ -1,8 +1,8 @@
 import { compareBytes } from '@dle/common';
+import { latin1 } from '@dle/common/internal';
 import { type DumpPage, readPairs } from '@dle/protocol';
 import { nameOfPayload } from '@dle/server/testing';
 import type { Ledger, Pairs } from './ledger.js';
-import { textOf } from './state.js';
 
 export interface DumpRules {
   /** Returns the lowest index that the dump may show, when the first page has arrived. */
@@ -48,13 +48,13 @@ export class DumpPages {
 
   #compare(pairs: Uint8Array): string | undefined {
     for (const pair of readPairs(pairs)) {
-      const key = textOf(pair.key);
+      const key = latin1(pair.key);
       const value = nameOfPayload(pair.value);
       const expected = this.#state.get(key);
       if (value !== expected) return `${key} is ${value}, but it had ${expected} at ${this.#index}`;
       if (this.#found.has(key)) return `${key} is repeated`;
       if (this.#last !== undefined && compareBytes(this.#last, pair.key) > 0) {
-        return `${key} is after ${textOf(this.#last)}`;
+        return `${key} is after ${latin1(this.#last)}`;
       }
       this.#last = pair.key.slice();
       this.#found.add(key);

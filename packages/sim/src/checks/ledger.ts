@@ -1,7 +1,8 @@
+import { latin1 } from '@dle/common/internal';
 import { SESSION_ID_BYTES } from '@dle/protocol';
 import { nameOfPayload } from '@dle/server/testing';
 import { RecordKind } from '@dle/storage/internal';
-import { type Store, textOf } from './state.js';
+import type { Store } from './state.js';
 import { isSystemKey, systemKey } from './system-records.js';
 
 /** The effect of an entry on a key of clients. */
@@ -79,7 +80,7 @@ export class Ledger {
           entries.push({ index, writtenAt: writtenAt(index), records: [] });
         }
         const stored = kind === RecordKind.put ? value.slice() : undefined;
-        entries.at(-1)!.records.push({ key: textOf(key), value: stored });
+        entries.at(-1)!.records.push({ key: latin1(key), value: stored });
       });
     });
     for (const entry of entries) this.#add(entry);

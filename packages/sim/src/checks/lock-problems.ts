@@ -1,7 +1,7 @@
+import { latin1 } from '@dle/common/internal';
 import { nameOfPayload } from '@dle/server/testing';
 import { type LockTenure, reliesOn } from '../clients/tenures.js';
 import type { Ledger } from './ledger.js';
-import { latin1 } from './model.js';
 import { nameIn } from './system-records.js';
 
 /** Prefix of keys that are written only while the client holds the lock in the rest of the key. */

@@ -1,7 +1,7 @@
+import { latin1 } from '@dle/common/internal';
 import { brief } from '../clients/call-log.js';
 import type { MapRecord } from '../clients/map-reader.js';
 import type { Ledger } from './ledger.js';
-import { latin1 } from './model.js';
 
 /** Compares live maps with the state of the log at each revision at which they were read. */
 export function mapProblems(ledger: Ledger, maps: readonly MapRecord[]): string[] {

@@ -1,3 +1,4 @@
+import { latin1 } from '@dle/common/internal';
 import type { LedgerRecord } from './ledger.js';
 import { systemKey } from './system-records.js';
 
@@ -229,8 +230,4 @@ export class Model {
       return { key, value, revision };
     });
   }
-}
-
-export function latin1(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');
 }

@@ -1,7 +1,8 @@
+import { latin1 } from '@dle/common/internal';
 import { brief, describe, type RecordedCall } from '../clients/call-log.js';
 import { LateAnswers } from './late-answers.js';
 import type { Ledger, LedgerEntry } from './ledger.js';
-import { type Answer, type Evaluation, latin1, Model } from './model.js';
+import { type Answer, type Evaluation, Model } from './model.js';
 import { nameIn, systemKey } from './system-records.js';
 
 /** Prefix of the keys that only the coordinating clients change. */

@@ -1,4 +1,5 @@
 import { crc32 } from '@dle/common';
+import { latin1 } from '@dle/common/internal';
 import type { DleNode } from '@dle/server';
 
 export type Store = DleNode['internals']['store'];
@@ -14,7 +15,7 @@ export function contentOf(store: Store): Map<string, Uint8Array> {
   const snapshot = store.snapshotKeys();
   try {
     const content = new Map<string, Uint8Array>();
-    for (const { key, value } of snapshot.next(ALL_BYTES)) content.set(textOf(key), value);
+    for (const { key, value } of snapshot.next(ALL_BYTES)) content.set(latin1(key), value);
     return content;
   } finally {
     snapshot.close();
@@ -51,7 +52,7 @@ export class StateHash {
   #readNew(store: Store, from: number): void {
     const keys = new Map<string, Uint8Array>();
     store.log.entries.visit(from, store.appliedIndex, (batch, first, last) => {
-      batch.slice(first, last).forEachRecord(({ key }) => void keys.set(textOf(key), key));
+      batch.slice(first, last).forEachRecord(({ key }) => void keys.set(latin1(key), key));
     });
     for (const [key, bytes] of keys) {
       const value = store.getSync(bytes);
@@ -70,9 +71,4 @@ export class StateHash {
 function hashOf(key: string, value: Uint8Array): number {
   const checksum = crc32(value, crc32(Buffer.from(key, 'latin1')));
   return Math.imul(checksum ^ (checksum >>> 15), 0x2c1b_3c6d) >>> 0;
-}
-
-/** Converts a key to a string that can be compared. */
-export function textOf(key: Uint8Array): string {
-  return Buffer.from(key.buffer, key.byteOffset, key.length).toString('latin1');
 }

@@ -1,8 +1,8 @@
 import type { FoundKey } from '@dle/client/testing';
+import { latin1 } from '@dle/common/internal';
 import { brief, type RecordedCall } from '../clients/call-log.js';
 import type { WatchRecord } from '../clients/watcher.js';
 import type { Ledger, LedgerEntry } from './ledger.js';
-import { latin1 } from './model.js';
 
 /**
  * Compares the events of a watch with the log from its start to its last event: all changes of the

@@ -1,6 +1,6 @@
 import { Client, type Lock, type Session } from '@dle/client';
 import { DleError, silentLogger } from '@dle/common';
-import { sleep } from '@dle/common/internal';
+import { latin1, sleep } from '@dle/common/internal';
 import type { Dice } from '@dle/common/testing';
 import { payloadOf } from '@dle/server/testing';
 import type { Life } from '@dle/virtual';
@@ -387,7 +387,7 @@ export class CoordinatingClient implements ClientProcess {
     if (lot < 4) return 'unlimited';
     if (lot < 5) return 'keep';
     if (lot < 8 || session === undefined) return { ttlMs: dice.magnitude(this.#plan.maxTtlMs) };
-    return { session: Buffer.from(session.id).toString('latin1') };
+    return { session: latin1(session.id) };
   }
 
   #increment(): Operation {

@@ -1,6 +1,6 @@
 import type { Client, Codec, Live } from '@dle/client';
 import { DleError, isDleError } from '@dle/common';
-import { latin1 } from '../checks/model.js';
+import { latin1 } from '@dle/common/internal';
 import type { SimCluster } from '../cluster/sim-cluster.js';
 import type { CallLog } from './call-log.js';
 

@@ -1,13 +1,13 @@
 import type { Client, Lock, Session, Test, TxnOperation, TxnResult } from '@dle/client';
-import {
-  type Answer,
-  type Condition,
-  type Content,
-  type FoundKey,
-  type Lifetime,
-  latin1,
-  type Operation,
-  type Result,
+import { latin1 } from '@dle/common/internal';
+import type {
+  Answer,
+  Condition,
+  Content,
+  FoundKey,
+  Lifetime,
+  Operation,
+  Result,
 } from '../checks/model.js';
 
 /** What a call needs in addition to its content. */

@@ -1,6 +1,6 @@
 import type { Client, Lock, Session } from '@dle/client';
+import { latin1 } from '@dle/common/internal';
 import type { Life, VirtualTime } from '@dle/virtual';
-import { latin1 } from '../checks/model.js';
 
 /** A period in which a client relies on something that it holds. */
 export interface Tenure {

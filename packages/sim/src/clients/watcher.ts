@@ -1,8 +1,8 @@
 import type { Client } from '@dle/client';
 import { WatchedState } from '@dle/client/testing';
 import { DleError, isDleError } from '@dle/common';
+import { latin1 } from '@dle/common/internal';
 import type { Dice } from '@dle/common/testing';
-import { latin1 } from '../checks/model.js';
 import type { SimCluster } from '../cluster/sim-cluster.js';
 import type { CallLog } from './call-log.js';
 

@@ -1,4 +1,5 @@
 import type { Random } from '@dle/common';
+import { latin1 } from '@dle/common/internal';
 import { SegmentReader } from '../files/segment-reader.js';
 import { undefinedIfDamaged } from '../key-files/intact-records.js';
 import { BLOCK_HEADER_BYTES, KeyEntryView } from '../key-files/key-block.js';
@@ -15,7 +16,7 @@ import type { Clear } from '../log/clears.js';
 import { includesKey } from '../log/key-span.js';
 import { changesKey, RecordKind, type RecordView, recordBytes } from '../log/record.js';
 import { SegmentFiles } from '../log/segment-files.js';
-import { copyOf, nameOf } from '../shared/bytes.js';
+import { copyOf } from '../shared/bytes.js';
 import type { Vfs } from '../vfs/vfs.js';
 import type { Loss, LostKey } from './report.js';
 import type { ValidKeyFile } from './valid-key-file.js';
@@ -102,7 +103,7 @@ export class Salvage {
         const position = source === undefined ? NO_POSITION : this.#positionOf(source, offset);
         if (this.#isValid(position, entry, index)) this.#add(position, key, index);
         else if (entry.kind === RecordKind.delete) {
-          this.#lostDeletes.set(nameOf(key), Math.max(index, this.#deletedAt(key)));
+          this.#lostDeletes.set(latin1(key), Math.max(index, this.#deletedAt(key)));
         } else {
           const length = recordBytes(key.length, valueLength);
           this.#lostRecords.push({ file, offset, length, key, index, position });
@@ -167,7 +168,7 @@ export class Salvage {
 
   /** Returns the index of the newest clear or lost delete of a key; 0 if there is none. */
   #deletedAt(key: Uint8Array): number {
-    const lost = this.#lostDeletes.size === 0 ? undefined : this.#lostDeletes.get(nameOf(key));
+    const lost = this.#lostDeletes.size === 0 ? undefined : this.#lostDeletes.get(latin1(key));
     const cleared = this.#clears.findLast((clear) => includesKey(clear, key));
     return Math.max(cleared?.index ?? 0, lost ?? 0);
   }

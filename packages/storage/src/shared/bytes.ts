@@ -38,11 +38,6 @@ export function copyInto<Column extends Uint8Array | Uint32Array | Float64Array>
   return larger;
 }
 
-/** Returns a string with one character for each byte, because keys need not be text. */
-export function nameOf(key: Uint8Array): string {
-  return Buffer.from(key.buffer, key.byteOffset, key.length).toString('latin1');
-}
-
 export function copyOf(bytes: Uint8Array): StoredBytes {
   return new StoredBytes(bytes);
 }

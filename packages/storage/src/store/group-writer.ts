@@ -1,12 +1,12 @@
 import { DleError, isDleError } from '@dle/common';
-import { type Resolvers, transientBytesOf, withResolvers } from '@dle/common/internal';
+import { latin1, type Resolvers, transientBytesOf, withResolvers } from '@dle/common/internal';
 import { checkSpace, type DiskSpace, withSpace } from '../files/disk-reserve.js';
 import type { EntryBatch } from '../log/entry-batch.js';
 import { checkLengths, EntryBatchBuilder } from '../log/entry-batch-builder.js';
 import { includesKey, type KeySpan } from '../log/key-span.js';
 import type { Log } from '../log/log.js';
 import { RecordKind, RecordView, recordBytes } from '../log/record.js';
-import { allocate, nameOf } from '../shared/bytes.js';
+import { allocate } from '../shared/bytes.js';
 import { MAX_BATCH_BYTES, MAX_ENTRY_RECORDS } from '../shared/limits.js';
 import type { BatchOperation } from './types.js';
 
@@ -380,10 +380,10 @@ class NewestRecords {
     const record = this.#record;
     while (this.#end < length) {
       record.moveTo(this.#end);
-      this.#offsets.set(nameOf(record.key), record.offset);
+      this.#offsets.set(latin1(record.key), record.offset);
       this.#end = record.end;
     }
-    const offset = this.#offsets.get(nameOf(key));
+    const offset = this.#offsets.get(latin1(key));
     if (offset === undefined) return undefined;
     record.moveTo(offset);
     return record;

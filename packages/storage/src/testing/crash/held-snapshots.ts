@@ -1,3 +1,4 @@
+import { latin1 } from '@dle/common/internal';
 import type { Pair } from '../../shared/types.js';
 import type { LogStore } from '../../store/log-store.js';
 import { Broken } from './crash-failure.js';
@@ -134,7 +135,7 @@ export class HeldSnapshots {
         for (const [key] of pairs) {
           const order = last === undefined ? 1 : Buffer.compare(key, last);
           if (order === 0 || order > 0 === (reverse && last !== undefined)) {
-            const name = describeKey(Buffer.from(key).toString('latin1'));
+            const name = describeKey(latin1(key));
             throw new Broken(`an iterator returns ${name} out of order`);
           }
           last = Buffer.from(key);
@@ -148,7 +149,7 @@ export class HeldSnapshots {
   async #readPage(held: HeldSnapshot): Promise<boolean> {
     const pairs = await this.#wait(held.next(), held.what);
     for (const { key, value } of pairs) {
-      const name = Buffer.from(key).toString('latin1');
+      const name = latin1(key);
       const before = held.found.get(name);
       if (before !== undefined && Buffer.compare(before, value) !== 0) {
         throw new Broken(`${held.what} returns two values of ${describeKey(name)}`);

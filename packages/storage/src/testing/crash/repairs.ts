@@ -1,4 +1,5 @@
 import { dirname } from 'node:path';
+import { latin1 } from '@dle/common/internal';
 import type { Loss, Repaired } from '../../repair/report.js';
 import { LogStore } from '../../store/log-store.js';
 import { verifyStore } from './check-files.js';
@@ -101,7 +102,7 @@ function compare(world: World, expected: State, found: State, { lost }: Repaired
 
 function namesOf(lost: readonly Loss[]): Set<string> {
   const keys = lost.flatMap((loss) => loss.keys ?? []);
-  return new Set(keys.map(({ key }) => Buffer.from(key).toString('latin1')));
+  return new Set(keys.map(({ key }) => latin1(key)));
 }
 
 function componentsOf({ disk, time, storeRandom }: World) {

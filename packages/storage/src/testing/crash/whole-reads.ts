@@ -1,3 +1,4 @@
+import { latin1 } from '@dle/common/internal';
 import type { LogStore } from '../../store/log-store.js';
 import { Broken } from './crash-failure.js';
 import type { State } from './model.js';
@@ -56,7 +57,7 @@ export async function readSnapshot(
   for (;;) {
     const pairs = snapshot.next(dice.magnitude(4_000));
     if (pairs.length === 0) break;
-    for (const { key, value } of pairs) state.set(Buffer.from(key).toString('latin1'), value);
+    for (const { key, value } of pairs) state.set(latin1(key), value);
     await between();
   }
   snapshot.close();

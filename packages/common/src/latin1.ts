@@ -1,0 +1,12 @@
+/** Does the same as `Buffer.toString('latin1')`, without creating a `Buffer` for each key. */
+const { latin1Slice } = Buffer.prototype as unknown as {
+  readonly latin1Slice: (this: Uint8Array, start: number, end: number) => string;
+};
+
+/**
+ * Returns a string with one character for each byte. Use it to make a key the key of a `Map`:
+ * different bytes give different strings, and the strings sort as the bytes do.
+ */
+export function latin1(bytes: Uint8Array): string {
+  return latin1Slice.call(bytes, 0, bytes.length);
+}
