@@ -12,5 +12,5 @@ VOLUME /data
 # A settings file (DLE_CONFIG), variables and arguments take precedence over these defaults.
 ENV DLE_DEFAULT_DATA_DIR=/data DLE_DEFAULT_HOST=0.0.0.0 DLE_DEFAULT_HTTP=0.0.0.0:9101
 EXPOSE 9001 9101
-# SIGTERM has to reach the node itself: it hands over before it stops.
+# SIGTERM has to reach the node itself: it transfers leadership before it stops.
 ENTRYPOINT ["dle-server"]

@@ -1,4 +1,4 @@
-# Rules for Prometheus. Those with severity "page" are worth waking somebody.
+# Rules for Prometheus. Those with severity "page" should wake the on-call engineer.
 groups:
   - name: dle
     rules:
@@ -42,7 +42,7 @@ groups:
         for: 10m
         labels: { severity: page }
         annotations:
-          summary: The disk of a node is full soon
+          summary: The disk of a node will be full soon
           action: "Enlarge the disk, or delete keys."
       - alert: DleClientsRefused
         # HTTP connections give way to newer ones, which is no fault.
@@ -90,13 +90,13 @@ groups:
         expr: dle_certificate_expiry_timestamp_seconds - time() < 7 * 86400
         labels: { severity: page }
         annotations:
-          summary: The certificate of a node ends within a week
+          summary: The certificate of a node expires within a week
           action: "Replace the file: the node takes it up within a minute."
       - alert: DleCertificateExpiresSoon
         expr: dle_certificate_expiry_timestamp_seconds - time() < 30 * 86400
         labels: { severity: warning }
         annotations:
-          summary: The certificate of a node ends within 30 days
+          summary: The certificate of a node expires within 30 days
       - alert: DleMemberDown
         # One alert for each member, whatever number of nodes miss it.
         expr: max by (job, peer) (dle_member_reachable) == 0
@@ -122,13 +122,13 @@ groups:
         for: 10m
         labels: { severity: page }
         annotations:
-          summary: Flushes take as long as the time after which a new leader is elected
+          summary: Flushes (fsync) take as long as the election timeout
       - alert: DleSlowCommit
         expr: histogram_quantile(0.99, rate(dle_commit_duration_seconds_bucket[5m])) > 0.25
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: Writes take long until a majority has them
+          summary: Writes take long to reach a quorum
       - alert: DleLag
         expr: dle_member_lag_entries > 10000 and deriv(dle_member_lag_entries[10m]) >= 0
         for: 10m

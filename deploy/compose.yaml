@@ -2,7 +2,7 @@
 x-node: &node
   image: dle
   restart: unless-stopped
-  # Enough to hand over, to end requests and to close the data.
+  # Enough to transfer leadership, to end requests and to close the data.
   stop_grace_period: 30s
   healthcheck:
     test:
