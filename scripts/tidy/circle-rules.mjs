@@ -1,7 +1,18 @@
 /** Files that import each other in a circle cannot be understood, tested or moved separately. */
-import { resolveRelative } from './tree.mjs';
+import { posix } from 'node:path';
+import { lineAt, resolveRelative } from './tree.mjs';
 
-/** @typedef {import('./tree.mjs').Problem} Problem */
+/**
+ * @typedef {import('./tree.mjs').Problem} Problem
+ * @typedef {{ to: string, file: string, line: number }} Edge
+ */
+
+const C_FILE = /\.[ch]$/;
+const C_INCLUDE = /^#include "(.+)"/gm;
+/** Comments, strings, and declarations of functions. They use nothing. */
+const C_IGNORED = /\/\*[\s\S]*?\*\/|\/\/.*|"(?:\\.|[^"\\\n])*"|^\w[\w *]*\([^;{]*\);/gm;
+/** The definition of a function that other files can call. */
+const C_DEFINITION = /^(?!static)\w[\w *]*?(\w+)\([^;{]*\{/gm;
 
 /**
  * Reports each circle once, at the import that closes it. Imports of types count as well.
@@ -10,7 +21,7 @@ import { resolveRelative } from './tree.mjs';
  * @returns {Generator<Problem>}
  */
 export function* circleProblems(tree) {
-  const edges = importsBetweenFiles(tree);
+  const edges = new Map([...importsBetweenFiles(tree), ...usesBetweenCFiles(tree)]);
   const finished = new Set();
   const trail = /** @type {string[]} */ ([]);
 
@@ -20,12 +31,12 @@ export function* circleProblems(tree) {
    */
   function* walk(path) {
     trail.push(path);
-    for (const { to, line } of edges.get(path) ?? []) {
+    for (const { to, file, line } of edges.get(path) ?? []) {
       const start = trail.indexOf(to);
       if (start !== -1) {
         const circle = [...trail.slice(start), to].join(' → ');
         const message = `imports in a circle: ${circle}; move what both need to a file of its own`;
-        yield { file: path, line, message };
+        yield { file, line, message };
       } else if (!finished.has(to)) yield* walk(to);
     }
     trail.pop();
@@ -36,18 +47,64 @@ export function* circleProblems(tree) {
 
 /**
  * @param {import('./tree.mjs').Tree} tree
- * @returns {Map<string, { to: string, line: number }[]>}
+ * @returns {Map<string, Edge[]>}
  */
 function importsBetweenFiles({ root, files }) {
   const edges = new Map();
   for (const { path, imports } of files) {
     const targets = imports
       .filter(({ specifier }) => specifier.startsWith('.'))
-      .map(({ specifier, line }) => ({ to: resolveRelative(root, path, specifier), line }));
+      .map(({ specifier, line }) => ({
+        to: resolveRelative(root, path, specifier),
+        file: path,
+        line,
+      }));
     edges.set(
       path,
       targets.filter(({ to }) => to !== undefined),
     );
+  }
+  return edges;
+}
+
+/**
+ * A C file and its header count as one. It uses another one if it includes its header, or names one
+ * of its functions.
+ *
+ * @param {import('./tree.mjs').Tree} tree
+ * @returns {Map<string, Edge[]>}
+ */
+function usesBetweenCFiles({ files }) {
+  const paths = new Set(files.map(({ path }) => path));
+  const unitOf = (/** @type {string} */ path) => {
+    const source = path.replace(C_FILE, '.c');
+    return paths.has(source) ? source : path;
+  };
+  const sources = files
+    .filter(({ path }) => C_FILE.test(path))
+    .map(({ path, lines }) => {
+      const text = lines.join('\n');
+      return { path, text, code: text.replace(C_IGNORED, (part) => part.replace(/./g, ' ')) };
+    });
+  const definedIn = new Map(
+    sources.flatMap(({ path, code }) =>
+      [...code.matchAll(C_DEFINITION)].map(([, name]) => [name, path]),
+    ),
+  );
+  /** @type {Map<string, Edge[]>} */
+  const edges = new Map();
+  for (const { path, text, code } of sources) {
+    const from = unitOf(path);
+    const found = edges.get(from) ?? [];
+    edges.set(from, found);
+    const add = (/** @type {string | undefined} */ used, /** @type {number} */ offset) => {
+      const to = used && unitOf(used);
+      if (!to || to === from || found.some((edge) => edge.to === to)) return;
+      found.push({ to, file: path, line: lineAt(text, offset) });
+    };
+    for (const { 1: name, index } of text.matchAll(C_INCLUDE))
+      add(posix.join(posix.dirname(path), name), index);
+    for (const { 0: name, index } of code.matchAll(/\w+/g)) add(definedIn.get(name), index);
   }
   return edges;
 }

@@ -2,6 +2,7 @@
  * Applies the puts and deletes of the log to the key index. Each needs a bucket and the old record
  * of its key. These are requested for a whole group first, so that the waits for memory overlap.
  */
+#include "calls.h"
 #include "lookup.h"
 
 enum { GROUP = 64 };

@@ -4,6 +4,7 @@
  */
 #include <stdlib.h>
 
+#include "calls.h"
 #include "lookup.h"
 
 /* Results of stop(), besides the number of a source. */

@@ -6,7 +6,8 @@
  */
 #include <string.h>
 
-#include "record.h"
+#include "bytes.h"
+#include "crc32.h"
 
 #define POLYNOMIAL 0xedb88320u
 

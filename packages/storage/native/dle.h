@@ -47,11 +47,4 @@ int dle_column_of(napi_env env, napi_value value, void *numbers, size_t *length)
 
 napi_value dle_integer(napi_env env, int32_t number);
 
-/*
- * These functions add the functions of a file to `exports`. They run once in each thread that loads
- * the addon. Threads share no state.
- */
-napi_status dle_files_init(napi_env env, napi_value exports);
-napi_status dle_lookup_init(napi_env env, napi_value exports);
-
 #endif

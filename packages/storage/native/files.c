@@ -19,7 +19,7 @@
 #include <sys/vfs.h>
 #endif
 
-#include "lookup.h"
+#include "calls.h"
 
 #ifdef __linux__
 /* Copied from linux/magic.h and linux/fs.h, because Alpine's C compiler comes without them. */

@@ -1,6 +1,7 @@
 /* Verifies and sorts the records of a part of the log (src/scan/native-gatherer.ts). */
 #include <stdlib.h>
 
+#include "calls.h"
 #include "lookup.h"
 #include "run.h"
 #include "sort.h"

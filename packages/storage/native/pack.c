@@ -1,4 +1,5 @@
-#include "lookup.h"
+#include "calls.h"
+#include "index.h"
 #include "pack.h"
 
 /* Bits of a tag, see src/key-files/packed-block.ts. */

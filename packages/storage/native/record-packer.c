@@ -4,7 +4,8 @@
  */
 #include <stdlib.h>
 
-#include "lookup.h"
+#include "calls.h"
+#include "index.h"
 #include "pack.h"
 
 /* The highest log index so far follows the results of the block. */

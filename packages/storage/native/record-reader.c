@@ -5,8 +5,9 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "calls.h"
 #include "entry.h"
-#include "lookup.h"
+#include "index.h"
 
 /* Descriptions of records, taken from key files (RecordColumns). */
 typedef struct {

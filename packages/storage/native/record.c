@@ -1,5 +1,7 @@
 #include "record.h"
 
+#include "crc32.h"
+
 /* Reads a header without its first word and its namespace. */
 static int read_fields(const uint8_t *at, size_t available, dle_record *record) {
   if (at[4] > 1) return 0;

@@ -4,6 +4,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "bytes.h"
+
 /* The format is described in docs/format.md, section Record. */
 enum {
   RECORD_HEADER = 36,
@@ -20,31 +22,6 @@ enum {
 
 /* The highest integer that JavaScript can represent exactly. */
 #define MAX_SAFE_INTEGER ((1ull << 53) - 1)
-
-/* Continues the CRC-32 `seed` with `length` bytes. `seed` is 0 at the beginning. */
-uint32_t dle_crc32(uint32_t seed, const uint8_t *bytes, size_t length);
-
-/* As __builtin_prefetch. GCC removes the calls of a function that only uses the builtin. */
-static inline void dle_prefetch(const void *at) {
-  __builtin_prefetch(at);
-  __asm__ volatile("");
-}
-
-/*
- * Loads a byte into the cache. For many places in a loop, this is faster than a prefetch, which a
- * processor may drop if it misses the TLB.
- */
-static inline void dle_touch(const void *at) { (void)*(const volatile uint8_t *)at; }
-
-static inline uint16_t read16(const uint8_t *at) { return (uint16_t)(at[0] | at[1] << 8); }
-
-static inline uint32_t read32(const uint8_t *at) {
-  return (uint32_t)at[0] | (uint32_t)at[1] << 8 | (uint32_t)at[2] << 16 | (uint32_t)at[3] << 24;
-}
-
-static inline void write32(uint8_t *at, uint32_t value) {
-  for (int byte = 0; byte < 4; byte++) at[byte] = (uint8_t)(value >> (8 * byte));
-}
 
 static inline size_t record_bytes(size_t key, size_t value) {
   return (RECORD_HEADER + key + value + 7) & ~(size_t)7;

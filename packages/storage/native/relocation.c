@@ -1,6 +1,7 @@
 /*
  * Updates the index after a compaction, for many records at a time (src/compaction/relocation.ts).
  */
+#include "calls.h"
 #include "lookup.h"
 
 /* Number of keys whose buckets are prefetched together. */

@@ -2,8 +2,8 @@
  * Merges runs of keys in steps (src/scan/native-gatherer.ts). src/native/lookup.ts describes the
  * functions.
  */
+#include "calls.h"
 #include "key-merge.h"
-#include "lookup.h"
 #include "run.h"
 
 typedef struct {

@@ -2,6 +2,7 @@
  * The scan functions that JavaScript calls (src/scan/native-scan.ts). src/native/lookup.ts
  * describes them.
  */
+#include "calls.h"
 #include "lookup.h"
 #include "scan.h"
 

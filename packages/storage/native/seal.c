@@ -1,4 +1,6 @@
-#include "lookup.h"
+#include "calls.h"
+#include "crc32.h"
+#include "record.h"
 
 /* seal(bytes, length), see src/native/lookup.ts. */
 napi_value dle_seal(napi_env env, napi_callback_info info) {

@@ -3,8 +3,10 @@
 #include <stdlib.h>
 #include <sys/mman.h>
 
-#include "lookup.h"
+#include "calls.h"
+#include "index.h"
 #include "pack.h"
+#include "record.h"
 #include "sort.h"
 
 /* Results of addFrame, see KeyFileResult in src/native/native-binding.ts. */

@@ -1,7 +1,8 @@
 #define _GNU_SOURCE
 #include <sys/mman.h>
 
-#include "lookup.h"
+#include "calls.h"
+#include "index.h"
 
 static void release_slab(napi_env env, void *data, void *hint) {
   (void)env;

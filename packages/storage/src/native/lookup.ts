@@ -46,7 +46,7 @@ export const SCAN_PAGE: {
 export const SCAN_ASK = -3;
 
 /**
- * Reads and updates the key index of one store in C (`native/lookup.c`). The functions handle the
+ * Reads and updates the key index of one store in C (`native/lookup-calls.c`). They handle the
  * common case and return `ASK` for the others.
  */
 export interface Lookup extends PageListener {
