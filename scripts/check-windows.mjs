@@ -57,7 +57,9 @@ const prefix = join(folder, '.wine');
 const environment = {
   ...process.env,
   // Wine would ask whether to install programs for .NET and HTML.
-  ...{ WINEPREFIX: prefix, WINEDEBUG: '-all', WINEDLLOVERRIDES: 'mscoree,mshtml=' },
+  WINEPREFIX: prefix,
+  WINEDEBUG: '-all',
+  WINEDLLOVERRIDES: 'mscoree,mshtml=',
   // Node does not accept the version of Windows that Wine reports.
   NODE_SKIP_PLATFORM_CHECK: '1',
 };

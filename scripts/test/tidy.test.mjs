@@ -9,7 +9,7 @@ import { linkProblems } from '../tidy/link-rules.mjs';
 import { packageProblems } from '../tidy/package-rules.mjs';
 import { portProblems } from '../tidy/port-rules.mjs';
 import { readmeProblems } from '../tidy/readme-rules.mjs';
-import { textProblems } from '../tidy/text-rules.mjs';
+import { longFiles, textProblems } from '../tidy/text-rules.mjs';
 import { readTree } from '../tidy/tree.mjs';
 import { findings, makeFolder, manifest } from './trees.mjs';
 
@@ -134,6 +134,35 @@ describe('circles', () => {
     ]);
   });
 
+  test('C files that call each other are found, also through a shared header', () => {
+    const files = {
+      'native/all.h': 'int one(void);\nint two(int a,\n        int b);',
+      'native/a.c': '#include "all.h"\nint one(void) { return two(1, 2); }',
+      'native/b.c': '#include "all.h"\nint two(int a,\n        int b) {\n  return run(one);\n}',
+    };
+    expect(findings(circleProblems, files)).toEqual([
+      expect.stringMatching(/^native\/b.c:4: .* circle: native\/a.c → native\/b.c → native\/a.c;/),
+    ]);
+  });
+
+  test('a C file and its header count as one', () => {
+    const files = {
+      'native/a.h': 'static inline int small(void) { return 1; }',
+      'native/a.c': '#include "a.h"\nint one(void) { return two(); }',
+      'native/b.c': '#include "a.h"\nint two(void) { return small(); }',
+    };
+    expect(findings(circleProblems, files)).toEqual([expect.stringMatching(/^native\/b.c:1: /)]);
+  });
+
+  test('declarations, comments, strings and static functions of C make no circle', () => {
+    const files = {
+      'native/all.h': 'int one(void);\nint two(void);',
+      'native/a.c': '#include "all.h"\nstatic int own(void) {}\nint one(void) { return two(); }',
+      'native/b.c': '#include "all.h"\n/* one */\nint two(void) { return own("one"); }',
+    };
+    expect(findings(circleProblems, files)).toEqual([]);
+  });
+
   test('two paths to one file are not a circle', () => {
     const files = {
       'packages/net/src/a.ts': "import './b.js';\nimport './c.js';",
@@ -235,9 +264,15 @@ describe('text', () => {
     expect(findings(textProblems, files)).toEqual(['a.ts:2: 101 columns: break the line at 100']);
   });
 
-  test('a file of more than 400 lines is found', () => {
+  test('a file of more than 400 lines gets a warning, and is no problem', () => {
     const files = { 'a.ts': 'x;\n'.repeat(400), 'b.ts': 'x;\n'.repeat(401) };
-    expect(findings(textProblems, files)).toEqual([expect.stringMatching(/^b.ts:401: 401 lines/)]);
+    expect(findings(longFiles, files)).toEqual([expect.stringMatching(/^b.ts:401: 401 lines/)]);
+    expect(findings(textProblems, files)).toEqual([]);
+  });
+
+  test('a spread that only saves lines is found', () => {
+    const files = { 'a.ts': 'f({\n  ...{ a, b },\n  ...(c && { c }),\n  ...d,\n});' };
+    expect(findings(textProblems, files)).toEqual([expect.stringMatching(/^a.ts:2: this spread/)]);
   });
 
   test('names of files and folders that are not in kebab-case are found', () => {

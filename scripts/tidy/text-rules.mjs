@@ -18,6 +18,10 @@ const LITERAL = /['`"/].{40,}['`"/]/;
 /** The words are split, so that this file does not match itself. */
 const LEFTOVER = new RegExp(`\\b(?:${['TO' + 'DO', 'FIX' + 'ME', 'X' + 'XX'].join('|')})\\b`);
 
+/** An object literal that is spread into another one. It hides wrong fields from the compiler. */
+const PACKED_FIELDS = /^\s*\.\.\.\{.*\},$/;
+const STILL_PACKED = /^(?:packages\/client|apps\/server\/test)\//;
+
 /** Spaces and umlauts in this path are still encoded. */
 const ENCODED_PATH = /import\.meta\.url\)\.pathname/;
 
@@ -37,22 +41,38 @@ export function* textProblems(tree) {
         const message = 'fails in a folder with a space in its name: use fileURLToPath';
         yield { file: path, line: index + 1, message };
       }
+      if (CODE.test(path) && PACKED_FIELDS.test(text) && !STILL_PACKED.test(path)) {
+        const message = 'this spread only saves lines: write the fields in the object itself';
+        yield { file: path, line: index + 1, message };
+      }
       if (CODE.test(path) && text.length > MAX_COLUMNS && !LITERAL.test(text)) {
         const message = `${text.length} columns: break the line at ${MAX_COLUMNS}`;
         yield { file: path, line: index + 1, message };
       }
     }
     if (!CODE.test(path)) continue;
-    const length = lines.filter((line) => !COMMENT.test(line)).length;
-    if (length > MAX_LINES && !path.includes('/test/')) {
-      const message = `${length} lines of code: split the file by job`;
-      yield { file: path, line: MAX_LINES + 1, message };
-    }
     const folders = path.split('/').slice(0, -1);
     const isNamedWell =
       KEBAB_CASE.test(basename(path)) && folders.every((name) => FOLDER.test(name));
     if (!isNamedWell && !NAMED_OTHERWISE.has(path)) {
       yield { file: path, line: 1, message: 'name it in kebab-case, like the files beside it' };
     }
+  }
+}
+
+/**
+ * Finds files that may have more than one job. These are warnings: one idea belongs in one file,
+ * even if it is long.
+ *
+ * @param {import('./tree.mjs').Tree} tree
+ * @returns {Generator<import('./tree.mjs').Problem>}
+ */
+export function* longFiles(tree) {
+  for (const { path, lines } of tree.files) {
+    if (!CODE.test(path) || path.includes('/test/')) continue;
+    const length = lines.filter((line) => !COMMENT.test(line)).length;
+    if (length <= MAX_LINES) continue;
+    const message = `${length} lines of code: split the file if it has more than one job`;
+    yield { file: path, line: MAX_LINES + 1, message };
   }
 }

@@ -163,7 +163,8 @@ class OperationsBench {
     }) as [(maxMs: number) => Promise<Round>, (maxMs: number) => Promise<Round>];
     const outcome = await inTurns(this.#components, {
       name: 'put with TLS',
-      ...{ subject, limit },
+      subject,
+      limit,
       warmUp: WARM_UP_TIME_MS * this.#share,
       round: ROUND_MS,
       rounds: ROUNDS,

@@ -83,7 +83,11 @@ export class FaultLog {
     if (this.#faults.size >= MAX_SUBJECTS) return undefined;
     const now = this.#clock.now();
     const fault: Fault = {
-      ...{ since: now, lastAt: now, times: 0, told: undefined, kinds: new Map() },
+      since: now,
+      lastAt: now,
+      times: 0,
+      told: undefined,
+      kinds: new Map(),
       cancelTimer: () => {},
     };
     this.#faults.set(subject, fault);

@@ -266,7 +266,10 @@ const SURROUNDINGS: Partial<Readonly<Record<ScenarioFault, Surroundings>>> = {
     // A leader that is sending snapshots to new members must not be replaced too often.
     changes: ['add', 'add', 'replace'],
     // Logs soon lose their first entries, so new members need a snapshot.
-    ...{ segmentSize: 4_096, logRetentionBytes: 0, rests: [0.1], maxValueBytes: 4_000 },
+    segmentSize: 4_096,
+    logRetentionBytes: 0,
+    rests: [0.1],
+    maxValueBytes: 4_000,
   },
   splitVoters: {
     // The old and the new voters can decide without each other only if one of an odd number is
@@ -284,7 +287,10 @@ const SURROUNDINGS: Partial<Readonly<Record<ScenarioFault, Surroundings>>> = {
     spares: [0, 1, 2],
     changes: ['add', 'replace', 'transfer'],
     // Compaction replaces many small files, and new members get snapshots.
-    ...{ segmentSize: 4_096, logRetentionBytes: 0, rests: [0.1], maxValueBytes: 4_000 },
+    segmentSize: 4_096,
+    logRetentionBytes: 0,
+    rests: [0.1],
+    maxValueBytes: 4_000,
   },
 };
 

@@ -3,8 +3,13 @@ import { LateAnswers } from '../src/checks/late-answers.js';
 import type { RecordedCall } from '../src/clients/call-log.js';
 
 const CALL: RecordedCall = {
-  ...{ conditions: [{ range: 'k', isEmpty: false }], whenMet: [], otherwise: [] },
-  ...{ client: 'c', began: 1_000, least: 0, waitsUndisturbed: true },
+  conditions: [{ range: 'k', isEmpty: false }],
+  whenMet: [],
+  otherwise: [],
+  client: 'c',
+  began: 1_000,
+  least: 0,
+  waitsUndisturbed: true,
   outcome: { kind: 'done', revision: 9, answer: { succeeded: true, results: [] } },
 };
 

@@ -282,7 +282,12 @@ export class DleNode {
     const { directory } = this.#data;
     const { peers, join: joinsOnly, nodes } = this.#options;
     const cluster = await findCluster(this.#components, opened, roster, {
-      ...{ self, directory, peers, joinsOnly, nodes, listens },
+      self,
+      directory,
+      peers,
+      joinsOnly,
+      nodes,
+      listens,
       signal: this.#stopping.signal,
       nodeInfo: () => this.#state.nodeInfo,
       refused: (reason) => this.#handleRefusal(reason),
@@ -309,7 +314,10 @@ export class DleNode {
       { ...this.#components, vfs, metrics, turns, roster, open },
       {
         node: this.#options,
-        ...{ self, cluster, directory, opened },
+        self,
+        cluster,
+        directory,
+        opened,
         nodeInfo: () => this.#state.nodeInfo,
         hasFailed: () => this.#state.hasFailed,
         entered: (state) => life.enter({ ...state, member }),

@@ -96,8 +96,13 @@ export type ReplicaFigures = Pick<
 
 /** The figures of a node without a replica. */
 export const NO_FIGURES: ReplicaFigures = {
-  ...{ applied: 0, firstIndex: 0, lastIndex: 0, logBytes: 0 },
-  ...{ keys: 0, segments: 0, bytes: 0 },
+  applied: 0,
+  firstIndex: 0,
+  lastIndex: 0,
+  logBytes: 0,
+  keys: 0,
+  segments: 0,
+  bytes: 0,
 };
 
 /**

@@ -24,7 +24,11 @@ export function firstLogs({ voters, spares = 0, logs = {}, term = 1 }: Plan): re
       const key = `${index + 1}@${entryTerm}`;
       const value = PAST_VALUES[entryTerm] ?? '?';
       const entry = known.get(key) ?? {
-        ...{ index: index + 1, term: entryTerm, previousTerm, bytes: 10, value },
+        index: index + 1,
+        term: entryTerm,
+        previousTerm,
+        bytes: 10,
+        value,
       };
       known.set(key, entry);
       entries.push(entry);

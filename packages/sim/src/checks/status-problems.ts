@@ -58,7 +58,10 @@ function expectedOf(
     leader: leader.id,
     transferringTo: undefined,
     address: machine.address,
-    ...{ commit: last, applied: last, lastIndex: last, firstIndex: log.firstIndex },
+    commit: last,
+    applied: last,
+    lastIndex: last,
+    firstIndex: log.firstIndex,
     logBytes: indexes.reduce((sum, index) => sum + log.bytesAt(index), 0),
     ...(ledger.index === last && { keys: ledger.keys.size }),
     members: membersOf(cluster).map(({ id, address, node }) => ({

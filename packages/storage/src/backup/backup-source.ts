@@ -155,8 +155,14 @@ export class BackupSource {
       const previousSequence = header.firstSequence - 1;
       const chain = { sequence: previousSequence, checksum: header.previousChecksum };
       const part = {
-        ...{ id, size: reader.size, previousSequence, ...chain },
-        ...{ end: SEGMENT_HEADER_BYTES, lastIndex: 0, commit: 0, isCut: false },
+        id,
+        size: reader.size,
+        previousSequence,
+        ...chain,
+        end: SEGMENT_HEADER_BYTES,
+        lastIndex: 0,
+        commit: 0,
+        isCut: false,
       };
       try {
         await scanSegment(reader, { id, path }, chain, this.#submitted, (frame) => {

@@ -111,7 +111,11 @@ export class Log {
     this.#writer = new LogWriter(
       components,
       {
-        ...{ ...recovered, storeId, directory, nextSegmentBytes, mark },
+        ...recovered,
+        storeId,
+        directory,
+        nextSegmentBytes,
+        mark,
         checkInPlace: () => parts.lock.checkInPlace(),
         hasMilestone: options.hasMilestone === true,
       },

@@ -80,7 +80,9 @@ export async function examine(
     const segments = [
       ...sorted.map(({ id }) => ({ id, lastSequence: 0, sorted: true })),
       ...[...withoutCheckpoint, ...(lastSegment > 0 ? [last] : [])].map((segment) => ({
-        ...{ ...segment, sorted: false, dead: dead.of(segment.id) },
+        ...segment,
+        sorted: false,
+        dead: dead.of(segment.id),
       })),
     ].map((segment) => {
       const isListed = segment.sorted || segment.id <= lastListed;

@@ -133,7 +133,11 @@ async function connectParts(
     const log = await Log.open(
       { vfs, clock, random },
       {
-        ...{ directory, segmentSize, nextSegmentBytes: segmentBytes, idleFlushMs, tailCacheBytes },
+        directory,
+        segmentSize,
+        nextSegmentBytes: segmentBytes,
+        idleFlushMs,
+        tailCacheBytes,
         reachesSegment,
         hasMilestone: !isReplicated,
         isOnlyCopy,

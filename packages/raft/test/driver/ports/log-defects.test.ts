@@ -46,7 +46,9 @@ function delegate(log: Port): Port {
 function withoutConfigurations(batch: EntryBatch): EntryBatch {
   const { firstIndex, count } = batch;
   return {
-    ...{ firstIndex, count, configurations: [] },
+    firstIndex,
+    count,
+    configurations: [],
     termAt: (index) => batch.termAt(index),
     bytesAt: (index) => batch.bytesAt(index),
   };
