@@ -252,7 +252,7 @@ export class CoordinationBench {
     const what = `${IDLE.toLocaleString('en-US')} idle watches and sessions`;
     return [
       target(`${what}: memory of a node`, undefined, below(200, 'MB'), bytes),
-      target(`${what}: part of a core`, undefined, { relation: '<', value: 5, unit: '%' }, share),
+      target(`${what}: share of a core`, undefined, { relation: '<', value: 5, unit: '%' }, share),
     ];
   }
 }

@@ -91,7 +91,7 @@ export class EtcdCluster {
       // With a prefix and a limit, etcd would count all keys of the prefix.
       range: async () => {
         const { kvs } = await client.getAll().inRange(new Range(keys[0]!, keys[RANGE]!)).exec();
-        if (kvs.length !== RANGE) throw new Error('a range of etcd is cut off');
+        if (kvs.length !== RANGE) throw new Error('a range of etcd is incomplete');
       },
     };
   }

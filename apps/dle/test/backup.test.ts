@@ -42,7 +42,7 @@ it('a restart does not make another backup before its time, and keeps the earlie
   const child = spawn(process.execPath, [DLE, 'backup', root, ...flags]);
   const ended = once(child, 'close');
   const [said] = await once(child.stdout, 'data');
-  expect(String(said)).toMatch(/^the last backup is of .*; the next one follows at /);
+  expect(String(said)).toMatch(/^the last backup is from .*; the next one is at /);
   child.kill('SIGINT');
   expect(await ended).toEqual([0, null]);
   expect(readdirSync(root).sort()).toEqual(made.sort());

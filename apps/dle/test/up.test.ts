@@ -267,7 +267,7 @@ it('dle up names a port that is in use, and starts no node', async () => {
   await once(server, 'listening');
   onTestFinished(() => void server.close());
   const { error, code } = await dle('up', '--base-port', port, '--data-dir', dataDir);
-  expect(error).toContain(`another program listens on 127.0.0.1:${taken}: stop it,`);
+  expect(error).toContain(`another process listens on 127.0.0.1:${taken}: stop it,`);
   expect(error.trimEnd()).not.toContain('\n');
   expect(code).toBe(1);
   expect(existsSync(join(dataDir, 'lock'))).toBe(false);
@@ -281,7 +281,7 @@ it(
     const port = await firstOfFreePorts(3);
     writeFileSync(join(dataDir, 'node-2'), 'where its directory should be');
     const { error, code } = await dle('up', '--base-port', port, '--data-dir', dataDir);
-    expect(error).toMatch(/node 2 ended at its start: dle-server: DLE_/);
+    expect(error).toMatch(/node 2 exited during startup: dle-server: DLE_/);
     expect(error).toContain(join(dataDir, 'node-2.log'));
     expect(error.trimEnd()).not.toContain('\n');
     expect(code).toBe(1);

@@ -85,7 +85,11 @@ function checkPresent(bytes: Uint8Array, name: string): void {
   try {
     bytes.slice();
   } catch (cause) {
-    throw notBytes(name, 'its bytes were transferred to another thread, or cut off', cause);
+    throw notBytes(
+      name,
+      'its ArrayBuffer was detached (transferred to another thread) or has shrunk',
+      cause,
+    );
   }
 }
 
@@ -94,7 +98,7 @@ function describeOther(value: unknown): string {
   if (value === null || value === undefined) return `it is ${value}`;
   if (typeof value !== 'object') {
     const isSimple = ['number', 'bigint', 'boolean'].includes(typeof value);
-    return `it is of type ${typeof value}${isSimple ? '; String makes a string of it' : ''}`;
+    return `it is of type ${typeof value}${isSimple ? '; convert it with String()' : ''}`;
   }
   if (types.isAnyArrayBuffer(value)) return 'it is an ArrayBuffer: pass new Uint8Array(it)';
   if (ArrayBuffer.isView(value)) {
@@ -103,7 +107,7 @@ function describeOther(value: unknown): string {
   if (has(value, 'then'))
     return 'it is a promise: await it first, outside of synchronous functions';
   if (types.isMap(value) || types.isSet(value)) {
-    return 'it is a Map or a Set: make an array of it first, with [...it]';
+    return 'it is a Map or a Set: convert it to an array first, with [...it]';
   }
   if (has(value, 'arrayBuffer')) {
     return 'its content must be read first: pass new Uint8Array(await it.arrayBuffer())';
@@ -115,7 +119,7 @@ function describeOther(value: unknown): string {
   const isPlain = prototype === null || Object.getPrototypeOf(prototype) === null;
   // JSON.stringify makes {} of most other objects, such as errors.
   const isJson = isPlain || has(value, 'toJSON') || Object.keys(value).length > 0;
-  return `it is of type object${isJson ? '; JSON.stringify makes a string of it' : ''}`;
+  return `it is of type object${isJson ? '; convert it with JSON.stringify()' : ''}`;
 }
 
 function has(value: object, method: string): boolean {

@@ -127,5 +127,5 @@ export class PackedReader {
 }
 
 function cutOff(): DleError {
-  return new DleError('DLE_FORMAT', 'an entry is cut off');
+  return new DleError('DLE_FORMAT', 'an entry is truncated');
 }

@@ -43,8 +43,8 @@ test('names the type of a value that is not an options object', () => {
 });
 
 test.each([
-  [5, 'it is of type number; String makes a string of it'],
-  [{ state: 'done' }, 'it is of type object; JSON.stringify makes a string of it'],
+  [5, 'it is of type number; convert it with String()'],
+  [{ state: 'done' }, 'it is of type object; convert it with JSON.stringify()'],
   [undefined, 'it is undefined'],
   [null, 'it is null'],
   ['\ud800', 'it holds half a surrogate pair'],

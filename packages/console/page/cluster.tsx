@@ -22,7 +22,7 @@ export function Cluster({ view }: { readonly view: ClusterView }): JSX.Element {
             <tr>
               <th>Node</th>
               <th>State</th>
-              <th>Lacks</th>
+              <th>Lag</th>
               <th>Address</th>
             </tr>
           </thead>
@@ -48,7 +48,7 @@ export function Silence(): JSX.Element {
   return (
     <div role="alert">
       <h1 class="bad">No node answers.</h1>
-      <p>The nodes are down, or this browser cannot reach them. The page tries again by itself.</p>
+      <p>The nodes are down, or this browser cannot reach them. The page retries by itself.</p>
     </div>
   );
 }

@@ -67,7 +67,7 @@ export function Editor({ id, revision, text }: EditorProps): JSX.Element {
       {isAllowed.now && draft === undefined && (
         <p class="row">
           {text === undefined || lineEndIn(text) === undefined ? (
-            'Only texts of up to 64 KB with one kind of line ends can be edited here.'
+            'Only text of up to 64 KB with uniform line endings can be edited here.'
           ) : (
             <button type="button" onClick={begin}>
               {revision === 0 ? 'Create' : 'Edit'}
@@ -80,7 +80,7 @@ export function Editor({ id, revision, text }: EditorProps): JSX.Element {
           )}
           {isDeleting && (
             <button type="button" class="danger" onClick={() => write(revision, undefined)}>
-              Delete this key for good
+              Delete this key permanently
             </button>
           )}
         </p>
@@ -92,15 +92,15 @@ export function Editor({ id, revision, text }: EditorProps): JSX.Element {
 
 function describeFailure(thrown: unknown): string {
   if (!(thrown instanceof Refusal) || thrown.mayHaveEffect) {
-    return 'No answer. Look above whether the value has changed.';
+    return 'No answer: the outcome is unknown. Check the value above.';
   }
   if (thrown.code !== 'DLE_CONFLICT') return `The node refuses: ${thrown.message}.`;
-  return 'Nothing was changed: somebody has changed the key meanwhile.';
+  return 'Nothing was changed: another client has changed the key meanwhile.';
 }
 
 interface DraftProps {
   readonly text: string;
-  /** Somebody has changed the value since the person began. */
+  /** Another client has changed the value since editing began. */
   readonly isOutdated: boolean;
   readonly isAllowed: boolean;
   readonly save: (text: string) => void;
@@ -117,8 +117,7 @@ function Draft({ text, isOutdated, isAllowed, save, cancel }: DraftProps): JSX.E
     <form onSubmit={submit}>
       {isOutdated && (
         <p class="problem" role="alert">
-          Somebody has changed the value meanwhile. You see the new one above. Yours cannot replace
-          it.
+          Another client has changed the value. You see the new one above. Yours cannot replace it.
         </p>
       )}
       <label>

@@ -28,7 +28,7 @@ export function Latency({ node }: { readonly node: number }): JSX.Element {
           />
           <Durations
             title="Flushes"
-            what="How long the disk of this node took to store data."
+            what="How long the disk of this node took for an fsync."
             minutes={answer.flushes}
           />
         </>
@@ -75,7 +75,7 @@ function Table({ minutes }: Pick<DurationsProps, 'minutes'>): JSX.Element {
         <thead>
           <tr>
             <th>Minute</th>
-            <th class="number">Number</th>
+            <th class="number">Count</th>
             <th class="number">p50</th>
             <th class="number">p99</th>
           </tr>

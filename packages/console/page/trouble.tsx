@@ -16,7 +16,7 @@ export function Trouble({ problem }: { readonly problem: Error | undefined }): J
 }
 
 function describe(problem: Error): string {
-  const old = 'What you see may be old. The page tries again by itself.';
+  const old = 'What you see may be stale. The page retries by itself.';
   if (!(problem instanceof Refusal)) return `No node answers. ${old}`;
   if (problem.code === 'DLE_TIMEOUT') return `The cluster does not answer in time. ${old}`;
   return `The node refuses: ${problem.message}.`;

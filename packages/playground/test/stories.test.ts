@@ -39,7 +39,7 @@ const not = (holds: (view: View) => boolean) => (view: View) => !holds(view);
 /** What captions claim, and how the state shows it: story, caption, words, check. */
 const CLAIMS: readonly (readonly [number, number, string, (view: View) => boolean])[] = [
   [1, 1, 'the leader copied it to the others', has('a=1', 1, 2, 3)],
-  [1, 2, 'now nobody does', (view) => ![1, 2, 3].some((id) => leads(id)(view))],
+  [1, 2, 'now none arrives', (view) => ![1, 2, 3].some((id) => leads(id)(view))],
   [1, 4, 'a=1 was on a majority', (view) => isSafe('a=1')(view) && has('a=1', 1, 3)(view)],
   [1, 4, 'node 3 leads', leads(3)],
   [2, 3, 'Nodes 1, 2 and 4 ask for votes', asks(1, 2, 4)],

@@ -211,7 +211,7 @@ describe('time', () => {
     const { open, ask } = start();
     expect(await ask(open(), command('COMMAND', 'INFO', ...names(998)))).toMatch(/^\*998/);
     expect(await ask(open(), command('COMMAND', 'INFO', ...names(999)))).toBe(
-      "-ERR 'command|info' takes at most 1000 words: send several commands\r\n",
+      "-ERR 'command|info' takes at most 1000 arguments: send several commands\r\n",
     );
   });
 });

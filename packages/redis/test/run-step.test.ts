@@ -23,7 +23,7 @@ test('cut steps are refused', () => {
   const whole = encodeSteps([step('SET a 1')]).length;
   for (let length = 1; length < bytes.length; length++) {
     if (length === whole) continue;
-    expect(() => decodeSteps(bytes.subarray(0, length))).toThrow(/cut off/);
+    expect(() => decodeSteps(bytes.subarray(0, length))).toThrow(/truncated/);
   }
 });
 

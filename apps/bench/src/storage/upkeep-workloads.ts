@@ -91,7 +91,7 @@ export const OVERWRITING: WorkloadPlan = {
 function overwriting(context: WorkloadContext, valueBytes: number, one: Overwritten): Measured {
   const size = `${valueBytes.toLocaleString('en-US')}-byte values`;
   const figures = figuresOf(context, 'overwriting', [
-    [`${size}: as fast as can be`, 'ops/s', one.fullRate],
+    [`${size}: maximum rate`, 'ops/s', one.fullRate],
     [`${size}: rate of the run`, 'ops/s', one.rate],
     [`${size}: files / keys and values, at the end`, '×', one.ofUserAtEnd],
     [`${size}: the same, at most`, '×', one.ofUserAtMost],

@@ -49,8 +49,8 @@ export const backupCommand: FurtherCommand = {
         },
         keep: {
           describe:
-            'In a directory: delete old backups, and keep this number, such as 14, or those of ' +
-            `this time, such as 14d or 8w [default with --every: ${DEFAULT_KEEP.newest}]`,
+            'Retention in a directory: keep this many backups, such as 14, or those up to ' +
+            `this age, such as 14d or 8w [default with --every: ${DEFAULT_KEEP.newest}]`,
           type: 'string',
           requiresArg: true,
         },
@@ -61,7 +61,7 @@ export const backupCommand: FurtherCommand = {
         ['$0 backup /backups --every 1d --keep 14d --verify', 'a backup each day, until Ctrl-C'],
         ['$0 backup /backups --keep 14d', 'one backup, for example from cron'],
       ])
-      .epilogue('Repeat an interrupted backup within ten minutes to continue it.'),
+      .epilogue('To resume an interrupted backup, run the command again within ten minutes.'),
   handler(parsed) {
     const flags = parsed as unknown as BackupFlags;
     return interruptible(async ({ stop }) => {
@@ -124,7 +124,7 @@ async function repeatedly(flags: BackupFlags, keep: Keep, signal: AbortSignal): 
   let dueAt = lastAt === undefined ? Date.now() : lastAt + everyMs;
   if (dueAt > Date.now()) {
     const [last, next] = [lastAt!, dueAt].map((time) => new Date(time).toISOString());
-    process.stdout.write(`the last backup is of ${last}; the next one follows at ${next}\n`);
+    process.stdout.write(`the last backup is from ${last}; the next one is at ${next}\n`);
   }
   // A failed backup keeps its name, so that the next try resumes it.
   let name: string | undefined;
@@ -145,7 +145,7 @@ async function repeatedly(flags: BackupFlags, keep: Keep, signal: AbortSignal): 
       const waitMs = Math.min(everyMs, RETRY_MS);
       dueAt = startedAt + waitMs;
       const when = `${waitMs / 60_000} min`;
-      complain('dle', `${failureLine('dle', thrown)}; the next try follows in ${when}`);
+      complain('dle', `${failureLine('dle', thrown)}; next attempt in ${when}`);
     }
   }
 }

@@ -15,7 +15,7 @@ interface RestoreFlags {
 
 export const restoreCommand: FurtherCommand = {
   command: 'restore <file>',
-  describe: 'Make a new cluster of one node from a backup',
+  describe: 'Create a new cluster of one node from a backup',
   builder: (yargs) =>
     yargs
       .positional('file', { describe: 'A file written by "dle backup"' })
@@ -48,7 +48,7 @@ export const restoreCommand: FurtherCommand = {
       .hide('endpoints')
       .hide('timeout')
       .example([
-        ['$0 restore today.backup --data-dir ./restored', 'make the data'],
+        ['$0 restore today.backup --data-dir ./restored', 'create the data directory'],
         ['dle-server --id 1 --data-dir ./restored', 'start the node; others can join it'],
       ]),
   async handler(parsed) {
@@ -86,8 +86,8 @@ export const restoreCommand: FurtherCommand = {
     );
     if (restored.level < NEWEST_LEVEL) {
       process.stdout.write(
-        `The backup is from a cluster of level ${restored.level}. Once the node runs, ` +
-          '"dle upgrade finish" turns on all that this release can do\n',
+        `The backup has cluster version ${restored.level}. Once the node runs, ` +
+          '"dle upgrade finish" turns on all features of this release\n',
       );
     }
   },

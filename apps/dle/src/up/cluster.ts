@@ -205,7 +205,7 @@ async function firstExit(nodes: readonly RunningNode[]): Promise<never> {
   const { member, lastLogLine } = await Promise.race(
     nodes.map((node) => node.ended.then(() => node)),
   );
-  const message = `node ${member.id} ended at its start: ${lastLogLine()}   (${member.logFile})`;
+  const message = `node ${member.id} exited during startup: ${lastLogLine()}   (${member.logFile})`;
   throw new DleError('DLE_UNAVAILABLE', message);
 }
 

@@ -54,7 +54,7 @@ async function serverArguments(
 
 /**
  * Returns the port for the console of the node on `port`: the same one at each start, or any free
- * one if another program listens there.
+ * one if another process listens there.
  */
 async function consolePort(port: number, members: readonly Member[]): Promise<number> {
   for (const wanted of [port + CONSOLE_OFFSET, 0]) {
@@ -127,7 +127,7 @@ async function checkPortIsFree(port: number, flag: string): Promise<void> {
     const { code } = cause as NodeJS.ErrnoException;
     const [errorCode, message] =
       code === 'EADDRINUSE'
-        ? (['DLE_ADDRESS_IN_USE', `another program listens on ${address}: stop it, or`] as const)
+        ? (['DLE_ADDRESS_IN_USE', `another process listens on ${address}: stop it, or`] as const)
         : (['DLE_IO', `cannot listen on ${address} (${code}):`] as const);
     throw new DleError(errorCode, `${message} choose another ${flag}`, { cause });
   }

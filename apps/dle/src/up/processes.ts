@@ -63,7 +63,7 @@ export async function stopProcesses(processes: readonly RunningProcess[]): Promi
   const deadline = performance.now() + STOP_TIMEOUT_MS;
   while (areRunning() && performance.now() < deadline) await sleep(POLL_MS);
   for (const each of processes.filter((one) => one.isRunning())) {
-    console.error(`${each.name} did not stop in ${STOP_TIMEOUT_MS / 1_000} s; it is killed`);
+    console.error(`${each.name} did not stop in ${STOP_TIMEOUT_MS / 1_000} s; sending SIGKILL`);
     signal(each, 'SIGKILL');
   }
   while (areRunning()) await sleep(POLL_MS);

@@ -104,7 +104,7 @@ describe.runIf(CHROMIUM)('the screen Keys', () => {
       .click({ timeout: 500 })
       .catch(() => {});
     await page
-      .getByText(/^Somebody has changed|somebody has changed/)
+      .getByText(/[Aa]nother client has changed/)
       .first()
       .waitFor();
     expect(String(await client.get('note'))).toBe('of somebody else');
@@ -115,9 +115,9 @@ describe.runIf(CHROMIUM)('the screen Keys', () => {
     await client.put('note', 'newer');
     await page.getByText('5 B, revision').waitFor();
     // The person has decided to delete another value.
-    expect(await page.getByRole('button', { name: 'for good' }).count()).toBe(0);
+    expect(await page.getByRole('button', { name: 'permanently' }).count()).toBe(0);
     await page.getByRole('button', { name: 'Delete' }).click();
-    await page.getByRole('button', { name: 'Delete this key for good' }).click();
+    await page.getByRole('button', { name: 'Delete this key permanently' }).click();
     await page.getByText('This key does not exist.').waitFor();
     expect(await client.get('note')).toBeUndefined();
   });

@@ -51,10 +51,10 @@ export class App extends Component<AppProps, AppState> {
     history.replaceState(null, '', `#${formatLink(this.props.player)}`);
     try {
       await navigator.clipboard.writeText(location.href);
-      this.setState({ notice: 'The link is copied. It repeats what you see.' });
+      this.setState({ notice: 'The link is copied. It reproduces what you see.' });
     } catch {
       // Browsers copy only on pages of this machine and of https.
-      this.setState({ notice: 'Copy the link from the address bar. It repeats what you see.' });
+      this.setState({ notice: 'Copy the link from the address bar. It reproduces what you see.' });
     }
   };
 

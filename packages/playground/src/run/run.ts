@@ -285,8 +285,8 @@ export class Run implements TestEnvironment {
     const change = verb === 'add' ? { add: [first] } : { promote: [second], remove: [first] };
     this.#say(
       verb === 'add'
-        ? `Node ${first} shall join.`
-        : `Node ${second} shall vote in place of node ${first}.`,
+        ? `Node ${first} is to join.`
+        : `Node ${second} is to vote in place of node ${first}.`,
     );
     leader?.step({ type: 'changeMembers', now: this.#now, change });
   }

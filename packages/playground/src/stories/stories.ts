@@ -11,7 +11,7 @@ const STOP: Story = {
     },
     {
       after: 'Node 2 stops.',
-      say: 'The grey rings are timers. Each message of a leader resets them, and now nobody does.',
+      say: 'The grey rings are timers. Each message of a leader resets them, and now none arrives.',
       ask: { text: 'Who leads next?', choices: ['Node 1', 'Node 3'], right: 'Node 3' },
     },
     {
@@ -51,7 +51,7 @@ const SPLIT: Story = {
     },
     {
       after: 'A majority has “start”.',
-      say: 'Three nodes had asked at once, so nobody won. In the next round one timer ended well before the others, and node 1 got all votes. There are never two leaders in a term, because nobody votes twice in it.',
+      say: 'Three nodes had asked at once, so nobody won: a split vote. In the next round one timer ended well before the others, and node 1 got all votes. There are never two leaders in a term, because nobody votes twice in it.',
     },
   ],
 };
@@ -66,7 +66,7 @@ const CUT: Story = {
   beats: [
     {
       after: 'The client is told that a=1 is saved.',
-      say: 'Node 2 leads, and a=1 is safe. What if the network of the leader fails, while the leader itself goes on?',
+      say: 'Node 2 leads, and a=1 is safe. What if the network of the leader fails, while the leader itself goes on? That is a network partition.',
       press: 'Cut off the leader',
     },
     {
@@ -168,7 +168,7 @@ const MEMBERS: Story = {
   beats: [
     {
       after: 'A majority has “setup”, “start”.',
-      say: 'Nodes 1, 2 and 3 are the members. Node 4 is new, and shall take the place of node 1.',
+      say: 'Nodes 1, 2 and 3 are the members. Node 4 is new, and is to take the place of node 1.',
       press: 'Add node 4',
     },
     {
@@ -196,7 +196,7 @@ const MEMBERS: Story = {
     },
     {
       after: 'A majority has “234”.',
-      say: 'Node 4 votes in place of node 1. For a moment two majorities had to agree, so the old and the new members could never elect two leaders.',
+      say: 'Node 4 votes in place of node 1. For a moment two majorities had to agree, so the old and the new members could never elect two leaders. This is joint consensus.',
     },
   ],
 };
@@ -217,7 +217,7 @@ const FLAPPING: Story = {
     },
     {
       after: 'Node 1 follows node 2.',
-      say: 'Node 1 only asked whether it could win, and stayed in term 2. With a higher term, it would have forced node 2 to give up. So the leader stays, however often node 1 comes and goes.',
+      say: 'Node 1 only asked whether it could win (a pre-vote), and stayed in term 2. With a higher term, it would have forced node 2 to give up. So the leader stays, however often node 1 comes and goes.',
       isAnswer: true,
     },
   ],
@@ -254,7 +254,7 @@ const LATE: Story = {
     },
     {
       after: 'Node 2 sends its whole state to node 1.',
-      say: 'The log no longer reaches back far enough, so node 2 sends its whole state.',
+      say: 'The log no longer reaches back far enough, so node 2 sends its whole state: a snapshot.',
       isAnswer: true,
     },
     {

@@ -192,7 +192,7 @@ export class Leader {
   /** Starts a membership change. Returns the reason if it is refused. */
   changeMembers(change: MembershipChange): ChangeRefusal | undefined {
     if (this.#transfer.target !== 0) {
-      const message = `leadership is being transferred to node ${this.#transfer.target}; ask it`;
+      const message = `leadership is being transferred to node ${this.#transfer.target}; retry there`;
       return { reason: 'transferring', message };
     }
     const first = this.#changes.begin(change);

@@ -24,7 +24,7 @@ import type {
   VoteResponse,
 } from './types.js';
 
-const NOT_LEADER = { reason: 'notLeader', message: 'this node does not lead' } as const;
+const NOT_LEADER = { reason: 'notLeader', message: 'this node is not the leader' } as const;
 
 export interface RaftCoreComponents {
   /** Draws election timeouts and the prefix of read request numbers. */

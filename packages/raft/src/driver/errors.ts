@@ -11,7 +11,7 @@ export function notLeader(leader: number): DleError {
     ? new DleError('DLE_UNAVAILABLE', 'there is no leader at the moment; try again', {
         retryable: true,
       })
-    : new DleError('DLE_NOT_LEADER', `this node does not lead; node ${leader} does`, {
+    : new DleError('DLE_NOT_LEADER', `this node is not the leader; node ${leader} is`, {
         retryable: true,
       });
 }

@@ -63,7 +63,7 @@ export function validateRaftConfig(config: RaftConfig): void {
     outOfBounds(config, 'maxProposalBytes', 1, Number.MAX_SAFE_INTEGER),
     outOfBounds(config, 'requestTimeoutMs', 1, MAX_REQUEST_TIMEOUT_MS),
     requestTimeoutMs < TIMEOUTS_PER_REQUEST * electionTimeoutMs
-      ? `requestTimeoutMs (${requestTimeoutMs}) must be at least ${TIMEOUTS_PER_REQUEST} times electionTimeoutMs (${electionTimeoutMs}), or requests are given up before there can be another leader`
+      ? `requestTimeoutMs (${requestTimeoutMs}) must be at least ${TIMEOUTS_PER_REQUEST} times electionTimeoutMs (${electionTimeoutMs}), or requests time out before a new leader can be elected`
       : undefined,
   ].filter((problem) => problem !== undefined);
   refuse(problems);

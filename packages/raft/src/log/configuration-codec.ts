@@ -39,7 +39,7 @@ export function decodeConfiguration(value: Uint8Array): Configuration {
   const version = view.getUint8(0);
   if (version !== VERSION) {
     throw malformed(
-      `has version ${version}, but this program only supports ${VERSION}; use a newer one`,
+      `has version ${version}, but this release supports only ${VERSION}; upgrade dle`,
     );
   }
   if (view.getUint8(1) !== 0) throw malformed('has a reserved field set');

@@ -80,7 +80,6 @@ function decode(bytes: Uint8Array): Vote {
   }
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const mark = readUint64(view, 16);
-  if (mark > 1)
-    throw new DleError('DLE_FORMAT', `the mark of lost data must be 0 or 1, not ${mark}`);
+  if (mark > 1) throw new DleError('DLE_FORMAT', `the lost-data flag must be 0 or 1, not ${mark}`);
   return { term: readUint64(view, 0), vote: readUint64(view, 8), lostData: mark === 1 };
 }

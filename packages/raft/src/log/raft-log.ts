@@ -108,7 +108,7 @@ export class RaftLog implements LogPort<LogProposal> {
   async bootstrap(configuration: Configuration): Promise<void> {
     assert(this.#log.lastIndex === 0, 'only an empty log can be bootstrapped');
     if (!isValidConfiguration(configuration) || isJoint(configuration)) {
-      const message = 'the first configuration must list at least one voter, in rising order';
+      const message = 'the first configuration must list at least one voter, in ascending order';
       throw new DleError('DLE_INVALID_ARGUMENT', message);
     }
     const entry = configurationEntry(configuration, 1, BOOTSTRAP_TERM);

@@ -152,7 +152,7 @@ export class Connection implements HostedConnection, Link {
     const unsent = this.#socket.writableLength;
     const isBehind = unsent > MAX_UNSENT_BYTES && !this.memory.hasRoom(0, true);
     if (isBehind || unsent > MAX_UNSENT_MESSAGES) {
-      const message = `the subscriber reads too slowly: ${unsent} bytes wait for it`;
+      const message = `the subscriber reads too slowly: ${unsent} bytes are queued for it`;
       this.fail(new DleError('DLE_OVERLOADED', message));
       return;
     }

@@ -26,7 +26,7 @@ export function refusalOfLong(
 ): Uint8Array | undefined {
   const most = words.length > MAX_WORDS ? (LONGER[name] ?? MAX_WORDS) : MAX_WORDS;
   if (words.length > most) {
-    return errorMessage(`ERR '${name}' takes at most ${most} words: send several commands`);
+    return errorMessage(`ERR '${name}' takes at most ${most} arguments: send several commands`);
   }
   if (name !== 'subscribe' && name !== 'psubscribe') return undefined;
   const bytes = words.reduce((sum, { length }) => sum + length + NAME_OVERHEAD, 0);

@@ -130,5 +130,5 @@ class Reader {
 }
 
 function badSteps(): DleError {
-  return new DleError('DLE_BAD_FRAME', 'the commands of another node are cut off or damaged');
+  return new DleError('DLE_BAD_FRAME', 'the commands from another node are truncated or damaged');
 }

@@ -150,7 +150,8 @@ export class BackupSource {
       const reader = new ChunkReader(file);
       const origin = { name: path, offset: 0 };
       const header = readSegmentHeader(await reader.read(0, SEGMENT_HEADER_BYTES), id, origin);
-      if (header === undefined) throw corrupt(origin, 0, 'no header of a segment');
+      if (header === undefined)
+        throw corrupt(origin, 0, 'the segment header is missing or damaged');
       if (header.firstSequence > this.#submitted) return undefined;
       const previousSequence = header.firstSequence - 1;
       const chain = { sequence: previousSequence, checksum: header.previousChecksum };

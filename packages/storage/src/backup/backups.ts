@@ -90,7 +90,7 @@ async function refuseOtherContent(vfs: Vfs, target: string, storeId: string): Pr
   for (const name of names) {
     const owner = await storeIdOf(vfs, target, name);
     if (owner === undefined || owner === storeId) continue;
-    throw refused(join(target, name), `belongs to store ${owner}, and not to ${storeId}`);
+    throw refused(join(target, name), `belongs to store ${owner}, not to ${storeId}`);
   }
 }
 

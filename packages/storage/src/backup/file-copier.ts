@@ -149,7 +149,7 @@ class FileCopier {
   ): AsyncGenerator<{ readonly offset: number; readonly bytes: Uint8Array }> {
     const reader = new ChunkReader(from);
     if (reader.size < length) {
-      throw corrupt({ name: from.path, offset: reader.size }, 0, 'the file ends here');
+      throw corrupt({ name: from.path, offset: reader.size }, 0, 'unexpected end of file');
     }
     for (let offset = 0; offset < length; offset += STEP_BYTES) {
       this.#options.signal?.throwIfAborted();

@@ -203,7 +203,7 @@ export class InputRecords {
     view.read(at);
     const isRight = view.index === expected.index && equalBytes(view.key, expected.key);
     if (!isRight || view.end - at !== bytes) {
-      throw corrupt(view.origin, at, 'another record than the key file says');
+      throw corrupt(view.origin, at, 'the record does not match its key file');
     }
     return this.#window.subarray(at, view.end);
   }
@@ -222,7 +222,7 @@ export class InputRecords {
     this.#start = offset;
     this.#end = offset + count;
     if (count < bytes) {
-      throw corrupt({ name: file.path, offset: this.#end }, 0, 'the file ends here');
+      throw corrupt({ name: file.path, offset: this.#end }, 0, 'unexpected end of file');
     }
     assert(offset + bytes <= this.#end, 'the record is not in the window');
   }

@@ -22,7 +22,7 @@ export async function holdFiles(vfs: Vfs, directory: string): Promise<HeldFiles>
     const held = await tryToHold(vfs, directory);
     if (held !== undefined) return held;
   }
-  const message = `the files of ${directory} change all the time: try again`;
+  const message = `the files of ${directory} kept changing while they were being opened: try again`;
   throw new DleError('DLE_IO', message, { retryable: true });
 }
 

@@ -50,13 +50,15 @@ export class LogFloor implements CompactionScope {
   check({ index, term, state }: Floor): void {
     const { log, applied } = this.#components;
     if (!Number.isSafeInteger(index) || index < 1 || index > applied.appliedIndex) {
-      throw refused(`a floor of ${index} in a store that has applied ${applied.appliedIndex}`);
+      throw refused(
+        `the floor must be from 1 to the applied index ${applied.appliedIndex}, not ${index}`,
+      );
     }
     if (state.length > MAX_FLOOR_STATE_BYTES) {
-      throw refused(`${state.length} bytes of state, and at most ${MAX_FLOOR_STATE_BYTES} may be`);
+      throw refused(`${state.length} bytes of state; at most ${MAX_FLOOR_STATE_BYTES} are allowed`);
     }
     if (index <= this.#current.index || term === log.termAt(index)) return;
-    throw refused(`term ${term} at ${index}, where the log has term ${log.termAt(index)}`);
+    throw refused(`entry ${index} has term ${log.termAt(index)} in the log, not ${term}`);
   }
 
   /**

@@ -148,7 +148,7 @@ export class ManifestWriter {
     const { log, liveBytesOf } = this.#components;
     for (const { id } of gone) {
       const live = liveBytesOf(id);
-      assert(live === 0, `${live} bytes of file ${id} count, and it was to go`);
+      assert(live === 0, `cannot remove file ${id}: ${live} bytes are live`);
     }
     const state = this.#state();
     // An overwritten record is needed until the newer record is flushed.

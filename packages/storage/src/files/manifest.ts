@@ -213,7 +213,7 @@ export function decodeManifest(bytes: Uint8Array, origin: Origin): Manifest {
     ? view.getUint32(88, true) * DEAD_BYTES + view.getUint32(92, true)
     : 0;
   if (floorAt + floorBytes !== bytes.length) {
-    throw corrupt(origin, 0, `${bytes.length} bytes, and not ${floorAt + floorBytes}`);
+    throw corrupt(origin, 0, `${bytes.length} bytes instead of ${floorAt + floorBytes}`);
   }
   if (crc32(bytes.subarray(headerBytes)) !== view.getUint32(headerBytes - 8, true)) {
     throw corrupt(origin, headerBytes, 'wrong checksum');
@@ -230,7 +230,11 @@ export function decodeManifest(bytes: Uint8Array, origin: Origin): Manifest {
   const floor = hasFloor ? readFloor(bytes, view, floorAt) : undefined;
   // `readUint64` returns NaN for an unsafe integer, for which all comparisons are false.
   if (floor !== undefined && !(floor.index <= floor.applied && floor.term >= 0)) {
-    throw corrupt(origin, 56, `a floor of ${floor.index} where ${floor.applied} was applied`);
+    throw corrupt(
+      origin,
+      56,
+      `invalid floor ${floor.index}: the applied index is ${floor.applied}`,
+    );
   }
   return { storeId, nextId, dropped, sorted, gaps, clears: hasClears ? clears : undefined, floor };
 }

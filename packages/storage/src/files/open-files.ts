@@ -33,7 +33,11 @@ export async function openFiles(
   if (manifest === undefined && present.size > 0) {
     // The manifest is written before the first sorted segment.
     const path = join(directory, MANIFEST_NAME);
-    throw corrupt({ name: path, offset: 0 }, 0, 'missing, and there are sorted segments');
+    throw corrupt(
+      { name: path, offset: 0 },
+      0,
+      'the manifest is missing, but sorted segments exist',
+    );
   }
   for (const { id, bytes } of manifest?.sorted ?? []) {
     files.name(id, sortedName(id));

@@ -186,7 +186,7 @@ export class KeyFiles {
     this.#headers.delete(segment);
     const file = join(this.#directory, keyFileName(segment));
     const offset = Number(thrown.details?.offset ?? 0);
-    this.healed.push({ file, offset, message: `${thrown.message}; the store creates it again` });
+    this.healed.push({ file, offset, message: `${thrown.message}; the store rebuilds it` });
   }
 
   /** Call it when the key index is complete. Frees what was read for it. */

@@ -84,7 +84,8 @@ export function readPackedBlock(
   origin: Origin,
 ): Block {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  if (bytes.length < PACKED_BLOCK_BYTES) throw corrupt(origin, bytes.length, 'the file ends here');
+  if (bytes.length < PACKED_BLOCK_BYTES)
+    throw corrupt(origin, bytes.length, 'unexpected end of file');
   if (view.getUint32(0, true) !== MAGIC || !isIntact(bytes, view, 0, view.getUint16(6, true))) {
     throw corrupt(origin, 0, 'the block header is damaged');
   }

@@ -78,7 +78,11 @@ export async function readSortedRecords(
       const { key, index } = record;
       const isNext = last === undefined || compareBytes(last, key) < 0;
       if (!isNext || index < header.firstIndex || !changesKey(record)) {
-        throw corrupt({ name: path, offset: offset + at }, 0, 'a record that does not belong here');
+        throw corrupt(
+          { name: path, offset: offset + at },
+          0,
+          'unexpected record in a sorted segment',
+        );
       }
       visit(record, offset + at);
       last = key;

@@ -46,7 +46,7 @@ export class SegmentSlots {
     const present = this.#slots.get(segment);
     if (present !== undefined) return present;
     const slot = this.#free.pop() ?? this.#segments.length;
-    assert(slot < MAX_SEGMENTS, `${slot} segments; the log must not have made so many`);
+    assert(slot < MAX_SEGMENTS, `too many segments: ${slot}`);
     this.#segments[slot] = segment;
     this.#slots.set(segment, slot);
     return slot;

@@ -84,7 +84,7 @@ export class KeyReader {
     const { value } = record;
     const room = isEmpty(target) ? 0 : target.length;
     if (value.length > room) {
-      const message = `the value has ${value.length} bytes, and the target only ${room}`;
+      const message = `the target is too small: ${value.length} bytes needed, ${room} available`;
       const details = { valueLength: value.length };
       throw new DleError('DLE_INVALID_ARGUMENT', message, { details });
     }

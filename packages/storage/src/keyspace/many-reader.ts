@@ -255,6 +255,6 @@ const MAX_TARGET_BYTES = 2 ** 31 - 1;
 function checkRoom(target: Uint8Array, valuesLength: number): void {
   const room = isEmpty(target) ? 0 : Math.min(target.length, MAX_TARGET_BYTES);
   if (valuesLength <= room) return;
-  const message = `the values have ${valuesLength} bytes, and the target takes only ${room}`;
+  const message = `the target is too small: ${valuesLength} bytes needed, ${room} available`;
   throw new DleError('DLE_INVALID_ARGUMENT', message, { details: { valuesLength } });
 }

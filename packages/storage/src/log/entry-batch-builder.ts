@@ -150,10 +150,7 @@ export class EntryBatchBuilder {
     const isSealedHere = this.#native === undefined || claimedChecksum !== undefined;
     const payloadChecksum = isSealedHere ? crc32(value, crc32(key)) : 0;
     if (claimedChecksum !== undefined && claimedChecksum !== payloadChecksum) {
-      throw new DleError(
-        'DLE_CORRUPT',
-        'key and value do not match the checksum that came with them',
-      );
+      throw new DleError('DLE_CORRUPT', 'key and value do not match their checksum');
     }
     const payload = this.#begin(kind, namespace, key.length, value.length, payloadChecksum);
     try {

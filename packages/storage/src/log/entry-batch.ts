@@ -106,7 +106,7 @@ export class EntryBatch {
   /** Joins consecutive batches. Copies their bytes, unless there is only one. */
   static join(batches: readonly EntryBatch[]): EntryBatch {
     const first = batches[0];
-    assert(first !== undefined, 'nothing to join');
+    assert(first !== undefined, 'there are no batches to join');
     if (batches.length === 1) return first;
     const starts: number[] = [];
     let length = 0;
@@ -182,7 +182,7 @@ export class EntryBatch {
       else record.read(record.end);
       const begins = records === 0;
       if (record.kind === RecordKind.localState) {
-        throw corrupt(origin, record.offset, 'local state among entries');
+        throw corrupt(origin, record.offset, 'a local state record is among the entries');
       }
       if (begins && starts.length === 0) firstIndex = record.index;
       else if (record.index !== (begins ? index + 1 : index)) {

@@ -66,7 +66,7 @@ export class EntryTable {
    * Continues after the entry `index`, of which only the term is known. Requires an empty table.
    */
   resumeAfter(index: number, term: number): void {
-    assert(this.#firstIndex > this.#lastIndex, 'there are entries');
+    assert(this.#firstIndex > this.#lastIndex, 'the entry table is not empty');
     assert(index >= this.#lastIndex, `entry ${index} after ${this.#lastIndex}`);
     this.#lastIndex = index;
     this.#firstIndex = index + 1;

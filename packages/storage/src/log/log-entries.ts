@@ -149,7 +149,7 @@ export class LogEntries {
     const held = `${this.firstIndex} to ${this.lastIndex}`;
     throw new DleError(
       'DLE_INVALID_ARGUMENT',
-      `entries ${from} to ${to} of a log that holds ${held}`,
+      `cannot read entries ${from} to ${to}: the log holds ${held}`,
     );
   }
 }

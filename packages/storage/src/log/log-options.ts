@@ -182,6 +182,6 @@ function checkRange(
 ): void {
   if (value === undefined) return;
   if (Number.isSafeInteger(value) && value >= lowest && value <= highest) return;
-  const message = `${name} is a whole number from ${lowest} to ${highest}, not ${value}`;
+  const message = `${name} must be a whole number from ${lowest} to ${highest}, not ${value}`;
   throw new DleError('DLE_INVALID_ARGUMENT', message);
 }

@@ -92,10 +92,10 @@ export class LogReader {
 
   #decode(extent: Extent, bytes: Uint8Array): EntryBatch {
     const origin = { name: this.#files.pathOf(extent.segment), offset: extent.offset };
-    if (bytes.length < extent.bytes) throw corrupt(origin, bytes.length, 'the file ends here');
+    if (bytes.length < extent.bytes) throw corrupt(origin, bytes.length, 'unexpected end of file');
     const batch = EntryBatch.decode(bytes, origin);
     if (batch.firstIndex !== extent.firstIndex || batch.lastIndex !== extent.lastIndex) {
-      throw corrupt(origin, 0, `entries ${batch.firstIndex} to ${batch.lastIndex} lie here`);
+      throw corrupt(origin, 0, `unexpected entries ${batch.firstIndex} to ${batch.lastIndex}`);
     }
     return batch;
   }

@@ -463,7 +463,7 @@ export class LogWriter {
     const why = thrown instanceof Error ? thrown.message : String(thrown);
     this.#failure = new DleError(
       'DLE_STORAGE_POISONED',
-      `the store writes no more, because a write or flush has failed and the content of the disk is unknown: ${why}`,
+      `the store accepts no more writes, because a write or fsync has failed and the content of the disk is unknown: ${why}`,
       { cause: thrown, effect: 'unknown' },
     );
     this.onFailed.notify(this.#failure);

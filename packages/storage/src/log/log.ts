@@ -231,9 +231,12 @@ export class Log {
     assert(!truncates || options.replaces === true, `entry ${first} after ${entries.lastIndex}`);
     assert(
       first > entries.commit && first <= entries.lastIndex + 1,
-      `entry ${first} in a log that ends at ${entries.lastIndex}`,
+      `cannot write entry ${first}: the log ends at ${entries.lastIndex}`,
     );
-    assert(batch.termAt(first) >= entries.termAt(first - 1), `the term falls at entry ${first}`);
+    assert(
+      batch.termAt(first) >= entries.termAt(first - 1),
+      `the term decreases at entry ${first}`,
+    );
     const placements = this.#writer.accept({
       pieces: { count: batch.count, bytesOf: (piece) => batch.bytesAt(first + piece) },
       bytesOf: (from, to) => batch.slice(first + from, first + to - 1).bytes,
@@ -279,7 +282,10 @@ export class Log {
 
   /** Raises the commit index. The next frame header stores it. */
   setCommit(index: number): void {
-    assert(index <= this.lastIndex, `commit ${index} in a log that ends at ${this.lastIndex}`);
+    assert(
+      index <= this.lastIndex,
+      `cannot commit entry ${index}: the log ends at ${this.lastIndex}`,
+    );
     if (index <= this.entries.commit) return;
     this.entries.setCommit(index);
     this.#idle.touch();
@@ -495,6 +501,6 @@ export class Log {
 }
 
 function readOnlyError(directory: string): DleError {
-  const message = `${directory} was opened to be read alone: open it without readOnly to write to it`;
+  const message = `${directory} is open read-only: open it without readOnly to write to it`;
   return new DleError('DLE_READ_ONLY', message);
 }

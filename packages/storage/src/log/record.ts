@@ -136,7 +136,7 @@ export class RecordView {
   /** Verifies the payload of the header that was just read. */
   verifyPayload(): void {
     const { offset } = this;
-    if (this.end > this.bytes.length) throw this.#corrupt('the record is cut off');
+    if (this.end > this.bytes.length) throw this.#corrupt('the record is truncated');
     const payloadEnd = offset + RECORD_HEADER_BYTES + this.keyLength + this.valueLength;
     const checksum = crc32Between(this.bytes, offset + RECORD_HEADER_BYTES, payloadEnd);
     if (checksum !== this.payloadChecksum) throw this.#corrupt('wrong payload checksum');
@@ -149,7 +149,8 @@ export class RecordView {
   readHeader(offset: number): void {
     this.offset = offset;
     const view = this.#view;
-    if (offset + RECORD_HEADER_BYTES > view.byteLength) throw this.#corrupt('the file ends here');
+    if (offset + RECORD_HEADER_BYTES > view.byteLength)
+      throw this.#corrupt('unexpected end of file');
     if (view.getUint8(offset) !== RECORD_MAGIC) throw this.#corrupt('no record begins here');
     if (!isIntact(this.bytes, view, offset, view.getUint8(offset + 2))) {
       throw this.#corrupt('wrong header checksum');

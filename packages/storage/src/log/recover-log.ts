@@ -99,9 +99,12 @@ function replayFrame(frame: ScannedFrame, entries: LogEntries, localState: Local
   const { header } = frame;
   if (frame.localState !== undefined) localState.adopt(frame.localState);
   if (frame.entries !== undefined) replayEntries(frame, entries);
-  else if (header.replacesFrom !== 0) throw misplaced(frame, 'it replaces entries, and holds none');
+  else if (header.replacesFrom !== 0) throw misplaced(frame, 'it replaces entries, but holds none');
   if (header.commit > entries.lastIndex || header.commit < entries.commit) {
-    throw misplaced(frame, `commit index ${header.commit}, the last one is ${entries.lastIndex}`);
+    throw misplaced(
+      frame,
+      `invalid commit index ${header.commit}; the last entry is ${entries.lastIndex}`,
+    );
   }
   entries.setCommit(header.commit);
 }
@@ -114,10 +117,10 @@ function replayEntries(frame: ScannedFrame, entries: LogEntries): void {
   const first = batch.firstIndex;
   const expected = header.replacesFrom === 0 ? entries.lastIndex + 1 : header.replacesFrom;
   if (first !== expected || first > entries.lastIndex + 1 || first <= entries.commit) {
-    throw misplaced(frame, `entry ${first}, and the last one is ${entries.lastIndex}`);
+    throw misplaced(frame, `entry ${first} cannot follow entry ${entries.lastIndex}`);
   }
   if (batch.termAt(first) < entries.termAt(first - 1)) {
-    throw misplaced(frame, `the term falls at entry ${first}`);
+    throw misplaced(frame, `the term decreases at entry ${first}`);
   }
   if (first <= entries.lastIndex) entries.truncate(first, header.sequence);
   entries.place(batch, first, batch.lastIndex, header.segment, origin.offset);
@@ -131,11 +134,11 @@ function resumeAbove(floor: KnownFloor, entries: LogEntries, directory: string):
   const { index, term, applied } = floor;
   const origin = { name: directory, offset: 0 };
   if (entries.lastIndex < applied) {
-    const message = `the log ends at entry ${entries.lastIndex}, and ${applied} was applied`;
+    const message = `the log ends at entry ${entries.lastIndex}, but entry ${applied} was applied`;
     throw corrupt(origin, 0, message);
   }
   const isAsItWas = index + 1 >= entries.firstIndex && entries.termAt(index) === term;
-  if (!isAsItWas) throw corrupt(origin, 0, `entry ${index} is not that of term ${term}`);
+  if (!isAsItWas) throw corrupt(origin, 0, `entry ${index} does not have term ${term}`);
   entries.setCommit(applied);
 }
 

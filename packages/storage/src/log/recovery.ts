@@ -177,7 +177,7 @@ function checkStoreIds(segments: readonly LogSegment[]): string | undefined {
     throw new DleError(
       'DLE_FORMAT',
       `${path} belongs to store ${header.storeId}, ${first!.path} to store ${first!.header!.storeId}: ` +
-        'take the one that does not belong here out of the directory',
+        'move the foreign file out of the directory',
     );
   }
   return first?.header?.storeId;

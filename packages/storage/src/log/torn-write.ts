@@ -107,7 +107,11 @@ function checkFlushMark(
     throw lostFrames(segments, chain, emptyBehind, lastSequence, entries);
   }
   const origin = { name: files.pathOf(lastSegment), offset: 0 };
-  throw corrupt(origin, 0, `missing, and frames up to ${lastSequence} were flushed${entries}`);
+  throw corrupt(
+    origin,
+    0,
+    `the segment is missing, but frames up to ${lastSequence} were flushed${entries}`,
+  );
 }
 
 function lostFrames(
@@ -122,7 +126,7 @@ function lostFrames(
   const inNext = chain.gap && emptyBehind && chain.lastSequences.length > 0;
   const segment = segments[inNext ? chain.place + 1 : chain.place]!;
   const offset = inNext ? 0 : chain.offset;
-  const lost = `frame ${chain.end.sequence + 1} is damaged or missing, and frames up to ${flushed} were flushed`;
+  const lost = `frame ${chain.end.sequence + 1} is damaged or missing, but frames up to ${flushed} were flushed`;
   const why = chain.damage instanceof Error ? `; ${chain.damage.message}` : '';
   return corrupt({ name: segment.path, offset }, 0, `${lost}${entries}${why}`);
 }
@@ -141,7 +145,7 @@ async function checkBeginning(files: SegmentFiles, segments: readonly LogSegment
     const { empty } = await searchFrames(reader, first, MADE_BYTES, 0);
     if (empty) return;
   }
-  throw corrupt({ name: first.path, offset: 0 }, 0, 'the log has lost its beginning');
+  throw corrupt({ name: first.path, offset: 0 }, 0, 'the beginning of the log is missing');
 }
 
 /** What the segment headers say about the flush mark. */
@@ -167,8 +171,8 @@ export function trustedMark(
 
 function lostMark(directory: string, mark: FoundMark | 'missing' | 'damaged'): DleError {
   const name = flushMarkPath(directory);
-  const what = typeof mark === 'string' ? mark : `of another store, ${mark.storeId}`;
-  const why = 'so a log that has lost its end cannot be told from a whole one';
+  const what = typeof mark === 'string' ? mark : `from another store, ${mark.storeId}`;
+  const why = 'so dle cannot check whether the end of the log is missing';
   return corrupt({ name, offset: 0 }, 0, `the flush mark is ${what}, ${why}`);
 }
 

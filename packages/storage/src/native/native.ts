@@ -58,7 +58,7 @@ export class NativeLoading {
     if (this.#binding !== undefined || mode !== 'require') return this.#binding;
     throw new DleError(
       'DLE_NATIVE_UNAVAILABLE',
-      `DLE_NATIVE is "require", and ${path} cannot be loaded; set DLE_NATIVE to auto to continue ` +
+      `DLE_NATIVE is "require", but ${path} cannot be loaded; set DLE_NATIVE to auto to continue ` +
         `without it. Reason: ${reason}`,
     );
   }

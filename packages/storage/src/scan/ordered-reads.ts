@@ -397,7 +397,10 @@ export class OrderedReads implements IteratorHost {
       const { view } = snapshot;
       if (this.#views.has(view)) return view;
     }
-    throw new DleError('DLE_INVALID_ARGUMENT', 'snapshot is not a snapshot of this store');
+    throw new DleError(
+      'DLE_INVALID_ARGUMENT',
+      'the option snapshot must be a snapshot of this store',
+    );
   }
 
   #takeView(): View {

@@ -128,6 +128,6 @@ function limitOf(limit: number | undefined): number {
     return Number.POSITIVE_INFINITY;
   }
   if (Number.isSafeInteger(limit) && limit >= 0) return limit;
-  const message = `limit must be an integer from 0, or -1 for no limit, not ${String(limit)}`;
+  const message = `limit must be an integer of 0 or more, or -1 for no limit, not ${String(limit)}`;
   throw new DleError('DLE_INVALID_ARGUMENT', message);
 }

@@ -125,7 +125,7 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
    */
   nextv(count: number): Promise<T[]> {
     if (!Number.isSafeInteger(count) || count < 1) {
-      const message = `nextv needs an integer from 1, not ${String(count)}`;
+      const message = `nextv needs a positive integer, not ${String(count)}`;
       return Promise.reject(new DleError('DLE_INVALID_ARGUMENT', message));
     }
     return this.#inTurn(() => this.#take(count));

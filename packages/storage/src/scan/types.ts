@@ -9,11 +9,11 @@ export interface KeyRange {
   readonly prefix?: BytesLike | undefined;
   /** Only keys greater than this one. */
   readonly gt?: BytesLike | undefined;
-  /** Only this key and greater ones. */
+  /** Only keys greater than or equal to this one. */
   readonly gte?: BytesLike | undefined;
   /** Only keys less than this one. */
   readonly lt?: BytesLike | undefined;
-  /** Only this key and lesser ones. */
+  /** Only keys less than or equal to this one. */
   readonly lte?: BytesLike | undefined;
   /** Read in descending order. Default false. */
   readonly reverse?: boolean | undefined;

@@ -139,7 +139,7 @@ export class UnindexedFile {
         count = yield* readFrom(() => files.get(id), bytes, offset);
       }
       if (this.#offset !== offset) return;
-      if (count < length) throw corrupt({ name: path, offset }, count, 'the file ends here');
+      if (count < length) throw corrupt({ name: path, offset }, count, 'unexpected end of file');
       const found = gatherer.gather({ bytes, offset, path, file: id, slot, frameEnd });
       if (found.end > offset) {
         this.#offset = found.end;
@@ -153,7 +153,8 @@ export class UnindexedFile {
         return;
       }
       // The record is larger than the piece.
-      if (wanted >= end - offset) throw corrupt({ name: path, offset }, 0, 'the record is cut off');
+      if (wanted >= end - offset)
+        throw corrupt({ name: path, offset }, 0, 'the record is truncated');
       wanted = found.needed;
     }
   }

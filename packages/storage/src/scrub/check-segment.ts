@@ -67,7 +67,7 @@ class SegmentCheck {
         if (scan.chain.sequence >= lastSequence) {
           const isExpected = header === undefined || scan.chain.checksum === header.lastChecksum;
           if (!isExpected)
-            this.#fail(this.#corrupt(scan.offset, 'not the last frame that the key file names'));
+            this.#fail(this.#corrupt(scan.offset, 'the last frame does not match the key file'));
           break;
         }
         from = await this.#skipDamage(scan);
@@ -94,7 +94,7 @@ class SegmentCheck {
     if (header?.storeId === this.#known.storeId) {
       return { sequence: header.firstSequence - 1, checksum: header.previousChecksum };
     }
-    this.#fail(this.#corrupt(0, 'no header of a segment of this store'));
+    this.#fail(this.#corrupt(0, 'the segment header is damaged or belongs to another store'));
     return undefined;
   }
 

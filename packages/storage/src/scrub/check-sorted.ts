@@ -30,7 +30,8 @@ export async function checkSorted(
   const head = await reader.read(0, SORTED_HEADER_BYTES);
   const found = undefinedIfDamaged(() => readSortedHeader(head, id, { name: path, offset: 0 }));
   const header = found?.storeId === storeId ? found : undefined;
-  if (header === undefined) reportAt(0, 'no header of a sorted segment of this store');
+  if (header === undefined)
+    reportAt(0, 'the sorted segment header is damaged or belongs to another store');
   else if (await isIntact(reader, path, header)) return;
   const ranges = new IntactRecords(reader, path).walkSorted(
     SORTED_HEADER_BYTES,

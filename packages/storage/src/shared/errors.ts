@@ -52,7 +52,7 @@ export function unknownFormat(origin: Origin, offset: number, what: string): Dle
 
 /** The error `DLE_TOO_MANY_SEGMENTS`. */
 export function tooManySegments(directory: string): DleError {
-  const message = `${directory} has ${MAX_SEGMENTS} segments, which is the most there may be`;
+  const message = `${directory} has ${MAX_SEGMENTS} segments, which is the maximum`;
   return new DleError('DLE_TOO_MANY_SEGMENTS', `${message}: open it with a larger segmentSize`);
 }
 

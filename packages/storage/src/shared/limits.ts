@@ -4,7 +4,7 @@ import { DleError } from '@dle/common';
 /** Throws `DLE_INVALID_ARGUMENT` unless the option `name` is a valid number of bytes. */
 export function checkBytes(name: string, bytes: number): void {
   if (Number.isSafeInteger(bytes) && bytes >= 0) return;
-  const message = `${name} is a whole number from 0, not ${String(bytes)}`;
+  const message = `${name} must be a whole number, 0 or more, not ${String(bytes)}`;
   throw new DleError('DLE_INVALID_ARGUMENT', message);
 }
 

@@ -31,7 +31,7 @@ export class DependentWrites {
     durable: boolean,
   ): Promise<StoredBytes | undefined> {
     if (typeof change !== 'function') {
-      const message = `update takes a function that makes the new value, not ${typeof change}`;
+      const message = `update takes a function that returns the new value, not ${typeof change}`;
       throw new DleError('DLE_INVALID_ARGUMENT', message);
     }
     const found = this.#writer.unapplied(key);
@@ -41,7 +41,7 @@ export class DependentWrites {
     const value = changed === undefined ? undefined : ownBytesOf(changed, 'the new value');
     const now = this.#writer.unapplied(key);
     if (now?.index !== found?.index || now?.applied !== found?.applied) {
-      const message = `update: the function that makes the new value must not write to the store`;
+      const message = `update: the callback must not write to the store`;
       throw new DleError('DLE_INVALID_ARGUMENT', message);
     }
     if (value !== undefined || present !== undefined) {

@@ -151,7 +151,7 @@ export class LogStore {
 
   private constructor(states: StoreStates, durability: Durability) {
     if (!(states instanceof Object)) {
-      const message = "open a store with await LogStore.open('./my-data'), and not with new";
+      const message = "open a store with await LogStore.open('./my-data'), not with new";
       throw new DleError('DLE_INVALID_ARGUMENT', message);
     }
     this.#states = states;

@@ -91,7 +91,7 @@ export function snapshotOf(options: ReadOptions | undefined, call: string): Snap
 /** Whether the durability is `flush`. Throws `DLE_INVALID_ARGUMENT` for an unknown one. */
 export function isFlush(durability: Durability): boolean {
   if (durability === 'flush' || durability === 'none') return durability === 'flush';
-  const message = `durability is flush or none, not ${JSON.stringify(durability)}`;
+  const message = `durability must be 'flush' or 'none', not ${JSON.stringify(durability)}`;
   throw new DleError('DLE_INVALID_ARGUMENT', message);
 }
 
@@ -106,7 +106,8 @@ export function conditionsOf(
     checkOptions<object>(condition, CONDITION, 'batch: if');
     const { key, value, absent } = (condition ?? {}) as Partial<Given>;
     if (absent === undefined ? value === undefined : absent !== true || value !== undefined) {
-      const message = 'batch: if: a condition is { key, value } or { key, absent: true }';
+      const message =
+        'batch: each condition in "if" must be { key, value } or { key, absent: true }';
       throw new DleError('DLE_INVALID_ARGUMENT', message);
     }
     return {

@@ -24,7 +24,9 @@ export async function openBesideWriter<Opened>(
     const held = await holdFiles(vfs, directory);
     try {
       if (!held.names.some(isStoreName)) {
-        const why = describeLostLink(directory) ?? `there is no store in ${directory} to be read`;
+        const why =
+          describeLostLink(directory) ??
+          `there is no store in ${directory}, and readOnly does not create one`;
         throw new DleError('DLE_INVALID_ARGUMENT', why);
       }
       return await open(new ReadOnlyVfs(vfs, directory, held), isWritten);

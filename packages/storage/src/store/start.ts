@@ -187,7 +187,7 @@ export class Start {
 
 function wrongKind(directory: string, replicated: boolean): DleError {
   const message = replicated
-    ? `${directory} belongs to a standalone store, and not to a node: choose another directory`
+    ? `${directory} belongs to a standalone store, not to a node: choose another directory`
     : `${directory} belongs to a member of a cluster: only its node can open it`;
   return new DleError('DLE_FORMAT', message);
 }

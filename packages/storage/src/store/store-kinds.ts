@@ -7,7 +7,10 @@ import type { ReplicatedParts, StandaloneParts, StoreParts } from './store-parts
 /** Also accepts a read-only store. */
 export function standaloneOf({ standalone }: StoreParts): StandaloneParts {
   if (standalone !== undefined) return standalone;
-  throw new DleError('DLE_INVALID_ARGUMENT', 'a replicated store cannot do that');
+  throw new DleError(
+    'DLE_INVALID_ARGUMENT',
+    'this call needs a standalone store, but the store is replicated',
+  );
 }
 
 export function writableOf(parts: StoreParts): StandaloneParts {
@@ -18,12 +21,18 @@ export function writableOf(parts: StoreParts): StandaloneParts {
 export function writerOf(parts: StoreParts): GroupWriter {
   refuseReadOnly(parts);
   if (parts.standalone !== undefined) return parts.standalone.writer;
-  throw new DleError('DLE_INVALID_ARGUMENT', 'a replicated store is written to by consensus');
+  throw new DleError(
+    'DLE_INVALID_ARGUMENT',
+    'a replicated store accepts writes only through its consensus log',
+  );
 }
 
 export function replicatedOf({ replicated }: StoreParts): ReplicatedParts {
   if (replicated !== undefined) return replicated;
-  throw new DleError('DLE_INVALID_ARGUMENT', 'a standalone store cannot do that');
+  throw new DleError(
+    'DLE_INVALID_ARGUMENT',
+    'this call needs a replicated store, but the store is standalone',
+  );
 }
 
 /** Throws `DLE_READ_ONLY`. */

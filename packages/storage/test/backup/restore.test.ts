@@ -100,7 +100,7 @@ describe('a restore', () => {
     const bytes = await readFile(path);
     await writeFile(path, bytes.subarray(0, bytes.length - 64));
     await expect(LogStore.restore(place('backup'), place('restored'))).rejects.toThrow(
-      /is damaged or missing, and frames up to/,
+      /is damaged or missing, but frames up to/,
     );
     await writeFile(path, bytes);
     await LogStore.restore(place('backup'), place('restored'));

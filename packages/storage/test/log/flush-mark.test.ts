@@ -72,7 +72,7 @@ describe('a log that has lost its end', () => {
       const machine = await killedLog(values);
       const path = (await machine.segments()).at(-1)!;
       await machine.vfs.unlink(path);
-      await expectRefused(machine, path, 'missing, and frames up to');
+      await expectRefused(machine, path, 'missing, but frames up to');
     }
   });
 
@@ -195,7 +195,7 @@ describe('the flush mark', () => {
     await replace(machine, MARK, new Uint8Array(mark.length));
     await expectRefused(machine, MARK, 'the flush mark is damaged');
     await replace(machine, MARK, encodeFlushMark({ ...found, storeId: 'ab'.repeat(16) }));
-    await expectRefused(machine, MARK, `the flush mark is of another store, ${'ab'.repeat(16)}`);
+    await expectRefused(machine, MARK, `the flush mark is from another store, ${'ab'.repeat(16)}`);
     await machine.vfs.unlink(MARK);
     await expectRefused(machine, MARK, 'the flush mark is missing');
     await replace(machine, MARK, mark);

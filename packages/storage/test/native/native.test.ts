@@ -64,7 +64,7 @@ describe('loading the addon', () => {
       expect.objectContaining({
         code: 'DLE_NATIVE_UNAVAILABLE',
         message:
-          `DLE_NATIVE is "require", and ${path} cannot be loaded; ` +
+          `DLE_NATIVE is "require", but ${path} cannot be loaded; ` +
           `set DLE_NATIVE to auto to continue without it. Reason: ${missing()}`,
       }),
     );

@@ -78,7 +78,7 @@ describe('getInto', () => {
         expect(Buffer.compare(target.subarray(0, 100), VALUE)).toBe(0);
       }
       growing.resize(50);
-      expect(() => store.getInto(KEY, tracking)).toThrow(/and the target only/);
+      expect(() => store.getInto(KEY, tracking)).toThrow(/the target is too small/);
       growing.resize(100);
       expect(store.getInto(KEY, tracking)).toBe(100);
       expect(Buffer.compare(tracking, VALUE)).toBe(0);

@@ -47,7 +47,7 @@ describe('a store that cannot be opened reports the reason and the solution', ()
   it('if it is created with new, as in other libraries', () => {
     const Store = LogStore as unknown as new (directory: string) => LogStore;
     expect(() => new Store(root)).toThrow(
-      "open a store with await LogStore.open('./my-data'), and not with new",
+      "open a store with await LogStore.open('./my-data'), not with new",
     );
   });
 

@@ -6,7 +6,7 @@ export function compactCommand(context: Context): CommandModule<CommonArguments,
   const { signal } = context;
   return {
     command: 'compact',
-    describe: 'Rewrite all data without what was overwritten or deleted',
+    describe: 'Free the disk space of overwritten and deleted records',
     handler: (args) =>
       context.writing(async (store) => {
         const before = store.stats().bytes;

@@ -29,11 +29,11 @@ export function scanCommand(context: Context): CommandModule<CommonArguments, Sc
     describe: 'Print keys and values, sorted by key',
     builder: (yargs) =>
       yargs
-        .option('prefix', { describe: 'Only keys that begin with this text', ...text })
+        .option('prefix', { describe: 'Only keys with this prefix', ...text })
         .option('gt', { describe: 'Only keys greater than this one', ...text })
-        .option('gte', { describe: 'Only this key and greater ones', ...text })
+        .option('gte', { describe: 'Only keys greater than or equal to this one', ...text })
         .option('lt', { describe: 'Only keys less than this one', ...text })
-        .option('lte', { describe: 'Only this key and lesser ones', ...text })
+        .option('lte', { describe: 'Only keys less than or equal to this one', ...text })
         .option('reverse', { describe: 'In descending order', type: 'boolean', default: false })
         .option('limit', {
           describe: 'Stop after this number of keys',
