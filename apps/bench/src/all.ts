@@ -8,7 +8,7 @@ const PROGRAM = fileURLToPath(new URL('./part-process.js', import.meta.url));
 /** Time that a part has to clean up before it is killed. */
 const GRACE_MS = 10_000;
 /** A part may take so many times its share of the time limit, if that much is left. */
-const MOST_SHARES = 2;
+const MAX_SHARES = 2;
 
 interface PartPlan {
   /** The usual duration on two cores. */
@@ -76,7 +76,7 @@ export async function* measureAll(
     signal.throwIfAborted();
     const { seconds, settings } = PLANS[bench];
     const leftMs = wholeMs - (performance.now() - began);
-    const limitMs = Math.min(leftMs, (MOST_SHARES * wholeMs * seconds) / usual);
+    const limitMs = Math.min(leftMs, (MAX_SHARES * wholeMs * seconds) / usual);
     const show = (what: string): void => {
       const clock = new Date(performance.now() - began).toISOString().slice(11, 19);
       progress(`${clock} [${at + 1}/${benches.length}] ${bench}: ${what}`);

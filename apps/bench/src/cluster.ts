@@ -18,8 +18,8 @@ import { atLeast, atMost, type Target, target } from './targets.js';
 import { CLUSTER_RECORDS, Operations, recordsInWords, seededRandom } from './workload.js';
 
 /** dle and etcd need so many callers to reach their highest rates. */
-const MOST_IN_FLIGHT = 1_024;
-const IN_FLIGHT = [1, 64, BUSY, MOST_IN_FLIGHT] as const;
+const MAX_IN_FLIGHT = 1_024;
+const IN_FLIGHT = [1, 64, BUSY, MAX_IN_FLIGHT] as const;
 
 const DURABILITY = {
   put: 'flushed to the device by a majority, in groups',
@@ -143,10 +143,10 @@ async function basicRows(comparer: Comparer, work: ClusterWork, probe: Probe): P
 function targetsOf(rows: readonly Row[]): Target[] {
   const row = (kind: string, inFlight: number): Row =>
     rows.find((one) => one.operation === kind && one.inFlight === inFlight)!;
-  const [put, puts, gets] = [row('put', 1), row('put', MOST_IN_FLIGHT), row('get', BUSY)];
+  const [put, puts, gets] = [row('put', 1), row('put', MAX_IN_FLIGHT), row('get', BUSY)];
   const asLong = put.measured.medianMs / put.limit.medianMs;
   const reads = gets.measured.operationsPerSecond;
-  const busiest = `put, ${count(MOST_IN_FLIGHT)} in flight, relative to`;
+  const busiest = `put, ${count(MAX_IN_FLIGHT)} in flight, relative to`;
   const targets = [
     target(`${busiest} the limit`, undefined, atLeast(0.65, '×'), ofLimit(puts)),
     target('time of a single put relative to the limit', undefined, atMost(1.7, '×'), asLong),

@@ -94,7 +94,7 @@ function commandLine(words: readonly string[]) {
     .command('all', 'all of them, with shorter rounds and fewer sizes')
     .options({
       ops: {
-        ...whole('--ops', MIN_OPERATIONS, MAX_OPERATIONS),
+        ...integerBetween('--ops', MIN_OPERATIONS, MAX_OPERATIONS),
         describe:
           'operations in each round; rounds of a cluster also have a time limit ' +
           `[default: ${DEFAULTS.store.operations}]`,
@@ -106,19 +106,19 @@ function commandLine(words: readonly string[]) {
           `[default: ${DEFAULTS.storage.sizes}; growth: ${DEFAULTS.growth.sizes}]`,
       },
       rounds: {
-        ...whole('--rounds', 1, 100),
+        ...integerBetween('--rounds', 1, 100),
         describe:
           'rounds of each measurement ' +
           `[default: storage, redis: ${DEFAULTS.storage.rounds}; cluster, latency: ${DEFAULTS.cluster.rounds}]`,
       },
       'round-ms': {
-        ...whole('--round-ms', 50, 10_000),
+        ...integerBetween('--round-ms', 50, 10_000),
         describe:
           'duration of a round ' +
           `[default: storage: ${DEFAULTS.storage.roundMs}; cluster, latency: ${DEFAULTS.cluster.roundMs}]`,
       },
       kills: {
-        ...whole('--kills', 1, 1_000),
+        ...integerBetween('--kills', 1, 1_000),
         describe: `latency: how often the leader is killed [default: ${DEFAULTS.latency.kills}]`,
       },
       only: {
@@ -128,7 +128,7 @@ function commandLine(words: readonly string[]) {
           `all: only these benchmarks: ${BENCH_NAMES.join(', ')}`,
       },
       minutes: {
-        ...whole('--minutes', 1, 1_000),
+        ...integerBetween('--minutes', 1, 1_000),
         describe: `all: time limit; what is not done by then is left out [default: ${DEFAULT_MINUTES}]`,
       },
       json: { ...outputFile('--json'), describe: 'also write the figures to this file' },
@@ -152,7 +152,7 @@ function commandLine(words: readonly string[]) {
 
 const TEXT = { string: true, requiresArg: true } as const;
 
-function whole(flag: string, least: number, most: number) {
+function integerBetween(flag: string, least: number, most: number) {
   return { ...TEXT, coerce: (text: string) => parseWhole(flag, text, least, most) };
 }
 

@@ -7,7 +7,7 @@ import type { Row } from './rows.js';
 /** Duration of the uncounted first round, relative to the others. */
 const FIRST_ROUND = 1 / 3;
 /** Most rounds of a warm-up. It keeps short benchmarks short. */
-const MOST_WARM_UP_ROUNDS = 20;
+const MAX_WARM_UP_ROUNDS = 20;
 
 export interface RoundOptions {
   /** Most operations in a round. */
@@ -66,7 +66,7 @@ export class Comparer {
 /** Runs rounds for `ms`, so that the runtime compiles the code that they use. */
 export async function warmUp(round: (maxMs: number) => Promise<Round>, ms: number): Promise<void> {
   const end = performance.now() + ms;
-  for (let done = 0; done < MOST_WARM_UP_ROUNDS && performance.now() < end; done++) {
+  for (let done = 0; done < MAX_WARM_UP_ROUNDS && performance.now() < end; done++) {
     await round(end - performance.now());
   }
 }

@@ -58,7 +58,7 @@ export interface Summaries {
   readonly measured: Summary;
   /** The same work without the store, or without consensus. */
   readonly limit: Summary;
-  /** The same work with an alternative product, from a Node program. */
+  /** The same work with an alternative product, from a Node application. */
   readonly peer?: Summary | undefined;
   /** The same product with its fastest client. */
   readonly fastestPeer?: Summary | undefined;

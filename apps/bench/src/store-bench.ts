@@ -19,7 +19,7 @@ export interface StoreBenchComponents extends BenchComponents {
 
 /**
  * Compares a store in this process with a plain file. A round has as many operations as records.
- * The keys lie in memory in the order of their use, like keys that a program has just created.
+ * The keys lie in memory in the order of their use, like keys that an application has just created.
  * Fetching each from a random place of a large array would add waits for memory to each read.
  */
 export class StoreBench {

@@ -1,5 +1,5 @@
 /**
- * The exports that most programs need. `dle/storage`, `dle/client` and `dle/server` export
+ * The exports that most applications need. `dle/storage`, `dle/client` and `dle/server` export
  * everything.
  */
 export {

@@ -17,9 +17,9 @@ export const isBytes: (value: unknown) => value is Uint8Array = types.isUint8Arr
 
 /**
  * Prevents the transfer of `bytes` to another thread, and returns `bytes`. For memory that several
- * arrays share: if a program transfers one of the arrays (`structuredClone`, `postMessage`), the
- * others would become empty. Node refuses the transfer, or copies the memory (Node 20), as it does
- * for its own small Buffers.
+ * arrays share: if an application transfers one of the arrays (`structuredClone`, `postMessage`),
+ * the others would become empty. Node refuses the transfer, or copies the memory (Node 20), as it
+ * does for its own small Buffers.
  *
  * Not for the memory of a native addon. Node already refuses to transfer it, and Node 24 ends the
  * process if such a mark is present when a thread ends.

@@ -45,8 +45,8 @@ export function checkOptions<Options extends object>(
 }
 
 /**
- * Options that do not say what is written or deleted. Programs often pass them on without a value,
- * such as abstract-level its `snapshot`.
+ * Options that do not say what is written or deleted. Applications often pass them on without a
+ * value, such as abstract-level its `snapshot`.
  */
 const MAY_BE_UNDEFINED: ReadonlySet<string> = new Set([
   'timeoutMs',
@@ -57,8 +57,8 @@ const MAY_BE_UNDEFINED: ReadonlySet<string> = new Set([
 
 /**
  * Checks the options of a call that writes or deletes. Also refuses an option that is named but
- * undefined: the program has lost its value, and the call would write without a condition or delete
- * more than was meant.
+ * undefined: this is usually a variable that was never set, and the call would write without a
+ * condition or delete more than was meant.
  *
  * @throws DleError `DLE_INVALID_ARGUMENT`, with the name of the option
  */

@@ -1,7 +1,7 @@
 /**
  * Whether a failed call has changed anything.
- * - `none`: it has not. The call can be repeated.
- * - `unknown`: it may have. A repetition may overwrite a later write of another client.
+ * - `none`: it has not. The call is safe to retry.
+ * - `unknown`: it may have. A retry may overwrite a later write of another client.
  */
 export type Effect = 'none' | 'unknown';
 
@@ -54,7 +54,7 @@ export type DleErrorCode =
   | 'DLE_FOREIGN_CLUSTER';
 
 /**
- * Details of an error for programs, such as the address of the leader. They are sent over the
+ * Machine-readable details of an error, such as the address of the leader. They are sent over the
  * network, so they must be few, small and plain.
  */
 export type ErrorDetails = Readonly<Record<string, string | number | boolean>>;

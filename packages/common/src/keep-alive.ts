@@ -5,7 +5,7 @@ const NEVER_MS = 2 ** 31 - 1;
 
 /**
  * Keeps the process running while calls are in progress. Timers of `systemClock`, worker threads
- * and the sockets of clients do not, so a program with an idle client ends by itself.
+ * and the sockets of clients do not, so a process with an idle client ends by itself.
  */
 export class KeepAlive {
   readonly #isIdle: boolean;
@@ -13,7 +13,10 @@ export class KeepAlive {
   /** Reused for all calls: calling `ref` and `unref` is faster than creating a timer. */
   #timer: NodeJS.Timeout | undefined;
 
-  /** `isIdle`: never keeps the process running. For background calls, which no program awaits. */
+  /**
+   * `isIdle`: never keeps the process running. For background calls, which the application does not
+   * await.
+   */
   constructor(isIdle: boolean = false) {
     this.#isIdle = isIdle;
   }

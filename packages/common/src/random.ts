@@ -1,5 +1,6 @@
 /**
- * The interface to random numbers. All parts of dle use it, so that a simulation can repeat a run.
+ * The interface to random numbers. All parts of dle use it, so that a simulation can reproduce a
+ * run.
  */
 export interface Random {
   /** Returns an integer, 0 <= n < 2^32. */

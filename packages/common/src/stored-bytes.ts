@@ -93,7 +93,7 @@ export function pooledBytes(length: number): StoredBytes {
     poolFree = POOL_BYTES;
   }
   const bytes = new StoredBytes(pool, POOL_BYTES - poolFree, length);
-  // Each array is aligned, so that a program can view it as numbers.
+  // Each array is aligned, so that an application can view it as numbers.
   poolFree -= (length + 7) & ~7;
   return bytes;
 }

@@ -1,6 +1,6 @@
 /**
- * The version of all packages. It is not read from a package.json, because a bundled program has
- * none, or one with its own version.
+ * The version of all packages. It is not read from a package.json, because a bundled application
+ * has none, or one with its own version.
  */
 export const VERSION = '0.1.0';
 

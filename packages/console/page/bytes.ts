@@ -1,6 +1,8 @@
 /** Keys and values as text. They may hold any bytes. */
 
-/** What nobody can see or count. A single space between other characters is plain. */
+/**
+ * Characters that are invisible or hard to count. A single space between other characters is plain.
+ */
 const HIDDEN = /[\p{Cc}\p{Cf}\p{DI}\\]|(?! )\p{Z}|(?<![^ ]) | (?![^ ])/gu;
 const ESCAPE = /\\(?:x([0-9a-f]{2})|u\{((?:10|[0-9a-f])?[0-9a-f]{1,4})\}|\\)/gi;
 

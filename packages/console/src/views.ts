@@ -8,7 +8,7 @@ export interface MemberView {
   readonly state: string;
   readonly isLeader: boolean;
   readonly hasProblem: boolean;
-  /** Number of log entries that the node lacks. Undefined if nobody knows. */
+  /** Number of log entries that the node lacks. Undefined if unknown. */
   readonly lag: number | undefined;
 }
 

@@ -17,7 +17,7 @@ export interface Watch {
   close(): void;
 }
 
-/** Who sends the commands. Backends define what it contains. */
+/** The client that sends the commands. Backends define what it contains. */
 export type Caller = object;
 
 export interface RunOptions {
@@ -57,12 +57,12 @@ export interface Backend {
   /** Watches keys from now on. Later steps of the caller see a state that is at least as new. */
   watch(keys: readonly Uint8Array[], caller: Caller): Promise<Watch>;
   /**
-   * Sends a question of this port to the ports of the other nodes, or to that of `node` alone.
+   * Sends a request of this port to the ports of the other nodes, or to that of `node` alone.
    * Resolves with what `RedisPort.answer` returns there. Nodes that do not answer are left out.
    */
-  ask(question: Command, node?: number): Promise<readonly Command[]>;
-  /** Sends a question to all other nodes now, and does not wait for answers. Default: `ask`. */
-  tell?(question: Command): void;
+  ask(request: Command, node?: number): Promise<readonly Command[]>;
+  /** Sends a request to all other nodes now, and does not wait for answers. Default: `ask`. */
+  tell?(request: Command): void;
   /**
    * Resolves when this node has all writes that were acknowledged before the call, with a
    * revision that later writes exceed. Rejects if that takes too long. A single store needs none.

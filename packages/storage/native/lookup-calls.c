@@ -187,7 +187,7 @@ static napi_value show(napi_env env, napi_callback_info info) {
   dle_map *map = self->index.maps[slot];
   /* V8 ends the process if two buffers have the same address. */
   if (map->shown > 0 || size > map->size) return NULL;
-  /* A program that writes to a view must not damage the file or crash. */
+  /* An application that writes to a view must not damage the file or crash. */
   if (!dle_map_unseal(map)) return NULL;
   map->shown = size;
   map->holders++;

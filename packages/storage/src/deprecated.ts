@@ -1,4 +1,4 @@
-/** Names of earlier releases, for programs that use them. */
+/** Names of earlier releases, for applications that use them. */
 import type { KeyFileCounters } from './key-files/key-files.js';
 import type { TaskOptions, TaskProgress } from './shared/types.js';
 import type { SnapshotChunk, SnapshotExport } from './snapshot/snapshot-export.js';

@@ -179,7 +179,7 @@ function measureLargeCluster({ directory, keys, note, progress, signal }: Size):
   });
 }
 
-/** Repeats a put until its outcome is known. */
+/** Retries a put until its outcome is known. */
 function untilKnown(put: () => Promise<unknown>): Promise<unknown> {
   return put().catch((thrown: unknown) => {
     if (!isDleError(thrown) || thrown.code !== 'DLE_OUTCOME_UNKNOWN') throw thrown;

@@ -1,6 +1,6 @@
 import type { Table } from '../table.js';
 
-const COMPACT = new Intl.NumberFormat('en-US', {
+const SHORT_NUMBER = new Intl.NumberFormat('en-US', {
   notation: 'compact',
   maximumSignificantDigits: 3,
 });
@@ -18,7 +18,7 @@ export function each<Item>(
 
 /** Returns a number with three digits, such as 1.25M. */
 export function short(value: number): string {
-  return COMPACT.format(value).replace('K', 'k');
+  return SHORT_NUMBER.format(value).replace('K', 'k');
 }
 
 export function tableHtml({ cells: [headings, ...rows], isText }: Table): string {

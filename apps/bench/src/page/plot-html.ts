@@ -12,7 +12,7 @@ import { each, escaped, folded, short, tableHtml } from './html.js';
 import { linearScale, logScale } from './scale.js';
 
 /** A line with more points has no dots. */
-const MOST_DOTS = 30;
+const MAX_DOTS = 30;
 const EXACT = new Intl.NumberFormat('en-US', { maximumSignificantDigits: 4 });
 
 /** Returns a plot with its table. Sizes are percentages, so that it fits any width. */
@@ -62,7 +62,7 @@ function linesHtml({ title, series, isLog, better, xLabel, mark }: Lines): strin
     return `<g class="${classOf(series, at)}">
 <svg viewBox="0 0 100 100" preserveAspectRatio="none">
 <polyline points="${points.map(([px, py]) => `${x(px)},${y(py)}`).join(' ')}"/></svg>
-${points.length > MOST_DOTS ? '' : each(points, dot)}</g>`;
+${points.length > MAX_DOTS ? '' : each(points, dot)}</g>`;
   });
   const legend = each(series, ({ name, points }, at) => {
     // Values are hard to read from a logarithmic scale.

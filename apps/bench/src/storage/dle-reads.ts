@@ -6,7 +6,7 @@ import { readRound } from './rounds.js';
 import type { Subject } from './subject.js';
 
 /**
- * Reads of the store. Each action has its own loop, as in a real program. In a shared loop the
+ * Reads of the store. Each action has its own loop, as in a real application. In a shared loop the
  * compiler could not inline the calls.
  */
 export function dleReads(opened: () => LogStore, draws: Draws): Subject {

@@ -16,8 +16,8 @@ export interface Put {
 
 /**
  * The operations of a process, drawn from the seed before any measurement, and equal in all
- * processes. Byte keys are in memory in the order of their use, like keys that a program has just
- * created. Otherwise, loading a key would take as long as the read itself.
+ * processes. Byte keys are in memory in the order of their use, like keys that an application has
+ * just created. Otherwise, loading a key would take as long as the read itself.
  */
 export class Draws {
   readonly keys: number;

@@ -42,8 +42,8 @@ export const RANGES: WorkloadPlan = {
 };
 
 /**
- * Reads after a compaction. They are for information, because a program cannot rely on a recent
- * compaction.
+ * Reads after a compaction. They are for information, because an application cannot rely on a
+ * recent compaction.
  */
 export const ORDERED_COMPACTED: WorkloadPlan = {
   title: 'the same once everything has been compacted',

@@ -23,8 +23,8 @@ export type SubjectName = SubjectKind | 'dle-without-addon';
 
 /**
  * The measured subjects, each with its own process and directory. String keys have their own
- * subject. In one process the compiler would generate code for both key types, and a real program
- * has only one.
+ * subject. In one process the compiler would generate code for both key types, and a real
+ * application has only one.
  */
 export const SUBJECTS: Readonly<Record<SubjectName, SubjectPlan>> = {
   dle: { kind: 'dle' },

@@ -25,7 +25,7 @@ interface BackupFlags extends ClusterArguments {
 const DEFAULT_TIMEOUT_MS = 60_000;
 const UNITS: Readonly<Record<string, number>> = { m: 60_000, h: 3_600_000, d: 86_400_000 };
 const DEFAULT_KEEP = parseKeep('7');
-/** Pause after a failed backup, in milliseconds. */
+/** Backoff after a failed backup, in milliseconds. */
 const RETRY_MS = 300_000;
 
 export const backupCommand: FurtherCommand = {
@@ -126,7 +126,7 @@ async function repeatedly(flags: BackupFlags, keep: Keep, signal: AbortSignal): 
     const [last, next] = [lastAt!, dueAt].map((time) => new Date(time).toISOString());
     process.stdout.write(`the last backup is from ${last}; the next one is at ${next}\n`);
   }
-  // A failed backup keeps its name, so that the next try resumes it.
+  // A failed backup keeps its name, so that the next attempt resumes it.
   let name: string | undefined;
   while (true) {
     // The clock may have been set back in the meantime.

@@ -9,7 +9,7 @@ interface TellingProps {
 }
 
 const CHANGED = 'You have changed what happens, so the captions of the story no longer fit.';
-const FREE = 'Stop nodes, cut links, slow disks, and write: the Raft core of dle answers.';
+const NO_STORY = 'Stop nodes, cut links, slow disks, and write: the Raft core of dle answers.';
 
 /** The caption of the story, and what the reader can answer. */
 export function Telling({ player, act }: TellingProps): JSX.Element {
@@ -34,7 +34,7 @@ export function Telling({ player, act }: TellingProps): JSX.Element {
     <div class="telling">
       <p aria-live="polite">
         {beat?.isAnswer && guess !== undefined && <b>{guess} </b>}
-        {beat?.say ?? (player.show.story ? CHANGED : FREE)}
+        {beat?.say ?? (player.show.story ? CHANGED : NO_STORY)}
       </p>
       <div class="buttons">
         {beat?.press && (

@@ -87,7 +87,7 @@ export class Election {
   ignores({ from, term, transfer }: VoteRequest): boolean {
     const { term: currentTerm, vote } = this.#state;
     if (term < currentTerm || transfer || !this.withholdsVotes) return false;
-    // Repeating a granted vote is safe.
+    // Granting the same vote again is safe.
     return term > currentTerm || vote !== from;
   }
 

@@ -19,7 +19,7 @@ interface PendingRequest {
  * index, and serves the read when its own state has reached that index. One request is in progress
  * at a time. Reads that arrive meanwhile share the next one.
  *
- * The follower repeats an unanswered request with the heartbeats. Request numbers start with a
+ * The follower retries an unanswered request with the heartbeats. Request numbers start with a
  * random prefix that is drawn at each start, so that the follower ignores answers to requests from
  * before a restart.
  */
@@ -56,7 +56,7 @@ export class FollowerReads {
     this.#sendNext();
   }
 
-  /** Repeats an unanswered request, at most once per heartbeat interval. */
+  /** Retries an unanswered request, at most once per heartbeat interval. */
   onHeartbeat(): void {
     const { now, options } = this.#state;
     if (this.#pending === undefined || now < this.#sentAt + options.heartbeatIntervalMs) return;

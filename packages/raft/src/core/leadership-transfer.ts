@@ -128,7 +128,7 @@ export class LeadershipTransfer {
 
   /**
    * Returns the next up-to-date voter by id after this node, and after the last target when the
-   * leader tries again. Leaders that cannot lead thus do not transfer back and forth, and a target
+   * leader retries. Leaders that cannot lead thus do not transfer back and forth, and a target
    * that did not take over is not the only one that is tried. 0 if no other voter is up to date.
    */
   #nextVoter(): NodeId {

@@ -45,8 +45,8 @@ export interface MembershipChange {
 export interface ChangeRefusal {
   /**
    * - `notLeader`: ask the leader.
-   * - `notReady`: the leader has not committed an entry of its own term yet. Try again.
-   * - `changeUnderWay`: another change is in progress. Try again when it is complete.
+   * - `notReady`: the leader has not committed an entry of its own term yet. Retry.
+   * - `changeUnderWay`: another change is in progress. Retry when it is complete.
    * - `transferring`: leadership is being transferred. Ask the new leader.
    * - `notCaughtUp`: a learner cannot become a voter yet because it lacks too much of the log. Try
    *   again later.

@@ -10,7 +10,7 @@ import type { NodeId } from './types.js';
  */
 export type ProgressState = 'probe' | 'replicate' | 'snapshot';
 
-/** The pause between failed snapshots grows to at most 2^4 times the first pause. */
+/** The backoff between failed snapshots grows to at most 2^4 times its first value. */
 const MAX_PAUSE_DOUBLINGS = 4;
 
 /**
@@ -147,7 +147,7 @@ export class Progress {
 
   /**
    * The snapshot transfer has failed. The next one starts only after the follower has responded,
-   * and after a pause: `timeoutMs`, doubled after each failure.
+   * and after a backoff: `timeoutMs`, doubled after each failure.
    */
   onSnapshotFailed(lastIndex: number, now: number, timeoutMs: number): void {
     this.#become('probe', lastIndex + 1);

@@ -49,7 +49,7 @@ export interface TransferRefusal {
   /**
    * - `notLeader`: ask the leader.
    * - `transferUnderWay`: another transfer is in progress.
-   * - `notCaughtUp`: the target does not respond, or lacks too much of the log. Try again later.
+   * - `notCaughtUp`: the target does not respond, or lacks too much of the log. Retry later.
    * - `invalid`: the target is not another voter.
    */
   readonly reason: 'notLeader' | 'transferUnderWay' | 'notCaughtUp' | 'invalid';
@@ -78,8 +78,8 @@ export type ReadLevel = 'linearizable' | 'lease' | 'follower';
 
 /**
  * Why a read was refused:
- * - `notLeader`: ask the leader. Try again if there is none.
- * - `noAnswer`: the leader has not answered this follower within an election timeout. Try again.
+ * - `notLeader`: ask the leader. Retry if there is none.
+ * - `noAnswer`: the leader has not answered this follower within an election timeout. Retry.
  * - `overloaded`: too many reads are waiting for a majority.
  */
 export type ReadRefusal = 'notLeader' | 'noAnswer' | 'overloaded';

@@ -59,7 +59,7 @@ export class AppendSender {
           if (this.#isCurrent(message)) this.#transport.send(message, bytes);
         },
         (thrown: unknown) => {
-          // The request counts as lost, and the leader repeats it.
+          // The request counts as lost, and the leader retries it.
           if (!this.#isCurrent(message)) return;
           const { code, message: text } = DleError.from(thrown);
           if (text === this.#lastError) return;

@@ -5,7 +5,7 @@ import type { LogPort, Proposal } from './ports.js';
 /** More than the largest configuration entry needs. */
 export const CONFIGURATION_RESERVE: number = 64 * 1024;
 
-/** How often a refused reservation is repeated while no other entries arrive, in milliseconds. */
+/** How often a refused reservation is retried while no other entries arrive, in milliseconds. */
 const RETRY_MS = 100;
 
 export interface LogSpaceComponents<P extends Proposal> {
@@ -16,7 +16,8 @@ export interface LogSpaceComponents<P extends Proposal> {
 
 /**
  * Reserves space in the log before the core promises entries to other nodes. Writes a line to the
- * program's log only when the state changes, because entries may be refused many times a second.
+ * application's log only when the state changes, because entries may be refused many times a
+ * second.
  */
 export class LogSpace<P extends Proposal> {
   readonly #components: LogSpaceComponents<P>;
@@ -104,7 +105,7 @@ export class LogSpace<P extends Proposal> {
   }
 
   /**
-   * Repeats a refused reservation from time to time. Without this, the node would not notice free
+   * Retries a refused reservation from time to time. Without this, the node would not notice free
    * space while no entries arrive.
    */
   retry(): void {

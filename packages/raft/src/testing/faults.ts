@@ -134,7 +134,7 @@ export class Faults {
   }
 
   /**
-   * Tests the end of the lease. The leader is cut off from all others, and one of them tries again
+   * Tests the end of the lease. The leader is cut off from all others, and one of them retries
    * and again to replace it. The lease must have ended before that succeeds, even if the leader's
    * clock is the slowest and theirs are the fastest.
    */

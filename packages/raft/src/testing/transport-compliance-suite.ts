@@ -17,7 +17,7 @@ export interface TransportEnd {
 export interface TransportUnderTest {
   readonly ends: readonly [TransportEnd, TransportEnd];
   dispose(): Promise<void>;
-  /** How long to repeat lost messages, in milliseconds. Default 10,000. */
+  /** How long to resend lost messages, in milliseconds. Default 10,000. */
   readonly timeoutMs?: number;
   /** @deprecated Use `timeoutMs`. */
   readonly patienceMs?: number;

@@ -112,7 +112,7 @@ export function putUntil(
     keyspace.set(key, value, expiresAt);
     return true;
   }
-  // Whoever watches the key must notice, even if it did not exist before.
+  // A client that watches the key must notice, even if it did not exist before.
   keyspace.set(key, value);
   keyspace.delete(key);
   return false;

@@ -19,9 +19,9 @@ import { NO_DATABASE, select } from './greeting.js';
 import { refusalOfLong } from './long-commands.js';
 import {
   type AnyCommand,
-  FREE,
   helpFor,
   isKeyCommand,
+  NO_AUTH,
   NOT_IN_TRANSACTION,
 } from './port-command.js';
 import { withCursor, withPosition } from './scan-positions.js';
@@ -67,7 +67,7 @@ export function answer(words: Command, client: Client): Answer {
   }
   // The backend checks the commands that it runs.
   const isKnown = isKeyCommand(command) ? client.caller !== undefined : client.mayRead();
-  if (!isKnown && !command.flags.includes(FREE)) {
+  if (!isKnown && !command.flags.includes(NO_AUTH)) {
     // The backend has counted a password that is no longer valid.
     const isMissing = client.caller === undefined;
     return refuse(client, isMissing ? client.unauthenticated(NO_PASSWORD) : NO_PASSWORD);

@@ -157,7 +157,7 @@ export class Connection implements HostedConnection, Link {
       return;
     }
     this.#output.writeShared(message);
-    // The question lets the host notice that memory is short.
+    // This check lets the host notice that memory is short.
     if (this.#socket.writableLength > 0) this.#hasRoom(0, false);
   }
 
@@ -422,7 +422,7 @@ export class Connection implements HostedConnection, Link {
     if (!socket.writable) return;
     this.memory.hasMoved = true;
     this.#output.writeAll(replies);
-    // Whatever the client still sends, there is nobody to read it.
+    // Anything that the client still sends is discarded.
     if (this.client.isLeaving) socket.end(() => socket.destroy());
   }
 }

@@ -16,7 +16,7 @@ import {
 import { isWord } from '../protocol/words.js';
 import { type Answer, Task, type TaskWork } from './answers.js';
 import type { Client } from './client.js';
-import { FREE, NOT_IN_TRANSACTION, type PortCommand, portCommand } from './port-command.js';
+import { NO_AUTH, NOT_IN_TRANSACTION, type PortCommand, portCommand } from './port-command.js';
 import { VERSION } from './redis-version.js';
 
 const RESET = statusReply('RESET');
@@ -45,12 +45,12 @@ const DEFAULT_USER = 'default';
 
 /** How connections begin and end. */
 export const GREETING_COMMANDS: readonly PortCommand[] = [
-  portCommand('hello', -1, hello, FREE, NOT_IN_TRANSACTION),
-  portCommand('auth', -2, authenticate, FREE, NOT_IN_TRANSACTION),
+  portCommand('hello', -1, hello, NO_AUTH, NOT_IN_TRANSACTION),
+  portCommand('auth', -2, authenticate, NO_AUTH, NOT_IN_TRANSACTION),
   portCommand('select', 2, select),
   portCommand('echo', 2, (words) => bulkReply(words[1]!)),
-  portCommand('quit', -1, leave, FREE),
-  portCommand('reset', 1, (_words, client) => new Task(reset(client)), FREE),
+  portCommand('quit', -1, leave, NO_AUTH),
+  portCommand('reset', 1, (_words, client) => new Task(reset(client)), NO_AUTH),
 ];
 
 function hello(words: Command, client: Client): Answer {

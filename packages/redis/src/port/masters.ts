@@ -1,6 +1,6 @@
 import { latin1 } from '@dle/common/internal';
 import type { Backend, Command, Endpoint } from '../backend.js';
-import { bytesOf, numberIn, numberWord, questionOf, tell } from './question-words.js';
+import { bytesOf, numberIn, numberWord, peerRequest, tell } from './peer-request-words.js';
 
 const CHANNEL = bytesOf('+switch-master');
 /** A node is lost if it is missing in so many reviews in a row. A short pause moves no client. */
@@ -46,7 +46,7 @@ export class Masters {
     this.#names.add(name);
     if (isKnown) return;
     if (this.#names.size > MAX_NAMES) this.#names.delete(this.#names.values().next().value!);
-    tell(this.#backend, questionOf('masters', this.report()));
+    tell(this.#backend, peerRequest('masters', this.report()));
   }
 
   /** The number of this node, 1 if it is cut off or else 0, and its names. */
@@ -92,7 +92,7 @@ export class Masters {
   }
 
   async #exchange(): Promise<void> {
-    const reports = await this.#backend.ask(questionOf('masters', this.report()));
+    const reports = await this.#backend.ask(peerRequest('masters', this.report()));
     for (const report of reports) this.hear(report);
   }
 
@@ -103,7 +103,7 @@ export class Masters {
     try {
       await backend.catchUp?.();
     } catch {
-      // This node may be the lost one. The next review tries again.
+      // This node may be the lost one. The next review retries.
       return;
     } finally {
       this.#isSwitching = false;
@@ -115,12 +115,12 @@ export class Masters {
       if (serving.has(node) || other.endpoint === undefined) continue;
       for (const name of other.names ?? allNames) moved.set(name, other.endpoint);
       this.forget(node);
-      tell(backend, questionOf('switched', [numberWord(node)]));
+      tell(backend, peerRequest('switched', [numberWord(node)]));
     }
     for (const [name, old] of moved) {
       this.named(name);
       const message = bytesOf(`${name} ${old.host} ${old.port} ${own.host} ${own.port}`);
-      tell(backend, questionOf('publish', [CHANNEL, message]));
+      tell(backend, peerRequest('publish', [CHANNEL, message]));
       await this.#publish(CHANNEL, message);
     }
   }

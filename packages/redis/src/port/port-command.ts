@@ -20,7 +20,7 @@ export function isKeyCommand(command: AnyCommand): command is KeyCommand {
 }
 
 /** Flags of a command, in the words of Redis. */
-export const FREE = 'no_auth';
+export const NO_AUTH = 'no_auth';
 export const NOT_IN_TRANSACTION = 'no_multi';
 
 export function portCommand(

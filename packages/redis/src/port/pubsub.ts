@@ -17,9 +17,9 @@ import {
 import { type Answer, Message, Task, type TaskWork, waitFor } from './answers.js';
 import { type Client, NAMES_AT_ONCE } from './client.js';
 import { unpackTopics } from './packed-topics.js';
+import { bytesOf, numberIn, peerRequest } from './peer-request-words.js';
+import { askAll } from './peer-requests.js';
 import { NOT_IN_TRANSACTION, type PortCommand, portCommand } from './port-command.js';
-import { bytesOf, numberIn, questionOf } from './question-words.js';
-import { askAll } from './questions.js';
 import { hasEvents, type Kind, MAX_BYTES, refuseLong } from './subscriptions.js';
 import { matchInSlices } from './work.js';
 
@@ -126,7 +126,7 @@ function publish(words: Command, client: Client): Answer {
   return new Message(async () => {
     const { backend, subscriptions } = client.port;
     const own = subscriptions.publish(channel!, message!);
-    const others = await backend.ask(questionOf('publish', [channel!, message!]));
+    const others = await backend.ask(peerRequest('publish', [channel!, message!]));
     return integerReply(others.reduce((sum, [count]) => sum + numberIn(count), await own));
   });
 }
@@ -141,7 +141,7 @@ function* listTopics(
   const seen = new Set<string>();
   const found: Uint8Array[] = [];
   const match = new GlobMatch();
-  for (const answer of yield* waitFor(askAll(client.port, questionOf(kind, [PACKED])))) {
+  for (const answer of yield* waitFor(askAll(client.port, peerRequest(kind, [PACKED])))) {
     for (const topic of unpackTopics(answer)) {
       yield;
       const name = latin1(topic);
@@ -166,7 +166,7 @@ function countPatterns(_words: Command, client: Client): Answer {
 function countSubscribers(words: Command, client: Client): Answer {
   const channels = words.slice(2);
   return async () => {
-    const all = await askAll(client.port, questionOf('subscribers', channels));
+    const all = await askAll(client.port, peerRequest('subscribers', channels));
     const counts = channels.map((_, at) =>
       all.reduce((sum, answer) => sum + numberIn(answer[at]), 0),
     );

@@ -3,9 +3,9 @@ import { latin1 } from '@dle/common/internal';
 import type { Backend, Command, KeyChange } from '../backend.js';
 import type { Client, PortState } from './client.js';
 import type { Connection } from './connection.js';
+import { numberWord } from './peer-request-words.js';
+import { answerInTurns, answerRequest } from './peer-requests.js';
 import type { PortSocket } from './port-socket.js';
-import { numberWord } from './question-words.js';
-import { answerInTurns, answerQuestion } from './questions.js';
 import { ScanCursors } from './scan-cursors.js';
 import { type Arrival, serve } from './serve.js';
 import { Subscriptions } from './subscriptions.js';
@@ -74,19 +74,19 @@ export class RedisPort {
     this.#drop(hasMissed, 'this node has lost key-space events');
   }
 
-  /** Answers a question that the port of another node has sent with `Backend.ask`. */
-  answerInTurns(question: Command): Command | Promise<Command> {
-    return answerInTurns(question, this.#state);
+  /** Answers a request that the port of another node has sent with `Backend.ask`. */
+  answerInTurns(request: Command): Command | Promise<Command> {
+    return answerInTurns(request, this.#state);
   }
 
   /**
-   * Answers such a question at once. If a message has to wait for a later turn, the answer counts
+   * Answers such a request at once. If a message has to wait for a later turn, the answer counts
    * only the subscribers of its channel, and none of patterns.
    */
-  answer(question: Command): Command {
-    const answer = answerQuestion(question, this.#state, finish);
+  answer(request: Command): Command {
+    const answer = answerRequest(request, this.#state, finish);
     if (!(answer instanceof Promise)) return answer;
-    const topic = this.#state.subscriptions.channels.of(latin1(question[1]!));
+    const topic = this.#state.subscriptions.channels.of(latin1(request[1]!));
     return [numberWord(topic?.since.size ?? 0)];
   }
 

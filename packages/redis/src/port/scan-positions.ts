@@ -5,7 +5,7 @@ import { SCAN_START } from '../commands/scan.js';
 import { arrayReply, textReply } from '../protocol/replies.js';
 import { contentOf, splitArray } from '../protocol/split-array.js';
 import type { Client } from './client.js';
-import { numberWord, questionOf, tell } from './question-words.js';
+import { numberWord, peerRequest, tell } from './peer-request-words.js';
 import { nodeOf } from './scan-cursors.js';
 
 /** Backends answer this position with an error. */
@@ -28,7 +28,7 @@ export function withCursor(reply: Uint8Array, { port }: Client): Uint8Array {
   const position = contentOf(parts[0]!);
   if (position[0] === SCAN_START[0]) return reply;
   const cursor = port.cursors.add(position);
-  tell(port.backend, questionOf('cursor', [numberWord(cursor), position]));
+  tell(port.backend, peerRequest('cursor', [numberWord(cursor), position]));
   return arrayReply([textReply(`${cursor}`), parts[1]!]);
 }
 
@@ -40,10 +40,10 @@ async function findPosition(text: string, { port }: Client): Promise<Uint8Array 
   const known = cursors.find(cursor);
   if (known !== undefined) return known;
   // This node has started after the cursor was returned, or has forgotten it.
-  const question = questionOf('position', [numberWord(cursor)]);
+  const request = peerRequest('position', [numberWord(cursor)]);
   const node = nodeOf(cursor);
-  const [answer] = cursors.owns(cursor) ? [[]] : await backend.ask(question, node);
-  const position = answer?.[0] ?? (await backend.ask(question)).flat()[0];
+  const [answer] = cursors.owns(cursor) ? [[]] : await backend.ask(request, node);
+  const position = answer?.[0] ?? (await backend.ask(request)).flat()[0];
   if (position !== undefined || answer !== undefined || node === 0) return position;
   const message = `invalid cursor: it is from node ${node}, which does not answer; begin again with SCAN 0`;
   throw new DleError('DLE_INVALID_ARGUMENT', message);

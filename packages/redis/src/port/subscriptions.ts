@@ -4,7 +4,7 @@ import { GlobMatch, globPrefix } from '../commands/glob.js';
 import { bulkReply, errorMessage, pushReply, textReply } from '../protocol/replies.js';
 import { includesEvent } from './event-flags.js';
 import { Masters } from './masters.js';
-import { bytesOf } from './question-words.js';
+import { bytesOf } from './peer-request-words.js';
 import { matchInSlices, STEPS_PER_SLICE, type Turns, type Work, WorkQueue } from './work.js';
 
 export type Kind = 'channels' | 'patterns';
@@ -22,7 +22,7 @@ const PATTERN_MESSAGE = textReply('pmessage');
 const KEYSPACE = Buffer.from('__keyspace@0__:');
 const KEYEVENT = Buffer.from('__keyevent@0__:');
 
-/** Who gets messages. */
+/** A receiver of messages. */
 export interface Subscriber {
   readonly protocol: Protocol;
   readonly push: (message: Uint8Array) => void;

@@ -41,7 +41,7 @@ function beginOf(word: Uint8Array, length: number): string {
 }
 
 /**
- * Turns the failure of a step into the reply that clients handle correctly: they repeat a command
+ * Turns the failure of a step into the reply that clients handle correctly: they retry a command
  * after `LOADING`, so it is the answer only if the command has not changed anything.
  */
 export function errorReply(error: DleError): Uint8Array {

@@ -45,7 +45,7 @@ function writeNumber(bytes: Uint8Array, offset: number, value: number): number {
   return offset + NUMBER_BYTES;
 }
 
-/** Returns the words of a question or an answer in the same form. */
+/** Returns the words of a request or an answer in the same form. */
 export function encodeWords(words: Command): Uint8Array {
   const parts = words.flatMap((word) => [numberBytes(word.length), word]);
   return concatBytes([numberBytes(words.length), ...parts]);

@@ -78,7 +78,7 @@ export class MemoryBackend implements Backend {
     return true;
   }
 
-  async ask(_question?: Command): Promise<readonly Command[]> {
+  async ask(_request?: Command): Promise<readonly Command[]> {
     return [];
   }
 

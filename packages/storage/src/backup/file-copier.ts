@@ -39,7 +39,7 @@ export interface CopyReport {
  * 3. Copy the others, except those that an earlier copy has left and that are identical.
  * 4. Flush the directory and remove the marker.
  *
- * Can be repeated after an interruption. Rejects with `DLE_CORRUPT`, `DLE_DISK_FULL`, `DLE_IO` or
+ * Safe to retry after an interruption. Rejects with `DLE_CORRUPT`, `DLE_DISK_FULL`, `DLE_IO` or
  * the reason of the signal.
  */
 export async function copyStore(

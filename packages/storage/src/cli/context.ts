@@ -56,7 +56,7 @@ export class Context {
   /** Opens an existing store. */
   writing(work: (store: LogStore) => Promise<void>): Promise<void> {
     this.mustExist();
-    // The speed limit protects other reads and writes, and a command has none.
+    // The rate limit protects other reads and writes, and a command has none.
     return this.#using({ compaction: { bytesPerSecond: 0 } }, work);
   }
 

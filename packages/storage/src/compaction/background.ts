@@ -128,8 +128,8 @@ class BackgroundThread {
   #jobs = 0;
 
   constructor(onEnd: () => void) {
-    // The thread needs no loaders or inspectors of the program. It uses the addon in the same mode
-    // as this thread, even if the environment has changed since.
+    // The thread needs no loaders or inspectors of the application. It uses the addon in the same
+    // mode as this thread, even if the environment has changed since.
     const env = { DLE_NATIVE: nativeStatus().mode };
     const options = { name: 'dle background', execArgv: [], env };
     this.#worker = new Worker(new URL('./background-worker.js', import.meta.url), options);
@@ -142,7 +142,7 @@ class BackgroundThread {
     };
     this.#worker.on('error', end);
     this.#worker.on('exit', (code) => end(new Error(`the thread has ended with code ${code}`)));
-    // A program may end without closing its stores. This must follow the listeners, because
+    // A process may end without closing its stores. This must follow the listeners, because
     // listening for messages keeps the process alive.
     this.#worker.unref();
   }

@@ -238,13 +238,13 @@ const FEW_SOURCES = 4;
 const MUCH_LARGER = 2;
 
 /** Most bytes written by one job, because no space is freed during a job. */
-const MOST_JOB_BYTES: number = 4 * 1024 * 1024 * 1024;
+const MAX_JOB_BYTES: number = 4 * 1024 * 1024 * 1024;
 
 /** Fixed cost of a job: files are created, flushed and deleted. */
 const JOB_BYTES = 1024 * 1024;
 
 /** How many times larger than the live data the files may be during a job. */
-const MOST_SPACE = 1.6;
+const MAX_SPACE = 1.6;
 
 /** Counts the ordered reads from each file. Every such read accesses all files. */
 export class ScanCounter {
@@ -287,7 +287,7 @@ export function chooseForReads<File extends FileStats>(
 ): File[] {
   const sources = sourcesOf(files).slice(0, MAX_SOURCES);
   if (sources.length <= FEW_SOURCES) return [];
-  const most = Math.min(maxKeptBytes, spare(files) - pinnedBytes, MOST_JOB_BYTES);
+  const most = Math.min(maxKeptBytes, spare(files) - pinnedBytes, MAX_JOB_BYTES);
   let group: File[] = [];
   let [bytes, kept, paid] = [0, 0, 0];
   const isPaid = (): boolean => paid >= bytes + JOB_BYTES;
@@ -308,5 +308,5 @@ export function chooseForReads<File extends FileStats>(
 
 /** Returns the bytes that may be written in addition to `files`. */
 function spare(files: readonly FileStats[]): number {
-  return files.reduce((bytes, file) => bytes + file.keep * MOST_SPACE - file.bytes, 0);
+  return files.reduce((bytes, file) => bytes + file.keep * MAX_SPACE - file.bytes, 0);
 }

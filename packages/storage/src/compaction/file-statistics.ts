@@ -170,7 +170,7 @@ const WRITE_BUDGET = 3.35;
 const LEAST_RATIO = 1.15;
 
 /** Above this ratio, compaction frees space at any cost. */
-const MOST_RATIO = 1.6;
+const MAX_RATIO = 1.6;
 
 /**
  * Returns how many times larger than their live data the sealed files may become before compaction
@@ -189,5 +189,5 @@ function spaceRatio({ live, user, keyFiles, fixed }: SpaceFigures): number {
   const share = rewritten / (1 + rewritten);
   const affordable = Math.log(share) / (share - 1);
   const wanted = (WANTED_RATIO * user - fixed) / (live + keyFiles);
-  return Math.min(Math.max(affordable, wanted, LEAST_RATIO), MOST_RATIO);
+  return Math.min(Math.max(affordable, wanted, LEAST_RATIO), MAX_RATIO);
 }

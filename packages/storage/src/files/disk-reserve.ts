@@ -296,7 +296,7 @@ export function checkSpace(space: DiskSpace, bytes: number, deletesOnly: boolean
 }
 
 /**
- * Calls `work`. If the disk is full and `work` only deletes, releases the reserve and tries again.
+ * Calls `work`. If the disk is full and `work` only deletes, releases the reserve and retries.
  */
 export function withSpace<T>(space: DiskSpace, deletesOnly: boolean, work: () => T): T {
   try {
@@ -309,7 +309,7 @@ export function withSpace<T>(space: DiskSpace, deletesOnly: boolean, work: () =>
   }
 }
 
-/** Calls `work`. If the disk is full, releases the reserve and tries again. */
+/** Calls `work`. If the disk is full, releases the reserve and retries. */
 export async function withReserve(space: DiskSpace, work: () => Promise<void>): Promise<void> {
   try {
     await work();

@@ -60,7 +60,7 @@ export class FileRemover {
     this.#unmapping = undefined;
   }
 
-  /** Errors are ignored: the next start tries again. */
+  /** Errors are ignored: the next start retries. */
   async #unlink(id: number, path: string): Promise<void> {
     const { files, log, vfs } = this.#components;
     // The disk space is free only after the file is unmapped.

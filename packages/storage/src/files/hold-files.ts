@@ -10,15 +10,15 @@ import { isMissing } from '../vfs/system-error.js';
 import type { Vfs, VfsFile } from '../vfs/vfs.js';
 import { MANIFEST_NAME } from './manifest.js';
 
-/** Each try fails only if compaction ends a job during the few milliseconds that it takes. */
-const TRIES = 100;
+/** An attempt fails only if compaction ends a job during the few milliseconds that it takes. */
+const MAX_ATTEMPTS = 100;
 
 /**
  * Opens all files of a store that another process may be writing to, so that they belong together
  * and stay readable. Rejects with `DLE_IO`.
  */
 export async function holdFiles(vfs: Vfs, directory: string): Promise<HeldFiles> {
-  for (let tries = 0; tries < TRIES; tries++) {
+  for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
     const held = await tryToHold(vfs, directory);
     if (held !== undefined) return held;
   }

@@ -26,7 +26,7 @@ export interface Replacement {
 /**
  * Replaces the store in `directory`, which is locked, by the one in the draft directory. The caller
  * has written the marker, so the store cannot be opened until all steps are complete. After a
- * crash, call this again: each step can be repeated.
+ * crash, call this again: each step is idempotent.
  *
  * 1. Remove the old files.
  * 2. Write `install` into the marker.

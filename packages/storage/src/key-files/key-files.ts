@@ -34,7 +34,7 @@ export interface KeyFileCounters {
    */
   damaged: number;
   /**
-   * Key files that could not be created. The store tries again with the next key file, unless the
+   * Key files that could not be created. The store retries with the next key file, unless the
    * segment is damaged.
    */
   failed: number;
@@ -66,7 +66,7 @@ export class KeyFiles {
   readonly #queue: SegmentInfo[] = [];
   /** Queued segments whose old key file is damaged. */
   readonly #rebuilding = new Set<number>();
-  /** Segments to try again later. */
+  /** Segments to retry later. */
   #failed: SegmentInfo[] = [];
   /** Damaged segments. Their key files cannot be created until the segment is queued again. */
   readonly #unbuildable = new Map<number, SegmentInfo>();
@@ -195,13 +195,13 @@ export class KeyFiles {
     this.#contents.clear();
   }
 
-  /** Tries the failed key files again, the segments with the lowest weight first. */
+  /** Retries the failed key files, the segments with the lowest weight first. */
   buildMissing(weightOf: (id: number) => number): void {
     this.#failed.sort((a, b) => weightOf(a.id) - weightOf(b.id));
     this.build();
   }
 
-  /** Creates the key files of `segments` in the background, and tries the failed ones again. */
+  /** Creates the key files of `segments` in the background, and retries the failed ones. */
   build(...segments: readonly SegmentInfo[]): void {
     if (this.#closed) return;
     for (const { id } of segments) this.#unbuildable.delete(id);
@@ -273,7 +273,7 @@ export class KeyFiles {
   async #build(): Promise<void> {
     for (let next = this.#queue.shift(); next !== undefined; next = this.#queue.shift()) {
       if (!this.hasDiskSpace()) {
-        // Try again later. The pause ensures that callers see the queue before it is empty.
+        // Retry later. The pause ensures that callers see the queue before it is empty.
         this.#failed.push(next);
         await this.#builder.pause();
         this.#resolveWaiting((last) => last === next);

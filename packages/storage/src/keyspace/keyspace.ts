@@ -47,7 +47,7 @@ export interface KeyspaceComponents {
 
 /** A smaller batch is not worth a call, and the cache would not hold the data for a larger one. */
 const LEAST_PREPARED_BYTES = 2 * 1024;
-const MOST_PREPARED_BYTES = 1024 * 1024;
+const MAX_PREPARED_BYTES = 1024 * 1024;
 
 /** Applies log entries to the key index, in log order. */
 export class Keyspace {
@@ -110,7 +110,7 @@ export class Keyspace {
    */
   prepare({ bytes }: EntryBatch): void {
     if (bytes.length < LEAST_PREPARED_BYTES) return;
-    this.#native?.lookup.touchRecords(bytes, Math.min(bytes.length, MOST_PREPARED_BYTES));
+    this.#native?.lookup.touchRecords(bytes, Math.min(bytes.length, MAX_PREPARED_BYTES));
   }
 
   /** Applies `batch`, which must contain the next entries. `entries` knows their positions. */

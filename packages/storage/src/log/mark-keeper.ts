@@ -78,7 +78,7 @@ export class MarkKeeper {
   async check(): Promise<void> {
     const { mark, directory } = this.#options;
     await mark?.replaceIfDamaged(this.#components.vfs, directory).catch((thrown) => {
-      // On a full disk, the next check tries again.
+      // On a full disk, the next check retries.
       if (!isDleError(thrown, 'DLE_DISK_FULL')) this.#fail(thrown);
     });
   }

@@ -136,7 +136,7 @@ export class Segment {
 
   /**
    * Writes into allocated space. A copy-on-write file system may have no space even for that. Then
-   * `makeRoom` frees reserved space, and the write is repeated.
+   * `makeRoom` frees reserved space, and the write is retried.
    */
   write(
     parts: readonly Uint8Array[],

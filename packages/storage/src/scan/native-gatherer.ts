@@ -10,15 +10,15 @@ import type { Step, Task } from './task.js';
 
 /** Size of a piece, which takes one or two milliseconds. */
 const PIECE_BYTES = 1024 * 1024;
-const MOST_RECORDS: number = mostRecords(PIECE_BYTES);
+const MAX_RECORDS: number = mostRecords(PIECE_BYTES);
 
 /** Number of keys that are merged without a pause, which takes a millisecond. */
 const MERGED_AT_ONCE = 16_384;
 /** Sizes of the reused target of merges. A run with some hundred thousand keys fits. */
 const FIRST_TARGET_BYTES: number = 1024 * 1024;
-const MOST_TARGET_BYTES: number = 16 * 1024 * 1024;
+const MAX_TARGET_BYTES: number = 16 * 1024 * 1024;
 /** Size of the largest entry of a run. */
-const MOST_ENTRY_BYTES: number = entryBytes(MAX_KEY_BYTES) + PLACE_BYTES;
+const MAX_ENTRY_BYTES: number = entryBytes(MAX_KEY_BYTES) + PLACE_BYTES;
 
 /** A `KeyGatherer` that uses the addon. */
 export function nativeGatherer(native: NativeIndex): KeyGatherer {
@@ -55,8 +55,8 @@ class Memory {
   /** Returns an array for the offsets of all records in `bytes` bytes. */
   startsFor(bytes: number): Uint32Array {
     const most = mostRecords(bytes);
-    if (most > MOST_RECORDS) return new Uint32Array(most);
-    if (this.#starts.length === 0) this.#starts = new Uint32Array(MOST_RECORDS);
+    if (most > MAX_RECORDS) return new Uint32Array(most);
+    if (this.#starts.length === 0) this.#starts = new Uint32Array(MAX_RECORDS);
     return this.#starts;
   }
 
@@ -71,7 +71,7 @@ class Memory {
   }
 
   giveTarget(target: Uint8Array): void {
-    if (target.length <= MOST_TARGET_BYTES) this.#target = target;
+    if (target.length <= MAX_TARGET_BYTES) this.#target = target;
   }
 }
 
@@ -102,7 +102,7 @@ function* merge(
   const sources = runs.map(({ bytes }) => bytes);
   const used = sources.reduce((sum, { length }) => sum + length, 0);
   // In the worst case, each block lacks the space for one more entry.
-  const blocks = Math.ceil(used / (RUN_BLOCK_BYTES - BLOCK_HEADER_BYTES - MOST_ENTRY_BYTES));
+  const blocks = Math.ceil(used / (RUN_BLOCK_BYTES - BLOCK_HEADER_BYTES - MAX_ENTRY_BYTES));
   const target = memory.takeTarget(blocks * RUN_BLOCK_BYTES);
   const state = new Uint8Array(lookup.runMergeBytes(runs.length));
   lookup.beginRunMerge(state, sources, target);

@@ -13,17 +13,17 @@ const { entries: ENTRIES, stop: STOP, slot: SLOT, offset: OFFSET, index: INDEX }
 const { lengths: LENGTHS } = SCAN_PAGE;
 
 /** An upper limit for the number of entries in a page. */
-const MOST = 65_536;
+const MAX_PAGE_ENTRIES = 65_536;
 
 /** Shared by all scans, because `run` is synchronous. */
 const PAGE: Uint32Array = new Uint32Array(SCAN_PAGE.words);
 
 /**
- * Memory of closed scans for reuse, because programs often do many short scans. The minimum size is
- * enough for some dozen sources.
+ * Memory of closed scans for reuse, because applications often do many short scans. The minimum
+ * size is enough for some dozen sources.
  */
 const SPARE: Uint8Array[] = [];
-const MOST_SPARE = 4;
+const MAX_SPARE = 4;
 const FIRST_MEMORY: number = 16 * 1024;
 
 /**
@@ -59,7 +59,7 @@ export class NativeScan implements Scan {
     const { lookup, maps } = this.#native;
     let skip = false;
     for (;;) {
-      const most = Math.min(count - into.length, MOST);
+      const most = Math.min(count - into.length, MAX_PAGE_ENTRIES);
       const page = lookup.runScan(this.#memory, most, PAGE, skip);
       if (PAGE[ENTRIES]! > 0) this.#show(into, untransferable(page!));
       const stop = PAGE[STOP]! | 0;
@@ -71,7 +71,7 @@ export class NativeScan implements Scan {
   }
 
   close(): void {
-    if (SPARE.length < MOST_SPARE) SPARE.push(this.#memory);
+    if (SPARE.length < MAX_SPARE) SPARE.push(this.#memory);
     this.#memory = EMPTY_BYTES;
   }
 

@@ -23,7 +23,7 @@ const BEGUN_AT_ONCE = 256;
 const READ_AT_ONCE = 64;
 /**
  * Number of results that `next` reads ahead. It grows from the first to the second limit, because
- * many programs need only a few results.
+ * many applications need only a few results.
  */
 const FIRST_AHEAD = 8;
 const MAX_AHEAD = 512;

@@ -100,7 +100,7 @@ export class View {
   }
 }
 
-/** A snapshot that the program has taken with `store.snapshot()`. */
+/** A snapshot that the application has taken with `store.snapshot()`. */
 export class StoreSnapshot implements Snapshot {
   readonly index: number;
   readonly #onClose: (snapshot: StoreSnapshot) => void;

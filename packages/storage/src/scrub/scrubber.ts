@@ -142,7 +142,7 @@ export class Scrubber {
     const speed = (): number => this.#options.bytesPerSecond ?? this.#dailySpeed();
     while (!signal.aborted) {
       await sleep(this.#components.clock, PAUSE_MS, signal);
-      // The next round repeats what has failed.
+      // The next round retries what has failed.
       await this.#round(signal, speed).catch(() => undefined);
     }
   }

@@ -43,7 +43,7 @@ export const MAX_IDLE_FLUSH_MS = 60_000;
  */
 export const DEFAULT_TAIL_CACHE_BYTES: number = 2 * 1024 * 1024;
 
-const MOST_KEY_CACHE_BYTES: number = 512 * 1024 * 1024;
+const MAX_KEY_CACHE_BYTES: number = 512 * 1024 * 1024;
 const KEY_CACHE_PART = 1 / 16;
 
 /** Returns the memory of the machine, or of the container, in bytes. */
@@ -58,7 +58,7 @@ export function memoryBytes(): number {
  * unpack a block of most sources.
  */
 export const DEFAULT_KEY_CACHE_BYTES: number = Math.min(
-  MOST_KEY_CACHE_BYTES,
+  MAX_KEY_CACHE_BYTES,
   Math.floor(memoryBytes() * KEY_CACHE_PART),
 );
 

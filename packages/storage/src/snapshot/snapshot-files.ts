@@ -32,7 +32,7 @@ export interface SnapshotFiles {
 
 /**
  * Adds a log and a manifest to the sorted segments in `directory`, which makes them a complete
- * store. It is durable when the promise resolves. Can be repeated. Rejects with `DLE_DISK_FULL`,
+ * store. It is durable when the promise resolves. Idempotent. Rejects with `DLE_DISK_FULL`,
  * `DLE_IO`.
  */
 export async function writeSnapshotFiles(

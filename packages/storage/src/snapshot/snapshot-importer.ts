@@ -131,7 +131,7 @@ export class SnapshotImporter {
    * with `localStates`. Close the store first, so that its local states cannot change, and pass
    * what `log.localStates()` returned. Rejects with `DLE_LOCKED`, `DLE_INVALID_ARGUMENT` (not
    * complete, or too much local state), `DLE_DISK_FULL`, `DLE_IO`; then the store is unchanged, and
-   * `finish` can be repeated.
+   * `finish` can be retried.
    */
   finish(localStates: ReadonlyMap<string, Uint8Array>): Promise<void> {
     return this.#calls.run(() => this.#finish(localStates));

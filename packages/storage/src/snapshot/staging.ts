@@ -114,7 +114,7 @@ export async function abandonSnapshot(vfs: Vfs, directory: string): Promise<void
 
 /**
  * Replaces the store in `directory`, which is locked, by a snapshot that waits there. Does nothing
- * if there is none. Can be repeated after a crash. Rejects with `DLE_CORRUPT`, `DLE_IO`,
+ * if there is none. Safe to retry after a crash. Rejects with `DLE_CORRUPT`, `DLE_IO`,
  * `DLE_DISK_FULL`.
  */
 export async function installSnapshot(vfs: Vfs, directory: string): Promise<void> {

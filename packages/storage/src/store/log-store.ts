@@ -35,19 +35,19 @@ import { type ImportOptions, SnapshotImporter } from '../snapshot/snapshot-impor
 import { absolutePath } from '../vfs/absolute-path.js';
 import { clear } from './clear.js';
 import {
-  BATCH,
-  COMPACT,
+  BATCH_OPTIONS,
+  COMPACT_OPTIONS,
   checkArray,
   componentsOf,
   conditionsOf,
   given,
   givenToOpen,
-  IMPORT,
+  IMPORT_OPTIONS,
   isFlush,
-  SCRUB,
+  SCRUB_OPTIONS,
   snapshotOf,
-  TASK,
-  WRITE,
+  TASK_OPTIONS,
+  WRITE_OPTIONS,
 } from './options.js';
 import { StoreSpace } from './space.js';
 import { StoreStates } from './states.js';
@@ -97,7 +97,7 @@ export class LogStore {
   /**
    * Creates a store in `directory` from a backup. The directory must be empty or missing. The whole
    * backup is verified and copied, so the new store does not depend on it. The store is durable
-   * when the promise resolves. An interrupted restore can be repeated. Rejects with `DLE_CORRUPT`
+   * when the promise resolves. An interrupted restore can be retried. Rejects with `DLE_CORRUPT`
    * (the backup is damaged), `DLE_INVALID_ARGUMENT`, `DLE_LOCKED`, `DLE_FORMAT`, `DLE_DISK_FULL`,
    * `DLE_IO`, or the reason of `signal`.
    */
@@ -108,15 +108,15 @@ export class LogStore {
     components: LogStoreComponents = {},
   ): Promise<RestoreReport> {
     const [from, to] = [absolutePath(backup, 'restore'), absolutePath(directory, 'restore')];
-    return restore(componentsOf(components), from, to, given(options, TASK, 'restore'));
+    return restore(componentsOf(components), from, to, given(options, TASK_OPTIONS, 'restore'));
   }
 
   /**
    * Repairs a damaged store, which must not be open. A new store with the newest undamaged record
    * of each key replaces the damaged one. The damaged files are moved to the subdirectory
    * `damaged`. This needs as much disk space as the live data. The report lists what was lost. An
-   * undamaged store stays as it is. Repeat an interrupted repair; until then, `open` may refuse the
-   * store. Rejects with `DLE_INVALID_ARGUMENT` (no store), `DLE_LOCKED`, `DLE_FORMAT`,
+   * undamaged store stays as it is. Run an interrupted repair again; until then, `open` may refuse
+   * the store. Rejects with `DLE_INVALID_ARGUMENT` (no store), `DLE_LOCKED`, `DLE_FORMAT`,
    * `DLE_DISK_FULL`, `DLE_IO`, or the reason of `signal`.
    */
   static async repair(
@@ -127,7 +127,7 @@ export class LogStore {
     const parts = componentsOf(components);
     const open = (draft: string) =>
       LogStore.open(draft, { compaction: { automatic: false } }, parts);
-    const checked = given(options, TASK, 'repair');
+    const checked = given(options, TASK_OPTIONS, 'repair');
     return repair({ ...parts, open }, absolutePath(directory, 'repair'), checked);
   }
 
@@ -144,7 +144,7 @@ export class LogStore {
     options: ImportOptions,
     components: Pick<LogStoreComponents, 'vfs'> = {},
   ): Promise<SnapshotImporter> {
-    checkOptions(options, IMPORT, 'beginImport');
+    checkOptions(options, IMPORT_OPTIONS, 'beginImport');
     const { vfs } = componentsOf(components);
     return SnapshotImporter.begin(vfs, absolutePath(directory, 'beginImport'), options);
   }
@@ -218,7 +218,7 @@ export class LogStore {
   ): Promise<unknown> {
     const writer = writerOf(this.#parts);
     checkArray(operations, 'batch takes an array of operations');
-    const checked = given(options, BATCH, 'batch', checkWriteOptions);
+    const checked = given(options, BATCH_OPTIONS, 'batch', checkWriteOptions);
     const durable = isFlush(checked?.durability ?? this.#durability);
     const conditions = conditionsOf(checked);
     if (conditions === undefined) return writer.writeMany(operations, durable);
@@ -498,7 +498,7 @@ export class LogStore {
    * meanwhile. Rejects with `DLE_IO`, `DLE_FORMAT`, `DLE_CLOSED`, or the reason of `signal`.
    */
   async verify(options?: TaskOptions): Promise<VerifyReport> {
-    const checked = given(options, TASK, 'verify');
+    const checked = given(options, TASK_OPTIONS, 'verify');
     this.#checkOpen();
     if (this.log.failure === undefined) await this.flush();
     return this.#parts.scrubber.verify(checked);
@@ -512,7 +512,7 @@ export class LogStore {
    */
   async scrub(options?: ScrubOptions): Promise<ScrubReport> {
     const { background, scrubber } = this.#parts;
-    return background.hold(scrubber.scrub(given(options, SCRUB, 'scrub') ?? {}));
+    return background.hold(scrubber.scrub(given(options, SCRUB_OPTIONS, 'scrub') ?? {}));
   }
 
   /**
@@ -535,7 +535,7 @@ export class LogStore {
    */
   async compact(options?: CompactOptions): Promise<void> {
     refuseReadOnly(this.#parts);
-    return this.#parts.compactor.compact(given(options, COMPACT, 'compact'));
+    return this.#parts.compactor.compact(given(options, COMPACT_OPTIONS, 'compact'));
   }
 
   /**
@@ -549,7 +549,7 @@ export class LogStore {
    * `DLE_STORAGE_POISONED`, `DLE_CLOSED`, or the reason of `signal`.
    */
   async backup(directory: string | URL, options?: TaskOptions): Promise<BackupReport> {
-    const checked = given(options, TASK, 'backup');
+    const checked = given(options, TASK_OPTIONS, 'backup');
     return standaloneOf(this.#parts).backups.make(absolutePath(directory, 'backup'), checked);
   }
 
@@ -587,7 +587,7 @@ export class LogStore {
   }
 
   #isDurable(options: WriteOptions | undefined, call: string): boolean {
-    const checked = given(options, WRITE, call, checkWriteOptions);
+    const checked = given(options, WRITE_OPTIONS, call, checkWriteOptions);
     return isFlush(checked?.durability ?? this.#durability);
   }
 }

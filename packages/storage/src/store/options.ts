@@ -23,22 +23,22 @@ import type {
   WriteOptions,
 } from './types.js';
 
-const READ: OptionNames<ReadOptions> = { snapshot: true };
-export const WRITE: OptionNames<WriteOptions> = { durability: true };
-export const BATCH: OptionNames<ConditionalWriteOptions> = { ...WRITE, if: true };
-export const TASK: OptionNames<TaskOptions> = { signal: true, onProgress: true };
-export const COMPACT: OptionNames<CompactOptions> = { signal: true, onProgress: true };
-export const SCRUB: OptionNames<ScrubOptions> = {
+const READ_OPTIONS: OptionNames<ReadOptions> = { snapshot: true };
+export const WRITE_OPTIONS: OptionNames<WriteOptions> = { durability: true };
+export const BATCH_OPTIONS: OptionNames<ConditionalWriteOptions> = { ...WRITE_OPTIONS, if: true };
+export const TASK_OPTIONS: OptionNames<TaskOptions> = { signal: true, onProgress: true };
+export const COMPACT_OPTIONS: OptionNames<CompactOptions> = { signal: true, onProgress: true };
+export const SCRUB_OPTIONS: OptionNames<ScrubOptions> = {
   signal: true,
   bytesPerSecond: true,
   onProgress: true,
 };
-export const IMPORT: OptionNames<ImportOptions> = {
+export const IMPORT_OPTIONS: OptionNames<ImportOptions> = {
   storeId: true,
   floor: true,
   segmentSize: true,
 };
-/** A condition of a program without types. */
+/** A condition as an untyped caller may pass it. */
 interface Given {
   readonly key: BytesLike;
   readonly value: BytesLike;
@@ -49,7 +49,7 @@ const CONDITION: OptionNames<Given> = {
   value: true,
   absent: true,
 };
-const OPEN: OptionNames<LogStoreOptions> = {
+const OPEN_OPTIONS: OptionNames<LogStoreOptions> = {
   segmentSize: true,
   durability: true,
   replicated: true,
@@ -62,7 +62,7 @@ const OPEN: OptionNames<LogStoreOptions> = {
   scrub: true,
   idleFlushMs: true,
 };
-const BACKGROUND: OptionNames<CompactionOptions & ScrubbingOptions> = {
+const BACKGROUND_OPTIONS: OptionNames<CompactionOptions & ScrubbingOptions> = {
   automatic: true,
   bytesPerSecond: true,
 };
@@ -85,7 +85,7 @@ export function given<Options extends object>(
 
 /** Returns the snapshot in the options of a read, if any. */
 export function snapshotOf(options: ReadOptions | undefined, call: string): Snapshot | undefined {
-  return options === undefined ? undefined : given(options, READ, call)?.snapshot;
+  return options === undefined ? undefined : given(options, READ_OPTIONS, call)?.snapshot;
 }
 
 /** Whether the durability is `flush`. Throws `DLE_INVALID_ARGUMENT` for an unknown one. */
@@ -119,9 +119,9 @@ export function conditionsOf(
 
 /** Returns the options of `open` after checking their names and those of nested options. */
 export function givenToOpen(options: LogStoreOptions | null | undefined): LogStoreOptions {
-  const found = given(options, OPEN, 'open') ?? {};
-  checkOptions(found.compaction, BACKGROUND, 'open: compaction');
-  checkOptions(found.scrub, BACKGROUND, 'open: scrub');
+  const found = given(options, OPEN_OPTIONS, 'open') ?? {};
+  checkOptions(found.compaction, BACKGROUND_OPTIONS, 'open: compaction');
+  checkOptions(found.scrub, BACKGROUND_OPTIONS, 'open: scrub');
   return found;
 }
 

@@ -6,8 +6,8 @@ import { ReadOnlyVfs } from '../vfs/read-only-vfs.js';
 import { describeLostLink } from '../vfs/system-error.js';
 import type { Vfs } from '../vfs/vfs.js';
 
-/** A writer can start or end during the first try, and also during the second one. */
-const TRIES = 4;
+/** A writer can start or end during the first attempt, and also during the second one. */
+const MAX_ATTEMPTS = 4;
 
 /**
  * Opens a store with `open` while another process may be writing to it. `open` gets a `Vfs` that
@@ -20,7 +20,7 @@ export async function openBesideWriter<Opened>(
   open: (vfs: Vfs, isWritten: boolean) => Promise<Opened>,
 ): Promise<Opened> {
   let isWritten = false;
-  for (let tries = 1; ; tries++) {
+  for (let attempt = 1; ; attempt++) {
     const held = await holdFiles(vfs, directory);
     try {
       if (!held.names.some(isStoreName)) {
@@ -32,7 +32,7 @@ export async function openBesideWriter<Opened>(
       return await open(new ReadOnlyVfs(vfs, directory, held), isWritten);
     } catch (thrown) {
       await held.close();
-      if (!isDamage(thrown) || tries === TRIES) throw thrown;
+      if (!isDamage(thrown) || attempt === MAX_ATTEMPTS) throw thrown;
       // A log that grows during recovery looks damaged.
       isWritten = await isLocked(vfs, directory);
     }

@@ -51,7 +51,7 @@ interface Write {
 }
 
 /**
- * A file in two versions: as programs see it, and as it is on the disk. Unflushed writes are the
+ * A file in two versions: as processes see it, and as it is on the disk. Unflushed writes are the
  * difference.
  */
 export class MemInode {
@@ -89,7 +89,7 @@ export class MemInode {
     }
   }
 
-  /** Simulates a failed flush: programs still see the writes, but no later flush stores them. */
+  /** Simulates a failed flush: processes still see the writes, but no later flush stores them. */
   forget(mark: number): void {
     this.#unflushed.takeTo(mark);
     this.#forgotten = true;

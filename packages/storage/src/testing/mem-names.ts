@@ -10,7 +10,7 @@ interface NameChange {
   readonly inode: MemInode;
 }
 
-/** The file names in two versions: as programs see them, and as they are on the disk. */
+/** The file names in two versions: as processes see them, and as they are on the disk. */
 export class MemNames {
   #seen = new Map<string, MemInode>();
   readonly #device = new Map<string, MemInode>();

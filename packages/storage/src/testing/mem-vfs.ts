@@ -120,7 +120,7 @@ export class MemVfs implements Vfs {
     return Array.from(this.#open, ({ path }) => path);
   }
 
-  /** Paths of all files that programs see. */
+  /** Paths of all files that processes see. */
   get paths(): string[] {
     return [...this.#names.paths()];
   }
@@ -187,12 +187,12 @@ export class MemVfs implements Vfs {
     else this.#inode(path).replace(content);
   }
 
-  /** Returns the size of a file as programs see it. */
+  /** Returns the size of a file as processes see it. */
   sizeOf(path: string): number {
     return this.#inode(path).size;
   }
 
-  /** Returns the content of a file as programs see it. */
+  /** Returns the content of a file as processes see it. */
   contentOf(path: string): Uint8Array {
     const inode = this.#inode(path);
     const bytes = new Uint8Array(inode.size);

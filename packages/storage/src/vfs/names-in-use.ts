@@ -12,9 +12,9 @@ const IS_WINDOWS = process.platform === 'win32';
 const DELETED = '.deleted';
 
 const IN_USE = new Set(IS_WINDOWS ? ['EPERM', 'EACCES', 'EBUSY'] : []);
-const TRY_AGAIN_MS = 20;
+const RETRY_MS = 20;
 /** Ten seconds in total. */
-const MOST_TRIES = 500;
+const MAX_RETRIES = 500;
 
 /** Makes the name of a file free that is about to be deleted. Returns the path to delete. */
 export function freeName(path: string): string {
@@ -31,12 +31,12 @@ export function isDeleted(name: string): boolean {
 
 /** Renames a file. Waits for others that read the file to be replaced, or a new file, for a moment. */
 export async function renamePatiently(from: string, to: string): Promise<void> {
-  for (let tries = 0; ; tries++) {
+  for (let retries = 0; ; retries++) {
     try {
       return await rename(from, to);
     } catch (thrown) {
-      if (!IN_USE.has(systemCode(thrown)) || tries === MOST_TRIES) throw thrown;
+      if (!IN_USE.has(systemCode(thrown)) || retries === MAX_RETRIES) throw thrown;
     }
-    await realSleep(TRY_AGAIN_MS);
+    await realSleep(RETRY_MS);
   }
 }

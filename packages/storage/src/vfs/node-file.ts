@@ -103,7 +103,7 @@ export class NodeFile implements VfsFile {
     return filled;
   }
 
-  /** Repeats short reads. `close` waits for all of them. */
+  /** Continues after short reads. `close` waits for all of them. */
   async read(target: Uint8Array, position: number): Promise<number> {
     let filled = 0;
     return this.#inPool<number>('read', (done) => {
@@ -171,7 +171,7 @@ export class NodeFile implements VfsFile {
     return fs.writeSync(this.descriptor, parts[0]!, 0, parts[0]!.length, position);
   }
 
-  /** Runs a system call, and repeats it after `EINTR`. */
+  /** Runs a system call, and retries it after `EINTR`. */
   #attempt<T>(what: VfsOperation, call: () => T): T {
     this.#assertOpen(what);
     for (;;) {
@@ -184,7 +184,7 @@ export class NodeFile implements VfsFile {
     }
   }
 
-  /** Runs a call in the thread pool. Repeats reads after `EINTR`, but never a flush. */
+  /** Runs a call in the thread pool. Retries reads after `EINTR`, but never a flush. */
   #inPool<T>(
     what: VfsOperation,
     call: (done: (error: Error | null, result?: T) => void) => void,

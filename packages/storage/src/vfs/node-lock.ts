@@ -25,8 +25,8 @@ const LOCK_FILE = 'lock';
 const FIRST_PID_NAMESPACE = 'pid:[4026531836]';
 
 /** A process writes its lock file right after it has taken the kernel locks. */
-const TRIES_TO_NAME = 10;
-const TRY_AGAIN_MS = 10;
+const ATTEMPTS_TO_NAME = 10;
+const RETRY_MS = 10;
 
 export interface DirectoryLock {
   release(): Promise<void>;
@@ -110,8 +110,8 @@ async function guard(directory: string, path: string, shared: boolean): Promise<
     if (!(thrown instanceof Taken)) throw thrown;
     if (thrown.isOwn) throw lockedByThisProcess(directory);
     let holder: Holder | undefined;
-    for (let tries = 0; holder === undefined && tries < TRIES_TO_NAME; tries++) {
-      if (tries > 0) await realSleep(TRY_AGAIN_MS);
+    for (let attempt = 0; holder === undefined && attempt < ATTEMPTS_TO_NAME; attempt++) {
+      if (attempt > 0) await realSleep(RETRY_MS);
       holder = parseHolder(readText(path));
     }
     throw refusal(directory, holder, selfIn(directory, []));

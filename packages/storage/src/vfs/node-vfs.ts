@@ -36,9 +36,9 @@ const CANNOT_FLUSH = new Set([
 ]);
 
 const OUT_OF_DESCRIPTORS = new Set(['EMFILE', 'ENFILE']);
-const TRY_AGAIN_MS = 20;
+const RETRY_MS = 20;
 /** Ten seconds in total. */
-const MOST_TRIES = 500;
+const MAX_RETRIES = 500;
 
 /**
  * The file system of the operating system. In a directory that is locked through this object, it
@@ -221,13 +221,13 @@ export class NodeVfs implements Vfs {
  * up all of them for a moment, which must not look like a failed flush.
  */
 async function openPatiently(directory: string): Promise<fs.promises.FileHandle> {
-  for (let tries = 0; ; tries++) {
+  for (let retries = 0; ; retries++) {
     try {
       return await fs.promises.open(directory, 'r');
     } catch (thrown) {
-      if (!OUT_OF_DESCRIPTORS.has(systemCode(thrown)) || tries === MOST_TRIES) throw thrown;
+      if (!OUT_OF_DESCRIPTORS.has(systemCode(thrown)) || retries === MAX_RETRIES) throw thrown;
     }
-    await realSleep(TRY_AGAIN_MS);
+    await realSleep(RETRY_MS);
   }
 }
 

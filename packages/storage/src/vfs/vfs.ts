@@ -91,8 +91,8 @@ export interface VfsFile {
   /** Returns the same string for all names of a file, and a different one for every other file. */
   identity(): string;
   /**
-   * Writes all `parts` one after the other at `position`, or throws. Repeats short writes. The
-   * caller may reuse the bytes afterwards.
+   * Writes all `parts` one after the other at `position`, or throws. Continues after short writes.
+   * The caller may reuse the bytes afterwards.
    */
   writeSync(parts: readonly Uint8Array[], position: number): void;
   /**
@@ -113,7 +113,7 @@ export interface VfsFile {
   read(target: Uint8Array, position: number): Promise<number>;
   /**
    * Flushes all bytes that were written before the call. After a failure, the content of the disk
-   * is unknown, so never repeat a failed flush.
+   * is unknown, so never retry a failed flush.
    */
   datasync(): Promise<void>;
   /** Closes the file after pending reads and flushes. Idempotent. */

@@ -8,7 +8,7 @@ import type { Faults } from './faults.js';
 import type { Model } from './model.js';
 import { BACKUP, type World } from './world.js';
 
-const MOST_TURNS_TO_ABORT = 40;
+const MAX_TURNS_TO_ABORT = 40;
 
 export interface BackupsParts {
   readonly store: LogStore;
@@ -49,7 +49,7 @@ export class Backups {
     const held = model.part(acknowledged, model.count);
     backup.begun.push(held);
     const making = this.#parts.store.backup(BACKUP, { signal });
-    if (aborts) abortSoon(this.#world, controller, MOST_TURNS_TO_ABORT);
+    if (aborts) abortSoon(this.#world, controller, MAX_TURNS_TO_ABORT);
     const settled = making
       .then(
         (report) => {

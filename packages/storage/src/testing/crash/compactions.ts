@@ -9,7 +9,7 @@ import { compareAll } from './whole-reads.js';
 import type { World } from './world.js';
 import type { Writes } from './writes.js';
 
-const MOST_TURNS_TO_ABORT = 60;
+const MAX_TURNS_TO_ABORT = 60;
 
 export interface CompactionsParts {
   readonly store: LogStore;
@@ -41,7 +41,7 @@ export class Compactions {
     const { store, writes } = this.#parts;
     const aborts = this.#world.dice.chance(this.#world.workload.hasManyKeys ? 0.6 : 0.2);
     const controller = new AbortController();
-    if (aborts) abortSoon(this.#world, controller, MOST_TURNS_TO_ABORT);
+    if (aborts) abortSoon(this.#world, controller, MAX_TURNS_TO_ABORT);
     history.add(aborts ? 'compact, to be aborted' : 'compact');
     coverage.count('compaction requested');
     const [before, isAlone] = [model.count, this.pending.size === 0 && writes.pending.size === 0];

@@ -15,12 +15,12 @@ import { slowClock, VirtualTime } from './virtual-time.js';
 import { Workload } from './workload.js';
 import type { World } from './world.js';
 
-const MOST_LIVES = 8;
+const MAX_LIVES = 8;
 /**
  * Largest number of segments for a crash in every operation. Opening more of them takes too long.
  */
-const MOST_OPENING_STEPS = 150;
-const MOST_COMPACTION_STEPS = 50;
+const MAX_OPENING_STEPS = 150;
+const MAX_COMPACTION_STEPS = 50;
 
 export interface CrashRunOptions {
   /** Called for each step. */
@@ -93,7 +93,7 @@ class CrashRun {
 
   async run(): Promise<CrashRunResult> {
     const { dice, vfs, workload, history, coverage } = this.#world;
-    for (let left = dice.magnitude(MOST_LIVES); left > 0; left--) {
+    for (let left = dice.magnitude(MAX_LIVES); left > 0; left--) {
       if (dice.chance(0.03)) await this.#crashInEachOpeningStep();
       if (workload.compacts === 'by hand' && dice.chance(0.05))
         await this.#endInEachCompactionStep();
@@ -125,7 +125,7 @@ class CrashRun {
   async #crashInEachOpeningStep(): Promise<void> {
     const { coverage, history } = this.#world;
     history.add('the machine will crash in each operation of recovery');
-    for (let operation = 1; operation <= MOST_OPENING_STEPS; operation++) {
+    for (let operation = 1; operation <= MAX_OPENING_STEPS; operation++) {
       const life = await this.#live({ crashAtOperation: operation });
       if (!life.opened) continue;
       coverage.count('crashes in each operation of an opening');
@@ -137,7 +137,7 @@ class CrashRun {
   async #endInEachCompactionStep(): Promise<void> {
     const { coverage, dice } = this.#world;
     const stride = dice.between(1, 8);
-    for (let at = dice.between(1, stride); at <= MOST_COMPACTION_STEPS * stride; at += stride) {
+    for (let at = dice.between(1, stride); at <= MAX_COMPACTION_STEPS * stride; at += stride) {
       const life = await this.#live({ endsInCompactionAt: at });
       if (!life.compacted) continue;
       coverage.count('crashes in each operation of a compaction');

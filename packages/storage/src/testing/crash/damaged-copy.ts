@@ -3,7 +3,7 @@ import { RESERVE_NAME } from '../../files/disk-reserve.js';
 import { allocate } from '../../shared/bytes.js';
 import { DIRECTORY, type World } from './world.js';
 
-const MOST_ZEROS = 1_500;
+const MAX_ZEROS = 1_500;
 
 /**
  * Copies the files of a closed store into another directory and damages one or two of them: flips a
@@ -42,7 +42,7 @@ function harm({ dice }: World, whole: Uint8Array): Uint8Array | undefined {
   if (how === 'blank') return new Uint8Array(dice.pick([0, whole.length]));
   bytes.set(whole);
   if (how === 'cut') return bytes.subarray(0, at);
-  if (how === 'zeros') bytes.fill(0, at, at + dice.magnitude(MOST_ZEROS));
+  if (how === 'zeros') bytes.fill(0, at, at + dice.magnitude(MAX_ZEROS));
   else if (how === 'tail') bytes.fill(0, at);
   else if (bytes.length > 0) bytes[at]! ^= 1 << dice.below(8);
   return bytes;

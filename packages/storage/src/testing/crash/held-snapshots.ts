@@ -6,7 +6,7 @@ import { describeKey } from './model.js';
 import type { TurnRunner } from './turn-runner.js';
 import type { World } from './world.js';
 
-const MOST_SNAPSHOTS = 3;
+const MAX_SNAPSHOTS = 3;
 
 /** Reads all pairs of a snapshot page by page. */
 interface Reader {
@@ -46,7 +46,7 @@ export class HeldSnapshots {
     const reader = this.#take();
     history.add(`hold ${reader.what}`);
     this.#held.push({ ...reader, from, to, found: new Map() });
-    if (this.#held.length > MOST_SNAPSHOTS) await this.release();
+    if (this.#held.length > MAX_SNAPSHOTS) await this.release();
   }
 
   /** Reads a page of one snapshot. */

@@ -24,7 +24,7 @@ import { Writes } from './writes.js';
 /** Longer than all delays of compaction. */
 const ROUND_MS = 600;
 const STILL_ROUNDS = 12;
-const MOST_ROUNDS = 100;
+const MAX_ROUNDS = 100;
 
 /** How a life of the store has ended. */
 export type LifeEnd = 'closed' | 'closed poisoned' | 'not opened' | 'gone';
@@ -252,7 +252,7 @@ export class Life {
     }
     if (this.#world.dice.chance(0.5)) await snapshots.releaseAll();
     for (let still = 0, rounds = 0; still < STILL_ROUNDS; rounds++) {
-      if (rounds > MOST_ROUNDS) throw new Broken('compaction never ends');
+      if (rounds > MAX_ROUNDS) throw new Broken('compaction never ends');
       const before = JSON.stringify(store.stats().compaction);
       await time.pass(ROUND_MS);
       await turns.quiet();

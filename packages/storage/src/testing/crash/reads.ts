@@ -150,7 +150,7 @@ export class Reads {
 }
 
 /** All views are compared byte by byte at the end, which limits their number. */
-const MOST_VIEWS = 8;
+const MAX_VIEWS = 8;
 
 interface HeldView {
   readonly key: string;
@@ -163,7 +163,7 @@ export class HeldViews {
   #views: HeldView[] = [];
 
   hold(key: string, view: Uint8Array): void {
-    if (this.#views.length >= MOST_VIEWS) return;
+    if (this.#views.length >= MAX_VIEWS) return;
     this.#views.push({ key, view, copy: Uint8Array.from(view) });
   }
 

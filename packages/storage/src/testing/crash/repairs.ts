@@ -11,7 +11,7 @@ import { stateOf } from './whole-reads.js';
 import type { World } from './world.js';
 
 const COPY = '/copy';
-const MOST_ENDS = 6;
+const MAX_ENDS = 6;
 const LATEST_END = 400;
 /** Shorter values may be equal by chance. */
 const UNIQUE_BYTES = 8;
@@ -51,7 +51,7 @@ async function removeCopy({ vfs }: World): Promise<void> {
 async function repairThroughCrashes(world: World, turns: TurnRunner): Promise<Repaired> {
   const { vfs, dice, time, history, coverage } = world;
   for (let ends = 0; ; ends++) {
-    const isToEnd = ends < MOST_ENDS && dice.chance(0.6);
+    const isToEnd = ends < MAX_ENDS && dice.chance(0.6);
     const at = dice.magnitude(LATEST_END);
     const kind = dice.chance(0.7) ? 'crashAtOperation' : 'killAtOperation';
     vfs.plan(isToEnd ? { [kind]: at } : {});

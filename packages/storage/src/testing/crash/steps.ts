@@ -8,16 +8,16 @@ import type { StepParts } from './step-parts.js';
 import { compareAll, readSnapshot, stateOf } from './whole-reads.js';
 import { DIRECTORY, type World } from './world.js';
 
-const MOST_IN_BURST = 8;
-const MOST_IN_BATCH = 12;
-const MOST_FLOODED_BYTES = 16_384;
+const MAX_IN_BURST = 8;
+const MAX_IN_BATCH = 12;
+const MAX_FLOODED_BYTES = 16_384;
 const LOOKALIKE_BYTES = 2_000;
 /** Interval in which compaction checks for work. */
 const CHECK_MS = 300;
-const MOST_CHURNS = 40;
+const MAX_CHURNS = 40;
 /** Largest number of failures to inject. Compacting the small store takes fewer calls. */
-const MOST_FAILURES = 60;
-const MOST_FREE_BYTES = 80_000;
+const MAX_FAILURES = 60;
+const MAX_FREE_BYTES = 80_000;
 
 /** The steps that may happen to an open store, one after the other. */
 export class Steps {
@@ -101,11 +101,11 @@ export class Steps {
   async #write(): Promise<void> {
     const { dice, workload } = this.#world;
     const { writes, turns, options } = this.#parts;
-    for (let left = dice.magnitude(MOST_IN_BURST); left > 0; left--) {
+    for (let left = dice.magnitude(MAX_IN_BURST); left > 0; left--) {
       const durability = options.durabilityOfWrite();
       if (workload.uniform || dice.chance(0.75)) writes.put(this.#change(), durability);
       else {
-        const count = dice.magnitude(MOST_IN_BATCH);
+        const count = dice.magnitude(MAX_IN_BATCH);
         const changes = Array.from({ length: count }, () => this.#change());
         writes.batch(changes, durability);
       }
@@ -119,7 +119,7 @@ export class Steps {
     const { writes, options, faults } = this.#parts;
     coverage.count('writes of one turn larger than a segment');
     const length = dice.between(300, 3_000);
-    const bytes = dice.between(1, 4) * Math.min(options.store.segmentSize, MOST_FLOODED_BYTES);
+    const bytes = dice.between(1, 4) * Math.min(options.store.segmentSize, MAX_FLOODED_BYTES);
     for (let left = bytes / length; left > 0; left--) {
       const changes = [workload.largeChange(length), this.#change()];
       writes.batch(changes.slice(dice.below(2)), options.durabilityOfWrite());
@@ -132,7 +132,7 @@ export class Steps {
     const { dice, workload, coverage } = this.#world;
     const { writes, options } = this.#parts;
     const { segmentSize } = options.store;
-    if (segmentSize > MOST_FLOODED_BYTES) return;
+    if (segmentSize > MAX_FLOODED_BYTES) return;
     coverage.count('value larger than a segment');
     const length = segmentSize + dice.below(segmentSize);
     writes.put(workload.largeChange(length), options.durabilityOfWrite());
@@ -210,7 +210,7 @@ export class Steps {
     const { dice, history } = this.#world;
     const { store, turns } = this.#parts;
     history.add('overwrite, then wait for compaction');
-    for (let left = dice.between(5, MOST_CHURNS); left > 0; left--) {
+    for (let left = dice.between(5, MAX_CHURNS); left > 0; left--) {
       await this.#overwriteMuch();
       await this.#waitForAll();
       if (store.log.failure !== undefined) return;
@@ -223,7 +223,7 @@ export class Steps {
   async #overwriteMuch(): Promise<void> {
     const { dice } = this.#world;
     const { writes, options, turns } = this.#parts;
-    const bytes = dice.between(1, 4) * Math.min(options.store.segmentSize, MOST_FLOODED_BYTES);
+    const bytes = dice.between(1, 4) * Math.min(options.store.segmentSize, MAX_FLOODED_BYTES);
     for (let left = bytes; left > 0; ) {
       const change = this.#change();
       writes.put(change, options.durabilityOfWrite());
@@ -265,7 +265,7 @@ export class Steps {
     const { faults, turns, store, compactions } = this.#parts;
     history.add('each call of a compaction will fail once');
     const fault = dice.pick(['failFlush', 'failWrite'] as const);
-    for (let call = dice.between(1, 4); call < MOST_FAILURES; call += dice.between(1, 3)) {
+    for (let call = dice.between(1, 4); call < MAX_FAILURES; call += dice.between(1, 3)) {
       await this.#overwriteMuch();
       await this.#waitForAll();
       const before = vfs.failures.length;
@@ -284,7 +284,7 @@ export class Steps {
   async #fillCompactions(): Promise<void> {
     const { dice, coverage } = this.#world;
     const { faults, turns, compactions, store } = this.#parts;
-    for (let room = 0; room < MOST_FREE_BYTES; room += dice.magnitude(8_000)) {
+    for (let room = 0; room < MAX_FREE_BYTES; room += dice.magnitude(8_000)) {
       await this.#overwriteMuch();
       await this.#waitForAll();
       if (store.stats().poisoned) return;

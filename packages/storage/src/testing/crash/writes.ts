@@ -6,7 +6,7 @@ import type { Faults } from './faults.js';
 import { type Change, describeKey } from './model.js';
 import type { World } from './world.js';
 
-const MOST_DESCRIBED = 20;
+const MAX_DESCRIBED = 20;
 
 /** The writes of one life of the store, with their results. */
 export class Writes {
@@ -143,10 +143,10 @@ export class Writes {
 }
 
 function describe(changes: readonly Change[]): string {
-  const more = changes.length - MOST_DESCRIBED;
+  const more = changes.length - MAX_DESCRIBED;
   const rest = more > 0 ? `; and ${more} more` : '';
   const described = changes
-    .slice(0, MOST_DESCRIBED)
+    .slice(0, MAX_DESCRIBED)
     .map(({ key, value }) => {
       if (value === undefined) return `del ${describeKey(key)}`;
       const begin = Buffer.from(value.buffer, value.byteOffset, Math.min(6, value.length));

@@ -2,18 +2,18 @@ import { latin1 } from '@dle/common/internal';
 import type { Command } from '../backend.js';
 import type { PortState } from './client.js';
 import { packTopics } from './packed-topics.js';
-import { numberIn, numberWord, type Question } from './question-words.js';
+import { numberIn, numberWord, type PeerRequestName } from './peer-request-words.js';
 import type { Work } from './work.js';
 
-/** Answers a question. `run` says whether long work may go on in later turns. */
-export function answerQuestion(
-  question: Command,
+/** Answers a request. `run` says whether long work may go on in later turns. */
+export function answerRequest(
+  request: Command,
   { subscriptions, cursors }: PortState,
   run: (work: Work<Command>) => Command | Promise<Command>,
 ): Command | Promise<Command> {
-  const words = question.slice(1);
+  const words = request.slice(1);
   const { channels, masters } = subscriptions;
-  const name = latin1(question[0]!) as Question;
+  const name = latin1(request[0]!) as PeerRequestName;
   switch (name) {
     case 'publish': {
       const count = subscriptions.relay(words[0]!, words[1]!);
@@ -39,22 +39,22 @@ export function answerQuestion(
     case 'switched':
       masters.forget(numberIn(words[0]));
       return [];
-    // A later release may have more questions.
+    // A later release may have more requests.
     default:
       return [];
   }
 }
 
 /** Answers within the time budget. */
-export function answerInTurns(question: Command, state: PortState): Command | Promise<Command> {
-  return answerQuestion(question, state, (work) => state.subscriptions.turns.run(work));
+export function answerInTurns(request: Command, state: PortState): Command | Promise<Command> {
+  return answerRequest(request, state, (work) => state.subscriptions.turns.run(work));
 }
 
 /** Asks all ports, this one first. */
-export async function askAll(state: PortState, question: Command): Promise<readonly Command[]> {
+export async function askAll(state: PortState, request: Command): Promise<readonly Command[]> {
   const [own, others] = await Promise.all([
-    answerInTurns(question, state),
-    state.backend.ask(question),
+    answerInTurns(request, state),
+    state.backend.ask(request),
   ]);
   return [own, ...others];
 }

@@ -2,7 +2,7 @@ import { latin1 } from '@dle/common/internal';
 import type { Backend, Command } from '../backend.js';
 
 /** What the ports of a cluster ask each other. Numbers are decimal text. */
-export type Question =
+export type PeerRequestName =
   | 'publish'
   | 'subscribers'
   | 'channels'
@@ -12,14 +12,14 @@ export type Question =
   | 'masters'
   | 'switched';
 
-export function questionOf(name: Question, words: Command): Command {
+export function peerRequest(name: PeerRequestName, words: Command): Command {
   return [bytesOf(name), ...words];
 }
 
-/** Sends a question whose answers do not matter. */
-export function tell(backend: Backend, question: Command): void {
-  if (backend.tell !== undefined) backend.tell(question);
-  else backend.ask(question).catch(() => {});
+/** Sends a request whose answers do not matter. */
+export function tell(backend: Backend, request: Command): void {
+  if (backend.tell !== undefined) backend.tell(request);
+  else backend.ask(request).catch(() => {});
 }
 
 export function numberIn(word: Uint8Array | undefined): number {
