@@ -25,13 +25,13 @@ export interface Clock {
    * ready.
    */
   defer(callback: () => void): void;
-  /** Replaces the time of day of this machine in `timeOfDayOn`. For simulations. */
+  /** Replaces the wall-clock time of this machine in `timeOfDayOn`. For simulations. */
   timeOfDay?(): number;
 }
 
 /**
- * Returns the time of day, in milliseconds since 1970. It is for people, files and certificates. It
- * can be changed at any time, so no decision of a cluster may depend on it.
+ * Returns the wall-clock time, in milliseconds since 1970. It is for people, files and
+ * certificates. It can be changed at any time, so no decision of a cluster may depend on it.
  */
 export function timeOfDay(): number {
   return Date.now();
@@ -47,14 +47,14 @@ const MAX_TIMER_MS = 2 ** 31 - 1;
 
 /**
  * A larger difference between two clocks, in milliseconds, means that the machine was suspended or
- * the time of day was changed.
+ * the wall-clock time was changed.
  */
 const APART_MS = 20;
 
 /** The clocks of a system whose monotonic clock stops while the machine is suspended. */
 export interface SystemClocks {
   readonly monotonic: () => number;
-  /** The time of day. It can be changed at any time, and is fast to read. */
+  /** The wall-clock time. It can be changed at any time, and is fast to read. */
   readonly wall: () => number;
   /** Includes the time while the machine is suspended. It may be slow to read. */
   readonly boot: () => number;
@@ -62,8 +62,8 @@ export interface SystemClocks {
 
 /**
  * Returns a monotonic clock that includes the time while the machine is suspended. The boot clock
- * is slow, so it is read only when the difference between the time of day and the monotonic clock
- * has changed: after a suspension, or after a change of the time of day.
+ * is slow, so it is read only when the difference between the wall-clock time and the monotonic
+ * clock has changed: after a suspension, or after a change of the wall-clock time.
  */
 export function countSleep({ monotonic, wall, boot }: SystemClocks): () => number {
   const start = monotonic();

@@ -1,7 +1,7 @@
 /**
  * Functions of Node that a test may replace: fake timers change the global ones, and those of the
- * module as well. A store or client must go on meanwhile, so they are taken once, when dle is
- * loaded.
+ * module as well. A store or client must keep running meanwhile, so they are taken once, when dle
+ * is loaded.
  */
 import { performance } from 'node:perf_hooks';
 import * as timers from 'node:timers';
@@ -14,5 +14,5 @@ export const startImmediate: typeof timers.setImmediate = timers.setImmediate;
 
 /** Returns the time of the monotonic clock in milliseconds. */
 export const monotonicTime: () => number = performance.now.bind(performance);
-/** Returns the time of day in milliseconds since 1970. */
+/** Returns the wall-clock time in milliseconds since 1970. */
 export const wallTime: () => number = Date.now;

@@ -8,13 +8,13 @@ const DASH = 45;
 
 /** A match that can pause: a long pattern against a long text takes the product of their lengths. */
 export class GlobMatch {
-  /** Where to go on if the last star has to take one byte more. */
+  /** Where to continue if the last star has to take one byte more. */
   #afterStar = -1;
   #taken = 0;
 
   /**
    * Returns whether `text` matches. Returns undefined after `retries` attempts to let a star take
-   * more: the next call, with the same pattern and text, goes on from there. An attempt reads the
+   * more: the next call, with the same pattern and text, continues from there. An attempt reads the
    * pattern at most once.
    */
   advance(pattern: Uint8Array, text: Uint8Array, retries: number): boolean | undefined {

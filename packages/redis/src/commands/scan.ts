@@ -32,7 +32,7 @@ export const LIST_COMMANDS: readonly KeyCommand[] = [
   read('randomkey', 1, NO_KEYS, randomKey),
 ];
 
-/** Returns the position of a `SCAN` that goes on from this key. */
+/** Returns the position of a `SCAN` that continues from this key. */
 function positionAt(from: Uint8Array): Uint8Array {
   const position = Buffer.allocUnsafe(from.length + 1);
   position[0] = POSITION;

@@ -176,7 +176,7 @@ export class Connection implements HostedConnection, Link {
     return this.#replies.length > 0 || this.#work !== undefined || this.#nextMessage !== undefined;
   }
 
-  /** Whether the client reads its replies too slowly. */
+  /** Backpressure: whether the client reads its replies too slowly. */
   get #isFull(): boolean {
     const unsent = this.#socket.writableLength;
     if (unsent <= ALWAYS_ALLOWED_BYTES) return false;

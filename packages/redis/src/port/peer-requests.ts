@@ -5,7 +5,7 @@ import { packTopics } from './packed-topics.js';
 import { numberIn, numberWord, type PeerRequestName } from './peer-request-words.js';
 import type { Work } from './work.js';
 
-/** Answers a request. `run` says whether long work may go on in later turns. */
+/** Answers a request. `run` says whether long work may continue in later turns. */
 export function answerRequest(
   request: Command,
   { subscriptions, cursors }: PortState,

@@ -55,7 +55,9 @@ export class ScanCursors {
     return cursor;
   }
 
-  /** Keeps a cursor of another port, so that its `SCAN` can go on here when that node is lost. */
+  /**
+   * Keeps a cursor of another port, so that its `SCAN` can continue here when that node is lost.
+   */
   addCopy(cursor: number, position: Uint8Array): void {
     this.#copies.add(cursor, position);
   }

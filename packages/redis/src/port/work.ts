@@ -28,7 +28,7 @@ export class Turns {
     this.#budget = budget;
   }
 
-  /** Returns a promise only if the work goes on in later turns. */
+  /** Returns a promise only if the work continues in later turns. */
   run<T>(work: Work<T>): T | Promise<T> {
     while (this.#hasTime) {
       const slice = work.next();

@@ -28,7 +28,7 @@ const MAX_NAME_BYTES = 32;
 const STRANGER_WORDS = 10;
 const STRANGER_WORD_BYTES = 16_384;
 
-/** Stands for a command that has more words than one call reads. The next call goes on. */
+/** Stands for a command that has more words than one call reads. The next call continues it. */
 export const UNFINISHED: Command = [];
 
 /** Stands for a command whose bytes were read and dropped. It has no words. */

@@ -89,7 +89,7 @@ const MIN_WAIT_MS = 5;
 /** Longest wait before checking whether the job was stopped. */
 const MAX_WAIT_MS = 100;
 
-/** Limits the average speed of a job since its start. */
+/** The rate limit of a job, as an average since its start. */
 export class Pace {
   readonly #clock: Clock;
   readonly #bytesPerMs: number;

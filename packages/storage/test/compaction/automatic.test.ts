@@ -102,7 +102,7 @@ describe('automatic compaction', () => {
     await store.close();
   });
 
-  it('respects its speed limit', async () => {
+  it('respects its rate limit', async () => {
     const machine = new Machine();
     const bytesPerSecond = 100_000;
     const store = await open(machine, { automatic: false, bytesPerSecond });
@@ -148,7 +148,7 @@ describe('automatic compaction', () => {
     await store.close();
   });
 
-  it('refuses an invalid speed limit', async () => {
+  it('refuses an invalid rate limit', async () => {
     for (const bytesPerSecond of [-1, 0.5, Number.NaN]) {
       const opening = open(new Machine(), { bytesPerSecond });
       await expect(opening).rejects.toMatchObject({ code: 'DLE_INVALID_ARGUMENT' });

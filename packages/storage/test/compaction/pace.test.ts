@@ -2,7 +2,7 @@ import { ManualClock, turns } from '@dle/common/testing';
 import { expect, it } from 'vitest';
 import { Pace } from '../../src/compaction/job-speed.js';
 
-it('a job waits until its speed limit allows the next bytes', async () => {
+it('a job waits until its rate limit allows the next bytes', async () => {
   const clock = new ManualClock();
   const pace = new Pace(clock, 1_000);
   let waits = true;

@@ -159,7 +159,7 @@ describe('compact', () => {
     expectAll(store, value);
     const closed = expect(slow).rejects.toMatchObject({ code: 'DLE_CLOSED' });
     const closing = store.close();
-    // The stopped job does not wait for its speed limit.
+    // The stopped job does not wait for its rate limit.
     await turns(200);
     machine.clock.pass(100);
     await closing;
