@@ -1,21 +1,28 @@
 import { availableParallelism } from 'node:os';
+import { fileURLToPath } from 'node:url';
 import { defineConfig, type ViteUserConfig } from 'vitest/config';
 
-/** Many tests wait for a good part of their time, so even one core has work for two files at once. */
-const WORKERS = Math.max(2, availableParallelism() - 1);
-
 /**
- * What every package's tests share: where they lie, and a report that `scripts/test.sh` adds up.
+ * Many tests wait for a good part of their time, so two cores have work for three files at once.
+ * Test clusters have separate ports for 16 workers.
  */
+const WORKERS = Math.min(16, Math.max(3, availableParallelism() - 1));
+
+const BEFORE_EACH_FILE = fileURLToPath(new URL('scripts/testing/before-file.mjs', import.meta.url));
+
+/** The settings that the tests of all packages share. */
 export function packageTests(overrides: ViteUserConfig['test'] = {}): ViteUserConfig {
   return defineConfig({
     test: {
       include: ['test/**/*.test.ts'],
-      reporters: ['default', ['json', { outputFile: '.test-report.json' }]],
+      tags: [{ name: 'long', description: 'scripts/test.sh runs it only with --all.' }],
+      // Node loads the builds of other packages itself, which is much faster than through Vite.
+      server: { deps: { external: [/\/dist\/.*\.js$/] } },
       testTimeout: 60_000,
       hookTimeout: 60_000,
       maxWorkers: WORKERS,
       ...overrides,
+      setupFiles: [BEFORE_EACH_FILE, overrides.setupFiles ?? []].flat(),
     },
   });
 }

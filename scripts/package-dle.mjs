@@ -125,7 +125,6 @@ function rewrite(file, all) {
 
 // At the top of a checkout, `npx dle` links the checkout into the cache of npm and prepares it.
 // Then it runs the program that setup.mjs linked, so there is nothing to build.
-// biome-ignore lint/suspicious/noUndeclaredEnvVars: turbo does not run this script
 if (process.env.npm_command === 'exec') process.exit();
 
 // `npm pack` in a clone without dependencies.

@@ -1,9 +1,18 @@
 #!/usr/bin/env bash
-# Installs, builds, checks and tests everything, and ends with the sum: "N passed, N failed".
-# What has not changed since it last passed is not run again.
+# Installs, builds, checks and tests, and ends with the sum: "N passed, N failed".
+# Without --all, it leaves out the long tests and the checks of the packed packages.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit 1
 trap 'exit 130' INT
+
+case "$*" in
+  '') tier=quick ;;
+  --all) tier=all ;;
+  *)
+    echo 'usage: scripts/test.sh [--all]   (CONTRIBUTING.md tells how to run one test)' >&2
+    exit 2
+    ;;
+esac
 
 stop() {
   echo "$1" >&2
@@ -11,41 +20,40 @@ stop() {
   exit 1
 }
 
-if [ $# -gt 0 ]; then
-  echo 'usage: scripts/test.sh   (no arguments; CONTRIBUTING.md tells how to run one test)' >&2
-  exit 2
-fi
-command -v node >/dev/null || stop 'test.sh: node was not found; install Node 20.19 or newer.'
-node scripts/setup.mjs || stop 'test.sh: nothing was tested.'
-
-PATH="$PWD/node_modules/.bin:$PATH"
-export TURBO_TELEMETRY_DISABLED=1 DO_NOT_TRACK=1
-# Part of what the results are kept under: another Node is another result.
-DLE_TEST_NODE="$(node --version)"
-export DLE_TEST_NODE
-[ -t 1 ] || export NO_COLOR=1
-
 failed_steps=()
+# Prints one line for a step, and its warnings. If the step fails, prints all of its output.
 step() {
-  local name=$1
+  local name=$1 start=$SECONDS output
   shift
-  echo "── $name"
-  "$@" || failed_steps+=("$name")
+  if output=$("$@" 2>&1); then
+    printf 'ok    %-58s %4d s\n' "$name" $((SECONDS - start))
+    grep -iE 'warning|not tried|tried without' <<<"$output" | sed 's/^/        /'
+    return 0
+  fi
+  printf 'FAIL  %s\n%s\n\n' "$name" "$output"
+  failed_steps+=("$name")
+  return 1
 }
 
+command -v node >/dev/null || stop 'test.sh: node was not found; install Node 20.19 or newer.'
+PATH="$PWD/node_modules/.bin:$PATH"
+export TURBO_TELEMETRY_DISABLED=1 DO_NOT_TRACK=1
+[ -t 1 ] || export NO_COLOR=1
+
+[ -d node_modules ] || echo 'Installing and building …'
+step 'install and build' node scripts/setup.mjs || stop 'test.sh: nothing was tested.'
 step 'lint' biome check --error-on-warnings .
 step 'types of the tests' turbo run typecheck --output-logs=errors-only --continue
 step 'types of the scripts' tsc -p scripts
 step 'tidy' node scripts/tidy.mjs
 step 'dead files, exports and dependencies' knip
-step 'packages as their users get them' node scripts/check-packages.mjs
-if [ "${DLE_TEST_EFFORT:-1}" != 1 ]; then
+if [ $tier = all ]; then
+  step 'packages as their users get them' node scripts/check-packages.mjs
   step 'installation from git' node scripts/check-git-install.mjs
   step 'Windows' node scripts/check-windows.mjs
 fi
 
-# One package at a time: tests that start servers must not starve each other on a small machine.
-find packages apps scripts -name .test-report.json -not -path '*/node_modules/*' -delete
-step 'tests' turbo run test test-scripts --concurrency=1 --output-logs=new-only --continue
-
-node scripts/sum-reports.mjs ${failed_steps[@]+"${failed_steps[@]}"}
+node scripts/run-tests.mjs $tier ${failed_steps[@]+"${failed_steps[@]}"}
+status=$?
+[ $status -le 1 ] || stop "test.sh: the test run has ended with status $status."
+exit $status

@@ -1,7 +1,10 @@
 import { existsSync, statfsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { packageTests } from '../../vitest.shared.ts';
-import { nativePath } from './src/native/native-path.ts';
+
+const PLATFORM = `${process.platform}-${process.arch}`;
+const ADDON = join(import.meta.dirname, 'prebuilds', PLATFORM, 'dle-storage.node');
 
 /**
  * Tests of code that does not reach the native addon, or in which it makes no difference. They run
@@ -34,19 +37,19 @@ function temporaryFolders(): Record<string, string> {
   return bavail * bsize < MEMORY_BYTES ? {} : { TMPDIR: MEMORY, DLE_TEST_DISK: tmpdir() };
 }
 
-const project = (name: string, mode: string, exclude: string[] = []) => ({
-  extends: true as const,
-  // Children of the tests inherit the environment.
-  test: { name, exclude, env: { DLE_NATIVE: mode, ...temporaryFolders() } },
-});
+const project = (name: string, mode: string, exclude: string[] = []) =>
+  packageTests({
+    name,
+    root: import.meta.dirname,
+    exclude,
+    // Children of the tests inherit the environment.
+    env: { DLE_NATIVE: mode, ...temporaryFolders() },
+    // Test files share the modules that a worker has loaded.
+    isolate: false,
+    setupFiles: [join(import.meta.dirname, 'test/support/equal-bytes.ts')],
+  });
 
 const projects = [project('typescript', '0')];
-if (existsSync(nativePath())) projects.push(project('native', 'require', WITHOUT_ADDON));
-else console.log(`Tested without the native addon: there is no ${nativePath()}`);
+if (existsSync(ADDON)) projects.push(project('native', 'require', WITHOUT_ADDON));
 
-export default packageTests({
-  // Test files share the modules that a worker has loaded.
-  isolate: false,
-  setupFiles: ['test/support/equal-bytes.ts'],
-  projects,
-});
+export default packageTests({ projects });

@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { hasRedis } from '@dle/redis/testing';

@@ -1,3 +1,5 @@
+// @module-tag long
+
 /** Bundles a program with a store, a node and a client, and runs it without installed packages. */
 import { spawnSync } from 'node:child_process';
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,3 +1,5 @@
+// @module-tag long
+
 /**
  * Runs the examples of the manual as a reader would type them: the blocks of a page in their order,
  * in an empty folder where dle is installed, with an empty cluster.

@@ -1,3 +1,5 @@
+// @module-tag long
+
 /** Commands as newcomers type them: each must be refused, and say what to do. */
 import { execFile, spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';

@@ -1,3 +1,5 @@
+// @module-tag long
+
 /** Runs the command as users do, with real nodes, free ports and new directories. */
 import { type ChildProcessByStdio, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { Client } from '@dle/client';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { ProcessCluster } from '../src/testing/index.js';

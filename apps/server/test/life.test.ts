@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { DleError, silentLogger } from '@dle/common';
 import { withResolvers } from '@dle/common/internal';
 import { afterEach, describe, expect, it, vi } from 'vitest';

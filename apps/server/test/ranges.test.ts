@@ -1,3 +1,5 @@
+// @module-tag long
+
 import type { Client, KeyEntry } from '@dle/client';
 import { rounds } from '@dle/common/testing';
 import { afterEach, describe, expect, it, vi } from 'vitest';

@@ -1,3 +1,5 @@
+// @module-tag long
+
 import type { Client } from '@dle/client';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { ProcessCluster } from '../src/testing/index.js';

@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { type DleError, SeededRandom } from '@dle/common';
 import { rounds } from '@dle/common/testing';
 import type { Answer } from '@dle/net';

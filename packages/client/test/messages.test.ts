@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { symlinkSync } from 'node:fs';

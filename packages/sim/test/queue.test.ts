@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { Client, json, type Queue } from '@dle/client';
 import { silentLogger } from '@dle/common';
 import { Dice, rounds } from '@dle/common/testing';

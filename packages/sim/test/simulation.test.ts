@@ -53,7 +53,9 @@ describe('a simulated cluster', () => {
     if (SEEDS >= ENOUGH) expect(never.filter(isCommon)).toEqual([]);
   }, 400_000);
 
-  it('has the same history for the same seed, and a different one for another', async () => {
+  it('has the same history for the same seed, and a different one for another', {
+    tags: 'long',
+  }, async () => {
     const options = { events: 700 };
     for (const seed of [3, 4, 5]) {
       const lines: string[] = [];

@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { readdirSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { WORKLOAD_NAMES } from '../../src/storage/workloads.js';

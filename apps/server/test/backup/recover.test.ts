@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { once } from 'node:events';
 import { readdirSync } from 'node:fs';
 import { createServer } from 'node:net';

@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { once } from 'node:events';
 import { expect, it } from 'vitest';
 import { DLE } from '../dle-command.js';

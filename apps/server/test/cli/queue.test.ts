@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { once } from 'node:events';
 import { expect, it } from 'vitest';
 import { dle, startDle } from '../dle-command.js';

@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { Client } from '@dle/client';
 import { SeededRandom } from '@dle/common';
 import { rounds } from '@dle/common/testing';

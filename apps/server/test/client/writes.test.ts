@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { Client, json } from '@dle/client';
 import { type Clock, systemClock } from '@dle/common';
 import { LeapClock } from '@dle/common/testing';

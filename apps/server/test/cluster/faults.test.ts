@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { rounds } from '@dle/common/testing';
 import { describe, expect, it } from 'vitest';
 import { faultRun } from './fault-run.js';

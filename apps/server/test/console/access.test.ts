@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { Client } from '@dle/client';
 import { silentLogger, systemClock, systemRandom } from '@dle/common';
 import { ManualClock } from '@dle/common/testing';

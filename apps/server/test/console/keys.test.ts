@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { readFileSync } from 'node:fs';
 import type { Client } from '@dle/client';
 import type { KeyChangesView } from '@dle/console';

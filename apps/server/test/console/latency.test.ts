@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { accessibilityProblems, CHROMIUM, closeBrowser, openPage } from '../support/browser.js';
 import { startConsoles } from './console-cluster.js';

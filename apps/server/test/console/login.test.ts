@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { hashOf } from '../../src/access/access.js';
 import { isLoggedOut, MAX_LOGOUTS, withLogout } from '../../src/access/logouts.js';

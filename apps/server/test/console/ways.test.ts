@@ -1,3 +1,5 @@
+// @module-tag long
+
 import dns from 'node:dns';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';

@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { randomBelow, SeededRandom } from '@dle/common';
 import { rounds } from '@dle/common/testing';
 import { expect, it } from 'vitest';

@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { Client } from '@dle/client';
 import { nodeSockets, type Sockets } from '@dle/net';
 import { afterEach, beforeEach, expect, it } from 'vitest';

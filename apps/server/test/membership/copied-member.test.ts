@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { DleError, silentLogger, systemClock, systemRandom } from '@dle/common';

@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { silentLogger, systemClock } from '@dle/common';
 import { FaultProxy } from '@dle/net/testing';
 import { expect, it, onTestFinished } from 'vitest';

@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { silentLogger, systemClock, systemRandom } from '@dle/common';
 import { type Acceptor, PROTOCOL_RANGE, type Rpc, TcpServer } from '@dle/net';
 import { FaultProxy } from '@dle/net/testing';

@@ -1,3 +1,5 @@
+// @module-tag long
+
 import type { Client } from '@dle/client';
 import type { Redis } from 'ioredis';
 import { expect, it, onTestFinished, vi } from 'vitest';

@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { Client } from '@dle/client';
 import type { DleError } from '@dle/common';
 import { afterEach, describe, expect, it } from 'vitest';

@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { crc32, type DleError, toText } from '@dle/common';
 import { afterEach, describe, expect, it } from 'vitest';
 import { eventually, MemoryCluster } from '../support/memory-cluster.js';

@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { DleError, isDleError } from '@dle/common';
 import { LeapClock } from '@dle/common/testing';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';

@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { Client } from '@dle/client';
 import { LeapClock } from '@dle/common/testing';
 import { afterEach, beforeEach, expect, it } from 'vitest';

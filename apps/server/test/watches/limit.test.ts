@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { Client } from '@dle/client';
 import { toBytes } from '@dle/common';
 import { watchRequest } from '@dle/protocol';

@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DleError, MAX_KEY_BYTES, MAX_VALUE_BYTES } from '@dle/common';

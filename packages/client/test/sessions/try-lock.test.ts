@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { expect, it, onTestFinished } from 'vitest';
 import { eventually, startCoordinating } from '../support/coordinating-node.js';
 import { fastClock } from '../support/fast-clock.js';

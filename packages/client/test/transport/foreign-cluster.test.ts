@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { once } from 'node:events';
 import { DleError, type Logger, silentLogger } from '@dle/common';
 import { expect, it } from 'vitest';

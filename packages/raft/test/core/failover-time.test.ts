@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { Dice } from '@dle/common/testing';
 import { describe, expect, it } from 'vitest';
 import type { FaultPlan } from '../../src/testing/fault-plan.js';

@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { type EventEmitter, once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { createRequire } from 'node:module';

@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { rounds } from '@dle/common/testing';
 import { it } from 'vitest';
 import { killWriters } from '../support/victim.js';

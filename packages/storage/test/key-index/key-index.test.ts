@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { SeededRandom } from '@dle/common';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';

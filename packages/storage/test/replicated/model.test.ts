@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { rounds } from '@dle/common/testing';
 import { expect, it } from 'vitest';
 import { LogStore } from '../../src/index.js';

@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { PackedEntries, PackedReader } from '@dle/common/internal';

@@ -41,6 +41,10 @@ it(`a crashed store has all acknowledged writes and a prefix of the others (seed
   }
 }, 600_000);
 
-it.each(KNOWN_SEEDS)('seed %i, which has failed before, finds no violation', async (seed) => {
-  expect(await runCrashes(seed)).toMatchObject({ operations: expect.any(Number) });
-});
+it.each(KNOWN_SEEDS)(
+  'seed %i, which has failed before, finds no violation',
+  { tags: 'long' },
+  async (seed) => {
+    expect(await runCrashes(seed)).toMatchObject({ operations: expect.any(Number) });
+  },
+);

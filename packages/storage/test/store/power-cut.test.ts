@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { join } from 'node:path';
 import { rounds } from '@dle/common/testing';
 import { expect, it } from 'vitest';

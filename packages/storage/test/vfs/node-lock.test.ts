@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { pbkdf2 } from 'node:crypto';
 import fs, { closeSync, existsSync, openSync } from 'node:fs';
 import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';

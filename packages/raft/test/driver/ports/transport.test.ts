@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { systemClock } from '@dle/common';
 import { describe, it } from 'vitest';
 import type { Message } from '../../../src/index.js';

@@ -1,0 +1,107 @@
+/** Runs the real Vitest on small packages, and looks at what a run prints. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { expect, test } from 'vitest';
+import { REPOSITORY } from '../workspace.mjs';
+import { makeFolder } from './trees.mjs';
+
+const RUN_TIER = new URL('../testing/run-tier.mjs', import.meta.url).href;
+
+/** The package `a` runs in two modes, as the storage package does. */
+const CONFIG = `
+const project = (name) => ({
+  test: { name, root: 'a', globals: true, isolate: false, tags: [{ name: 'long' }], env: { MODE_NAME: name } },
+});
+export default { test: { tags: [{ name: 'long' }], projects: [project('one'), project('two')] } };`;
+
+/** In two parts, or Vitest would apply it to this file. */
+const LONG = `// @module${'-tag'} long\n`;
+
+/**
+ * @param {'quick' | 'all'} tier
+ * @param {Record<string, string>} tests the content of each test file, by name
+ * @param {string[]} failedSteps
+ */
+async function run(tier, tests, failedSteps = []) {
+  const files = Object.entries(tests).map(([name, code]) => [`a/${name}.test.mjs`, code]);
+  const root = makeFolder({ 'vitest.config.mjs': CONFIG, 'a/x': '', ...Object.fromEntries(files) });
+  symlinkSync(join(REPOSITORY, 'node_modules'), join(root, 'node_modules'));
+  const code = `const { runTier } = await import('${RUN_TIER}');
+    process.exitCode = await runTier(...${JSON.stringify([root, tier, failedSteps])});`;
+  const child = spawn(process.execPath, ['--input-type=module', '--eval', code], {
+    cwd: root,
+    env: { PATH: process.env.PATH, NO_COLOR: '1' },
+  });
+  const [out, error, [failed]] = await Promise.all([
+    text(child.stdout),
+    text(child.stderr),
+    once(child, 'exit'),
+  ]);
+  return { lines: out.trim().split('\n'), error, failed };
+}
+
+const MIXED = {
+  quick: `
+    test('talks', () => console.log('chatter'));
+    test('slow', { tags: 'long' }, () => {});
+    test.runIf(process.env.MODE_NAME === 'two')('in one mode', () => {});
+    describe.skip('a page (needs chromium)', () => test('opens', () => {}));
+    test('mounts', ({ skip }) => skip('needs root'));
+    test.skip('unexplained', () => {});`,
+};
+
+test('a quick run imports no long file, prints sums, and says what it has left out', async () => {
+  const { lines, error, failed } = await run('quick', { ...MIXED, long: `${LONG}throw 1;` });
+  expect(lines).toEqual([
+    expect.stringMatching(/^ok +a: 3 passed +\d+ s$/),
+    '',
+    '1 skipped: needs chromium',
+    '1 skipped: needs root',
+    '1 skipped: in a/quick.test.mjs',
+    expect.stringContaining('--all: 1 long test files, 1 long tests in other files'),
+    expect.stringContaining('packed packages'),
+    '3 passed, 0 failed',
+  ]);
+  expect({ error, failed }).toEqual({ error: '', failed: 0 });
+});
+
+test('a run of all tests includes the long ones', { tags: 'long' }, async () => {
+  const { lines } = await run('all', { ...MIXED, long: `${LONG}test('a', () => {});` });
+  expect(lines.at(-1)).toBe('7 passed, 0 failed');
+  expect(lines.join()).not.toContain('--all');
+});
+
+test('each kind of failure is counted, and shown in full', async () => {
+  const tests = {
+    wrong: `test('adds', () => { console.error('its log'); expect(1 + 1).toBe(3); });`,
+    broken: `throw new Error('no import');`,
+    hook: `afterAll(() => { throw new Error('no cleanup'); }); test('a', () => {});`,
+    stray: `test('b', () => { Promise.reject(new Error('stray')); return new Promise(setImmediate); });`,
+  };
+  const { lines, error, failed } = await run('all', tests, ['lint']);
+  const twice = ['a/wrong.test.mjs > adds', 'a/broken.test.mjs', 'a/hook.test.mjs'];
+  twice.push('outside of a test: stray');
+  expect(lines.filter((line) => line.startsWith('failed: ')).sort()).toEqual(
+    [...twice, ...twice, 'lint'].map((name) => `failed: ${name}`).sort(),
+  );
+  expect([lines.at(-1), failed]).toEqual(['4 passed, 9 failed', 9]);
+  for (const part of ['its log', 'expected 2 to be 3', 'no import', 'no cleanup', 'stray']) {
+    expect(error).toContain(part);
+  }
+});
+
+test('a worker that dies is a failure', { tags: 'long' }, async () => {
+  const { lines, failed } = await run('all', {
+    dies: `test('a', () => process.kill(process.pid, 'SIGKILL'));`,
+  });
+  expect(lines).toContain('failed: a/dies.test.mjs');
+  expect(failed).toBeGreaterThan(0);
+});
+
+test('a run without any test is a failure', { tags: 'long' }, async () => {
+  const { lines } = await run('all', {});
+  expect(lines.slice(-2)).toEqual(['failed: no test was run', '0 passed, 1 failed']);
+});

@@ -1,0 +1,75 @@
+/** Runs the quick tests or all tests in one run of Vitest, and prints their sum. */
+import { readFileSync } from 'node:fs';
+import { createVitest } from 'vitest/node';
+import { PackageReporter } from './package-reporter.mjs';
+import { count } from './results.mjs';
+
+/** Vitest would import such a file only to skip its tests. */
+const LONG_FILE = /^(?:\/\/| \*) @module-tag long$/m;
+
+/**
+ * Returns the number of failures. Each failed step of test.sh counts as one.
+ * @param {string} root the folder of the Vitest configuration
+ * @param {'quick' | 'all'} tier
+ * @param {readonly string[]} failedSteps
+ */
+export async function runTier(root, tier, failedSteps) {
+  const sum = await runTests(root, tier).catch((error) => {
+    console.error(error);
+    return { passed: 0, failures: ['the test run itself'], notes: [] };
+  });
+  const failures = [...sum.failures, ...failedSteps];
+  if (sum.passed + sum.failures.length === 0) failures.push('no test was run');
+  console.log();
+  for (const note of sum.notes) console.log(note);
+  for (const failure of failures) console.log(`failed: ${failure}`);
+  console.log(`${sum.passed} passed, ${failures.length} failed`);
+  return failures.length;
+}
+
+/**
+ * @param {string} root
+ * @param {'quick' | 'all'} tier
+ */
+async function runTests(root, tier) {
+  // The command `vitest` sets this too.
+  process.env.NODE_ENV ??= 'test';
+  const isQuick = tier === 'quick';
+  const vitest = await createVitest('test', {
+    root,
+    watch: false,
+    // A forgotten `.only` would hide the other tests of its file.
+    allowOnly: false,
+    reporters: [new PackageReporter()],
+    ...(isQuick && { tagsFilter: ['!long'] }),
+  });
+  try {
+    await vitest.standalone();
+    const files = await vitest.globTestSpecifications();
+    const chosen = files.filter(({ moduleId }) => !isQuick || !isLong(moduleId));
+    const { testModules, unhandledErrors } = await vitest.runTestSpecifications(chosen, true);
+    const { passed, failures, skipped, long } = count(testModules, root, isQuick);
+    failures.push(...unhandledErrors.map((error) => `outside of a test: ${messageOf(error)}`));
+    const notes = [...skipped].map(([reason, tests]) => `${tests} skipped: ${reason}`);
+    if (isQuick) {
+      const longFiles = new Set(files.map(({ moduleId }) => moduleId).filter(isLong)).size;
+      notes.push(
+        `Left for ./scripts/test.sh --all: ${longFiles} long test files, ${long} long tests in ` +
+          'other files,\nand the checks of the packed packages, the installation from git and Windows.',
+      );
+    }
+    return { passed, failures, notes };
+  } finally {
+    await vitest.close();
+  }
+}
+
+/** @param {string} file */
+function isLong(file) {
+  return LONG_FILE.test(readFileSync(file, 'utf8'));
+}
+
+/** @param {any} error as a worker has sent it: not an instance of `Error` */
+function messageOf(error) {
+  return String(error?.message ?? error).split('\n')[0];
+}
