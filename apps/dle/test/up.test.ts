@@ -74,6 +74,7 @@ async function result(child: Program) {
 
 it('dle up --help lists every option', async () => {
   const { out, code } = await dle('up', '--help');
+  expect(await dle('help', 'up')).toMatchObject({ out, code });
   for (const option of [
     '--nodes',
     '--base-port',

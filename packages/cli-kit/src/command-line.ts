@@ -1,7 +1,7 @@
 import { VERSION } from '@dle/common/internal';
 import yargs, { type Argv } from 'yargs';
 import { UsageError } from './failure.js';
-import { type CommandHelp, explainMistake, seeHelp } from './mistakes.js';
+import { type CommandHelp, explainMistake, seeHelp, unknownCommand } from './mistakes.js';
 import { markOperands, unmarkArguments, WORDS_AS_THEY_STAND } from './words.js';
 
 /** The highest width of the help, because longer lines are hard to read. */
@@ -10,16 +10,25 @@ const MAX_WIDTH = 100;
 /** The width if that of the terminal is unknown. */
 const USUAL_WIDTH = 80;
 
+interface YargsInternals {
+  getInternalMethods(): { getUsageInstance(): CommandHelp };
+}
+
 /**
  * Creates the parser for a command line with the parts that all programs share: `--help`,
- * `--version`, and the messages about mistakes. The caller adds options and commands.
+ * `help <command>`, `--version`, and the messages about mistakes. The caller adds options and commands.
  *
  * `parseAsync` rejects with a `UsageError` for a mistake, and with the errors of the commands.
  */
 export function commandLine(program: string, words: readonly string[]): Argv {
   // For completion, the shell passes on the words of the user unchanged.
   const isCompletion = words[0] === '--get-yargs-completions';
-  const marked = isCompletion ? words : markOperands(spelledOut(words));
+  const marked = isCompletion ? words : markOperands(spelledOut(withHelpOption(words)));
+  const given = () => ({
+    program,
+    words: marked,
+    parsed: line.parsed ? line.parsed.argv : { _: [] },
+  });
   const line: Argv = yargs(marked)
     .scriptName(program)
     .parserConfiguration(WORDS_AS_THEY_STAND)
@@ -35,12 +44,27 @@ export function commandLine(program: string, words: readonly string[]): Argv {
       if (error instanceof UsageError) error.advice ??= seeHelp(program, help);
       // For a mistake in the command line, yargs passes no error or a `YError`.
       if (error != null && error.name !== 'YError') throw error;
-      const parsed = line.parsed === false ? { _: [] } : line.parsed.argv;
-      const mistake = explainMistake(message, { program, words: marked, parsed }, help);
+      const mistake = explainMistake(message, given(), help);
       mistake.advice ??= seeHelp(program, help);
       throw mistake;
     });
+  if (words[0] === 'help') {
+    // For an unknown command, yargs would show the general help without a word about the mistake.
+    const showHelp = line.showHelp.bind(line);
+    line.showHelp = () => {
+      const help = (line as unknown as YargsInternals).getInternalMethods().getUsageInstance();
+      const mistake = unknownCommand(given(), help);
+      if (mistake === undefined) return showHelp('log');
+      mistake.advice ??= seeHelp(program, help);
+      throw mistake;
+    };
+  }
   return line;
+}
+
+/** Turns `help put` into `--help put`. */
+function withHelpOption(words: readonly string[]): readonly string[] {
+  return words[0] === 'help' ? ['--help', ...words.slice(1)] : words;
 }
 
 /**

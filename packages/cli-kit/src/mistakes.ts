@@ -64,19 +64,27 @@ const MAX_EXAMPLE = 80;
 /** Explains a mistake in the command line, and what to do. `found` is the message of yargs. */
 export function explainMistake(found: string, given: GivenWords, help: CommandHelp): UsageError {
   const usage = usageOf(given.program, help);
-  const commands = help.getCommands().map(([command]) => command.split(' ')[0]!);
+  const hasCommands = help.getCommands().length > 0;
   const operands = operandsOf(given, usage);
   const missing = /^Not enough non-option arguments: got (\d+)/.exec(found);
-  if (commands.length > 0 && missing === null && operands[0] !== undefined) {
-    if (operands[0] === 'help') return shortHelp(usage, help);
-    if (!commands.includes(operands[0])) return unknown('command', operands[0], commands);
+  if (hasCommands && missing === null) {
+    const command = operands[0] === 'help' ? shortHelp(usage, help) : unknownCommand(given, help);
+    if (command !== undefined) return command;
   }
   const option = unknownOption(given, help, usage);
   if (option !== undefined) return option;
   if (missing === null) return wrongValue(found, usage) ?? tooMany(found, operands, usage);
-  if (commands.length > 0) return shortHelp(usage, help);
+  if (hasCommands) return shortHelp(usage, help);
   const name = usage.operands[Number(missing[1])];
   return new UsageError(`the argument <${name}> is missing`, `\nusage: ${usage.line}`);
+}
+
+/** Returns the mistake if a command is expected, and the given word is none. */
+export function unknownCommand(given: GivenWords, help: CommandHelp): UsageError | undefined {
+  const commands = help.getCommands().map(([command]) => command.split(' ')[0]!);
+  const [word] = operandsOf(given, usageOf(given.program, help));
+  if (commands.length === 0 || word === undefined || commands.includes(word)) return undefined;
+  return unknown('command', word, commands);
 }
 
 /** Refers to the help of the given command. */

@@ -251,6 +251,16 @@ describe('help and version', () => {
     expect(await widthIn(200)).toBe(100);
   });
 
+  it('are also shown by "dle help" with the name of a command', async () => {
+    for (const command of [['put'], ['member'], ['member', 'add']]) {
+      const help = await seen('help', ...command);
+      expect(help).toContain(`dle ${command.join(' ')} <`);
+      expect(help).toBe(await seen(...command, '--help'));
+    }
+    expect(await seenHere('help', 'gte')).toBe(await seenHere('gte'));
+    expect(await seenHere('help', 'member', 'ad')).toBe(await seenHere('member', 'ad'));
+  });
+
   it('do not match the key or value "help"', async () => {
     for (const words of [
       ['get', 'help'],

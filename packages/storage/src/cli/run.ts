@@ -46,7 +46,7 @@ export async function run(words: readonly string[]): Promise<number> {
   const context = new Context(isThere ? directory : undefined, interruption.signal);
   try {
     const isForgotten = isThere && isCommand(directory, context);
-    const wantsHelp = words.includes('--help') || words.includes('-h');
+    const wantsHelp = words.includes('--help') || words.includes('-h') || directory === 'help';
     if (isForgotten && !wantsHelp) throw new UsageError(DIRECTORY_FIRST);
     await parser(isThere && !isForgotten ? rest : words, context).parseAsync();
     return Number(process.exitCode ?? 0);
@@ -62,7 +62,7 @@ export async function run(words: readonly string[]): Promise<number> {
 /** Whether the user has forgotten the directory and began with a command. */
 function isCommand(word: string, context: Context): boolean {
   const commands = COMMANDS.map((command) => String(command(context).command).split(' ')[0]);
-  return commands.includes(word) && !existsSync(word);
+  return [...commands, 'help'].includes(word) && !existsSync(word);
 }
 
 function parser(words: readonly string[], context: Context) {

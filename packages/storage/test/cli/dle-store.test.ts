@@ -2,7 +2,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSy
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { LogStore } from '../../src/index.js';
 import { endOf, runHere, runProcess, startProgram } from '../support/program.js';
 
@@ -179,6 +179,19 @@ describe('dle-store', () => {
     expect((await run('verify')).code).toBe(0);
     expect((await run('get', 'a')).out).toBe('a'.repeat(100));
     expect((await run('get', 'c')).code).toBe(1);
+  });
+
+  it('help shows the help of a command, with or without a directory', async () => {
+    // yargs prints the help with `console.log`.
+    using log = vi.spyOn(console, 'log').mockImplementation(() => {});
+    expect(await run('help', 'put')).toMatchObject({ code: 0 });
+    expect(await runHere(['help', 'put'])).toMatchObject({ code: 0 });
+    const help = [expect.stringMatching(/^dle-store DIR put <key>/)];
+    expect(log.mock.calls).toEqual([help, help]);
+    expect(await runHere(['help', 'gte'])).toMatchObject({
+      code: 2,
+      error: 'dle-store: unknown command gte; did you mean get?\n',
+    });
   });
 
   it('refuses invalid arguments with a message of one line', async () => {
