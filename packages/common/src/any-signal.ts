@@ -1,20 +1,20 @@
 import { setMaxListeners } from 'node:events';
 
-function ignore(): void {}
+const sources = new WeakMap<AbortSignal, readonly AbortSignal[]>();
 
 /**
- * Returns a signal that aborts with the first of `signals`. Node collects an `AbortSignal.timeout`
- * without listeners, and the result of `AbortSignal.any` then never aborts. The listener prevents
- * that. It is always the same function, so each signal has it only once.
+ * Returns a signal that aborts with the first of `signals`, and keeps them in memory. Node would
+ * collect an `AbortSignal.timeout` without listeners, and the result would then never abort.
  */
 export function anySignal(signals: readonly AbortSignal[]): AbortSignal {
-  for (const signal of signals) signal.addEventListener('abort', ignore);
-  return AbortSignal.any([...signals]);
+  const combined = AbortSignal.any([...signals]);
+  sources.set(combined, signals);
+  return combined;
 }
 
 /**
- * Turns off Node's warning about many listeners: one signal may serve thousands of calls, and each
- * removes its listener. Test runners with a DOM have signals of their own, which never warn.
+ * Turns off Node's warning about many listeners, for a signal that dle has created. Test runners
+ * with a DOM have signals of their own, which never warn.
  */
 export function allowListeners(signal: AbortSignal): void {
   try {

@@ -1,5 +1,6 @@
 /** Tools for the other packages of this repository. They may change in any release. */
 
+export { offAbort, onAbort } from './abort-listeners.js';
 export { allowListeners } from './any-signal.js';
 export { isEmpty, transientBytesOf } from './bytes.js';
 export { countSleep, timeOfDayOn } from './clock.js';

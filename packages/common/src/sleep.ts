@@ -1,3 +1,4 @@
+import { offAbort, onAbort } from './abort-listeners.js';
 import type { Clock } from './clock.js';
 import { startTimeout } from './node-globals.js';
 
@@ -10,12 +11,12 @@ export function sleep(clock: Clock, delayMs: number, signal?: AbortSignal): Prom
     }
     const done = (): void => {
       cancel();
-      signal.removeEventListener('abort', done);
+      offAbort(signal, done);
       resolve();
     };
     const cancel = clock.setTimer(done, delayMs);
     if (signal.aborted) done();
-    else signal.addEventListener('abort', done);
+    else onAbort(signal, done);
   });
 }
 

@@ -1,3 +1,5 @@
+import { offAbort, onAbort } from './abort-listeners.js';
+
 /**
  * Returns the result of `work`, or rejects with the reason of `signal` as soon as it aborts. This
  * does not stop the work.
@@ -10,13 +12,13 @@ export async function untilAborted<Result>(
   let abort = (): void => {};
   const aborted = new Promise<never>((_, reject) => {
     abort = () => reject(signal.reason);
-    signal.addEventListener('abort', abort);
+    onAbort(signal, abort);
   });
   const first = Promise.race([work, aborted]);
   if (signal.aborted) abort();
   try {
     return await first;
   } finally {
-    signal.removeEventListener('abort', abort);
+    offAbort(signal, abort);
   }
 }

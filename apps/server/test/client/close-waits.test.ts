@@ -41,6 +41,7 @@ it('closing a client ends its waits for locks without an unhandled rejection', a
   const unawaited = `${begin}
     client.lock('a');
     client.lock('a', { session });
+    client.lock('a').then(work).finally(() => {});
     client.withLock('a', work);
     client.campaign('a', 'me', { timeoutMs: 60_000 });
     space.lock('a');
@@ -50,20 +51,30 @@ it('closing a client ends its waits for locks without an unhandled rejection', a
     await client.close();
     console.log('closed');`;
   expect(run(directory, endpoint, unawaited)).toEqual({
-    ...{ status: 0, stdout: 'closed\n', stderr: '' },
+    status: 0,
+    stdout: 'closed\n',
+    stderr: '',
   });
   const inFunctions = `${begin}
     async function workForEver() {
       for (;;) await client.withLock('a', work);
     }
-    workForEver();
+    workForEver().catch((error) => console.log(error.code));
     const late = client.lock('a');
     await client.get('a');
     await client.close();
     console.log(await late.catch((error) => error.code));
     setTimeout(() => Promise.reject(new Error('another one')), 10);`;
   expect(run(directory, endpoint, inFunctions)).toEqual({
-    ...{ status: 1, stdout: 'DLE_CLOSED\n', stderr: expect.stringContaining('another one') },
+    status: 1,
+    stdout: 'DLE_CLOSED\nDLE_CLOSED\n',
+    stderr: expect.stringContaining('another one'),
+  });
+  const otherError = `
+    new Client(process.argv[2]).lock('free').then(() => { throw new Error('of the application'); });`;
+  expect(run(directory, endpoint, otherError)).toMatchObject({
+    status: 1,
+    stderr: expect.stringContaining('of the application'),
   });
   const awaited = `${begin}
     const codes = [client.lock('a'), client.withLock('a', work), space.campaign('a', 'me')]
@@ -72,7 +83,9 @@ it('closing a client ends its waits for locks without an unhandled rejection', a
     await client.close();
     console.log((await Promise.all(codes)).join(' '));`;
   expect(run(directory, endpoint, awaited)).toEqual({
-    ...{ status: 0, stdout: 'DLE_CLOSED DLE_CLOSED DLE_CLOSED\n', stderr: '' },
+    status: 0,
+    stdout: 'DLE_CLOSED DLE_CLOSED DLE_CLOSED\n',
+    stderr: '',
   });
   const afterwards = `${begin}
     await client.close();
@@ -93,6 +106,8 @@ it('closing a client ends its live maps without an unhandled rejection', async (
     console.log(map.size);
     client.live('b', utf8).catch((error) => console.log(error.code));`;
   expect(run(directory, endpoint, program)).toEqual({
-    ...{ status: 0, stdout: '0\nDLE_CLOSED\n', stderr: '' },
+    status: 0,
+    stdout: '0\nDLE_CLOSED\n',
+    stderr: '',
   });
 });

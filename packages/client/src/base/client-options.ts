@@ -1,5 +1,4 @@
 import { checkOptions, DleError, type OptionNames } from '@dle/common';
-import { allowListeners } from '@dle/common/internal';
 import { parseAddress, type TlsMaterial } from '@dle/net';
 import type { ReadLevel } from '@dle/protocol';
 import { NO_TIMEOUT_MS } from './duration.js';
@@ -126,7 +125,6 @@ export function checkSignal(signal: AbortSignal | undefined): AbortSignal | unde
   if (typeof (signal as AbortSignal | null)?.addEventListener !== 'function') {
     throw new DleError('DLE_INVALID_ARGUMENT', 'signal must be an AbortSignal');
   }
-  allowListeners(signal);
   return signal;
 }
 

@@ -1,4 +1,5 @@
 import type { Clock } from '@dle/common';
+import { offAbort, onAbort } from '@dle/common/internal';
 
 /** Wakes all waiting callers at once. */
 export class Notifier {
@@ -19,13 +20,13 @@ export class Notifier {
     return new Promise((resolve) => {
       const wake = () => {
         this.#waiters.delete(wake);
-        signal?.removeEventListener('abort', wake);
+        offAbort(signal, wake);
         cancel();
         resolve();
       };
       const cancel = this.#clock.setTimer(wake, timeoutMs);
       this.#waiters.add(wake);
-      signal?.addEventListener('abort', wake);
+      onAbort(signal, wake);
     });
   }
 }

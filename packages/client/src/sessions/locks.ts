@@ -12,7 +12,7 @@ import { lockRequest, parseLockResult } from '@dle/protocol';
 import type { CallLimits } from '../base/client-options.js';
 import { CALL_OPTIONS, type CallOptions, checkSignal } from '../base/client-options.js';
 import { describeDuration, NO_TIMEOUT_MS } from '../base/duration.js';
-import { endedByProgram } from '../base/quiet-end.js';
+import { endedByApplication } from '../base/quiet-end.js';
 import type { NodeConnection } from '../transport/node-connection.js';
 import { LockQueue } from './lock-queue.js';
 import { type ReleaseComponents, releaseSlot } from './release-slot.js';
@@ -175,7 +175,7 @@ export class Locks {
       if (session !== undefined) return await this.#takeInSession(session, attempt);
       return await sessions.withOwn(limits, (own) => this.#takeInSession(own, attempt));
     } catch (thrown) {
-      if (isEnded() && !wasEnded) throw endedByProgram(DleError.from(thrown));
+      if (isEnded() && !wasEnded) throw endedByApplication(DleError.from(thrown));
       throw isDleError(thrown, 'DLE_TIMEOUT') ? unansweredError(timeoutMs, thrown) : thrown;
     }
   }

@@ -1,7 +1,7 @@
 import { type Codec, checkOptions, isDleError, type OptionNames, untilAborted } from '@dle/common';
 import { TypedRecords } from '@dle/common/internal';
 import { checkSignal } from '../base/client-options.js';
-import { endedByProgram, quietly } from '../base/quiet-end.js';
+import { endedByApplication, quietly } from '../base/quiet-end.js';
 import { closedError } from '../sessions/shared-session.js';
 import { checkListener, Live, type LiveOptions } from './live.js';
 import { type LiveComponents, LiveSource } from './live-source.js';
@@ -37,7 +37,7 @@ export class LiveMaps {
       } catch (thrown) {
         await live.close();
         if (signal?.aborted === true) throw closedError(false, signal);
-        throw isDleError(thrown, 'DLE_CLOSED') ? endedByProgram(thrown) : thrown;
+        throw isDleError(thrown, 'DLE_CLOSED') ? endedByApplication(thrown) : thrown;
       }
     });
   }

@@ -1,7 +1,8 @@
 import { DleError, isDleError, untilAborted } from '@dle/common';
 import {
-  allowListeners,
   type KeepAlive,
+  offAbort,
+  onAbort,
   type TypedRecords,
   withResolvers,
 } from '@dle/common/internal';
@@ -9,7 +10,7 @@ import type { KeyEntry } from '@dle/protocol';
 import type { CallOptions } from '../base/client-options.js';
 import { describeDuration } from '../base/duration.js';
 import { Notifier } from '../base/notifier.js';
-import { endedByProgram } from '../base/quiet-end.js';
+import { endedByApplication } from '../base/quiet-end.js';
 import { pauseBeforeRetry } from '../base/retry-pause.js';
 import type { SpaceChange } from '../base/space-change.js';
 import type { Entry } from '../kv/reads.js';
@@ -69,7 +70,6 @@ export class LiveSource<Value> {
     this.#range = { prefix: records.prefix };
     this.#state = new LiveState(records);
     this.#confirmed = new Notifier(components.calls.components.clock);
-    allowListeners(this.#ending.signal);
     // Nobody may be waiting when it fails.
     this.#ready.promise.catch(() => {});
     void this.#follow();
@@ -119,17 +119,17 @@ export class LiveSource<Value> {
       timeoutMs,
     );
     // `AbortSignal.any` would leave some bytes at a signal that lives long.
-    const end = (): void => stop.abort(endedByProgram(endedError()));
+    const end = (): void => stop.abort(endedByApplication(endedError()));
     const abort = (): void => stop.abort(closedError(false, signal));
-    this.#ending.signal.addEventListener('abort', end);
-    signal?.addEventListener('abort', abort);
+    onAbort(this.#ending.signal, end);
+    onAbort(signal, abort);
     if (signal?.aborted === true) abort();
     try {
       await keepAlive.hold(untilAborted(stop.signal, this.#catchUp(revision, stop.signal)));
     } finally {
       cancel();
-      this.#ending.signal.removeEventListener('abort', end);
-      signal?.removeEventListener('abort', abort);
+      offAbort(this.#ending.signal, end);
+      offAbort(signal, abort);
       stop.abort();
     }
   }

@@ -1,6 +1,7 @@
 import { inspect } from 'node:util';
 import { DleError } from '@dle/common';
 import type { KeepAlive } from '@dle/common/internal';
+import { offAbort, onAbort } from '@dle/common/internal';
 import type { CallOptions } from '../base/client-options.js';
 import { callListener } from '../base/listener-call.js';
 import { quietly } from '../base/quiet-end.js';
@@ -58,11 +59,11 @@ export class Live<Value> implements ReadonlyMap<string, Value>, AsyncDisposable 
     this.#source = source;
     this.#keepAlive = keepAlive;
     this.#leave = () => {
-      signal?.removeEventListener('abort', this.#leave);
+      offAbort(signal, this.#leave);
       for (const listener of this.#listeners) this.#remove(listener);
       leave();
     };
-    signal?.addEventListener('abort', this.#leave);
+    onAbort(signal, this.#leave);
   }
 
   /** The map has all changes up to this revision. */

@@ -1,6 +1,6 @@
 import { assert, type Clock, DleError } from '@dle/common';
+import { offAbort, onAbort } from '@dle/common/internal';
 import type { Reply, Waiter } from '../wire/types.js';
-import { listenForAbort } from './listen-for-abort.js';
 
 /** The limit for pending requests on one connection. Each takes about 500 bytes. */
 export const MAX_PENDING_REQUESTS = 65_536;
@@ -26,7 +26,7 @@ interface Pending {
   readonly lastDeadline: number;
   readonly askedAt: number;
   readonly signal: AbortSignal | undefined;
-  readonly onAbort: (() => void) | undefined;
+  readonly abort: (() => void) | undefined;
 }
 
 export interface PendingOptions {
@@ -94,19 +94,19 @@ export class PendingRequests {
     const askedAt = this.#clock.now();
     const lastDeadline = askedAt + timeoutMs;
     const deadline = Math.min(askedAt + patienceMs, lastDeadline);
-    const onAbort = signal && this.#failOnAbort(id, signal);
+    const abort = signal && this.#failOnAbort(id, signal);
     const slot = this.#slotOf(id);
     assert(this.#slots[slot] === undefined, 'the request has no slot');
-    this.#slots[slot] = { id, waiter, frame, deadline, lastDeadline, askedAt, signal, onAbort };
+    this.#slots[slot] = { id, waiter, frame, deadline, lastDeadline, askedAt, signal, abort };
     this.#size++;
     this.#watch(deadline);
   }
 
   #failOnAbort(id: number, signal: AbortSignal): () => void {
     // The request is queued and will be sent, so it may take effect.
-    const onAbort = (): void => this.fail(id, aborted(signal, 'unknown'));
-    listenForAbort(signal, onAbort);
-    return onAbort;
+    const abort = (): void => this.fail(id, aborted(signal, 'unknown'));
+    onAbort(signal, abort);
+    return abort;
   }
 
   /** Whether request `id` still waits for its response. */
@@ -147,8 +147,7 @@ export class PendingRequests {
     if (pending?.id !== id) return undefined;
     this.#slots[slot] = undefined;
     this.#size--;
-    if (pending.onAbort !== undefined)
-      pending.signal!.removeEventListener('abort', pending.onAbort);
+    if (pending.abort !== undefined) offAbort(pending.signal, pending.abort);
     return pending;
   }
 

@@ -1,6 +1,5 @@
 import { type Clock, DleError, type OptionNames } from '@dle/common';
-import { KeepAlive } from '@dle/common/internal';
-import { listenForAbort } from '../rpc/listen-for-abort.js';
+import { KeepAlive, offAbort, onAbort } from '@dle/common/internal';
 import { aborted, checkTimeout } from '../rpc/pending-requests.js';
 import type { Rpc } from '../rpc/rpc.js';
 
@@ -43,7 +42,7 @@ export class ConnectWaiters {
       if (signal?.aborted) throw aborted(signal, 'none');
       const done = (): void => {
         cancel();
-        signal?.removeEventListener('abort', onAbort);
+        offAbort(signal, abort);
         this.#waiters.delete(waiter);
         this.#keepAlive.end();
       };
@@ -57,12 +56,12 @@ export class ConnectWaiters {
           reject(error);
         },
       };
-      const onAbort = (): void => waiter.reject(aborted(signal!, 'none'));
+      const abort = (): void => waiter.reject(aborted(signal!, 'none'));
       const cancel = this.#clock.setTimer(
         () => waiter.reject(timedOut(timeoutMs, lastError())),
         timeoutMs,
       );
-      if (signal !== undefined) listenForAbort(signal, onAbort);
+      onAbort(signal, abort);
       this.#waiters.add(waiter);
       this.#keepAlive.begin();
     });
