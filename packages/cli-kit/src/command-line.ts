@@ -16,7 +16,8 @@ interface YargsInternals {
 
 /**
  * Creates the parser for a command line with the parts that all programs share: `--help`,
- * `help <command>`, `--version`, and the messages about mistakes. The caller adds options and commands.
+ * `help <command>`, `--version`, and the messages about mistakes. The caller adds options and
+ * commands.
  *
  * `parseAsync` rejects with a `UsageError` for a mistake, and with the errors of the commands.
  */
