@@ -1,23 +1,86 @@
-import type { Codec } from '@dle/common';
-import type { NodeStatus, Pair } from '@dle/protocol';
+import {
+  bytesOf,
+  type Clock,
+  type Codec,
+  checkOptions,
+  checkWriteOptions,
+  type Logger,
+  type Random,
+  type StoredBytes,
+  silentLogger,
+  systemClock,
+  systemRandom,
+} from '@dle/common';
+import { KeepAlive, transientBytesOf } from '@dle/common/internal';
+import { idleSockets, type Reply, type Sockets, TlsSockets } from '@dle/net';
+import {
+  delRequest,
+  type KeyEntry,
+  type NodeStatus,
+  newPut,
+  type Pair,
+  parseDelResult,
+} from '@dle/protocol';
 import { Access } from './admin/access.js';
 import { type BackupOptions, noteBackup, type ReadPart, readBackup } from './admin/backups.js';
 import { Membership } from './admin/membership.js';
+import { Batcher } from './base/batcher.js';
+import { type Bytes, keyOf, transientKeyOf } from './base/bytes.js';
 import {
   type CallOptions,
   type ClientOptions,
+  checkClientOptions,
+  checkSignal,
   clientOptionsOf,
   type DumpOptions,
   type Endpoints,
+  READ_OPTIONS,
+  type ReadOptions,
 } from './base/client-options.js';
-import { type ClientComponents, type ClientParts, createParts } from './client-parts.js';
-import { KeyValueClient } from './key-value-client.js';
-import { readDump } from './kv/ranges.js';
+import type { KeyRange } from './base/key-range.js';
+import { quietly } from './base/quiet-end.js';
+import { type Written, writtenWith } from './base/written.js';
+import { Gets } from './kv/gets.js';
+import { Puts } from './kv/puts.js';
+import { type RangeOptions, readDump, readRange } from './kv/ranges.js';
+import { type Entry, Reads } from './kv/reads.js';
+import { Turns } from './kv/turns.js';
+import type { Txn } from './kv/txn.js';
+import { type Change, type UpdateOptions, Updates } from './kv/updates.js';
+import {
+  type IncrementOptions,
+  type RangeWriteOptions,
+  type TxnAnswer,
+  type TxnOptions,
+  Writes,
+} from './kv/writes.js';
 import { Queue, type QueueOptions } from './queue/queue.js';
+import { type Lock, type LockOptions, Locks } from './sessions/locks.js';
 import type { Session } from './sessions/session.js';
-import type { SessionOptions } from './sessions/sessions.js';
-import type { StateListener } from './sessions/state-events.js';
+import { type SessionOptions, Sessions } from './sessions/sessions.js';
+import { StateEvents, type StateListener } from './sessions/state-events.js';
+import { Transactions } from './sessions/transactions.js';
+import {
+  isPlain,
+  PUT_OPTIONS,
+  type PutOptions,
+  WRITE_OPTIONS,
+  type WriteOptions,
+} from './sessions/write-options.js';
 import { Space } from './space.js';
+import { Calls, openTransport } from './transport/calls.js';
+import type { NodeConnection } from './transport/node-connection.js';
+import type { Live, LiveOptions } from './watch/live.js';
+import { LiveMaps } from './watch/live-maps.js';
+import { type WatchEvent, Watches, type WatchOptions } from './watch/watch.js';
+
+export interface ClientComponents {
+  readonly clock?: Clock;
+  readonly random?: Random;
+  readonly logger?: Logger;
+  /** Default: TCP or TLS sockets of the operating system. */
+  readonly sockets?: Sockets;
+}
 
 /**
  * A client of a dle cluster. It connects on first use, finds the leader, and follows it when
@@ -29,26 +92,287 @@ import { Space } from './space.js';
  * may have taken effect. A write may also reject with `DLE_OUTCOME_UNKNOWN`: it may have taken
  * effect, and the client has not repeated it.
  */
-export class Client extends KeyValueClient implements AsyncDisposable {
+export class Client implements AsyncDisposable {
   /** Roles and tokens of the cluster. */
   readonly access: Access;
-  readonly #parts: ClientParts;
+  readonly #calls: Calls;
+  /** Puts and transactions share it, so that no write overtakes an earlier one. */
+  readonly #writeBatcher: Batcher;
+  readonly #puts: Puts;
+  readonly #gets: Gets;
+  readonly #reads: Reads;
+  readonly #writes: Writes;
+  readonly #updates: Updates;
+  readonly #sessions: Sessions;
+  readonly #locks: Locks;
+  readonly #watches: Watches;
+  readonly #liveMaps: LiveMaps;
   readonly #membership: Membership;
+  readonly #states: StateEvents;
   #closing: Promise<void> | undefined;
+  // Created once, because thousands of calls may be queued.
+  readonly #parseDel = (
+    { control }: Reply,
+    connection: NodeConnection,
+  ): Written & { existed: boolean } => {
+    const { index, existed, leader } = parseDelResult(control);
+    this.#calls.components.pool.followLeader(connection, leader);
+    return writtenWith(index, { existed });
+  };
 
   /** @throws DleError `DLE_INVALID_ARGUMENT` */
   constructor(endpoints: Endpoints);
   constructor(options: ClientOptions);
   constructor(components: ClientComponents, options: ClientOptions);
   constructor(first: Endpoints | ClientComponents | ClientOptions, second?: ClientOptions) {
-    const parts =
-      second === undefined
-        ? createParts({}, clientOptionsOf(first as Endpoints | ClientOptions))
-        : createParts(first as ClientComponents, second);
-    super(parts);
-    this.#parts = parts;
-    this.#membership = new Membership(parts.calls);
-    this.access = new Access(parts.calls);
+    const given = second === undefined ? {} : ((first as ClientComponents) ?? {});
+    const options =
+      second === undefined ? clientOptionsOf(first as Endpoints | ClientOptions) : second;
+    const { endpoints, requestTimeoutMs, token, tls } = checkClientOptions(options);
+    const { clock = systemClock, random = systemRandom, logger = silentLogger } = given;
+    const { sockets = tls === undefined ? idleSockets : new TlsSockets(tls) } = given;
+    const shared = { clock, random, logger, sockets, token };
+    const states = new StateEvents({ clock });
+    const components = openTransport({ ...shared, states, keepAlive: new KeepAlive() }, endpoints);
+    const { expectedCluster } = components.pool;
+    const openConnections = () =>
+      openTransport({ ...shared, expectedCluster, keepAlive: new KeepAlive(true) }, endpoints);
+    const calls = new Calls(components, requestTimeoutMs);
+    this.#calls = calls;
+    this.#states = states;
+    this.#writeBatcher = new Batcher(clock);
+    const transactions = new Transactions(components, this.#writeBatcher);
+    const sessions = new Sessions({ calls, transactions, openConnections, states });
+    this.#sessions = sessions;
+    this.#locks = new Locks({ calls, sessions });
+    this.#puts = new Puts(components, this.#writeBatcher);
+    this.#gets = new Gets(calls);
+    this.#reads = new Reads(calls);
+    this.#writes = new Writes({ calls, transactions, sessions });
+    const turns = new Turns({ clock, locks: this.#locks });
+    this.#updates = new Updates({ calls, reads: this.#reads, writes: this.#writes, turns });
+    this.#watches = new Watches(calls);
+    const background = calls.inBackground();
+    const watches = new Watches(background);
+    this.#liveMaps = new LiveMaps({
+      calls: background,
+      keepAlive: components.keepAlive,
+      entry: (key, options) => this.entry(key, options),
+      range: (range, options) => readRange(background, range, options),
+      watch: (range, options) => watches.watch(range, options),
+    });
+    this.#membership = new Membership(calls);
+    this.access = new Access(calls);
+  }
+
+  /**
+   * Stores `value` under `key` and replaces an earlier value. Resolves when a majority of the
+   * cluster has flushed it to disk.
+   *
+   * @returns `revision`, also available as `index`: the position of the write in the order of all
+   *   writes
+   * @throws DleError `DLE_KEY_TOO_LARGE`, `DLE_VALUE_TOO_LARGE`, `DLE_OUTCOME_UNKNOWN`,
+   *   `DLE_CONFLICT`, `DLE_LOCK_LOST`
+   */
+  put(key: Bytes, value: Bytes, options?: PutOptions): Promise<Written> {
+    try {
+      if ((options && !isPlain(options)) || this.#writes.isLed(key)) {
+        return this.#writes.put(
+          transientKeyOf(key),
+          transientBytesOf(value, 'value'),
+          options ?? {},
+        );
+      }
+      checkWriteOptions(options, PUT_OPTIONS, 'put');
+      const put = newPut(transientBytesOf(key, 'key'), transientBytesOf(value, 'value'));
+      return this.#puts.add(put, this.#calls.timeout(options), checkSignal(options?.signal));
+    } catch (thrown) {
+      return Promise.reject(thrown);
+    }
+  }
+
+  /**
+   * Deletes `key`. Resolves when a majority of the cluster has flushed the delete to disk.
+   *
+   * @returns `existed`: whether the key existed before
+   * @throws DleError `DLE_KEY_TOO_LARGE`, `DLE_OUTCOME_UNKNOWN`, `DLE_CONFLICT`, `DLE_LOCK_LOST`
+   */
+  async del(key: Bytes, options?: WriteOptions): Promise<Written & { existed: boolean }> {
+    if (options && !isPlain(options)) return this.#writes.del(keyOf(key), options);
+    // A plain delete has a request of its own, which must not overtake earlier writes.
+    this.#writeBatcher.flush();
+    checkWriteOptions(options, WRITE_OPTIONS, 'del');
+    const request = {
+      name: 'del',
+      envelope: delRequest(bytesOf(key, 'key')),
+      repeatable: false,
+      parse: this.#parseDel,
+    };
+    return this.#calls.perform(request, options);
+  }
+
+  /**
+   * Returns the value of `key`, or `undefined` if the key does not exist. At every level except
+   * `stale`, a read sees all writes that were acknowledged before it began. Any endpoint can answer
+   * reads of the levels `follower` and `stale`, and a `stale` read needs no leader. See
+   * `ReadLevel`.
+   *
+   * @throws DleError `DLE_KEY_TOO_LARGE`
+   */
+  get(key: Bytes, options?: ReadOptions): Promise<StoredBytes | undefined> {
+    try {
+      checkOptions(options, READ_OPTIONS, 'get');
+      const level = options?.level ?? 'linearizable';
+      const { timeoutMs, signal } = this.#calls.limits(options);
+      return this.#gets.add(transientKeyOf(key), level, timeoutMs, signal);
+    } catch (thrown) {
+      return Promise.reject(thrown);
+    }
+  }
+
+  /**
+   * Returns the value of `key` with its revision. The revision is 0 if the key does not exist.
+   * `put` and `del` take it as `ifRevision`.
+   */
+  async entry(key: Bytes, options?: ReadOptions): Promise<Entry> {
+    return this.#reads.entry(bytesOf(key, 'key'), options);
+  }
+
+  /** Returns the entries of `keys` in the same order, all read at one revision. */
+  async getMany(keys: readonly Bytes[], options?: ReadOptions): Promise<readonly Entry[]> {
+    return this.#reads.getMany(
+      keys.map((key) => transientBytesOf(key, 'key')),
+      options,
+    );
+  }
+
+  /**
+   * Returns the entries of a range in key order, all read at one revision. They arrive in pages
+   * from one node, so memory use is bounded. Leaving the loop early releases the cursor on that
+   * node. `timeoutMs` applies to each page.
+   *
+   * @throws DleError `DLE_CURSOR_LOST`: the node has failed or released the cursor; start the range
+   *   again
+   */
+  range(range: KeyRange, options?: RangeOptions): AsyncGenerator<KeyEntry, void, undefined> {
+    return readRange(this.#calls, range, options);
+  }
+
+  /**
+   * Returns the changes of a range: one event for each revision, in order, without gaps or
+   * duplicates. The watch starts when the loop starts. It continues after lost connections, failed
+   * nodes and changes of leader. While nothing changes, an event without changes arrives every 30
+   * seconds. The loop ends when the client is closed.
+   *
+   * @throws DleError `DLE_HISTORY_GONE`, `DLE_LIMIT`
+   */
+  watch(range: KeyRange, options?: WatchOptions): AsyncGenerator<WatchEvent, void, undefined> {
+    return this.#watches.watch(range, options);
+  }
+
+  /**
+   * Resolves with the keys that begin with `prefix` as a map in memory, which follows all changes.
+   * Calls with the same prefix and codec share one watch and one content.
+   */
+  live<Value>(prefix: string, codec: Codec<Value>, options?: LiveOptions): Promise<Live<Value>> {
+    return this.#liveMaps.open(prefix, codec, options);
+  }
+
+  /**
+   * Deletes all keys of a range, at most 10,000, in one revision. With `inParts`, it deletes any
+   * number of keys in several steps. `timeoutMs` then applies to each request. If a step fails,
+   * `details.deleted` of the error is the number of keys that are deleted.
+   */
+  async deleteRange(
+    range: KeyRange,
+    options?: RangeWriteOptions,
+  ): Promise<Written & { deleted: number }> {
+    return this.#writes.deleteRange(range, options);
+  }
+
+  /**
+   * Adds `by` to the number under `key`, which is stored as decimal text. A missing key counts as
+   * 0. The increment takes effect once, even if the request is sent several times.
+   */
+  async increment(
+    key: Bytes,
+    by: number = 1,
+    options?: IncrementOptions,
+  ): Promise<Written & { value: number }> {
+    return this.#writes.increment(transientKeyOf(key), by, options);
+  }
+
+  /** Tests and changes several keys atomically. */
+  async txn(txn: Txn, options?: TxnOptions): Promise<TxnAnswer> {
+    return this.#writes.txn(txn, options);
+  }
+
+  /**
+   * Replaces the value of `key` by the result of `change`, or deletes the key if the result is
+   * `undefined`. If another client changes the key in the meantime, `change` is called again with
+   * the new value. The key keeps its time to live or its session. `timeoutMs` applies to each
+   * request.
+   */
+  async update(
+    key: Bytes,
+    change: Change,
+    options?: UpdateOptions,
+  ): Promise<Written & { value: StoredBytes | undefined }> {
+    return this.#calls.components.keepAlive.hold(this.#updates.update(keyOf(key), change, options));
+  }
+
+  /**
+   * Waits for the lock `key` and resolves when this client holds it. Waiting clients get the lock
+   * in the order of their requests, unless the leader changes meanwhile. Without `timeoutMs`, the
+   * call waits without a time limit.
+   *
+   * A lock is not re-entrant: a task that holds it and asks for it again waits for itself.
+   *
+   * @throws DleError `DLE_TIMEOUT`: another task holds the lock; `DLE_UNAVAILABLE`: the cluster did
+   *   not answer
+   */
+  lock(key: Bytes, options?: LockOptions): Promise<Lock> {
+    return quietly(async () => this.#locks.take(keyOf(key), undefined, options));
+  }
+
+  /**
+   * Takes the lock `key` if it is free. Resolves with `undefined` if another task or program holds
+   * it or waits for it.
+   */
+  tryLock(key: Bytes, options?: LockOptions): Promise<Lock | undefined> {
+    return quietly(async () => this.#locks.takeIfFree(keyOf(key), options));
+  }
+
+  /**
+   * Holds the lock while `work` runs, and releases it afterwards. With `timeoutMs: 0`, the call
+   * fails with `DLE_TIMEOUT` if the lock is not free.
+   */
+  withLock<Result>(
+    key: Bytes,
+    work: (lock: Lock) => Promise<Result>,
+    options?: LockOptions,
+  ): Promise<Result> {
+    return quietly(async () => {
+      const lock = await this.lock(key, options);
+      try {
+        return await work(lock);
+      } finally {
+        await lock.release();
+      }
+    });
+  }
+
+  /**
+   * Takes part in a leader election. Takes the lock `key` as `lock` does, and stores `value` under
+   * the key while this client holds the lock. Other clients read the key to find the elected
+   * leader. The leader can change the value with every write. It is deleted when the lock ends.
+   */
+  campaign(key: Bytes, value: Bytes, options?: LockOptions): Promise<Lock> {
+    return quietly(async () => {
+      const lock = await this.#locks.take(keyOf(key), bytesOf(value, 'value'), options);
+      this.#writes.lead(lock);
+      return lock;
+    });
   }
 
   /**
@@ -65,10 +389,9 @@ export class Client extends KeyValueClient implements AsyncDisposable {
    * `utf8`, `bytes` or your own.
    */
   queue<Job>(name: string, codec: Codec<Job>, options?: QueueOptions): Queue<Job> {
-    const { random, pool } = this.#parts.components;
-    const pause = (ms: number, signal: AbortSignal): Promise<void> => pool.closing.wait(ms, signal);
-    const openSession = this.#parts.sessions.open.bind(this.#parts.sessions);
-    return new Queue({ client: this, openSession, random, pause }, name, codec, options);
+    const openSession = this.#sessions.open.bind(this.#sessions);
+    const { components: runtime } = this.#calls;
+    return new Queue({ client: this, openSession, runtime }, name, codec, options);
   }
 
   /**
@@ -76,7 +399,7 @@ export class Client extends KeyValueClient implements AsyncDisposable {
    * seconds by default.
    */
   async session(options?: SessionOptions): Promise<Session> {
-    return this.#parts.sessions.open(options);
+    return this.#sessions.open(options);
   }
 
   /**
@@ -161,7 +484,7 @@ export class Client extends KeyValueClient implements AsyncDisposable {
   }
 
   /**
-   * Returns all keys and values as they were at one moment, in no particular order. They arrive in
+   * Returns all keys and values as they were at one moment, in key order. They arrive in
    * pages from one node, so memory use is bounded. Leaving the loop early releases the snapshot on
    * that node. `timeoutMs` applies to each page.
    *
@@ -169,7 +492,7 @@ export class Client extends KeyValueClient implements AsyncDisposable {
    *   dump again
    */
   dump(options?: DumpOptions): AsyncGenerator<Pair, void, undefined> {
-    return readDump(this.#parts.calls, options);
+    return readDump(this.#calls, options);
   }
 
   /**
@@ -180,7 +503,7 @@ export class Client extends KeyValueClient implements AsyncDisposable {
    *   again
    */
   backup(options?: BackupOptions): AsyncGenerator<ReadPart, void, undefined> {
-    return readBackup(this.#parts.calls, options);
+    return readBackup(this.#calls, options);
   }
 
   /**
@@ -188,7 +511,7 @@ export class Client extends KeyValueClient implements AsyncDisposable {
    * this time.
    */
   async noteBackup(verifiedAt: number): Promise<void> {
-    await noteBackup(this.#parts.calls, verifiedAt);
+    await noteBackup(this.#calls, verifiedAt);
   }
 
   /**
@@ -197,7 +520,7 @@ export class Client extends KeyValueClient implements AsyncDisposable {
    * warning of the process.
    */
   on(event: 'state', listener: StateListener): () => void {
-    return this.#parts.states.on(event, listener);
+    return this.#states.on(event, listener);
   }
 
   /**
@@ -210,16 +533,16 @@ export class Client extends KeyValueClient implements AsyncDisposable {
   }
 
   async #close(): Promise<void> {
-    const { keepAlive } = this.#parts.components;
+    const { keepAlive } = this.#calls.components;
     await keepAlive.hold(this.#closeAll());
     keepAlive.close();
   }
 
   async #closeAll(): Promise<void> {
-    const { components, puts, gets, sessions } = this.#parts;
-    puts.send();
-    gets.send();
-    if (sessions.isInUse) await sessions.close();
+    const { components } = this.#calls;
+    this.#puts.flush();
+    this.#gets.flush();
+    if (this.#sessions.isInUse) await this.#sessions.close();
     const closed = components.pool.close();
     components.queue.close();
     await closed;

@@ -34,8 +34,7 @@ export type {
 export type { KeyRange } from './base/key-range.js';
 export type { SpaceChange } from './base/space-change.js';
 export type { Written } from './base/written.js';
-export { Client, connect } from './client.js';
-export type { ClientComponents } from './client-parts.js';
+export { Client, type ClientComponents, connect } from './client.js';
 export type { DeleteProgress } from './kv/range-deletes.js';
 export type { RangeOptions } from './kv/ranges.js';
 export type { Entry } from './kv/reads.js';

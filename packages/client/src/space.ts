@@ -7,7 +7,7 @@ import { deletedBoundsOf, type KeyRange } from './base/key-range.js';
 import { quietly } from './base/quiet-end.js';
 import type { SpaceChange } from './base/space-change.js';
 import { type Written, writtenWith } from './base/written.js';
-import type { KeyValueClient } from './key-value-client.js';
+import type { Client } from './client.js';
 import type { RangeOptions } from './kv/ranges.js';
 import type { Entry } from './kv/reads.js';
 import type { Test, Txn, TxnOperation, TxnResult } from './kv/txn.js';
@@ -54,11 +54,11 @@ export interface SpaceWatchEvent<Value> extends Omit<WatchEvent, 'changes'> {
  */
 export class Space<Value> {
   readonly prefix: string;
-  readonly #client: KeyValueClient;
+  readonly #client: Client;
   readonly #records: TypedRecords<Value>;
 
   /** @internal */
-  constructor(client: KeyValueClient, prefix: string, codec: Codec<Value>) {
+  constructor(client: Client, prefix: string, codec: Codec<Value>) {
     this.#records = new TypedRecords(prefix, codec);
     keyOf(prefix, 'prefix');
     this.#client = client;

@@ -1,22 +1,22 @@
 /** Items that are at hand. `next` returns `undefined` after the last one. */
-export interface Batch<Item> {
+export interface Chunk<Item> {
   next(): Item | undefined;
 }
 
 type Items<Item> = AsyncGenerator<Item, void, undefined>;
 
 interface Position<Item> {
-  /** The batch whose items are being returned. */
-  batch: Batch<Item> | undefined;
+  /** The chunk whose items are being returned. */
+  chunk: Chunk<Item> | undefined;
 }
 
 /**
- * Returns the items of all batches. Only the first item of a batch passes through the generator,
+ * Returns the items of all chunks. Only the first item of a chunk passes through the generator,
  * because a `yield` takes longer than all other work for an entry of a range.
  */
-export function oneByOne<Item>(batches: Items<Batch<Item>>): Items<Item> {
-  const position: Position<Item> = { batch: undefined };
-  const items = itemsOf(batches, position);
+export function oneByOne<Item>(chunks: Items<Chunk<Item>>): Items<Item> {
+  const position: Position<Item> = { chunk: undefined };
+  const items = itemsOf(chunks, position);
   const { next, return: end, throw: fail } = items;
   /** Calls that wait for the generator. Later ones must not overtake them. */
   let waiting = 0;
@@ -29,7 +29,7 @@ export function oneByOne<Item>(batches: Items<Batch<Item>>): Items<Item> {
   items.throw = (error) => inOrder(fail.call(items, error));
   items.next = () => {
     try {
-      const value = waiting === 0 ? position.batch?.next() : undefined;
+      const value = waiting === 0 ? position.chunk?.next() : undefined;
       if (value !== undefined) return Promise.resolve({ value, done: false });
     } catch (thrown) {
       return items.throw(thrown);
@@ -39,13 +39,13 @@ export function oneByOne<Item>(batches: Items<Batch<Item>>): Items<Item> {
   return items;
 }
 
-async function* itemsOf<Item>(batches: Items<Batch<Item>>, position: Position<Item>): Items<Item> {
-  for await (const batch of batches) {
-    position.batch = batch;
+async function* itemsOf<Item>(chunks: Items<Chunk<Item>>, position: Position<Item>): Items<Item> {
+  for await (const chunk of chunks) {
+    position.chunk = chunk;
     try {
-      for (let item = batch.next(); item !== undefined; item = batch.next()) yield item;
+      for (let item = chunk.next(); item !== undefined; item = chunk.next()) yield item;
     } finally {
-      position.batch = undefined;
+      position.chunk = undefined;
     }
   }
 }

@@ -1,8 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Input, type ReadOptions, readRecords } from '@dle/cli-kit';
 import { DleError } from '@dle/common';
+import { latin1 } from '@dle/common/internal';
 import type { Pair } from '@dle/protocol';
 import type { CallOptions } from '../base/client-options.js';
+import { BACKOFFS } from '../base/retry.js';
 
 /** The part of `Client` that the loader uses. */
 export interface PutClient {
@@ -30,11 +32,6 @@ const MAX_BYTES_IN_PROGRESS = 16 * 1024 * 1024;
 const PUT_TIMEOUT_MS = 10_000;
 
 const ROUNDING_MS = 100;
-
-/**
- * Pause before a record is put again, in milliseconds. It protects a node that fails immediately.
- */
-const RETRY_MS = 100;
 
 /**
  * Stores records, many at once, but only one per key. So the last line with a key wins.
@@ -84,7 +81,7 @@ export class Loader {
    * earlier record, or with `DLE_ABORTED`.
    */
   async add(pair: Pair, line: number): Promise<void> {
-    const id = Buffer.from(pair.key).toString('latin1');
+    const id = latin1(pair.key);
     const bytes = pair.key.length + pair.value.length;
     while (this.#canContinue() && this.#isFull(id, bytes)) await this.#nextEnd();
     if (this.#failure !== undefined) throw this.#failure;
@@ -144,7 +141,7 @@ export class Loader {
           return;
         }
       }
-      await sleep(RETRY_MS);
+      await sleep(BACKOFFS.load.maxMs);
     }
   }
 

@@ -18,7 +18,7 @@ import {
   type ReadOptions,
 } from '../base/client-options.js';
 import { boundsOf, type KeyRange } from '../base/key-range.js';
-import { type Batch, oneByOne } from '../base/one-by-one.js';
+import { type Chunk, oneByOne } from '../base/one-by-one.js';
 import type { Calls } from '../transport/calls.js';
 import { routeTo } from '../transport/route.js';
 import { PAGE_BYTES, pagesOf } from './pages.js';
@@ -52,7 +52,7 @@ async function* readPages(
   calls: Calls,
   range: KeyRange,
   options: RangeOptions | undefined,
-): AsyncGenerator<Batch<KeyEntry>, void, undefined> {
+): AsyncGenerator<Chunk<KeyEntry>, void, undefined> {
   checkOptions(options, OPTIONS, 'range');
   const { level = 'linearizable', limit, reverse = false, keysOnly = false } = options ?? {};
   checkLimit(limit);

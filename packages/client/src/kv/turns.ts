@@ -1,4 +1,5 @@
 import { type Clock, concatBytes, DleError, toBytes, untilAborted } from '@dle/common';
+import { latin1 } from '@dle/common/internal';
 import type { CallLimits } from '../base/client-options.js';
 import type { Lock, Locks } from '../sessions/locks.js';
 
@@ -50,7 +51,7 @@ export class Turns {
 
   /** Resolves when it is the turn of this call, or when `signal` aborts. */
   async take(key: Uint8Array, signal: AbortSignal | undefined): Promise<Turn> {
-    const name = Buffer.from(key).toString('latin1');
+    const name = latin1(key);
     const line = this.#lines.get(name) ?? { last: Promise.resolve(), turnMs: MAX_TURN_MS };
     this.#lines.set(name, line);
     const earlier = line.last;

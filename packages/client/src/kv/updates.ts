@@ -4,12 +4,12 @@ import {
   DleError,
   isDleError,
   type OptionNames,
-  randomBelow,
   StoredBytes,
 } from '@dle/common';
 import type { Bytes } from '../base/bytes.js';
 import { CALL_OPTIONS } from '../base/client-options.js';
 import { describeDuration } from '../base/duration.js';
+import { BACKOFFS, backOff } from '../base/retry.js';
 import { type Written, writtenWith } from '../base/written.js';
 import type { PutOptions } from '../sessions/write-options.js';
 import type { Calls } from '../transport/calls.js';
@@ -25,13 +25,6 @@ const OPTIONS: OptionNames<UpdateOptions> = {
   whileHeld: true,
   ...CALL_OPTIONS,
 };
-
-/**
- * Bounds of the random pause before an update without a turn is tried again, in milliseconds. The
- * upper limit doubles with each try.
- */
-const MIN_BACKOFF_MS = 2;
-const MAX_BACKOFF_MS = 200;
 
 /** After a conflict, an update is tried again for this many times its time limit. */
 const PATIENCE = 3;
@@ -63,7 +56,7 @@ export class Updates {
   ): Promise<Written & { value: StoredBytes | undefined }> {
     checkWriteOptions(options, OPTIONS, 'update');
     const { calls, turns } = this.#components;
-    const { clock, pool, random } = calls.components;
+    const { clock } = calls.components;
     const limits = calls.limits(options);
     const { signal } = limits;
     const patienceMs = PATIENCE * limits.timeoutMs;
@@ -76,8 +69,7 @@ export class Updates {
         deadline ??= clock.now() + patienceMs;
         if (clock.now() >= deadline) throw tooManyConflicts(patienceMs, tries, result);
         if (await turn.extend(limits)) continue;
-        const boundMs = Math.min(MIN_BACKOFF_MS * 2 ** tries, MAX_BACKOFF_MS);
-        await pool.closing.wait(randomBelow(random, boundMs), signal);
+        await backOff(calls.components, BACKOFFS.conflict, tries, signal);
       }
     } finally {
       turn.end();

@@ -6,6 +6,7 @@ import {
   isDleError,
   type OptionNames,
 } from '@dle/common';
+import { latin1 } from '@dle/common/internal';
 import {
   checkChangedOnce,
   type FoundEntry,
@@ -19,7 +20,6 @@ import { NO_TIMEOUT_MS } from '../base/duration.js';
 import { deletedBoundsOf, type KeyRange } from '../base/key-range.js';
 import { Written, writtenWith } from '../base/written.js';
 import type { Lock } from '../sessions/locks.js';
-import { releaseSlot } from '../sessions/release-slot.js';
 import type { Session } from '../sessions/session.js';
 import type { Sessions } from '../sessions/sessions.js';
 import type { ReadOutcome, TransactionContent, Transactions } from '../sessions/transactions.js';
@@ -117,14 +117,14 @@ export class Writes {
 
   /** Notes that this client leads with a value under the key of `lock`. */
   lead({ key, signal }: Lock): void {
-    const name = nameOf(key);
+    const name = latin1(key);
     this.#led.add(name);
     signal.addEventListener('abort', () => this.#led.delete(name), { once: true });
   }
 
   /** Whether this client leads with a value under `key`. */
   isLed(key: Bytes): boolean {
-    return this.#led.size > 0 && this.#led.has(nameOf(bytesOf(key, 'key')));
+    return this.#led.size > 0 && this.#led.has(latin1(bytesOf(key, 'key')));
   }
 
   put(key: Uint8Array, value: Uint8Array, options: PutOptions): Promise<Written> {
@@ -237,7 +237,7 @@ export class Writes {
         sessions.releaseLockSlot(session, place);
         return answer;
       } catch (thrown) {
-        void releaseSlot(this.#components, session, place, EMPTY_BYTES);
+        void sessions.releaseLock(session, place, EMPTY_BYTES);
         throw thrown;
       }
     };
@@ -292,10 +292,6 @@ function checkWait(waitMs: number): number {
 function tooManyWaits(): DleError {
   const message = 'too many transactions of this session wait for their tests: use another session';
   return new DleError('DLE_LIMIT', message);
-}
-
-function nameOf(key: Uint8Array): string {
-  return Buffer.from(key.buffer, key.byteOffset, key.length).toString('latin1');
 }
 
 const readPut: ReadOutcome<Written> = (outcome, revision, { conditions }) => {

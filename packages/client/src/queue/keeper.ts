@@ -1,5 +1,5 @@
 import type { KeyEntry } from '@dle/protocol';
-import type { KeyValueClient } from '../key-value-client.js';
+import type { Client } from '../client.js';
 import type { Test } from '../kv/txn.js';
 import {
   decodeTicket,
@@ -20,11 +20,11 @@ const MAX_GROUP = 100;
  * what it changes.
  */
 export class Keeper {
-  readonly #client: KeyValueClient;
+  readonly #client: Client;
   readonly #keys: QueueKeys;
   readonly #maxTries: number;
 
-  constructor(client: KeyValueClient, keys: QueueKeys, maxTries: number) {
+  constructor(client: Client, keys: QueueKeys, maxTries: number) {
     this.#client = client;
     this.#keys = keys;
     this.#maxTries = maxTries;

@@ -6,11 +6,11 @@ import {
   DleError,
   MAX_VALUE_BYTES,
   type OptionNames,
-  type Random,
 } from '@dle/common';
 import { TypedRecords } from '@dle/common/internal';
 import { type KeyEntry, MAX_TTL_MS } from '@dle/protocol';
-import type { KeyValueClient } from '../key-value-client.js';
+import type { RetryComponents } from '../base/retry.js';
+import type { Client } from '../client.js';
 import type { TxnOperation } from '../kv/txn.js';
 import type { Session } from '../sessions/session.js';
 import type { SessionOptions } from '../sessions/sessions.js';
@@ -65,11 +65,9 @@ export interface QueuedJob<Job> {
 }
 
 export interface QueueComponents {
-  readonly client: KeyValueClient;
+  readonly client: Client;
   readonly openSession: (options: SessionOptions) => Promise<Session>;
-  readonly random: Random;
-  /** Resolves after some time, or when `signal` aborts. */
-  readonly pause: (ms: number, signal: AbortSignal) => Promise<void>;
+  readonly runtime: RetryComponents;
 }
 
 const QUEUE_OPTIONS: OptionNames<QueueOptions> = { keepMs: true };
@@ -122,7 +120,7 @@ export class Queue<Job> {
   async add(job: Job, options: AddOptions = {}): Promise<{ id: string; added: boolean }> {
     checkWriteOptions(options, ADD_OPTIONS, 'add');
     const { id, delayMs = 0, priority = 5 } = options;
-    const { client, random } = this.#components;
+    const { client, runtime } = this.#components;
     const [keys, rank] = [
       this.#keys,
       MAX_PRIORITY - checkNumber('priority', priority, 0, MAX_PRIORITY),
@@ -130,7 +128,7 @@ export class Queue<Job> {
     const encoded = bytesOf(this.#records.encode(id ?? '', job), 'job');
     checkSize(encoded);
     const ticket = id === undefined ? { job: encoded } : { job: encoded, id: checkId(id) };
-    const timer = timerName(random);
+    const timer = timerName(runtime.random);
     checkDelay(delayMs);
     const start = delayMs > 0 ? keys.heldBy(timer) : keys.ready;
     const { succeeded, revision } = await client.txn({

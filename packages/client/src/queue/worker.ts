@@ -1,14 +1,9 @@
 import { once } from 'node:events';
-import {
-  anySignal,
-  DleError,
-  type DleErrorCode,
-  isDleError,
-  type Random,
-  randomBelow,
-} from '@dle/common';
+import { anySignal, DleError, type DleErrorCode, isDleError, randomBelow } from '@dle/common';
 import type { FoundEntry } from '@dle/protocol';
-import type { KeyValueClient } from '../key-value-client.js';
+import { NO_TIMEOUT_MS } from '../base/duration.js';
+import { BACKOFFS, backOff, type RetryComponents, retry } from '../base/retry.js';
+import type { Client } from '../client.js';
 import type { Txn, TxnOperation } from '../kv/txn.js';
 import type { TxnAnswer } from '../kv/writes.js';
 import type { Session } from '../sessions/session.js';
@@ -61,11 +56,9 @@ export interface WorkOptions {
 }
 
 export interface WorkerComponents<Job> {
-  readonly client: KeyValueClient;
+  readonly client: Client;
   readonly openSession: (options: SessionOptions) => Promise<Session>;
-  readonly random: Random;
-  /** Resolves after some time, or when `signal` aborts. */
-  readonly pause: (ms: number, signal: AbortSignal) => Promise<void>;
+  readonly runtime: RetryComponents;
   readonly keys: QueueKeys;
   readonly decode: (id: string, job: Uint8Array) => Job;
   readonly handler: JobHandler<Job>;
@@ -98,10 +91,6 @@ interface Taken {
 
 /** Longest pause between two tries, in milliseconds. */
 export const MAX_PAUSE_MS = 3_600_000;
-/** The longest time that a call can wait, in milliseconds. */
-const FOREVER_MS = 2 ** 31 - 1;
-/** Pause after a call of the worker has failed, in milliseconds. */
-const RETRY_MS = 500;
 /** Errors after which a worker goes on by itself. */
 const PASSING_CODES: readonly DleErrorCode[] = [
   'DLE_SESSION_ENDED',
@@ -168,7 +157,7 @@ export class Worker<Job> implements AsyncDisposable {
   close({ timeoutMs = 10_000 }: { readonly timeoutMs?: number } = {}): Promise<void> {
     this.#closing.abort();
     const stop = (): void => this.#stop(new DleError('DLE_ABORTED', 'the worker was closed'));
-    void this.#components.pause(timeoutMs, this.#idle.signal).then(stop);
+    void this.#components.runtime.pool.closing.wait(timeoutMs, this.#idle.signal).then(stop);
     this.#closed ??= this.#close();
     return this.#closed;
   }
@@ -204,7 +193,6 @@ export class Worker<Job> implements AsyncDisposable {
 
   /** Calls `work` again and again until the worker closes. */
   async #repeat(work: (shift: Shift) => Promise<void>): Promise<void> {
-    const { pause } = this.#components;
     const { signal } = this.#closing;
     while (!signal.aborted) {
       try {
@@ -212,15 +200,15 @@ export class Worker<Job> implements AsyncDisposable {
       } catch (thrown) {
         if (isDleError(thrown, 'DLE_CLOSED')) return;
         this.#tell(thrown);
-        await pause(RETRY_MS, signal);
+        await backOff(this.#components.runtime, BACKOFFS.worker, 1, signal);
       }
     }
   }
 
   /** Warns about an error that will not pass by itself. */
   #tell(thrown: unknown): void {
-    const { retryable, effect, code, message } = DleError.from(thrown);
-    const passes = retryable || effect === 'unknown' || PASSING_CODES.includes(code);
+    const { code, message } = DleError.from(thrown);
+    const passes = isTransient(thrown) || PASSING_CODES.includes(code);
     if (passes || this.#closing.signal.aborted || this.#told === message) return;
     this.#told = message;
     this.#components.warn(`a worker cannot take jobs: ${message}`);
@@ -279,7 +267,7 @@ export class Worker<Job> implements AsyncDisposable {
     const taken = await this.#take(shift, 0);
     if (taken !== undefined || shift.isOver) return taken;
     // Only one call of a worker waits in the cluster.
-    const next = this.#waiting.then(() => this.#take(shift, FOREVER_MS));
+    const next = this.#waiting.then(() => this.#take(shift, NO_TIMEOUT_MS));
     this.#waiting = next.catch(() => {});
     return next;
   }
@@ -371,7 +359,7 @@ export class Worker<Job> implements AsyncDisposable {
     { key, revision }: Taken,
     changes: readonly TxnOperation[],
   ): Promise<Taken | undefined> {
-    const { client } = this.#components;
+    const { client, runtime } = this.#components;
     const end = { if: [{ key, revision }], do: [{ del: key }, ...changes] };
     if (!this.#closing.signal.aborted && !shift.isOver) {
       const next = this.#takingFor(shift);
@@ -382,12 +370,15 @@ export class Worker<Job> implements AsyncDisposable {
       });
       if (answer?.succeeded === true) return this.#taken(shift, answer, end.do.length);
     }
-    await this.#insist(this.#stopping.signal, () => client.txn(end));
+    const { signal } = this.#stopping;
+    const canRetry = (error: unknown): boolean => !signal.aborted && isTransient(error);
+    await retry(runtime, { backoff: BACKOFFS.worker, signal, canRetry }, () => client.txn(end));
     return undefined;
   }
 
   #retry({ place, ticket }: Taken, error: unknown): readonly TxnOperation[] {
-    const { keys, random } = this.#components;
+    const { keys } = this.#components;
+    const { random } = this.#components.runtime;
     const tries = (ticket.tries ?? 0) + 1;
     const next = failedTicket(ticket, error);
     if (tries >= this.#options.tries) {
@@ -407,17 +398,10 @@ export class Worker<Job> implements AsyncDisposable {
     const { keys, keepMs } = this.#components;
     return id === undefined ? [] : [{ put: keys.id(id), value: '', ttlMs: keepMs }];
   }
+}
 
-  /** Repeats `call` while the cluster cannot be reached. */
-  async #insist<Result>(signal: AbortSignal, call: () => Promise<Result>): Promise<Result> {
-    for (;;) {
-      try {
-        return await call();
-      } catch (thrown) {
-        const { retryable, effect } = DleError.from(thrown);
-        if (signal.aborted || (!retryable && effect !== 'unknown')) throw thrown;
-        await this.#components.pause(RETRY_MS, signal);
-      }
-    }
-  }
+/** Whether the cluster could not be reached, or its answer was lost. */
+function isTransient(error: unknown): boolean {
+  const { retryable, effect } = DleError.from(error);
+  return retryable || effect === 'unknown';
 }

@@ -6,18 +6,22 @@ import {
   type OptionNames,
   StoredBytes,
 } from '@dle/common';
-import { allowListeners } from '@dle/common/internal';
+import { allowListeners, latin1 } from '@dle/common/internal';
 import type { Reply } from '@dle/net';
 import { lockRequest, parseLockResult } from '@dle/protocol';
-import type { CallLimits } from '../base/client-options.js';
-import { CALL_OPTIONS, type CallOptions, checkSignal } from '../base/client-options.js';
+import {
+  CALL_OPTIONS,
+  type CallLimits,
+  type CallOptions,
+  checkSignal,
+} from '../base/client-options.js';
 import { describeDuration, NO_TIMEOUT_MS } from '../base/duration.js';
 import { endedByApplication } from '../base/quiet-end.js';
+import type { Calls } from '../transport/calls.js';
 import type { NodeConnection } from '../transport/node-connection.js';
 import { LockQueue } from './lock-queue.js';
-import { type ReleaseComponents, releaseSlot } from './release-slot.js';
 import type { Session } from './session.js';
-import type { LockPlace } from './sessions.js';
+import type { LockPlace, Sessions } from './sessions.js';
 import { closedError } from './shared-session.js';
 import { checkSession } from './write-options.js';
 
@@ -110,8 +114,14 @@ export class Lock implements AsyncDisposable {
   }
 }
 
+export interface LocksComponents {
+  readonly calls: Calls;
+  readonly sessions: Sessions;
+}
+
+/** Takes the locks of a client. */
 export class Locks {
-  readonly #components: ReleaseComponents;
+  readonly #components: LocksComponents;
   readonly #queue: LockQueue;
   /** The locks that this client holds, by name. */
   readonly #held = new Map<string, Lock>();
@@ -122,7 +132,7 @@ export class Locks {
     return token;
   };
 
-  constructor(components: ReleaseComponents) {
+  constructor(components: LocksComponents) {
     this.#components = components;
     this.#queue = new LockQueue(components.calls.components);
   }
@@ -140,7 +150,7 @@ export class Locks {
   ): Promise<Lock> {
     const lock = await this.#take(key, value, options, options?.timeoutMs === 0);
     if (lock !== undefined) return lock;
-    throw takenError(options?.timeoutMs, this.#held.has(nameOf(key)));
+    throw takenError(options?.timeoutMs, this.#held.has(latin1(key)));
   }
 
   /** Takes the lock if it is free, and resolves with `undefined` otherwise. */
@@ -168,7 +178,12 @@ export class Locks {
     };
     const isLimited = ifFree || options?.timeoutMs !== undefined;
     const attempt = {
-      ...{ key: new StoredBytes(key), name: nameOf(key), value, ifFree, limits, answerMs },
+      key: new StoredBytes(key),
+      name: latin1(key),
+      value,
+      ifFree,
+      limits,
+      answerMs,
       deadline: calls.components.clock.now() + (isLimited ? waitMs : NO_TIMEOUT_MS),
     };
     try {
@@ -198,10 +213,11 @@ export class Locks {
 
   async #takeInSlot(owner: Session, attempt: LockAttempt): Promise<Lock | undefined> {
     const { signal } = attempt.limits;
-    const place = await this.#components.sessions.takeLockSlot(owner, attempt.limits);
+    const { sessions } = this.#components;
+    const place = await sessions.takeLockSlot(owner, attempt.limits);
     const { session } = place;
     const letExit = this.#holdProcess(session);
-    const release = () => releaseSlot(this.#components, owner, place, attempt.key).finally(letExit);
+    const release = () => sessions.releaseLock(owner, place, attempt.key).finally(letExit);
     try {
       const token = await this.#wait(place, attempt);
       if (token !== undefined) return this.#hold(new Lock(attempt.key, token, session, release));
@@ -222,7 +238,7 @@ export class Locks {
   }
 
   #hold(lock: Lock): Lock {
-    const name = nameOf(lock.key);
+    const name = latin1(lock.key);
     this.#held.set(name, lock);
     const forget = (): void => {
       if (this.#held.get(name) === lock) this.#held.delete(name);
@@ -288,10 +304,6 @@ export class Locks {
         'holds itself. A lock is not re-entrant: a task that holds it and asks again waits for ever.',
     );
   }
-}
-
-function nameOf(key: Uint8Array): string {
-  return Buffer.from(key).toString('latin1');
 }
 
 function eitherSignal(one: AbortSignal, other: AbortSignal | undefined): AbortSignal {

@@ -1,7 +1,7 @@
 import { checkWriteOptions, DleError, isBytes, isDleError, type OptionNames } from '@dle/common';
 import { keepAliveRequest } from '@dle/protocol';
-import type { CallLimits } from '../base/client-options.js';
-import { CALL_OPTIONS, type CallOptions } from '../base/client-options.js';
+import { CALL_OPTIONS, type CallLimits, type CallOptions } from '../base/client-options.js';
+import { BACKOFFS, retry } from '../base/retry.js';
 import { type CallComponents, perform } from '../transport/call.js';
 import type { Calls } from '../transport/calls.js';
 import { Session, sessionEndedError } from './session.js';
@@ -25,6 +25,8 @@ const CHECK_MS = 500;
  * Calls with the same remaining time are sent together.
  */
 const ROUNDING_MS = 100;
+/** Timeout of one attempt to release a lock, in milliseconds. */
+const RELEASE_MS = 10_000;
 /** How long `close` waits until the sessions have ended, in milliseconds. */
 const CLOSE_MS = 2_000;
 
@@ -145,6 +147,24 @@ export class Sessions {
       if (free !== undefined) return { session, slot: free };
       at++;
     }
+  }
+
+  /**
+   * Releases the lock `key` that the slot holds, and frees the slot. An earlier call of the slot
+   * that still waits in the cluster has no effect any more. Retries until the cluster has answered,
+   * or the session has ended and its locks with it.
+   */
+  async releaseLock(owner: Session, place: LockPlace, key: Uint8Array): Promise<void> {
+    const { calls, transactions } = this.#components;
+    const { signal } = place.session;
+    const content = { conditions: [], whenMet: [{ type: 'release', key } as const], otherwise: [] };
+    const sending = { name: 'release of a lock', ...place, timeoutMs: RELEASE_MS, signal };
+    // `signal` reports the end of the session. Every other error may be temporary.
+    const policy = { backoff: BACKOFFS.release, signal, canRetry: () => true };
+    await retry(calls.components, policy, async () => {
+      if (!signal.aborted) await transactions.send(content, sending, () => {});
+    });
+    this.releaseLockSlot(owner, place);
   }
 
   /** Frees the slot, and closes a further session that no call needs any more. */

@@ -5,7 +5,11 @@ import { CallQueue, type QueuedCall } from '../transport/call-queue.js';
 
 /** Stands for each call that holds a slot. */
 const SLOT: QueuedCall = {
-  ...{ operations: 1, bytes: 0, timeoutMs: 0, signal: undefined, queuedAt: 0 },
+  operations: 1,
+  bytes: 0,
+  timeoutMs: 0,
+  signal: undefined,
+  queuedAt: 0,
   run: () => {},
   expire: () => {},
 };
@@ -31,7 +35,11 @@ export class Slots {
     }
     return new Promise((resolve, reject) => {
       this.#queue.tryStart({
-        ...{ operations: 1, bytes: 0, timeoutMs, signal, queuedAt: 0 },
+        operations: 1,
+        bytes: 0,
+        timeoutMs,
+        signal,
+        queuedAt: 0,
         run: () => resolve(this.#free.pop()!),
         expire: () => reject(this.#ended ?? noSlotError(timeoutMs, signal)),
       });

@@ -14,18 +14,21 @@ import {
   transactionsRequest,
   waitRequest,
 } from '@dle/protocol';
+import type { Batch, Batcher } from '../base/batcher.js';
+import { BACKOFFS, backOff } from '../base/retry.js';
 import { type CallComponents, perform } from '../transport/call.js';
 import { outcomeUnknown } from '../transport/call-errors.js';
 import type { NodeConnection } from '../transport/node-connection.js';
 import { type Session, sessionEndedError } from './session.js';
 
-/** Approximate size of a request with several transactions, in bytes. See `PutGroups`. */
-const MAX_GROUP_BYTES: number = 16 * 1024;
+/** Approximate size of a request with several transactions, in bytes. See `Puts`. */
+const MAX_BATCH_BYTES: number = 16 * 1024;
 /** Maximum number of transactions in one request. */
-const MAX_GROUP = 1_024;
-/** Pause before a transaction that the leader could not evaluate is sent again, in milliseconds. */
-const RETRY_MS = 50;
-/** It is not sent again if less than this time would be left for the answer, in milliseconds. */
+const MAX_BATCH_TRANSACTIONS = 1_024;
+/**
+ * A transaction that the leader could not evaluate is not retried if less than this time would be
+ * left for the answer, in milliseconds.
+ */
 const MIN_TRY_MS = 50;
 
 /** Conditions and operations that nodes of earlier releases do not know. */
@@ -108,15 +111,32 @@ class PendingTransaction<Result> implements PendingCall {
 }
 
 /** Transactions that are sent in one request. */
-interface Group {
+class TransactionBatch implements Batch {
+  /** Those of the first transaction. */
   readonly options: SendOptions;
   /**
    * Whether nodes of earlier releases refuse the request. It then contains no transactions that
    * they accept.
    */
   readonly isRecent: boolean;
-  readonly waiting: PendingCall[];
-  bytes: number;
+  waiting: PendingCall[] = [];
+  bytes = 0;
+  readonly #send: (batch: TransactionBatch) => void;
+
+  constructor(send: (batch: TransactionBatch) => void, options: SendOptions, isRecent: boolean) {
+    this.#send = send;
+    this.options = options;
+    this.isRecent = isRecent;
+  }
+
+  accepts(options: SendOptions, isRecent: boolean): boolean {
+    const hasRoom = this.bytes <= MAX_BATCH_BYTES && this.waiting.length < MAX_BATCH_TRANSACTIONS;
+    return hasRoom && this.isRecent === isRecent && canShareRequest(this.options, options);
+  }
+
+  send(): void {
+    this.#send(this);
+  }
 }
 
 /**
@@ -125,12 +145,9 @@ interface Group {
  */
 export class Transactions {
   readonly #components: CallComponents;
-  #group: Group | undefined;
-  #isScheduled = false;
-  readonly #endTurn = (): void => {
-    this.#isScheduled = false;
-    this.flush();
-  };
+  readonly #batcher: Batcher;
+  readonly #sendBatch = (batch: TransactionBatch): void =>
+    this.#perform(batch, false, batch.options.timeoutMs);
   readonly #parse = (
     { control, raw }: Reply,
     connection: NodeConnection,
@@ -140,7 +157,8 @@ export class Transactions {
     return outcomes;
   };
 
-  constructor(components: CallComponents) {
+  constructor(components: CallComponents, batcher: Batcher) {
+    this.#batcher = batcher;
     this.#components = components;
   }
 
@@ -168,14 +186,6 @@ export class Transactions {
     });
   }
 
-  /** Sends the gathered transactions at once, before the turn of the event loop ends. */
-  flush(): void {
-    const group = this.#group;
-    if (group === undefined) return;
-    this.#group = undefined;
-    this.#perform(group, false, group.options.timeoutMs);
-  }
-
   #addIn(slot: number, session: Session, options: SendOptions, waiting: PendingCall): void {
     waiting.slot = slot;
     waiting.call = session.nextCall(slot);
@@ -183,27 +193,23 @@ export class Transactions {
   }
 
   #add(options: SendOptions, waiting: PendingCall): void {
-    const group = this.#group;
-    const isFull = group && (group.bytes > MAX_GROUP_BYTES || group.waiting.length === MAX_GROUP);
     const { conditions, whenMet, otherwise } = waiting;
     const isRecent =
       conditions.some(isRecentPart) || whenMet.some(isRecentPart) || otherwise.some(isRecentPart);
-    const isOther =
-      group && (group.isRecent !== isRecent || !canShareRequest(group.options, options));
-    if (isFull === true || isOther === true) this.flush();
-    this.#group ??= { options, isRecent, waiting: [], bytes: 0 };
-    this.#group.waiting.push(waiting);
-    this.#group.bytes += sizeOf(waiting);
-    if (this.#isScheduled) return;
-    this.#isScheduled = true;
-    this.#components.clock.defer(this.#endTurn);
+    const { open } = this.#batcher;
+    const fits = open instanceof TransactionBatch && open.accepts(options, isRecent);
+    const batch = fits
+      ? open
+      : this.#batcher.begin(new TransactionBatch(this.#sendBatch, options, isRecent));
+    batch.waiting.push(waiting);
+    batch.bytes += sizeOf(waiting);
   }
 
-  #perform(group: Group, wasRepeated: boolean, timeoutMs: number): void {
+  #perform(batch: TransactionBatch, wasRepeated: boolean, timeoutMs: number): void {
     const { pool, clock } = this.#components;
-    const { name, session, isRead = false, signal, waitUntil } = group.options;
+    const { name, session, isRead = false, signal, waitUntil } = batch.options;
     const deadline = clock.now() + timeoutMs;
-    const raw = encodeTransactions(group.waiting, group.bytes);
+    const raw = encodeTransactions(batch.waiting, batch.bytes);
     let isRepeated = wasRepeated;
     const envelopeOf = (): Envelope => {
       if (waitUntil === undefined) return transactionsRequest(raw, isRepeated);
@@ -220,7 +226,7 @@ export class Transactions {
       // The time to wait is that of the moment when the request is sent.
       renewed: waitUntil === undefined ? undefined : envelopeOf,
       waitMs: waitUntil && MAX_WAIT_MS,
-      operations: group.waiting.length,
+      operations: batch.waiting.length,
       repeatable: session !== undefined || isRead,
       repetition: session === undefined ? undefined : repetition,
       isRepeated,
@@ -230,21 +236,21 @@ export class Transactions {
       timeoutMs,
       signal,
     }).then(
-      (outcomes) => this.#settle(group, outcomes, isRepeated, deadline),
+      (outcomes) => this.#settle(batch, outcomes, isRepeated, deadline),
       (error: unknown) => {
-        for (const one of group.waiting) one.fail(error);
+        for (const one of batch.waiting) one.fail(error);
       },
     );
   }
 
   #settle(
-    { waiting, ...group }: Group,
+    batch: TransactionBatch,
     outcomes: TransactionsResult['outcomes'],
     isRepeated: boolean,
     deadline: number,
   ): void {
-    const { clock, pool, keepAlive } = this.#components;
-    const { options } = group;
+    const { clock } = this.#components;
+    const { options, waiting } = batch;
     const { session, signal } = options;
     const retries: PendingCall[] = [];
     for (let place = 0; place < waiting.length; place++) {
@@ -258,13 +264,15 @@ export class Transactions {
           session?.markEnded(sessionEndedError('the cluster has removed it', refusal));
         }
         one.fail(refusal);
-      } else if (clock.now() + RETRY_MS + MIN_TRY_MS < deadline) retries.push(one);
+      } else if (clock.now() + BACKOFFS.transaction.maxMs + MIN_TRY_MS < deadline)
+        retries.push(one);
       else one.fail(isRepeated ? outcomeUnknown(options, refusal) : refusal);
     }
     if (retries.length === 0) return;
-    void keepAlive.hold(pool.closing.wait(RETRY_MS, signal)).then(() => {
+    batch.waiting = retries;
+    void backOff(this.#components, BACKOFFS.transaction, 1, signal).then(() => {
       const remainingMs = Math.max(1, deadline - clock.now());
-      this.#perform({ ...group, waiting: retries }, isRepeated, remainingMs);
+      this.#perform(batch, isRepeated, remainingMs);
     });
   }
 }

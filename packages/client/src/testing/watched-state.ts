@@ -1,4 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
+import { bytesOf } from '@dle/common';
+import { latin1 } from '@dle/common/internal';
 
 /** A key of a client or of a space. */
 export interface FoundKey {
@@ -94,7 +96,7 @@ export class WatchedState {
 }
 
 function nameOf(key: Uint8Array | string): string {
-  return Buffer.from(key as string).toString('latin1');
+  return latin1(bytesOf(key, 'key'));
 }
 
 function isSame(one: FoundKey, other: FoundKey): boolean {
@@ -104,7 +106,7 @@ function isSame(one: FoundKey, other: FoundKey): boolean {
 
 /** Returns bytes as text in Latin-1, because equal bytes may be in objects of different classes. */
 function plain(value: unknown): unknown {
-  return value instanceof Uint8Array ? Buffer.from(value).toString('latin1') : value;
+  return value instanceof Uint8Array ? latin1(value) : value;
 }
 
 function show(entry: FoundKey | undefined): string {

@@ -1,8 +1,9 @@
-import { type Clock, DleError, type Random, randomBelow } from '@dle/common';
+import { type Clock, DleError, type Random } from '@dle/common';
 import type { KeepAlive } from '@dle/common/internal';
 import type { Reply, Waiter } from '@dle/net';
 import { type Envelope, LEADER_HINT } from '@dle/protocol';
 import type { Notifier } from '../base/notifier.js';
+import { BACKOFFS, backOff } from '../base/retry.js';
 import {
   aborted,
   finalError,
@@ -96,13 +97,6 @@ const FIRST_TRY_MS = 2_000;
  * arrive in time, and the outcome would be unknown.
  */
 const MIN_WRITE_TRY_MS = 50;
-
-/**
- * Bounds of the random pause between two tries, in milliseconds. The upper limit doubles with each
- * try.
- */
-const MIN_BACKOFF_MS = 20;
-const MAX_BACKOFF_MS = 100;
 
 /**
  * Tries until the call succeeds, fails with an error that a further try cannot avoid, or runs out
@@ -297,7 +291,7 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
   }
 
   #tryAgain(connection: NodeConnection, error: DleError): void {
-    const { clock, random, pool } = this.#components;
+    const { clock, pool } = this.#components;
     if (pool.closed) {
       // Ends the call at once, because the process may end soon after its client is closed.
       this.#try(clock.now());
@@ -308,10 +302,9 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
     const isBetter = !hasCode(error, 'DLE_TIMEOUT') || !this.#failures.has(connection);
     if (isBetter) this.#failures.set(connection, error);
     avoidNode(pool, connection, error);
-    const backoffMs = Math.min(MIN_BACKOFF_MS * 2 ** this.#tries++, MAX_BACKOFF_MS);
-    const boundMs = Math.min(backoffMs, this.#deadline - clock.now());
-    const pauseMs = Math.max(0, randomBelow(random, boundMs));
-    this.#tryAgainAfter(pool.closing.wait(pauseMs, this.#call.signal));
+    const { signal } = this.#call;
+    const leftMs = this.#deadline - clock.now();
+    this.#tryAgainAfter(backOff(this.#components, BACKOFFS.request, ++this.#tries, signal, leftMs));
   }
 
   #tryAgainAfter(wait: Promise<void>): void {

@@ -1,14 +1,35 @@
+import { randomBelow } from '@dle/common';
 import { KeepAlive } from '@dle/common/internal';
 import { isLeadersRead, type ReadLevel } from '@dle/protocol';
-import type { CallLimits } from '../base/client-options.js';
-import { type CallOptions, checkSignal, checkTimeout } from '../base/client-options.js';
+import {
+  type CallLimits,
+  type CallOptions,
+  checkSignal,
+  checkTimeout,
+} from '../base/client-options.js';
 import { type Call, type CallComponents, perform } from './call.js';
+import { CallQueue } from './call-queue.js';
+import { ConnectionPool, type PoolComponents } from './connection-pool.js';
 import type { Route } from './route.js';
+import { WatchStarts } from './watch-starts.js';
 
 /** A call without its time limit. `route`: default the leader. */
 export type Request<Result> = Omit<Call<Result>, keyof CallLimits | 'route'> & {
   readonly route?: Route;
 };
+
+/** Returns what calls to `endpoints` share. The first call connects. */
+export function openTransport(
+  components: PoolComponents,
+  endpoints: readonly string[],
+): CallComponents {
+  const { clock, random, keepAlive } = components;
+  // Each client starts at a random endpoint. This spreads the clients over the nodes until they
+  // know the leader.
+  const pool = new ConnectionPool(components, endpoints, randomBelow(random, endpoints.length));
+  const queue = new CallQueue({ clock });
+  return { clock, random, pool, queue, keepAlive, watchStarts: new WatchStarts({ clock }) };
+}
 
 /** Sends the requests of a client, with the time limit and the signal of each caller. */
 export class Calls {

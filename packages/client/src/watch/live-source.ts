@@ -11,7 +11,7 @@ import type { CallOptions } from '../base/client-options.js';
 import { describeDuration } from '../base/duration.js';
 import { Notifier } from '../base/notifier.js';
 import { endedByApplication } from '../base/quiet-end.js';
-import { pauseBeforeRetry } from '../base/retry-pause.js';
+import { BACKOFFS, backOff } from '../base/retry.js';
 import type { SpaceChange } from '../base/space-change.js';
 import type { Entry } from '../kv/reads.js';
 import { closedError } from '../sessions/shared-session.js';
@@ -185,7 +185,7 @@ export class LiveSource<Value> {
     let after: number | undefined;
     for (let tries = 0; !signal.aborted; tries++) {
       try {
-        if (tries > 0) await pauseBeforeRetry(client.calls.components, tries, signal);
+        if (tries > 0) await backOff(client.calls.components, BACKOFFS.state, tries, signal);
         after ??= await this.#read();
         const watch = client.watch(this.#range, { after, signal });
         this.#watch = watch;

@@ -1,5 +1,5 @@
 import { DleError, pooledCopy } from '@dle/common';
-import type { TypedRecords } from '@dle/common/internal';
+import { latin1, type TypedRecords } from '@dle/common/internal';
 import { copyBytes } from '../base/bytes.js';
 import type { SpaceChange } from '../base/space-change.js';
 import { freeze } from './freeze.js';
@@ -90,8 +90,4 @@ export class LiveState<Value> {
       },
     };
   }
-}
-
-function latin1(key: Uint8Array): string {
-  return Buffer.from(key.buffer, key.byteOffset, key.length).toString('latin1');
 }

@@ -1,7 +1,6 @@
 import { inspect } from 'node:util';
 import { DleError } from '@dle/common';
-import type { KeepAlive } from '@dle/common/internal';
-import { offAbort, onAbort } from '@dle/common/internal';
+import { type KeepAlive, offAbort, onAbort } from '@dle/common/internal';
 import type { CallOptions } from '../base/client-options.js';
 import { callListener } from '../base/listener-call.js';
 import { quietly } from '../base/quiet-end.js';

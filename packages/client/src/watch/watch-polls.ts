@@ -8,7 +8,7 @@ import {
   watchRequest,
 } from '@dle/protocol';
 import { NO_TIMEOUT_MS } from '../base/duration.js';
-import { pauseBeforeRetry } from '../base/retry-pause.js';
+import { BACKOFFS, backOff } from '../base/retry.js';
 import type { Calls } from '../transport/calls.js';
 import type { NodeConnection } from '../transport/node-connection.js';
 import { routeTo } from '../transport/route.js';
@@ -65,7 +65,8 @@ export class WatchPolls {
         if (!isFull || !this.#isRunning) throw thrown;
       }
       // Nodes of earlier releases also refuse a watch that runs.
-      if (refusals > 0) await pauseBeforeRetry(this.#calls.components, refusals, this.#signal);
+      if (refusals > 0)
+        await backOff(this.#calls.components, BACKOFFS.state, refusals, this.#signal);
     }
   }
 

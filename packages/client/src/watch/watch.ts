@@ -22,8 +22,8 @@ import {
 import { checkSignal } from '../base/client-options.js';
 import { NO_TIMEOUT_MS } from '../base/duration.js';
 import { boundsOf, type KeyRange } from '../base/key-range.js';
-import { type Batch, oneByOne } from '../base/one-by-one.js';
-import { pauseBeforeRetry } from '../base/retry-pause.js';
+import { type Chunk, oneByOne } from '../base/one-by-one.js';
+import { BACKOFFS, retry } from '../base/retry.js';
 import { PAGE_BYTES, pagesOf } from '../kv/pages.js';
 import type { Calls } from '../transport/calls.js';
 import type { NodeConnection } from '../transport/node-connection.js';
@@ -144,7 +144,7 @@ export class Watches {
   async *#events(
     { range, initial, until, signal, ...request }: WatchState,
     left: AbortSignal,
-  ): AsyncGenerator<Batch<WatchEvent>, void, undefined> {
+  ): AsyncGenerator<Chunk<WatchEvent>, void, undefined> {
     const { clock, pool } = this.#calls.components;
     const wasClosed = pool.closed;
     let { after } = request;
@@ -171,11 +171,11 @@ export class Watches {
         after = through;
         isRepeated = true;
         if (events.length > 0) {
-          yield batchOf(events);
+          yield chunkOf(events);
           progressAt = clock.now() + PROGRESS_MS;
         }
         if (through === undefined || (clock.now() < progressAt && !isOver())) continue;
-        yield batchOf([{ revision: through, reset: false, changes: [] }]);
+        yield chunkOf([{ revision: through, reset: false, changes: [] }]);
         progressAt = clock.now() + PROGRESS_MS;
       }
     } catch (thrown) {
@@ -188,16 +188,15 @@ export class Watches {
 
   /** Returns all keys of the range as one event. `isRepeated`: the watch has missed changes. */
   async #state(range: KeyBounds, signal: AbortSignal, isRepeated: boolean): Promise<Found> {
-    for (let tries = isRepeated ? 1 : 0; ; tries++) {
-      if (tries > 0) await pauseBeforeRetry(this.#calls.components, tries, signal);
-      try {
-        const state = await this.#readState(range, signal);
-        return { events: [state], through: state.revision };
-      } catch (thrown) {
-        // The node that served the pages has failed, or no node can be reached.
-        if (!isDleError(thrown, 'DLE_CURSOR_LOST', 'DLE_TIMEOUT')) throw thrown;
-      }
-    }
+    const policy = {
+      backoff: BACKOFFS.state,
+      signal,
+      // The node that served the pages has failed, or no node can be reached.
+      canRetry: (error: unknown) => isDleError(error, 'DLE_CURSOR_LOST', 'DLE_TIMEOUT'),
+      failures: isRepeated ? 1 : 0,
+    };
+    const state = await retry(this.#calls.components, policy, () => this.#readState(range, signal));
+    return { events: [state], through: state.revision };
   }
 
   async #readState(range: KeyBounds, signal: AbortSignal): Promise<WatchEvent> {
@@ -253,7 +252,7 @@ async function changesOf(page: Promise<WatchPage>, initial: boolean): Promise<Fo
 }
 
 /** Removes each event that it returns, because a waiting generator keeps its variables in memory. */
-function batchOf(events: WatchEvent[]): Batch<WatchEvent> {
+function chunkOf(events: WatchEvent[]): Chunk<WatchEvent> {
   return { next: () => events.pop() };
 }
 

@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { type Batch, oneByOne } from '../../src/base/one-by-one.js';
+import { type Chunk, oneByOne } from '../../src/base/one-by-one.js';
 
-/** Returns the items of the batches. An error among them is thrown. */
-function itemsOf(...batches: (number | Error)[][]) {
+/** Returns the items of the chunks. An error among them is thrown. */
+function itemsOf(...chunks: (number | Error)[][]) {
   const source = { isClosed: false };
-  async function* all(): AsyncGenerator<Batch<number>, void, undefined> {
+  async function* all(): AsyncGenerator<Chunk<number>, void, undefined> {
     try {
-      for (const batch of batches) {
+      for (const chunk of chunks) {
         const next = (): number | undefined => {
-          const item = batch.shift();
+          const item = chunk.shift();
           if (item instanceof Error) throw item;
           return item;
         };
@@ -23,7 +23,7 @@ function itemsOf(...batches: (number | Error)[][]) {
 
 const END = { value: undefined, done: true };
 
-describe('the items of batches', () => {
+describe('the items of chunks', () => {
   it('keep their order if calls overlap', async () => {
     const { items } = itemsOf([1], [], [2, 3, 4], [5]);
     await items.next();
@@ -41,7 +41,7 @@ describe('the items of batches', () => {
     expect(source.isClosed).toBe(true);
   });
 
-  it('end with an error in a batch, which closes the source', async () => {
+  it('end with an error in a chunk, which closes the source', async () => {
     const { items, source } = itemsOf([1, new Error('cut off'), 3]);
     await items.next();
     await expect(items.next()).rejects.toThrow('cut off');

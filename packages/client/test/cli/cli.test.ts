@@ -402,7 +402,10 @@ describe('dle member and dle transfer', () => {
         { ...members[0]!, kind: 'learner', lag: 40, reachable: false },
         { ...members[1]!, kind: 'voter', lag: 0, reachable: true },
       ],
-      ...{ role: 'leader', leader: 2, node: 2, instance: 'i2' },
+      role: 'leader',
+      leader: 2,
+      node: 2,
+      instance: 'i2',
     };
     const words = ['member', 'list', '--endpoints', first!.address];
     const { code, stdout } = await runHere(words);

@@ -22,7 +22,11 @@ function createQueue() {
   const expired: QueuedCall[] = [];
   const add = (bytes = 1, timeoutMs = 1_000, signal?: AbortSignal, operations = 1): QueuedCall => {
     const call: QueuedCall = {
-      ...{ operations, bytes, timeoutMs, signal, queuedAt: 0 },
+      operations,
+      bytes,
+      timeoutMs,
+      signal,
+      queuedAt: 0,
       run: () => void started.push(call),
       expire: () => void expired.push(call),
     };

@@ -8,6 +8,7 @@ import {
   type ReadLevel,
   readRequest,
 } from '@dle/protocol';
+import { type Batch, Batcher } from '../base/batcher.js';
 import { perform } from '../transport/call.js';
 import type { Calls } from '../transport/calls.js';
 import type { NodeConnection } from '../transport/node-connection.js';
@@ -19,11 +20,11 @@ import type { NodeConnection } from '../transport/node-connection.js';
 const MAX_GETS = 128;
 
 /**
- * From this size of values on, in bytes, the copies of a group cost more than separate requests.
+ * From this size of values on, in bytes, the copies of a batch cost more than separate requests.
  */
 const LARGE_VALUE_BYTES = 4 * 1024;
 
-/** How long gets are sent one by one after large values or a failed group, in milliseconds. */
+/** How long gets are sent one by one after large values or a failed batch, in milliseconds. */
 const ALONE_MS = 1_000;
 
 type Value = StoredBytes | undefined;
@@ -34,29 +35,43 @@ interface Get {
   readonly reject: (error: unknown) => void;
 }
 
-interface Group {
+class GetBatch implements Batch {
   readonly level: ReadLevel;
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
-  readonly gets: Get[];
+  readonly gets: Get[] = [];
+  readonly #sender: Gets;
+
+  constructor(sender: Gets, level: ReadLevel, timeoutMs: number, signal: AbortSignal | undefined) {
+    this.#sender = sender;
+    this.level = level;
+    this.timeoutMs = timeoutMs;
+    this.signal = signal;
+  }
+
+  accepts(level: ReadLevel, timeoutMs: number, signal: AbortSignal | undefined): boolean {
+    const isSame = this.level === level && this.timeoutMs === timeoutMs && this.signal === signal;
+    return isSame && this.gets.length < MAX_GETS;
+  }
+
+  send(isEndOfTurn: boolean): void {
+    this.#sender.send(this, isEndOfTurn);
+  }
 }
 
 /**
- * Sends the gets of one turn of the event loop in one request. A group has one try. If that fails,
+ * Sends the gets of one turn of the event loop in one request. A batch has one try. If that fails,
  * each get continues by itself, so that one forbidden, damaged or large value fails no other get.
  */
-export class GetGroups {
+export class Gets {
   readonly #calls: Calls;
-  #group: Group | undefined;
+  /** Not that of the writes: reads need no order with writes that have no answer yet. */
+  readonly #batcher: Batcher;
   #aloneUntil = Number.NEGATIVE_INFINITY;
-  #isScheduled = false;
-  readonly #endTurn = (): void => {
-    this.#isScheduled = false;
-    this.send();
-  };
 
   constructor(calls: Calls) {
     this.#calls = calls;
+    this.#batcher = new Batcher(calls.components.clock);
   }
 
   /** `key` must be within the limit for keys. */
@@ -66,38 +81,34 @@ export class GetGroups {
     timeoutMs: number,
     signal: AbortSignal | undefined,
   ): Promise<Value> {
-    const open = this.#group;
-    if (open !== undefined) {
-      const isSame = open.level === level && open.timeoutMs === timeoutMs && open.signal === signal;
-      if (!isSame || open.gets.length === MAX_GETS) this.send();
-    }
-    this.#group ??= { level, timeoutMs, signal, gets: [] };
-    const { gets } = this.#group;
-    if (!this.#isScheduled) {
-      this.#isScheduled = true;
-      this.#calls.components.clock.defer(this.#endTurn);
-    }
+    const { open } = this.#batcher;
+    const fits = open instanceof GetBatch && open.accepts(level, timeoutMs, signal);
+    const { gets } = fits
+      ? open
+      : this.#batcher.begin(new GetBatch(this, level, timeoutMs, signal));
     return new Promise((resolve, reject) => {
       gets.push({ key, resolve, reject });
     });
   }
 
-  /** Sends the gathered gets at once, before the turn of the event loop ends. */
-  send(): void {
-    const group = this.#group;
-    if (group === undefined) return;
-    this.#group = undefined;
-    const isAlone = group.gets.length === 1 || this.#now < this.#aloneUntil;
-    if (isAlone) this.#sendEach(group, 0);
-    else this.#sendTogether(group);
+  /** Sends the gets that wait for the end of the turn at once. */
+  flush(): void {
+    this.#batcher.flush();
+  }
+
+  send(batch: GetBatch, isEndOfTurn: boolean): void {
+    const isSingle = batch.gets.length === 1;
+    // A batch that ends early has other requests after it, which share its write to the socket.
+    if (isSingle || this.#now < this.#aloneUntil) this.#sendEach(batch, 0, isSingle && isEndOfTurn);
+    else this.#sendTogether(batch);
   }
 
   get #now(): number {
     return this.#calls.components.clock.now();
   }
 
-  #sendTogether(group: Group): void {
-    const { level, timeoutMs, signal, gets } = group;
+  #sendTogether(batch: GetBatch): void {
+    const { level, timeoutMs, signal, gets } = batch;
     const keys = gets.map(({ key }) => key);
     perform(this.#calls.components, {
       name: 'get',
@@ -116,7 +127,7 @@ export class GetGroups {
       },
       instead: (spentMs) => {
         this.#aloneUntil = this.#now + ALONE_MS;
-        this.#sendEach(group, spentMs);
+        this.#sendEach(batch, spentMs, false);
       },
       timeoutMs,
       signal,
@@ -125,7 +136,11 @@ export class GetGroups {
     });
   }
 
-  #sendEach({ level, timeoutMs, signal, gets }: Group, spentMs: number): void {
+  #sendEach(
+    { level, timeoutMs, signal, gets }: GetBatch,
+    spentMs: number,
+    isBatched: boolean,
+  ): void {
     const route = this.#calls.route(level);
     const parse = ({ control, raw }: Reply, connection: NodeConnection): Value => {
       const { value, leader } = parseGetResult(control, raw);
@@ -137,8 +152,7 @@ export class GetGroups {
         name: 'get',
         envelope: getRequest(key, level),
         repeatable: true,
-        // A group that ends early has other requests after it, which share its write.
-        isBatched: gets.length === 1 && !this.#isScheduled,
+        isBatched,
         route,
         parse,
         spentMs,

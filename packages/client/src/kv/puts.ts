@@ -1,5 +1,6 @@
 import type { Reply } from '@dle/net';
 import { MAX_PUTS, type Put, parsePutResult, putBytes, putRequest } from '@dle/protocol';
+import type { Batch, Batcher } from '../base/batcher.js';
 import { Written } from '../base/written.js';
 import { type CallComponents, perform } from '../transport/call.js';
 import type { NodeConnection } from '../transport/node-connection.js';
@@ -9,7 +10,10 @@ import type { NodeConnection } from '../transport/node-connection.js';
  * of callers, the limit splits their puts into several requests, so that the nodes start to work
  * while the client still encodes.
  */
-const MAX_GROUP_BYTES = 16 * 1024;
+const MAX_BATCH_BYTES = 16 * 1024;
+
+/** Returns the revision of the first put. */
+type ParsePut = (reply: Reply, connection: NodeConnection) => number;
 
 interface Waiter {
   readonly resolve: (result: Written) => void;
@@ -20,46 +24,72 @@ interface Waiter {
  * Sends the puts of one turn of the event loop in one request. One request per put would cost three
  * times as much.
  */
-export class PutGroups {
+export class Puts {
   readonly #components: CallComponents;
-  #puts: Put[] = [];
-  #waiters: Waiter[] = [];
-  #bytes = 0;
-  /** Time limit and signal of the gathered puts. Puts with other values start a new group. */
-  #timeoutMs = 0;
-  #signal: AbortSignal | undefined;
-  #isScheduled = false;
-  readonly #endTurn = (): void => {
-    this.#isScheduled = false;
-    this.send();
-  };
-  readonly #parse = ({ control, raw }: Reply, connection: NodeConnection): number => {
+  readonly #batcher: Batcher;
+  readonly #parse: ParsePut = ({ control, raw }, connection) => {
     const { index, leader } = parsePutResult(control, raw);
     this.#components.pool.followLeader(connection, leader);
     return index;
   };
 
-  constructor(components: CallComponents) {
+  constructor(components: CallComponents, batcher: Batcher) {
     this.#components = components;
+    this.#batcher = batcher;
   }
 
   add(put: Put, timeoutMs: number, signal: AbortSignal | undefined): Promise<Written> {
     const bytes = putBytes(put);
-    const isFull = this.#bytes + bytes > MAX_GROUP_BYTES || this.#puts.length === MAX_PUTS;
-    if (isFull || timeoutMs !== this.#timeoutMs || signal !== this.#signal) this.send();
+    const { open } = this.#batcher;
+    const fits = open instanceof PutBatch && open.accepts(bytes, timeoutMs, signal);
+    const batch = fits
+      ? open
+      : this.#batcher.begin(new PutBatch(this.#components, this.#parse, timeoutMs, signal));
+    return batch.add(put, bytes);
+  }
+
+  /** Sends the puts that wait for the end of the turn at once. */
+  flush(): void {
+    if (this.#batcher.open instanceof PutBatch) this.#batcher.flush();
+  }
+}
+
+class PutBatch implements Batch {
+  readonly #components: CallComponents;
+  readonly #parse: ParsePut;
+  readonly #timeoutMs: number;
+  readonly #signal: AbortSignal | undefined;
+  readonly #puts: Put[] = [];
+  readonly #waiters: Waiter[] = [];
+  #bytes = 0;
+
+  constructor(
+    components: CallComponents,
+    parse: ParsePut,
+    timeoutMs: number,
+    signal: AbortSignal | undefined,
+  ) {
+    this.#components = components;
+    this.#parse = parse;
     this.#timeoutMs = timeoutMs;
     this.#signal = signal;
+  }
+
+  accepts(bytes: number, timeoutMs: number, signal: AbortSignal | undefined): boolean {
+    const hasRoom = this.#bytes + bytes <= MAX_BATCH_BYTES && this.#puts.length < MAX_PUTS;
+    return hasRoom && timeoutMs === this.#timeoutMs && signal === this.#signal;
+  }
+
+  add(put: Put, bytes: number): Promise<Written> {
     this.#puts.push(put);
     this.#bytes += bytes;
-    this.#schedule();
     return new Promise((resolve, reject) => {
       this.#waiters.push({ resolve, reject });
     });
   }
 
-  /** Sends the gathered puts at once, before the turn of the event loop ends. */
   send(): void {
-    if (this.#puts.length === 0) return;
+    const { pool } = this.#components;
     const waiters = this.#waiters;
     const call = {
       name: 'put',
@@ -67,14 +97,11 @@ export class PutGroups {
       operations: waiters.length,
       repeatable: false,
       isBatched: true,
-      route: this.#components.pool.leaderRoute,
+      route: pool.leaderRoute,
       parse: this.#parse,
       timeoutMs: this.#timeoutMs,
       signal: this.#signal,
     };
-    this.#puts = [];
-    this.#waiters = [];
-    this.#bytes = 0;
     perform(this.#components, call).then(
       (first) => {
         for (let at = 0; at < waiters.length; at++) waiters[at]!.resolve(new Written(first + at));
@@ -83,11 +110,5 @@ export class PutGroups {
         for (const { reject } of waiters) reject(error);
       },
     );
-  }
-
-  #schedule(): void {
-    if (this.#isScheduled) return;
-    this.#isScheduled = true;
-    this.#components.clock.defer(this.#endTurn);
   }
 }

@@ -1,0 +1,48 @@
+import type { Clock } from '@dle/common';
+
+/** Calls that share one request. */
+export interface Batch {
+  /** `isEndOfTurn`: no other batch follows in this turn of the event loop. */
+  send(isEndOfTurn: boolean): void;
+}
+
+/**
+ * Holds the batch that calls can still join, and sends it at the end of the turn of the event loop.
+ * A call that does not fit begins the next batch. Only one is open at a time, so the calls leave in
+ * their order.
+ */
+export class Batcher {
+  readonly #clock: Clock;
+  #open: Batch | undefined;
+  #isScheduled = false;
+  readonly #endTurn = (): void => {
+    this.#isScheduled = false;
+    this.flush();
+  };
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  get open(): Batch | undefined {
+    return this.#open;
+  }
+
+  /** Sends the open batch, and opens `batch`. */
+  begin<Next extends Batch>(batch: Next): Next {
+    this.flush();
+    this.#open = batch;
+    if (!this.#isScheduled) {
+      this.#isScheduled = true;
+      this.#clock.defer(this.#endTurn);
+    }
+    return batch;
+  }
+
+  /** Sends the open batch at once. */
+  flush(): void {
+    const batch = this.#open;
+    this.#open = undefined;
+    batch?.send(!this.#isScheduled);
+  }
+}
