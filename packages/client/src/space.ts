@@ -7,12 +7,12 @@ import { deletedBoundsOf, type KeyRange } from './base/key-range.js';
 import { quietly } from './base/quiet-end.js';
 import type { SpaceChange } from './base/space-change.js';
 import { type Written, writtenWith } from './base/written.js';
-import type { Client } from './client.js';
 import type { RangeOptions } from './kv/ranges.js';
 import type { Entry } from './kv/reads.js';
 import type { Test, Txn, TxnOperation, TxnResult } from './kv/txn.js';
 import type { UpdateOptions } from './kv/updates.js';
 import type { IncrementOptions, RangeWriteOptions, TxnAnswer, TxnOptions } from './kv/writes.js';
+import type { KvCalls } from './kv-calls.js';
 import type { Lock, LockOptions } from './sessions/locks.js';
 import type { PutOptions, WriteOptions } from './sessions/write-options.js';
 import type { Live, LiveOptions } from './watch/live.js';
@@ -54,11 +54,11 @@ export interface SpaceWatchEvent<Value> extends Omit<WatchEvent, 'changes'> {
  */
 export class Space<Value> {
   readonly prefix: string;
-  readonly #client: Client;
+  readonly #client: KvCalls;
   readonly #records: TypedRecords<Value>;
 
   /** @internal */
-  constructor(client: Client, prefix: string, codec: Codec<Value>) {
+  constructor(client: KvCalls, prefix: string, codec: Codec<Value>) {
     this.#records = new TypedRecords(prefix, codec);
     keyOf(prefix, 'prefix');
     this.#client = client;

@@ -1,6 +1,6 @@
 import type { KeyEntry } from '@dle/protocol';
-import type { Client } from '../client.js';
 import type { Test } from '../kv/txn.js';
+import type { KvCalls } from '../kv-calls.js';
 import {
   decodeTicket,
   encodeTicket,
@@ -20,11 +20,11 @@ const MAX_GROUP = 100;
  * what it changes.
  */
 export class Keeper {
-  readonly #client: Client;
+  readonly #client: KvCalls;
   readonly #keys: QueueKeys;
   readonly #maxTries: number;
 
-  constructor(client: Client, keys: QueueKeys, maxTries: number) {
+  constructor(client: KvCalls, keys: QueueKeys, maxTries: number) {
     this.#client = client;
     this.#keys = keys;
     this.#maxTries = maxTries;

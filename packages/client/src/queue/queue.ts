@@ -10,8 +10,8 @@ import {
 import { TypedRecords } from '@dle/common/internal';
 import { type KeyEntry, MAX_TTL_MS } from '@dle/protocol';
 import type { RetryComponents } from '../base/retry.js';
-import type { Client } from '../client.js';
 import type { TxnOperation } from '../kv/txn.js';
+import type { KvCalls } from '../kv-calls.js';
 import type { Session } from '../sessions/session.js';
 import type { SessionOptions } from '../sessions/sessions.js';
 import { checkTtl } from '../sessions/write-options.js';
@@ -65,7 +65,7 @@ export interface QueuedJob<Job> {
 }
 
 export interface QueueComponents {
-  readonly client: Client;
+  readonly client: KvCalls;
   readonly openSession: (options: SessionOptions) => Promise<Session>;
   readonly runtime: RetryComponents;
 }

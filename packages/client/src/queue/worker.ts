@@ -3,9 +3,9 @@ import { anySignal, DleError, type DleErrorCode, isDleError, randomBelow } from 
 import type { FoundEntry } from '@dle/protocol';
 import { NO_TIMEOUT_MS } from '../base/duration.js';
 import { BACKOFFS, backOff, type RetryComponents, retry } from '../base/retry.js';
-import type { Client } from '../client.js';
 import type { Txn, TxnOperation } from '../kv/txn.js';
 import type { TxnAnswer } from '../kv/writes.js';
+import type { KvCalls } from '../kv-calls.js';
 import type { Session } from '../sessions/session.js';
 import type { SessionOptions } from '../sessions/sessions.js';
 import { Keeper } from './keeper.js';
@@ -56,7 +56,7 @@ export interface WorkOptions {
 }
 
 export interface WorkerComponents<Job> {
-  readonly client: Client;
+  readonly client: KvCalls;
   readonly openSession: (options: SessionOptions) => Promise<Session>;
   readonly runtime: RetryComponents;
   readonly keys: QueueKeys;
