@@ -55,6 +55,8 @@ export class World {
   readonly network: VirtualNetwork;
   /** The clock of the test itself, which is never paused. */
   readonly clock: Clock;
+  /** The IP addresses of host names. A test can add and change names. */
+  readonly names: Map<string, readonly string[]> = new Map([['localhost', ['127.0.0.1']]]);
   readonly #dice: Dice;
   /** Each returns true once it has settled its `until`. */
   readonly #conditions = new Set<() => boolean>();
@@ -97,9 +99,13 @@ export class World {
   process(host: number = this.#freeHost++): VirtualProcess {
     const life = this.#newLife();
     const random = new SeededRandom(this.#dice.random.nextUint32());
+    const sockets: Sockets = {
+      ...this.network.socketsOf(life, host),
+      addressesOf: async (name) => this.names.get(name) ?? [name],
+    };
     return {
       host,
-      components: { clock: life.clock, random, sockets: this.network.socketsOf(life, host) },
+      components: { clock: life.clock, random, sockets },
       kill: () => {
         life.end();
         this.network.processEnded(life);

@@ -5,14 +5,15 @@ import type { ProcessCluster } from '../../src/testing/index.js';
 
 /** Returns the number of keys in the store of node `id`, and a digest of all records. */
 export async function contentOf(cluster: ProcessCluster, id: number): Promise<string> {
-  const client = cluster.client([cluster.server(id).address]);
+  await using client = cluster.client([cluster.server(id).address]);
+  return await contentAt(client);
+}
+
+/** Like `contentOf`, for the only node that `client` knows. */
+export async function contentAt(client: Client): Promise<string> {
   const pairs: string[] = [];
-  try {
-    for await (const { key, value } of client.dump({ level: 'stale' })) {
-      pairs.push(`${Buffer.from(key).toString('hex')}=${Buffer.from(value).toString('hex')}`);
-    }
-  } finally {
-    await client.close();
+  for await (const { key, value } of client.dump({ level: 'stale' })) {
+    pairs.push(`${Buffer.from(key).toString('hex')}=${Buffer.from(value).toString('hex')}`);
   }
   const digest = createHash('sha256').update(pairs.sort().join('\n')).digest('hex');
   return `${pairs.length} keys, ${digest}`;
@@ -30,7 +31,7 @@ export async function fill(
   }
 }
 
-/** Repeats the put if its outcome is unknown after a change of leader. */
+/** Retries the put if its outcome is unknown after a change of leader. */
 export async function put(client: Client, key: string, value: string): Promise<void> {
   for (;;) {
     try {

@@ -23,8 +23,11 @@ export abstract class TestCluster {
   ): Promise<T>;
 
   /** Returns the options and the tuning with which node `id` joins the others. */
-  protected settingsOf(id: number, { maxLogBytes, ...common }: TestClusterOptions) {
-    const address = this.addresses[id - 1]!;
+  protected settingsOf(
+    id: number,
+    { maxLogBytes, ...common }: TestClusterOptions,
+    address: string = this.addresses[id - 1]!,
+  ) {
     const peers = this.addresses.filter((other) => other !== address);
     const [host, port] = address.split(':');
     return {
@@ -52,8 +55,17 @@ export abstract class TestCluster {
   /** Waits for a leader and returns its id. */
   leader(): Promise<number> {
     return this.until('a leader', () => {
-      return this.nodes.find((node) => node?.status().role === 'leader')?.status().node;
+      // Asks Raft first, because a status is too expensive to build after every virtual event.
+      const leaders = this.nodes.filter((node) => node?.internals.consensus?.raft.isLeader);
+      return leaders.map((node) => node!.status()).find(({ role }) => role === 'leader')?.node;
     });
+  }
+
+  /** Waits for a leader and returns the ids of the other running nodes. */
+  async followers(): Promise<[number, number, ...number[]]> {
+    const leader = await this.leader();
+    const running = this.nodes.flatMap((node, at) => (node === undefined ? [] : at + 1));
+    return running.filter((id) => id !== leader) as [number, number];
   }
 
   /** Waits until the leader reports that node `id` is down. */

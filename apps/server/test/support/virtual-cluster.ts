@@ -1,5 +1,5 @@
 import { Client, type ClientOptions } from '@dle/client';
-import { type Clock, SeededRandom } from '@dle/common';
+import { type Clock, DleError, type Logger, type Random, SeededRandom } from '@dle/common';
 import type { Rpc } from '@dle/net';
 import { MemVfs } from '@dle/storage/testing';
 import { addressOf, type VirtualProcess } from '@dle/virtual';
@@ -24,13 +24,29 @@ export function virtualClient(
   return new Client(process.components, options);
 }
 
+/** Returns components with a disk in memory, for a part of a node that a test runs alone. */
+export function virtualDisk(seed: number): { vfs: MemVfs; clock: Clock; random: Random } {
+  const { clock } = world;
+  const random = new SeededRandom(seed);
+  return { vfs: new MemVfs({ random, clock }), clock, random };
+}
+
+/** A line of the log of a node, with its fields. */
+export interface LogLine {
+  readonly level: 'info' | 'warn' | 'error';
+  readonly message: string;
+  readonly [field: string]: unknown;
+}
+
 /** A cluster on virtual time and the virtual network. The test file calls `onVirtualTime()`. */
 export class VirtualCluster extends TestCluster {
-  readonly disks: readonly { readonly vfs: MemVfs }[];
+  readonly disks: { readonly vfs: MemVfs }[];
+  /** The addresses of the first members. */
   readonly addresses: readonly string[];
   readonly client: Client;
   readonly #options: TestClusterOptions;
   readonly #processes: VirtualProcess[] = [];
+  readonly #logs: LogLine[][] = [];
 
   /** Resolves when all nodes run and one leads. */
   static async start(size: number, options: TestClusterOptions = {}): Promise<VirtualCluster> {
@@ -62,11 +78,56 @@ export class VirtualCluster extends TestCluster {
     if (vfs.down) vfs.restart();
     const process = world.process(id);
     this.#processes[id - 1] = process;
-    const { options: common, tuning } = this.settingsOf(id, this.#options);
-    const parts = { ...process.components, vfs, tuning, ...components };
+    const { options: common, tuning } = this.settingsOf(id, this.#options, endpointOf(id));
+    const parts = { ...process.components, vfs, tuning, logger: this.#loggerOf(id), ...components };
     const node = await createNode({ ...common, ...options }, parts);
     this.nodes[id - 1] = node;
     return node;
+  }
+
+  /** Starts node `id`, and returns the error with which it stops. */
+  async failureOf(id: number, options: TestClusterOptions = {}): Promise<DleError> {
+    try {
+      await (await this.startNode(id, options)).closed;
+    } catch (thrown) {
+      await this.stopNode(id);
+      return DleError.from(thrown);
+    }
+    throw new Error(`node ${id} has stopped without an error`);
+  }
+
+  /** Adds a host with an empty disk for `startNode`. Returns its number. */
+  addHost(): number {
+    return this.disks.push({ vfs: this.#newDisk(this.disks.length + 1) });
+  }
+
+  /** Starts a node on a new host, where it waits to be added to the cluster. Returns its id. */
+  async startJoiningNode(): Promise<number> {
+    const id = this.addHost();
+    await this.startNode(id, { join: true, peers: [] });
+    return id;
+  }
+
+  /** Gives the stopped node `id` an empty disk. */
+  wipe(id: number): void {
+    this.disks[id - 1] = { vfs: this.#newDisk(id) };
+  }
+
+  /** Copies the data of the stopped node `from` to the empty disk of `host`, for node `id`. */
+  async copyData(from: number, host: number, id: number): Promise<void> {
+    const source = this.disks[from - 1]!.vfs;
+    const { vfs } = this.disks[host - 1]!;
+    await vfs.makeDirectory(`/data/node-${id}`);
+    for (const path of source.paths) {
+      const file = vfs.createSync(path.replace(`/node-${from}/`, `/node-${id}/`));
+      file.writeSync([source.contentOf(path)], 0);
+      await file.close();
+    }
+  }
+
+  /** Returns what all processes of node `id` have logged, without the level `debug`. */
+  logOf(id: number): readonly LogLine[] {
+    return this.#logs[id - 1] ?? [];
   }
 
   /** Returns the newest process of node `id`, for example to pause it. */
@@ -107,6 +168,15 @@ export class VirtualCluster extends TestCluster {
 
   protected until<T>(what: string, condition: () => T | undefined | Promise<T | undefined>) {
     return world.until<T>(what, condition);
+  }
+
+  #loggerOf(id: number): Logger {
+    const lines = this.#logs[id - 1] ?? [];
+    this.#logs[id - 1] = lines;
+    const at = (level: LogLine['level']) => (fields: object, message: string) => {
+      lines.push({ ...fields, level, message });
+    };
+    return { debug: () => {}, info: at('info'), warn: at('warn'), error: at('error') };
   }
 
   /** The operations of a disk complete in the process that uses it at that time. */

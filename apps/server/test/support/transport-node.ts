@@ -1,0 +1,66 @@
+import {
+  type Acceptor,
+  type Address,
+  formatAddress,
+  PROTOCOL_RANGE,
+  type Rpc,
+  TcpServer,
+} from '@dle/net';
+import type { IdentifyComponents } from '../../src/peers/identify.js';
+import { PeerTransport } from '../../src/peers/peer-transport.js';
+import type { Member } from '../../src/shared/member.js';
+
+const CLUSTER = 'c1';
+
+export interface TransportNode {
+  readonly self: Member;
+  readonly server: TcpServer;
+  readonly transport: PeerTransport;
+  /** The connections that the server has accepted and that have been closed since. */
+  readonly closed: readonly Rpc[];
+}
+
+/** Starts a server with a transport and nothing else. It accepts every connection. */
+export async function startTransport(
+  components: IdentifyComponents,
+  id: number,
+  listens: Address,
+  address: string = formatAddress(listens),
+  onAccepted: (rpc: Rpc) => void = () => {},
+): Promise<TransportNode> {
+  const self = { id, instance: `instance ${id}`, address };
+  const transport = new PeerTransport(components, {
+    self,
+    cluster: CLUSTER,
+    hints: [],
+    connectTimeoutMs: 2_000,
+    removalNoticeMs: 1_000,
+    nodeInfo: () => ({ ...self, met: [] }),
+    replaced: () => [],
+    refused: () => {},
+    level: () => 1,
+  });
+  const closed: Rpc[] = [];
+  const acceptor: Acceptor = {
+    hello: () => ({
+      protocol: PROTOCOL_RANGE[1],
+      node: id,
+      instance: self.instance,
+      cluster: CLUSTER,
+    }),
+    accepted: (rpc) => {
+      transport.addInbound(rpc);
+      onAccepted(rpc);
+      return {
+        ...transport.handler(),
+        closed: () => {
+          transport.removeInbound(rpc);
+          closed.push(rpc);
+        },
+      };
+    },
+  };
+  const server = new TcpServer({ ...components, acceptor }, listens);
+  await server.listen();
+  return { self, server, transport, closed };
+}
