@@ -1,16 +1,19 @@
 import { toText } from '@dle/common';
+import { onVirtualTime } from '@dle/virtual/testing';
 import { afterEach, expect, it } from 'vitest';
-import { MemoryCluster } from '../support/memory-cluster.js';
+import { VirtualCluster } from '../support/virtual-cluster.js';
 
 const NEEDLE = 'needle in a haystack';
 
-let cluster: MemoryCluster;
+onVirtualTime();
+
+let cluster: VirtualCluster;
 
 afterEach(() => cluster.close());
 
 it('a delete reports an unknown result if the old record is damaged', async () => {
   // A single node cannot be repaired by others and continues with its data.
-  cluster = await MemoryCluster.start(1);
+  cluster = await VirtualCluster.start(1);
   const { client } = cluster;
   await client.put(NEEDLE, 'a value');
   await client.put('other', 'another one');

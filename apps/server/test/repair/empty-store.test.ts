@@ -1,20 +1,26 @@
-import { Client } from '@dle/client';
 import { toBytes } from '@dle/common';
-import { refusingAddress } from '@dle/common/testing';
 import { lostDataStates } from '@dle/raft';
+import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it } from 'vitest';
 import { resetStore } from '../../src/data/store-reset.js';
-import { createNode } from '../../src/index.js';
-import { diskOf } from '../support/disk.js';
+import { VirtualCluster } from '../support/virtual-cluster.js';
+
+onVirtualTime();
 
 it('a node that has lost its data never answers reads on its own', async () => {
-  const disk = diskOf(1);
-  const { vfs } = disk;
+  const cluster = new VirtualCluster(2);
+  const { vfs } = cluster.disks[0]!;
   const store = {
     storeId: 'a'.repeat(32),
     states: lostDataStates(new Map([['cluster', toBytes('c')]])),
   };
-  await resetStore(disk, '/data/node-1', store, 'it rots', Number.POSITIVE_INFINITY);
+  await resetStore(
+    { ...world.process().components, vfs },
+    '/data/node-1',
+    store,
+    'it rots',
+    Number.POSITIVE_INFINITY,
+  );
   // Raft starts when the identity file is on disk.
   let release = (): void => {};
   const released = new Promise<void>((resolve) => {
@@ -27,14 +33,13 @@ it('a node that has lost its data never answers reads on its own', async () => {
     if (path.endsWith('identity.tmp')) file.datasync = () => released.then(flush);
     return file;
   };
-  const options = { id: 1, port: 0, peers: [await refusingAddress()], dataDir: '/data' };
-  const node = await createNode(options, disk);
-  const client = new Client({}, { endpoints: [node.address] });
+  await cluster.startNode(1);
+  const client = cluster.clientOf(1);
   const refused = { cause: { code: 'DLE_UNAVAILABLE' } };
   const read = () => client.get('key', { level: 'stale', timeoutMs: 300 });
   await expect(read()).rejects.toMatchObject(refused);
   release();
   await expect(read()).rejects.toMatchObject(refused);
   await client.close();
-  await node.close();
+  await cluster.close();
 });

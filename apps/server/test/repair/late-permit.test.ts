@@ -1,9 +1,11 @@
-import { LeapClock } from '@dle/common/testing';
+import { onVirtualTime, world } from '@dle/virtual/testing';
 import { afterEach, expect, it, vi } from 'vitest';
 import { RaftRunner } from '../../src/consensus/raft-runner.js';
-import { eventually, MemoryCluster } from '../support/memory-cluster.js';
+import { VirtualCluster } from '../support/virtual-cluster.js';
 
-let cluster: MemoryCluster;
+onVirtualTime();
+
+let cluster: VirtualCluster;
 
 afterEach(async () => {
   vi.restoreAllMocks();
@@ -11,12 +13,9 @@ afterEach(async () => {
 });
 
 it('a node whose permit has expired continues with its term and vote', async () => {
-  cluster = await MemoryCluster.start(3);
+  cluster = await VirtualCluster.start(3);
   const leader = await cluster.leader();
   const id = (leader % 3) + 1;
-  const clock = new LeapClock();
-  await cluster.stopNode(id);
-  await cluster.startNode(id, clock);
   await cluster.client.put('key', 'a value that rots'.repeat(50));
   await cluster.converged();
   const before = cluster.node(id).internals.consensus!;
@@ -34,14 +33,17 @@ it('a node whose permit has expired continues with its term and vote', async () 
     this: RaftRunner,
     ...how
   ) {
-    clock.leap(3_000);
+    cluster.processOf(id).pause(3_000);
+    await world.sleep(3_000);
     await replace.apply(this, how);
     const { replica, raft } = cluster.node(id).internals.consensus!;
     begun = { isSame: replica === before.replica, term: raft.core.term, vote: raft.core.vote };
   });
   cluster.damage(id, 'a value that rots');
   await cluster.node(id).internals.store.scrub();
-  expect(await eventually('the same data again', () => begun)).toEqual({
-    ...{ isSame: true, term: before.raft.core.term, vote: before.raft.core.vote },
+  expect(await world.until('the same data again', () => begun)).toEqual({
+    isSame: true,
+    term: before.raft.core.term,
+    vote: before.raft.core.vote,
   });
 });

@@ -1,25 +1,21 @@
-// @module-tag long
-
-import { Client } from '@dle/client';
 import type { DleError } from '@dle/common';
+import { onVirtualTime, world } from '@dle/virtual/testing';
 import { afterEach, describe, expect, it } from 'vitest';
-import { eventually, MemoryCluster } from '../support/memory-cluster.js';
+import { VirtualCluster } from '../support/virtual-cluster.js';
 
-let cluster: MemoryCluster;
+onVirtualTime();
+
+let cluster: VirtualCluster;
 
 afterEach(() => cluster.close());
 
 const KEYS = 100;
 
 async function start(size: number): Promise<void> {
-  cluster = await MemoryCluster.start(size, { segmentSize: 16 * 1024, logRetentionBytes: 4_096 });
+  cluster = await VirtualCluster.start(size, { segmentSize: 16 * 1024, logRetentionBytes: 4_096 });
   const keys = Array.from({ length: KEYS }, (_, key) => `key ${key}`);
   await Promise.all(keys.map((key) => cluster.client.put(key, 'x'.repeat(1_000))));
   await cluster.converged();
-}
-
-async function follower(): Promise<number> {
-  return (await cluster.leader()) === 1 ? 2 : 1;
 }
 
 /** Flips a bit in each record of node `id`. */
@@ -41,7 +37,7 @@ async function rot(id: number): Promise<void> {
  * of correct answers.
  */
 async function readAt(id: number, timeoutMs = 100): Promise<number> {
-  const client = new Client({}, { endpoints: [cluster.addresses[id - 1]!] });
+  const client = cluster.clientOf(id);
   let right = 0;
   try {
     for (let key = 0; key < KEYS; key++) {
@@ -66,41 +62,41 @@ async function scrub(id: number): Promise<void> {
     .catch((error: DleError) => expect(error.code).toBe('DLE_CLOSED'));
 }
 
-const isWhole = (id: number): true | undefined => {
+const isWhole = (id: number): boolean => {
   const { repair } = cluster.node(id).status();
-  return repair.repaired > 0 && repair.damage === undefined ? true : undefined;
+  return repair.repaired > 0 && repair.damage === undefined;
 };
 
 describe('a node that finds its data damaged', () => {
   it('is repaired, and never returns wrong or old data meanwhile', async () => {
     await start(3);
-    const id = await follower();
+    const [id] = await cluster.followers();
     await rot(id);
-    await eventually('a read that finds the damage', async () => {
+    await world.until('a read that finds the damage', async () => {
       await readAt(id);
       return cluster.node(id).status().repair.damage;
     });
-    await eventually('a whole node', async () => {
+    await world.until('a whole node', async () => {
       await readAt(id);
       return isWhole(id);
     });
     expect(await readAt(id, 10_000)).toBe(KEYS);
     expect(cluster.setAside(id)).toEqual([]);
-  }, 60_000);
+  });
 
   it('is repaired after a scrub has found damage, before a client reads it', async () => {
     await start(3);
-    const id = await follower();
+    const [id] = await cluster.followers();
     await rot(id);
     await scrub(id);
-    await eventually('a whole node', () => isWhole(id));
+    await world.until('a whole node', () => isWhole(id));
     await cluster.converged();
     expect(await readAt(id, 10_000)).toBe(KEYS);
-  }, 60_000);
+  });
 
   it('is repaired if the active segment file is missing', async () => {
     await start(3);
-    const id = await follower();
+    const [id] = await cluster.followers();
     const { vfs } = cluster.disks[id - 1]!;
     const newest = vfs.paths
       .filter((path) => path.endsWith('.segment'))
@@ -108,21 +104,19 @@ describe('a node that finds its data damaged', () => {
       .at(-1)!;
     await vfs.unlink(newest);
     await scrub(id);
-    await eventually('a whole node', () => isWhole(id));
+    await world.until('a whole node', () => isWhole(id));
     await cluster.client.put('after', 'it');
     await cluster.converged();
     expect(await readAt(id, 10_000)).toBe(KEYS);
-  }, 60_000);
+  });
 
   it('keeps its data while the cluster may need it, reports that, and is repaired later', async () => {
     await start(3);
-    const id = await follower();
-    const leader = await cluster.leader();
-    const third = [1, 2, 3].find((other) => other !== id && other !== leader)!;
+    const [id, third] = await cluster.followers();
     await cluster.stopNode(third);
     await cluster.missed(third);
     await rot(id);
-    await eventually('an obstacle', async () => {
+    await world.until('an obstacle', async () => {
       await readAt(id);
       return cluster.node(id).status().repair.obstacle;
     });
@@ -130,9 +124,9 @@ describe('a node that finds its data damaged', () => {
     await cluster.client.put('more', '1');
     expect(cluster.setAside(id)).toEqual([]);
     await cluster.startNode(third);
-    await eventually('a whole node', () => isWhole(id));
+    await world.until('a whole node', () => isWhole(id));
     expect(await readAt(id, 10_000)).toBe(KEYS);
-  }, 60_000);
+  });
 
   it('stops at startup if no other member can repair it, and changes no file', async () => {
     await start(1);

@@ -1,41 +1,27 @@
-import { type Clock, DleError, silentLogger, systemClock } from '@dle/common';
-import { type Acceptor, TcpServer } from '@dle/net';
+import { DleError, silentLogger } from '@dle/common';
 import { lostDataStates } from '@dle/raft';
-import { afterEach, expect, it } from 'vitest';
+import { onVirtualTime, world } from '@dle/virtual/testing';
+import { expect, it } from 'vitest';
 import { IdentityKeeper } from '../../src/data/identity.js';
 import { resetStore } from '../../src/data/store-reset.js';
 import { Repairs, type RepairsComponents } from '../../src/repair/repairs.js';
-import { diskOf } from '../support/disk.js';
-import { eventually } from '../support/memory-cluster.js';
+import { virtualDisk } from '../support/virtual-cluster.js';
+import { startScriptedMember } from './scripted-member.js';
 
 const DIRECTORY = '/node';
 const STORE = 'ab'.repeat(16);
 const SELF = { id: 1, instance: STORE, address: 'nowhere:1' };
 const SECOND = new DleError('DLE_CORRUPT', 'second');
 
-const servers: TcpServer[] = [];
-
-afterEach(async () => {
-  await Promise.all(servers.splice(0).map((server) => server.close()));
-});
+onVirtualTime();
 
 /** Starts a leader that gives these answers to requests for a permit. The last answer repeats. */
-async function leader(answers: readonly boolean[]): Promise<string> {
+function leader(answers: readonly boolean[]): Promise<string> {
   const left = [...answers];
-  const acceptor: Acceptor = {
-    hello: () => ({ protocol: 1, node: 2, instance: 'i' }),
-    accepted: () => ({
-      request: () => ({
-        control: { spared: left.length > 1 ? left.shift() : left[0], reason: 'not now' },
-      }),
-    }),
-  };
-  const server = new TcpServer(
-    { ...diskOf(9), logger: silentLogger, acceptor },
-    { host: '127.0.0.1', port: 0 },
-  );
-  servers.push(server);
-  return `127.0.0.1:${(await server.listen()).port}`;
+  return startScriptedMember(() => ({
+    spared: left.length > 1 ? left.shift() : left[0],
+    reason: 'not now',
+  }));
 }
 
 /**
@@ -43,34 +29,26 @@ async function leader(answers: readonly boolean[]): Promise<string> {
  * data.
  */
 async function setUp(answers: readonly boolean[], closeTakesMs = 0, endsAfterMs = 0) {
-  const disk = diskOf(1);
-  const state = { lostData: true, now: 0 };
-  const pauses: number[] = [];
-  const clock: Clock = {
-    ...systemClock,
-    now: () => systemClock.now() + state.now,
-    setTimer: (callback, delayMs) => {
-      pauses.push(delayMs);
-      return systemClock.setTimer(callback, delayMs);
-    },
-  };
+  const disk = { ...world.process().components, ...virtualDisk(1) };
+  const state = { lostData: true };
   for (const id of [1, 2, 3]) {
     const file = disk.vfs.createSync(`${DIRECTORY}/000000000000000${id}.segment`);
     file.writeSync([Uint8Array.of(id)], 0);
     await file.close();
   }
-  const common = { ...disk, clock, logger: silentLogger };
+  const common = { ...disk, logger: silentLogger };
   const states = lostDataStates(new Map(), 5);
   await resetStore(common, DIRECTORY, { storeId: STORE, states }, 'first', Infinity);
   const identity = new IdentityKeeper(common, DIRECTORY, {
-    ...{ instance: STORE, cluster: 'c', voters: [1, 2, 3], addresses: [await leader(answers)] },
+    instance: STORE,
+    cluster: 'c',
+    voters: [1, 2, 3],
+    addresses: [await leader(answers)],
   });
   await identity.settled;
   const old = {
     store: { log: { localStates: () => new Map(), accepted: 0, whenFlushed: async () => {} } },
-    abandon: async () => {
-      state.now += closeTakesMs;
-    },
+    abandon: () => world.sleep(closeTakesMs),
   };
   const core = {
     get lostData() {
@@ -85,7 +63,7 @@ async function setUp(answers: readonly boolean[], closeTakesMs = 0, endsAfterMs 
     raftRunner: {
       consensus: { raft },
       replace: async (_: string, make: (one: typeof old) => Promise<unknown>) => {
-        state.now += endsAfterMs;
+        await world.sleep(endsAfterMs);
         if ((await make(old)) !== old) state.lostData = true;
       },
     },
@@ -99,7 +77,7 @@ async function setUp(answers: readonly boolean[], closeTakesMs = 0, endsAfterMs 
   const damage = { foundBy: 'start', message: 'first' } as const;
   const repairs: Repairs = new Repairs(components, options, damage);
   const names = () => disk.vfs.paths.map((path) => path.slice(DIRECTORY.length + 1));
-  return { repairs, state, names, pauses, openings: () => opened };
+  return { repairs, state, names, openings: () => opened };
 }
 
 it('the end of a repair and the start of the next one do not interfere', async () => {
@@ -108,16 +86,16 @@ it('the end of a repair and the start of the next one do not interfere', async (
     state.lostData = false;
     repairs.checkProgress();
     for (let turn = 0; turn < turns; turn++) {
-      await new Promise<void>((resolve) => systemClock.defer(resolve));
+      await new Promise<void>((resolve) => world.clock.defer(resolve));
     }
     expect(repairs.report(SECOND, 'read')).toBe(true);
-    await eventually('the second repair', () => (openings() === 1 ? true : undefined));
+    await world.until('the second repair', () => openings() === 1);
     // The node lacks its data again, and its log says so.
     expect(repairs.damage).toEqual({ foundBy: 'read', message: 'second' });
     expect(names()).toContain('repair');
     state.lostData = false;
     repairs.checkProgress();
-    await eventually('its end', () => (repairs.damage === undefined ? true : undefined));
+    await world.until('its end', () => repairs.damage === undefined);
     expect(names().filter((name) => /repair|damaged/.test(name))).toEqual([]);
     await repairs.close();
   }
@@ -126,7 +104,7 @@ it('the end of a repair and the start of the next one do not interfere', async (
 it('a store is reset even if closing it takes longer than the permit is valid', async () => {
   const { repairs, openings } = await setUp([true], 60_000);
   repairs.report(SECOND, 'read');
-  await eventually('a repair', () => (openings() > 0 ? true : undefined));
+  await world.until('a repair', () => openings() > 0, 61_000);
   await repairs.close();
   expect(repairs.obstacle).toBeUndefined();
   expect(openings()).toBe(1);
@@ -136,7 +114,7 @@ it('a node keeps its store if the permit has expired', async () => {
   const { repairs, names, openings } = await setUp([true], 0, 3_000);
   const before = names();
   repairs.report(SECOND, 'read');
-  const obstacle = await eventually('an obstacle', () => repairs.obstacle);
+  const obstacle = await world.until('an obstacle', () => repairs.obstacle);
   expect(obstacle).toContain('has expired');
   expect(openings()).toBe(0);
   // The earlier reset stays recorded, and no new one is.
@@ -148,7 +126,7 @@ it('a node keeps its store if the permit has expired', async () => {
 it('a snapshot that replaces all data ends the wait for a permit', async () => {
   const { repairs, openings } = await setUp([false]);
   repairs.report(SECOND, 'read');
-  await eventually('an obstacle', () => repairs.obstacle);
+  await world.until('an obstacle', () => repairs.obstacle);
   repairs.snapshotInstalled();
   expect([repairs.damage, repairs.obstacle]).toEqual([undefined, undefined]);
   await repairs.close();
@@ -156,21 +134,19 @@ it('a snapshot that replaces all data ends the wait for a permit', async () => {
 });
 
 it('a node waits before a second repair, but checks earlier whether it is still needed', async () => {
-  const { repairs, state, pauses, openings } = await setUp([true]);
+  const { repairs, state, openings } = await setUp([true]);
   repairs.report(SECOND, 'read');
-  await eventually('a repair', () => (openings() === 1 ? true : undefined));
+  await world.until('a repair', () => openings() === 1);
   state.lostData = false;
   repairs.checkProgress();
-  await eventually('its end', () => (repairs.damage === undefined ? true : undefined));
+  await world.until('its end', () => repairs.damage === undefined);
   // 15 seconds of the minute are left.
-  state.now += 45_000;
-  pauses.length = 0;
+  await world.sleep(45_000);
   repairs.report(SECOND, 'read');
-  await eventually('an obstacle', () => repairs.obstacle);
-  // Skips the timer of the fault log.
-  const pauseMs = pauses.at(-1);
-  expect(pauseMs).toBeGreaterThan(10_000);
-  expect(pauseMs).toBeLessThanOrEqual(15_000);
+  await world.until('an obstacle', () => repairs.obstacle);
+  await world.sleep(14_000);
+  expect(openings()).toBe(1);
+  await world.until('the second repair', () => openings() === 2, 1_100);
   await repairs.close();
 });
 
@@ -178,7 +154,7 @@ it('a node with harmless damage counts as intact until it finds more damage', as
   const { repairs, state } = await setUp([false]);
   state.lostData = false;
   repairs.checkProgress();
-  await eventually('its end', () => (repairs.damage === undefined ? true : undefined));
+  await world.until('its end', () => repairs.damage === undefined);
   const details = { isHarmless: true };
   repairs.report(new DleError('DLE_CORRUPT', 'an empty frame', { details }), 'scrub');
   expect([repairs.damage?.message, repairs.isMissingData]).toEqual(['an empty frame', false]);

@@ -1,18 +1,21 @@
 // @module-tag long
 
 import { crc32, type DleError, toText } from '@dle/common';
+import { onVirtualTime, world } from '@dle/virtual/testing';
 import { afterEach, describe, expect, it } from 'vitest';
-import { eventually, MemoryCluster } from '../support/memory-cluster.js';
+import { VirtualCluster } from '../support/virtual-cluster.js';
 
 const NEEDLE = 'the value of the needle';
 
-let cluster: MemoryCluster;
+onVirtualTime();
+
+let cluster: VirtualCluster;
 
 afterEach(() => cluster.close());
 
 /** Starts a cluster and writes some keys. */
 async function start(size = 3): Promise<void> {
-  cluster = await MemoryCluster.start(size);
+  cluster = await VirtualCluster.start(size);
   await cluster.client.put('needle', NEEDLE);
   for (let key = 0; key < 20; key++) await cluster.client.put(`key ${key}`, `value ${key}`);
   await cluster.converged();
@@ -23,11 +26,9 @@ function read(key: string): Promise<string | undefined> {
 }
 
 async function untilWhole(id: number): Promise<void> {
-  await eventually('a node that is whole', () => {
+  await world.until('a node that is whole', () => {
     const { repair } = cluster.node(id).status();
-    return repair.repaired > 0 && repair.damage === undefined && !repair.repairing
-      ? true
-      : undefined;
+    return repair.repaired > 0 && repair.damage === undefined && !repair.repairing;
   });
   await cluster.converged();
   const client = cluster.clientOf(id);
@@ -68,7 +69,7 @@ describe('a leader whose data is damaged', () => {
     await cluster.client.put('while one is away', 'yes');
     cluster.damage(id, NEEDLE);
     await readNeedle(id);
-    await eventually('an obstacle', () => cluster.node(id).status().repair.obstacle);
+    await world.until('an obstacle', () => cluster.node(id).status().repair.obstacle);
     // The leader still acknowledges writes and keeps all undamaged data.
     await cluster.client.put('while one is damaged', 'yes');
     expect(await read('key 7')).toBe('value 7');
@@ -104,7 +105,7 @@ describe('a node whose data is damaged at startup', () => {
     const before = files();
     await Promise.all([2, 3].map((id) => cluster.startNode(id)));
     const [first, second] = cluster.addresses;
-    const refusals = await eventually('an answer that names who is missing', async () => {
+    const refusals = await world.until('an answer that names the missing node', async () => {
       const both = await Promise.all([2, 3].map(refusalOf));
       return both.every((message) => message.includes(first!)) ? both : undefined;
     });

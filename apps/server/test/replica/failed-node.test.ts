@@ -1,30 +1,34 @@
 import { Client } from '@dle/client';
 import { toText } from '@dle/common';
+import { onVirtualTime, world } from '@dle/virtual/testing';
 import { afterEach, describe, expect, it } from 'vitest';
-import { eventually, MemoryCluster } from '../support/memory-cluster.js';
+import { VirtualCluster } from '../support/virtual-cluster.js';
 
-let cluster: MemoryCluster;
+onVirtualTime();
+
+let cluster: VirtualCluster;
 
 afterEach(() => cluster.close());
 
 /** Lets the disk of node `id` fail twice, the second time right after the data was opened again. */
 async function fail(id: number): Promise<void> {
   const before = await cluster.failLog(id);
-  await eventually('a node that has opened its data again', () => {
+  await world.until('a node that has opened its data again', () => {
     const { consensus } = cluster.node(id).internals;
-    return (consensus !== undefined && consensus !== before) || undefined;
+    return consensus !== undefined && consensus !== before;
   });
   await cluster.failLog(id);
-  await eventually('a node that has failed', () => {
-    return cluster.node(id).status().role === 'failed' || undefined;
-  });
+  await world.until('a node that has failed', () => cluster.node(id).status().role === 'failed');
 }
 
 /** A client that tries node `first` before the others. */
 function clientThatBeginsAt(first: number): Client {
   const endpoints = cluster.addresses.toSpliced(first - 1, 1);
   const random = { nextUint32: () => 0 };
-  return new Client({ random }, { endpoints: [cluster.addresses[first - 1]!, ...endpoints] });
+  return new Client(
+    { ...world.process().components, random },
+    { endpoints: [cluster.addresses[first - 1]!, ...endpoints] },
+  );
 }
 
 const OPERATIONS: readonly [string, (client: Client) => Promise<unknown>][] = [
@@ -40,7 +44,7 @@ const OPERATIONS: readonly [string, (client: Client) => Promise<unknown>][] = [
 
 describe.each(['follower', 'leader'])('a failed %s', (role) => {
   it('does not prevent any request, whichever node the client tries first', async () => {
-    cluster = await MemoryCluster.start(3);
+    cluster = await VirtualCluster.start(3);
     await cluster.client.put('key', 'value');
     const leader = await cluster.leader();
     const failed = role === 'leader' ? leader : (leader % 3) + 1;
@@ -61,7 +65,7 @@ describe.each(['follower', 'leader'])('a failed %s', (role) => {
 });
 
 it('a failed node returns the reason to clients that know no other node, and serves stale reads', async () => {
-  cluster = await MemoryCluster.start(3);
+  cluster = await VirtualCluster.start(3);
   await cluster.client.put('key', 'value');
   await cluster.converged();
   const failed = ((await cluster.leader()) % 3) + 1;
@@ -82,7 +86,7 @@ it('a failed node returns the reason to clients that know no other node, and ser
 });
 
 it('a failed single node returns the error at once', async () => {
-  cluster = await MemoryCluster.start(1);
+  cluster = await VirtualCluster.start(1);
   await cluster.client.put('key', 'value');
   await fail(1);
   const failure = { code: 'DLE_STORAGE_POISONED', retryable: false, effect: 'none' };

@@ -1,19 +1,20 @@
 // @module-tag long
 
 import { DleError, isDleError } from '@dle/common';
-import { LeapClock } from '@dle/common/testing';
+import { onVirtualTime, world } from '@dle/virtual/testing';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { eventually, MemoryCluster } from '../support/memory-cluster.js';
+import { VirtualCluster } from '../support/virtual-cluster.js';
 
 const KEYS = 20;
-const REST_MS = 60_000;
+/** The first backoff before a failed node opens its data again. */
+const BACKOFF_MS = 60_000;
 
-let clock: LeapClock;
-let cluster: MemoryCluster;
+onVirtualTime();
+
+let cluster: VirtualCluster;
 
 beforeEach(async () => {
-  clock = new LeapClock();
-  cluster = await MemoryCluster.start(3, {}, clock);
+  cluster = await VirtualCluster.start(3);
   for (let key = 0; key < KEYS; key++) await cluster.client.put(`key ${key}`, `value ${key}`);
   await cluster.converged();
 });
@@ -22,14 +23,9 @@ afterEach(() => cluster.close());
 
 const vfsOf = (id: number) => cluster.disks[id - 1]!.vfs;
 
-async function followers(): Promise<[number, number]> {
-  const leader = await cluster.leader();
-  return [1, 2, 3].filter((id) => id !== leader) as [number, number];
-}
-
 /** Puts a key, and retries if the leader changes. */
 function write(key: string, value: string): Promise<unknown> {
-  return eventually(`a write of ${key}`, () => {
+  return world.until(`a write of ${key}`, () => {
     return cluster.client.put(key, value).catch((thrown: unknown) => {
       if (!isDleError(thrown, 'DLE_OUTCOME_UNKNOWN')) throw thrown;
       return undefined;
@@ -38,9 +34,7 @@ function write(key: string, value: string): Promise<unknown> {
 }
 
 async function becomes(id: number, ...roles: string[]): Promise<void> {
-  await eventually(`node ${id} as ${roles}`, () => {
-    return roles.includes(cluster.node(id).status().role) ? true : undefined;
-  });
+  await world.until(`node ${id} as ${roles}`, () => roles.includes(cluster.node(id).status().role));
 }
 
 const takesPart = (id: number): Promise<void> => becomes(id, 'leader', 'follower');
@@ -63,7 +57,7 @@ async function expectAllKept(...ids: number[]): Promise<void> {
 
 describe('a node whose disk fails again while its data is being opened', () => {
   it('keeps its data and works again later, if flushes fail', async () => {
-    const [id] = await followers();
+    const [id] = await cluster.followers();
     vfsOf(id).unflushable = () => true;
     await write('more', '1');
     await becomes(id, 'failed');
@@ -72,15 +66,15 @@ describe('a node whose disk fails again while its data is being opened', () => {
     // The other two nodes still accept writes.
     await write('more', '2');
     vfsOf(id).unflushable = undefined;
-    clock.leap(REST_MS);
+    await world.sleep(BACKOFF_MS);
     await takesPart(id);
     await expectAllKept(id);
   });
 
   it('keeps its data and works again later, if the disk is full', async () => {
-    const [id] = await followers();
+    const [id] = await cluster.followers();
     const vfs = vfsOf(id);
-    // This can happen if another program uses the same disk.
+    // This can happen if another application uses the same disk.
     vfs.unflushable = (path) => {
       const details = { operation: 'flush' };
       throw new DleError('DLE_DISK_FULL', `flush ${path}: ENOSPC`, { retryable: true, details });
@@ -89,14 +83,14 @@ describe('a node whose disk fails again while its data is being opened', () => {
     await becomes(id, 'failed');
     expect(cluster.node(id).status().reason).toMatch(/ENOSPC.*free space.* again in \d+ s/);
     vfs.unflushable = undefined;
-    clock.leap(REST_MS);
+    await world.sleep(BACKOFF_MS);
     await takesPart(id);
     await expectAllKept(id);
   });
 });
 
 it('a node does not start on a disk that cannot flush, and changes no file', async () => {
-  const [id] = await followers();
+  const [id] = await cluster.followers();
   await cluster.stopNode(id);
   const vfs = vfsOf(id);
   const files = (): string[] => vfs.paths.filter((path) => /segment$|identity/.test(path));
@@ -114,7 +108,7 @@ it('a node does not start on a disk that cannot flush, and changes no file', asy
 });
 
 it('two of three nodes recover by themselves after their disks have failed for a while', async () => {
-  const [first, second] = await followers();
+  const [first, second] = await cluster.followers();
   // One flush of the log fails, and the next one soon after it.
   await cluster.failLog(first);
   await takesPart(first);
@@ -126,24 +120,24 @@ it('two of three nodes recover by themselves after their disks have failed for a
   await cluster.client.put('key 0', 'value 0', { timeoutMs: 2_000 }).catch(() => undefined);
   await becomes(second, 'failed');
   vfsOf(second).unreadable = undefined;
-  await eventually('no leader', () => {
+  await world.until('no leader', () => {
     const roles = cluster.nodes.map((node) => node!.status().role);
-    return roles.includes('leader') ? undefined : true;
+    return !roles.includes('leader');
   });
-  clock.leap(REST_MS);
+  await world.sleep(BACKOFF_MS);
   await takesPart(first);
   await cluster.leader();
   await write('after', 'it');
   // Data that could not be read is fetched once there is a leader.
-  await eventually('a whole node', () => {
+  await world.until('a whole node', () => {
     const { repair } = cluster.node(second).status();
-    return repair.damage === undefined && !repair.repairing ? true : undefined;
+    return repair.damage === undefined && !repair.repairing;
   });
   await expectAllKept(first);
-}, 60_000);
+});
 
 it('a node whose data directory is missing reports that, and creates no new store', async () => {
-  const [id] = await followers();
+  const [id] = await cluster.followers();
   const vfs = vfsOf(id);
   const before = new Map(vfs.paths.map((path) => [path, vfs.contentOf(path)]));
   for (const path of vfs.paths) await vfs.unlink(path);
@@ -152,7 +146,7 @@ it('a node whose data directory is missing reports that, and creates no new stor
   await becomes(id, 'failed');
   const gone = new RegExp(`directory /data/node-${id} is missing.*'dle member replace'`);
   expect(cluster.node(id).status().reason).toMatch(gone);
-  clock.leap(REST_MS);
+  await world.sleep(BACKOFF_MS);
   await becomes(id, 'failed');
   expect(vfs.paths.filter((path) => path.endsWith('.segment'))).toEqual([]);
   await vfs.makeDirectory(`/data/node-${id}`);
@@ -161,23 +155,20 @@ it('a node whose data directory is missing reports that, and creates no new stor
     file.writeSync([content], 0);
     await file.close();
   }
-  clock.leap(60 * REST_MS);
+  await world.sleep(2 * BACKOFF_MS);
   await takesPart(id);
 });
 
 it('both copies of the identity file are written again if they are damaged while the node runs', async () => {
-  const [id] = await followers();
+  const [id] = await cluster.followers();
   const vfs = vfsOf(id);
   const copies = ['identity', 'identity.copy'].map((name) => `/data/node-${id}/${name}`);
   const before = copies.map((path) => vfs.contentOf(path));
   vfs.flipBit(copies[0]!, 20, 1);
   await vfs.unlink(copies[1]!);
-  clock.leap(REST_MS);
-  await eventually('whole copies', () => {
-    if (copies.some((path) => !vfs.paths.includes(path))) return undefined;
-    const isAsBefore = copies.every(
-      (path, at) => before[at]!.join() === vfs.contentOf(path).join(),
-    );
-    return isAsBefore ? true : undefined;
+  await world.sleep(BACKOFF_MS);
+  await world.until('whole copies', () => {
+    if (copies.some((path) => !vfs.paths.includes(path))) return false;
+    return copies.every((path, at) => before[at]!.join() === vfs.contentOf(path).join());
   });
 });

@@ -1,14 +1,17 @@
 import type { DleError } from '@dle/common';
+import { onVirtualTime, world } from '@dle/virtual/testing';
 import { afterEach, expect, it } from 'vitest';
-import { eventually, MemoryCluster } from '../support/memory-cluster.js';
+import { VirtualCluster } from '../support/virtual-cluster.js';
 
-let cluster: MemoryCluster;
+onVirtualTime();
+
+let cluster: VirtualCluster;
 
 afterEach(() => cluster.close());
 
 it('a cluster with full disks accepts deletes, which free space for new writes', async () => {
   const options = { segmentSize: 16 * 1024, logRetentionBytes: 4_096 };
-  cluster = await MemoryCluster.start(1, options);
+  cluster = await VirtualCluster.start(1, options);
   const { client } = cluster;
   const value = 'x'.repeat(1_000);
   const KEYS = 100;
@@ -19,7 +22,7 @@ it('a cluster with full disks accepts deletes, which free space for new writes',
   // was refused.
   let more = 0;
   const put = () => client.put(`more ${more++}`, value, { timeoutMs: 300 });
-  await eventually('a node that has no room left', async () => {
+  await world.until('a node that has no room left', async () => {
     const error = await put().then(
       () => undefined,
       (thrown: DleError) => thrown,
@@ -31,11 +34,11 @@ it('a cluster with full disks accepts deletes, which free space for new writes',
   for (let key = 0; key < KEYS; key++) await client.del(`key ${key}`, { timeoutMs: 20_000 });
   await client.put('one more', value, { timeoutMs: 20_000 });
   expect(cluster.node(1).status().reason).toBeUndefined();
-}, 60_000);
+});
 
 it('a cluster accepts deletes if the disks of the followers become full first', async () => {
   const options = { segmentSize: 16 * 1024, logRetentionBytes: 4_096 };
-  cluster = await MemoryCluster.start(3, options);
+  cluster = await VirtualCluster.start(3, options);
   const { client } = cluster;
   const value = 'x'.repeat(1_000);
   const KEYS = 100;
@@ -50,7 +53,7 @@ it('a cluster accepts deletes if the disks of the followers become full first', 
     client.put(`more ${at}`, value, { timeoutMs: 500 }),
   );
   await Promise.allSettled(puts);
-  const refusal = await eventually('puts that are refused', () =>
+  const refusal = await world.until('puts that are refused', () =>
     client.put('one more', value, { timeoutMs: 500 }).then(
       () => undefined,
       // A leader with more data than the others can store gives up its leadership.
@@ -67,4 +70,4 @@ it('a cluster accepts deletes if the disks of the followers become full first', 
   }
   await client.put('one more', value, { timeoutMs: 20_000 });
   await cluster.converged();
-}, 60_000);
+});

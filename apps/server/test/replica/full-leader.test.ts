@@ -1,12 +1,15 @@
+import { onVirtualTime, world } from '@dle/virtual/testing';
 import { afterEach, expect, it } from 'vitest';
-import { eventually, MemoryCluster } from '../support/memory-cluster.js';
+import { VirtualCluster } from '../support/virtual-cluster.js';
 
-let cluster: MemoryCluster;
+onVirtualTime();
+
+let cluster: VirtualCluster;
 
 afterEach(() => cluster.close());
 
 it('a leader whose disk stays full gives up leadership, says why, and catches up when it has space again', async () => {
-  cluster = await MemoryCluster.start(3, { segmentSize: 16 * 1024 });
+  cluster = await VirtualCluster.start(3, { segmentSize: 16 * 1024 });
   const { client } = cluster;
   await client.put('before', 'it was full');
   const full = await cluster.leader();
@@ -19,7 +22,8 @@ it('a leader whose disk stays full gives up leadership, says why, and catches up
   expect([role, reason]).toEqual(['follower', expect.stringContaining('ENOSPC')]);
   vfs.capacityBytes = Number.POSITIVE_INFINITY;
   await cluster.converged();
-  await eventually('nothing to complain of', () => {
-    return cluster.node(full).status().reason === undefined || undefined;
-  });
-}, 60_000);
+  await world.until(
+    'a status without a reason',
+    () => cluster.node(full).status().reason === undefined,
+  );
+});

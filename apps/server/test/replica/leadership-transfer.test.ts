@@ -1,17 +1,19 @@
 // @module-tag long
 
 import { Client } from '@dle/client';
-import { LeapClock } from '@dle/common/testing';
+import { onVirtualTime, world } from '@dle/virtual/testing';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { MemoryCluster } from '../support/memory-cluster.js';
+import { VirtualCluster } from '../support/virtual-cluster.js';
 
-/** Without a transfer, writes would wait for at least this election timeout. */
-const TIMING = { electionTimeoutMs: 6_000, heartbeatIntervalMs: 50 };
+/** A fifth of the election timeout, for which writes would wait without a transfer. */
+const MAX_WRITE_MS = 100;
 
-let cluster: MemoryCluster;
+onVirtualTime();
+
+let cluster: VirtualCluster;
 
 beforeEach(async () => {
-  cluster = await MemoryCluster.start(3, TIMING, new LeapClock(1));
+  cluster = await VirtualCluster.start(3);
   await cluster.client.put('key', 'value');
 });
 
@@ -22,9 +24,9 @@ async function longestWrite(work: () => Promise<void>): Promise<number> {
   let isDone = false;
   let longestMs = 0;
   const write = async (key: string): Promise<void> => {
-    for (let before = performance.now(); !isDone; ) {
+    for (let before = world.now; !isDone; ) {
       await cluster.client.put(key, 'value');
-      const now = performance.now();
+      const now = world.now;
       longestMs = Math.max(longestMs, now - before);
       before = now;
     }
@@ -40,7 +42,7 @@ it('no write waits for an election or has an unknown outcome when the leader is 
   const leader = await cluster.leader();
   const longestMs = await longestWrite(() => cluster.stopNode(leader));
   await cluster.client.put('key', 'another value', { timeoutMs: 2_000 });
-  expect(longestMs).toBeLessThan(TIMING.electionTimeoutMs / 2);
+  expect(longestMs).toBeLessThan(MAX_WRITE_MS);
 });
 
 it('no write waits for an election if the node that restarted before the leader is still starting', async () => {
@@ -52,7 +54,7 @@ it('no write waits for an election if the node that restarted before the leader 
     await cluster.stopNode(leader);
   });
   await cluster.client.put('key', 'another value', { timeoutMs: 2_000 });
-  expect(longestMs).toBeLessThan(TIMING.electionTimeoutMs / 2);
+  expect(longestMs).toBeLessThan(MAX_WRITE_MS);
 });
 
 it('a leader without a successor completes or refuses each write before it closes', async () => {
@@ -61,7 +63,9 @@ it('a leader without a successor completes or refuses each write before it close
   // The timers of this client never run, so it does not retry a refused write. A retry that meets
   // the closing connection has an unknown outcome.
   const endpoints = [cluster.addresses[leader - 1]!];
-  const client = new Client({ clock: new LeapClock(1, -1) }, { endpoints });
+  const { components } = world.process();
+  const clock = { ...components.clock, setTimer: () => () => {} };
+  const client = new Client({ ...components, clock }, { endpoints });
   const closed = new AbortController();
   const write = async (key: string): Promise<never> => {
     for (;;) await client.put(key, 'value', { signal: closed.signal });

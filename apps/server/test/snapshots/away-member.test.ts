@@ -1,6 +1,7 @@
-import { expect, it, onTestFinished } from 'vitest';
+import { onVirtualTime, world } from '@dle/virtual/testing';
+import { afterEach, expect, it } from 'vitest';
 import { put } from '../support/content.js';
-import { eventually, MemoryCluster } from '../support/memory-cluster.js';
+import { VirtualCluster } from '../support/virtual-cluster.js';
 
 const KEYS = 100;
 const VALUE_BYTES = 50_000;
@@ -9,14 +10,19 @@ const WRITERS = 10;
 /** Enough space for the log and for occasional writes. */
 const SLACK_BYTES = 2_500_000;
 
+onVirtualTime();
+
+let cluster: VirtualCluster;
+
+afterEach(() => cluster.close());
+
 /** Starts a cluster and stops a follower until the log no longer has the entries that it needs. */
 async function leaveOneBehind(writtenKeys: number) {
-  const cluster = await MemoryCluster.start(3, {
+  cluster = await VirtualCluster.start(3, {
     segmentSize: 256 * 1024,
     logRetentionBytes: 64 * 1024,
     maxLogBytes: 2 * 1024 * 1024,
   });
-  onTestFinished(() => cluster.close());
   const { client } = cluster;
   const write = async (letter: string, keys: number): Promise<void> => {
     const value = letter.repeat(VALUE_BYTES);
@@ -30,31 +36,33 @@ async function leaveOneBehind(writtenKeys: number) {
   const away = ((await cluster.leader()) % 3) + 1;
   const { applied } = cluster.node(away).status();
   await cluster.stopNode(away);
+  // The leader starts no snapshot for a member that it knows to be down.
+  await world.sleep(2_000);
   await write('b', writtenKeys);
-  await eventually('a log that is purged', async () => {
+  await world.until('a log that is purged', async () => {
     await write('c', 10);
-    return cluster.node(await cluster.leader()).status().firstIndex > applied + 1 || undefined;
+    return cluster.node(await cluster.leader()).status().firstIndex > applied + 1;
   });
-  return { cluster, away, vfs: cluster.disks[away - 1]!.vfs };
+  return { away, vfs: cluster.disks[away - 1]!.vfs };
 }
 
 it('a member catches up on a disk without space for a second copy of the data', async () => {
-  const { cluster, away, vfs } = await leaveOneBehind(KEYS);
+  const { away, vfs } = await leaveOneBehind(KEYS);
   vfs.capacityBytes = vfs.usedBytes + SLACK_BYTES;
   await cluster.startNode(away);
   await cluster.converged();
-  await eventually('its data whole', () => {
+  await world.until('its data whole', () => {
     const { repair, reason } = cluster.node(away).status();
-    return !repair.repairing && reason === undefined ? true : undefined;
+    return !repair.repairing && reason === undefined;
   });
   expect(cluster.node(away).status().keys).toBe(KEYS);
-}, 60_000);
+});
 
 it('a member that lacks disk space to catch up says how much is missing', async () => {
-  const { cluster, away, vfs } = await leaveOneBehind(3 * KEYS);
+  const { away, vfs } = await leaveOneBehind(3 * KEYS);
   vfs.capacityBytes = vfs.usedBytes + SLACK_BYTES;
   await cluster.startNode(away);
-  const reason = await eventually('a reason', () => cluster.node(away).status().reason);
+  const reason = await world.until('a reason', () => cluster.node(away).status().reason);
   expect(reason).toMatch(
     /^its disk has no space for the snapshot of 1\d MB .* free at least \d+ MB/,
   );
@@ -63,4 +71,4 @@ it('a member that lacks disk space to catch up says how much is missing', async 
   vfs.capacityBytes = Number.POSITIVE_INFINITY;
   await cluster.converged();
   expect(cluster.node(away).status().reason).toBeUndefined();
-}, 60_000);
+});

@@ -1,15 +1,14 @@
-// @module-tag long
-
-import { DleError, SeededRandom, silentLogger, systemClock, toBytes } from '@dle/common';
+import { DleError, SeededRandom, silentLogger, toBytes } from '@dle/common';
 import type { Control, Rpc, TcpClient } from '@dle/net';
 import type { LogProposal, RaftNode } from '@dle/raft';
 import { type Floor, LogStore, type SnapshotImporter } from '@dle/storage';
 import { EntryBatchBuilder } from '@dle/storage/internal';
+import { onVirtualTime, world } from '@dle/virtual/testing';
 import { describe, expect, it } from 'vitest';
 import { Replica } from '../../src/replica/replica.js';
 import { SnapshotReceiver } from '../../src/snapshots/snapshot-receiver.js';
 import { SnapshotSender } from '../../src/snapshots/snapshot-sender.js';
-import { diskOf } from '../support/disk.js';
+import { virtualDisk } from '../support/virtual-cluster.js';
 
 const TERM = 3;
 const ENTRIES = 400;
@@ -25,8 +24,8 @@ class Setup {
   readonly installed: Floor[] = [];
   readonly damage: string[] = [];
   readonly signal = new AbortController();
-  readonly leaderDisk = diskOf(1);
-  readonly memberDisk = diskOf(2);
+  readonly leaderDisk = virtualDisk(1);
+  readonly memberDisk = virtualDisk(2);
   commit = 0;
   term = TERM;
   requests: string[] = [];
@@ -57,7 +56,7 @@ class Setup {
     store.apply(ENTRIES);
     setup.sender = new SnapshotSender(
       {
-        clock: systemClock,
+        clock: world.clock,
         logger: silentLogger,
         open: () => setup.line(),
         damaged: ({ code }) => setup.damage.push(code),
@@ -81,7 +80,7 @@ class Setup {
     const raft = { core };
     return new SnapshotReceiver(
       {
-        clock: systemClock,
+        clock: world.clock,
         logger: silentLogger,
         vfs: this.memberDisk.vfs,
         raft: () => raft as unknown as RaftNode<LogProposal>,
@@ -150,6 +149,8 @@ class Setup {
     await store.close();
   }
 }
+
+onVirtualTime();
 
 describe('a snapshot', () => {
   it('is sent in chunks, and is installed when the sender is told so', async () => {
