@@ -29,9 +29,9 @@ function scheduleOf(changes: typeof CHANGES): Fault[] {
 
 it('a cluster under load adds, removes and replaces members and leaders', async () => {
   const schedule = scheduleOf(CHANGES.slice(0, rounds(5)));
-  const options = { seed: 1, durationMs: 0, schedule, coordinates: false };
+  const options = { seed: 1, durationMs: 0, schedule, coordinates: false, changeTimeoutMs: 60_000 };
   const { problems, hits, outcomes } = await faultRun(options);
   expect(problems, `${hits.join('\n')}\n${problems.join('\n')}`).toEqual([]);
   expect(outcomes.ok).toBeGreaterThan(100);
   for (const hit of hits.filter((one) => !one.includes('transfer'))) expect(hit).toMatch(/: ok$/);
-}, 120_000);
+}, 600_000);

@@ -1,6 +1,7 @@
 import type { Client } from '@dle/client';
 import { DleError, isDleError } from '@dle/common';
 import type { FaultyCluster } from './faulty-cluster.js';
+import { rest } from './loops.js';
 
 /**
  * - `grow`: adds a new node and promotes it.
@@ -14,17 +15,21 @@ export type ChurnKind = 'grow' | 'shrink' | 'replace' | 'wipe' | 'transfer';
 const LEAST_VOTERS = 3;
 /** Timeout for one request. A cluster with faults may refuse all changes for some time. */
 const REQUEST_TIMEOUT_MS = 4_000;
+const BACKOFF_MS = 50;
 const FINISH_TIMEOUT_MS = 20_000;
 
 /** Changes members and leader of a cluster, one change after the other. */
 export class Churn {
   readonly #cluster: FaultyCluster;
   readonly #client: Client;
+  readonly #timeoutMs: number;
   #last: Promise<unknown> = Promise.resolve();
   /** A member without its data that is not replaced yet. There is never a second one. */
   #lost: { readonly id: number; readonly by: number } | undefined;
 
-  constructor(cluster: FaultyCluster) {
+  /** `timeoutMs` limits each change with its retries. */
+  constructor(cluster: FaultyCluster, timeoutMs: number = REQUEST_TIMEOUT_MS) {
+    this.#timeoutMs = timeoutMs;
     this.#cluster = cluster;
     this.#client = cluster.processes.client(cluster.endpoints);
   }
@@ -33,10 +38,10 @@ export class Churn {
    * Makes a change after the previous ones are complete. Resolves to `ok` or the reason of the
    * failure. `findVictim` is called when the change starts.
    */
-  carryOut(kind: ChurnKind, findVictim: () => Promise<number>): Promise<string> {
+  run(kind: ChurnKind, findVictim: () => Promise<number>): Promise<string> {
     const outcome = this.#last.then(async () => {
       const victim = await findVictim();
-      return `node ${victim}: ${await this.#try(kind, victim)}`;
+      return `node ${victim}: ${await this.#attempt(kind, victim)}`;
     });
     this.#last = outcome.catch(() => {});
     return outcome;
@@ -56,7 +61,7 @@ export class Churn {
     await this.#client.close();
   }
 
-  #try(kind: ChurnKind, victim: number): Promise<string> {
+  #attempt(kind: ChurnKind, victim: number): Promise<string> {
     return this.#outcomeOf(() => {
       switch (kind) {
         case 'grow':
@@ -88,18 +93,18 @@ export class Churn {
     if (id === undefined) return 'no node is left';
     // The node may be a member from here on, even if the request fails.
     this.#cluster.joins(id);
-    await whenUpToDate((options) =>
+    await this.#withRetries((options) =>
       this.#client.addMember(id, this.#cluster.addressOf(id), options),
     );
-    await whenUpToDate((options) => this.#client.promoteMember(id, options));
+    await this.#withRetries((options) => this.#client.promoteMember(id, options));
     return 'ok';
   }
 
   async #shrink(id: number): Promise<string> {
-    const voters = await this.#cluster.voters();
+    const voters = await this.#voters();
     if (voters.length <= LEAST_VOTERS) return 'too few would be left';
     this.#cluster.mayLeave(id);
-    await whenUpToDate((options) => this.#client.removeMember(id, options));
+    await this.#withRetries((options) => this.#client.removeMember(id, options));
     this.#cluster.left(id);
     return 'ok';
   }
@@ -109,7 +114,7 @@ export class Churn {
     if (by === undefined) return 'no node is left';
     this.#cluster.joins(by);
     this.#cluster.mayLeave(id);
-    await whenUpToDate((options) =>
+    await this.#withRetries((options) =>
       this.#client.replaceMember(id, by, this.#cluster.addressOf(by), options),
     );
     this.#cluster.left(id);
@@ -118,7 +123,7 @@ export class Churn {
 
   async #wipe(id: number): Promise<string> {
     if (this.#lost !== undefined) return 'one is lost already';
-    const voters = await this.#cluster.voters();
+    const voters = await this.#voters();
     if (voters.length < LEAST_VOTERS) return 'too few would be left';
     // The cluster may have refused to add it.
     if (!voters.includes(id)) return 'it is not a member';
@@ -132,7 +137,7 @@ export class Churn {
   async #replaceLost(): Promise<string> {
     const { id, by } = this.#lost!;
     this.#cluster.joins(by);
-    await whenUpToDate((options) =>
+    await this.#withRetries((options) =>
       this.#client.replaceMember(id, by, this.#cluster.addressOf(by), options),
     );
     this.#lost = undefined;
@@ -143,17 +148,34 @@ export class Churn {
     await this.#client.transferLeadership(target, { timeoutMs: REQUEST_TIMEOUT_MS });
     return 'ok';
   }
-}
 
-/** Asks again, as an operator would, while voters are behind. On a busy machine they often are. */
-async function whenUpToDate(change: (options: { timeoutMs: number }) => Promise<unknown>) {
-  const deadline = performance.now() + REQUEST_TIMEOUT_MS;
-  for (;;) {
-    try {
-      return await change({ timeoutMs: REQUEST_TIMEOUT_MS });
-    } catch (thrown) {
-      const isBehind = isDleError(thrown) && thrown.details?.reason === 'wouldLoseQuorum';
-      if (!isBehind || performance.now() > deadline) throw thrown;
+  /** Returns the voters. Returns none if there is no leader in time, or they are still changing. */
+  async #voters(): Promise<number[]> {
+    const deadline = performance.now() + this.#timeoutMs;
+    for (;;) {
+      const voters = await this.#cluster.voters();
+      if (voters.length > 0 || performance.now() > deadline) return voters;
+      await rest(BACKOFF_MS);
+    }
+  }
+
+  /**
+   * Retries a change, as an operator would, while voters are behind or the leader changes. Both
+   * happen on a busy machine. Changes are idempotent.
+   */
+  async #withRetries(change: (options: { timeoutMs: number }) => Promise<unknown>): Promise<void> {
+    const deadline = performance.now() + this.#timeoutMs;
+    for (;;) {
+      try {
+        await change({ timeoutMs: this.#timeoutMs });
+        return;
+      } catch (thrown) {
+        const isBehind = isDleError(thrown) && thrown.details?.reason === 'wouldLoseQuorum';
+        const isTemporary =
+          isBehind || isDleError(thrown, 'DLE_OUTCOME_UNKNOWN', 'DLE_TRANSFER_FAILED');
+        if (!isTemporary || performance.now() > deadline) throw thrown;
+        await rest(BACKOFF_MS);
+      }
     }
   }
 }

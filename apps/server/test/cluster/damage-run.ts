@@ -62,7 +62,7 @@ export async function damageRun(options: {
   const run = new DamageRun(cluster, seed, options.log ?? (() => {}));
   try {
     cluster.startAll();
-    await cluster.leader();
+    await cluster.leader(REQUEST_TIMEOUT_MS);
     await run.all(options.count);
   } catch (thrown) {
     run.problems.push(`the run ended: ${thrown instanceof Error ? thrown.message : thrown}`);

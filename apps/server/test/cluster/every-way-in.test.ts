@@ -40,7 +40,7 @@ it(`with TLS and tokens, no write through any port fails or counts twice over ${
     rmSync(root, { recursive: true });
   });
   cluster.startAll();
-  await cluster.leader();
+  await cluster.leader(60_000);
   await client.access.setRole('counter', { read: ['count/'], write: ['count/'] });
   const { token } = await client.access.createToken({ role: 'counter' });
 

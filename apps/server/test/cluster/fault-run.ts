@@ -24,6 +24,8 @@ export interface FaultRunOptions {
   readonly coordinates?: boolean;
   /** Whether workers of a queue also run, which takes longer. Default true. */
   readonly hasJobs?: boolean;
+  /** Timeout for a change of members. The default is short, so that it does not delay faults. */
+  readonly changeTimeoutMs?: number;
 }
 
 export interface FaultRunReport {
@@ -68,7 +70,7 @@ export async function faultRun(options: FaultRunOptions): Promise<FaultRunReport
     extraNodes: EXTRA_NODES,
     ...(dataDir === undefined ? {} : { dataDir }),
   });
-  const churn = new Churn(cluster);
+  const churn = new Churn(cluster, options.changeTimeoutMs);
   const workload = new Workload(cluster, history, seed);
   const watchers = new Watchers(cluster, history, seed, hasSmallLog);
   const { coordinates = true, hasJobs = coordinates } = options;

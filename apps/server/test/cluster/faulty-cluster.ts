@@ -65,7 +65,7 @@ export class FaultyCluster {
     }
     try {
       for (const id of cluster.ids) cluster.startNode(id);
-      await processes.leader();
+      await processes.leader(START_LIMIT_MS);
     } catch (thrown) {
       await cluster.destroy();
       throw thrown;

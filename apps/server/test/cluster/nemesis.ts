@@ -143,7 +143,7 @@ async function runFault(
   tell: (what: string) => void,
 ): Promise<void> {
   if (isChurn(fault.kind)) {
-    tell(await churn.carryOut(fault.kind, async () => (await victimsOf(cluster, fault))[0]));
+    tell(await churn.run(fault.kind, async () => (await victimsOf(cluster, fault))[0]));
     return;
   }
   const [victim, other] = await victimsOf(cluster, fault);
