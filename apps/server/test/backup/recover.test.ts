@@ -9,16 +9,20 @@ import { expect, it, onTestFinished } from 'vitest';
 import { inspectSurvivor, recover } from '../../src/backup/recover.js';
 import { createNode } from '../../src/index.js';
 import { ProcessCluster } from '../../src/testing/index.js';
+import { put } from '../support/content.js';
+
+/** Only a cluster that hangs needs this long, even on a busy machine. */
+const TIMEOUT_MS = 60_000;
 
 it('a survivor becomes a new cluster with all acknowledged writes', async () => {
   const cluster = await ProcessCluster.create();
   onTestFinished(() => cluster.destroy());
   cluster.startAll();
-  await cluster.leader();
+  await cluster.leader(TIMEOUT_MS);
   const client = cluster.client();
-  for (let at = 0; at < 200; at++) await client.put(`key/${at}`, `${at}`);
+  for (let at = 0; at < 200; at++) await put(client, `key/${at}`, `${at}`);
   await client.close();
-  await cluster.converged();
+  await cluster.converged(TIMEOUT_MS);
   const components = { clock: systemClock, logger: silentLogger };
   const survivorServer = cluster.server(2);
   const { address } = survivorServer;
@@ -54,9 +58,12 @@ it('a survivor becomes a new cluster with all acknowledged writes', async () => 
   for (let at = 0; at < 200; at++) expect(`${await reader.get(`key/${at}`)}`).toBe(`${at}`);
   const { index } = await reader.put('new', 'value');
   expect(index).toBeGreaterThan(survivor.lastIndex + 999_999_999);
+  const again = recover(components, cluster.dataDir, { id: 3, address: cluster.server(3).address });
+  await expect(again).rejects.toThrow(/has been replaced by cluster .* add an empty node to it/);
   // One of the old members starts again. It must not join the new cluster.
   cluster.server(1).start();
-  await new Promise((resolve) => setTimeout(resolve, 1_500));
+  const isTold = async () => (await cluster.status(1))?.role === 'removed' || undefined;
+  await cluster.eventually('a node that knows that it is replaced', isTold, TIMEOUT_MS);
   expect(node.status().members.map((member) => member.id)).toEqual([2]);
   expect(node.status().role).toBe('leader');
-});
+}, 240_000);

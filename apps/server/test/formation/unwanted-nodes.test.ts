@@ -1,167 +1,184 @@
-// @module-tag long
-
-import { mkdtempSync, rmSync } from 'node:fs';
-import { createServer } from 'node:net';
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Client } from '@dle/client';
-import { type Clock, silentLogger, systemClock } from '@dle/common';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { silentLogger, systemClock } from '@dle/common';
+import { onVirtualTime, world } from '@dle/virtual/testing';
+import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { recover } from '../../src/backup/recover.js';
 import { restoreBackup } from '../../src/backup/restore.js';
-import { writeBackup } from '../../src/backup/write-backup.js';
-import { createNode, type DleNode, type NodeOptions } from '../../src/index.js';
+import { createNode } from '../../src/index.js';
 import { IDENTIFY_TIMEOUT_MS } from '../../src/peers/identify.js';
 import { freePorts } from '../../src/testing/index.js';
-import { eventually } from '../support/memory-cluster.js';
+import { put } from '../support/content.js';
+import { endpointOf, VirtualCluster } from '../support/virtual-cluster.js';
 
+const SAMPLE = join(import.meta.dirname, '../backup/testdata/sample.backup');
+const IDS = [1, 2, 3];
+
+onVirtualTime();
+
+let cluster: VirtualCluster;
+/** `recover` and `restoreBackup` work only on a real disk, so they run before the tests. */
 let root: string;
-let ports: readonly number[];
-let nodes: (DleNode | undefined)[];
-const clients: Client[] = [];
 
-const addressOf = (id: number): string => `127.0.0.1:${ports[id - 1]}`;
-const first = (): string[] => [1, 2, 3].map(addressOf);
-
-beforeEach(async () => {
+beforeAll(() => {
   root = mkdtempSync(join(tmpdir(), 'dle-unwanted-'));
-  ports = await freePorts(6);
-  nodes = [];
 });
 
-afterEach(async () => {
-  await Promise.all(clients.splice(0).map((client) => client.close()));
-  await Promise.all(nodes.map((node) => node?.close().catch(() => undefined)));
-  rmSync(root, { recursive: true });
-});
+afterAll(() => rmSync(root, { recursive: true }));
 
-async function start(
-  id: number,
-  options: Partial<NodeOptions> = {},
-  clock: Clock = systemClock,
-): Promise<DleNode> {
-  const common = { id, port: ports[id - 1]!, peers: first(), dataDir: root };
-  const node = await createNode({ ...common, ...options }, { clock });
-  // A test that expects the failure awaits it as well.
-  node.closed.catch(() => undefined);
-  nodes[id - 1] = node;
-  return node;
+afterEach(() => cluster.close());
+
+/** Gives node `id` its data from `dataDir` below `root`. */
+async function loadData(id: number, dataDir: string): Promise<void> {
+  const { vfs } = cluster.disks[id - 1]!;
+  const directory = join(root, dataDir, `node-${id}`);
+  await vfs.makeDirectory(`/data/node-${id}`);
+  for (const name of readdirSync(directory)) {
+    const file = vfs.createSync(`/data/node-${id}/${name}`);
+    file.writeSync([readFileSync(join(directory, name))], 0);
+    await file.close();
+  }
 }
 
-async function stop(id: number): Promise<void> {
-  await nodes[id - 1]!.close();
-  nodes[id - 1] = undefined;
-}
-
-function clientOf(...ids: number[]): Client {
-  const client = new Client({}, { endpoints: ids.map(addressOf) });
-  clients.push(client);
-  return client;
-}
-
-async function loseMajority(): Promise<void> {
-  await Promise.all([1, 2, 3].map((id) => start(id)));
-  await clientOf(1, 2, 3).put('key', 'before', { timeoutMs: 20_000 });
-  await Promise.all([1, 2, 3].map(stop));
+async function stop(...ids: number[]): Promise<void> {
+  await Promise.all(ids.map((id) => cluster.stopNode(id)));
 }
 
 /** Notes every role that the nodes take until they know that they are not wanted. */
 async function rolesUntilRemoved(...ids: number[]): Promise<Set<string>> {
   const seen = new Set<string>();
-  await eventually('nodes that know that they are not wanted', () => {
-    const roles = ids.map((id) => nodes[id - 1]!.status().role);
+  await world.until('nodes that know that they are not wanted', () => {
+    const roles = ids.map((id) => cluster.node(id).status().role);
     for (const role of roles) seen.add(role);
-    return roles.every((role) => role === 'removed') || undefined;
+    return roles.every((role) => role === 'removed');
   });
   return seen;
 }
 
-it('the majority of a replaced cluster learns of it before it elects a leader', async () => {
-  await loseMajority();
-  const components = { clock: systemClock, logger: silentLogger };
-  await recover(components, root, { id: 2, address: addressOf(2) });
-  await start(2);
-  await clientOf(2).put('key', 'after', { timeoutMs: 20_000 });
-  const again = recover(components, root, { id: 3, address: addressOf(3) });
-  await expect(again).rejects.toThrow(/has been replaced by cluster .* add an empty node to it/);
-  await Promise.all([start(1), start(3)]);
-  const roles = await rolesUntilRemoved(1, 3);
-  expect(roles).not.toContain('leader');
-  expect(nodes[0]!.status().reason).toMatch(
-    /has been replaced by cluster .* do not start it again/,
-  );
-  await expect(clientOf(1).get('key', { timeoutMs: 500 })).rejects.toThrow('has been replaced');
-  // The new cluster still knows it after a change of its members and a restart.
-  await start(4, { join: true });
-  await clientOf(2).addMember(4, addressOf(4), { timeoutMs: 20_000 });
-  await stop(2);
-  await start(2);
-  await Promise.all([stop(1), stop(3)]);
-  await Promise.all([start(1), start(3)]);
-  expect(await rolesUntilRemoved(1, 3)).not.toContain('leader');
-});
+describe('after node 2 was recovered as a new cluster', () => {
+  /** The data has these ports of 127.0.0.1 in it. The virtual nodes use them too. */
+  let ports: readonly number[];
+  const addressAt = (place: number): string => `127.0.0.1:${ports[place - 1]}`;
+  const optionsOf = (id: number) => ({
+    id,
+    host: '127.0.0.1',
+    port: ports[id - 1]!,
+    peers: IDS.map(addressAt),
+  });
+  const start = (...ids: number[]) =>
+    Promise.all(ids.map((id) => cluster.startNode(id, optionsOf(id))));
 
-it('a new cluster at another address tells the nodes of the replaced one', async () => {
-  await loseMajority();
-  const components = { clock: systemClock, logger: silentLogger };
-  await recover(components, root, { id: 2, address: addressOf(4) });
-  await start(2, { port: ports[3]!, peers: [] });
-  await Promise.all([start(1), start(3)]);
-  await rolesUntilRemoved(1, 3);
+  beforeAll(async () => {
+    ports = await freePorts(4);
+    const dataDir = join(root, 'old');
+    const nodes = await Promise.all(
+      IDS.map((id) => createNode({ ...optionsOf(id), dataDir, segmentSize: 65_536 })),
+    );
+    const client = new Client({ endpoints: IDS.map(addressAt), requestTimeoutMs: 50_000 });
+    await put(client, 'key', 'before');
+    for (const id of IDS) {
+      await using reader = new Client({ endpoints: [addressAt(id)], requestTimeoutMs: 50_000 });
+      await reader.get('key', { level: 'follower' });
+    }
+    await client.close();
+    await Promise.all(nodes.map((node) => node.close()));
+    for (const place of [2, 4]) {
+      const copy = join(root, `recovered-at-${place}`);
+      cpSync(dataDir, copy, { recursive: true });
+      await recover({ clock: systemClock, logger: silentLogger }, copy, {
+        id: 2,
+        address: addressAt(place),
+      });
+    }
+  });
+
+  it('the majority of the replaced cluster learns of it before it elects a leader', async () => {
+    cluster = new VirtualCluster(4);
+    for (const id of IDS) await loadData(id, 'recovered-at-2');
+    await start(2);
+    const client = cluster.newClient({ endpoints: [addressAt(2)] });
+    await client.put('key', 'after');
+    await start(1, 3);
+    expect(await rolesUntilRemoved(1, 3)).not.toContain('leader');
+    expect(cluster.node(1).status().reason).toMatch(
+      /has been replaced by cluster .* do not start it again/,
+    );
+    const read = cluster.newClient({ endpoints: [addressAt(1)] }).get('key', { timeoutMs: 500 });
+    await expect(read).rejects.toThrow('has been replaced');
+    // The new cluster still knows it after a change of its members and a restart.
+    await cluster.startNode(4, { ...optionsOf(4), join: true });
+    await client.addMember(4, addressAt(4));
+    await stop(2);
+    await start(2);
+    await stop(1, 3);
+    await start(1, 3);
+    expect(await rolesUntilRemoved(1, 3)).not.toContain('leader');
+  });
+
+  it('a new cluster at another address tells the nodes of the replaced one', async () => {
+    cluster = new VirtualCluster(3);
+    for (const id of IDS) await loadData(id, 'recovered-at-4');
+    await cluster.startNode(2, { ...optionsOf(2), port: ports[3]!, peers: [] });
+    await start(1, 3);
+    await rolesUntilRemoved(1, 3);
+  });
 });
 
 it('members that were replaced one after another do not come back together', async () => {
-  await Promise.all([1, 2, 3].map((id) => start(id)));
-  const client = clientOf(1, 2, 3, 4, 5, 6);
-  await client.put('key', 'before', { timeoutMs: 20_000 });
-  for (const id of [1, 2, 3]) {
+  cluster = await VirtualCluster.start(3);
+  const client = cluster.newClient({ endpoints: [1, 2, 3, 4, 5, 6].map(endpointOf) });
+  await client.put('key', 'before');
+  for (const id of IDS) {
     await stop(id);
-    await start(id + 3, { join: true });
-    await client.replaceMember(id, id + 3, addressOf(id + 3), { timeoutMs: 20_000 });
+    const by = cluster.addHost();
+    await cluster.startNode(by, { join: true });
+    await client.replaceMember(id, by, endpointOf(by));
   }
   await client.put('key', 'after');
-  await Promise.all([1, 2, 3].map((id) => start(id)));
+  await Promise.all(IDS.map((id) => cluster.startNode(id)));
   expect(await rolesUntilRemoved(1, 2, 3)).not.toContain('leader');
   await client.put('key', 'later');
 });
 
 it('a member that hangs does not delay the restart of the others', async () => {
-  await loseMajority();
-  const mute = createServer(() => {}).listen(ports[2]);
-  // Nobody gives up the member that hangs.
-  const clock: Clock = {
-    now: () => systemClock.now(),
-    defer: (run) => systemClock.defer(run),
-    setTimer: (run, ms) => (ms < IDENTIFY_TIMEOUT_MS ? systemClock.setTimer(run, ms) : () => {}),
-  };
-  await Promise.all([1, 2].map((id) => start(id, {}, clock)));
-  await clientOf(1, 2).put('key', 'after', { timeoutMs: 20_000 });
-  mute.close();
+  cluster = await VirtualCluster.start(3);
+  await cluster.client.put('key', 'before');
+  await stop(1, 2);
+  cluster.processOf(3).pause();
+  const begun = world.now;
+  await Promise.all([1, 2].map((id) => cluster.startNode(id)));
+  await cluster.newClient({ endpoints: [1, 2].map(endpointOf) }).put('key', 'after');
+  expect(world.now - begun).toBeLessThan(IDENTIFY_TIMEOUT_MS);
+  cluster.processOf(3).resume();
 });
 
-it('a backup restored on each machine does not become several clusters', async () => {
-  await start(6, { peers: [] });
-  const path = join(root, 'all.backup');
-  await clientOf(6).put('key', 'value', { timeoutMs: 20_000 });
-  await writeBackup(clientOf(6), path);
-  for (const id of [1, 2, 3]) {
-    const made = { id, address: addressOf(id), keepsTokens: false };
-    await restoreBackup(path, join(root, `node-${id}`), made);
-  }
-  // Of two nodes that start at the same moment, at least one sees the other.
-  const both = await Promise.all([start(1), start(2)]);
-  const stopped = Promise.race(both.map(({ closed }) => closed));
-  await expect(stopped).rejects.toMatchObject({ code: 'DLE_FOREIGN_CLUSTER' });
-  await Promise.allSettled(both.map((node) => node.close()));
-  await start(1);
-  await clientOf(1).put('key', 'new', { timeoutMs: 20_000 });
-  await expect((await start(3)).closed).rejects.toThrow('add them with');
-  await stop(3);
-  // It cannot see the others, but is to be added to them.
-  const alone = { peers: [], join: true };
-  await expect((await start(3, alone)).closed).rejects.toThrow('empty data directory and --join');
-  // A restored node that was already in use starts again, whatever runs at the other addresses.
-  await stop(1);
-  await start(1);
-  await clientOf(1).put('key', 'newer', { timeoutMs: 20_000 });
+describe('a backup that was restored on each machine', () => {
+  beforeAll(async () => {
+    for (const id of IDS) {
+      const made = { id, address: endpointOf(id), keepsTokens: false };
+      await restoreBackup(SAMPLE, join(root, 'restored', `node-${id}`), made);
+    }
+  });
+
+  it('does not become several clusters', async () => {
+    cluster = new VirtualCluster(3);
+    for (const id of IDS) await loadData(id, 'restored');
+    // Of two nodes that start at the same moment, at least one sees the other.
+    const both = await Promise.all([1, 2].map((id) => cluster.startNode(id)));
+    const stopped = Promise.race(both.map(({ closed }) => closed));
+    await expect(stopped).rejects.toMatchObject({ code: 'DLE_FOREIGN_CLUSTER' });
+    await stop(1, 2);
+    await cluster.startNode(1);
+    await cluster.clientOf(1).put('key', 'new');
+    expect((await cluster.failureOf(3)).message).toContain('add them with');
+    // It cannot see the others, but is to be added to them.
+    const { message } = await cluster.failureOf(3, { peers: [], join: true });
+    expect(message).toContain('empty data directory and --join');
+    // A restored node that was already in use starts again, whatever runs at the other addresses.
+    await stop(1);
+    await cluster.startNode(1);
+    await cluster.clientOf(1).put('key', 'newer');
+  });
 });

@@ -1,14 +1,10 @@
-// @module-tag long
-
-import { cpSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
-import { DleError, silentLogger, systemClock, systemRandom } from '@dle/common';
+import { DleError, silentLogger } from '@dle/common';
 import { PROTOCOL_RANGE, TcpClient } from '@dle/net';
 import { NEWEST_LEVEL } from '@dle/protocol';
 import type { MemVfs } from '@dle/storage/testing';
-import { expect, it, onTestFinished } from 'vitest';
-import { ProcessCluster } from '../../src/testing/index.js';
-import { MemoryCluster } from '../support/memory-cluster.js';
+import { onVirtualTime, world } from '@dle/virtual/testing';
+import { expect, it } from 'vitest';
+import { VirtualCluster } from '../support/virtual-cluster.js';
 
 /** Wraps `vfs` so that the identity file is not written until `release` is called. */
 function holdIdentity(vfs: MemVfs): { vfs: MemVfs; held: Promise<void>; release: () => void } {
@@ -37,19 +33,19 @@ function holdIdentity(vfs: MemVfs): { vfs: MemVfs; held: Promise<void>; release:
   return { vfs: disk, held, release };
 }
 
+onVirtualTime();
+
 it('a starting node accepts its members, but no node with the data of another member', async () => {
-  const cluster = await MemoryCluster.start(3);
-  onTestFinished(() => cluster.close());
+  const cluster = await VirtualCluster.start(3);
   await cluster.converged();
   const { members, cluster: name } = cluster.node(1).status();
   await cluster.stopNode(1);
   const { held, release, vfs } = holdIdentity(cluster.disks[0]!.vfs);
-  onTestFinished(release);
-  const starting = cluster.startNode(1, undefined, vfs);
+  const starting = cluster.startNode(1, {}, { vfs });
   await held;
   /** Connects as node `id` with this data directory. Returns the result. */
   const call = async (id: number, instance: string): Promise<string> => {
-    const components = { clock: systemClock, random: systemRandom, logger: silentLogger };
+    const components = { ...world.process().components, logger: silentLogger };
     const client = new TcpClient(components, {
       addresses: [cluster.addresses[0]!],
       hello: () => {
@@ -79,19 +75,15 @@ it('a starting node accepts its members, but no node with the data of another me
 });
 
 it('a node with the data of another member stops and names that member', async () => {
-  const cluster = await ProcessCluster.create();
-  onTestFinished(() => cluster.destroy());
-  cluster.startAll();
-  await cluster.leader();
+  const cluster = await VirtualCluster.start(3);
   await cluster.converged();
-  await cluster.stopAll();
-  const [first, third] = [1, 3].map((id) => join(cluster.dataDir, `node-${id}`));
-  rmSync(third!, { recursive: true });
-  cpSync(first!, third!, { recursive: true });
-  cluster.startAll();
-  expect(await cluster.server(3).exited()).toBe(1);
-  expect(cluster.server(3).log()).toContain('DLE_DUPLICATE_ID');
-  expect(cluster.server(3).log()).toContain('belongs to node 1, but this is node 3');
-  const client = cluster.client();
-  await client.put('key', 'value').finally(() => client.close());
+  await Promise.all([1, 2, 3].map((id) => cluster.stopNode(id)));
+  cluster.wipe(3);
+  await cluster.copyData(1, 3, 3);
+  await Promise.all([1, 2].map((id) => cluster.startNode(id)));
+  expect(await cluster.failureOf(3)).toMatchObject({
+    code: 'DLE_DUPLICATE_ID',
+    message: expect.stringContaining('belongs to node 1, but this is node 3'),
+  });
+  await cluster.client.put('key', 'value');
 });

@@ -1,52 +1,31 @@
-// @module-tag long
+import { onVirtualTime, world } from '@dle/virtual/testing';
+import { expect, it } from 'vitest';
+import { endpointOf, VirtualCluster } from '../support/virtual-cluster.js';
 
-import { cpSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { Client } from '@dle/client';
-import { expect, it, onTestFinished } from 'vitest';
-import { createNode, type DleNode } from '../../src/index.js';
-import { freePorts } from '../../src/testing/index.js';
-import { eventually } from '../support/memory-cluster.js';
+onVirtualTime();
 
 it('a member cannot move while it still runs at its old address, because the other node is a copy', async () => {
-  const root = mkdtempSync(join(tmpdir(), 'dle-moved-'));
-  const ports = await freePorts(4);
-  const addresses = ports.map((port) => `127.0.0.1:${port}`);
-  const members = addresses.slice(0, 3);
-  const client = new Client({}, { endpoints: members });
-  const nodes: DleNode[] = [];
-  onTestFinished(async () => {
-    await client.close();
-    await Promise.all(nodes.map((node) => node.close()));
-    rmSync(root, { recursive: true });
-  });
-  const start = async (id: number, port: number, directory: string): Promise<DleNode> => {
-    const peers = members.filter((address) => !address.endsWith(`:${port}`));
-    const options = { id, host: '127.0.0.1', port, peers, dataDir: join(root, directory) };
-    const node = await createNode(options);
-    nodes.push(node);
-    return node;
-  };
-  const [, second] = await Promise.all([1, 2, 3].map((id) => start(id, ports[id - 1]!, `${id}`)));
+  const cluster = await VirtualCluster.start(3);
+  const { client } = cluster;
   await client.put('key', 'value');
-  await second!.close();
-  cpSync(join(root, '2'), join(root, 'copy'), { recursive: true });
-  const original = await start(2, ports[1]!, '2');
-  const copy = await start(2, ports[3]!, 'copy');
-  await eventually('a copy that says why it takes no part', () => {
-    const { role, reason = '' } = copy.status();
-    return role === 'forming' && reason.includes(`still runs at ${addresses[1]}`)
-      ? true
-      : undefined;
+  await cluster.stopNode(2);
+  const host = cluster.addHost();
+  await cluster.copyData(2, host, 2);
+  await cluster.startNode(2);
+  const copy = await cluster.startNode(host, { id: 2 });
+  await world.sleep(2_000);
+  const stillRuns = `still runs at ${endpointOf(2)}`;
+  expect(copy.status()).toMatchObject({
+    role: 'forming',
+    reason: expect.stringContaining(stillRuns),
   });
-  const add = () => client.addMember(2, addresses[3]!, { timeoutMs: 20_000 });
-  await expect(add()).rejects.toMatchObject({
+  await expect(client.addMember(2, copy.address)).rejects.toMatchObject({
     code: 'DLE_CHANGE_REFUSED',
-    message: expect.stringContaining(`node 2 still runs at ${addresses[1]}`),
+    message: expect.stringContaining(`node 2 ${stillRuns}`),
   });
-  await original.close();
-  await add();
-  const { members: now } = await client.status();
-  expect(now.find(({ id }) => id === 2)?.address).toBe(addresses[3]);
+  await cluster.stopNode(2);
+  await client.addMember(2, copy.address);
+  const { members } = cluster.node(await cluster.leader()).status();
+  expect(members.find(({ id }) => id === 2)?.address).toBe(copy.address);
+  await cluster.close();
 });

@@ -1,13 +1,16 @@
 import { DleError } from '@dle/common';
+import { onVirtualTime } from '@dle/virtual/testing';
 import { afterEach, expect, it } from 'vitest';
-import { MemoryCluster } from '../support/memory-cluster.js';
+import { VirtualCluster } from '../support/virtual-cluster.js';
 
-let cluster: MemoryCluster;
+onVirtualTime();
+
+let cluster: VirtualCluster;
 
 afterEach(() => cluster.close());
 
-it('a transfer is not repeated at the next leader if the old one fails meanwhile', async () => {
-  cluster = await MemoryCluster.start(3);
+it('a transfer is not retried at the next leader if the old one fails meanwhile', async () => {
+  cluster = await VirtualCluster.start(3);
   await cluster.converged();
   const asked: number[] = [];
   for (const id of [1, 2, 3]) {

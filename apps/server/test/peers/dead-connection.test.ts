@@ -1,8 +1,10 @@
-import { SeededRandom, silentLogger, systemClock } from '@dle/common';
+import { silentLogger } from '@dle/common';
 import { FaultLog } from '@dle/common/internal';
-import { nodeSockets, type Socket, type Sockets, TcpServer } from '@dle/net';
+import { parseAddress, type Socket, type Sockets, TcpServer } from '@dle/net';
+import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it } from 'vitest';
 import { Peer } from '../../src/peers/peer.js';
+import { endpointOf } from '../support/virtual-cluster.js';
 
 const INSTANCE = 'b'.repeat(32);
 const LANES = 3;
@@ -16,12 +18,15 @@ function dieSilently(socket: Socket): void {
   };
 }
 
+onVirtualTime();
+
 it('a node reconnects to a member whose connections have died silently', async () => {
+  const member = world.process(2).components;
   const arrived: Socket[] = [];
   const sockets: Sockets = {
-    ...nodeSockets,
+    ...member.sockets,
     listen: (address, arrivals) =>
-      nodeSockets.listen(address, {
+      member.sockets.listen(address, {
         ...arrivals,
         arrived: (socket) => {
           arrived.push(socket);
@@ -30,39 +35,33 @@ it('a node reconnects to a member whose connections have died silently', async (
       }),
   };
   let welcomed = 0;
-  let noteWelcome = (): void => {};
   const server = new TcpServer(
     {
-      clock: systemClock,
+      clock: member.clock,
       logger: silentLogger,
       sockets,
       acceptor: {
         hello: () => ({ protocol: 1, node: 2, instance: INSTANCE }),
         accepted: () => {
           welcomed++;
-          noteWelcome();
           return {};
         },
       },
     },
-    { host: '127.0.0.1', port: 0 },
+    parseAddress(endpointOf(2)),
   );
-  const { port } = await server.listen();
-  const welcomes = (count: number): Promise<void> =>
-    new Promise((resolve) => {
-      noteWelcome = () => void (welcomed >= count && resolve());
-      noteWelcome();
-    });
+  await server.listen();
+  const welcomes = (count: number) => world.until('connections', () => welcomed >= count, 5_000);
+  const { components } = world.process(1);
   const peer = new Peer(
     {
-      clock: systemClock,
-      random: new SeededRandom(1),
+      ...components,
       logger: silentLogger,
-      faults: new FaultLog({ clock: systemClock, logger: silentLogger }),
+      faults: new FaultLog({ clock: components.clock, logger: silentLogger }),
       handler: {},
     },
     {
-      member: { id: 2, instance: INSTANCE, address: `127.0.0.1:${port}` },
+      member: { id: 2, instance: INSTANCE, address: endpointOf(2) },
       hello: (lane) => ({ protocol: [1, 1], role: 'member', lane, node: 1 }),
       connectTimeoutMs: 100,
       refused: () => {},
@@ -77,4 +76,4 @@ it('a node reconnects to a member whose connections have died silently', async (
   expect(arrived).toHaveLength(LANES);
   await peer.close();
   await server.close();
-}, 10_000);
+});

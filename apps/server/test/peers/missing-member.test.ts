@@ -1,46 +1,35 @@
-// @module-tag long
+import { addressOf } from '@dle/virtual';
+import { onVirtualTime, world } from '@dle/virtual/testing';
+import { expect, it } from 'vitest';
+import { endpointOf, VirtualCluster } from '../support/virtual-cluster.js';
 
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { Client } from '@dle/client';
-import { type Logger, silentLogger } from '@dle/common';
-import { expect, it, onTestFinished } from 'vitest';
-import { createNode, type DleNode } from '../../src/index.js';
-import { freePorts } from '../../src/testing/index.js';
-import { eventually } from '../support/memory-cluster.js';
+const IDS = [1, 2, 3];
+
+onVirtualTime();
 
 it('a member that is down is logged once, even if other nodes use another name for its address', async () => {
-  const root = mkdtempSync(join(tmpdir(), 'dle-missing-'));
-  const ports = await freePorts(3);
-  const nodes: DleNode[] = [];
-  const client = new Client({}, { endpoints: ports.map((port) => `127.0.0.1:${port}`) });
-  onTestFinished(async () => {
-    await client.close();
-    await Promise.all(nodes.map((node) => node.close()));
-    rmSync(root, { recursive: true });
-  });
-  const lines: string[] = [];
-  const note = (_: object, message: string): void => void lines.push(message);
-  const logger: Logger = { ...silentLogger, info: note, warn: note, error: note };
-  const start = async (id: number): Promise<void> => {
-    const port = ports[id - 1]!;
-    const peers = ports.filter((other) => other !== port).map((other) => `localhost:${other}`);
-    const options = { id, host: '127.0.0.1', port, peers, dataDir: root };
-    nodes[id - 1] = await createNode(options, id === 1 ? { logger } : {});
+  const cluster = new VirtualCluster(3);
+  for (const id of IDS) world.names.set(`node${id}`, [addressOf(id)]);
+  const start = (id: number) => {
+    const peers = IDS.filter((other) => other !== id).map((other) => `node${other}:9001`);
+    return cluster.startNode(id, { peers });
   };
-  await Promise.all([1, 2, 3].map(start));
-  await client.put('key', 'value');
-  const told = (what: string): string[] => lines.filter((line) => line.includes(what));
+  await Promise.all(IDS.map(start));
+  await cluster.client.put('key', 'value');
+  const lines = (): string[] => cluster.logOf(1).map(({ message }) => message);
+  const told = (what: string): string[] => lines().filter((line) => line.includes(what));
   expect(told('refused')).toEqual([]);
   expect(told('cannot be reached')).toEqual([]);
-  await nodes[2]!.close();
-  const missing = `127.0.0.1:${ports[2]} cannot be reached`;
-  const before = lines.length;
-  await eventually('a word of it', () => (told(missing).length > 0 ? true : undefined));
-  const elected = lines.slice(before).filter((line) => / in term /.test(line));
-  expect(lines.length - before - elected.length).toBe(1);
+  await cluster.stopNode(3);
+  const missing = `${endpointOf(3)} cannot be reached`;
+  const before = lines().length;
+  await world.sleep(10_000);
+  const since = lines().slice(before);
+  expect(since.filter((line) => !line.includes(' in term '))).toEqual([
+    expect.stringContaining(missing),
+  ]);
   await start(3);
-  await eventually('its end', () => (told('over after').length > 0 ? true : undefined));
+  await world.until('the end of the fault', () => told('over after').length > 0);
   expect(told(missing)).toHaveLength(2);
+  await cluster.close();
 });

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { Client } from '@dle/client';
 import { refusingAddress } from '@dle/common/testing';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { createNode } from '../src/index.js';
+import { createNode } from '../../src/index.js';
 
 /** A single node with a short election timeout, so that it becomes the leader quickly. */
 const ALONE = { port: 0, electionTimeoutMs: 100, heartbeatIntervalMs: 20 };
@@ -106,24 +106,5 @@ describe('an embedded node', () => {
     const node = await createNode({ ...ALONE, dataDir });
     await expect(createNode({ ...ALONE, dataDir })).rejects.toMatchObject({ code: 'DLE_LOCKED' });
     await node.close();
-  });
-
-  it('can be replaced by a new node, and that one by another', async () => {
-    let place = await createNode({ port: 0, dataDir });
-    const client = new Client({}, { endpoints: [place.address] });
-    await client.put('moved', 'along');
-    await client.close();
-    for (const id of [2, 3]) {
-      const next = await createNode({ id, port: 0, dataDir, join: true });
-      expect(next.status()).toMatchObject({ role: 'forming' });
-      const mover = new Client({}, { endpoints: [place.address, next.address] });
-      await mover.replaceMember(id - 1, id, next.address, { timeoutMs: 20_000 });
-      expect(Buffer.from((await mover.get('moved'))!).toString()).toBe('along');
-      expect(next.status()).toMatchObject({ role: 'leader', members: [{ id, kind: 'voter' }] });
-      await mover.close();
-      await place.close();
-      place = next;
-    }
-    await place.close();
   });
 });

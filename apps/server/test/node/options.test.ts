@@ -1,10 +1,10 @@
 import { resolve } from 'node:path';
 import { commandLine } from '@dle/cli-kit';
 import { describe, expect, it } from 'vitest';
-import { readConfiguration } from '../src/cli/configuration.js';
-import { checkedArguments, withFlags } from '../src/cli/flags.js';
-import { resolveOptions } from '../src/node/options.js';
-import { parseSize } from '../src/shared/size.js';
+import { readConfiguration } from '../../src/cli/configuration.js';
+import { checkedArguments, withFlags } from '../../src/cli/flags.js';
+import { resolveOptions } from '../../src/node/options.js';
+import { parseSize } from '../../src/shared/size.js';
 
 async function settingsOf(words: readonly string[]): Promise<object> {
   const flags = await withFlags(commandLine('dle-server', checkedArguments(words))).parseAsync();

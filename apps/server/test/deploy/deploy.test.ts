@@ -7,12 +7,12 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, it, onTestFinished } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
-import { readConfiguration } from '../src/cli/configuration.js';
-import { SETTING_NAMES } from '../src/cli/settings.js';
-import { createNode } from '../src/index.js';
-import { freePorts } from '../src/testing/index.js';
+import { readConfiguration } from '../../src/cli/configuration.js';
+import { SETTING_NAMES } from '../../src/cli/settings.js';
+import { createNode } from '../../src/index.js';
+import { freePorts } from '../../src/testing/index.js';
 
-const FOLDER = fileURLToPath(new URL('../../../deploy/', import.meta.url));
+const FOLDER = fileURLToPath(new URL('../../../../deploy/', import.meta.url));
 const read = (name: string): string => readFileSync(join(FOLDER, name), 'utf8');
 const require = createRequire(import.meta.url);
 
@@ -151,7 +151,7 @@ it('every metric in the alerts and the dashboard exists', async () => {
 it.runIf(isInstalled('promtool'))('the alerts report the problems that they are for', () => {
   const shown = execFileSync('promtool', ['check', 'rules', join(FOLDER, 'alerts.yaml')]);
   expect(shown.toString()).toContain('SUCCESS');
-  const cases = fileURLToPath(new URL('http/alerts.yaml', import.meta.url));
+  const cases = fileURLToPath(new URL('../http/alerts.yaml', import.meta.url));
   const { status, stdout, stderr } = spawnSync('promtool', ['test', 'rules', cases]);
   expect({ status, said: `${stdout}${stderr}` }).toMatchObject({ status: 0 });
 });

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { silentLogger } from '@dle/common';
 import { NodeVfs } from '@dle/storage/internal';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { refuseOpenAccess } from '../src/node/node-services.js';
-import { type NodeOptions, resolveOptions } from '../src/node/options.js';
+import { refuseOpenAccess } from '../../src/node/node-services.js';
+import { type NodeOptions, resolveOptions } from '../../src/node/options.js';
 
 let directory: string;
 

@@ -2,6 +2,7 @@
 
 import { DleError, silentLogger } from '@dle/common';
 import { withResolvers } from '@dle/common/internal';
+import { onVirtualTime, world } from '@dle/virtual/testing';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import {
   CLOSING_STEPS,
@@ -10,9 +11,9 @@ import {
   NEXT_STATES,
   type Parts,
   type StateName,
-} from '../src/node/life.js';
-import { fill } from './support/content.js';
-import { eventually, MemoryCluster } from './support/memory-cluster.js';
+} from '../../src/node/life.js';
+import { fill } from '../support/content.js';
+import { VirtualCluster } from '../support/virtual-cluster.js';
 
 const NAMES = Object.keys(NEXT_STATES) as StateName[];
 const ENDS: readonly StateName[] = ['removed', 'stopping'];
@@ -66,8 +67,10 @@ it('a node that was removed or stops keeps what it had', () => {
   expect(life.parts).toMatchObject({ opened, cluster: 'c', refusal });
 });
 
-describe('a node of a real cluster', () => {
-  let cluster: MemoryCluster;
+describe('a node of a cluster', () => {
+  onVirtualTime();
+
+  let cluster: VirtualCluster;
 
   afterEach(async () => {
     vi.restoreAllMocks();
@@ -91,12 +94,6 @@ describe('a node of a real cluster', () => {
     return lives;
   }
 
-  /** Leaves out elections, which a busy machine can cause at any time. */
-  function withoutElections(states: readonly string[] = []): readonly string[] {
-    const followed = states.map((state) => (state === 'leading' ? 'following' : state));
-    return followed.filter((state, at) => state !== followed[at - 1]);
-  }
-
   it('forms a cluster, leads it, and closes everything in the order of the closing steps', async () => {
     const seen: unknown[] = [];
     const lives = watchLives(({ state, parts }) => {
@@ -105,7 +102,7 @@ describe('a node of a real cluster', () => {
       const isStopped = consensus!.raft.stopped !== undefined;
       seen.push([state.step, isStopped ? 'stopped' : 'runs', member!.raftRunner.replica.isClosed]);
     });
-    cluster = await MemoryCluster.start(1);
+    cluster = await VirtualCluster.start(1);
     await cluster.stopNode(1);
     const [states] = [...lives.values()];
     const start = ['opening', 'opened', 'forming', 'starting', 'following', 'leading'];
@@ -130,7 +127,7 @@ describe('a node of a real cluster', () => {
       member = parts.member;
       if (state.name === 'stopping' && state.step === 'closeServer') raftStopped.resolve();
     });
-    cluster = await MemoryCluster.start(1);
+    cluster = await VirtualCluster.start(1);
     const { raftRunner } = member!;
     const started = vi.spyOn(raftRunner, 'start');
     const replaced = raftRunner.replace('reopening', async (old) => {
@@ -145,7 +142,7 @@ describe('a node of a real cluster', () => {
   });
 
   it('repairs damage that it finds while it follows, and reopens its data after a failure', async () => {
-    cluster = await MemoryCluster.start(3);
+    cluster = await VirtualCluster.start(3);
     const id = ((await cluster.leader()) % 3) + 1;
     await cluster.stopNode(id);
     const lives = watchLives();
@@ -154,14 +151,11 @@ describe('a node of a real cluster', () => {
     await cluster.converged();
     cluster.damage(id, 'a value that rots');
     await cluster.node(id).internals.store.scrub();
-    await eventually('a repair', () => cluster.node(id).status().repair.repaired || undefined);
+    await world.until('a repair', () => cluster.node(id).status().repair.repaired > 0);
     await cluster.failLog(id);
     const [states] = [...lives.values()];
-    await eventually(
-      'a node that follows again',
-      () => withoutElections(states).at(-2) === 'reopening' || undefined,
-    );
-    expect(withoutElections(states)).toEqual([
+    await world.until('a node that follows again', () => states!.at(-2) === 'reopening');
+    expect(states).toEqual([
       ...['opening', 'opened', 'returning', 'starting', 'following'],
       ...['repairing', 'following', 'halted', 'reopening', 'following'],
     ]);
@@ -169,33 +163,29 @@ describe('a node of a real cluster', () => {
 
   it('installs a snapshot if it lacks log entries, and ends when it is removed', async () => {
     const sizes = { segmentSize: 64 * 1024, logRetentionBytes: 64 * 1024 };
-    cluster = await MemoryCluster.start(3, { ...sizes, maxLogBytes: 512 * 1024 });
+    cluster = await VirtualCluster.start(3, { ...sizes, maxLogBytes: 512 * 1024 });
     const leader = await cluster.leader();
     const id = (leader % 3) + 1;
     await cluster.stopNode(id);
     const { applied } = cluster.node(leader).status();
-    await eventually('a log that is purged', async () => {
-      // On a busy machine, the leader can change meanwhile.
-      await fill(cluster.client, 200).catch(() => undefined);
-      return cluster.node(leader).status().firstIndex > applied || undefined;
+    await world.until('a log that is purged', async () => {
+      await fill(cluster.client, 200);
+      return cluster.node(leader).status().firstIndex > applied;
     });
     const lives = watchLives();
     await cluster.startNode(id);
     await cluster.converged();
     const [states] = [...lives.values()];
-    await eventually('a removed node', async () => {
-      await cluster.client.removeMember(id).catch(() => undefined);
-      return states!.at(-1) === 'removed' || undefined;
-    });
-    // The leader may purge its log again, and then sends another snapshot.
-    expect(withoutElections(states).slice(0, 7)).toEqual([
+    await cluster.client.removeMember(id);
+    await world.until('a removed node', () => states!.at(-1) === 'removed');
+    expect(states).toEqual([
       ...['opening', 'opened', 'returning', 'starting', 'following'],
-      ...['installingSnapshot', 'following'],
+      ...['installingSnapshot', 'following', 'removed'],
     ]);
-  }, 60_000);
+  });
 
   it('waits for the other members if its data is damaged when it starts', async () => {
-    cluster = await MemoryCluster.start(3);
+    cluster = await VirtualCluster.start(3);
     await cluster.client.put('key', 'a value that rots'.repeat(50));
     await cluster.converged();
     for (const id of [1, 2, 3]) await cluster.stopNode(id);
@@ -205,8 +195,8 @@ describe('a node of a real cluster', () => {
     const [states] = [...lives.values()];
     expect(states).toEqual(['opening', 'waitingForRepair']);
     await Promise.all([1, 3].map((id) => cluster.startNode(id)));
-    await eventually('a repair', () => cluster.node(2).status().repair.repaired || undefined);
+    await world.until('a repair', () => cluster.node(2).status().repair.repaired > 0);
     const start = ['opened', 'returning', 'starting', 'following'];
-    expect(withoutElections(states)).toEqual(['opening', 'waitingForRepair', ...start]);
-  }, 60_000);
+    expect(states).toEqual(['opening', 'waitingForRepair', ...start]);
+  });
 });

@@ -7,7 +7,7 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { Client } from '@dle/client';
 import { expect, it, onTestFinished } from 'vitest';
-import { createNode } from '../src/index.js';
+import { createNode } from '../../src/index.js';
 
 setFlagsFromString('--expose-gc');
 const collect = runInNewContext('gc') as () => void;
