@@ -1,3 +1,5 @@
+// @module-tag long
+
 /** The commands `dle` and `dle-server` together: flags, output, exit codes and signals. */
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,5 +1,3 @@
-// @module-tag long
-
 import { Client } from '@dle/client';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { afterEach, beforeEach, expect, it } from 'vitest';
