@@ -5,6 +5,7 @@ import { type Address, formatAddress, TcpServer } from '@dle/net';
 import type { NodeStatus } from '@dle/protocol';
 import { NodeVfs } from '@dle/storage/internal';
 import { ClientApi } from '../api/client-api.js';
+import type { Commands } from '../api/redis-commands.js';
 import { transferBeforeStop } from '../consensus/leadership-transfer.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { replaceLostMember } from '../consensus/replace-lost-member.js';
@@ -13,7 +14,7 @@ import { findCluster } from '../formation/find-cluster.js';
 import { replacement } from '../membership/membership.js';
 import { Roster } from '../membership/roster.js';
 import type { NodeInfo } from '../peers/identify.js';
-import type { RedisService } from '../redis/redis-service.js';
+import { RedisService } from '../redis/redis-service.js';
 import { ErrorMapper } from '../repair/error-mapper.js';
 import { unavailable } from '../shared/errors.js';
 import { ClusterMember } from './cluster-member.js';
@@ -29,7 +30,6 @@ import {
   type ResolvedOptions,
   resolveOptions,
 } from './options.js';
-import { openRedisPort } from './redis-port.js';
 import { nodeStatus } from './status.js';
 
 /**
@@ -365,4 +365,30 @@ export class DleNode {
 
 function isAlone(consensus: Consensus | undefined): boolean {
   return consensus?.raft.isLeader === true && consensus.raft.core.status().voters.length === 1;
+}
+
+/** Opens the port for Redis clients, if the options name one. */
+async function openRedisPort(
+  components: NodeComponents,
+  options: ResolvedOptions,
+  state: NodeState,
+  services: NodeServices,
+  commands: Commands,
+): Promise<RedisService | undefined> {
+  const { host, redisPort, redisAdvertise } = options;
+  if (redisPort === undefined) return undefined;
+  const { id, address: advertised } = state.self;
+  const service = await RedisService.open(
+    {
+      ...components,
+      ...services,
+      commands,
+      consensus: () => state.consensus,
+      state: () => state.openReplica?.state,
+    },
+    { ...options, id, address: { host, port: redisPort }, advertised },
+  );
+  state.redisPort = service.port;
+  state.redisAddress = redisAdvertise;
+  return service;
 }

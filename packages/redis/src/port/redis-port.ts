@@ -1,13 +1,14 @@
+import type { Socket } from 'node:net';
 import { type Clock, DleError, type Random, systemClock, systemRandom } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
 import type { Backend, Command, KeyChange } from '../backend.js';
-import type { Client, PortState } from './client.js';
-import type { Connection } from './connection.js';
+import { Client, type PortState } from './client.js';
+import { Connection } from './connection.js';
+import { NO_HOST, type PortHost } from './host.js';
 import { numberWord } from './peer-request-words.js';
 import { answerInTurns, answerRequest } from './peer-requests.js';
 import type { PortSocket } from './port-socket.js';
 import { ScanCursors } from './scan-cursors.js';
-import { type Arrival, serve } from './serve.js';
 import { Subscriptions } from './subscriptions.js';
 import { finish, type TimeBudget, Turns } from './work.js';
 
@@ -118,4 +119,20 @@ export class RedisPort {
       socket.destroy();
     }
   }
+}
+
+/** A new connection, as the owner of a port hands it over. */
+type Arrival = [socket: PortSocket, host?: PortHost];
+
+/** Serves the client of a new connection until the connection closes. */
+function serve(state: PortState, id: number, ...[socket, host = NO_HOST]: Arrival): Connection {
+  const { remoteAddress, remotePort, localAddress, localPort } = socket as Partial<Socket>;
+  const addresses = {
+    remote: `${remoteAddress}:${remotePort}`,
+    local: `${localAddress}:${localPort}`,
+  };
+  const connection = new Connection(socket, host, (link) => new Client(state, id, addresses, link));
+  state.clients.set(id, connection.client);
+  socket.on('close', () => state.clients.delete(id));
+  return connection;
 }

@@ -34,6 +34,7 @@ import {
 import { type ImportOptions, SnapshotImporter } from '../snapshot/snapshot-importer.js';
 import { absolutePath } from '../vfs/absolute-path.js';
 import { clear } from './clear.js';
+import type { GroupWriter } from './group-writer.js';
 import {
   BATCH_OPTIONS,
   COMPACT_OPTIONS,
@@ -51,7 +52,7 @@ import {
 } from './options.js';
 import { StoreSpace } from './space.js';
 import { StoreStates } from './states.js';
-import { refuseReadOnly, replicatedOf, standaloneOf, writableOf, writerOf } from './store-kinds.js';
+import type { ReplicatedParts, StandaloneParts } from './store-parts.js';
 import { openParts, type StoreParts, statsOf } from './store-parts.js';
 import type {
   BatchOperation,
@@ -590,4 +591,42 @@ export class LogStore {
     const checked = given(options, WRITE_OPTIONS, call, checkWriteOptions);
     return isFlush(checked?.durability ?? this.#durability);
   }
+}
+
+// A store is standalone, read-only or replicated. Each kind refuses the calls of the others.
+
+/** Also accepts a read-only store. */
+function standaloneOf({ standalone }: StoreParts): StandaloneParts {
+  if (standalone !== undefined) return standalone;
+  throw new DleError(
+    'DLE_INVALID_ARGUMENT',
+    'this call needs a standalone store, but the store is replicated',
+  );
+}
+
+function writableOf(parts: StoreParts): StandaloneParts {
+  refuseReadOnly(parts);
+  return standaloneOf(parts);
+}
+
+function writerOf(parts: StoreParts): GroupWriter {
+  refuseReadOnly(parts);
+  if (parts.standalone !== undefined) return parts.standalone.writer;
+  throw new DleError(
+    'DLE_INVALID_ARGUMENT',
+    'a replicated store accepts writes only through its consensus log',
+  );
+}
+
+function replicatedOf({ replicated }: StoreParts): ReplicatedParts {
+  if (replicated !== undefined) return replicated;
+  throw new DleError(
+    'DLE_INVALID_ARGUMENT',
+    'this call needs a replicated store, but the store is standalone',
+  );
+}
+
+/** Throws `DLE_READ_ONLY`. */
+function refuseReadOnly({ log }: StoreParts): void {
+  if (log.isReadOnly) log.checkWritable();
 }
