@@ -37,6 +37,10 @@ const CHECKED_WITH = [
 /** Scripts that npm would run on the machine of a user. The packages must not have any. */
 const INSTALL_SCRIPTS = ['preinstall', 'install', 'postinstall'];
 
+/** Packages without a command, and what they must not install. */
+const LIBRARIES = ['@dle/common', '@dle/net', '@dle/protocol', '@dle/redis'];
+const ONLY_FOR_COMMANDS = ['yargs', 'csv-parse'];
+
 /** A command failed. The message is its output. */
 class CommandFailed extends Error {}
 
@@ -62,6 +66,7 @@ async function checkPackages(packages) {
     await run('npx', ['--no', 'dle', '--', '--version'], consumer);
     await run('npx', ['--no', 'dle-server', '--', '--help'], consumer);
     if (packages.includes(whole)) await compilePrograms(consumer);
+    else await installLibraries(packages, tarballs, join(folder, 'libraries'));
     for (const mode of nativeModes(consumer)) await useStore(consumer, mode);
   } finally {
     rmSync(folder, { recursive: true });
@@ -93,6 +98,27 @@ async function install(packages, tarballs, consumer) {
   const manifest = { private: true, type: 'module', dependencies };
   writeFileSync(join(consumer, 'package.json'), JSON.stringify(manifest));
   await run('npm', ['install', '--no-audit', '--no-fund', '--prefer-offline'], consumer);
+}
+
+/**
+ * Installs only the packages without a command, and checks that no command-line code comes along.
+ *
+ * @param {readonly WorkspacePackage[]} packages
+ * @param {readonly string[]} tarballs
+ * @param {string} consumer
+ */
+async function installLibraries(packages, tarballs, consumer) {
+  const libraries = packages.filter(({ manifest }) => LIBRARIES.includes(manifest.name));
+  await install(
+    libraries,
+    libraries.map((found) => tarballs[packages.indexOf(found)]),
+    consumer,
+  );
+  const found = ONLY_FOR_COMMANDS.filter((name) =>
+    existsSync(join(consumer, 'node_modules', name)),
+  );
+  if (found.length > 0)
+    throw new CommandFailed(`${LIBRARIES.join(', ')} install ${found.join(', ')}`);
 }
 
 /** @param {string} installed the folder of a package */
