@@ -4,7 +4,7 @@ import { UsageError } from './failure.js';
 import { type CommandHelp, explainMistake, seeHelp, unknownCommand } from './mistakes.js';
 import { markOperands, unmarkArguments, WORDS_AS_THEY_STAND } from './words.js';
 
-/** The highest width of the help, because longer lines are hard to read. */
+/** The maximum width of the help, because longer lines are hard to read. */
 const MAX_WIDTH = 100;
 
 /** The width if that of the terminal is unknown. */

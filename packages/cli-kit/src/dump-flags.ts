@@ -17,7 +17,7 @@ export function dumpFlags(otherwise: FormatName): FlagOptions<DumpFlags> {
       requiresArg: true,
     },
     out: {
-      describe: 'Write to this file; an existing one is replaced once all is written',
+      describe: 'Write to this file; an existing one is replaced when the dump is complete',
       type: 'string',
       requiresArg: true,
     },

@@ -71,7 +71,7 @@ export async function readValue(
     parts.push(chunk);
     length += chunk.length;
     if (length <= MAX_VALUE_BYTES) continue;
-    const message = `the value has more bytes than its limit, ${MAX_VALUE_BYTES}`;
+    const message = `the value is larger than the limit of ${MAX_VALUE_BYTES} bytes`;
     throw new DleError('DLE_VALUE_TOO_LARGE', message);
   }
   return Buffer.concat(parts);

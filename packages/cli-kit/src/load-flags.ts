@@ -21,7 +21,7 @@ export type FlagOptions<Flags> = {
 };
 
 const TEXT = { type: 'string', requiresArg: true } as const;
-const SWITCH = { type: 'boolean', default: false } as const;
+const BOOLEAN_FLAG = { type: 'boolean', default: false } as const;
 
 export const LOAD_FLAGS: FlagOptions<LoadFlags> = {
   file: {
@@ -48,15 +48,15 @@ export const LOAD_FLAGS: FlagOptions<LoadFlags> = {
     describe: 'Column or field that holds the keys; the others are stored as JSON',
     ...TEXT,
   },
-  raw: { describe: 'TSV: read backslashes and quotes as plain text', ...SWITCH },
-  escaped: { describe: 'TSV: read cells as "dump" writes them', ...SWITCH },
+  raw: { describe: 'TSV: read backslashes and quotes as plain text', ...BOOLEAN_FLAG },
+  escaped: { describe: 'TSV: read cells as "dump" writes them', ...BOOLEAN_FLAG },
   'from-line': {
-    describe: 'Begin at this line, to continue a load that was interrupted',
+    describe: 'Start at this line, to resume an interrupted load',
     ...TEXT,
     default: '1',
     coerce: parseLine,
   },
-  quiet: { describe: 'Show no progress', ...SWITCH },
+  quiet: { describe: 'Show no progress', ...BOOLEAN_FLAG },
 };
 
 function parseDelimiter(text: string): string {
@@ -74,7 +74,7 @@ function parseLine(text: string): number {
 /** Returns how to read the file. `program` is the name for messages to the user. */
 export function readOptionsOf(program: string, flags: LoadFlags): ReadOptions {
   const { file, format, delimiter, header, key, raw, escaped } = flags;
-  if (raw && escaped) throw new UsageError('--raw and --escaped exclude each other');
+  if (raw && escaped) throw new UsageError('--raw and --escaped cannot be used together');
   return {
     path: file,
     format,
@@ -94,6 +94,6 @@ export function describeStored(stored: number, unsure: number, beforeLine: numbe
   if (stored === 0 && unsure === 0) return '0 records are stored';
   return (
     `${stored} records are stored${perhaps}, all those before line ${beforeLine} among them: ` +
-    `go on with --from-line ${beforeLine}`
+    `resume with --from-line ${beforeLine}`
   );
 }

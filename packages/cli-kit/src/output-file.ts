@@ -76,7 +76,7 @@ class DirectFile implements Target {
   }
 }
 
-/** A new file. It is written under a temporary name, flushed, and then renamed. */
+/** A new file. It is written under a temporary name, and renamed after an fsync. */
 class NewFile extends DirectFile {
   readonly #temporary: string;
   readonly #target: string;
@@ -153,7 +153,7 @@ class ExistingFile extends DirectFile {
     for (let at = start; at < end; ) {
       const length = Math.min(BLOCK_BYTES, end - at);
       const { bytesRead } = await this.handle.read(block, 0, length, at);
-      if (bytesRead === 0) throw new DleError('DLE_IO', `${this.#temporary} was cut off`);
+      if (bytesRead === 0) throw new DleError('DLE_IO', `${this.#temporary} was truncated`);
       for (let done = 0; done < bytesRead; ) {
         const rest = bytesRead - done;
         done += (await this.#target.write(block, done, rest, at + done)).bytesWritten;

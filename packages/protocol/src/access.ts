@@ -67,7 +67,7 @@ export interface AccessPage extends AccessList {
 /** The role that allows everything. It exists in every cluster. */
 export const ADMIN_ROLE = 'admin';
 
-/** How the refusal of an action begins that the node does not know. */
+/** The prefix of the error message for an unknown action. */
 export const UNKNOWN_ACTION = 'unknown action: ';
 
 /** Maximum number of prefixes for each permission. */

@@ -10,7 +10,7 @@ export class ByteReader {
   readonly invalid: InvalidMessage;
   readonly #bytes: Uint8Array;
   readonly #view: DataView;
-  /** Of `#bytes`: to ask for them each time takes as long as to create a view. */
+  /** Cached from `#bytes`: reading them each time takes as long as creating a view. */
   readonly #memory: ArrayBufferLike;
   readonly #start: number;
   #at = 0;

@@ -9,7 +9,7 @@ interface Changed {
 }
 
 /** Maximum length of a key in a message, in characters. */
-const SHOWN = 100;
+const MAX_SHOWN_KEY_LENGTH = 100;
 
 /**
  * Refuses operations that name a key twice, whether the key exists or not. A range names all keys
@@ -21,7 +21,7 @@ export function checkChangedOnce(operations: readonly Operation[]): void {
   if (operations.length < 2) return;
   const all: Changed[] = [];
   for (const operation of operations) addChanged(operation, all);
-  // Sorted, only neighbours can overlap unless others do.
+  // After sorting, any overlap shows between neighbours.
   all.sort((one, other) => compareBytes(one.gte, other.gte));
   for (let at = 1; at < all.length; at++) {
     const { gte } = all[at]!;
@@ -69,5 +69,5 @@ function reaches({ gte, lt, isRange }: Changed, key: Uint8Array): boolean {
 }
 
 function textOf(key: Uint8Array): string {
-  return (toText(key) ?? Buffer.from(key).toString('hex')).slice(0, SHOWN);
+  return (toText(key) ?? Buffer.from(key).toString('hex')).slice(0, MAX_SHOWN_KEY_LENGTH);
 }

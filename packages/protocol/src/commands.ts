@@ -11,11 +11,11 @@ export interface CommandsRequest extends Forwardable {
   readonly raw: Uint8Array;
   /** Whether the replies are in version 3 of the Redis protocol, and not in version 2. */
   readonly resp3: boolean;
-  /** The slot in which the leader keeps the replies, so that the request can be repeated. */
+  /** The slot in which the leader keeps the replies, so that a retry is idempotent. */
   readonly call?: SessionCall | undefined;
-  /** Whether an earlier copy of the request may exist. */
+  /** Whether this is a retry: an earlier attempt may have arrived. */
   readonly repeated?: boolean | undefined;
-  /** The key from which the first command, a `FLUSHALL`, goes on. */
+  /** The key from which the first command, a `FLUSHALL`, resumes. */
   readonly from?: Uint8Array | undefined;
 }
 
@@ -25,7 +25,7 @@ export interface QuestionRequest extends Forwardable {
   readonly raw: Uint8Array;
 }
 
-/** Sets which changes of keys Redis clients hear of, for the whole cluster. */
+/** Sets the keyspace notifications that Redis clients get, for the whole cluster. */
 export interface EventFlagsRequest extends Forwardable {
   readonly op: 'eventFlags';
   readonly flags: string;
@@ -51,7 +51,7 @@ function callBytes(call: SessionCall): Uint8Array {
   return writer.finish();
 }
 
-/** `rest`: the key from which a `FLUSHALL` without a reply goes on. */
+/** `rest`: the key from which a `FLUSHALL` without a reply resumes. */
 export function commandsResult(replies: readonly Uint8Array[], rest?: Uint8Array): Envelope {
   return { control: rest === undefined ? {} : { rest }, raw: replies };
 }

@@ -45,12 +45,14 @@ export const MAX_TTL_MS: number = 100 * 365 * 24 * 60 * 60 * 1_000;
 export const MAX_WAIT_MS = 30_000;
 
 /**
- * The clock by which keys expire is slower than real time by this part. So no key expires early,
- * even if the clocks of the members differ.
+ * The clock by which keys expire is slower than real time by this fraction. So no key expires
+ * early, even if the clocks of the members differ.
  */
 export const CLUSTER_CLOCK_LAG = 0.1;
 
-/** The level of clusters and nodes that report none: that of the first release. */
+/**
+ * The level (cluster version) of clusters and nodes that report none: that of the first release.
+ */
 export const FIRST_LEVEL = 1;
 /** The highest level that this release supports. */
 export const NEWEST_LEVEL = 4;

@@ -31,7 +31,7 @@ export type OperationResult = undefined | boolean | number | Uint8Array | FoundE
 export interface Outcome {
   /** The first condition that was not met. Undefined if all were met. */
   readonly failed?: FailedCondition | undefined;
-  /** Undefined for a repeated request if the results were too long to keep. */
+  /** Undefined for a retry if the results were too long to keep. */
   readonly results?: readonly OperationResult[] | undefined;
   /** Why the transaction was refused. The other fields are then undefined. */
   readonly refusal?: DleError | undefined;

@@ -26,7 +26,12 @@ const MAX_EVENT_FLAGS = 16;
 
 /** The range of a request with a cursor. The node already knows the range of its cursor. */
 const ALL_KEYS: KeyBounds = { gte: EMPTY_BYTES, lt: undefined };
-const WHOLE = { range: ALL_KEYS, limit: undefined, reverse: false, keysOnly: false } as const;
+const CURSOR_RANGE = {
+  range: ALL_KEYS,
+  limit: undefined,
+  reverse: false,
+  keysOnly: false,
+} as const;
 
 /** The requests with a control part. A put has none. */
 type MappedOp = Exclude<ClientRequest['op'], 'put'>;
@@ -149,7 +154,7 @@ export function parseRequest(control: unknown, raw: Uint8Array): ClientRequest {
     case 'dump': {
       const level = fields.oneOf('level', READ_LEVELS);
       const [cursor, maxBytes] = [readOptionalCursor(fields), readMaxBytes(fields)];
-      return { ...WHOLE, op, cursor, maxBytes, level };
+      return { ...CURSOR_RANGE, op, cursor, maxBytes, level };
     }
     case 'noteBackup':
       return { op, verifiedAt: fields.integer('verifiedAt'), ...readForwarding(fields) };
@@ -186,7 +191,8 @@ function parseDel(fields: FieldReader, raw: Uint8Array): DelRequest {
 
 function parseRange(fields: FieldReader, raw: Uint8Array): RangeRequest {
   const cursor = readOptionalCursor(fields);
-  if (cursor !== undefined && raw.length > 0) throw badRequest('a cursor excludes a range');
+  if (cursor !== undefined && raw.length > 0)
+    throw badRequest('a request with a cursor must not have a range');
   return {
     op: 'range',
     range: cursor === undefined ? parseBounds(raw) : ALL_KEYS,

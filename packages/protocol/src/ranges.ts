@@ -19,7 +19,7 @@ export interface KeyBounds {
  * it.
  */
 export interface RangeRequest {
-  /** A dump is a range of all keys without a time limit. Its pages contain pairs. */
+  /** A dump is a range of all keys without a timeout. Its pages contain pairs. */
   readonly op: 'range' | 'dump';
   readonly range: KeyBounds;
   /** The cursor of the previous page. Undefined for the first page, which fixes the revision. */
@@ -66,7 +66,7 @@ export function rangeRequest(request: Omit<RangeRequest, 'op'>): Envelope {
 
 /**
  * Decodes the entries of a page. Copies them into blocks of `PIECE_BYTES`, so that an entry which
- * the program keeps does not keep the whole page in memory.
+ * the application keeps does not keep the whole page in memory.
  */
 export class RangeEntries {
   readonly #asOf: number;

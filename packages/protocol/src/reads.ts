@@ -8,7 +8,7 @@ import { type FoundEntry, foundBytes, readFound, writeFound } from './outcomes.j
 import { checkKeyLength, readKey } from './payload.js';
 
 /**
- * How fresh the result of a read is.
+ * The consistency level of a read.
  * - `linearizable`: sees every write that was acknowledged before the read began. The leader
  *   confirms with a majority that it still leads.
  * - `lease`: the same, as long as the clocks of the members run at about the same speed. The leader
@@ -21,7 +21,7 @@ export type ReadLevel = 'linearizable' | 'lease' | 'follower' | 'stale';
 
 export const READ_LEVELS: readonly ReadLevel[] = ['linearizable', 'lease', 'follower', 'stale'];
 
-/** Whether the leader must answer a read of this level. */
+/** Whether the leader must answer a read of this consistency level. */
 export function isLeadersRead(level: ReadLevel): boolean {
   return level === 'linearizable' || level === 'lease';
 }

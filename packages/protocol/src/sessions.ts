@@ -14,7 +14,7 @@ export interface KeepAliveRequest extends Forwardable {
 
 /**
  * Takes a lock for a slot of a session, or waits for it. An answer without a token means that
- * another session holds the lock. The same request, sent again, keeps its place in the queue.
+ * another session holds the lock. A retry keeps its place in the queue.
  */
 export interface LockRequest extends Forwardable {
   readonly op: 'lock';
@@ -32,7 +32,10 @@ export interface LockCall {
 }
 
 export interface LockResult extends LeaderHint {
-  /** Revision of the grant, which is higher for each holder. Undefined while the request waits. */
+  /**
+   * The fencing token: the revision of the grant, which is higher for each holder. Undefined while
+   * the request waits.
+   */
   readonly token?: number | undefined;
 }
 

@@ -35,7 +35,7 @@ export interface MemberStatus {
   /** `host:port` that the member announces to members and clients. */
   readonly address: string;
   readonly kind?: MemberKind | undefined;
-  /** Last log index known to be flushed on the member. Only known to the leader. */
+  /** Last log index known to be durable (fsync) on the member. Only known to the leader. */
   readonly match?: number | undefined;
   /** Number of log entries that the member may lack. Only known to the leader. */
   readonly lag?: number | undefined;
@@ -91,9 +91,10 @@ export interface NodeStatus {
   /** Undefined while the cluster is being formed. */
   readonly cluster?: string | undefined;
   /**
-   * The level of the cluster, from the newest configuration that the node knows. Level 1 has the
-   * features of the first release. Level 2 adds conditions, transactions, sessions, locks and times
-   * to live, level 3 tokens, and level 4 Redis commands that run exactly once.
+   * The level of the cluster (its cluster version), from the newest configuration that the node
+   * knows. Level 1 has the features of the first release. Level 2 adds conditions, transactions,
+   * sessions, locks and times to live, level 3 tokens, and level 4 Redis commands that run exactly
+   * once.
    */
   readonly level?: number | undefined;
   readonly role: NodeRole;

@@ -6,7 +6,9 @@ export interface TimeRequest extends Forwardable {
   readonly op: 'time';
 }
 
-/** A time of the cluster, in milliseconds. Keys with a deadline up to it have expired for good. */
+/**
+ * A time of the cluster, in milliseconds. Keys with a deadline up to it have expired permanently.
+ */
 export interface TimeResult {
   readonly slow: number;
   readonly real: number;

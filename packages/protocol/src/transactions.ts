@@ -13,8 +13,8 @@ import { checkChecksum, checkValueLength, payloadChecksum, readKey } from './pay
 import { type KeyBounds, readBounds, writeBounds } from './ranges.js';
 
 /**
- * Identifies one call of a session. The call takes effect at most once, even if the request is sent
- * several times, and each repetition gets the same answer.
+ * Identifies one call of a session. It makes the call idempotent: the call takes effect at most
+ * once, and each retry gets the same answer.
  */
 export interface SessionCall {
   /** Id of the session. */
@@ -24,19 +24,19 @@ export interface SessionCall {
   /** Rises with each call of the slot. */
   readonly sequence: number;
   /**
-   * A random number for each call. It distinguishes a repetition from a call of a client whose
+   * A random number for each call. It distinguishes a retry from a call of a client whose
    * memory was copied.
    */
   readonly random: number;
 }
 
 export type Condition =
-  /** The key has this revision, or does not exist (0). */
+  /** Compare-and-swap: the key has this revision, or does not exist (0). */
   | { readonly type: 'revision'; readonly key: Uint8Array; readonly revision: number }
   /** Nodes of earlier releases refuse this condition as unknown. */
   | { readonly type: 'exists'; readonly key: Uint8Array }
   | { readonly type: 'value'; readonly key: Uint8Array; readonly value: Uint8Array }
-  /** The lock `key` is held with this token. */
+  /** The lock `key` is held with this fencing token. */
   | { readonly type: 'held'; readonly key: Uint8Array; readonly token: number }
   /** The range has at least one key. */
   | { readonly type: 'some'; readonly range: KeyBounds }
@@ -84,7 +84,7 @@ export type Operation =
   | { readonly type: 'release'; readonly key: Uint8Array };
 
 /**
- * Carries out `whenMet` if all conditions are met, otherwise `otherwise`. All changes have one
+ * Runs `whenMet` if all conditions are met, otherwise `otherwise`. All changes have one
  * revision. Reads see the state before the transaction.
  */
 export interface Transaction {
@@ -99,7 +99,7 @@ export interface TransactionsRequest extends Forwardable {
   readonly op: 'txn';
   /** `readTransactions` decodes the transactions. */
   readonly raw: Uint8Array;
-  /** Whether the request may have been sent before. */
+  /** Whether this is a retry: an earlier attempt may have arrived. */
   readonly repeated: boolean;
 }
 
@@ -128,15 +128,15 @@ const OPERATIONS = [
 const NONE: readonly never[] = [];
 const LIFETIMES = ['unlimited', 'keep', 'session'] as const;
 /** The value after the other lifetimes. A number of milliseconds follows it. */
-const LIMITED: number = LIFETIMES.length;
+const TTL_LIFETIME: number = LIFETIMES.length;
 
-/** `isRepeated`: the request may have been sent before. */
-export function transactionsRequest(raw: Uint8Array, isRepeated: boolean): Envelope {
-  return { control: { op: 'txn', repeated: isRepeated }, raw: [raw] };
+/** `isRetry`: an earlier attempt may have arrived. */
+export function transactionsRequest(raw: Uint8Array, isRetry: boolean): Envelope {
+  return { control: { op: 'txn', repeated: isRetry }, raw: [raw] };
 }
 
-export function waitRequest(raw: Uint8Array, isRepeated: boolean, waitMs: number): Envelope {
-  return { control: { op: 'wait', repeated: isRepeated, waitMs }, raw: [raw] };
+export function waitRequest(raw: Uint8Array, isRetry: boolean, waitMs: number): Envelope {
+  return { control: { op: 'wait', repeated: isRetry, waitMs }, raw: [raw] };
 }
 
 /** `bytes`: the approximate size of the result. */
@@ -245,7 +245,7 @@ function writeOperation(writer: ByteWriter, operation: Operation): void {
 
 function writeLifetime(writer: ByteWriter, lifetime: Lifetime): void {
   if (typeof lifetime === 'number') {
-    writer.uint8(LIMITED);
+    writer.uint8(TTL_LIFETIME);
     writer.uint64(lifetime);
   } else writer.uint8(LIFETIMES.indexOf(lifetime));
 }
@@ -342,7 +342,7 @@ function readOperation(reader: ByteReader): Operation {
 
 function readLifetime(reader: ByteReader): Lifetime {
   const kind = reader.uint8();
-  if (kind === LIMITED) {
+  if (kind === TTL_LIFETIME) {
     const ttlMs = reader.uint64();
     if (ttlMs === 0) throw reader.invalid('the time to live must not be 0');
     return ttlMs;

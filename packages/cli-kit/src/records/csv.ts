@@ -144,9 +144,9 @@ function lineBreaks(text: string): number {
 
 function describe(failure: Error): string {
   const code = 'code' in failure ? failure.code : undefined;
-  if (code === 'CSV_QUOTE_NOT_CLOSED') return 'the quotes of a cell do not end';
+  if (code === 'CSV_QUOTE_NOT_CLOSED') return 'a quoted cell is not closed';
   if (code === 'CSV_MAX_RECORD_SIZE') return `longer than ${MAX_LINE_BYTES} bytes`;
-  return `no CSV: ${failure.message}; a quote within quotes is written ""`;
+  return `invalid CSV: ${failure.message}; a quote within quotes is written ""`;
 }
 
 const SPECIAL = /["\r\n,;\t]|^[\s\ufeff]|\s$/;

@@ -30,7 +30,7 @@ const SEPARATED_BY_COMMAS: Separated = {
   delimiter: ',',
   isSpaced: false,
   header: { lines: 0, text: undefined },
-  doubtful: undefined,
+  possibleHeader: undefined,
 };
 
 /** The options of the user for reading a file. */
@@ -87,9 +87,9 @@ export async function readerFor(
   // Quotes and blank cells of the first records can hide their tabs.
   const format = wanted ?? tableFormat(named, table) ?? (text.includes('\t') ? 'tsv' : undefined);
   const separated = table ?? SEPARATED_BY_COMMAS;
-  const { doubtful } = separated;
-  if (doubtful !== undefined && (format === 'csv' || format === 'tsv')) {
-    const { line, key } = doubtful;
+  const { possibleHeader } = separated;
+  if (possibleHeader !== undefined && (format === 'csv' || format === 'tsv')) {
+    const { line, key } = possibleHeader;
     note(
       `line ${line} is read as a record: if it names the columns, add --header yes, ` +
         `and delete the key ${JSON.stringify(key)}`,

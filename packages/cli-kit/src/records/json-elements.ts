@@ -85,7 +85,8 @@ export class JsonElements {
 
   /** Throws if the file ends within an element, a list or an object. */
   end(): void {
-    if (this.#depth !== -1) throw this.#wrong('what begins here does not end: the file is cut off');
+    if (this.#depth !== -1)
+      throw this.#wrong('the value that starts here is not closed: the file is cut off');
     if (this.#closer === undefined) return;
     const what = this.#hasMembers ? 'object' : 'list';
     throw atLine(this.line, badLine(`the file ends before its ${what} does: it is cut off`));
@@ -169,7 +170,7 @@ export class JsonElements {
   #open(): undefined {
     const isFirst = this.#depth === 0 && !this.#hasMembers;
     if (!isFirst && this.#last !== COLON && this.#last !== COMMA && this.#last !== OPEN_LIST) {
-      throw this.#wrong('not JSON: what begins here has no end');
+      throw this.#wrong('not JSON: the value that starts here is not closed');
     }
     if (++this.#depth > MAX_DEPTH) throw this.#wrong(`nested deeper than ${MAX_DEPTH} levels`);
     return undefined;

@@ -55,8 +55,8 @@ interface Head extends TextChunk {
   readonly hasEnded: boolean;
 }
 
-/** Reads at least `least` bytes that include a line that is not blank, or the whole text. */
-async function readHead(text: AsyncGenerator<TextChunk>, least: number): Promise<Head> {
+/** Reads at least `minBytes` bytes that include a line that is not blank, or the whole text. */
+async function readHead(text: AsyncGenerator<TextChunk>, minBytes: number): Promise<Head> {
   const parts: Buffer[] = [];
   let length = 0;
   for (;;) {
@@ -67,7 +67,7 @@ async function readHead(text: AsyncGenerator<TextChunk>, least: number): Promise
     if (value.failure !== undefined) {
       return { bytes: Buffer.concat(parts), failure: value.failure, hasEnded: false };
     }
-    if (length > HEAD_BYTES || (length >= least && hasLine(parts))) {
+    if (length > HEAD_BYTES || (length >= minBytes && hasLine(parts))) {
       return { bytes: Buffer.concat(parts), hasEnded: false };
     }
   }

@@ -15,7 +15,7 @@ export interface Separated {
   readonly isSpaced: boolean;
   readonly header: Header;
   /** The first record, if it may be a header row. */
-  readonly doubtful: { readonly line: number; readonly key: string } | undefined;
+  readonly possibleHeader: { readonly line: number; readonly key: string } | undefined;
 }
 
 export interface Table extends Separated {
@@ -66,17 +66,17 @@ interface Row {
 export function findTable(head: string, options: TableOptions): Table | undefined {
   const text = head.replace(/^\ufeff/, '');
   // The first line may specify the delimiter for a spreadsheet.
-  const said = /^"?sep=(.)"?[\r\n]/.exec(text)?.[1];
-  const delimiter = options.delimiter ?? said;
+  const declared = /^"?sep=(.)"?[\r\n]/.exec(text)?.[1];
+  const delimiter = options.delimiter ?? declared;
   const candidates = (delimiter === undefined ? DELIMITERS : [delimiter]).map((candidate) =>
-    readAs(candidate, text, options.header, said === undefined ? 0 : 1),
+    readAs(candidate, text, options.header, declared === undefined ? 0 : 1),
   );
   const named = candidates.find(({ isNamed }) => isNamed);
   if (named !== undefined) return named;
   const certain = candidates.filter(({ isCertain }) => isCertain);
   if (certain.length > 1 && certain[0]!.delimiter !== '\t') {
     const flags = '--delimiter "," or --delimiter ";"';
-    throw badLine(`both a comma and a semicolon may separate key and value: say ${flags}`);
+    throw badLine(`both a comma and a semicolon may separate key and value: add ${flags}`);
   }
   const best = candidates.reduce((one, other) => (other.pairs > one.pairs ? other : one));
   return certain[0] ?? (best.pairs > 0 ? best : undefined);
@@ -98,7 +98,7 @@ function readAs(
   const names = rows.find(({ cells }) => cells[1]);
   const columns = names?.cells.map((cell) => cell.trim().toLowerCase()).join('\t');
   if (columns === 'value\tkey' && hasHeader !== false) {
-    const advice = 'put that of the keys first, or say --header no if this is a record';
+    const advice = 'put the key column first, or add --header no if this is a record';
     throw badLine(`line ${names!.line}: the columns are value and key: ${advice}`);
   }
   const isNamed = columns === 'key\tvalue' && hasHeader !== false;
@@ -119,8 +119,8 @@ function readAs(
     records.length > 1 &&
     first!.cells.length === 2 &&
     first!.cells.every(isWords);
-  const doubtful = mayBeNames ? { line: first!.line, key: first!.cells[0]! } : undefined;
-  return { delimiter, isSpaced, header, isNamed, isCertain, pairs, doubtful };
+  const possibleHeader = mayBeNames ? { line: first!.line, key: first!.cells[0]! } : undefined;
+  return { delimiter, isSpaced, header, isNamed, isCertain, pairs, possibleHeader };
 }
 
 function isWords(cell: string): boolean {

@@ -83,14 +83,14 @@ function encodingOf(start: Buffer): Encoding {
 function unmarkedEncoding(sample: Buffer): Encoding {
   const zeros: [even: number, odd: number] = [0, 0];
   for (const [at, byte] of sample.entries()) if (byte === 0) zeros[at & 1]!++;
-  const most = sample.length / 4;
-  if (zeros[0] === 0 && zeros[1] > most) return 'utf16le';
-  if (zeros[1] === 0 && zeros[0] > most) return 'utf16be';
+  const threshold = sample.length / 4;
+  if (zeros[0] === 0 && zeros[1] > threshold) return 'utf16le';
+  if (zeros[1] === 0 && zeros[0] > threshold) return 'utf16be';
   return 'utf8';
 }
 
 function decodeUtf8(bytes: Buffer, isLast: boolean): Decoded {
-  const used = isLast ? bytes.length : bytes.length - begunCharacter(bytes);
+  const used = isLast ? bytes.length : bytes.length - incompleteCharacterBytes(bytes);
   const whole = bytes.subarray(0, used);
   if (isText(whole)) return { bytes: whole, used };
   // Checks the text line by line only after an error was found.
@@ -108,7 +108,7 @@ function isText(bytes: Buffer): boolean {
 }
 
 function notText(line: Buffer): DleError {
-  if (line.includes(0)) return badLine('a byte 0, which no text has');
+  if (line.includes(0)) return badLine('a NUL byte, so this is not text');
   const code = 'an older encoding, such as Windows-1252 or Latin-1';
   const command = 'iconv -f WINDOWS-1252 -t UTF-8 FILE';
   return badLine(`not UTF-8, but ${code}: ${CONVERT}, as with "${command}"`);
@@ -123,7 +123,7 @@ function lineEnd(bytes: Buffer, start: number): number {
 }
 
 /** Returns the number of bytes at the end that belong to an incomplete character. */
-function begunCharacter(bytes: Buffer): number {
+function incompleteCharacterBytes(bytes: Buffer): number {
   for (let count = 1; count <= 3 && count <= bytes.length; count++) {
     const byte = bytes[bytes.length - count]!;
     if (byte < 0x80) return 0;
@@ -144,6 +144,6 @@ function decodeUtf16(bytes: Buffer, encoding: Encoding, isLast: boolean): Decode
   if (wrong === -1 && (!isLast || used === bytes.length)) return { bytes: Buffer.from(text), used };
   const lines = wrong === -1 ? text : text.slice(0, wrong);
   const start = Math.max(lines.lastIndexOf('\n'), lines.lastIndexOf('\r')) + 1;
-  const failure = badLine('not UTF-16, as the file is before');
+  const failure = badLine('invalid UTF-16 in a UTF-16 file');
   return { bytes: Buffer.from(lines.slice(0, start)), used, failure };
 }

@@ -41,9 +41,9 @@ export type Cells = 'plain' | 'escaped' | 'raw';
 /** The colon of paths such as `C:\temp`, in which the backslash may look like an escape. */
 const DRIVE = /(?<![A-Za-z0-9])([A-Za-z]):(?=\\[tnrx][A-Za-z0-9_])/;
 /** Paths such as `\\server\team`, in which a backslash may look like an escape. */
-const SHARE = /^\\\\[\w.$-]+\\[tnrx]\w/;
+const UNC_PATH = /^\\\\[\w.$-]+\\[tnrx]\w/;
 
-const HOW = '--raw takes cells as they stand, --escaped reads what "dle dump" wrote';
+const ESCAPE_ADVICE = '--raw reads cells literally, --escaped reads what "dle dump" wrote';
 
 /**
  * Reads lines `key<TAB>value`. The escapes are `\t`, `\n`, `\r`, `\\`, and `\xHH` for any byte. All
@@ -101,7 +101,7 @@ export class TsvReader implements RecordReader {
     if (this.#cells === 'raw') return { key, value: line.subarray(tab + 1) };
     const end = line.indexOf(TAB, tab + 1);
     if (end !== -1 && line.subarray(end).some((byte) => byte !== TAB)) {
-      const advice = 'a tab within a key or a value is written \\t, or taken as it stands by --raw';
+      const advice = 'a tab within a key or a value is written \\t, or read literally with --raw';
       throw badLine(
         `more than one tab; expected 2 columns: key and value. ${TOO_MANY_COLUMNS}; ${advice}`,
       );
@@ -113,11 +113,11 @@ export class TsvReader implements RecordReader {
   #decode(cell: Uint8Array): Uint8Array {
     const isPlain = this.#cells === 'plain';
     if (isPlain && isQuoted(cell)) {
-      throw badLine(`a cell in quotes: --format csv takes them off, ${HOW}`);
+      throw badLine(`a cell in quotes: --format csv removes them, ${ESCAPE_ADVICE}`);
     }
     if (cell.indexOf(BACKSLASH) === -1) return cell;
     if (isPlain && isPath(cell)) {
-      throw badLine(`a path or an escape: ${HOW}`);
+      throw badLine(`a path or an escape: ${ESCAPE_ADVICE}`);
     }
     return decodeField(cell);
   }
@@ -136,7 +136,7 @@ function isQuoted(cell: Uint8Array): boolean {
 
 function isPath(cell: Uint8Array): boolean {
   const text = Buffer.from(cell.buffer, cell.byteOffset, cell.byteLength).toString('latin1');
-  return DRIVE.test(text) || SHARE.test(text);
+  return DRIVE.test(text) || UNC_PATH.test(text);
 }
 
 export const tsvWriter: RecordWriter = {
@@ -146,7 +146,7 @@ export const tsvWriter: RecordWriter = {
   format({ key, value }) {
     if (value === undefined) return Buffer.concat([encodeCell(key), Uint8Array.of(LINE_FEED)]);
     const cells = [encodeCell(key), encodeCell(value)];
-    if (isMistakable(cells)) {
+    if (isAmbiguous(cells)) {
       const first = key.length === 0 ? 1 : 0;
       cells[first] = withFirstEscaped(first === 0 ? key : value);
     }
@@ -161,7 +161,7 @@ const NAMES =
 const DELIMITER_LINE = /^"?sep=\t"?$/;
 
 /** Whether the reader would take the line of a record for something else, if it is the first one. */
-function isMistakable([key, value]: readonly Uint8Array[]): boolean {
+function isAmbiguous([key, value]: readonly Uint8Array[]): boolean {
   // Only such first characters can begin one of these lines. Most records need no other check.
   const first = key![0] ?? value![0] ?? 0;
   if (first > SPACE && first < 0x80 && !'"[{kKvVs'.includes(String.fromCharCode(first)))
@@ -218,8 +218,8 @@ function decodeField(field: Uint8Array): Uint8Array {
     if (escaped === undefined) {
       const found = Buffer.from(field.subarray(from - 2, from)).toString('latin1');
       throw badLine(
-        `${found} is no escape: a backslash must be followed by t, n, r, another backslash, or ` +
-          'x and two digits; --raw takes cells as they stand',
+        `${found} is not an escape: a backslash must be followed by t, n, r, another backslash, or ` +
+          'x and two digits; --raw reads cells literally',
       );
     }
     bytes[to++] = escaped;
@@ -242,7 +242,7 @@ function hexadecimal(digits: Uint8Array): number {
 function encodeField(field: Uint8Array): Uint8Array {
   const text = isUtf8(field) && !BYTE_ORDER_MARK.equals(field.subarray(0, 3));
   let plain = 0;
-  while (plain < field.length && standsForItself(field[plain]!, text)) plain++;
+  while (plain < field.length && needsNoEscape(field[plain]!, text)) plain++;
   if (plain === field.length) return field;
   // An escape `\xHH` takes four bytes.
   const bytes = Buffer.allocUnsafe(plain + (field.length - plain) * 4);
@@ -250,7 +250,7 @@ function encodeField(field: Uint8Array): Uint8Array {
   let to = plain;
   for (let from = plain; from < field.length; from++) {
     const byte = field[from]!;
-    if (standsForItself(byte, text)) {
+    if (needsNoEscape(byte, text)) {
       bytes[to++] = byte;
       continue;
     }
@@ -262,7 +262,7 @@ function encodeField(field: Uint8Array): Uint8Array {
   return bytes.subarray(0, to);
 }
 
-function standsForItself(byte: number, text: boolean): boolean {
+function needsNoEscape(byte: number, text: boolean): boolean {
   if (byte < SPACE || byte === BACKSLASH || byte === DELETE) return false;
   return text || byte < 0x80;
 }

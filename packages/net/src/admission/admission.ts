@@ -190,7 +190,7 @@ export class Admission {
         admitted.admitClient();
       } catch (thrown) {
         const error = DleError.from(thrown);
-        this.#turnAway(entry, socket, error, listener.refusal(error));
+        this.#refuseWithReply(entry, socket, error, listener.refusal(error));
         return;
       }
     } else if (listener.others === 'members' && this.#usedSlots < this.maxConnections) {
@@ -239,7 +239,7 @@ export class Admission {
   }
 
   /** A socket that is closed with unread data is reset, and the client may lose the reason. */
-  #turnAway(entry: Entry, socket: Socket, error: DleError, reason: Uint8Array): void {
+  #refuseWithReply(entry: Entry, socket: Socket, error: DleError, reason: Uint8Array): void {
     const { name } = entry.port;
     const remote = remoteOf(socket);
     const message = `the ${name} port has refused ${remote}: ${error.message}`;

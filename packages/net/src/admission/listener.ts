@@ -13,14 +13,15 @@ export type Listener = {
   | {
       /** The port is for clients alone. `serve` gets only those that have passed all checks. */
       readonly others?: undefined;
-      /** Returns what a refused client is told, in the protocol of the port. */
+      /** Returns the error reply for a refused client, in the protocol of the port. */
       refusal(reason: DleError): Uint8Array;
     }
   | {
       /**
-       * The other users of the port. Only messages tell them from clients, so `serve` gets every
-       * connection. A port for members calls `admitClient` or `admitMember` after the first
-       * message. The connections of a port for probes get no slot, and may be closed at any time.
+       * The other users of the port. Only their messages distinguish them from clients, so `serve`
+       * gets every connection. A port for members calls `admitClient` or `admitMember` after the
+       * first message. The connections of a port for probes get no slot, and may be closed at any
+       * time.
        */
       readonly others: 'members' | 'probes';
     }

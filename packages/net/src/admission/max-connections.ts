@@ -12,7 +12,7 @@ const MAX_RESERVE = 1_024;
 /** A node with little data needs about this many descriptors for itself. */
 const OWN_DESCRIPTORS = 56;
 /** The reserve if there are hardly any descriptors: enough for the connections of two members. */
-const LEAST_RESERVE = 8;
+const LAST_RESORT_RESERVE = 8;
 
 /**
  * Returns the default limit for the connections of a server: three quarters of the file
@@ -29,7 +29,7 @@ export function reserveFor(
   descriptors: number = maxDescriptors() ?? UNKNOWN_DESCRIPTORS,
 ): number {
   const wanted = Math.min(MAX_RESERVE, Math.max(MIN_RESERVE, maxConnections / 8));
-  const spare = Math.max(LEAST_RESERVE, (descriptors / 4 - OWN_DESCRIPTORS) / 2);
+  const spare = Math.max(LAST_RESORT_RESERVE, (descriptors / 4 - OWN_DESCRIPTORS) / 2);
   return Math.floor(Math.min(wanted, spare));
 }
 

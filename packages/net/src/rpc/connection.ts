@@ -17,7 +17,7 @@ import { Keepalive } from './keepalive.js';
 const LINGER_MS = 1_000;
 
 /** A frame counts as in transit if some of it has arrived within this time, in milliseconds. */
-const MOMENT_MS = 1_000;
+const IN_TRANSIT_MS = 1_000;
 
 /** Handles the frames of a connection: first the greeting, then all others. */
 export interface ConnectionUser {
@@ -141,7 +141,7 @@ export class Connection {
 
   /** Whether a frame is partly received, and some of it arrived recently. */
   get isReceiving(): boolean {
-    return !this.#frames.between && this.#clock.now() - this.#receivedAt < MOMENT_MS;
+    return !this.#frames.between && this.#clock.now() - this.#receivedAt < IN_TRANSIT_MS;
   }
 
   /**
@@ -158,7 +158,7 @@ export class Connection {
 
   /**
    * Ends the greeting. `user` handles all further frames, with a higher size limit, and the
-   * keepalive starts.
+   * keep-alive starts.
    */
   welcome(user: ConnectionUser, maxBodyBytes: number): void {
     this.#user = user;
@@ -183,8 +183,8 @@ export class Connection {
     this.#socket.pause();
     this.#turns.postpone(() => {
       this.#isPostponed = false;
-      this.#keepalive.heard();
-      this.#goOn();
+      this.#keepalive.received();
+      this.#resume();
     });
   }
 
@@ -197,16 +197,16 @@ export class Connection {
       throw lost(this.#closedReason.message, this.#closedReason);
     }
     const number = this.#outbox.put(kind, id, control, raw);
-    this.#keepalive.said();
+    this.#keepalive.sent();
     return number;
   }
 
   /**
-   * Pauses or resumes reading. `deaf`: this side is busy, so silence does not mean that the other
+   * Pauses or resumes reading. `isBusy`: this side is busy, so silence does not mean that the other
    * side is dead.
    */
-  setReading(reading: boolean, deaf: boolean): void {
-    this.#keepalive.setPaused(deaf);
+  setReading(reading: boolean, isBusy: boolean): void {
+    this.#keepalive.setPaused(isBusy);
     if (reading === this.#reading || this.#closedReason !== undefined) return;
     this.#reading = reading;
     if (!reading) {
@@ -214,11 +214,11 @@ export class Connection {
       return;
     }
     // Not immediately: a handler may call this while it is in the middle of something.
-    if (this.#turns === undefined) this.#clock.defer(() => this.#goOn());
+    if (this.#turns === undefined) this.#clock.defer(() => this.#resume());
     else this.yield();
   }
 
-  #goOn(): void {
+  #resume(): void {
     this.#parse();
     if (this.#reading && !this.#isPostponed) this.#socket.resume();
   }
@@ -284,7 +284,7 @@ export class Connection {
 
   #receive(chunk: Uint8Array): void {
     if (this.#closedReason !== undefined) return;
-    this.#keepalive.heard();
+    this.#keepalive.received();
     this.memory.hasMoved = true;
     this.#receivedAt = this.#clock.now();
     this.#frames.push(chunk);
@@ -335,7 +335,7 @@ export class Connection {
     this.memory.hasMoved = true;
     // Only counts while this side does not read. The operating system accepts some data even if the
     // peer is dead.
-    if (!this.#reading) this.#keepalive.heard();
+    if (!this.#reading) this.#keepalive.received();
     if (this.#closedReason === undefined) this.#user.progress?.();
   }
 

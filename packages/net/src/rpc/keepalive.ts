@@ -47,18 +47,18 @@ export class Keepalive {
   }
 
   /** Call this when data was received. */
-  heard(): void {
+  received(): void {
     this.#hasReceived = true;
   }
 
   /** Call this when a frame was queued. */
-  said(): void {
+  sent(): void {
     this.#hasSent = true;
   }
 
   /** While this side does not read because its handlers are busy, silence has no meaning. */
-  setPaused(deaf: boolean): void {
-    this.#isPaused = deaf;
+  setPaused(isBusy: boolean): void {
+    this.#isPaused = isBusy;
   }
 
   #tick(): void {

@@ -130,15 +130,16 @@ export class PendingRequests {
     this.#cancelTimer?.();
     this.#timerAt = Number.POSITIVE_INFINITY;
     const options = { cause: reason, retryable: true };
-    const left = new DleError('DLE_CONNECTION_LOST', reason.message, {
+    const maybeSent = new DleError('DLE_CONNECTION_LOST', reason.message, {
       ...options,
       effect: 'unknown',
     });
-    const stayed = new DleError('DLE_CONNECTION_LOST', reason.message, {
+    const notSent = new DleError('DLE_CONNECTION_LOST', reason.message, {
       ...options,
       effect: 'none',
     });
-    for (const { id, frame } of this.#all()) this.fail(id, frame > handedOver ? stayed : left);
+    for (const { id, frame } of this.#all())
+      this.fail(id, frame > handedOver ? notSent : maybeSent);
   }
 
   #take(id: number): Pending | undefined {

@@ -40,8 +40,8 @@ export interface RequestOptions {
   readonly patienceMs?: number;
   readonly signal?: AbortSignal | undefined;
   /**
-   * Called with a successful response that arrives after the request was given up. The response may
-   * refer to a resource that has to be released.
+   * Called with a successful response that arrives after the request has timed out or was aborted.
+   * The response may refer to a resource that has to be released.
    */
   readonly late?: ((reply: Reply) => void) | undefined;
 }
@@ -122,7 +122,7 @@ export class Rpc {
   #waitingBytes = 0;
   readonly #waitingChanged = (bytes: number): void => {
     this.#waitingBytes += bytes;
-    if (bytes > 0) this.#regulate();
+    if (bytes > 0) this.#applyBackpressure();
   };
   #draining: (() => void) | undefined;
 
@@ -140,7 +140,7 @@ export class Rpc {
     connection.welcome(
       {
         frame: (frames) => this.#frame(frames),
-        progress: () => this.#regulate(),
+        progress: () => this.#applyBackpressure(),
         closed: (reason, refusal) => this.#closed(reason, refusal),
       },
       options.hello.role === 'member' ? MAX_MEMBER_BODY_BYTES : MAX_CLIENT_BODY_BYTES,
@@ -253,7 +253,7 @@ export class Rpc {
   drain(): Promise<void> {
     return new Promise((resolve) => {
       this.#draining = resolve;
-      if (this.closedReason === undefined) this.#regulate();
+      if (this.closedReason === undefined) this.#applyBackpressure();
       else resolve();
     });
   }
@@ -269,7 +269,7 @@ export class Rpc {
         this.#settle(frames);
         break;
       case FrameKind.message:
-        this.#hear(frames.control(), frames.raw());
+        this.#handleMessage(frames.control(), frames.raw());
         break;
       default:
         throw new DleError('DLE_BAD_FRAME', 'unexpected frame: a second greeting');
@@ -299,7 +299,7 @@ export class Rpc {
     return late;
   }
 
-  #hear(control: Control, raw: Uint8Array): void {
+  #handleMessage(control: Control, raw: Uint8Array): void {
     try {
       this.#handler.message?.(control, raw, this);
     } catch (error) {
@@ -313,7 +313,7 @@ export class Rpc {
     let answer: Answer | DeferredAnswer | Promise<Answer>;
     try {
       if (this.#handler.request === undefined) {
-        throw new DleError('DLE_INVALID_ARGUMENT', 'this side answers no requests');
+        throw new DleError('DLE_INVALID_ARGUMENT', 'this side has no request handler');
       }
       answer = this.#handler.request(control, raw, this);
     } catch (error) {
@@ -326,13 +326,13 @@ export class Rpc {
         if (settled === undefined) this.#answerError(id, error, bytes);
         else this.#answer(id, settled, bytes);
       });
-      this.#regulate();
+      this.#applyBackpressure();
     } else if (isPromise(answer)) {
       answer.then(
         (settled) => this.#answer(id, settled, bytes),
         (error: unknown) => this.#answerError(id, error, bytes),
       );
-      this.#regulate();
+      this.#applyBackpressure();
     } else {
       this.#answer(id, answer, bytes);
     }
@@ -343,7 +343,7 @@ export class Rpc {
       this.#respond(id, answer.control, answer.raw);
       if (isLarge(answer.raw)) this.#connection.yield();
     } catch (error) {
-      // The answer is too large, or the queue is full. The request was carried out nevertheless,
+      // The answer is too large, or the queue is full. The handler has run nevertheless,
       // and similar requests would cost as much.
       this.#connection.yield();
       const { code, message, retryable } = DleError.from(error);
@@ -371,7 +371,7 @@ export class Rpc {
 
   #handled(bytes: number): void {
     this.#hold(-bytes);
-    this.#regulate();
+    this.#applyBackpressure();
   }
 
   #hold(bytes: number): void {
@@ -384,8 +384,8 @@ export class Rpc {
     this.#respond(id, errorControl(this.#connection.memory.shortage()), EMPTY_BYTES);
   }
 
-  /** Reads only while there is space for more requests and answers. */
-  #regulate(): void {
+  /** Backpressure: reads only while there is space for more requests and answers. */
+  #applyBackpressure(): void {
     const { isShort } = this.#connection.memory;
     const maxHandlingBytes = isShort ? ALWAYS_HELD_BYTES : this.#maxHandlingBytes;
     const maxAnswerBytes = isShort ? ALWAYS_HELD_BYTES : this.#maxAnswerBytes;

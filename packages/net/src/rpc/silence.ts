@@ -13,7 +13,7 @@ const CHECKS_UNTIL_REPORT = 2;
  * The slowest network that counts as working, in bytes per millisecond. The answer to a ping can
  * only arrive after all earlier bytes were sent.
  */
-const SLOWEST_LINE = 256;
+const MIN_BYTES_PER_MS = 256;
 
 export interface SilenceComponents {
   readonly clock: Clock;
@@ -58,7 +58,7 @@ export class Silence {
   /** As `ms`, without the time that a slow network needs for the bytes sent since then. */
   get unexplainedMs(): number {
     const bytes = this.#components.connection.takenBytes - this.#takenBytes;
-    return Math.max(0, this.ms - bytes / SLOWEST_LINE);
+    return Math.max(0, this.ms - bytes / MIN_BYTES_PER_MS);
   }
 
   /** Starts the checks. Call this when a request was sent. */

@@ -3,7 +3,7 @@ import { formatAddress } from './address.js';
 
 /**
  * Explains to the user why a server cannot listen at `host` and `port`. The error is retryable if
- * it can pass by itself: at the start of a machine, an address or a name may not exist yet.
+ * it is transient: at the start of a machine, an address or a name may not exist yet.
  */
 export function listenError(
   error: Error & { readonly code?: string },
@@ -28,7 +28,7 @@ export function listenError(
     case 'EAI_AGAIN':
       return new DleError(
         'DLE_INVALID_ARGUMENT',
-        `the name server does not say which address '${host}' is: try again, or listen on an IP address`,
+        `the DNS lookup of '${host}' failed: retry, or listen on an IP address`,
         { cause: error, retryable: true },
       );
     case 'EACCES':

@@ -20,7 +20,7 @@ const plainReasons = new WeakMap<Logger, Map<string, string>>();
 
 /**
  * Connects to `address`. If its host has several IP addresses, the first one that accepts counts.
- * No attempt ends before its time: Node itself would give each address but the last only 250 ms.
+ * No attempt is cut short: Node itself would give each address but the last only 250 ms.
  *
  * @throws DleError `DLE_CONNECTION_LOST`; `DLE_HELLO_REFUSED`, whose cause is a TLS error; the
  *   reason of `signal`, which ends the attempt
@@ -51,10 +51,10 @@ export async function openSocket(
 /** A name server may take much longer to respond than the caller waits. */
 function unlessAborted<Value>(pending: Promise<Value>, signal: AbortSignal): Promise<Value> {
   return new Promise((resolve, reject) => {
-    const giveUp = (): void => reject(signal.reason);
-    if (signal.aborted) giveUp();
-    else signal.addEventListener('abort', giveUp);
-    pending.then(resolve, reject).finally(() => signal.removeEventListener('abort', giveUp));
+    const abort = (): void => reject(signal.reason);
+    if (signal.aborted) abort();
+    else signal.addEventListener('abort', abort);
+    pending.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort));
   });
 }
 
@@ -69,15 +69,15 @@ function firstOf(
   open: (host: string, stop: AbortSignal, accepted: () => void) => Promise<Socket>,
 ): Promise<Socket> {
   const others = new AbortController();
-  const giveUp = (): void => others.abort(signal.reason);
+  const abort = (): void => others.abort(signal.reason);
   let cancel = (): void => {};
   const end = (): void => {
     cancel();
-    signal.removeEventListener('abort', giveUp);
+    signal.removeEventListener('abort', abort);
     others.abort();
   };
-  if (signal.aborted) giveUp();
-  else signal.addEventListener('abort', giveUp);
+  if (signal.aborted) abort();
+  else signal.addEventListener('abort', abort);
   return new Promise((resolve, reject) => {
     const failures: unknown[] = [];
     let started = 0;
@@ -104,7 +104,7 @@ function firstOf(
             return;
           }
           end();
-          reject(mostTelling(failures));
+          reject(mostInformative(failures));
         },
       );
     };
@@ -113,7 +113,7 @@ function firstOf(
 }
 
 /** Prefers the failure of an address that has responded. */
-function mostTelling(failures: readonly unknown[]): unknown {
+function mostInformative(failures: readonly unknown[]): unknown {
   const isRefused = (failure: unknown): boolean =>
     (failure as NodeJS.ErrnoException).code === 'ECONNREFUSED';
   return failures.find(isAnswered) ?? failures.find(isRefused) ?? failures[0];
@@ -128,10 +128,10 @@ async function openSocketTo(
   accepted: () => void,
 ): Promise<Socket> {
   let failure: unknown;
-  let tries = 0;
+  let attempts = 0;
   for (let way: Sockets | undefined = sockets; way !== undefined; ) {
     try {
-      const socket = await whenOpen(way.connect(to, address.host, tries), way, signal, accepted);
+      const socket = await whenOpen(way.connect(to, address.host, attempts), way, signal, accepted);
       if (sockets.otherwise !== undefined) {
         const whyPlain = way === sockets ? undefined : reasonOf(failure);
         logTlsChange(logger, formatAddress(address), whyPlain);
@@ -139,10 +139,10 @@ async function openSocketTo(
       return socket;
     } catch (error) {
       if (signal.aborted) throw error;
-      if (way.canTryAgain?.(error, ++tries)) continue;
+      if (way.canTryAgain?.(error, ++attempts)) continue;
       failure ??= error;
       way = isAnswered(error) ? way.otherwise : undefined;
-      tries = 0;
+      attempts = 0;
     }
   }
   throw failure;
@@ -161,9 +161,9 @@ function whenOpen(
   accepted: () => void,
 ): Promise<Socket> {
   return new Promise((resolve, reject) => {
-    const giveUp = (): void => void socket.destroy(signal.reason);
+    const abort = (): void => void socket.destroy(signal.reason);
     const failed = (error: Error): void => {
-      signal.removeEventListener('abort', giveUp);
+      signal.removeEventListener('abort', abort);
       reject(error);
     };
     // A socket that this process itself destroys while it connects may report no error.
@@ -172,13 +172,13 @@ function whenOpen(
     socket.once('close', closed);
     socket.once('connect', accepted);
     socket.once(event, () => {
-      signal.removeEventListener('abort', giveUp);
+      signal.removeEventListener('abort', abort);
       socket.off('error', failed);
       socket.off('close', closed);
       resolve(socket);
     });
-    if (signal.aborted) giveUp();
-    else signal.addEventListener('abort', giveUp);
+    if (signal.aborted) abort();
+    else signal.addEventListener('abort', abort);
   });
 }
 

@@ -18,13 +18,13 @@ const endTurn = perTurn(64);
 /** Calls `work` in this turn of the event loop or in a later one, in the order of the calls. */
 type Queue = (work: () => void) => void;
 
-function perTurn(most: number): Queue {
+function perTurn(limit: number): Queue {
   const waiting: (() => void)[] = [];
   let isRunning = false;
   const next = (): void => {
     isRunning = waiting.length > 0;
     if (isRunning) systemClock.defer(next);
-    for (const work of waiting.splice(0, most)) work();
+    for (const work of waiting.splice(0, limit)) work();
   };
   return (work) => {
     waiting.push(work);

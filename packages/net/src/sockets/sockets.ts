@@ -94,12 +94,14 @@ export interface Sockets {
   addressesOf?(host: string): Promise<readonly string[]>;
   /**
    * Starts to connect. The socket emits `openedBy` or `error`. Data may be written immediately.
-   * `name` is the host name of the other side if `host` is its IP address. `tries` is the number of
-   * failed attempts after which `canTryAgain` returned true.
+   * `name` is the host name of the other side if `host` is its IP address. `attempts` is the number
+   * of failed attempts after which `canTryAgain` returned true.
    */
-  connect(address: Address, name?: string, tries?: number): Socket;
-  /** Whether `connect` would do something else after `tries` attempts, the last with this error. */
-  canTryAgain?(error: unknown, tries: number): boolean;
+  connect(address: Address, name?: string, attempts?: number): Socket;
+  /**
+   * Whether `connect` would do something else after this many `attempts`, the last with this error.
+   */
+  canTryAgain?(error: unknown, attempts: number): boolean;
   /**
    * Starts to listen. Port 0 selects a free port. Rejects with the error of the operating system.
    */

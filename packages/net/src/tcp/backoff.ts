@@ -12,9 +12,9 @@ export interface Backoff {
 }
 
 /**
- * Returns a random delay after `failures` failures in a row (from 0), in whole milliseconds. All
- * values from 0 to the upper bound are equally likely ("full jitter"), so that the clients of a
- * lost server do not all return at the same moment.
+ * Returns the exponential backoff after `failures` failures in a row (from 0), in whole
+ * milliseconds. All values from 0 to the upper bound are equally likely ("full jitter"), so that
+ * the clients of a lost server do not all return at the same moment.
  */
 export function backoffMs(random: Random, { minMs, maxMs }: Backoff, failures: number): number {
   const bound = doubledDelay(minMs, maxMs, failures);

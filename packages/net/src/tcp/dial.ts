@@ -42,7 +42,7 @@ export async function dial(components: DialComponents, options: DialOptions): Pr
     const { clock, logger, faults } = components;
     const { hello, signal, opened, ...limits } = options;
     const address = formatAddress(options.address);
-    const giveUp = (): void => connection.fail(signal.reason);
+    const abort = (): void => connection.fail(signal.reason);
     let hasAnswered = false;
     const connection = new Connection(
       {
@@ -54,12 +54,12 @@ export async function dial(components: DialComponents, options: DialOptions): Pr
         user: {
           frame: (frames) => {
             hasAnswered = true;
-            signal.removeEventListener('abort', giveUp);
+            signal.removeEventListener('abort', abort);
             const welcome = welcomeFrom(frames, hello);
             resolve(new Rpc({ ...components, connection }, { ...limits, hello, welcome }));
           },
           closed: (reason, refusal) => {
-            signal.removeEventListener('abort', giveUp);
+            signal.removeEventListener('abort', abort);
             if (refusal !== undefined) reject(refused(address, refusal));
             else reject(hasAnswered ? reason : unanswered(address, reason));
           },
@@ -67,7 +67,7 @@ export async function dial(components: DialComponents, options: DialOptions): Pr
       },
       limits,
     );
-    signal.addEventListener('abort', giveUp);
+    signal.addEventListener('abort', abort);
     try {
       connection.send(FrameKind.hello, 0, hello as unknown as Control);
       // If thousands of clients connect in one turn, each would otherwise keep a buffer until the

@@ -74,14 +74,14 @@ export class IncomingConnection implements Served {
 
   isAuthenticated(): Verdict | Promise<Verdict> {
     if (this.#connection.closedReason !== undefined) return true;
-    return this.rpc !== undefined && this.#verdictOn(this.rpc);
+    return this.rpc !== undefined && this.#checkToken(this.rpc);
   }
 
   /**
    * A client that still sends requests stays, and each of them is refused with the reason. If its
    * connection were closed, it could not tell whether its last writes have taken effect.
    */
-  async #verdictOn(rpc: Rpc): Promise<Verdict> {
+  async #checkToken(rpc: Rpc): Promise<Verdict> {
     const verdict = await this.#acceptor.isAuthenticated(rpc.hello);
     if (this.#connection.closedReason !== undefined) return true;
     const isActive = rpc.requestCount > this.#requestCount;

@@ -46,7 +46,9 @@ export interface TcpClientOptions {
    * milliseconds. Default 5,000.
    */
   readonly connectTimeoutMs?: number;
-  /** The delay after all addresses have failed or a connection was lost. Default 50 to 2,000 ms. */
+  /**
+   * The backoff after all addresses have failed or a connection was lost. Default 50 to 2,000 ms.
+   */
   readonly backoff?: Backoff;
   /** See `TcpServerOptions`. Default 5,000. */
   readonly keepaliveMs?: number;
@@ -66,7 +68,9 @@ const OPTIONS: OptionNames<TcpClientOptions> = {
   maxHandlingBytes: true,
 };
 
-/** The delay is longer by this factor if the server refuses connections because it has too many. */
+/**
+ * The backoff is longer by this factor if the server refuses connections because it has too many.
+ */
 const OVERLOADED_FACTOR = 8;
 
 const DEFAULTS = {
@@ -98,7 +102,7 @@ export class TcpClient {
   #running: Promise<void> | undefined;
   /** Ends the current attempt. */
   #attempt = new AbortController();
-  /** Ends the delay before the next attempt. */
+  /** Ends the backoff before the next attempt. */
   #backoff = new AbortController();
   #closed = false;
 
@@ -167,7 +171,7 @@ export class TcpClient {
   }
 
   /**
-   * Changes the addresses for the next attempts, and ends the delay before the next attempt. The
+   * Changes the addresses for the next attempts, and ends the backoff before the next attempt. The
    * current connection stays open. Throws DLE_INVALID_ARGUMENT as the constructor does.
    */
   setAddresses(addresses: readonly string[]): void {
@@ -196,7 +200,7 @@ export class TcpClient {
         const since = clock.now();
         await this.#keep(rpc);
         // A connection that is closed soon after it was opened counts as a failure. Otherwise the
-        // client would reconnect without delay.
+        // client would reconnect without backoff.
         if (clock.now() - since >= backoff.maxMs) this.#failures = 0;
       }
       const { minMs, maxMs } = backoff;
@@ -210,7 +214,7 @@ export class TcpClient {
 
   /** Tries each address once, starting after the last one tried, until a server accepts. */
   async #tryAll(): Promise<Rpc | undefined> {
-    for (let tried = 0; tried < this.#addresses.length && !this.#closed; tried++) {
+    for (let attempts = 0; attempts < this.#addresses.length && !this.#closed; attempts++) {
       const address = this.#addresses[this.#nextAddress++ % this.#addresses.length]!;
       const rpc = await this.#try(address);
       if (rpc !== undefined) return rpc;
@@ -228,14 +232,14 @@ export class TcpClient {
       if (this.#closed) return undefined;
     }
     let isOver = false;
-    const giveUp = (): void => {
+    const onTimeout = (): void => {
       if (isOver) return;
       const message = `${formatAddress(address)} sent no welcome within ${connectTimeoutMs} ms`;
       attempt.abort(new DleError('DLE_TIMEOUT', message, { retryable: true }));
     };
     // After a delay of the event loop, the timer may fire before a received welcome is read.
     // Deferring reads it first.
-    const watch = () => clock.setTimer(() => clock.defer(giveUp), connectTimeoutMs);
+    const watch = () => clock.setTimer(() => clock.defer(onTimeout), connectTimeoutMs);
     let cancel = watch();
     const opened = (): void => {
       cancel();

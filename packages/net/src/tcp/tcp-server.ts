@@ -32,7 +32,7 @@ export interface TcpServerOptions extends AdmissionOptions {
   /** Timeout for the hello of a new connection, in milliseconds. Default 5,000. */
   readonly helloTimeoutMs?: number;
   /**
-   * The keepalive interval, in milliseconds. Each side sends something at least this often. A
+   * The keep-alive interval, in milliseconds. Each side sends something at least this often. A
    * connection is closed after two to three intervals of silence. Default 5,000.
    */
   readonly keepaliveMs?: number;
@@ -163,7 +163,7 @@ export class TcpServer {
     const { faults, memory, turns } = this.#admission;
     const { socket } = admitted;
     const acceptor: Required<Acceptor> = {
-      hello: (...said) => this.#hello(admitted, ...said),
+      hello: (...args) => this.#hello(admitted, ...args),
       accepted: (rpc) => own.accepted(rpc),
       isAuthenticated: (hello) => own.isAuthenticated === undefined || own.isAuthenticated(hello),
     };
@@ -177,11 +177,11 @@ export class TcpServer {
     return connection;
   }
 
-  #hello(admitted: Admitted, ...said: Parameters<Acceptor['hello']>): Welcome {
+  #hello(admitted: Admitted, ...args: Parameters<Acceptor['hello']>): Welcome {
     if (this.#closing !== undefined) throw serverClosing();
-    const isMember = said[0].role === 'member';
+    const isMember = args[0].role === 'member';
     if (!isMember) admitted.admitClient();
-    const welcome = this.#components.acceptor.hello(...said);
+    const welcome = this.#components.acceptor.hello(...args);
     if (isMember) admitted.admitMember();
     this.#welcomed++;
     return welcome;

@@ -126,7 +126,7 @@ export class FaultProxy {
   }
 
   #identify(source: Socket, callerOf: (bytes: Uint8Array) => string | undefined): void {
-    let came: Buffer = Buffer.alloc(0);
+    let received: Buffer = Buffer.alloc(0);
     const leave = (): void => {
       source.off('data', look).off('end', giveUp).off('error', giveUp);
       this.#arriving.delete(source);
@@ -136,12 +136,12 @@ export class FaultProxy {
       source.destroy();
     };
     const look = (chunk: Buffer): void => {
-      came = Buffer.concat([came, chunk]);
-      const caller = callerOf(came);
+      received = Buffer.concat([received, chunk]);
+      const caller = callerOf(received);
       if (caller === undefined) return;
       leave();
       source.pause();
-      source.unshift(came);
+      source.unshift(received);
       this.#link(source, caller);
     };
     this.#arriving.add(source);

@@ -12,8 +12,8 @@ export interface FaultRules {
    */
   readonly drop?: boolean;
   /**
-   * Forwards nothing, not even the end of the connection, until the rule is removed. Like a network
-   * cable that is unplugged and plugged in again.
+   * Forwards nothing, not even the end of the connection, until the rule is removed. This simulates
+   * a network partition that heals.
    */
   readonly hold?: boolean;
 }

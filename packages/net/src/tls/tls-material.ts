@@ -28,7 +28,7 @@ export function contextsOf(material: TlsMaterial): readonly SecureContext[] {
     );
   } catch (cause) {
     const { message: why } = cause as Error;
-    const message = `the certificate, its key and the authorities do not fit: ${why}`;
+    const message = `the certificate, its key and the authorities do not match: ${why}`;
     throw new DleError('DLE_INVALID_ARGUMENT', message, { cause });
   }
 }
@@ -37,9 +37,9 @@ export function contextsOf(material: TlsMaterial): readonly SecureContext[] {
 function withUniqueNames(authorities: readonly X509Certificate[]): X509Certificate[][] {
   const groups = new Map<string, X509Certificate[]>();
   for (const one of authorities) groups.set(one.subject, [...(groups.get(one.subject) ?? []), one]);
-  const most = Math.max(0, ...Array.from(groups.values(), ({ length }) => length));
-  if (most < 2) return [];
-  return Array.from({ length: most }, (_, at) =>
+  const largestGroup = Math.max(0, ...Array.from(groups.values(), ({ length }) => length));
+  if (largestGroup < 2) return [];
+  return Array.from({ length: largestGroup }, (_, at) =>
     Array.from(groups.values(), (group) => group[at % group.length]!),
   );
 }

@@ -93,12 +93,16 @@ export class TlsSockets implements Sockets {
    * Connects with TLS. The certificate of the other side must be valid for `name`. The connection
    * does not keep the process running.
    */
-  connect({ host, port }: { host: string; port: number }, name: string = host, tries = 0): Socket {
+  connect(
+    { host, port }: { host: string; port: number },
+    name: string = host,
+    attempts = 0,
+  ): Socket {
     const servername = tlsNameOf(name);
     const socket = connect({
       host,
       port,
-      secureContext: this.#contexts[tries] ?? this.#contexts[0],
+      secureContext: this.#contexts[attempts] ?? this.#contexts[0],
       // The server name of TLS must not be an IP address.
       ...(isIP(servername) === 0 && { servername }),
       checkServerIdentity: (_, certificate) => checkServerIdentity(servername, certificate),
@@ -106,9 +110,9 @@ export class TlsSockets implements Sockets {
     return socket.setNoDelay(true).unref();
   }
 
-  canTryAgain(error: unknown, tries: number): boolean {
+  canTryAgain(error: unknown, attempts: number): boolean {
     const { code } = error as NodeJS.ErrnoException;
-    return code === 'CERT_SIGNATURE_FAILURE' && tries < this.#contexts.length;
+    return code === 'CERT_SIGNATURE_FAILURE' && attempts < this.#contexts.length;
   }
 
   async listen(

@@ -142,6 +142,6 @@ function sizeAt(view: DataView, at: number): number {
       return 5 + view.getUint32(at + 1);
   }
   const size = SIZES[type - 0xc0]!;
-  if (size === 0) throw new Error('an extension type, which has no place here');
+  if (size === 0) throw new Error('extension types are not allowed');
   return size;
 }

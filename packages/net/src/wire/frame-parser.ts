@@ -28,7 +28,7 @@ const NO_BYTES: ViewedBytes = viewed(EMPTY_BYTES);
  * A raw part is returned as a view if it fills at least a quarter of its chunk. Smaller parts are
  * copied. Otherwise a receiver that keeps 20 bytes would keep a chunk of 64 KiB in memory.
  */
-const OWN_SHARE = 4;
+const MAX_CHUNK_FACTOR = 4;
 
 /**
  * V8 stores arrays up to this size in the object itself, so copying is faster than creating a view.
@@ -96,7 +96,7 @@ export class FrameParser {
    */
   next(): boolean {
     if (this.#assembler === undefined) {
-      if (!this.#readHeader()) return this.#letGo();
+      if (!this.#readHeader()) return this.#releaseChunk();
       const bodyLength = this.controlLength + this.rawLength;
       if (this.#rest >= bodyLength) {
         this.#source = this.#chunk.bytes;
@@ -109,7 +109,7 @@ export class FrameParser {
       this.#assembler = new BodyAssembler(bodyLength, this.#memory);
     }
     this.#position += this.#assembler.take(this.#chunk.bytes, this.#position);
-    if (!this.#assembler.isWhole) return this.#letGo();
+    if (!this.#assembler.isWhole) return this.#releaseChunk();
     const body = this.#assembler.finish();
     this.#assembler = undefined;
     this.#source = body ?? EMPTY_BYTES;
@@ -123,7 +123,7 @@ export class FrameParser {
   end(): void {
     this.#assembler?.drop();
     this.#assembler = undefined;
-    this.#letGo();
+    this.#releaseChunk();
   }
 
   /** The size of the current frame. */
@@ -146,7 +146,7 @@ export class FrameParser {
     if (this.rawLength <= TINY_BYTES) return copyOf(this.#source, start, this.rawLength);
     const { buffer, byteOffset } = this.#source;
     const part = new StoredBytes(buffer, byteOffset + start, this.rawLength);
-    if (this.rawLength * OWN_SHARE < part.buffer.byteLength) return pooledCopy(part);
+    if (this.rawLength * MAX_CHUNK_FACTOR < part.buffer.byteLength) return pooledCopy(part);
     return this.#isAlone ? part : untransferable(part);
   }
 
@@ -161,7 +161,7 @@ export class FrameParser {
   }
 
   /** Releases the last chunk, so that an idle connection keeps no memory. */
-  #letGo(): false {
+  #releaseChunk(): false {
     this.#chunk = NO_BYTES;
     this.#position = 0;
     this.#source = EMPTY_BYTES;
@@ -195,7 +195,7 @@ export class FrameParser {
     const kind = view.getUint8(offset + 5);
     if (kind < FrameKind.hello || kind > FrameKind.pong) throw unknown(`kind ${kind}`);
     if (view.getUint16(offset + 6, true) !== FRAME_HEADER_BYTES)
-      throw bad('its header has another length');
+      throw bad('its header has the wrong length');
     if (view.getUint32(offset + 24, true) !== 0) throw bad('a reserved field is not zero');
     this.kind = kind as FrameKind;
     this.id = view.getUint32(offset + 8, true);

@@ -13,10 +13,10 @@ export function readHello(control: Control): Hello {
     role,
     lane,
     cluster: text(control.cluster, 'hello', 'cluster'),
-    node: wholeNumber(control.node, 'hello', 'node'),
+    node: optionalInteger(control.node, 'hello', 'node'),
     instance: text(control.instance, 'hello', 'instance'),
-    target: wholeNumber(control.target, 'hello', 'target'),
-    level: wholeNumber(control.level, 'hello', 'level'),
+    target: optionalInteger(control.target, 'hello', 'target'),
+    level: optionalInteger(control.level, 'hello', 'level'),
     token: text(control.token, 'hello', 'token'),
   };
   return withoutUndefined(hello) as unknown as Hello;
@@ -25,10 +25,10 @@ export function readHello(control: Control): Hello {
 /** Parses the control part of a welcome. Throws DLE_BAD_FRAME if it is invalid. */
 export function readWelcome(control: Control): Welcome {
   const { protocol } = control;
-  const node = wholeNumber(control.node, 'welcome', 'node');
+  const node = optionalInteger(control.node, 'welcome', 'node');
   const instance = text(control.instance, 'welcome', 'instance');
   const cluster = text(control.cluster, 'welcome', 'cluster');
-  const level = wholeNumber(control.level, 'welcome', 'level');
+  const level = optionalInteger(control.level, 'welcome', 'level');
   if (typeof protocol !== 'number') throw bad('welcome', 'protocol');
   if (node === undefined) throw bad('welcome', 'node');
   if (instance === undefined) throw bad('welcome', 'instance');
@@ -49,12 +49,12 @@ export function commonProtocol(
   const older = theirs[1] < own[1] ? 'connects' : 'listens';
   throw new DleError(
     'DLE_HELLO_REFUSED',
-    `there is no common protocol version: the side that connects speaks ${said(theirs)}, the side ` +
-      `that listens ${said(own)}; update the side that ${older}`,
+    `there is no common protocol version: the side that connects speaks ${describeRange(theirs)}, the side ` +
+      `that listens ${describeRange(own)}; update the side that ${older}`,
   );
 }
 
-function said([lowest, highest]: readonly [number, number]): string {
+function describeRange([lowest, highest]: readonly [number, number]): string {
   return lowest === highest ? `${lowest}` : `${lowest} to ${highest}`;
 }
 
@@ -69,7 +69,7 @@ function text(value: unknown, frame: string, field: string): string | undefined 
   throw bad(frame, field);
 }
 
-function wholeNumber(value: unknown, frame: string, field: string): number | undefined {
+function optionalInteger(value: unknown, frame: string, field: string): number | undefined {
   if (value === undefined) return undefined;
   if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0) return value;
   throw bad(frame, field);

@@ -43,7 +43,7 @@ export const DEFAULT_MAX_SHARED_BYTES: number = 256 * 1024 * 1024;
 export const DEFAULT_MAX_HANDLING_BYTES: number = 16 * 1024 * 1024;
 
 /**
- * Default interval of the keepalive, in milliseconds. A dead peer is detected within three
+ * Default interval of the keep-alive, in milliseconds. A dead peer is detected within three
  * intervals.
  */
 export const DEFAULT_KEEPALIVE_MS = 5_000;

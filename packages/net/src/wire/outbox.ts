@@ -32,7 +32,7 @@ function takeBuffer(): ViewedBytes {
  * Returns a buffer to the pool. The operating system must have finished reading it, because it will
  * be overwritten.
  */
-function giveBuffer(buffer: ViewedBytes): void {
+function releaseBuffer(buffer: ViewedBytes): void {
   if (free.length < MAX_FREE) free.push(buffer);
 }
 
@@ -283,7 +283,7 @@ export class Outbox {
       },
       done: () => {
         this.#writing = false;
-        for (const buffer of buffers) giveBuffer(buffer);
+        for (const buffer of buffers) releaseBuffer(buffer);
         this.#flush();
       },
     });
@@ -309,7 +309,7 @@ function copyBytes(encoded: EncodedControl, target: Uint8Array, offset: number):
 
 /**
  * The limit for one write, in bytes. A slow but working connection transfers this much within a
- * keepalive interval, so progress is visible.
+ * keep-alive interval, so progress is visible.
  */
 const MAX_WRITE_BYTES = 1024 * 1024;
 

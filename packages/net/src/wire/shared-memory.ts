@@ -5,7 +5,7 @@ import type { FaultLog } from '@dle/common/internal';
  * When memory is short, connections without progress for this long are closed, in milliseconds.
  * Even a slow network completes a write in this time.
  */
-const STILL_MS = 2_000;
+const STALL_MS = 2_000;
 
 /**
  * Each connection may always use this many bytes, even when memory is short. It is enough for many
@@ -86,11 +86,11 @@ export class SharedMemory {
     if (this.#isWatching) return;
     this.#isWatching = true;
     for (const account of this.#accounts) account.hasMoved = false;
-    this.#components.clock.setTimer(() => this.#closeStill(), STILL_MS);
+    this.#components.clock.setTimer(() => this.#evictStalled(), STALL_MS);
   }
 
   /** Closes connections without progress, the largest first, until half of the memory is free. */
-  #closeStill(): void {
+  #evictStalled(): void {
     this.#isShort = false;
     this.#isWatching = false;
     const still = [...this.#accounts].filter(({ isStill }) => isStill);
@@ -99,7 +99,7 @@ export class SharedMemory {
     let closed = 0;
     for (const account of still) {
       if (this.usedBytes <= this.maxBytes / 2) break;
-      account.evict(STILL_MS);
+      account.evict(STALL_MS);
       closed++;
     }
     if (this.usedBytes > this.maxBytes / 2) this.#watch();
@@ -182,8 +182,8 @@ export class MemoryAccount {
     this.#memory.forget(this);
   }
 
-  evict(stillMs: number): void {
-    const message = `no progress for ${stillMs} ms, and other connections need its ${this.#bytes} bytes of memory`;
+  evict(stalledMs: number): void {
+    const message = `no progress for ${stalledMs} ms, and other connections need its ${this.#bytes} bytes of memory`;
     this.#memory.refusals++;
     this.#holder.fail(new DleError('DLE_OVERLOADED', message, { retryable: true }));
     this.close();

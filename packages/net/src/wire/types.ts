@@ -72,8 +72,7 @@ export interface Answer {
   readonly raw?: RawParts;
   /**
    * Called if the answer cannot be queued. It undoes the effect of the request, so that the caller
-   * can repeat the request. Without `undo`, the caller learns that the request may have taken
-   * effect.
+   * can retry. Without `undo`, the caller learns that the request may have taken effect.
    */
   readonly undo?: () => void;
 }

@@ -17,11 +17,7 @@ it.each([
     true,
     "'my-host' is not an address of this machine: listen on one that is, such as 127.0.0.1",
   ],
-  [
-    'EAI_AGAIN',
-    true,
-    "the name server does not say which address 'my-host' is: try again, or listen on an IP address",
-  ],
+  ['EAI_AGAIN', true, "the DNS lookup of 'my-host' failed: retry, or listen on an IP address"],
 ])(
   'the error for %s says why the server cannot listen and what to do',
   (code, retryable, message) => {

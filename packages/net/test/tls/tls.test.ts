@@ -123,7 +123,7 @@ test('the error says why a client does not trust the server', async () => {
     const client = clientOf(port, new TlsSockets({ ca }), host);
     return (await failure(client.connect({ timeoutMs: 1_000 }))).message;
   };
-  expect(await why(other.ca)).toContain('its certificate is signed by itself');
+  expect(await why(other.ca)).toContain('its certificate is self-signed');
   const { port: another } = await startServer(new TlsSockets({ ...other, ca: localhost.ca }));
   const client = clientOf(another, new TlsSockets({ ca: other.ca }), 'localhost');
   expect((await failure(client.connect({ timeoutMs: 1_000 }))).message).toContain(
@@ -160,7 +160,7 @@ test('new certificates apply to the next connections, and invalid ones change no
   const sockets = new TlsSockets(localhost);
   const { port } = await startServer(sockets);
   const first = await clientOf(port, new TlsSockets({ ca: localhost.ca })).connect();
-  expect(() => sockets.update({ ...localhost, cert: other.cert })).toThrow('do not fit');
+  expect(() => sockets.update({ ...localhost, cert: other.cert })).toThrow('do not match');
   await clientOf(port, new TlsSockets({ ca: localhost.ca })).connect();
   sockets.update(other);
   await clientOf(port, new TlsSockets({ ca: other.ca })).connect();

@@ -82,7 +82,7 @@ describe('dle-store', () => {
     const { code, error } = await run('load', file, '--quiet');
     expect(code).toBe(1);
     expect(error).toContain(`${file}: line 20001: not UTF-8`);
-    expect(error).toMatch(/20000 records are stored, .*: go on with --from-line 20001\n$/);
+    expect(error).toMatch(/20000 records are stored, .*: resume with --from-line 20001\n$/);
     writeFileSync(file, `${lines.join('')}{"key":"last","value":""}`);
     expect((await run('load', file, '--from-line', '20001')).out).toBe('1 records stored\n');
     expect((await run('scan', '--show', 'count')).out).toBe('20001\n');
