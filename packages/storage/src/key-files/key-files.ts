@@ -2,12 +2,12 @@ import { join } from 'node:path';
 import { isDleError } from '@dle/common';
 import { Listeners } from '@dle/common/internal';
 import type { SegmentEnd } from '../log/log-options.js';
-import { parseSegmentName } from '../log/segment-header.js';
+import { parseSegmentName, segmentName } from '../log/segment-header.js';
 import { isDamage } from '../shared/errors.js';
 import type { Damage } from '../shared/types.js';
 import { DRAFT_SUFFIX } from '../vfs/replace-file.js';
 import { unlessMissing } from '../vfs/system-error.js';
-import type { Vfs } from '../vfs/vfs.js';
+import { type Vfs, withFile } from '../vfs/vfs.js';
 import { encodeKeyFile, type Piece, readSegment } from './build-key-file.js';
 import type { Block } from './key-block.js';
 import { type KeyFileHeader, keyFileName, parseKeyFileName } from './key-file-format.js';
@@ -310,6 +310,10 @@ export class KeyFiles {
     if (!mayHaveKeyFile) return undefined;
     const header = await this.checkpointOf(id);
     if (header?.lastSequence !== lastSequence || header.sorted) return undefined;
+    // A crash can take allocated space from the end of a segment.
+    const path = join(this.#directory, segmentName(id));
+    const bytes = await withFile(this.#vfs, path, (file) => file.size());
+    if (header.segmentBytes !== bytes) return undefined;
     try {
       const file = await KeyFileReader.open(this.#vfs, this.#directory, id);
       try {

@@ -195,6 +195,9 @@ async function writeAgain(vfs: Vfs, path: string, from: number, to: number): Pro
     for (let at = from; at < to; at += STEP_BYTES) {
       file.writeSync([await reader.read(at, Math.min(STEP_BYTES, to - at))], at);
     }
+    // The size of the file may not be on the disk either, and the key file will state it.
+    const last = reader.size - 1;
+    if (to <= last) file.writeSync([await reader.read(last, 1)], last);
     await file.datasync();
   } finally {
     await file.close();
