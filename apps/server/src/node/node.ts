@@ -302,7 +302,8 @@ export class DleNode {
         if (state.name === 'returning') life.enter({ ...state, refusal });
       },
     });
-    if (life.state.name === 'removed') return;
+    // The closing steps would not know of a member that is created now.
+    if (life.state.name === 'removed' || this.#state.isStopping) return;
     await this.#startMember(cluster, opened);
   }
 
