@@ -6,7 +6,7 @@ import { type Address, formatAddress } from '../sockets/address.js';
 import { openSocket } from '../sockets/open-socket.js';
 import type { Sockets } from '../sockets/sockets.js';
 import { FrameKind } from '../wire/frame.js';
-import type { FrameParser } from '../wire/frame-parser.js';
+import { type FrameParser, isDamagedFrame } from '../wire/frame-parser.js';
 import { readWelcome } from '../wire/greeting.js';
 import { SharedMemory } from '../wire/shared-memory.js';
 import type { Control, Hello } from '../wire/types.js';
@@ -90,11 +90,15 @@ function welcomeFrom(frames: FrameParser, hello: Hello): ReturnType<typeof readW
 }
 
 /**
- * Returns the error for a connection that closed before any valid frame arrived. Invalid data means
- * that another program is listening there.
+ * Returns the error for a connection that closed before any valid frame arrived. Data that is not
+ * even a damaged frame means that another program is listening there.
  */
 function unanswered(address: string, reason: DleError): DleError {
   if (reason.code !== 'DLE_BAD_FRAME') return reason;
+  if (isDamagedFrame(reason)) {
+    const message = `the network has damaged the answer of ${address}`;
+    return new DleError('DLE_CONNECTION_LOST', message, { cause: reason, retryable: true });
+  }
   return new DleError('DLE_BAD_FRAME', `${address} is not a dle node`, { cause: reason });
 }
 

@@ -186,11 +186,15 @@ export class FrameParser {
   }
 
   #parseHeader({ bytes, view }: ViewedBytes, offset: number): void {
-    if (view.getUint32(offset, true) !== FRAME_MAGIC) throw bad('it does not begin with DLEW');
     const version = view.getUint8(offset + 4);
+    if (view.getUint32(offset, true) !== FRAME_MAGIC) {
+      const isHeader =
+        version === FRAME_VERSION && view.getUint16(offset + 6, true) === FRAME_HEADER_BYTES;
+      throw (isHeader ? damaged : bad)('it does not begin with DLEW');
+    }
     if (version !== FRAME_VERSION) throw unknown(`version ${version}`);
     if (view.getUint32(offset + 28, true) !== headerChecksum(bytes, offset)) {
-      throw bad('the checksum of its header is wrong');
+      throw damaged('the checksum of its header is wrong');
     }
     const kind = view.getUint8(offset + 5);
     if (kind < FrameKind.hello || kind > FrameKind.pong) throw unknown(`kind ${kind}`);
@@ -225,7 +229,7 @@ export class FrameParser {
 
   #checkBody(length: number): void {
     const checksum = crc32Between(this.#source, this.#bodyStart, this.#bodyStart + length);
-    if (checksum !== this.#bodyChecksum) throw bad('the checksum of its body is wrong');
+    if (checksum !== this.#bodyChecksum) throw damaged('the checksum of its body is wrong');
   }
 }
 
@@ -237,6 +241,20 @@ function copyOf(bytes: Uint8Array, start: number, length: number): StoredBytes {
 
 function bad(what: string): DleError {
   return new DleError('DLE_BAD_FRAME', `not a frame: ${what}`);
+}
+
+/** The errors for frames that were damaged on their way. Their sender speaks the protocol. */
+const DAMAGED = new WeakSet<DleError>();
+
+function damaged(what: string): DleError {
+  const error = bad(what);
+  DAMAGED.add(error);
+  return error;
+}
+
+/** Whether the parser threw `error` for a damaged frame, and not for data of another protocol. */
+export function isDamagedFrame(error: DleError): boolean {
+  return DAMAGED.has(error);
 }
 
 function unknown(what: string): DleError {

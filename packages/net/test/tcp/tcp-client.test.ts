@@ -294,6 +294,23 @@ describe('the reason for a failed connection is reported', () => {
     });
   });
 
+  test.each([
+    ['magic', 1],
+    ['header', 13],
+    ['body', 40],
+  ])('a welcome with a damaged %s is not taken for another service', async (_where, offset) => {
+    const answer = encodeFrame(FrameKind.welcome, 0, { protocol: 1, node: 1, instance: 'i' });
+    answer[offset]! ^= 4;
+    const { address } = await startListener((socket) => socket.write(answer));
+    const client = makeClient([address]);
+    client.connect().catch(() => {});
+    expect(await until(() => client.lastError)).toMatchObject({
+      code: 'DLE_CONNECTION_LOST',
+      message: `the network has damaged the answer of ${address}`,
+      retryable: true,
+    });
+  });
+
   test('an error in the hello callback is not an unhandled rejection', async () => {
     const { address } = await startServer();
     const client = makeClient([address], {
