@@ -35,6 +35,8 @@ export class VirtualSocket extends EventEmitter implements Socket {
   readonly life: Life;
   destroyed = false;
   closed = false;
+  /** Whether this side may go on sending after the other side has ended. */
+  allowHalfOpen = false;
   readonly #wire: SocketWire;
   #lane: Lane | undefined;
   #peer: VirtualSocket | undefined;
@@ -69,6 +71,22 @@ export class VirtualSocket extends EventEmitter implements Socket {
 
   get unreadBytes(): number {
     return this.#inboxBytes;
+  }
+
+  get writable(): boolean {
+    return !this.destroyed && !this.#ending;
+  }
+
+  /** Bytes of the writes that the kernel has not accepted completely. */
+  get writableLength(): number {
+    return this.#writing.reduce((sum, { bytes }) => sum + bytes.length, 0);
+  }
+
+  /** The virtual network never holds back small writes. */
+  setNoDelay(): void {}
+
+  isPaused(): boolean {
+    return this.#paused;
   }
 
   join(peer: VirtualSocket): void {
@@ -222,13 +240,13 @@ export class VirtualSocket extends EventEmitter implements Socket {
     const length = Math.min(this.#wire.cut(all.length), MAX_CHUNK_BYTES);
     this.#inbox = length < all.length ? [all.subarray(length)] : [];
     this.#inboxBytes = all.length - length;
-    return all.subarray(0, length);
+    return Buffer.from(all.buffer, all.byteOffset, length);
   }
 
   #takeEnd(): void {
     this.emit('end');
     if (this.destroyed) return;
-    this.end();
+    if (!this.allowHalfOpen) this.end();
     this.#leaveIfOver();
   }
 

@@ -45,7 +45,8 @@ export class Life implements Actor {
       setTimer: (callback, delayMs) =>
         time.schedule(Math.max(LEAST_TIMER_MS, delayMs / rate), this, callback),
       defer: (callback) => void time.schedule(0, this, callback),
-      timeOfDay: boot,
+      // Whole milliseconds, as of `Date.now`.
+      timeOfDay: () => Math.floor(boot()),
     };
   }
 
