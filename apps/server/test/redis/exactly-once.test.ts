@@ -1,11 +1,13 @@
 import { DleError } from '@dle/common';
+import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it, vi } from 'vitest';
-import { eventually } from '../support/memory-cluster.js';
 import { startRedisCluster } from './redis-cluster.js';
+
+onVirtualTime();
 
 const lost = () => new DleError('DLE_OUTCOME_UNKNOWN', 'the answer is lost', { effect: 'unknown' });
 
-it.each([1, 2])('node %d repeats a write whose answer is lost, and it counts once', async (id) => {
+it.each([1, 2])('node %d retries a write whose answer is lost, and it counts once', async (id) => {
   const { cluster, connect } = await startRedisCluster(2);
   const redis = connect(id);
   const { coordinator } = cluster.node(1).internals.consensus!;
@@ -39,7 +41,7 @@ it('a node whose session has ended opens another one', async () => {
   };
   const { caller } = run.mock.calls[0]![0];
   coordinator.transact([transaction as never], { isRepeated: false, caller }, () => {});
-  await eventually('the end of the session', () => !store.has(session) || undefined);
+  await world.until('the end of the session', () => !store.has(session));
   expect(await redis.incr('n')).toBe(2);
 });
 
@@ -50,7 +52,7 @@ it('on a full disk, deletes work without a slot, also beside a refused put', asy
   const { vfs } = cluster.disks[0]!;
   vfs.capacityBytes = vfs.usedBytes;
   const value = 'x'.repeat(256 * 1024);
-  await eventually('a full disk', () =>
+  await world.until('a full disk', () =>
     redis.set('filler', value).then(
       () => undefined,
       (error: Error) => error,
@@ -76,6 +78,8 @@ it('writes of many connections share entries, and a watch still sees each value 
     run(call, attempts++ % 3 === 0 ? () => settle(lost()) : settle);
   });
   for (let round = 1; round <= 5; round++) {
+    // The commands then arrive in one turn of the event loop.
+    cluster.processOf(2).pause(5);
     const long = 'k'.repeat(4_001);
     const own = connections.map((redis, at) =>
       at === 7 ? redis.setex(long, 9, '').catch(() => round) : redis.incr(`own${at}`),

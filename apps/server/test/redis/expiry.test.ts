@@ -1,11 +1,13 @@
 // @module-tag long
 
 import type { Client } from '@dle/client';
+import { onVirtualTime, world } from '@dle/virtual/testing';
 import type { Redis } from 'ioredis';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { Expiry } from '../../src/coordination/expiry.js';
-import { eventually } from '../support/memory-cluster.js';
 import { startRedisCluster } from './redis-cluster.js';
+
+onVirtualTime();
 
 type Read = (ways: { readonly client: Client; readonly redis: Redis }) => Promise<unknown>;
 
@@ -46,13 +48,9 @@ async function start() {
     const timeAt = (at: number) =>
       cluster.node(at).internals.consensus!.coordinator.clock.now().real;
     const due = timeAt(1) + 21;
-    await eventually('the deadline', () => timeAt(id) > due || undefined);
+    await world.until('the deadline', () => timeAt(id) > due);
   };
-  const waysOf = (id: number) => {
-    const client = cluster.clientOf(id);
-    onTestFinished(() => client.close());
-    return { client, redis: connect(id) };
-  };
+  const waysOf = (id: number) => ({ client: cluster.clientOf(id), redis: connect(id) });
   return { cluster, writer, expire, waysOf };
 }
 
@@ -83,15 +81,12 @@ it('a follower that has just started gives the remaining time of the leader', as
   await cluster.client.put('n', 'x', { ttlMs: 600_000 });
   await cluster.converged();
   await cluster.stopNode(3);
-  // Less than an election timeout, and more than the error that the test allows.
-  for (let leaps = 0; leaps < 20; leaps++) {
-    cluster.clock.leap(200);
-    await cluster.client.get('k');
-  }
+  // More than the error that the test allows.
+  await world.sleep(4_000);
   await cluster.startNode(3);
   const follower = connect(3);
   for (const key of ['k', 'n']) {
-    await eventually('an answer', () => follower.exists(key).catch(() => undefined));
+    await world.until('an answer', () => follower.exists(key).catch(() => undefined));
     const before = (await cluster.client.entry(key)).ttlMs!;
     const here = await follower.pttl(key);
     const after = (await cluster.client.entry(key)).ttlMs!;
@@ -102,9 +97,9 @@ it('a follower that has just started gives the remaining time of the leader', as
 
   // It keeps that time when it leads.
   const clockOf = (id: number) => cluster.node(id).internals.consensus!.coordinator.clock;
-  await eventually(
+  await world.until(
     'a clock that is set',
-    () => clockOf(1).now().real - clockOf(3).now().real < 500 || undefined,
+    () => clockOf(1).now().real - clockOf(3).now().real < 500,
   );
   const before = await redis.pttl('k');
   await cluster.client.transferLeadership(3);

@@ -1,8 +1,11 @@
+import { onVirtualTime } from '@dle/virtual/testing';
 import { expect, it } from 'vitest';
-import { startRedisCluster } from './redis-cluster.js';
+import { startBusyRedisCluster, startRedisCluster } from './redis-cluster.js';
+
+onVirtualTime();
 
 it('a long KEYS lets other clients in, and shows the keys of one moment', async () => {
-  const { redis, connect } = await startRedisCluster(1);
+  const { redis, connect } = await startBusyRedisCluster(1);
   const keys = Array.from({ length: 300 }, (_, at) => `${1_000 + at}${'a'.repeat(1_000)}`);
   await redis.mset(...[...keys, 'z'].flatMap((key) => [key, '']));
   const other = connect(1);
@@ -30,11 +33,15 @@ it('KEYS keeps its place in a pipeline', async () => {
 });
 
 it('10,000 APPENDs in one transaction take no longer than their bytes', async () => {
-  const { redis } = await startRedisCluster(1, { electionTimeoutMs: 5_000 });
+  const { redis } = await startRedisCluster(1);
   const multi = redis.multi();
   const parts = Array.from({ length: 10_000 }, (_, at) => `${at}`.padEnd(800, '.'));
   for (const part of parts) multi.append('log', part);
+  const before = process.cpuUsage();
   expect((await multi.exec())!.at(-1)).toEqual([null, 8_000_000]);
+  const { user, system } = process.cpuUsage(before);
+  // Copying the value for each command would move 40 GB.
+  expect((user + system) / 1_000).toBeLessThan(4_000);
   expect((await redis.get('log')) === parts.join('')).toBe(true);
 });
 

@@ -1,12 +1,15 @@
 import { silentLogger } from '@dle/common';
 import { ManualClock } from '@dle/common/testing';
 import { encodeWords } from '@dle/redis';
+import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it, onTestFinished } from 'vitest';
 import type { Peer } from '../../src/peers/peer.js';
 import { KeyChanges } from '../../src/redis/key-changes.js';
 import { NodeBackend, type NodeBackendComponents } from '../../src/redis/node-backend.js';
 import { PeerQuestions } from '../../src/redis/peer-questions.js';
-import { eventually, MemoryCluster } from '../support/memory-cluster.js';
+import { VirtualCluster } from '../support/virtual-cluster.js';
+
+onVirtualTime();
 
 /** A follower whose leader never answers. */
 function startBackend(electionTimeoutMs: number) {
@@ -36,7 +39,7 @@ it('a client waits 1.5 seconds at most for a leader that hangs', async () => {
   await expect(caughtUp).rejects.toThrow('the leader does not answer');
 });
 
-it('nobody waits for a member that misses the probe, but it gets all questions in order', async () => {
+it('no command waits for a member that misses the probe, but it gets all questions in order', async () => {
   const sent: string[] = [];
   const rpc = { ask: (_control: unknown, raw: unknown) => sent.push(`${raw}`) };
   const peer = { member: { id: 2 }, isAnswering: true, rpc: () => rpc };
@@ -55,13 +58,13 @@ it('nobody waits for a member that misses the probe, but it gets all questions i
 });
 
 it('the port is told of the events that a snapshot has replaced, and gets the later ones', async () => {
-  const cluster = await MemoryCluster.start(3, {
+  const cluster = await VirtualCluster.start(3, {
     segmentSize: 128 * 1024,
     logRetentionBytes: 128 * 1024,
     maxLogBytes: 256 * 1024,
   });
   onTestFinished(() => cluster.close());
-  const { client, clock } = cluster;
+  const { client } = cluster;
   const id = ((await cluster.leader()) % 3) + 1;
   const leader = cluster.node(await cluster.leader()).internals.consensus!;
   await new Promise((settle) => {
@@ -72,7 +75,7 @@ it('the port is told of the events that a snapshot has replaced, and gets the la
   await cluster.converged();
   const heard: string[] = [];
   const changes = new KeyChanges({
-    clock,
+    clock: world.clock,
     logger: silentLogger,
     consensus: () => cluster.nodes[id - 1]?.internals.consensus,
     port: {
@@ -85,13 +88,13 @@ it('the port is told of the events that a snapshot has replaced, and gets the la
   onTestFinished(() => changes.close());
   const last = cluster.node(id).status().applied;
   await cluster.stopNode(id);
-  await eventually('a purged log', async () => {
+  await world.until('a purged log', async () => {
     await client.put('filler', Buffer.alloc(64 * 1024));
-    return leader.replica.store.log.firstIndex > last + 1 || undefined;
+    return leader.replica.store.log.firstIndex > last + 1;
   });
   await cluster.startNode(id);
   await cluster.converged();
   await client.put('later', '');
-  await eventually('the later event', () => heard.includes('later') || undefined);
+  await world.until('the later event', () => heard.includes('later'));
   expect(heard[0]).toBe('lost');
 });

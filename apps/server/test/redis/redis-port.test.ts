@@ -1,45 +1,21 @@
 // @module-tag long
 
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { Client } from '@dle/client';
-import { Redis } from 'ioredis';
-import { expect, it, onTestFinished } from 'vitest';
-import { createNode, type NodeOptions } from '../../src/index.js';
-import { freePorts } from '../../src/testing/index.js';
-import { eventually } from '../support/memory-cluster.js';
+import { onVirtualTime, world } from '@dle/virtual/testing';
+import type { Redis } from 'ioredis';
+import { expect, it } from 'vitest';
+import { startBusyRedisCluster, startRedisCluster } from './redis-cluster.js';
 
-/** Starts nodes with ports for Redis clients, and connects a client to each. */
-async function start(
-  size: number,
-  more: NodeOptions = {},
-  moreAt = (_at: number): NodeOptions => ({}),
-) {
-  const ports = await freePorts(2 * size);
-  const dataDir = mkdtempSync(join(tmpdir(), 'dle-redis-'));
-  const peers = ports.slice(0, size).map((port) => `127.0.0.1:${port}`);
-  const redisPorts = ports.slice(size);
-  const startNode = (at: number) => {
-    const own = { id: at + 1, port: ports[at]!, redisPort: redisPorts[at]! };
-    return createNode({ ...own, peers, dataDir, ...more, ...moreAt(at) });
-  };
-  const nodes = await Promise.all(redisPorts.map((_, at) => startNode(at)));
-  onTestFinished(async () => {
-    await Promise.all(nodes.map((node) => node.close()));
-    rmSync(dataDir, { recursive: true, force: true });
-  });
-  const connect = (at: number, password = more.adminToken): Redis => {
-    const redis = new Redis({ port: redisPorts[at]!, ...(password && { password }) });
-    onTestFinished(() => redis.disconnect());
-    return redis;
-  };
-  const client = new Client({ endpoints: peers, token: more.adminToken });
-  onTestFinished(() => client.close());
-  await client.put('ready', '');
-  await client.del('ready');
-  return { nodes, startNode, client, connect, clients: redisPorts.map((_, at) => connect(at)) };
+onVirtualTime();
+
+const adminToken = 'an-administrators-token';
+
+/** Starts nodes with ports for Redis clients, and connects a client to each. Node 1 leads. */
+async function start(...given: Parameters<typeof startRedisCluster>) {
+  const { cluster, connect } = await startRedisCluster(...given);
+  const token = given[1]?.adminToken;
+  const clients = cluster.nodes.map((_, at) => connect(at + 1, token));
+  return { cluster, client: cluster.newClient({ token }), connect, clients };
 }
 
 it('every node takes every command, and the keys are those of all clients', async () => {
@@ -75,9 +51,10 @@ it('INFO counts the newest keys and their expiry at every node', async () => {
 it('a key expires on time, for all nodes at once', async () => {
   const { clients } = await start(3);
   await clients[0]!.set('short', 'x', 'PX', 1_000);
-  const end = Date.now() + 1_010;
+  const end = world.now + 1_010;
+  await world.sleep(950);
   for (const redis of clients) expect(await redis.get('short')).toBe('x');
-  while (Date.now() < end) await new Promise((resolve) => setTimeout(resolve, 20));
+  await world.sleep(end - world.now);
   for (const redis of clients) expect(await redis.get('short')).toBe(null);
   expect(await clients[1]!.incr('short')).toBe(1);
   await clients[1]!.pexpireat('short', 4_000_000_000_123);
@@ -119,7 +96,7 @@ it('a SCAN goes on at another node', async () => {
 it('subscribers at all nodes get messages, and the events of keys', async () => {
   const { clients, connect, client } = await start(3);
   const heard: string[][] = [[], [], []];
-  const subscribers = clients.map((_, at) => connect(at));
+  const subscribers = clients.map((_, at) => connect(at + 1));
   for (const [at, subscriber] of subscribers.entries()) {
     subscriber.on('message', (channel, message) => heard[at]!.push(`${channel} ${message}`));
     subscriber.on('pmessage', (_, channel, message) => heard[at]!.push(`${channel} ${message}`));
@@ -145,9 +122,7 @@ it('subscribers at all nodes get messages, and the events of keys', async () => 
     '__keyevent@0__:del n',
     '__keyevent@0__:expired short',
   ];
-  await eventually('all events', async () =>
-    heard.every(({ length }) => length >= expected.length) ? true : undefined,
-  );
+  await world.until('all events', () => heard.every(({ length }) => length >= expected.length));
   const sorted = [...expected].sort();
   for (const events of heard) expect([...events].sort()).toEqual(sorted);
 });
@@ -170,12 +145,12 @@ it('FLUSHALL deletes more keys than one entry can hold, and nothing of the clust
 });
 
 it('a token is the password, and its role limits the commands', async () => {
-  const { client, connect } = await start(1, { adminToken: 'an-administrators-token' });
+  const { client, connect } = await start(1, { adminToken });
   await client.access.setRole('reader', { read: ['public/'] });
   const { token } = await client.access.createToken({ role: 'reader' });
-  const admin = connect(0);
+  const admin = connect(1, adminToken);
   await admin.mset('public/a', 'x', 'secret', 'y');
-  const reader = connect(0, token);
+  const reader = connect(1, token);
   expect(await reader.get('public/a')).toBe('x');
   await expect(reader.get('secret')).rejects.toThrow('NOPERM');
   expect(await reader.keys('public/*')).toEqual(['public/a']);
@@ -184,24 +159,27 @@ it('a token is the password, and its role limits the commands', async () => {
   // Each command of a pipeline has its own answer.
   const [allowed, refused] = (await reader.pipeline().get('public/a').get('secret').exec())!;
   expect([allowed, `${refused![0]}`]).toEqual([[null, 'x'], expect.stringContaining('NOPERM')]);
-  const stranger = new Redis({ port: admin.options.port!, enableReadyCheck: false });
-  onTestFinished(() => stranger.disconnect());
+  const stranger = connect(1);
   stranger.on('error', () => {});
   await expect(stranger.get('public/a')).rejects.toThrow('NOAUTH');
 });
 
 it('a token hears only of keys that it may read, and nothing after it is revoked', async () => {
-  const { client, connect } = await start(1, { adminToken: 'an-administrators-token' });
+  const { client, connect } = await start(1, { adminToken });
   await client.access.setRole('reader', { read: ['public/'] });
   const { id, token } = await client.access.createToken({ role: 'reader' });
-  const [admin, subscriber, publisher] = [connect(0), connect(0, token), connect(0, token)];
+  const [admin, subscriber, publisher] = [
+    connect(1, adminToken),
+    connect(1, token),
+    connect(1, token),
+  ];
   await admin.config('SET', 'notify-keyspace-events', 'KEA');
   const heard: string[] = [];
   subscriber.on('pmessage', (_pattern, channel, message) => heard.push(`${channel} ${message}`));
   await subscriber.psubscribe('*');
   await admin.set('secret', 'x');
   await admin.set('public/a', 'x');
-  await eventually('the events', async () => (heard.length >= 2 ? true : undefined));
+  await world.until('the events', () => heard.length >= 2);
   expect(heard).toEqual(['__keyspace@0__:public/a set', '__keyevent@0__:set public/a']);
   expect(await publisher.publish('news', 'hello')).toBe(1);
   await client.access.revokeToken(id);
@@ -210,8 +188,8 @@ it('a token hears only of keys that it may read, and nothing after it is revoked
 });
 
 it('a pipeline with writes gets more replies than one message of the leader holds', async () => {
-  const { nodes, clients } = await start(2);
-  const redis = clients[nodes.findIndex((node) => node.status().role !== 'leader')]!;
+  const { clients } = await start(2);
+  const redis = clients[1]!;
   const value = Buffer.alloc(1024 * 1024, 'x');
   await redis.set('large', value);
   // A connection may begin with shorter runs.
@@ -224,56 +202,48 @@ it('a pipeline with writes gets more replies than one message of the leader hold
 });
 
 it('WATCH waits for a new leader, as other commands do', async () => {
-  const { nodes, clients } = await start(3);
-  const leader = nodes.findIndex((node) => node.status().role === 'leader');
-  const redis = clients[(leader + 1) % 3]!;
+  const { cluster, clients } = await start(3);
+  const redis = clients[1]!;
   await redis.ping();
-  for (const at of [leader, (leader + 2) % 3]) {
-    clients[at]!.disconnect();
-    await nodes[at]!.close();
-  }
-  const began = performance.now();
+  for (const id of [1, 3]) await cluster.stopNode(id);
+  const began = world.now;
   await expect(redis.watch('a')).rejects.toThrow();
-  expect(performance.now() - began).toBeGreaterThan(1_400);
+  expect(world.now - began).toBeGreaterThan(1_400);
 });
 
 it('sentinels name the published addresses, also when a node is lost', async () => {
-  const { nodes, clients, connect } = await start(3, {}, (at) => ({
-    redisAdvertise: `published:${7_001 + at}`,
-  }));
+  const { cluster, clients, connect } = await start(3, {}, (starting, id) =>
+    starting.startNode(id, { redisAdvertise: `published:${7_000 + id}` }),
+  );
   const [one, , three] = clients as [Redis, Redis, Redis];
   const master = await one.call('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', 'mine');
   expect(master).toEqual(['published', '7001']);
   for (const redis of clients) {
-    const others = await eventually('the other sentinels', async () => {
+    const others = await world.until('the other sentinels', async () => {
       const found = (await redis.call('SENTINEL', 'SENTINELS', 'mine')) as unknown[];
       return found.length === 2 ? found : undefined;
     });
-    expect(JSON.stringify(others)).not.toContain('127.0.0.1');
+    expect(JSON.stringify(others)).not.toContain('10.0.0.');
   }
-  const subscriber = connect(2);
+  const subscriber = connect(3);
   await subscriber.subscribe('+switch-master');
   const heard = once(subscriber, 'message');
   one.disconnect();
-  await nodes[0]!.close();
+  await cluster.stopNode(1);
   expect((await heard)[1]).toMatch(/^mine published 7001 published 700[23]$/);
   expect(await three.incr('a')).toBe(1);
 });
 
 it('a restarted node takes a new token, and sends no events of the time when it was down', async () => {
-  const { nodes, startNode, client, clients, connect } = await start(3, {
-    adminToken: 'an-administrators-token',
-  });
-  const leader = nodes.findIndex((node) => node.status().role === 'leader');
-  const [redis, at] = [clients[leader]!, (leader + 1) % 3];
+  const { cluster, client, clients, connect } = await start(3, { adminToken });
+  const redis = clients[0]!;
   await redis.config('SET', 'notify-keyspace-events', 'EA');
-  await clients[at]!.get('all is applied');
-  clients[at]!.disconnect();
-  await nodes[at]!.close();
+  await cluster.converged();
+  await cluster.stopNode(2);
   await redis.set('old', 'x');
   const { token } = await client.access.createToken({ role: 'admin' });
-  nodes[at] = await startNode(at);
-  const subscribers = [connect(at), connect(at, token)];
+  await cluster.startNode(2);
+  const subscribers = [connect(2, adminToken), connect(2, token)];
   const heard = subscribers.map((subscriber) => once(subscriber, 'message'));
   await Promise.all(subscribers.map((subscriber) => subscriber.subscribe('__keyevent@0__:set')));
   await redis.set('new', 'x');
@@ -281,19 +251,17 @@ it('a restarted node takes a new token, and sends no events of the time when it 
 });
 
 it('CONFIG SET waits for a new leader', async () => {
-  const { nodes, clients } = await start(3);
-  const leader = nodes.findIndex((node) => node.status().role === 'leader');
-  const redis = clients[(leader + 1) % 3]!;
-  clients[leader]!.disconnect();
+  const { cluster, clients } = await start(3);
+  const redis = clients[1]!;
   // The leader is lost when it gets the request.
-  nodes[leader]!.internals.consensus!.coordinator.store = () => void nodes[leader]!.close();
+  cluster.node(1).internals.consensus!.coordinator.store = () => cluster.killNode(1);
   expect(await redis.config('SET', 'notify-keyspace-events', 'Ex')).toBe('OK');
   expect(await redis.config('GET', 'notify-*')).toEqual(['notify-keyspace-events', 'xE']);
 });
 
 it('events of many keys for many patterns come in order, and let other work run', async () => {
-  const { clients, connect } = await start(1);
-  const [redis, subscriber] = [clients[0]!, connect(0)];
+  const { redis, connect } = await startBusyRedisCluster(1);
+  const subscriber = connect(1);
   await redis.config('SET', 'notify-keyspace-events', 'KA');
   await subscriber.psubscribe(...Array.from({ length: 1_000 }, (_, at) => `*:user:${at}:*`), '*');
   const heard: string[] = [];
@@ -310,7 +278,7 @@ it('events of many keys for many patterns come in order, and let other work run'
 });
 
 it('PUBLISH counts the receivers at another node, also if that takes several turns', async () => {
-  const { clients, connect } = await start(2);
-  await connect(1).psubscribe(`*${'a'.repeat(4_000)}b`);
-  expect(await clients[0]!.publish(`${'a'.repeat(8_000)}b`, 'x')).toBe(1);
+  const { redis, connect } = await startBusyRedisCluster(2);
+  await connect(2).psubscribe(`*${'a'.repeat(4_000)}b`);
+  expect(await redis.publish(`${'a'.repeat(8_000)}b`, 'x')).toBe(1);
 });
