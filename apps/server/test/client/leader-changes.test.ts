@@ -1,26 +1,25 @@
 // @module-tag long
 
-import { Client } from '@dle/client';
+import type { Client } from '@dle/client';
 import { SeededRandom } from '@dle/common';
 import { rounds } from '@dle/common/testing';
-import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
-import { MemoryCluster } from '../support/memory-cluster.js';
+import { onVirtualTime, world } from '@dle/virtual/testing';
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { VirtualCluster } from '../support/virtual-cluster.js';
 
-let cluster: MemoryCluster;
+onVirtualTime();
 
-beforeAll(async () => {
-  cluster = await MemoryCluster.start(3);
+let cluster: VirtualCluster;
+
+beforeEach(async () => {
+  cluster = await VirtualCluster.start(3);
 });
 
-afterAll(() => cluster.close());
+afterEach(() => cluster.close());
 
-function newClient(): Client {
-  const client = new Client({ endpoints: cluster.addresses });
-  onTestFinished(() => client.close());
-  return client;
-}
+const newClient = (): Client => cluster.newClient();
 
-/** Repeats `work` in `count` concurrent tasks while leaders are replaced. */
+/** Runs `work` in a loop in `count` concurrent tasks while leaders are replaced. */
 async function duringChanges(count: number, work: (task: number) => Promise<void>): Promise<void> {
   let isOver = false;
   const tasks = Array.from({ length: count }, async (_, task) => {
@@ -30,7 +29,10 @@ async function duringChanges(count: number, work: (task: number) => Promise<void
   const changes = async (): Promise<void> => {
     for (let round = 0; round < rounds(3); round++) {
       const leader = await cluster.leader();
-      await cluster.stopNode(leader);
+      await world.sleep(30);
+      // A leader that stops hands over. One that is killed leaves outcomes unknown.
+      if (round % 2 === 0) await cluster.stopNode(leader);
+      else cluster.killNode(leader);
       await cluster.leader();
       await cluster.startNode(leader);
     }
@@ -62,7 +64,7 @@ it('concurrent updates of one key lose nothing', async () => {
   expect(await clients[0]!.get('list')).toHaveLength(acknowledged);
 });
 
-it('a lock has one holder at a time, and its token rises', async () => {
+it('a lock has one holder at a time, and its fencing token rises', async () => {
   const clients = [newClient(), newClient(), newClient()];
   let holders = 0;
   let token = 0;
@@ -83,13 +85,12 @@ it('a lock is free after its call was aborted at any moment', async () => {
   const random = new SeededRandom(1);
   for (const client of clients) await client.lock('first').then((lock) => lock.release());
   const calls = Array.from({ length: rounds(200) }, async (_, number) => {
-    const { signal, abort } = abortAfter(random.nextUint32() % 40);
+    const signal = abortAfter(random.nextUint32() % 40);
     const client = clients[number % clients.length]!;
     await client
       .lock(`given-up/${number % 7}`, { signal })
       .then((lock) => lock.release())
       .catch((error: unknown) => expect(error).toMatchObject({ code: 'DLE_ABORTED' }));
-    clearTimeout(abort);
   });
   await Promise.all(calls);
   for (let number = 0; number < 7; number++) {
@@ -98,9 +99,10 @@ it('a lock is free after its call was aborted at any moment', async () => {
   }
 });
 
-function abortAfter(ms: number): { signal: AbortSignal; abort: NodeJS.Timeout } {
+function abortAfter(ms: number): AbortSignal {
   const controller = new AbortController();
-  return { signal: controller.signal, abort: setTimeout(() => controller.abort(), ms) };
+  world.clock.setTimer(() => controller.abort(), ms);
+  return controller.signal;
 }
 
 it('a second process that uses the same session is refused', async () => {

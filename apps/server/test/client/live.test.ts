@@ -1,61 +1,36 @@
-// @module-tag long
-
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { text } from 'node:stream/consumers';
+import { type Client, utf8 } from '@dle/client';
 import { isDleError } from '@dle/common';
+import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it, onTestFinished } from 'vitest';
-import { ProcessCluster } from '../../src/testing/index.js';
+import { VirtualCluster } from '../support/virtual-cluster.js';
 
-const CLIENT = new URL('../../../../packages/client/dist/index.js', import.meta.url).href;
+onVirtualTime();
 
 /**
- * Reads the flags until one of them says that this is the end. Prints the flags, and how often the
- * two flags of one transaction had different values.
+ * Follows the flags until one of them says that this is the end. `result` has the flags, and how
+ * often the two flags of one transaction had different values.
  */
-const READER = `
-import { connect, utf8 } from '${CLIENT}';
-const client = await connect(process.argv[2]);
-const flags = await client.live('flag/', utf8);
-let halves = 0;
-const end = new Promise((resolve) => {
-  flags.onChange(() => {
-    if (flags.get('one') !== flags.get('two')) halves++;
-    if (flags.has('end')) resolve();
+async function follow(client: Client): Promise<{ result: Promise<unknown> }> {
+  const flags = await client.live('flag/', utf8);
+  let halves = 0;
+  const end = new Promise<void>((resolve) => {
+    flags.onChange(() => {
+      if (flags.get('one') !== flags.get('two')) halves++;
+      if (flags.has('end')) resolve();
+    });
   });
-});
-console.error('ready');
-await end;
-await flags.seen();
-console.log(JSON.stringify({ halves, flags: [...flags].sort() }));
-await client.close();
-`;
+  return {
+    result: end.then(() => flags.seen()).then(() => ({ halves, flags: [...flags].sort() })),
+  };
+}
 
-const READERS = 3;
+it('live maps are equal after the leader was killed, and after one client was paused', async () => {
+  const cluster = await VirtualCluster.start(3);
+  onTestFinished(() => cluster.close());
+  const { client } = cluster;
+  const processes = [world.process(), world.process(), world.process()];
+  const readers = await Promise.all(processes.map((one) => follow(cluster.newClient({}, one))));
 
-it('programs have the same flags after a lost leader, and after one of them was away', async () => {
-  const cluster = await ProcessCluster.create();
-  const directory = mkdtempSync(join(tmpdir(), 'dle-live-'));
-  const readers: ChildProcess[] = [];
-  onTestFinished(async () => {
-    for (const reader of readers) reader.kill('SIGKILL');
-    rmSync(directory, { recursive: true });
-    await cluster.destroy();
-  });
-  cluster.startAll();
-  const leader = await cluster.leader();
-  const program = join(directory, 'reader.mjs');
-  writeFileSync(program, READER);
-  for (let count = 0; count < READERS; count++) {
-    readers.push(spawn(process.execPath, [program, cluster.endpoints.join()]));
-  }
-  const printed = readers.map(({ stdout }) => text(stdout!));
-  await Promise.all(readers.map(({ stderr }) => once(stderr!, 'data')));
-
-  const client = cluster.client();
   let written = 0;
   const change = async (): Promise<void> => {
     const value = `${written++}`;
@@ -73,18 +48,18 @@ it('programs have the same flags after a lost leader, and after one of them was 
   const write = (count: number): Promise<unknown> =>
     Promise.all(Array.from({ length: count }, change));
   await write(50);
-  readers[0]!.kill('SIGSTOP');
+  processes[0]!.pause();
   await write(50);
-  await cluster.server(leader).stop('SIGKILL');
+  cluster.killNode(await cluster.leader());
   await write(200);
-  readers[0]!.kill('SIGCONT');
+  processes[0]!.resume();
   await client.put('flag/end', '');
 
   const flags: [string, string][] = [];
   for await (const { key, value } of client.range({ prefix: 'flag/' })) {
     flags.push([`${key}`.slice('flag/'.length), `${value}`]);
   }
-  await client.close();
-  const expected = `${JSON.stringify({ halves: 0, flags: flags.sort() })}\n`;
-  for (const output of printed) expect((await output) === expected).toBe(true);
-}, 120_000);
+  expect(flags.length).toBeGreaterThan(10);
+  for (const { result } of readers)
+    expect(await result).toEqual({ halves: 0, flags: flags.sort() });
+});

@@ -1,8 +1,7 @@
 // @module-tag long
 
-import { setTimeout as sleep } from 'node:timers/promises';
 import {
-  Client,
+  type Client,
   type JobRun,
   type JobState,
   json,
@@ -14,34 +13,31 @@ import {
 import { rounds } from '@dle/common/testing';
 import { CLUSTER_CLOCK_LAG } from '@dle/protocol';
 import { DEFAULT_RAFT_CONFIG } from '@dle/raft';
-import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
-import { eventually, MemoryCluster } from '../support/memory-cluster.js';
+import { onVirtualTime, world } from '@dle/virtual/testing';
+import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { VirtualCluster } from '../support/virtual-cluster.js';
+
+onVirtualTime();
 
 interface Task {
   readonly n: number;
 }
 
-let cluster: MemoryCluster;
-let queues = 0;
+let cluster: VirtualCluster;
 
-beforeAll(async () => {
-  cluster = await MemoryCluster.start(3);
+beforeEach(async () => {
+  cluster = await VirtualCluster.start(3);
 });
 
-afterAll(() => cluster.close());
+afterEach(() => cluster.close());
 
-function newClient(): Client {
-  const client = new Client({ endpoints: cluster.addresses });
-  onTestFinished(() => client.close());
-  return client;
-}
+const newClient = (): Client => cluster.newClient();
 
-/** Returns the same new queue for each client. */
-function newQueue<Clients extends readonly Client[]>(
+/** Returns the same queue for each client. */
+function queueOf<Clients extends readonly Client[]>(
   ...clients: Clients
 ): { [At in keyof Clients]: Queue<Task> } {
-  const name = `queue ${++queues}`;
-  return clients.map((client) => client.queue(name, json<Task>())) as never;
+  return clients.map((client) => client.queue('tasks', json<Task>())) as never;
 }
 
 async function listed(queue: Queue<Task>, state?: JobState): Promise<unknown[]> {
@@ -55,62 +51,61 @@ async function listed(queue: Queue<Task>, state?: JobState): Promise<unknown[]> 
 const QUIET: WorkOptions = { onError: () => {} };
 
 it('starts jobs by priority, then in the order of add', async () => {
-  const [queue] = newQueue(newClient());
+  const [queue] = queueOf(newClient());
   for (const n of [1, 2, 3]) await queue.add({ n });
   await queue.add({ n: 4 }, { priority: 0 });
   await queue.add({ n: 5 }, { priority: 9 });
   await Promise.all([6, 7, 8].map((n) => queue.add({ n })));
   const started: number[] = [];
   await using _ = await queue.work(({ n }) => started.push(n));
-  await eventually('the jobs', () => started.length === 8 || undefined);
+  await world.until('the jobs', () => started.length === 8);
   expect(started).toEqual([5, 1, 2, 3, 6, 7, 8, 4]);
-  await eventually('the end', async () => (await listed(queue)).length === 0 || undefined);
+  await world.until('the end', async () => (await listed(queue)).length === 0);
 });
 
 it('adds a job with an id once, also after it is done', async () => {
   const clients = [newClient(), newClient(), newClient()] as const;
-  const all = newQueue(...clients);
+  const all = queueOf(...clients);
   const answers = await Promise.all(all.map((queue) => queue.add({ n: 1 }, { id: 'day/1' })));
   expect(answers.map(({ added }) => added).sort()).toEqual([false, false, true]);
   let runs = 0;
   await using _ = await all[0].work(() => ++runs);
-  await eventually('the end', async () => (await listed(all[0])).length === 0 || undefined);
+  await world.until('the end', async () => (await listed(all[0])).length === 0);
   expect(await all[1].add({ n: 1 }, { id: 'day/1' })).toEqual({ id: 'day/1', added: false });
   expect(runs).toBe(1);
 });
 
 it('starts a job with a delay when its time has come', async () => {
-  const [queue] = newQueue(newClient());
-  const addedAt = performance.now();
+  const [queue] = queueOf(newClient());
+  const addedAt = world.now;
   await queue.add({ n: 1 }, { delayMs: 700 });
   expect(await listed(queue)).toEqual([['later', 1, 0]]);
   let startedAt: number | undefined;
   await using _ = await queue.work(() => {
-    startedAt = performance.now();
+    startedAt = world.now;
   });
-  await eventually('the job', () => startedAt);
-  // The clock of the test cluster is faster than real time.
-  expect((startedAt! - addedAt) * cluster.clock.speed).toBeGreaterThanOrEqual(700);
+  await world.until('the job', () => startedAt);
+  expect(startedAt! - addedAt).toBeGreaterThanOrEqual(700);
+  expect(startedAt! - addedAt).toBeLessThan(1_200);
 });
 
 it('starts the jobs whose time has come while there was no worker', async () => {
-  const [queue] = newQueue(newClient());
+  const [queue] = queueOf(newClient());
   const count = 250;
   const delayed = Array.from({ length: count }, (_, n) => queue.add({ n }, { delayMs: 1 }));
   await Promise.all(delayed);
-  // The clock of the test cluster is faster than real time.
-  await sleep(500);
+  await world.sleep(5_000);
   let started = 0;
   await using _ = await queue.work(() => ++started, { concurrency: 20 });
-  await eventually('the jobs', () => started === count || undefined);
+  await world.until('the jobs', () => started === count);
 });
 
 it('measures delays in real time, although the clock of the cluster is slower', async () => {
   expect(CLUSTER_CLOCK_LAG).toBe(DEFAULT_RAFT_CONFIG.maxClockDriftPercent / 100);
   const client = newClient();
-  const [queue] = newQueue(client);
+  const [queue] = queueOf(client);
   await queue.add({ n: 1 }, { delayMs: 3_600_000 });
-  for await (const { key } of client.range({ prefix: `queue/queue ${queues}/owner/` })) {
+  for await (const { key } of client.range({ prefix: 'queue/tasks/owner/' })) {
     const { ttlMs } = await client.entry(key);
     // On the clock of the cluster, an hour has 54 minutes.
     expect(Math.ceil(ttlMs! / 60_000)).toBe(54);
@@ -119,8 +114,8 @@ it('measures delays in real time, although the clock of the cluster is slower', 
   expect.unreachable('the job has no timer');
 });
 
-it('tries again, keeps jobs that have failed too often, and tries those on request', async () => {
-  const [queue] = newQueue(newClient());
+it('retries a job, keeps it after its last attempt, and retries it on request', async () => {
+  const [queue] = queueOf(newClient());
   await queue.add({ n: 1 });
   await queue.add({ n: 2 });
   const tries: number[] = [];
@@ -132,19 +127,19 @@ it('tries again, keeps jobs that have failed too often, and tries those on reque
   };
   const onError = (error: unknown, id: string): void => void errors.push(`${id}: ${error}`);
   await using _ = await queue.work(handler, { tries: 3, pauseMs: 10, onError });
-  const failed = async () => (await listed(queue, 'failed')).length === 1 || undefined;
-  await eventually('the third failure', failed);
+  const failed = async () => (await listed(queue, 'failed')).length === 1;
+  await world.until('the third failure', failed);
   expect(await listed(queue)).toEqual([['failed', 1, 3, 'no paper']]);
   expect(tries).toEqual([0, 1, 2]);
   expect(errors).toHaveLength(3);
   expect(errors[0]).toMatch(/^auto-\d+: Error: no paper$/);
   isMended = true;
   expect(await queue.retry()).toBe(1);
-  await eventually('the end', async () => (await listed(queue)).length === 0 || undefined);
+  await world.until('the end', async () => (await listed(queue)).length === 0);
   expect(tries).toEqual([0, 1, 2, 0]);
 });
 
-it('makes each pause four times as long, up to an hour and a fifth', async () => {
+it('makes each backoff four times as long, up to an hour with 20 % of jitter', async () => {
   const client = newClient();
   const queue = client.queue('pauses', json<Task>());
   await queue.add({ n: 1 });
@@ -153,7 +148,7 @@ it('makes each pause four times as long, up to an hour and a fifth', async () =>
     ...QUIET,
   });
   for (const minutes of [10, 40, 60]) {
-    const timer = await eventually('the pause', async () => {
+    const timer = await world.until('the backoff', async () => {
       for await (const { key } of client.range({ prefix: 'queue/pauses/owner/timer-' })) return key;
       return undefined;
     });
@@ -167,8 +162,8 @@ it('makes each pause four times as long, up to an hour and a fifth', async () =>
 
 it('stores the changes of a handler once, while leaders change and workers come and go', async () => {
   const clients = [newClient(), newClient(), newClient()] as const;
-  const all = newQueue(...clients);
-  const key = `sum ${queues}`;
+  const all = queueOf(...clients);
+  const key = 'sum';
   const count = rounds(300);
   let expected = 0;
   const adding = (async () => {
@@ -181,7 +176,7 @@ it('stores the changes of a handler once, while leaders change and workers come 
     all[at]!.work(
       async ({ n }, { done }) => {
         done({ increment: key, by: n });
-        if (n % 10 === 0) await sleep(5);
+        if (n % 10 === 0) await world.sleep(5);
       },
       { concurrency: 5, ...QUIET },
     );
@@ -195,63 +190,63 @@ it('stores the changes of a handler once, while leaders change and workers come 
     workers[round] = await start(round);
   }
   await adding;
-  await eventually('the end', async () => (await listed(all[0])).length === 0 || undefined);
+  await world.until('the end', async () => (await listed(all[0])).length === 0);
   expect(Number(await clients[1].get(key))).toBe(expected);
   await Promise.all(workers.map((worker) => worker.close()));
 });
 
 it('gives jobs back at once when a worker closes', async () => {
-  const [mine, other] = newQueue(newClient(), newClient());
+  const [mine, other] = queueOf(newClient(), newClient());
   await mine.add({ n: 1 });
   let signal: AbortSignal | undefined;
   const worker = await mine.work((_, run) => {
     signal = run.signal;
     return new Promise(() => {});
   });
-  await eventually('the job', () => signal);
+  await world.until('the job', () => signal);
   expect(await listed(mine)).toEqual([['running', 1, 0]]);
   await worker.close({ timeoutMs: 10 });
   expect(signal!.aborted).toBe(true);
   expect(await listed(mine)).toEqual([['ready', 1, 0]]);
-  let triesBefore: number | undefined;
+  let attemptsBefore: number | undefined;
   await using _ = await other.work((_job, { tries }) => {
-    triesBefore = tries;
+    attemptsBefore = tries;
   });
-  await eventually('the second worker', () => triesBefore);
-  expect(triesBefore).toBe(0);
+  await world.until('the second worker', () => attemptsBefore);
+  expect(attemptsBefore).toBe(0);
 });
 
 it('another worker gets the jobs of a client that was closed', async () => {
-  const client = new Client({ endpoints: cluster.addresses });
-  const [lost, other] = newQueue(client, newClient());
+  const client = newClient();
+  const [lost, other] = queueOf(client, newClient());
   await other.add({ n: 1 });
   let hasStarted = false;
   await lost.work(() => {
     hasStarted = true;
     return new Promise(() => {});
   }, QUIET);
-  await eventually('the job', () => hasStarted || undefined);
+  await world.until('the job', () => hasStarted);
   const tries: number[] = [];
   await using _ = await other.work((_job, run) => tries.push(run.tries));
   await client.close();
-  await eventually('the second worker', () => tries.length || undefined);
+  await world.until('the second worker', () => tries.length > 0);
   expect(tries).toEqual([1]);
 });
 
 it('takes no jobs while the queue is paused', async () => {
-  const [queue] = newQueue(newClient());
+  const [queue] = queueOf(newClient());
   const started: number[] = [];
   await using _ = await queue.work(({ n }) => started.push(n));
   await queue.pause();
   await queue.add({ n: 1 });
-  await sleep(200);
+  await world.sleep(5_000);
   expect(started).toEqual([]);
   await queue.resume();
-  await eventually('the job', () => started.length || undefined);
+  await world.until('the job', () => started.length > 0);
 });
 
 it('takes no further job if the queue is paused, or the worker closed, while one runs', async () => {
-  const [queue, other] = newQueue(newClient(), newClient());
+  const [queue, other] = queueOf(newClient(), newClient());
   for (const n of [1, 2, 3]) await queue.add({ n });
   const started: number[] = [];
   const worker = await queue.work(async ({ n }) => {
@@ -259,19 +254,19 @@ it('takes no further job if the queue is paused, or the worker closed, while one
     if (n === 1) await other.pause();
     else void worker.close();
   });
-  const isFirstDone = async () => (await listed(other)).length === 2 || undefined;
-  await eventually('the end of the first job', isFirstDone);
-  await sleep(200);
+  const isFirstDone = async () => (await listed(other)).length === 2;
+  await world.until('the end of the first job', isFirstDone);
+  await world.sleep(5_000);
   expect(started).toEqual([1]);
   await other.resume();
-  await eventually('the end of the worker', () => worker.signal.aborted || undefined);
+  await world.until('the end of the worker', () => worker.signal.aborted);
   await worker.close();
   expect(started).toEqual([1, 2]);
   expect(await listed(other)).toEqual([['ready', 3, 0]]);
 });
 
 it('removes jobs in every state and frees their ids', async () => {
-  const [queue] = newQueue(newClient());
+  const [queue] = queueOf(newClient());
   await queue.add({ n: 1 }, { id: 'one' });
   const { id } = await queue.add({ n: 2 }, { delayMs: 60_000 });
   expect([await queue.remove('one'), await queue.remove(id), await queue.remove('one')]).toEqual([
@@ -316,13 +311,13 @@ it('lists the jobs behind one that cannot be decoded, and names that one', async
 });
 
 it('warns about changes that a handler passes after it has ended', async () => {
-  const [queue] = newQueue(newClient());
+  const [queue] = queueOf(newClient());
   await queue.add({ n: 1 }, { id: 'hasty' });
   let run: JobRun | undefined;
   const worker = await queue.work((_job, given) => {
     run = given;
   });
-  const { done } = await eventually('the job', async () => run);
+  const { done } = await world.until('the job', () => run);
   await worker.close();
   const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   onTestFinished(() => warn.mockRestore());
@@ -331,13 +326,13 @@ it('warns about changes that a handler passes after it has ended', async () => {
 });
 
 it('a job with changes that the cluster refuses fails with the reason', async () => {
-  const [queue] = newQueue(newClient());
+  const [queue] = queueOf(newClient());
   await queue.add({ n: 1 });
   const twice = { increment: 'refused' };
   const handler = (_: Task, { done }: { done: (...changes: never[]) => void }): void =>
     done(twice as never, twice as never);
   await using _ = await queue.work(handler, { tries: 1, ...QUIET });
-  const [job] = await eventually('the failure', async () => {
+  const [job] = await world.until('the failure', async () => {
     const jobs = await listed(queue, 'failed');
     return jobs.length > 0 ? jobs : undefined;
   });
@@ -347,7 +342,7 @@ it('a job with changes that the cluster refuses fails with the reason', async ()
 it('says which options are wrong', async () => {
   const client = newClient();
   expect(() => client.queue('a/b', json())).toThrow(/name of a queue/);
-  const [queue] = newQueue(client);
+  const [queue] = queueOf(client);
   await expect(queue.add({ n: 1 }, { priority: 10 })).rejects.toThrow(/0 to 9/);
   await expect(queue.add({ n: 1 }, { delayMs: -1 })).rejects.toThrow(/delayMs must be/);
   await expect(queue.add({ n: 1 }, { id: '' })).rejects.toThrow(/id must be/);
@@ -357,7 +352,7 @@ it('says which options are wrong', async () => {
 });
 
 it('goes on after errors without a text, and after an error of onError', async () => {
-  const [queue] = newQueue(newClient());
+  const [queue] = queueOf(newClient());
   const thrown = [Object.create(null), undefined, Object.assign(new Error(), { message: 5 })];
   for (const n of thrown.keys()) await queue.add({ n });
   const handler = ({ n }: Task): never => {
@@ -367,7 +362,7 @@ it('goes on after errors without a text, and after an error of onError', async (
     throw new Error('no log');
   };
   await using _ = await queue.work(handler, { tries: 1, onError });
-  const failed = await eventually('the failures', async () => {
+  const failed = await world.until('the failures', async () => {
     const jobs = await listed(queue, 'failed');
     return jobs.length === thrown.length ? jobs : undefined;
   });
@@ -380,29 +375,26 @@ it('goes on after errors without a text, and after an error of onError', async (
 
 it('goes on after all keys of the queue were deleted', async () => {
   const client = newClient();
-  const [queue] = newQueue(client);
+  const [queue] = queueOf(client);
   const started: number[] = [];
   await using _ = await queue.work(({ n }) => started.push(n));
-  await client.deleteRange({ prefix: `queue/queue ${queues}/` });
+  await client.deleteRange({ prefix: 'queue/tasks/' });
   await queue.add({ n: 1 });
-  await eventually('the job', () => started.length || undefined);
+  await world.until('the job', () => started.length > 0);
 });
 
 it('goes on after the cluster could not be reached for longer than a session lives', async () => {
-  const options = { endpoints: cluster.addresses, requestTimeoutMs: 2_000 };
-  // With the fast clock of the cluster.
-  const client = new Client({ clock: cluster.clock }, options);
-  onTestFinished(() => client.close());
-  const [queue, other] = newQueue(client, newClient());
+  const client = cluster.newClient({ requestTimeoutMs: 2_000 });
+  const [queue, other] = queueOf(client, newClient());
   const started: number[] = [];
   await using _ = await queue.work(({ n }) => started.push(n), { concurrency: 3, ttlMs: 5_000 });
   const away = [1, 2];
   await Promise.all(away.map((id) => cluster.stopNode(id)));
-  await sleep(12_000 / cluster.clock.speed);
+  await world.sleep(12_000);
   await Promise.all(away.map((id) => cluster.startNode(id)));
   await cluster.leader();
   await other.add({ n: 1 });
-  await eventually('the job', () => started.length || undefined);
+  await world.until('the job', () => started.length > 0);
 });
 
 it('lists jobs that are too large for one call', async () => {

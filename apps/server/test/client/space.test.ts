@@ -1,22 +1,25 @@
 import { bytes, type Codec, json, msgpack, type Space, utf8 } from '@dle/client';
-import { comparedWatch } from '@dle/client/testing';
-import { afterAll, beforeAll, expect, expectTypeOf, it } from 'vitest';
-import { MemoryCluster } from '../support/memory-cluster.js';
+import { onVirtualTime } from '@dle/virtual/testing';
+import { afterEach, beforeEach, expect, expectTypeOf, it } from 'vitest';
+import { comparedWatch } from '../support/compared-watch.js';
+import { VirtualCluster } from '../support/virtual-cluster.js';
+
+onVirtualTime();
 
 interface Job {
   readonly state: 'new' | 'done';
   readonly by?: string;
 }
 
-let cluster: MemoryCluster;
+let cluster: VirtualCluster;
 let jobs: Space<Job>;
 
-beforeAll(async () => {
-  cluster = await MemoryCluster.start(1);
+beforeEach(async () => {
+  cluster = await VirtualCluster.start(1);
   jobs = cluster.client.space('jobs/', json<Job>());
 });
 
-afterAll(() => cluster.close());
+afterEach(() => cluster.close());
 
 it('keys of a space are shown without their prefix, and values have a type', async () => {
   const { index } = await jobs.put('1', { state: 'new' });

@@ -1,13 +1,16 @@
 import type { Client } from '@dle/client';
-import { afterAll, beforeAll, expect, it } from 'vitest';
-import { MemoryCluster } from '../support/memory-cluster.js';
+import { onVirtualTime } from '@dle/virtual/testing';
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { VirtualCluster } from '../support/virtual-cluster.js';
 
-let cluster: MemoryCluster;
+onVirtualTime();
 
-beforeAll(async () => {
-  cluster = await MemoryCluster.start(1);
+let cluster: VirtualCluster;
+
+beforeEach(async () => {
+  cluster = await VirtualCluster.start(1);
 });
-afterAll(() => cluster.close());
+afterEach(() => cluster.close());
 
 async function first<Item>(items: AsyncIterable<Item>): Promise<Item> {
   for await (const item of items) return item;

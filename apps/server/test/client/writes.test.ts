@@ -1,36 +1,28 @@
 // @module-tag long
 
-import { Client, json } from '@dle/client';
-import { type Clock, systemClock } from '@dle/common';
-import { LeapClock } from '@dle/common/testing';
-import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { freePorts } from '../../src/testing/index.js';
-import { MemoryCluster } from '../support/memory-cluster.js';
+import { type Client, json } from '@dle/client';
+import { onVirtualTime, world } from '@dle/virtual/testing';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { VirtualCluster } from '../support/virtual-cluster.js';
 
-let cluster: MemoryCluster;
+onVirtualTime();
+
+let cluster: VirtualCluster;
 let client: Client;
 
-beforeAll(async () => {
-  cluster = await MemoryCluster.start(1);
+beforeEach(async () => {
+  cluster = await VirtualCluster.start(1);
   ({ client } = cluster);
 });
 
-beforeEach(async () => {
-  await client.deleteRange({}, { inParts: true });
-});
+afterEach(() => cluster.close());
 
-afterAll(() => cluster.close());
-
-/** Simulates a program without types. */
+/** Simulates an application without types. */
 const anything = (value: unknown): never => value as never;
 
 const INVALID = expect.objectContaining({ code: 'DLE_INVALID_ARGUMENT' });
 
-function newClient(): Client {
-  const other = new Client({ endpoints: cluster.addresses });
-  onTestFinished(() => other.close());
-  return other;
-}
+const newClient = (): Client => cluster.newClient();
 
 async function textAt(key: string): Promise<string | undefined> {
   const value = await client.get(key);
@@ -82,7 +74,7 @@ describe('an option that is named and undefined', () => {
     expect([await textAt('a'), await keys()]).toEqual(['old', ['a']]);
   });
 
-  it('is accepted if it only says how long to try, and in reads', async () => {
+  it('is accepted if it only sets a timeout or a signal, and in reads', async () => {
     const limits = { timeoutMs: lost, signal: lost };
     await client.put('a', 'new', limits);
     await client.update('a', change, limits);
@@ -109,7 +101,7 @@ describe('a transaction that names a key twice', () => {
       if (isStored) await client.put('config/a', 'old');
       const refused = { code: 'DLE_INVALID_ARGUMENT', message: expect.stringContaining('twice') };
       await expect(client.txn({ do: anything(operations) })).rejects.toMatchObject(refused);
-      // The branch that is not carried out counts as well.
+      // The branch that does not run counts as well.
       const other = { if: [], do: [], else: anything(operations) };
       await expect(client.txn(other)).rejects.toMatchObject(refused);
       expect(await textAt('config/a')).toBe(isStored ? 'old' : undefined);
@@ -214,9 +206,9 @@ describe('what a key belongs to', () => {
     expect(await textAt('leader')).toBe('new');
     await lead.release();
     expect(await textAt('leader')).toBeUndefined();
-    await leader.put('leader', 'by a program that does not lead');
+    await leader.put('leader', 'by a client that does not lead');
     await leader.close();
-    expect(await textAt('leader')).toBe('by a program that does not lead');
+    expect(await textAt('leader')).toBe('by a client that does not lead');
   });
 });
 
@@ -274,11 +266,13 @@ describe('update', () => {
   const add = (value: Uint8Array | undefined): string =>
     String(Number(Buffer.from(value ?? '0').toString()) + 1);
 
-  it('writes with the whole time limit if its function takes longer than that', async () => {
+  it('writes with the whole timeout if its function takes longer than that', async () => {
     const slow = async (): Promise<string> => {
-      await new Promise((resolve) => setTimeout(resolve, 120));
+      await world.sleep(120);
       return 'paid';
     };
+    // Opening the session of the client would take part of the timeout.
+    await client.increment('other');
     await client.update('order', slow, { timeoutMs: 100 });
     expect(await textAt('order')).toBe('paid');
   });
@@ -300,7 +294,7 @@ describe('update', () => {
     expect(calls).toBeLessThan(3 * clients * each);
   });
 
-  it('waits only seconds for a program that has died in its turn', async () => {
+  it('waits only seconds for a client that was killed in its turn', async () => {
     const conflicting = (then: () => Promise<string> | string) => {
       let wasFirst = true;
       return async (value: Uint8Array | undefined): Promise<string> => {
@@ -310,47 +304,31 @@ describe('update', () => {
         return 'late';
       };
     };
-    let isDead = false;
-    const setTimer: Clock['setTimer'] = (callback, delayMs) =>
-      systemClock.setTimer(() => isDead || callback(), delayMs);
-    const dying = new Client(
-      { clock: { ...systemClock, setTimer } },
-      { endpoints: cluster.addresses },
-    );
+    const process = world.process();
+    const dying = cluster.newClient({}, process);
     await new Promise<void>((resolve) => {
       const die = (): Promise<never> => {
-        isDead = true;
+        process.kill();
         resolve();
         return new Promise(() => {});
       };
       void dying.update('n', conflicting(die));
     });
     const changed = conflicting(() => 'new');
-    const update = newClient().update('n', changed, { timeoutMs: 60_000 });
-    let isDone = false;
-    void update.finally(() => {
-      isDone = true;
-    });
-    let passedMs = 0;
-    for (; !isDone; passedMs += 500) {
-      cluster.clock.leap(500);
-      await new Promise((resolve) => setTimeout(resolve, 100));
-    }
+    const began = world.now;
+    await newClient().update('n', changed, { timeoutMs: 60_000 });
     expect(await textAt('n')).toBe('new');
-    expect(passedMs).toBeLessThan(20_000);
+    expect(world.now - began).toBeLessThan(20_000);
   });
 
   it('fails in time if the cluster does not answer, however many wait for their turn', async () => {
-    const fast = new LeapClock(10, Number.POSITIVE_INFINITY);
-    // Nobody listens there.
-    const [port] = await freePorts(1);
-    const away = new Client({ clock: fast }, { endpoints: [`127.0.0.1:${port}`] });
-    onTestFinished(() => away.close());
-    const began = fast.now();
+    await cluster.stopNode(1);
+    const away = newClient();
+    const began = world.now;
     const all = Array.from({ length: 300 }, () => away.update('n', add));
     const outcomes = await Promise.allSettled(all);
     expect(outcomes.every(({ status }) => status === 'rejected')).toBe(true);
-    expect(fast.now() - began).toBeLessThan(100_000);
+    expect(world.now - began).toBeLessThan(100_000);
   });
 
   it('goes on beside another one of the key that takes long or waits for it', async () => {

@@ -1,31 +1,23 @@
-import { isDleError, toBytes } from '@dle/common';
-import { LeapClock } from '@dle/common/testing';
+import { toBytes } from '@dle/common';
 import type { Reply, Rpc } from '@dle/net';
 import { type Envelope, encodeTransactions, newPut, putRequest, waitRequest } from '@dle/protocol';
+import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it, onTestFinished } from 'vitest';
-import { MemoryCluster } from '../support/memory-cluster.js';
-import { connect } from '../support/raw-connection.js';
+import { VirtualCluster } from '../support/virtual-cluster.js';
+
+onVirtualTime();
 
 const VALUE = new Uint8Array(7 * 1024 * 1024);
 
-/** Sends the request again if the leader changes. It may take effect twice. */
-async function ask(rpc: Rpc, { control, raw }: Envelope): Promise<Reply> {
-  for (;;) {
-    try {
-      return await rpc.request(control, raw);
-    } catch (thrown) {
-      if (!isDleError(thrown, 'DLE_UNAVAILABLE', 'DLE_OUTCOME_UNKNOWN')) throw thrown;
-      await new Promise((resolve) => setTimeout(resolve, 50));
-    }
-  }
-}
+const ask = (rpc: Rpc, { control, raw }: Envelope): Promise<Reply> => rpc.request(control, raw);
 
 it('large transactions that wait do not hold up the put for which they wait', async () => {
-  const cluster = await MemoryCluster.start(3, {}, new LeapClock(1));
+  const cluster = await VirtualCluster.start(3);
   onTestFinished(() => cluster.close());
   const leader = await cluster.leader();
   for (const id of [leader, (leader % 3) + 1]) {
-    const rpc = await connect(cluster.addresses[id - 1]!);
+    const rpc = await cluster.connect(id);
+    const began = world.now;
     const go = toBytes(`go/${id}`);
     const waiting = [1, 2, 3].map((place) => {
       const key = toBytes(`large/${place}`);
@@ -40,6 +32,7 @@ it('large transactions that wait do not hold up the put for which they wait', as
     });
     await ask(rpc, putRequest([newPut(go, toBytes('x'))]));
     await Promise.all(waiting);
+    expect(world.now - began).toBeLessThan(1_000);
     expect(await cluster.client.get('large/1')).toBeUndefined();
   }
-}, 20_000);
+});

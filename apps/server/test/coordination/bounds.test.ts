@@ -1,7 +1,10 @@
 import { toBytes } from '@dle/common';
 import { MAX_CALL_KEYS, type SessionCall } from '@dle/protocol';
+import { onVirtualTime } from '@dle/virtual/testing';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { put, ScriptedNode, type TestSession, type Wish } from './support/scripted-node.js';
+
+onVirtualTime();
 
 const MIB = 1024 * 1024;
 

@@ -1,7 +1,10 @@
 import { DleError, toBytes } from '@dle/common';
+import { onVirtualTime } from '@dle/virtual/testing';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { sessionKey } from '../../src/state/system-keys.js';
 import { del, put, revisionIs, ScriptedNode } from './support/scripted-node.js';
+
+onVirtualTime();
 
 let node: ScriptedNode;
 

@@ -1,7 +1,10 @@
 import { toBytes } from '@dle/common';
+import { onVirtualTime } from '@dle/virtual/testing';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { Access } from '../../src/access/access.js';
 import { put, revisionIs, ScriptedNode, type TestSession } from './support/scripted-node.js';
+
+onVirtualTime();
 
 let node: ScriptedNode;
 let session: TestSession;

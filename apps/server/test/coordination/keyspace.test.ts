@@ -1,5 +1,6 @@
 import { DleError, toBytes, toText } from '@dle/common';
 import { RecordKind } from '@dle/storage/internal';
+import { onVirtualTime } from '@dle/virtual/testing';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { KeyCounts } from '../../src/state/key-counts.js';
@@ -7,6 +8,8 @@ import { readEvents } from '../../src/state/key-events.js';
 import { EVENTS_KEY, isSystemKey } from '../../src/state/system-keys.js';
 import { ANONYMOUS } from '../support/anonymous-caller.js';
 import { del, put, revisionIs, ScriptedNode } from './support/scripted-node.js';
+
+onVirtualTime();
 
 const DAY_MS = 86_400_000;
 let node: ScriptedNode;

@@ -1,9 +1,12 @@
 import { DleError, toBytes } from '@dle/common';
 import { rounds } from '@dle/common/testing';
 import type { Operation, SessionCall } from '@dle/protocol';
+import { onVirtualTime } from '@dle/virtual/testing';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { type Reply, ScriptedNode, type TestSession } from './support/scripted-node.js';
+
+onVirtualTime();
 
 const NAMES = ['l', 'm'];
 const CLIENTS = 6;

@@ -1,6 +1,9 @@
 import { DleError, toBytes } from '@dle/common';
+import { onVirtualTime } from '@dle/virtual/testing';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { put, type Reply, ScriptedNode, type TestSession } from './support/scripted-node.js';
+
+onVirtualTime();
 
 let node: ScriptedNode;
 let session: TestSession;

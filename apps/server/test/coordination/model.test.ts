@@ -1,6 +1,7 @@
 import { DleError, prefixEnd, toBytes, toText } from '@dle/common';
 import { rounds } from '@dle/common/testing';
 import type { Condition, Lifetime, Operation, OperationResult } from '@dle/protocol';
+import { onVirtualTime } from '@dle/virtual/testing';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { sessionKey } from '../../src/state/system-keys.js';
@@ -12,6 +13,8 @@ import {
   type TestSession,
   type Wish,
 } from './support/scripted-node.js';
+
+onVirtualTime();
 
 const KEYS = ['a', 'b', 'c', 'd'];
 const REFUSALS = ['DLE_OVERLOADED', 'DLE_DISK_FULL'] as const;

@@ -1,26 +1,19 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { setImmediate } from 'node:timers/promises';
-import { Client } from '@dle/client';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { createNode, type DleNode } from '../../src/index.js';
+import type { Client } from '@dle/client';
+import { onVirtualTime, world } from '@dle/virtual/testing';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { VirtualCluster } from '../support/virtual-cluster.js';
 
-let dataDir: string;
-let node: DleNode;
+onVirtualTime();
+
+let cluster: VirtualCluster;
 let client: Client;
 
-beforeAll(async () => {
-  dataDir = mkdtempSync(join(tmpdir(), 'dle-one-node-'));
-  node = await createNode({ port: 0, dataDir, electionTimeoutMs: 100, heartbeatIntervalMs: 20 });
-  client = new Client(node.address);
+beforeEach(async () => {
+  cluster = await VirtualCluster.start(1);
+  ({ client } = cluster);
 });
 
-afterAll(async () => {
-  await client.close();
-  await node.close();
-  rmSync(dataDir, { recursive: true, force: true });
-});
+afterEach(() => cluster.close());
 
 describe('a client of one node', () => {
   it('puts several keys with a time to live in one transaction', async () => {
@@ -38,7 +31,8 @@ describe('a client of one node', () => {
     const session = await client.session({ ttlMs: 5_000 });
     const lock = await client.lock('mine', { session });
     const closing = session.close();
-    await setImmediate();
+    // No time passes, so the node has not answered yet.
+    await world.time.settle();
     expect(session.signal.aborted).toBe(true);
     expect(lock.signal.aborted).toBe(true);
     await closing;

@@ -1,9 +1,12 @@
+import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it, onTestFinished } from 'vitest';
 import { fill } from '../support/content.js';
-import { eventually, MemoryCluster } from '../support/memory-cluster.js';
+import { VirtualCluster } from '../support/virtual-cluster.js';
+
+onVirtualTime();
 
 it('a member that got a snapshot can lead with all sessions, locks and deadlines', async () => {
-  const cluster = await MemoryCluster.start(3, {
+  const cluster = await VirtualCluster.start(3, {
     segmentSize: 64 * 1024,
     logRetentionBytes: 64 * 1024,
     maxLogBytes: 512 * 1024,
@@ -20,9 +23,9 @@ it('a member that got a snapshot can lead with all sessions, locks and deadlines
   await client.increment('counter');
   const lock = await client.lock('lock', { session });
   const { applied } = cluster.node(first).status();
-  await eventually('a log that is purged', async () => {
+  await world.until('a log that is purged', async () => {
     await fill(client, 200);
-    return cluster.node(first).status().firstIndex > applied || undefined;
+    return cluster.node(first).status().firstIndex > applied;
   });
   await cluster.startNode(away);
   await cluster.converged();
@@ -32,14 +35,13 @@ it('a member that got a snapshot can lead with all sessions, locks and deadlines
   expect(contents[1]).toEqual(contents[0]);
   expect(contents[2]).toEqual(contents[0]);
 
-  await eventually('the member leads', async () => {
+  await world.until('the member leads', async () => {
     const leader = await cluster.leader();
     if (leader === away) return true;
     cluster.node(leader).internals.consensus!.raft.transfer(away, () => {});
     return undefined;
   });
   const other = cluster.clientOf(away);
-  onTestFinished(() => other.close());
   const next = other.lock('lock');
   await client.put('fenced', '1', { whileHeld: lock });
   expect((await client.entry('limited'))!.ttlMs).toBeGreaterThan(0);
@@ -47,4 +49,4 @@ it('a member that got a snapshot can lead with all sessions, locks and deadlines
   await session.close();
   expect((await next).token).toBeGreaterThan(lock.token);
   expect(await client.get('owned')).toBeUndefined();
-}, 60_000);
+});

@@ -1,4 +1,5 @@
 import { DleError, EMPTY_BYTES, toBytes } from '@dle/common';
+import { onVirtualTime } from '@dle/virtual/testing';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import {
   CLOCK_KEY,
@@ -8,6 +9,8 @@ import {
   lifetimeKey,
 } from '../../src/state/system-keys.js';
 import { del, put, revisionIs, ScriptedNode } from './support/scripted-node.js';
+
+onVirtualTime();
 
 let node: ScriptedNode;
 

@@ -1,9 +1,12 @@
 import { prefixEnd, toBytes } from '@dle/common';
 import { Dice, rounds } from '@dle/common/testing';
 import type { Condition } from '@dle/protocol';
+import { onVirtualTime } from '@dle/virtual/testing';
 import { afterEach, beforeEach, expect, it, type MockInstance, vi } from 'vitest';
 import { LongPolls } from '../../src/waiting/long-polls.js';
 import { del, put, type Reply, ScriptedNode } from './support/scripted-node.js';
+
+onVirtualTime();
 
 const MIB = 1024 * 1024;
 

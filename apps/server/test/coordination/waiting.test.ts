@@ -1,7 +1,10 @@
 import { prefixEnd, toBytes, toText } from '@dle/common';
 import type { Condition, Operation } from '@dle/protocol';
+import { onVirtualTime } from '@dle/virtual/testing';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { put, type Reply, revisionIs, ScriptedNode } from './support/scripted-node.js';
+
+onVirtualTime();
 
 let node: ScriptedNode;
 

@@ -1,66 +1,58 @@
-import { Client } from '@dle/client';
+import type { Client } from '@dle/client';
 import { type DleError, SeededRandom } from '@dle/common';
+import { onVirtualTime, world } from '@dle/virtual/testing';
 import { afterEach, expect, it } from 'vitest';
 import { Access } from '../../src/access/access.js';
 import { changeAccess } from '../../src/api/change-access.js';
 import type { Consensus } from '../../src/consensus/raft-runner.js';
-import { eventually, MemoryCluster } from '../support/memory-cluster.js';
+import { VirtualCluster } from '../support/virtual-cluster.js';
 
-let cluster: MemoryCluster | undefined;
-const open: Client[] = [];
+onVirtualTime();
+
+let cluster: VirtualCluster | undefined;
 
 afterEach(async () => {
-  await Promise.all(open.splice(0).map((client) => client.close()));
   await cluster?.close();
   cluster = undefined;
 });
 
-function clientWith(token: string, { addresses }: MemoryCluster = cluster!): Client {
-  const client = new Client({}, { endpoints: addresses, token });
-  open.push(client);
-  return client;
-}
+const clientWith = (token: string): Client => cluster!.newClient({ token });
 
-it.each([1, 3])(
-  'with %i full disks, roles apply and a token can be revoked',
-  async (size) => {
-    const options = { segmentSize: 16 * 1024, logRetentionBytes: 4_096 };
-    cluster = await MemoryCluster.start(size, options);
-    const admin = clientWith((await cluster.client.access.createToken()).token);
-    await admin.access.setRole('shop', { read: ['in/'], write: ['in/'] });
-    const [shop, other] = await Promise.all(
-      ['shop', 'other'].map((note) => admin.access.createToken({ role: 'shop', note })),
-    );
-    const [client, revoked] = [clientWith(shop!.token), clientWith(other!.token)];
-    await revoked.put('in/key', 'value');
-    // A store with several segments reserves disk space for deletes.
-    const value = 'x'.repeat(1_000);
-    for (let key = 0; key < 100; key++) await client.put(`in/${key}`, value);
-    await cluster.converged();
-    for (const { vfs } of cluster.disks) vfs.capacityBytes = vfs.usedBytes;
-    await eventually('a cluster without room', () =>
-      client.put('in/more', value, { timeoutMs: 300 }).then(
-        () => undefined,
-        ({ cause }: DleError) =>
-          (cause as DleError | undefined)?.code === 'DLE_DISK_FULL' || undefined,
-      ),
-    );
-    await admin.access.revokeToken(other!.id, { timeoutMs: 20_000 });
-    await expect(revoked.get('in/key')).rejects.toMatchObject({ code: 'DLE_UNAUTHENTICATED' });
-    await expect(revoked.del('in/key')).rejects.toMatchObject({ code: 'DLE_UNAUTHENTICATED' });
-    await expect(client.get('out/key')).rejects.toMatchObject({ code: 'DLE_FORBIDDEN' });
-    await expect(client.del('out/key')).rejects.toMatchObject({ code: 'DLE_FORBIDDEN' });
-    expect(await client.get('in/key')).toBeDefined();
-    for (const { vfs } of cluster.disks) vfs.capacityBytes = Number.POSITIVE_INFINITY;
-    await client.put('in/more', value, { timeoutMs: 20_000 });
-    await admin.access.createToken({ role: 'shop' }, { timeoutMs: 20_000 });
-    await expect(revoked.get('in/key')).rejects.toMatchObject({ code: 'DLE_UNAUTHENTICATED' });
-  },
-  60_000,
-);
+it.each([1, 3])('with %i full disks, roles apply and a token can be revoked', async (size) => {
+  const options = { segmentSize: 16 * 1024, logRetentionBytes: 4_096 };
+  cluster = await VirtualCluster.start(size, options);
+  const admin = clientWith((await cluster.client.access.createToken()).token);
+  await admin.access.setRole('shop', { read: ['in/'], write: ['in/'] });
+  const [shop, other] = await Promise.all(
+    ['shop', 'other'].map((note) => admin.access.createToken({ role: 'shop', note })),
+  );
+  const [client, revoked] = [clientWith(shop!.token), clientWith(other!.token)];
+  await revoked.put('in/key', 'value');
+  // A store with several segments reserves disk space for deletes.
+  const value = 'x'.repeat(1_000);
+  for (let key = 0; key < 100; key++) await client.put(`in/${key}`, value);
+  await cluster.converged();
+  for (const { vfs } of cluster.disks) vfs.capacityBytes = vfs.usedBytes;
+  await world.until('a cluster without room', () =>
+    client.put('in/more', value, { timeoutMs: 300 }).then(
+      () => false,
+      ({ cause }: DleError) => (cause as DleError | undefined)?.code === 'DLE_DISK_FULL',
+    ),
+  );
+  await admin.access.revokeToken(other!.id, { timeoutMs: 20_000 });
+  await expect(revoked.get('in/key')).rejects.toMatchObject({ code: 'DLE_UNAUTHENTICATED' });
+  await expect(revoked.del('in/key')).rejects.toMatchObject({ code: 'DLE_UNAUTHENTICATED' });
+  await expect(client.get('out/key')).rejects.toMatchObject({ code: 'DLE_FORBIDDEN' });
+  await expect(client.del('out/key')).rejects.toMatchObject({ code: 'DLE_FORBIDDEN' });
+  expect(await client.get('in/key')).toBeDefined();
+  for (const { vfs } of cluster.disks) vfs.capacityBytes = Number.POSITIVE_INFINITY;
+  await client.put('in/more', value, { timeoutMs: 20_000 });
+  await admin.access.createToken({ role: 'shop' }, { timeoutMs: 20_000 });
+  await expect(revoked.get('in/key')).rejects.toMatchObject({ code: 'DLE_UNAUTHENTICATED' });
+});
 
 it('thousands of tokens can be listed and revoked', async () => {
-  cluster = await MemoryCluster.start(1);
+  cluster = await VirtualCluster.start(1);
   const admin = clientWith((await cluster.client.access.createToken()).token);
   await admin.access.setRole('shop', {});
   // More tokens than fit into one answer.
@@ -80,10 +72,10 @@ it('thousands of tokens can be listed and revoked', async () => {
     code: 'DLE_INVALID_ARGUMENT',
   });
   expect((await admin.access.list()).tokens).toHaveLength(made.length);
-}, 60_000);
+});
 
 it('a role can be changed when the number of roles is at its limit', async () => {
-  cluster = await MemoryCluster.start(1);
+  cluster = await VirtualCluster.start(1);
   const { access } = cluster.client;
   await Promise.all(Array.from({ length: 1_000 }, (_, at) => access.setRole(`role-${at}`, {})));
   await access.setRole('role-7', { read: ['in/'] });

@@ -1,61 +1,53 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { Client, type Grants } from '@dle/client';
-import { comparedWatch } from '@dle/client/testing';
+import type { Client, Grants } from '@dle/client';
 import { isDleError, silentLogger } from '@dle/common';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { createNode, type DleNode } from '../../src/index.js';
-import { freePorts } from '../../src/testing/index.js';
-import { eventually } from '../support/memory-cluster.js';
+import { onVirtualTime } from '@dle/virtual/testing';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { comparedWatch } from '../support/compared-watch.js';
+import { VirtualCluster } from '../support/virtual-cluster.js';
 
+onVirtualTime();
+
+let cluster: VirtualCluster;
+let admin: Client;
 /** All log lines, including those of the level `debug`. */
-const logged: string[] = [];
+let logged: string[];
+/** Makes keys that do not exist yet. */
+let newKeys = 0;
+
 const note = (fields: object, message: string): void =>
   void logged.push(`${message} ${JSON.stringify(fields)}`);
 const logger = { ...silentLogger, debug: note, info: note, warn: note, error: note };
 
-let root: string;
-let nodes: DleNode[];
-let endpoints: string[];
-let admin: Client;
-const open: Client[] = [];
+const ROLE = 'tested';
 
-function clientWith(token: string | undefined, at = endpoints): Client {
-  const client = new Client({ endpoints: at, token });
-  open.push(client);
-  return client;
+function clientWith(token: string | undefined, endpoints = cluster.addresses): Client {
+  return cluster.newClient({ endpoints, token });
 }
 
 async function clientThat(grants: Grants, at?: string[]): Promise<{ client: Client; id: string }> {
-  const role = `role-${open.length}`;
-  await admin.access.setRole(role, grants);
-  const { token, id } = await admin.access.createToken({ role });
+  await admin.access.setRole(ROLE, grants);
+  const { token, id } = await admin.access.createToken({ role: ROLE });
   // A follower checks a stale read against its own state, so it has to know the token first.
-  const applied = () => nodes.map((node) => node.status().applied);
-  const created = Math.max(...applied());
-  await eventually('the token at all nodes', () => Math.min(...applied()) >= created || undefined);
+  await cluster.converged();
   return { client: clientWith(token, at), id };
 }
 
-beforeAll(async () => {
-  root = mkdtempSync(join(tmpdir(), 'dle-access-'));
-  const ports = await freePorts(3);
-  endpoints = ports.map((port) => `127.0.0.1:${port}`);
-  nodes = await Promise.all(
-    ports.map((port, at) =>
-      createNode({ id: at + 1, port, peers: endpoints, dataDir: root }, { logger }),
-    ),
-  );
-  const first = clientWith(undefined);
+beforeEach(async () => {
+  logged = [];
+  cluster = new VirtualCluster(3);
+  await Promise.all([1, 2, 3].map((id) => cluster.startNode(id, {}, { logger })));
+  const first = cluster.client;
   await first.put('in/key', 'value');
   await first.put('out/key', 'value');
   admin = clientWith((await first.access.createToken({ note: 'first' })).token);
+  await cluster.converged();
 });
-afterAll(async () => {
-  await Promise.all(open.map((client) => client.close()));
-  await Promise.all(nodes.map((node) => node.close()));
-  rmSync(root, { recursive: true });
+
+afterEach(async () => {
+  await cluster.close();
+  // Whatever a test does, no log contains a token or a key.
+  expect(logged.length).toBeGreaterThan(10);
+  expect(logged.filter((line) => line.includes('dle_') || line.includes('in/key'))).toEqual([]);
 });
 
 async function outcomeOf(call: () => Promise<unknown>): Promise<string> {
@@ -113,7 +105,7 @@ const CALLS: readonly [
   [
     'put if absent',
     ['readWrite'],
-    (client, at) => client.put(`${at}${Math.random()}`, '1', { ifRevision: 0 }),
+    (client, at) => client.put(`${at}${++newKeys}`, '1', { ifRevision: 0 }),
   ],
   ['del', ['write', 'readWrite'], (client, at) => client.del(`${at}new`)],
   [
@@ -147,7 +139,7 @@ const CALLS: readonly [
   ['backup', ['backup'], (client) => all(client.backup())],
   ['access', [], (client) => client.access.list()],
   ['transfer', [], (client) => client.transferLeadership(99)],
-  ['addMember', [], (client) => client.addMember(1, endpoints[0]!)],
+  ['addMember', [], (client) => client.addMember(1, cluster.addresses[0]!)],
 ];
 
 const ROLES: Readonly<Record<Exclude<Right, 'admin'>, Grants>> = {
@@ -161,7 +153,7 @@ describe.each([0, 1, 2])('through node %i', (at) => {
   it.each(Object.entries(ROLES))(
     'a client with the right %s can do exactly what the right allows',
     async (right, grants) => {
-      const { client } = await clientThat(grants, [endpoints[at]!]);
+      const { client } = await clientThat(grants, [cluster.addresses[at]!]);
       for (const [name, rights, call] of CALLS) {
         const isAllowed = rights.includes(right as Right);
         const within = await outcomeOf(() => call(client, 'in/'));
@@ -176,7 +168,7 @@ describe.each([0, 1, 2])('through node %i', (at) => {
 
   it('a client without a valid token can do nothing', async () => {
     for (const token of [undefined, 'dle_wrong-token-of-some-length']) {
-      const client = clientWith(token, [endpoints[at]!]);
+      const client = clientWith(token, [cluster.addresses[at]!]);
       for (const [name, , call] of CALLS) {
         expect(`${name}: ${await outcomeOf(() => call(client, 'in/'))}`).toBe(
           `${name}: DLE_UNAUTHENTICATED`,
@@ -239,14 +231,14 @@ it('a revoked token ends its open watches, range reads and lock requests', async
 
 it('a changed role applies to the next request at every node', async () => {
   const { client } = await clientThat({ read: ['in/'] });
-  const role = `role-${open.length - 1}`;
   expect(await outcomeOf(() => client.get('out/key'))).toBe('DLE_FORBIDDEN');
-  await admin.access.setRole(role, { read: ['out/'] });
+  await admin.access.setRole(ROLE, { read: ['out/'] });
   expect(await outcomeOf(() => client.get('out/key'))).toBe('done');
   expect(await outcomeOf(() => client.get('in/key'))).toBe('DLE_FORBIDDEN');
 });
 
 it('the last administrator and roles in use cannot be removed', async () => {
+  await clientThat({});
   const { tokens } = await admin.access.list();
   const own = tokens.find((token) => token.note === 'first')!;
   expect(await outcomeOf(() => admin.access.revokeToken(own.id))).toBe('DLE_CONFLICT');
@@ -256,9 +248,4 @@ it('the last administrator and roles in use cannot be removed', async () => {
     'DLE_INVALID_ARGUMENT',
   );
   expect(await outcomeOf(() => admin.access.setRole('admin', {}))).toBe('DLE_CONFLICT');
-});
-
-it('no log contains a token or a value', () => {
-  expect(logged.length).toBeGreaterThan(10);
-  expect(logged.filter((line) => line.includes('dle_') || line.includes('in/key'))).toEqual([]);
 });

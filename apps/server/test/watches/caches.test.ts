@@ -1,14 +1,19 @@
 // @module-tag long
 
-import { Client, type KeyRange, utf8, type WatchEvent } from '@dle/client';
+import { type Client, type KeyRange, utf8, type WatchEvent } from '@dle/client';
 import { isDleError, type Random, SeededRandom } from '@dle/common';
 import { rounds } from '@dle/common/testing';
+import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it } from 'vitest';
-import { eventually, MemoryCluster } from '../support/memory-cluster.js';
+import { VirtualCluster } from '../support/virtual-cluster.js';
+
+onVirtualTime();
 
 const KEYS = 30;
 /** Number of faults while the clients write. */
 const FAULTS = 8;
+/** Longest time between two writes of one writer. */
+const WRITE_GAP_MS = 20;
 
 /** A cache that follows a range with a watch, as in docs/client.md. */
 class Cache {
@@ -60,28 +65,27 @@ async function write(client: Client, random: Random, at: number): Promise<void> 
   }
 }
 
-async function fault(cluster: MemoryCluster, random: Random): Promise<void> {
+async function fault(cluster: VirtualCluster, random: Random): Promise<void> {
   const id = (random.nextUint32() % 3) + 1;
   if (random.nextUint32() % 3 === 0) {
     await cluster.client.transferLeadership(id).catch(() => {});
     return;
   }
   await cluster.stopNode(id);
-  await new Promise((resolve) => setTimeout(resolve, random.nextUint32() % 300));
+  await world.sleep(random.nextUint32() % 300);
   await cluster.startNode(id);
   await cluster.leader();
 }
 
 async function run(seed: number): Promise<void> {
   const random = new SeededRandom(seed);
-  const cluster = await MemoryCluster.start(3, {
-    ...{ segmentSize: 16 * 1024, logRetentionBytes: 16 * 1024, maxLogBytes: 64 * 1024 },
+  const cluster = await VirtualCluster.start(3, {
+    segmentSize: 16 * 1024,
+    logRetentionBytes: 16 * 1024,
+    maxLogBytes: 64 * 1024,
   });
   const controller = new AbortController();
-  const clients = [undefined, 1, 2, 3].map((id) => {
-    const endpoints = id === undefined ? cluster.addresses : [cluster.addresses[id - 1]!];
-    return new Client({}, { endpoints });
-  });
+  const clients = [cluster.newClient(), ...[1, 2, 3].map((id) => cluster.clientOf(id))];
   const ranges: KeyRange[] = [{}, { prefix: 'a/' }];
   const caches = ranges.map(() => clients.map(() => new Cache()));
   const following = ranges.flatMap((range, at) =>
@@ -95,19 +99,22 @@ async function run(seed: number): Promise<void> {
   try {
     let isOver = false;
     const writing = [1, 2, 3].map(async () => {
-      for (let at = 0; !isOver; at++) await write(cluster.client, random, at);
+      for (let at = 0; !isOver; at++) {
+        await write(cluster.client, random, at);
+        await world.sleep(random.nextUint32() % WRITE_GAP_MS);
+      }
     });
     for (let at = 0; at < FAULTS; at++) await fault(cluster, random);
     isOver = true;
     await Promise.all(writing);
-    await eventually('a last write', () => cluster.client.put('a/end', '').catch(() => undefined));
+    await world.until('a last write', () => cluster.client.put('a/end', '').catch(() => undefined));
     for (const [at, range] of ranges.entries()) {
       const state = new Cache();
       for await (const { key, value } of cluster.client.range(range)) {
         state.state.set(`${key}`, `${value}`);
       }
       for (const cache of caches[at]!) {
-        await eventually('the last change', () => cache.state.has('a/end') || undefined);
+        await world.until('the last change', () => cache.state.has('a/end'));
         expect(cache.content, `seed ${seed}`).toBe(state.content);
         // All caches must have the same content at the same revision.
         for (const [revision, content] of cache.history) {
@@ -132,8 +139,4 @@ async function run(seed: number): Promise<void> {
 
 const SEEDS = Array.from({ length: rounds(2) }, (_, at) => at + 1);
 
-it.each(SEEDS)(
-  'a cache that follows a watch equals the state of the cluster, seed %i',
-  run,
-  60_000,
-);
+it.each(SEEDS)('a cache that follows a watch equals the state of the cluster, seed %i', run);

@@ -1,9 +1,12 @@
 import type { KeyRange } from '@dle/client';
-import { comparedWatch } from '@dle/client/testing';
 import { SeededRandom } from '@dle/common';
 import { rounds } from '@dle/common/testing';
+import { onVirtualTime } from '@dle/virtual/testing';
 import { expect, it, onTestFinished } from 'vitest';
-import { MemoryCluster } from '../support/memory-cluster.js';
+import { comparedWatch } from '../support/compared-watch.js';
+import { VirtualCluster } from '../support/virtual-cluster.js';
+
+onVirtualTime();
 
 const KEYS = 20;
 const WRITES = 150;
@@ -26,7 +29,7 @@ const SEEDS = Array.from({ length: rounds(1) }, (_, at) => at + 1);
 it.each(SEEDS)(
   'a watch returns the same changes as a scan of the whole history, seed %i',
   async (seed) => {
-    const cluster = await MemoryCluster.start(1);
+    const cluster = await VirtualCluster.start(1);
     onTestFinished(() => cluster.close());
     const { client } = cluster;
     const written: Written[] = [];
@@ -68,7 +71,6 @@ it.each(SEEDS)(
       expect(digest(await found), what).toEqual(digest(expected));
     }
   },
-  60_000,
 );
 
 /** Shortens the list, so that a failure can be read. */

@@ -1,15 +1,18 @@
 import type { Client, WatchEvent } from '@dle/client';
-import { comparedWatch } from '@dle/client/testing';
 import { isDleError } from '@dle/common';
+import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it, onTestFinished } from 'vitest';
+import { comparedWatch } from '../support/compared-watch.js';
 import { put } from '../support/content.js';
-import { eventually, MemoryCluster } from '../support/memory-cluster.js';
+import { VirtualCluster } from '../support/virtual-cluster.js';
+
+onVirtualTime();
 
 /** These nodes keep only a short log. */
 const FORGETFUL = { segmentSize: 16 * 1024, logRetentionBytes: 16 * 1024, maxLogBytes: 64 * 1024 };
 
-async function start(size: number, options = FORGETFUL): Promise<MemoryCluster> {
-  const cluster = await MemoryCluster.start(size, options);
+async function start(size: number, options = FORGETFUL): Promise<VirtualCluster> {
+  const cluster = await VirtualCluster.start(size, options);
   onTestFinished(() => cluster.close());
   return cluster;
 }
@@ -20,10 +23,10 @@ async function growLog(client: Client): Promise<void> {
 }
 
 /** Writes until node `id` has purged the entry of `revision` from its log. */
-async function purge(cluster: MemoryCluster, id: number, revision: number): Promise<void> {
-  await eventually('a purged log', async () => {
+async function purge(cluster: VirtualCluster, id: number, revision: number): Promise<void> {
+  await world.until('a purged log', async () => {
     await growLog(cluster.client);
-    return cluster.node(id).status().firstIndex > revision || undefined;
+    return cluster.node(id).status().firstIndex > revision;
   });
 }
 
@@ -74,17 +77,16 @@ it('a watch gets changes that the leader has purged from another member', async 
   await cluster.startNode(away);
   await cluster.converged();
   expect(cluster.node(away).status().firstIndex).toBeGreaterThan(after + 1);
-  await eventually('a node that leads though it has no history', async () => {
+  await world.until('a node that leads though it has no history', async () => {
     await client.transferLeadership(away).catch(() => {});
-    return cluster.node(away).status().role === 'leader' || undefined;
+    return cluster.node(away).status().role === 'leader';
   });
   const only = cluster.clientOf(away);
-  onTestFinished(() => only.close());
   for (const asked of [client, only]) {
     const { changes } = (await firstOf(asked, 'key', after)) as WatchEvent;
     expect(changes.map(({ value }) => Buffer.from(value!).toString())).toEqual(['b']);
   }
-}, 30_000);
+});
 
 it('a watch without changes gets a later revision before its own is purged', async () => {
   const cluster = await start(1);
@@ -103,7 +105,6 @@ it('a watch fails if its node has installed a snapshot and no other node can be 
   const cluster = await start(3);
   const away = ((await cluster.leader()) % 3) + 1;
   const own = cluster.clientOf(away);
-  onTestFinished(() => own.close());
   const { revision: after } = await cluster.client.put('key', 'a');
   const events = comparedWatch(own, { key: 'key' }, { after });
   const event = events.next();
@@ -111,4 +112,4 @@ it('a watch fails if its node has installed a snapshot and no other node can be 
   await purge(cluster, await cluster.leader(), after + 1);
   await cluster.startNode(away);
   await expect(event).rejects.toMatchObject({ code: 'DLE_HISTORY_GONE' });
-}, 30_000);
+});

@@ -1,14 +1,16 @@
 // @module-tag long
 
-import { Client } from '@dle/client';
+import type { Client } from '@dle/client';
 import { toBytes } from '@dle/common';
 import { watchRequest } from '@dle/protocol';
+import { onVirtualTime, world } from '@dle/virtual/testing';
 import { afterEach, expect, it, onTestFinished } from 'vitest';
 import { MAX_POLLS } from '../../src/waiting/long-polls.js';
-import { eventually, MemoryCluster } from '../support/memory-cluster.js';
-import { connect } from '../support/raw-connection.js';
+import { VirtualCluster } from '../support/virtual-cluster.js';
 
-let cluster: MemoryCluster;
+onVirtualTime();
+
+let cluster: VirtualCluster;
 
 afterEach(() => cluster.close());
 
@@ -17,11 +19,12 @@ const watchesOf = (id: number) => cluster.node(id).internals.consensus!.watches;
 /** Adds watches that never end, until the node has no room even if all others leave. */
 async function fill(id: number): Promise<void> {
   const { revision: after } = await cluster.client.put('before', 'x');
-  await eventually('the revision', () => cluster.node(id).status().applied! >= after || undefined);
+  await world.until('the revision', () => cluster.node(id).status().applied! >= after);
   const query = { range: { gte: toBytes('idle'), lt: toBytes('idlf') }, after, waitMs: 600_000 };
   const never = (): boolean => false;
   // They come back at once if an election has ended them.
-  const poll = (): void => watchesOf(id).poll(query, never, () => setImmediate(again), Infinity);
+  const poll = (): void =>
+    watchesOf(id).poll(query, never, () => world.clock.defer(again), Infinity);
   const again = (): void => {
     try {
       poll();
@@ -47,34 +50,28 @@ async function running(client: Client): Promise<() => Promise<void>> {
   return next;
 }
 
-function clientOf(id: number): Client {
-  const client = new Client([cluster.addresses[id - 1]!]);
-  onTestFinished(() => client.close());
-  return client;
-}
-
 it('a new watch stays at a member that has room, and is refused if none has', async () => {
-  cluster = await MemoryCluster.start(3);
+  cluster = await VirtualCluster.start(3);
   const leader = await cluster.leader();
   const [full, spare] = [1, 2, 3].filter((id) => id !== leader) as [number, number];
   await fill(leader);
   await fill(full);
   const { revision: after } = await cluster.client.put('key', 'start');
-  const client = clientOf(leader);
+  const client = cluster.clientOf(leader);
   const events = client.watch({ key: 'key' }, { after });
   const event = events.next();
   event.catch(() => {});
-  await eventually('the watch', () => watchesOf(spare).size === 1 || undefined);
+  await world.until('the watch', () => watchesOf(spare).size === 1);
   const { revision } = await client.put('key', 'next');
   expect((await event).value).toMatchObject({ revision });
   await events.return();
   await fill(spare);
   const refused = client.watch({ key: 'key' }, { after: revision }).next();
   await expect(refused).rejects.toMatchObject({ code: 'DLE_LIMIT' });
-}, 30_000);
+});
 
 it('a watch goes on if its node is lost and all others are full', async () => {
-  cluster = await MemoryCluster.start(3);
+  cluster = await VirtualCluster.start(3);
   const leader = await cluster.leader();
   const next = await running(cluster.client);
   for (const id of [1, 2, 3]) if (id !== leader) await fill(id);
@@ -82,11 +79,11 @@ it('a watch goes on if its node is lost and all others are full', async () => {
   await cluster.leader();
   await next();
   await next();
-}, 30_000);
+});
 
 it('a watch goes on if new ones take its place between two polls', async () => {
-  cluster = await MemoryCluster.start(1);
-  const rpc = await connect(cluster.addresses[0]!);
+  cluster = await VirtualCluster.start(1);
+  const rpc = await cluster.connect(1);
   const ask = (waitMs: number) => {
     const { control, raw } = watchRequest({ gte: toBytes('key'), lt: undefined }, 0, waitMs);
     return rpc.request(control, raw);
@@ -98,15 +95,15 @@ it('a watch goes on if new ones take its place between two polls', async () => {
   for (const waitMs of [0, 900, 1_000]) {
     await expect(ask(waitMs)).rejects.toMatchObject({ code: 'DLE_LIMIT', retryable: false });
   }
-}, 30_000);
+});
 
 it('the leader takes as many watches of earlier releases as all members together', async () => {
-  cluster = await MemoryCluster.start(3);
+  cluster = await VirtualCluster.start(3);
   const leader = await cluster.leader();
   await cluster.client.put('key', 'x');
   const ask = async (waitMs: number) => {
     const { control, raw } = watchRequest({ gte: toBytes('key'), lt: undefined }, 0, waitMs);
-    return (await connect(cluster.addresses[leader - 1]!)).request(control, raw);
+    return (await cluster.connect(leader)).request(control, raw);
   };
   const [first, later] = [1_000, 30_000];
   await fill(leader);
@@ -115,4 +112,4 @@ it('the leader takes as many watches of earlier releases as all members together
   await fill(leader);
   await expect(ask(first)).rejects.toMatchObject({ code: 'DLE_LIMIT', retryable: false });
   await expect(ask(later)).rejects.toMatchObject({ code: 'DLE_UNAVAILABLE', retryable: true });
-}, 30_000);
+});

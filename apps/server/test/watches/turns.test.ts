@@ -1,12 +1,15 @@
 import { type DleError, prefixEnd, SeededRandom, toBytes } from '@dle/common';
 import { FairTurns } from '@dle/net';
 import { parseWatchPage, type WatchPage } from '@dle/protocol';
+import { onVirtualTime } from '@dle/virtual/testing';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { LongPolls, SWEEP_MS } from '../../src/waiting/long-polls.js';
 import { Poll } from '../../src/watches/poll.js';
 import { Watches } from '../../src/watches/watches.js';
 import { ManualTurns } from '../coordination/support/manual-turns.js';
 import { put, ScriptedNode } from '../coordination/support/scripted-node.js';
+
+onVirtualTime();
 
 /** Well below an election timeout, in milliseconds. */
 const LONGEST_TURN_MS = 50;

@@ -1,20 +1,22 @@
-import { Client, type WatchEvent } from '@dle/client';
-import { comparedWatch } from '@dle/client/testing';
+import type { Client, WatchEvent } from '@dle/client';
 import { parseWatchPage, statusRequest, watchRequest } from '@dle/protocol';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { onVirtualTime, world } from '@dle/virtual/testing';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { comparedWatch } from '../support/compared-watch.js';
 import { put } from '../support/content.js';
-import { eventually, MemoryCluster } from '../support/memory-cluster.js';
-import { connect } from '../support/raw-connection.js';
+import { VirtualCluster } from '../support/virtual-cluster.js';
 
-let cluster: MemoryCluster;
+onVirtualTime();
+
+let cluster: VirtualCluster;
 let client: Client;
 
-beforeAll(async () => {
-  cluster = await MemoryCluster.start(3);
+async function start(size: number): Promise<void> {
+  cluster = await VirtualCluster.start(size);
   ({ client } = cluster);
-});
+}
 
-afterAll(() => cluster.close());
+afterEach(() => cluster.close());
 
 /** Formats an event, for example as `put a=1, del b`. */
 function textOf({ changes }: WatchEvent): string {
@@ -47,6 +49,8 @@ async function changesOf(
 }
 
 describe('a watch', () => {
+  beforeEach(() => start(3));
+
   it('returns all changes of a revision in one event', async () => {
     const { revision: after } = await client.put('whole/1', 'a');
     await client.txn({
@@ -72,10 +76,11 @@ describe('a watch', () => {
   });
 
   it('returns all changes from the beginning after revision 0', async () => {
+    for (const key of ['first', 'second']) await client.put(key, 'a');
     const events = comparedWatch(client, {}, { after: 0 });
     const [first] = await take(events, 1);
     await events.return();
-    expect(textOf(first!)).toBe('put whole/1=a');
+    expect(textOf(first!)).toBe('put first=a');
   });
 
   it('returns only new changes if no revision is given', async () => {
@@ -111,16 +116,14 @@ describe('a watch', () => {
   });
 
   it('reports its revision every 30 seconds even if nothing matches', async () => {
-    const { clock, addresses } = cluster;
-    const own = new Client({ clock }, { endpoints: addresses });
-    onTestFinished(() => own.close());
-    const events = comparedWatch(own, { prefix: 'nothing/' });
+    const events = comparedWatch(client, { prefix: 'nothing/' });
+    const began = world.now;
     const event = events.next();
-    await eventually('a question', () => waitingOf(cluster) > 0 || undefined);
+    await world.until('a long poll', () => waitingOf(cluster) > 0);
     const { revision } = await client.put('unrelated', '');
-    clock.leap(30_000);
     expect((await event).value).toMatchObject({ changes: [] });
     expect((await event).value!.revision).toBeGreaterThanOrEqual(revision);
+    expect(world.now - began).toBeLessThan(33_000);
     await events.return();
   });
 
@@ -155,14 +158,14 @@ describe('a watch', () => {
     }
     expect([...seen]).toEqual(keys);
     await events.return();
-  }, 30_000);
+  });
 
   it('ends at once when it is aborted and when its loop is left', async () => {
     const controller = new AbortController();
     const given = client.watch({ prefix: 'end/' }, { signal: controller.signal });
     const left = client.watch({ prefix: 'end/' });
     const events = [given.next(), left.next()];
-    await eventually('two questions', () => waitingOf(cluster) > 1 || undefined);
+    await world.until('two long polls', () => waitingOf(cluster) > 1);
     controller.abort();
     await expect(events[0]).rejects.toMatchObject({ code: 'DLE_ABORTED' });
     await left.return();
@@ -184,28 +187,12 @@ describe('a watch', () => {
 });
 
 describe('a node', () => {
-  it('serves 10,000 watches, refuses another one at once, and accepts new ones when they end', async () => {
-    const alone = await MemoryCluster.start(1);
-    onTestFinished(() => alone.close());
-    const rpc = await connect(alone.addresses[0]!);
-    const { asOf: after } = await alone.client.entry('idle');
-    const ask = (at: number) => {
-      const range = { gte: Buffer.from(`idle/${at}`), lt: undefined };
-      const { control, raw } = watchRequest(range, after, 30_000);
-      return rpc.request(control, raw);
-    };
-    const waiting = Array.from({ length: 10_000 }, (_, at) => ask(at).catch(() => {}));
-    await eventually('all of them', () => waitingOf(alone) === 10_000 || undefined);
-    await expect(ask(0)).rejects.toMatchObject({ code: 'DLE_LIMIT', retryable: false });
-    rpc.close();
-    await Promise.all(waiting);
-    await eventually('room', () => waitingOf(alone) === 0 || undefined);
-  }, 30_000);
+  beforeEach(() => start(3));
 
   it('without a leader refuses new watches and ends waiting ones', async () => {
     const leader = await cluster.leader();
     const left = (leader % 3) + 1;
-    const rpc = await connect(cluster.addresses[left - 1]!);
+    const rpc = await cluster.connect(left);
     const range = { gte: Buffer.from('alone'), lt: Buffer.from('alonf') };
     const { asOf: after } = await client.entry('alone');
     const { control, raw } = watchRequest(range, after, 30_000);
@@ -216,14 +203,10 @@ describe('a node', () => {
     await expect(waiting).rejects.toMatchObject({ code: 'DLE_UNAVAILABLE', retryable: true });
     const again = rpc.request(control, raw);
     await expect(again).rejects.toMatchObject({ code: 'DLE_UNAVAILABLE', retryable: true });
-    await Promise.all(others.map((id) => cluster.startNode(id)));
-    await cluster.leader();
-    // The next test needs followers that know this leader.
-    await client.put('together', 'again');
-    await cluster.converged();
-  }, 30_000);
+  });
 
   it('that lags behind waits for a revision that it does not have yet', async () => {
+    await cluster.converged();
     const id = ((await cluster.leader()) % 3) + 1;
     const { raft, transport } = cluster.node(id).internals.consensus!;
     transport.onMessage((message, entries) => {
@@ -231,7 +214,7 @@ describe('a node', () => {
     });
     const { revision: after } = await client.put('lag/1', 'a');
     expect(cluster.node(id).status().applied).toBeLessThan(after);
-    const rpc = await connect(cluster.addresses[id - 1]!);
+    const rpc = await cluster.connect(id);
     const { control, raw } = watchRequest(
       { gte: Buffer.from('lag/'), lt: undefined },
       after,
@@ -245,29 +228,45 @@ describe('a node', () => {
     const reply = await answer;
     const { changes } = parseWatchPage(reply.control, reply.raw);
     expect(changes.map(({ key }) => `${Buffer.from(key)}`)).toEqual(['lag/2']);
-  }, 30_000);
+  });
 
   it('ends its watches when it stops, and the clients miss no change', async () => {
     const events = comparedWatch(client, { prefix: 'stop/' }, { since: 0 });
     const event = take(events, 2);
-    const asked = await eventually('a question', () => {
+    const asked = await world.until('a long poll', () => {
       return cluster.nodes.find((node) => waitingOfNode(node) > 0)?.status().node;
     });
-    const began = performance.now();
+    const began = world.now;
     await cluster.stopNode(asked);
-    expect(performance.now() - began).toBeLessThan(4_000);
+    expect(world.now - began).toBeLessThan(1_000);
     await client.put('stop/1', 'a');
     await client.put('stop/2', 'b');
     expect((await event).map(textOf)).toEqual(['put stop/1=a', 'put stop/2=b']);
     await events.return();
-    await cluster.startNode(asked);
-  }, 30_000);
+  });
 });
 
-function waitingOf({ nodes }: MemoryCluster): number {
+it('a node serves 10,000 watches, refuses another one at once, and accepts new ones when they end', async () => {
+  await start(1);
+  const rpc = await cluster.connect(1);
+  const { asOf: after } = await client.entry('idle');
+  const ask = (at: number) => {
+    const range = { gte: Buffer.from(`idle/${at}`), lt: undefined };
+    const { control, raw } = watchRequest(range, after, 30_000);
+    return rpc.request(control, raw);
+  };
+  const waiting = Array.from({ length: 10_000 }, (_, at) => ask(at).catch(() => {}));
+  await world.until('all of them', () => waitingOf(cluster) === 10_000);
+  await expect(ask(0)).rejects.toMatchObject({ code: 'DLE_LIMIT', retryable: false });
+  rpc.close();
+  await Promise.all(waiting);
+  await world.until('room', () => waitingOf(cluster) === 0);
+});
+
+function waitingOf({ nodes }: VirtualCluster): number {
   return nodes.reduce((sum, node) => sum + waitingOfNode(node), 0);
 }
 
-function waitingOfNode(node: MemoryCluster['nodes'][number]): number {
+function waitingOfNode(node: VirtualCluster['nodes'][number]): number {
   return node?.internals.consensus?.watches.size ?? 0;
 }

@@ -1,3 +1,4 @@
+import { type Clock, systemClock } from '@dle/common';
 import type { WatchOptions } from '../watch/watch.js';
 import { type AnyWatchEvent, type FoundKey, WatchedState } from './watched-state.js';
 
@@ -7,6 +8,8 @@ const PATIENCE_MS = 5_000;
 interface ComparedOptions extends WatchOptions {
   /** For a watch without `after`: revision of the last change of the range before it begins. */
   readonly since?: number;
+  /** Measures the wait for a missing event. */
+  readonly clock?: Clock;
 }
 
 /** A client or a space. */
@@ -23,7 +26,7 @@ interface Source<Range, Event> {
 export function comparedWatch<Range, Event extends AnyWatchEvent>(
   source: Source<Range, Event>,
   range: Range,
-  { since, ...options }: ComparedOptions = {},
+  { since, clock = systemClock, ...options }: ComparedOptions = {},
 ): AsyncGenerator<Event, void, undefined> {
   const events = source.watch(range, options);
   const state = new WatchedState(options.after ?? since);
@@ -49,7 +52,7 @@ export function comparedWatch<Range, Event extends AnyWatchEvent>(
       for await (const entry of source.range(range)) found.push(entry);
       const difference = state.differenceFrom(found);
       if (difference === undefined) return;
-      await withinPatience(next(), difference);
+      await withinPatience(clock, next(), difference);
     }
   };
   return {
@@ -72,17 +75,19 @@ export function comparedWatch<Range, Event extends AnyWatchEvent>(
   };
 }
 
-async function withinPatience(event: Promise<unknown>, difference: string): Promise<void> {
-  let timer: NodeJS.Timeout | undefined;
+async function withinPatience(
+  clock: Clock,
+  event: Promise<unknown>,
+  difference: string,
+): Promise<void> {
+  let cancel = (): void => {};
   const late = new Promise<never>((_, reject) => {
-    timer = setTimeout(
-      () => reject(new Error(`no event explains this: ${difference}`)),
-      PATIENCE_MS,
-    );
+    const fail = (): void => reject(new Error(`no event explains this: ${difference}`));
+    cancel = clock.setTimer(fail, PATIENCE_MS);
   });
   try {
     await Promise.race([event, late]);
   } finally {
-    clearTimeout(timer);
+    cancel();
   }
 }

@@ -1,12 +1,4 @@
-import {
-  DleError,
-  EMPTY_BYTES,
-  isDleError,
-  SeededRandom,
-  systemClock,
-  toBytes,
-  toText,
-} from '@dle/common';
+import { DleError, EMPTY_BYTES, isDleError, SeededRandom, toBytes, toText } from '@dle/common';
 import { type Answer, FairTurns } from '@dle/net';
 import {
   type Condition,
@@ -30,6 +22,7 @@ import { type LogProposal, RaftLog, type RaftNode } from '@dle/raft';
 import { LogStore } from '@dle/storage';
 import { EntryBatchBuilder, Namespace } from '@dle/storage/internal';
 import { MemVfs } from '@dle/storage/testing';
+import { world } from '@dle/virtual/testing';
 import type { Caller } from '../../../src/access/access.js';
 import { Coordinator } from '../../../src/coordination/coordinator.js';
 import type { StepsCall, StepsResult } from '../../../src/coordination/redis-steps.js';
@@ -48,6 +41,9 @@ type Settle = Parameters<RaftNode<LogProposal>['propose']>[1];
 
 type Filling = (builder: EntryBatchBuilder) => void;
 const nothing: Filling = () => {};
+
+/** Lets the store and its disk run one turn of the event loop. */
+const turnOfStore = (): Promise<void> => new Promise((resolve) => world.clock.defer(resolve));
 
 interface Proposed {
   readonly last: number;
@@ -77,7 +73,7 @@ export class Reply {
     return parseTransactionsResult({}, raw).outcomes;
   }
 
-  /** Token of a lock. Undefined if the call waits or has to be repeated. */
+  /** Token of a lock. Undefined if the call waits or has to be retried. */
   get token(): number | undefined {
     return this.answer && parseLockResult(this.answer.control).token;
   }
@@ -94,6 +90,7 @@ export interface Wish {
 /**
  * A coordinator with a real log and store. The test plays the part of consensus: it decides when
  * entries are committed or refused, which node leads, and which entries the next leader has.
+ * The store runs on virtual time, so the test file calls `onVirtualTime()`.
  */
 export class ScriptedNode {
   readonly clock: ManualTurns = new ManualTurns();
@@ -121,8 +118,9 @@ export class ScriptedNode {
   /** Starts a node that leads and has committed an entry of its own term. */
   static async start(seed = 1): Promise<ScriptedNode> {
     const random = new SeededRandom(seed);
-    const vfs = new MemVfs({ random, clock: systemClock });
-    const store = await LogStore.open('/node', OPTIONS, { vfs, clock: systemClock, random });
+    const { clock } = world.process().components;
+    const vfs = new MemVfs({ random, clock });
+    const store = await LogStore.open('/node', OPTIONS, { vfs, clock, random });
     const log = new RaftLog(store);
     await log.bootstrap({ voters: [1] });
     const node = new ScriptedNode(vfs, store, log);
@@ -198,13 +196,13 @@ export class ScriptedNode {
     this.coordinator = this.#begin();
   }
 
-  /** Runs turns of the event loop until `look` returns a value. */
-  async until<T>(look: () => T | undefined | false): Promise<T> {
+  /** Runs turns of the event loop until `condition` returns a value. */
+  async until<T>(condition: () => T | undefined | false): Promise<T> {
     for (let turn = 0; turn < 10_000; turn++) {
       this.clock.endTurn();
-      const found = look();
+      const found = condition();
       if (found !== undefined && found !== false) return found;
-      await new Promise((resolve) => setImmediate(resolve));
+      await turnOfStore();
     }
     throw new Error('timed out');
   }
@@ -215,7 +213,7 @@ export class ScriptedNode {
       this.clock.pass(Math.min(left, 250));
       for (let turn = 0; turn < 8; turn++) {
         this.clock.endTurn();
-        await new Promise((resolve) => setImmediate(resolve));
+        await turnOfStore();
       }
     }
   }
@@ -312,7 +310,7 @@ export class ScriptedNode {
     return reply;
   }
 
-  /** Tries again until the leader has loaded the sessions, in the same way as a client. */
+  /** Retries until the leader has loaded the sessions, in the same way as a client. */
   async openSession(ttlMs = 30_000): Promise<TestSession> {
     for (;;) {
       try {

@@ -2,22 +2,19 @@
 
 import type { Client, KeyEntry } from '@dle/client';
 import { rounds } from '@dle/common/testing';
+import { onVirtualTime } from '@dle/virtual/testing';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { MemoryCluster } from './support/memory-cluster.js';
+import { VirtualCluster } from '../support/virtual-cluster.js';
 
-let cluster: MemoryCluster;
-const clients: Client[] = [];
+onVirtualTime();
 
-afterEach(async () => {
-  for (const client of clients.splice(0)) await client.close();
-  await cluster.close();
-});
+let cluster: VirtualCluster;
+
+afterEach(() => cluster.close());
 
 /** One client per node, by node id. */
 function clientsOfNodes(): Client[] {
-  const some = cluster.addresses.map((_, at) => cluster.clientOf(at + 1));
-  clients.push(...some);
-  return some;
+  return cluster.addresses.map((_, at) => cluster.clientOf(at + 1));
 }
 
 async function collect(entries: AsyncIterable<KeyEntry>): Promise<KeyEntry[]> {
@@ -28,7 +25,7 @@ async function collect(entries: AsyncIterable<KeyEntry>): Promise<KeyEntry[]> {
 
 describe('a range of a cluster', () => {
   it('is up to date at a follower that is the only reachable node', async () => {
-    cluster = await MemoryCluster.start(3);
+    cluster = await VirtualCluster.start(3);
     const leader = await cluster.leader();
     const follower = (leader % 3) + 1;
     const client = clientsOfNodes()[follower - 1]!;
@@ -46,7 +43,7 @@ describe('a range of a cluster', () => {
   });
 
   it('never shows an older state when another node answers the next range', async () => {
-    cluster = await MemoryCluster.start(3);
+    cluster = await VirtualCluster.start(3);
     const some = clientsOfNodes();
     let [written, isOver] = [0, false];
     const writing = (async () => {
@@ -69,7 +66,7 @@ describe('a range of a cluster', () => {
   });
 
   it('shows the requested revision or a later one, even if its node has to catch up first', async () => {
-    cluster = await MemoryCluster.start(3);
+    cluster = await VirtualCluster.start(3);
     const some = clientsOfNodes();
     const id = ((await cluster.leader()) % 3) + 1;
     for (let round = 0; round < rounds(3); round++) {
@@ -85,7 +82,7 @@ describe('a range of a cluster', () => {
   });
 
   it('shows only complete transactions on all pages while others are written', async () => {
-    cluster = await MemoryCluster.start(3);
+    cluster = await VirtualCluster.start(3);
     const keys = Array.from({ length: 30 }, (_, at) => `k${at}`);
     const write = (generation: number) => {
       // Slightly more than one page of a megabyte.
@@ -111,7 +108,7 @@ describe('a range of a cluster', () => {
   });
 
   it('shows no records of the cluster itself, and neither does a dump', async () => {
-    cluster = await MemoryCluster.start(1);
+    cluster = await VirtualCluster.start(1);
     const { client } = cluster;
     await client.increment('count');
     await client.put('short-lived', 'x', { ttlMs: 100_000 });
@@ -125,7 +122,7 @@ describe('a range of a cluster', () => {
   });
 
   it('fails when its node stops, and is complete from another node', async () => {
-    cluster = await MemoryCluster.start(3);
+    cluster = await VirtualCluster.start(3);
     const { client } = cluster;
     for (let at = 0; at < 15; at++) await client.put(`k${at}`, 'x'.repeat(100_000));
     const leader = await cluster.leader();
@@ -138,7 +135,7 @@ describe('a range of a cluster', () => {
 });
 
 it('getMany of more than fits into one answer is refused quickly', async () => {
-  cluster = await MemoryCluster.start(1);
+  cluster = await VirtualCluster.start(1);
   const { client } = cluster;
   await client.put('large', 'x'.repeat(4_000_000));
   const some = await client.getMany(['large', 'none', 'large', 'large']);

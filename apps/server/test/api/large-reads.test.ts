@@ -1,16 +1,17 @@
-import { systemClock } from '@dle/common';
 import { DeferredAnswer, FairTurns, type Rpc } from '@dle/net';
 import { getRequest } from '@dle/protocol';
 import { expect, it } from 'vitest';
-import { ClientApi, type ClientApiComponents } from '../src/api/client-api.js';
-import type { Consensus } from '../src/consensus/raft-runner.js';
-import { RequestMetrics } from '../src/metrics/request-metrics.js';
-import { ANONYMOUS } from './support/anonymous-caller.js';
+import { ClientApi, type ClientApiComponents } from '../../src/api/client-api.js';
+import type { Consensus } from '../../src/consensus/raft-runner.js';
+import { RequestMetrics } from '../../src/metrics/request-metrics.js';
+import { ManualTurns } from '../coordination/support/manual-turns.js';
+import { ANONYMOUS } from '../support/anonymous-caller.js';
 
 /** Time to read one value, in milliseconds. A value of 8 MiB takes this long on a slow machine. */
 const READ_MS = 10;
 
 it('reads of large values leave time for heartbeats', async () => {
+  const clock = new ManualTurns();
   const confirmed: (() => void)[] = [];
   let reads = 0;
   const replica = {
@@ -18,17 +19,16 @@ it('reads of large values leave time for heartbeats', async () => {
     store: {
       getSync: () => {
         reads++;
-        const begin = performance.now();
-        while (performance.now() - begin < READ_MS);
+        clock.spend(READ_MS);
         return Buffer.from('v');
       },
     },
   };
   const raft = { isLeader: true, read: (settle: () => void) => confirmed.push(settle) };
   const consensus = { raft, replica } as unknown as Consensus;
-  const metrics = new RequestMetrics({ clock: systemClock });
-  const turns = new FairTurns({ clock: systemClock });
-  const components = { clock: systemClock, consensus: () => consensus, metrics, turns };
+  const metrics = new RequestMetrics({ clock });
+  const turns = new FairTurns({ clock });
+  const components = { clock, consensus: () => consensus, metrics, turns };
   const api = new ClientApi(components as unknown as ClientApiComponents);
 
   const { control, raw } = getRequest(Buffer.from('k'), 'linearizable');
@@ -42,6 +42,7 @@ it('reads of large values leave time for heartbeats', async () => {
 
   for (const settle of confirmed) settle();
   expect(reads).toBeLessThan(5);
+  clock.endTurn();
   await Promise.all(all);
   expect(reads).toBe(20);
 });

@@ -11,8 +11,8 @@ import {
 } from '@dle/protocol';
 import { LogStore } from '@dle/storage';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { pagedRangeOf } from '../src/api/range-requests.js';
-import { RangeCursors, type UndoablePage } from '../src/replica/range-cursors.js';
+import { pagedRangeOf } from '../../src/api/range-requests.js';
+import { RangeCursors, type UndoablePage } from '../../src/replica/range-cursors.js';
 
 let directory: string;
 let store: LogStore;
