@@ -199,6 +199,32 @@ export class Compactor {
     await closing;
   }
 
+  /**
+   * Deletes the files without live records. Call it after `close`: a script that clears the store
+   * and ends would otherwise never free any space. A failure leaves the files to the next start.
+   */
+  async removeSpent(): Promise<void> {
+    const { log, keyFiles, manifestWriter } = this.#components;
+    if (!this.#options.automatic || log.failure !== undefined) return;
+    try {
+      // Only sealed segments with a key file can be deleted.
+      await log.whenFlushed(log.rolledAt);
+      await keyFiles.idle();
+      const spent = this.#statistics.collect().filter(({ isSpent }) => isSpent);
+      if (spent.length === 0) return;
+      await manifestWriter.prepare();
+      await this.#remove(spent);
+    } catch (thrown) {
+      if (!isDleError(thrown)) throw thrown;
+      this.counters.failed++;
+    }
+  }
+
+  #remove(spent: readonly SealedFileStats[]): Promise<void> {
+    const files = spent.map(({ file }) => file);
+    return this.#components.manifestWriter.install(files, recordsIn(spent));
+  }
+
   /** Runs a job. There is only one at a time. */
   #begin<Result>(work: () => Promise<Result>): Promise<Result> {
     const job = work().finally(() => {
@@ -347,10 +373,8 @@ export class Compactor {
       const spent = inputs.filter(({ isSpent }) => isSpent);
       const rewritten = inputs.filter(({ isSpent }) => !isSpent);
       await manifestWriter.prepare();
-      const spentRecords = spent.reduce((sum, { file }) => sum + file.header.keys, 0);
       if (rewritten.length === 0) {
-        const files = spent.map(({ file }) => file);
-        await manifestWriter.install(files, spentRecords);
+        await this.#remove(spent);
         return true;
       }
       const order = this.#orderFor(rewritten, inputs, bytesPerSecond);
@@ -372,7 +396,7 @@ export class Compactor {
       this.counters.bytesRead += outcome.bytesRead;
       this.counters.bytesWritten += outcome.bytesWritten;
       const gone = outcome.complete ? inputs : spent;
-      const dropped = outcome.dropped + spentRecords;
+      const dropped = outcome.dropped + recordsIn(spent);
       const files = gone.map(({ file }) => file);
       await manifestWriter.install(files, dropped);
       if (outcome.complete) this.counters.jobs++;
@@ -448,6 +472,10 @@ function isTidy(files: readonly SealedFileStats[]): boolean {
     ({ kind, run, keep, recordBytes }) =>
       kind === 'sorted' && run === files[0]!.run && keep === recordBytes,
   );
+}
+
+function recordsIn(files: readonly SealedFileStats[]): number {
+  return files.reduce((sum, { file }) => sum + file.header.keys, 0);
 }
 
 function inputOf({ id, kind, run, slot, file }: SealedFileStats): CompactionInput {

@@ -2,7 +2,6 @@ import type { SegmentInfo } from '../key-files/read-log-segment.js';
 import type { Clear } from '../log/clears.js';
 import { includesAll, includesKey, isWhole } from '../log/key-span.js';
 import type { RecordView } from '../log/record.js';
-import { MAX_CLEARS } from '../shared/limits.js';
 import type { SealedFile } from './catalog.js';
 
 /**
@@ -17,10 +16,6 @@ export class ClearList {
   #pending: readonly Clear[] = [];
   /** For each clear of a range that is not pending: ids of the files with records that it deletes. */
   readonly #files = new WeakMap<Clear, ReadonlySet<number>>();
-
-  get isFull(): boolean {
-    return this.all.length >= MAX_CLEARS;
-  }
 
   /** Clears whose keys are still in the key index. Each change creates a new array. */
   get pending(): readonly Clear[] {

@@ -188,6 +188,11 @@ export class Log {
     return this.#localState.all();
   }
 
+  /** Sequence number of the first frame of the newest segment; 0 if none has begun since `open`. */
+  get rolledAt(): number {
+    return this.#writer.rolledAt;
+  }
+
   /** Sequence number of the last accepted frame. `flushed <= submitted <= accepted`. */
   get accepted(): number {
     return this.#writer.accepted;

@@ -31,10 +31,16 @@ export function partFrom(
     const order = start === undefined ? -1 : compareBytes(edge, start.key);
     return order < 0 || (order === 0 && start!.inclusive);
   };
-  const edges = clears.flatMap(({ from, to }) => (to === undefined ? [from] : [from, to]));
-  const [key] = edges
-    .filter((edge) => edge.length > 0 && isAhead(edge))
-    .sort((a, b) => compareBytes(a, b) * (reverse ? -1 : 1));
+  const direction = reverse ? -1 : 1;
+  let key: Uint8Array | undefined;
+  const consider = (edge: Uint8Array | undefined): void => {
+    if (edge === undefined || edge.length === 0 || !isAhead(edge)) return;
+    if (key === undefined || compareBytes(edge, key) * direction < 0) key = edge;
+  };
+  for (const { from, to } of clears) {
+    consider(from);
+    consider(to);
+  }
   const isHere = ({ from, to }: Clear): boolean =>
     isAhead(from) === reverse && (to === undefined || isAhead(to) !== reverse);
   return {

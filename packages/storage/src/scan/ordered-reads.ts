@@ -1,4 +1,4 @@
-import { type Clock, checkWriteOptions, DleError, EMPTY_BYTES, isDleError } from '@dle/common';
+import { type Clock, DleError, EMPTY_BYTES, isDleError } from '@dle/common';
 import { Listeners } from '@dle/common/internal';
 import type { Catalog, SealedFile } from '../files/catalog.js';
 import type { ClearList } from '../files/clear-list.js';
@@ -9,7 +9,7 @@ import type { SegmentSlots } from '../key-index/position.js';
 import type { KeyReader } from '../keyspace/key-reader.js';
 import type { Clear } from '../log/clears.js';
 import type { DeadExtents } from '../log/dead-extents.js';
-import { isWhole, type KeySpan } from '../log/key-span.js';
+import type { KeySpan } from '../log/key-span.js';
 import { RecordKind, type RecordView } from '../log/record.js';
 import type { SegmentFiles } from '../log/segment-files.js';
 import { copyOf } from '../shared/bytes.js';
@@ -20,31 +20,19 @@ import { typescriptGatherer } from './gather-keys.js';
 import { type FoundEntry, lookUp } from './key-source.js';
 import { nativeGatherer } from './native-gatherer.js';
 import { NativeScan } from './native-scan.js';
-import { type Range, rangeOf, spanOf } from './range.js';
+import { type Range, rangeOf } from './range.js';
 import { type ClearedKeys, removeCleared } from './remove-cleared.js';
 import type { Scan, ScanOptions, Shape } from './scan.js';
 import { SealedSources } from './sealed-sources.js';
 import { type IteratorHost, StoreIterator } from './store-iterator.js';
 import { run, runSync, type Task, TimeSlices } from './task.js';
-import type { ClearOptions, IteratorOptions, Snapshot, SnapshotStats } from './types.js';
+import type { IteratorOptions, Snapshot, SnapshotStats } from './types.js';
 import { checkEntry, readEntry, TypescriptScan } from './typescript-scan.js';
 import { type AppliedLog, UnindexedFiles, type UnindexedSegment } from './unindexed-files.js';
 import { StoreSnapshot, View, ViewSources } from './view.js';
 
-/** Number of keys that `clear` deletes in one batch. */
-const CLEARED_AT_ONCE = 1_000;
-/**
- * Few keys are deleted one by one. A single entry that deletes a range begins a segment, which
- * is worth it if deletes would take more than a few percent of a segment.
- */
-const BYTES_PER_DELETE = 2_048;
-
-/** Deletes keys for `clear`. */
-export interface Remover {
-  /** Deletes the keys of a range in one step. Resolves with false if that is not possible. */
-  readonly removeRange: (span: KeySpan) => Promise<boolean>;
-  readonly remove: (keys: readonly Uint8Array[]) => Promise<void>;
-}
+/** Number of keys that `keysSync` reads at a time. */
+const KEYS_AT_ONCE = 1_024;
 
 export interface OrderedComponents {
   readonly vfs: Vfs;
@@ -60,7 +48,6 @@ export interface OrderedComponents {
   readonly applied: AppliedLog &
     ClearedKeys & {
       readonly appliedIndex: number;
-      readonly size: number;
       readonly clears: ClearList;
     };
   /** Receives damaged key files. */
@@ -73,8 +60,6 @@ export interface OrderedOptions {
   readonly unindexed: readonly UnindexedSegment[];
   /** Memory for blocks of key files. */
   readonly keyCacheBytes: number;
-  /** Largest size of a segment. */
-  readonly segmentSize: number;
 }
 
 /** The public method for each shape, for error messages. */
@@ -104,7 +89,6 @@ export class OrderedReads implements IteratorHost {
   readonly onRead: Listeners<void> = new Listeners();
   readonly #components: OrderedComponents;
   readonly #sealed: SealedSources;
-  readonly #segmentSize: number;
   readonly #unindexed: UnindexedFiles;
   #latest: ViewSources | undefined;
   readonly #views = new Set<View>();
@@ -120,7 +104,6 @@ export class OrderedReads implements IteratorHost {
   constructor(components: OrderedComponents, options: OrderedOptions) {
     const { vfs, clock, files, slots, dead, applied, native, damages } = components;
     this.#components = components;
-    this.#segmentSize = options.segmentSize;
     this.slices = new TimeSlices(clock);
     const gatherer = native === undefined ? typescriptGatherer : nativeGatherer(native);
     const unindexed = {
@@ -205,40 +188,18 @@ export class OrderedReads implements IteratorHost {
     return runSync(this.#lookUp(view, key)) !== undefined;
   }
 
-  /**
-   * Deletes the keys of a range: in one step if there are many, and otherwise in batches. `remove`
-   * deletes all keys of a batch or none. Rejects with the errors of `remover` and of reading, and
-   * with the reason of the signal.
-   */
-  async clear(options: ClearOptions, { removeRange, remove }: Remover): Promise<void> {
-    const range = rangeOf(options, 'clear', checkWriteOptions);
-    this.checkOpen();
-    const { signal, snapshot } = options;
-    const span = snapshot === undefined ? spanOf(range) : undefined;
-    signal?.throwIfAborted();
-    if (span !== undefined && (await this.#holdsMany(span))) {
-      signal?.throwIfAborted();
-      if (await removeRange(span)) return;
-    }
+  /** Yields the keys of a range. It blocks the thread while it reads. */
+  *keysSync(range: Range, snapshot?: Snapshot): Generator<Uint8Array> {
     const iterator = this.#iterate<Uint8Array>(range, 'keys', { snapshot });
     try {
-      let keys = await iterator.nextv(CLEARED_AT_ONCE);
-      while (keys.length > 0) {
-        signal?.throwIfAborted();
-        // Reads the next keys while the deletes are flushed.
-        const [next] = await Promise.all([iterator.nextv(CLEARED_AT_ONCE), remove(keys)]);
-        keys = next;
+      for (let keys = iterator.nextvSync(KEYS_AT_ONCE); keys.length > 0; ) {
+        yield* keys;
+        keys = iterator.nextvSync(KEYS_AT_ONCE);
       }
     } finally {
-      await iterator.close();
+      // No read is pending, so it closes at once.
+      void iterator.close();
     }
-  }
-
-  /** Whether a single entry should delete the keys of a range, because there are many. */
-  async #holdsMany(span: KeySpan): Promise<boolean> {
-    const few = Math.min(CLEARED_AT_ONCE, Math.floor(this.#segmentSize / BYTES_PER_DELETE));
-    if (isWhole(span)) return this.#components.applied.size > few;
-    return this.#holdsMoreThan(few, span);
   }
 
   async #holdsMoreThan(count: number, { from, to }: KeySpan): Promise<boolean> {

@@ -83,13 +83,9 @@ function isBehind(bound: Bound | undefined, key: Uint8Array, direction: number):
   return order > 0 || (order === 0 && bound.inclusive);
 }
 
-/**
- * Returns the keys of the range in the form that a clear has. Undefined if the range is empty or
- * has a limit or a bound that is too long for a key.
- */
-export function spanOf({ lower, upper, limit }: Range): KeySpan | undefined {
-  if (limit !== Number.POSITIVE_INFINITY) return undefined;
-  if ([lower, upper].some((bound) => (bound?.key.length ?? 0) > MAX_KEY_BYTES)) return undefined;
+/** Returns the bounds of the range in the form that a clear has. Undefined if it is empty. */
+export function spanOf(range: Range): KeySpan | undefined {
+  const [lower, upper] = [shortened(range.lower, false), shortened(range.upper, true)];
   const from = lower === undefined || lower.inclusive ? lower?.key : keyAfter(lower.key);
   const to = upper?.inclusive === true ? keyAfter(upper.key) : upper?.key;
   if (lower !== undefined && from === undefined) return undefined;
@@ -97,8 +93,14 @@ export function spanOf({ lower, upper, limit }: Range): KeySpan | undefined {
   return isEmpty ? undefined : { from: from ?? EMPTY_BYTES, to };
 }
 
+/** Replaces a bound that is too long for a key by one with the same keys on each side. */
+function shortened(bound: Bound | undefined, inclusive: boolean): Bound | undefined {
+  if (bound === undefined || bound.key.length <= MAX_KEY_BYTES) return bound;
+  return { key: bound.key.subarray(0, MAX_KEY_BYTES), inclusive };
+}
+
 /** Returns the lowest key above `key`. Undefined if there is none. */
-function keyAfter(key: Uint8Array): Uint8Array | undefined {
+export function keyAfter(key: Uint8Array): Uint8Array | undefined {
   return key.length === MAX_KEY_BYTES ? prefixEnd(key) : concatBytes([key, new Uint8Array(1)]);
 }
 

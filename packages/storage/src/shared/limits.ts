@@ -62,5 +62,11 @@ export const DEFAULT_KEY_CACHE_BYTES: number = Math.min(
   Math.floor(memoryBytes() * KEY_CACHE_PART),
 );
 
-/** Most clears whose records are still in files. Ordered reads look at them one by one. */
-export const MAX_CLEARS = 64;
+/**
+ * Ordered reads look at each clear whose records are still in files. From this many on, a clear
+ * record is written only for more keys than one batch can delete.
+ */
+export const MANY_CLEARS = 64;
+
+/** Limit for such clears. It takes a billion cleared keys without a compaction to reach it. */
+export const MAX_CLEARS = 16_384;

@@ -1,5 +1,5 @@
 import { DleError, isDleError } from '@dle/common';
-import { latin1, type Resolvers, transientBytesOf, withResolvers } from '@dle/common/internal';
+import { type Resolvers, transientBytesOf, withResolvers } from '@dle/common/internal';
 import { checkSpace, type DiskSpace, withSpace } from '../files/disk-reserve.js';
 import type { EntryBatch } from '../log/entry-batch.js';
 import { checkLengths, EntryBatchBuilder } from '../log/entry-batch-builder.js';
@@ -8,6 +8,7 @@ import type { Log } from '../log/log.js';
 import { RecordKind, RecordView, recordBytes } from '../log/record.js';
 import { allocate } from '../shared/bytes.js';
 import { MAX_BATCH_BYTES, MAX_ENTRY_RECORDS } from '../shared/limits.js';
+import { NewestRecords } from './newest-records.js';
 import type { BatchOperation } from './types.js';
 
 /** Entries of a standalone store have no term. */
@@ -61,6 +62,13 @@ class WriteGroup {
     }
     this.#newest ??= new NewestRecords(this.builder);
     return this.#newest.find(key);
+  }
+
+  /** Returns up to `count` keys of `span` that this group puts. */
+  putsIn(span: KeySpan, count: number): Uint8Array[] {
+    if (this.deletesOnly) return [];
+    this.#newest ??= new NewestRecords(this.builder);
+    return this.#newest.putsIn(span, count);
   }
 }
 
@@ -116,10 +124,14 @@ export class GroupWriter {
     return this.#endEntry(durable);
   }
 
-  /** Adds an entry that deletes `keys`, as `writeMany` does. */
-  deleteMany(keys: readonly Uint8Array[], durable: boolean): Promise<void> | undefined {
+  /**
+   * Adds an entry that deletes `keys`, as `writeMany` does. Without keys, a durable call waits for
+   * the flush of earlier deletes, on which its caller relies.
+   */
+  deleteMany(keys: readonly Uint8Array[], durable: boolean): Promise<void> {
     const operations = keys.map((key) => ({ type: 'del' as const, key }));
-    return this.writeMany(operations, durable);
+    const written = this.writeMany(operations, durable);
+    return written ?? this.#log.whenFlushed(durable ? this.#log.accepted : 0);
   }
 
   /**
@@ -161,14 +173,16 @@ export class GroupWriter {
   }
 
   /**
-   * Adds an entry that deletes the keys of a range. Resolves with false if the log cannot hold one.
-   * Rejects as `writeOne` does.
+   * Appends an entry that deletes the keys of a range. Throws as `writeOne` does, and
+   * `DLE_DISK_FULL`; then nothing is written.
    */
-  async clear(span: KeySpan, durable: boolean): Promise<boolean> {
+  clear(span: KeySpan, durable: boolean): Promise<void> {
     const bytes = recordBytes(span.from.length, span.to?.length ?? 0);
     this.#log.checkWritable();
     checkSpace(this.#diskSpace, bytes, true);
-    if (!this.#log.canClear) return false;
+    if (!this.#log.canClear) {
+      throw new DleError('DLE_DISK_FULL', 'the disk had no space for the flush mark');
+    }
     // The clear begins a segment, so it is a group of its own.
     this.append();
     const memory = this.#buffers.take(bytes);
@@ -176,9 +190,26 @@ export class GroupWriter {
     builder.clear(span);
     this.#gathering = new WriteGroup(builder, true, span);
     const outcome = this.#endEntry(durable);
-    this.append();
-    await outcome;
-    return true;
+    const refusal = this.append();
+    if (refusal === undefined) return outcome;
+    // The caller gets this error at once.
+    outcome.catch(() => undefined);
+    throw refusal;
+  }
+
+  /** Number of clears that are not visible to reads yet. */
+  get unappliedClears(): number {
+    return this.#groups.reduce((sum, { cleared }) => sum + (cleared === undefined ? 0 : 1), 0);
+  }
+
+  /**
+   * Returns the keys of `span` with a put that is not visible to reads yet, unordered and perhaps
+   * twice. It takes at most `count` keys of each group.
+   */
+  unappliedPuts(span: KeySpan, count: number): Uint8Array[] {
+    const groups =
+      this.#gathering === undefined ? this.#groups : [...this.#groups, this.#gathering];
+    return groups.flatMap((group) => group.putsIn(span, count));
   }
 
   /** Returns the newest change of `key` that is not visible to reads yet, if any. */
@@ -354,38 +385,5 @@ class BatchBuffers {
     const { byteLength } = bytes.buffer;
     if (byteLength > LARGEST_BYTES || this.#free.length >= MAX_KEPT) return;
     this.#free.push(new Uint8Array(bytes.buffer));
-  }
-}
-
-/**
- * Finds the newest record of a key in a batch that may still grow. It indexes the records on the
- * first lookup, so batches without dependent writes cost nothing.
- */
-class NewestRecords {
-  readonly #builder: EntryBatchBuilder;
-  #record: RecordView;
-  readonly #offsets = new Map<string, number>();
-  /** Offset of the first record that is not indexed yet. */
-  #end = 0;
-
-  constructor(builder: EntryBatchBuilder) {
-    this.#builder = builder;
-    this.#record = new RecordView(builder.bytes);
-  }
-
-  /** Returns the newest record of `key`, valid until the next call; undefined if there is none. */
-  find(key: Uint8Array): RecordView | undefined {
-    const { bytes, length } = this.#builder;
-    if (this.#record.bytes !== bytes) this.#record = new RecordView(bytes);
-    const record = this.#record;
-    while (this.#end < length) {
-      record.moveTo(this.#end);
-      this.#offsets.set(latin1(record.key), record.offset);
-      this.#end = record.end;
-    }
-    const offset = this.#offsets.get(latin1(key));
-    if (offset === undefined) return undefined;
-    record.moveTo(offset);
-    return record;
   }
 }

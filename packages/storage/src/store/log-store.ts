@@ -33,7 +33,6 @@ import {
 } from '../snapshot/snapshot-export.js';
 import { type ImportOptions, SnapshotImporter } from '../snapshot/snapshot-importer.js';
 import { absolutePath } from '../vfs/absolute-path.js';
-import { clear } from './clear.js';
 import type { GroupWriter } from './group-writer.js';
 import {
   BATCH_OPTIONS,
@@ -394,14 +393,15 @@ export class LogStore {
   }
 
   /**
-   * Deletes the keys of a range, atomically and as durably as other writes. If there are many, it
-   * writes a single small record. Keys that are written into the range meanwhile may be deleted or
-   * not. With `limit` or `snapshot`, it deletes batches of up to 1,000 keys, and each batch is
-   * atomic. Rejects as `batch` and iterators do, and with the reason of `signal`; finished batches
-   * stay deleted.
+   * Deletes the keys of a range, atomically and as durably as other writes. It deletes what earlier
+   * calls have written, finished or not, and nothing that later calls write. If there are many keys,
+   * it writes a single small record. With `snapshot`, it deletes batches of up to 65,536 keys, and
+   * each batch is atomic. The call looks for the keys synchronously: for 1,000 of them, or for all
+   * that it deletes with `limit` or `snapshot`. Rejects as `batch` and iterators do, and with the
+   * reason of a `signal` that is already aborted.
    */
   async clear(options: ClearOptions = {}): Promise<void> {
-    return clear(this.#parts, writerOf(this.#parts), options, isFlush(this.#durability));
+    return writableOf(this.#parts).clears.clear(options, isFlush(this.#durability));
   }
 
   /**

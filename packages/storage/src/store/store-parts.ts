@@ -22,7 +22,7 @@ import { closeAll } from '../shared/close-all.js';
 import { withAdvice } from '../shared/errors.js';
 import { checkBytes, DEFAULT_KEY_CACHE_BYTES, DEFAULT_SEGMENT_BYTES } from '../shared/limits.js';
 import type { Vfs } from '../vfs/vfs.js';
-import { settleClears } from './clear.js';
+import { Clears, settleClears } from './clear.js';
 import { DependentWrites } from './dependent-writes.js';
 import { GroupWriter } from './group-writer.js';
 import { openBesideWriter } from './read-only.js';
@@ -43,6 +43,7 @@ interface Place {
 export interface StandaloneParts {
   readonly writer: GroupWriter;
   readonly dependent: DependentWrites;
+  readonly clears: Clears;
   readonly backups: Backups;
 }
 
@@ -189,7 +190,7 @@ async function connectParts(
     const { dead } = log.entries;
     const ordered = new OrderedReads(
       { vfs, clock, files, slots, catalog, segments, native, reader, dead, applied, damages },
-      { directory, unindexed: start.unindexed, keyCacheBytes, segmentSize },
+      { directory, unindexed: start.unindexed, keyCacheBytes },
     );
     keyFiles.onBuilt.add(({ segment }) => ordered.keyFileBuilt(segment));
     keyFiles.onRebuilt.add((id) => ordered.keyFileRebuilt(id));
@@ -238,7 +239,8 @@ async function connectParts(
         { log, diskSpace: compactor.diskSpace },
         { prepare: (batch) => applied.prepare(batch), apply: (batch) => apply(keys, log, batch) },
       );
-      standalone = { writer, dependent: new DependentWrites(writer, keys.reader), backups };
+      const clears = new Clears({ keys, background, compactor, ordered, log }, writer, segmentSize);
+      standalone = { writer, dependent: new DependentWrites(writer, keys.reader), clears, backups };
       if (!readOnly) keyFiles.build(...log.withoutCheckpoint);
       log.onSealed((segment) => keyFiles.build(segment));
     } else {
@@ -273,6 +275,7 @@ export function closeParts({ standalone, log, keys, ...parts }: StoreParts): Pro
     () => standalone?.backups.close(),
     () => ordered.close(),
     () => compactor.close(),
+    () => standalone && compactor.removeSpent(),
     () => manifestWriter.idle(),
     () => keyFiles.close(),
     () => background.close(),

@@ -1,4 +1,3 @@
-import { turns } from '@dle/common/testing';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { LogStore } from '../../src/index.js';
 import { Machine } from '../support/logs.js';
@@ -215,16 +214,10 @@ describe('closing a store', () => {
     snapshot.close();
   });
 
-  it('stops clear between two batches', async () => {
+  it('finishes a clear that was called before', async () => {
     await fill(3_500);
-    // With a limit, the keys are deleted one by one.
-    const clearing = store.clear({ limit: 3_500 }).catch((thrown: unknown) => thrown);
-    while (store.stats().keys === 3_500) await turns(1);
-    await store.close();
-    expect(await clearing).toMatchObject({ code: 'DLE_CLOSED' });
+    await Promise.all([store.clear({ limit: 3_000 }), store.close()]);
     store = await openStore(machine, { segmentSize: 64 * 1024 });
-    const { keys } = store.stats();
-    expect([500, 1_500, 2_500]).toContain(keys);
-    expect(await store.keys().all()).toHaveLength(keys);
+    expect(await store.keys().all()).toHaveLength(500);
   });
 });

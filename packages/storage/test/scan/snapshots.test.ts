@@ -118,7 +118,7 @@ function isSorted(name: string): boolean {
 }
 
 describe('clear', () => {
-  it('with a limit deletes in batches, and stops when its signal is aborted', async () => {
+  it('with a limit deletes the first keys, and none if its signal is aborted', async () => {
     const store = await openStore(new Machine(), { segmentSize: 64 * 1024 });
     await store.batch(
       Array.from({ length: 3_500 }, (_, i) => ({ type: 'put', key: keyOf(i), value: 'v' })),
@@ -127,16 +127,12 @@ describe('clear', () => {
     expect(store.stats().keys).toBe(3_496);
     expect(store.has(keyOf(15))).toBe(true);
     expect(store.has(keyOf(16))).toBe(false);
-    const controller = new AbortController();
-    const clearing = store.clear({ limit: 3_500, signal: controller.signal });
-    const first = await Promise.race([clearing.then(() => 'all'), firstPage(store)]);
-    expect(first).toBe('page');
-    controller.abort(new Error('enough'));
-    await expect(clearing).rejects.toThrow('enough');
-    const { keys } = store.stats();
-    expect(keys % 1_000).toBe(496);
-    expect(keys).toBeGreaterThan(0);
-    expect(await store.keys().all()).toHaveLength(keys);
+    const signal = AbortSignal.abort(new Error('enough'));
+    await expect(store.clear({ limit: 3_000, signal })).rejects.toThrow('enough');
+    expect(store.stats().keys).toBe(3_496);
+    await store.clear({ limit: 3_000 });
+    expect(store.stats().keys).toBe(496);
+    expect((await store.keys({ limit: 1 }).all()).map(textOf)).toEqual([keyOf(3_004)]);
     await store.clear();
     expect(store.stats().keys).toBe(0);
     await store.close();
@@ -152,9 +148,3 @@ describe('clear', () => {
     await store.close();
   });
 });
-
-async function firstPage(store: LogStore): Promise<string> {
-  const { keys } = store.stats();
-  while (store.stats().keys === keys) await new Promise((resolve) => setImmediate(resolve));
-  return 'page';
-}

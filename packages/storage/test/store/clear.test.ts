@@ -3,7 +3,7 @@
 import { turns } from '@dle/common/testing';
 import { describe, expect, it } from 'vitest';
 import { type ClearOptions, LogStore } from '../../src/index.js';
-import { MAX_CLEARS } from '../../src/shared/limits.js';
+import { MANY_CLEARS, MAX_ENTRY_RECORDS } from '../../src/shared/limits.js';
 import { keyOf } from '../support/compacting.js';
 import { DIRECTORY, Machine } from '../support/logs.js';
 import { crashStore, openStore, textOf } from '../support/stores.js';
@@ -181,16 +181,60 @@ it('more clears than the store can remember delete their keys all the same', asy
   const machine = new Machine();
   const store = await openStore(machine, { compaction: COMPACTION });
   await fill(store);
-  for (let n = 0; n < 4 * (MAX_CLEARS + 5); n += 4) {
+  for (let n = 0; n < 4 * (MANY_CLEARS + 5); n += 4) {
     await store.clear({ gte: keyOf(n), lt: keyOf(n + 3) });
   }
-  const left = without(0, 0).filter((n) => n >= 4 * (MAX_CLEARS + 5) || n % 4 === 3);
+  const left = without(0, 0).filter((n) => n >= 4 * (MANY_CLEARS + 5) || n % 4 === 3);
   expect(await numbersIn(store)).toEqual(left);
   const again = await crashStore(machine, { compaction: COMPACTION });
   expect(await numbersIn(again)).toEqual(left);
   await again.compact();
   expect(await numbersIn(again)).toEqual(left);
   await again.close();
+});
+
+it.each([2_000, MAX_ENTRY_RECORDS + 1])(
+  'a clear of %i keys is one entry, however many clears came before',
+  async (count) => {
+    const machine = new Machine();
+    let store = await openStore(machine, { compaction: COMPACTION });
+    await fill(store);
+    for (let n = 0; n < 4 * MANY_CLEARS; n += 4) {
+      await store.clear({ gte: keyOf(n), lt: keyOf(n + 3) });
+    }
+    await store.close();
+    const options = { compaction: COMPACTION, segmentSize: 4 * 1024 ** 2 };
+    store = await openStore(machine, options);
+    const { keys } = store.stats();
+    await Promise.all(Array.from({ length: count }, (_, n) => store.put(`last/${n}`, '')));
+    const { lastIndex } = store.log;
+    await store.clear({ prefix: 'last/' });
+    expect(store.log.lastIndex).toBe(lastIndex + 1);
+    store = await crashStore(machine, options);
+    expect(await numbersIn(store)).toHaveLength(keys);
+    await store.close();
+  },
+);
+
+it.each([
+  { what: 'everything', range: {} },
+  { what: 'a range', range: { gte: keyOf(10) } },
+  { what: 'the first keys', range: { limit: KEYS - 10 } },
+])('a clear of $what has freed the disk when the store is closed', async ({ range }) => {
+  const machine = new Machine();
+  const bytesOnDisk = async (): Promise<number> => {
+    const segments = await machine.segments();
+    return segments.reduce((sum, path) => sum + machine.vfs.contentOf(path).length, 0);
+  };
+  let store = await openStore(machine);
+  await fill(store);
+  const before = await bytesOnDisk();
+  await store.clear(range);
+  await store.close();
+  expect(await bytesOnDisk()).toBeLessThan(before / 2);
+  store = await openStore(machine);
+  expect(store.stats().keys).toBe(Object.keys(range).length === 0 ? 0 : 10);
+  await store.close();
 });
 
 it('a write that depends on the value of a key sees a clear that is not flushed yet', async () => {
