@@ -420,6 +420,9 @@ importers:
       '@dle/common':
         specifier: workspace:*
         version: link:../common
+      msgpackr:
+        specifier: 2.1.3
+        version: 2.1.3
     devDependencies:
       '@types/yargs':
         specifier: 17.0.35

@@ -1,4 +1,5 @@
 import type { Codec } from '@dle/common';
+import { msgpackCodec } from '@dle/common/internal';
 import { Packr } from 'msgpackr';
 
 let shared: Codec<unknown> | undefined;
@@ -13,35 +14,6 @@ let shared: Codec<unknown> | undefined;
  * All calls return the same object, so that live maps can share their content.
  */
 export function msgpack<Value = unknown>(): Codec<Value> {
-  shared ??= createCodec();
+  shared ??= msgpackCodec(Packr);
   return shared as Codec<Value>;
-}
-
-function createCodec(): Codec<unknown> {
-  const options = {
-    useRecords: false,
-    skipValues: [undefined],
-    encodeUndefinedAsNil: true,
-    onInvalidDate: () => null,
-  };
-  const packr = new Packr(options as ConstructorParameters<typeof Packr>[0]);
-  return {
-    encode: (value) => packr.pack(value),
-    decode: (value) => {
-      // msgpackr reads the numbers of `value` through this property. It adds one if none is there.
-      const dataView = new NumberView(value.buffer, value.byteOffset, value.length);
-      return packr.unpack(Object.assign(value, { dataView }));
-    },
-  };
-}
-
-/**
- * Reads a uint 64 as a number where that is exact. Other libraries write all integers from 2^32 on
- * in this way, while this codec writes only bigints from 2^63 on.
- */
-class NumberView extends DataView<ArrayBufferLike> {
-  override getBigUint64(at: number): bigint {
-    const value = super.getBigUint64(at);
-    return value <= Number.MAX_SAFE_INTEGER ? (Number(value) as unknown as bigint) : value;
-  }
 }

@@ -69,6 +69,8 @@ export interface DleErrorOptions {
   readonly details?: ErrorDetails;
 }
 
+const BRAND: symbol = Symbol.for('dle.error');
+
 /**
  * The error class of dle. `code` is stable and documented. `message` is for people and may change.
  */
@@ -85,6 +87,23 @@ export class DleError extends Error {
     this.retryable = options.retryable ?? false;
     this.effect = options.effect ?? 'none';
     this.details = options.details;
+  }
+
+  /**
+   * Also accepts the errors of another copy of this module. Frameworks load a module several times,
+   * and the copies can share a store.
+   */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    // biome-ignore lint/complexity/noThisInStatic: a subclass inherits this method
+    const { prototype } = this;
+    if (prototype !== DleError.prototype) {
+      return Object.prototype.isPrototypeOf.call(prototype, value as object);
+    }
+    return typeof value === 'object' && value !== null && BRAND in value;
+  }
+
+  static {
+    Object.defineProperty(DleError.prototype, BRAND, { value: true });
   }
 
   /**

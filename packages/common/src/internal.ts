@@ -10,6 +10,7 @@ export { FaultLog } from './fault-log.js';
 export { KeepAlive } from './keep-alive.js';
 export { latin1 } from './latin1.js';
 export { Listeners } from './listeners.js';
+export { msgpackCodec } from './msgpack.js';
 export {
   type PackableEntry,
   PackedEntries,

@@ -52,13 +52,16 @@ export type {
 export type { SnapshotChunk, SnapshotExport } from './snapshot/snapshot-export.js';
 export type { ImportOptions, SnapshotImporter } from './snapshot/snapshot-importer.js';
 export { LogStore } from './store/log-store.js';
+export { msgpack } from './store/msgpack.js';
 export type {
+  InSpaces,
   SpaceClearOptions,
   SpaceCondition,
   SpaceConditionalOptions,
   SpaceIterator,
   SpaceIteratorOptions,
   SpaceOperation,
+  SpacesConditionalOptions,
   StoreSpace,
 } from './store/space.js';
 export type {

@@ -6,13 +6,22 @@ const FILE = 'dle-storage.node';
 
 /** Returns the path of the addon for this platform, whether it exists or not. */
 export function nativePath(): string {
-  // CommonJS bundles have `__filename`, and modules have `import.meta.url`.
-  const here = typeof __filename === 'string' ? __filename : fileURLToPath(import.meta.url);
+  const here = thisFile();
   const prebuilt = join('prebuilds', `${process.platform}-${process.arch}`, FILE);
   // `src/native` and `dist/native` have the same depth.
   const ownPackage = join(dirname(here), '../..');
   if (existsSync(join(ownPackage, 'native/build.mjs'))) return join(ownPackage, prebuilt);
   return pathForBundle(here, prebuilt);
+}
+
+/**
+ * CommonJS bundles have `__filename`, and modules have `import.meta.url`. Turbopack defines both, but
+ * its `__filename` is a path that does not exist.
+ */
+function thisFile(): string {
+  const name = typeof __filename === 'string' ? __filename : undefined;
+  const isReal = name !== undefined && (existsSync(name) || import.meta.url === undefined);
+  return isReal ? name : fileURLToPath(import.meta.url);
 }
 
 /** Looks beside the bundle, and then in the packages that the bundle could import. */

@@ -9,7 +9,7 @@ import type { SegmentSlots } from '../key-index/position.js';
 import type { KeyReader } from '../keyspace/key-reader.js';
 import type { Clear } from '../log/clears.js';
 import type { DeadExtents } from '../log/dead-extents.js';
-import type { KeySpan } from '../log/key-span.js';
+import { isWhole, type KeySpan } from '../log/key-span.js';
 import { RecordKind, type RecordView } from '../log/record.js';
 import type { SegmentFiles } from '../log/segment-files.js';
 import { copyOf } from '../shared/bytes.js';
@@ -20,7 +20,7 @@ import { typescriptGatherer } from './gather-keys.js';
 import { type FoundEntry, lookUp } from './key-source.js';
 import { nativeGatherer } from './native-gatherer.js';
 import { NativeScan } from './native-scan.js';
-import { type Range, rangeOf } from './range.js';
+import { type Range, rangeOf, spanOf } from './range.js';
 import { type ClearedKeys, removeCleared } from './remove-cleared.js';
 import type { Scan, ScanOptions, Shape } from './scan.js';
 import { SealedSources } from './sealed-sources.js';
@@ -31,7 +31,7 @@ import { checkEntry, readEntry, TypescriptScan } from './typescript-scan.js';
 import { type AppliedLog, UnindexedFiles, type UnindexedSegment } from './unindexed-files.js';
 import { StoreSnapshot, View, ViewSources } from './view.js';
 
-/** Number of keys that `keysSync` reads at a time. */
+/** Number of keys that `keysSync` and `count` read at a time. */
 const KEYS_AT_ONCE = 1_024;
 
 export interface OrderedComponents {
@@ -48,6 +48,7 @@ export interface OrderedComponents {
   readonly applied: AppliedLog &
     ClearedKeys & {
       readonly appliedIndex: number;
+      readonly size: number;
       readonly clears: ClearList;
     };
   /** Receives damaged key files. */
@@ -186,6 +187,28 @@ export class OrderedReads implements IteratorHost {
     const view = this.#viewOf(snapshot);
     if (this.#newestOf(key, view) !== undefined) return true;
     return runSync(this.#lookUp(view, key)) !== undefined;
+  }
+
+  /** As `LogStore.count`. */
+  async count(options: IteratorOptions): Promise<number> {
+    this.checkOpen();
+    const range = rangeOf(options, 'count');
+    const { applied } = this.#components;
+    const span = spanOf(range);
+    // The key index holds cleared keys for a while.
+    const isExact = options.snapshot === undefined && !applied.clears.isPending;
+    options.signal?.throwIfAborted();
+    if (isExact && span !== undefined && isWhole(span)) return Math.min(applied.size, range.limit);
+    const keys = this.#iterate(range, 'keys', options);
+    try {
+      for (let count = 0; ; ) {
+        const { length } = await keys.nextv(KEYS_AT_ONCE);
+        if (length === 0) return count;
+        count += length;
+      }
+    } finally {
+      await keys.close();
+    }
   }
 
   /** Yields the keys of a range. It blocks the thread while it reads. */

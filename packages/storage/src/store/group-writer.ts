@@ -155,8 +155,9 @@ export class GroupWriter {
       const operation = operations[at]!;
       const type = operation?.type;
       if (type !== 'put' && type !== 'del') throw withoutType(at, type);
-      if ('durability' in operation) throw optionWithin('durability');
-      if ('if' in operation) throw optionWithin('if');
+      for (const field in operation) {
+        if (field !== 'type' && field !== 'key' && field !== 'value') throw unknownField(at, field);
+      }
       const key = transientBytesOf(operation.key, 'key');
       const value = type === 'put' ? transientBytesOf(operation.value, 'value') : undefined;
       const valueLength = value === undefined ? 0 : value.length;
@@ -352,9 +353,13 @@ function withoutType(at: number, type: unknown): DleError {
   return new DleError('DLE_INVALID_ARGUMENT', message);
 }
 
-/** Rejects options inside an operation, which would have no effect there. */
-function optionWithin(name: string): DleError {
-  const message = `${name} is an option of the whole batch: batch(operations, { ${name}: … })`;
+/** An unknown field would have no effect. */
+function unknownField(at: number, field: string): DleError {
+  const advice =
+    field === 'durability' || field === 'if'
+      ? `${field} is an option of the whole batch: batch(operations, { ${field}: … })`
+      : 'the fields are type, key, value and space';
+  const message = `operation ${at} has the unknown field ${JSON.stringify(field)}; ${advice}`;
   return new DleError('DLE_INVALID_ARGUMENT', message);
 }
 

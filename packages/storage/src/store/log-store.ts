@@ -34,6 +34,7 @@ import {
 import { type ImportOptions, SnapshotImporter } from '../snapshot/snapshot-importer.js';
 import { absolutePath } from '../vfs/absolute-path.js';
 import type { GroupWriter } from './group-writer.js';
+import { waitForLock } from './lock-wait.js';
 import {
   BATCH_OPTIONS,
   COMPACT_OPTIONS,
@@ -49,13 +50,15 @@ import {
   TASK_OPTIONS,
   WRITE_OPTIONS,
 } from './options.js';
-import { StoreSpace } from './space.js';
+import { isShared, openShared, type Share } from './shared-stores.js';
+import { type InSpaces, namesSpace, type SpacesConditionalOptions, StoreSpace } from './space.js';
 import { StoreStates } from './states.js';
 import type { ReplicatedParts, StandaloneParts } from './store-parts.js';
 import { openParts, type StoreParts, statsOf } from './store-parts.js';
 import type {
   BatchOperation,
   Change,
+  Condition,
   ConditionalWriteOptions,
   LogStoreComponents,
   LogStoreOptions,
@@ -75,6 +78,8 @@ export class LogStore {
   readonly #durability: Durability;
   readonly #encoder = new KeyEncoder();
   #closed: Promise<void> | undefined;
+  /** Set if the store was opened with `shared`. */
+  #share: Share | undefined;
 
   /**
    * Opens the store in `directory`, a path or a `file:` URL, or creates it. Rejects with
@@ -91,7 +96,16 @@ export class LogStore {
     isFlush(durability);
     const place = absolutePath(directory, 'open');
     const open = () => openParts(componentsOf(components), place, checked);
-    return new LogStore(new StoreStates(await open(), open), durability);
+    const create = async (): Promise<LogStore> => {
+      const parts = await waitForLock(open, componentsOf(components).clock, checked.lockTimeoutMs);
+      return new LogStore(new StoreStates(parts, open), durability);
+    };
+    if (!isShared(checked)) return create();
+    return openShared({ directory: place, vfs: components.vfs }, checked, async (share) => {
+      const store = await create();
+      store.#share = share;
+      return store;
+    });
   }
 
   /**
@@ -203,24 +217,31 @@ export class LogStore {
    * conditions see all writes that were accepted before, also unfinished ones. No other write comes
    * between the check and the operations.
    */
-  async batch(
-    operations: readonly BatchOperation[],
-    options: ConditionalWriteOptions,
+  async batch<Values extends readonly unknown[] | []>(
+    operations: InSpaces<BatchOperation, Values>,
+    options: SpacesConditionalOptions<Condition>,
   ): Promise<boolean>;
   /**
    * Applies all `operations` in order and atomically: reads see all of them or none. At most 65,536
-   * operations, and 64 MiB including 36 bytes for each. Resolves and rejects as `put` does.
+   * operations, and 64 MiB including 36 bytes for each. An operation or a condition with the field
+   * `space` has a key and a value of that space. Resolves and rejects as `put` does.
    */
-  async batch(operations: readonly BatchOperation[], options?: WriteOptions): Promise<void>;
+  async batch<Values extends readonly unknown[] | []>(
+    operations: InSpaces<BatchOperation, Values>,
+    options?: WriteOptions,
+  ): Promise<void>;
   async batch(
-    operations: readonly BatchOperation[],
-    options?: Partial<ConditionalWriteOptions>,
+    listed: readonly object[],
+    options?: Partial<SpacesConditionalOptions<Condition>>,
   ): Promise<unknown> {
     const writer = writerOf(this.#parts);
-    checkArray(operations, 'batch takes an array of operations');
-    const checked = given(options, BATCH_OPTIONS, 'batch', checkWriteOptions);
+    checkArray(listed, 'batch takes an array of operations');
+    const asked = options as Partial<ConditionalWriteOptions> | undefined;
+    const checked = given(asked, BATCH_OPTIONS, 'batch', checkWriteOptions);
     const durable = isFlush(checked?.durability ?? this.#durability);
-    const conditions = conditionsOf(checked);
+    const resolve = <Part>(part: Part): Part => StoreSpace.resolve(this, part);
+    const operations = (listed.some(namesSpace) ? listed.map(resolve) : listed) as BatchOperation[];
+    const conditions = conditionsOf(checked, resolve);
     if (conditions === undefined) return writer.writeMany(operations, durable);
     return writableOf(this.#parts).dependent.batch(operations, conditions, durable);
   }
@@ -382,6 +403,14 @@ export class LogStore {
   /** As `entries`, without reading any value. */
   keyEntries(options: IteratorOptions = {}): StoreIterator<StoredKey<StoredBytes>> {
     return this.#states.orderedReads(options?.snapshot).iterator(options, 'keyEntries');
+  }
+
+  /**
+   * Returns the number of keys in a range. It reads the keys of the range and no value. Without a
+   * range and a snapshot, it reads nothing. Rejects as iterators do.
+   */
+  async count(options: IteratorOptions = {}): Promise<number> {
+    return this.#states.orderedReads(options?.snapshot).count(options);
   }
 
   /**
@@ -573,9 +602,15 @@ export class LogStore {
     return statsOf(this.#parts);
   }
 
-  /** Flushes all writes and unlocks the directory. Idempotent. */
+  /**
+   * Flushes all writes and unlocks the directory. Idempotent. A store that was opened several times
+   * with `shared` needs as many calls: all but the last only flush.
+   */
   close(): Promise<void> {
-    this.#closed ??= this.#states.close();
+    if (this.#closed !== undefined) return this.#closed;
+    if (this.#share?.leave() === false) return this.flush();
+    this.#closed = this.#states.close();
+    this.#share?.closing(this.#closed);
     return this.#closed;
   }
 

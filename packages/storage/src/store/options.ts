@@ -56,6 +56,8 @@ const OPEN_OPTIONS: OptionNames<LogStoreOptions> = {
   reachesSegment: false,
   isOnlyCopy: false,
   readOnly: true,
+  shared: true,
+  lockTimeoutMs: true,
   tailCacheBytes: false,
   keyCacheBytes: true,
   compaction: true,
@@ -98,11 +100,12 @@ export function isFlush(durability: Durability): boolean {
 /** Returns the conditions of a batch, or undefined if it has none. */
 export function conditionsOf(
   options: Partial<ConditionalWriteOptions> | undefined,
+  resolveSpace: (condition: Condition) => Condition,
 ): Expected[] | undefined {
   const conditions = options?.if;
   if (conditions === undefined) return undefined;
   const all: readonly Condition[] = Array.isArray(conditions) ? conditions : [conditions];
-  return all.map((condition) => {
+  return all.map(resolveSpace).map((condition) => {
     checkOptions<object>(condition, CONDITION, 'batch: if');
     const { key, value, absent } = (condition ?? {}) as Partial<Given>;
     if (absent === undefined ? value === undefined : absent !== true || value !== undefined) {

@@ -1,5 +1,5 @@
 import { types } from 'node:util';
-import { type Codec, checkWriteOptions } from '@dle/common';
+import { type Codec, checkWriteOptions, DleError } from '@dle/common';
 import { TypedRecords } from '@dle/common/internal';
 import { RANGE } from '../scan/range.js';
 import type { StoreIterator } from '../scan/store-iterator.js';
@@ -15,18 +15,36 @@ import type {
 } from './types.js';
 
 /** `Options` with keys of a space in place of whole keys. */
-type InSpace<Options> = {
+type WithRelativeKeys<Options> = {
   readonly [Name in keyof Options]: Name extends 'prefix' | 'gt' | 'gte' | 'lt' | 'lte'
     ? string | undefined
     : Options[Name];
 };
 
-export type SpaceIteratorOptions = InSpace<IteratorOptions>;
-export type SpaceClearOptions = InSpace<ClearOptions>;
+export type SpaceIteratorOptions = WithRelativeKeys<IteratorOptions>;
+export type SpaceClearOptions = WithRelativeKeys<ClearOptions>;
 
 export type SpaceOperation<Value> =
   | { readonly type: 'put'; readonly key: string; readonly value: Value }
   | { readonly type: 'del'; readonly key: string };
+
+/**
+ * The operations of a batch that spans spaces. Each is an `Own`, or names its `space` and has a key
+ * and a value of that space. `Values` are the types of those values.
+ */
+export type InSpaces<Own, Values extends readonly unknown[]> = {
+  readonly [At in keyof Values]:
+    | (Own & { readonly space?: never })
+    | (SpaceOperation<NoInfer<Values[At]>> & { readonly space: StoreSpace<Values[At]> });
+};
+
+/** The conditions of a batch that spans spaces. */
+export interface SpacesConditionalOptions<Own> extends WriteOptions {
+  readonly if: ConditionInSpaces<Own> | readonly ConditionInSpaces<Own>[];
+}
+
+type ConditionInSpaces<Own> = Own | (SpaceCondition<unknown> & { readonly space: AnySpace });
+type AnySpace = Pick<StoreSpace<unknown>, 'prefix' | 'has'>;
 
 /** A condition of a batch. It compares the encoded value. */
 export type SpaceCondition<Value> =
@@ -50,6 +68,7 @@ interface SpaceStore {
   batch(operations: readonly BatchOperation[], options?: WriteOptions): Promise<unknown>;
   iterator(options: IteratorOptions): StoreIterator<[StoredBytes, StoredBytes]>;
   keys(options: IteratorOptions): StoreIterator<StoredBytes>;
+  count(options: IteratorOptions): Promise<number>;
   clear(options: ClearOptions): Promise<void>;
 }
 
@@ -136,22 +155,25 @@ export class StoreSpace<Value> {
     return next;
   }
 
-  async batch(
-    operations: readonly SpaceOperation<Value>[],
-    options: SpaceConditionalOptions<Value>,
+  async batch<Values extends readonly unknown[] | []>(
+    operations: InSpaces<SpaceOperation<Value>, Values>,
+    options: SpacesConditionalOptions<SpaceCondition<Value>>,
   ): Promise<boolean>;
-  async batch(operations: readonly SpaceOperation<Value>[], options?: WriteOptions): Promise<void>;
+  async batch<Values extends readonly unknown[] | []>(
+    operations: InSpaces<SpaceOperation<Value>, Values>,
+    options?: WriteOptions,
+  ): Promise<void>;
   async batch(
-    operations: readonly SpaceOperation<Value>[],
-    options?: Partial<SpaceConditionalOptions<Value>>,
+    operations: readonly object[],
+    options?: Partial<SpacesConditionalOptions<SpaceCondition<Value>>>,
   ): Promise<unknown> {
     checkArray(operations, 'batch takes an array of operations');
-    const whole = operations.map((operation) => this.#whole(operation) as BatchOperation);
+    const whole = operations.map((operation) => this.#own(operation) as BatchOperation);
     if (!(options instanceof Object) || options.if === undefined) {
       return this.#store.batch(whole, options as WriteOptions);
     }
-    const conditions = [options.if].flat() as readonly SpaceCondition<Value>[];
-    const checked = conditions.map((condition) => this.#whole(condition) as Condition);
+    const conditions = [options.if].flat();
+    const checked = conditions.map((condition) => this.#own(condition) as Condition);
     return this.#store.batch(whole, { ...options, if: checked } as ConditionalWriteOptions);
   }
 
@@ -170,6 +192,11 @@ export class StoreSpace<Value> {
   values(options: SpaceIteratorOptions = {}): SpaceIterator<Value> {
     const pairs = this.#store.iterator(this.#rangeOf(options));
     return SpaceIterator.of(pairs, (pair) => this.#pairOf(pair)[1]);
+  }
+
+  /** Returns the number of keys in a range. */
+  async count(options: SpaceIteratorOptions = {}): Promise<number> {
+    return this.#store.count(this.#rangeOf(options));
   }
 
   /** Deletes the keys of a range. */
@@ -195,14 +222,36 @@ export class StoreSpace<Value> {
     return { ...range, prefix: this.#records.keyOf(options.prefix ?? '') };
   }
 
+  /**
+   * Resolves the field `space` of an operation or a condition of `store`.
+   * @internal
+   */
+  static resolve<Part>(store: object, part: Part): Part {
+    if (!namesSpace(part)) return part;
+    const { space, ...rest } = part;
+    if (!(space instanceof StoreSpace) || space.#store !== store) {
+      const message = 'batch: space must be the result of space() of the same store';
+      throw new DleError('DLE_INVALID_ARGUMENT', message);
+    }
+    return space.#whole(rest as never) as Part;
+  }
+
+  /** The store resolves the parts that name a space, and reports invalid ones. */
+  #own(part: unknown): unknown {
+    const isOwn = typeof part === 'object' && part !== null && !namesSpace(part);
+    return isOwn ? this.#whole(part as never) : part;
+  }
+
   /** Returns an operation or a condition with its whole key and its value as bytes. */
   #whole(part: SpaceOperation<Value> | SpaceCondition<Value>): unknown {
-    // The store reports invalid parts.
-    if (!(part instanceof Object)) return part;
     const key = this.#records.keyOf(part.key);
     if (!('value' in part)) return { ...part, key };
     return { ...part, key, value: this.#records.encode(part.key, part.value) };
   }
+}
+
+export function namesSpace<Part>(part: Part): part is Part & { readonly space: unknown } {
+  return typeof part === 'object' && part !== null && 'space' in part;
 }
 
 type Closable = Pick<StoreIterator<unknown>, 'close'>;

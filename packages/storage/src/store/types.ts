@@ -14,6 +14,17 @@ export interface LogStoreOptions {
    */
   readonly readOnly?: boolean;
   /**
+   * Returns the store that this thread has already opened with `shared`, also through another copy
+   * of this module. The last `close` closes it. `durability` must be the same each time; of the
+   * other options, those of the first call count. Default false.
+   */
+  readonly shared?: boolean;
+  /**
+   * How long `open` waits while another process has the store open for writing, in milliseconds.
+   * Then it fails with `DLE_LOCKED`. `Infinity` waits forever. Default 0.
+   */
+  readonly lockTimeoutMs?: number;
+  /**
    * Largest size of a segment file in bytes, 4 KiB to 1 GiB; default 64 MiB. A small store uses
    * smaller segments: one eighth of its live data, but at least 4 MiB; for a store with many
    * overwrites 1/32, but at least 1 MiB.

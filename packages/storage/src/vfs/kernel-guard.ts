@@ -6,8 +6,11 @@ import { systemCode } from '../shared/errors.js';
 import { namespaceOf, readText } from './lock-holder.js';
 import { errorOf, fromSystemError } from './system-error.js';
 
-/** Size of `sun_path` on Linux. */
-const SOCKET_NAME_BYTES = 108;
+/**
+ * Size of `sun_path` on Linux. Bun accepts one byte less. The kernel then sees another name, but
+ * `socketsOf` ignores the padding, so Node and Bun still find each other.
+ */
+const SOCKET_NAME_BYTES = process.versions.bun === undefined ? 108 : 107;
 
 /** A lock on a directory that the kernel releases when the process ends. */
 export interface KernelGuard {

@@ -132,7 +132,8 @@ export function lockedByThisProcess(directory: string): DleError {
   const self = `process ${process.pid} on ${hostname()}`;
   return locked(
     `${directory} is open already in this process (${self}): use the store that is open, or close ` +
-      'it first; another worker thread may have it, or a second copy of the module',
+      'it first; if a framework loads your module twice, open the store with { shared: true }; ' +
+      'another worker thread may also have it',
   );
 }
 

@@ -116,7 +116,14 @@ export class DleLevel extends AbstractLevel<Uint8Array> {
   }
 
   async _batch(operations: readonly Operation[]): Promise<void> {
-    await this.store.batch(operations);
+    // The operations also name their encodings and sublevels, which have been applied.
+    await this.store.batch(
+      operations.map((one) =>
+        one.type === 'put'
+          ? { type: 'put', key: one.key, value: one.value }
+          : { type: 'del', key: one.key },
+      ),
+    );
   }
 
   async _clear(options: LevelOptions): Promise<void> {

@@ -172,6 +172,7 @@ async function expectRange(
   await iterator.close();
   expect(shown(found)).toEqual(shown(expected));
   expect(await store.keys(options).all()).toHaveLength(expected.length);
+  expect(await store.count(options)).toBe(expected.length);
   const values = [];
   for await (const value of store.values(options)) values.push(value);
   expect(values.map((value) => Buffer.from(value))).toEqual(

@@ -140,6 +140,7 @@ describe.each([
       counts.push(textOf(value));
       return 'new';
     });
+    expect(await store.count()).toBe(new Set([...left, 130]).size);
     expect(store.has(keyOf(120))).toBe(false);
     expect(await store.get(keyOf(121))).toBeUndefined();
     await clearing;

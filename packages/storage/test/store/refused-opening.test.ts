@@ -55,8 +55,8 @@ describe('a store that cannot be opened reports the reason and the solution', ()
     const store = await LogStore.open(root);
     expect(await refusal(LogStore.open(root))).toBe(
       `DLE_LOCKED: ${root} is open already in this process (process ${process.pid} on ` +
-        `${hostname()}): use the store that is open, or close it first; another worker thread ` +
-        'may have it, or a second copy of the module',
+        `${hostname()}): use the store that is open, or close it first; if a framework loads your ` +
+        'module twice, open the store with { shared: true }; another worker thread may also have it',
     );
     await store.close();
   });

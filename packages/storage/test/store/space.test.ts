@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, expectTypeOf, it } from 'vitest';
-import { json, LogStore, type StoreSpace, utf8 } from '../../src/index.js';
+import { json, LogStore, msgpack, type StoreSpace, utf8 } from '../../src/index.js';
 
 interface User {
   readonly name: string;
@@ -127,4 +127,74 @@ it('errors name the key', async () => {
     expect(() => users.space(wrong)).toThrow(refused);
     expect(() => store.space('user/', wrong)).toThrow(refused);
   }
+});
+
+it('writes to several spaces in one batch, with the key and the codec of each', async () => {
+  const mails = store.space('mail/', utf8);
+  const add = (id: string) =>
+    store.batch(
+      [
+        { type: 'put', space: users, key: id, value: BEN },
+        { type: 'put', space: mails, key: 'ben@example.com', value: id },
+        { type: 'put', key: 'last', value: id },
+      ],
+      { if: { space: mails, key: 'ben@example.com', absent: true } },
+    );
+  const { lastIndex } = store.stats();
+  expect(await Promise.all([add('7'), add('8')])).toEqual([true, false]);
+  expect(store.stats().lastIndex).toBe(lastIndex + 1);
+  expect([users.getSync('7'), users.getSync('8')]).toEqual([BEN, undefined]);
+  expect(String(store.getSync('mail/ben@example.com'))).toBe('7');
+  const isRemoved = await users.batch(
+    [
+      { type: 'del', key: '7' },
+      { type: 'del', space: mails, key: 'ben@example.com' },
+    ],
+    {
+      if: [
+        { space: mails, key: 'ben@example.com', value: '7' },
+        { key: '7', value: BEN },
+      ],
+    },
+  );
+  expect([isRemoved, users.has('7'), await mails.count()]).toEqual([true, false, 0]);
+  // @ts-expect-error: the value must have the type of its space
+  const mistyped = users.batch([{ type: 'put', space: mails, key: 'a', value: BEN }]);
+  await expect(mistyped).rejects.toThrow('not a string');
+});
+
+it('refuses a whole batch for a space of another store, or for an unknown field', async () => {
+  await using other = await LogStore.open(join(directory, 'other'));
+  const fields = [
+    { space: other.space('', json()) },
+    { space: undefined },
+    { sublevel: users },
+    { ttlMs: 5 },
+  ];
+  for (const field of fields) {
+    const operations = [
+      { type: 'del', key: '1' },
+      { type: 'del', key: '2', ...field },
+    ] as never[];
+    for (const write of [() => store.batch(operations), () => users.batch(operations)]) {
+      await expect(write()).rejects.toMatchObject({
+        code: 'DLE_INVALID_ARGUMENT',
+        message: expect.stringContaining(Object.keys(field)[0]!),
+      });
+    }
+  }
+  expect(users.getSync('1')).toEqual(ANNA);
+});
+
+it('counts only its own keys', async () => {
+  expect(await users.count()).toBe((await users.keys().all()).length);
+  expect(await users.count({ lte: '1' })).toBe(1);
+});
+
+it('stores dates and bytes with msgpack()', async () => {
+  const value = { date: new Date(5), bytes: Uint8Array.of(1) };
+  const packed = store.space('packed/', msgpack<typeof value>());
+  await packed.put('a', value);
+  expect(packed.getSync('a')?.date).toEqual(value.date);
+  expect([...(await packed.get('a'))!.bytes]).toEqual([1]);
 });

@@ -1,0 +1,11 @@
+import type { Codec } from '@dle/common';
+import { msgpackCodec } from '@dle/common/internal';
+import { Packr } from 'msgpackr';
+
+/**
+ * Stores values as MessagePack, exactly as `msgpack()` of the client does. It is smaller than JSON,
+ * and supports bytes, dates and bigints. The codec does not check that a value has the type `Value`.
+ */
+export function msgpack<Value = unknown>(): Codec<Value> {
+  return msgpackCodec(Packr) as Codec<Value>;
+}
