@@ -53,7 +53,7 @@ function refuseHiddenContent(field: string, value: unknown): unknown {
 }
 
 /** Returns the type of an object without fields that keeps its content elsewhere. */
-function hiddenContentOf(value: unknown): string | undefined {
+export function hiddenContentOf(value: unknown): string | undefined {
   if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return undefined;
   const tag = Object.prototype.toString.call(value).slice('[object '.length, -1);
   if (STORED_WHOLE.has(tag) || Object.keys(value).length > 0) return undefined;

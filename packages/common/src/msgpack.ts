@@ -1,4 +1,4 @@
-import type { Codec } from './codecs.js';
+import { type Codec, hiddenContentOf } from './codecs.js';
 
 /** `Packr` of msgpackr. This package has no dependencies, so its users pass the class. */
 type PackrClass = new (
@@ -7,6 +7,11 @@ type PackrClass = new (
   pack(value: unknown): Uint8Array;
   unpack(bytes: Uint8Array): unknown;
 };
+
+/** How msgpackr writes an object without fields. */
+const EMPTY_OBJECT = 0x80;
+/** Types without fields that msgpackr stores all the same. */
+const STORED_WHOLE: ReadonlySet<string> = new Set(['ArrayBuffer', 'Date', 'Error', 'RegExp']);
 
 /** Returns the codec behind `msgpack()` of the store and of the client. */
 export function msgpackCodec(Packr: PackrClass): Codec<unknown> {
@@ -18,13 +23,33 @@ export function msgpackCodec(Packr: PackrClass): Codec<unknown> {
   };
   const packr = new Packr(options);
   return {
-    encode: (value) => packr.pack(value),
+    encode: (value) => {
+      const packed = packr.pack(value);
+      // Only then is the slower second pass needed.
+      if (packed.includes(EMPTY_OBJECT)) refuseHiddenContent(value);
+      return packed;
+    },
     decode: (value) => {
       // msgpackr reads the numbers of `value` through this property. It adds one if none is there.
       const dataView = new NumberView(value.buffer, value.byteOffset, value.length);
       return packr.unpack(Object.assign(value, { dataView }));
     },
   };
+}
+
+/** Throws for an object that has content, but would be stored as an empty one. */
+function refuseHiddenContent(value: unknown): void {
+  if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return;
+  if ('toJSON' in value) return;
+  const isCollection = value instanceof Map || value instanceof Set;
+  const type = isCollection ? undefined : hiddenContentOf(value);
+  if (type !== undefined && !STORED_WHOLE.has(type)) {
+    throw new TypeError(
+      `MessagePack would store the ${type} as {}: convert it, or give it a toJSON`,
+    );
+  }
+  for (const inner of isCollection ? value.values() : Object.values(value))
+    refuseHiddenContent(inner);
 }
 
 /**

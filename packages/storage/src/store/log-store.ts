@@ -423,11 +423,11 @@ export class LogStore {
 
   /**
    * Deletes the keys of a range, atomically and as durably as other writes. It deletes what earlier
-   * calls have written, finished or not, and nothing that later calls write. If there are many keys,
-   * it writes a single small record. With `snapshot`, it deletes batches of up to 65,536 keys, and
-   * each batch is atomic. The call looks for the keys synchronously: for 1,000 of them, or for all
-   * that it deletes with `limit` or `snapshot`. Rejects as `batch` and iterators do, and with the
-   * reason of a `signal` that is already aborted.
+   * calls have written, finished or not, and nothing that later calls write. If there are many
+   * keys, it writes a single small record. With `snapshot`, it deletes batches of up to 65,536
+   * keys, and each batch is atomic. The call looks for the keys synchronously: for 1,000 of them,
+   * or for all that it deletes with `limit` or `snapshot`. Rejects as `batch` and iterators do, and
+   * with the reason of a `signal` that is already aborted.
    */
   async clear(options: ClearOptions = {}): Promise<void> {
     return writableOf(this.#parts).clears.clear(options, isFlush(this.#durability));

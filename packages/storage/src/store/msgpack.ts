@@ -4,7 +4,8 @@ import { Packr } from 'msgpackr';
 
 /**
  * Stores values as MessagePack, exactly as `msgpack()` of the client does. It is smaller than JSON,
- * and supports bytes, dates and bigints. The codec does not check that a value has the type `Value`.
+ * and supports bytes, dates and bigints. The codec does not check that a value has the type
+ * `Value`.
  */
 export function msgpack<Value = unknown>(): Codec<Value> {
   return msgpackCodec(Packr) as Codec<Value>;

@@ -130,13 +130,13 @@ it('errors name the key', async () => {
 });
 
 it('writes to several spaces in one batch, with the key and the codec of each', async () => {
-  const mails = store.space('mail/', utf8);
+  const mails = store.space('user.mail/', utf8);
   const add = (id: string) =>
     store.batch(
       [
         { type: 'put', space: users, key: id, value: BEN },
         { type: 'put', space: mails, key: 'ben@example.com', value: id },
-        { type: 'put', key: 'last', value: id },
+        { type: 'put', key: 'user.last', value: id },
       ],
       { if: { space: mails, key: 'ben@example.com', absent: true } },
     );
@@ -144,7 +144,7 @@ it('writes to several spaces in one batch, with the key and the codec of each', 
   expect(await Promise.all([add('7'), add('8')])).toEqual([true, false]);
   expect(store.stats().lastIndex).toBe(lastIndex + 1);
   expect([users.getSync('7'), users.getSync('8')]).toEqual([BEN, undefined]);
-  expect(String(store.getSync('mail/ben@example.com'))).toBe('7');
+  expect(String(store.getSync('user.mail/ben@example.com'))).toBe('7');
   const isRemoved = await users.batch(
     [
       { type: 'del', key: '7' },
@@ -191,10 +191,13 @@ it('counts only its own keys', async () => {
   expect(await users.count({ lte: '1' })).toBe(1);
 });
 
-it('stores dates and bytes with msgpack()', async () => {
+it('stores dates and bytes with msgpack(), and refuses what it would lose', async () => {
   const value = { date: new Date(5), bytes: Uint8Array.of(1) };
-  const packed = store.space('packed/', msgpack<typeof value>());
+  const packed = store.space('user.packed/', msgpack<typeof value>());
   await packed.put('a', value);
+  const any = store.space('user.packed/', msgpack());
+  await any.put('b', [{}, new Date(), new Set([1]), new Map([[1, {}]]), new Error('kept')]);
+  await expect(any.put('c', { user: Promise.resolve(ANNA) })).rejects.toThrow('Promise as {}');
   expect(packed.getSync('a')?.date).toEqual(value.date);
   expect([...(await packed.get('a'))!.bytes]).toEqual([1]);
 });
