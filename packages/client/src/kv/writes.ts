@@ -244,7 +244,7 @@ export class Writes {
     if (owner === undefined) {
       return transactions.send(content, { ...sending, session: undefined, isRead: true }, readTxn);
     }
-    return owner === 'own' ? sessions.withOwn({ timeoutMs, signal }, send) : send(owner);
+    return sessions.use(owner, { timeoutMs, signal }, send);
   }
 
   /**
@@ -269,12 +269,12 @@ export class Writes {
   ): Promise<Result> {
     const { calls, transactions, sessions } = this.#components;
     const limits = calls.limits(options);
-    if (session !== 'own') {
+    if (session === undefined) {
       const { timeoutMs, signal } = limits;
       return transactions.send(content, { name, session, isRead, timeoutMs, signal }, readOutcome);
     }
-    return sessions.withOwn(limits, (own, { timeoutMs, signal }) =>
-      transactions.send(content, { name, session: own, isRead, timeoutMs, signal }, readOutcome),
+    return sessions.use(session, limits, (used, { timeoutMs, signal }) =>
+      transactions.send(content, { name, session: used, isRead, timeoutMs, signal }, readOutcome),
     );
   }
 }

@@ -187,8 +187,8 @@ export class Locks {
       deadline: calls.components.clock.now() + (isLimited ? waitMs : NO_TIMEOUT_MS),
     };
     try {
-      if (session !== undefined) return await this.#takeInSession(session, attempt);
-      return await sessions.withOwn(limits, (own) => this.#takeInSession(own, attempt));
+      const take = (used: Session) => this.#takeInSession(used, attempt);
+      return await sessions.use(session ?? 'own', limits, take);
     } catch (thrown) {
       if (isEnded() && !wasEnded) throw endedByApplication(DleError.from(thrown));
       throw isDleError(thrown, 'DLE_TIMEOUT') ? unansweredError(timeoutMs, thrown) : thrown;

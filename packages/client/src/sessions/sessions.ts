@@ -1,4 +1,5 @@
 import { checkWriteOptions, DleError, isBytes, isDleError, type OptionNames } from '@dle/common';
+import { endOfTurn } from '@dle/common/internal';
 import { keepAliveRequest } from '@dle/protocol';
 import { CALL_OPTIONS, type CallLimits, type CallOptions } from '../base/client-options.js';
 import { BACKOFFS, retry } from '../base/retry.js';
@@ -70,6 +71,7 @@ export class Sessions {
   readonly #lockSessions = new WeakMap<Session, SharedSession[]>();
   #connections: CallComponents | undefined;
   #isCheckScheduled = false;
+  #lateCheck: Promise<void> | undefined;
   #isClosed = false;
 
   constructor(components: SessionsComponents) {
@@ -88,10 +90,27 @@ export class Sessions {
   }
 
   /**
+   * Calls `work` with `owner`, or with the client's own session. The first call after a freeze of
+   * the process comes before the timer that would end the session, and would be sent in vain. So it
+   * waits for that decision.
+   */
+  use<Result>(
+    owner: Session | 'own',
+    limits: CallLimits,
+    work: (session: Session, limits: CallLimits) => Promise<Result>,
+  ): Promise<Result> {
+    const session = owner === 'own' ? this.#own.current : owner;
+    const run = () => (owner === 'own' ? this.#withOwn(limits, work) : work(owner, limits));
+    if (session?.signal.aborted !== false || !this.#mayExpire(session)) return run();
+    this.#lateCheck ??= this.#checkLate();
+    return this.#lateCheck.then(run);
+  }
+
+  /**
    * Calls `work` with the client's own session. Opens the session on first use. If the session has
    * ended, `work` had no effect, and is called again with a new session.
    */
-  async withOwn<Result>(
+  async #withOwn<Result>(
     limits: CallLimits,
     work: (session: Session, limits: CallLimits) => Promise<Result>,
   ): Promise<Result> {
@@ -213,7 +232,9 @@ export class Sessions {
           ({ results }) => results?.[0],
         );
         if (!isBytes(id)) throw new DleError('DLE_FORMAT', 'bad answer: no session');
-        return this.#addSession(id, ttlMs, sentAt);
+        const renewedAt = await this.#confirm(id, ttlMs, sentAt, { deadline, signal });
+        if (renewedAt !== undefined) return this.#addSession(id, ttlMs, renewedAt);
+        if (clock.now() >= deadline) throw notOpenedError(timeoutMs);
       } catch (thrown) {
         // If the cluster has opened the session after all, it ends by itself.
         if (isDleError(thrown, 'DLE_ABORTED')) throw closedError(false, signal);
@@ -222,6 +243,39 @@ export class Sessions {
         if (clock.now() >= deadline) throw notOpenedError(timeoutMs, thrown);
       }
     }
+  }
+
+  /**
+   * The client counts the time to live from its request. After a slow opening, little of it is
+   * left, so this renews the session first. Returns when it was renewed, or undefined if it has
+   * ended.
+   */
+  async #confirm(
+    id: Uint8Array,
+    ttlMs: number,
+    sentAt: number,
+    { deadline, signal }: { readonly deadline: number; readonly signal: AbortSignal | undefined },
+  ): Promise<number | undefined> {
+    const { clock } = this.#components.calls.components;
+    let renewedAt = sentAt;
+    while (clock.now() - renewedAt > keepAliveMs({ ttlMs })) {
+      renewedAt = clock.now();
+      if (renewedAt >= deadline) return undefined;
+      try {
+        // Over the connections of the calls, which keep the process running.
+        await sendKeepAlive(
+          this.#components.calls.components,
+          { id, signal },
+          deadline - renewedAt,
+        );
+      } catch (thrown) {
+        if (isDleError(thrown, 'DLE_SESSION_ENDED', 'DLE_TIMEOUT')) return undefined;
+        throw thrown;
+      }
+      // On a slow network, each round trip may take longer than the interval.
+      if (clock.now() - renewedAt < ttlMs / 2) break;
+    }
+    return renewedAt;
   }
 
   /** Ends all sessions, if the cluster can be reached. */
@@ -276,14 +330,35 @@ export class Sessions {
     clock.setTimer(() => clock.defer(() => this.#check()), CHECK_MS);
   }
 
+  /** Whether the cluster may end the session before the next check. */
+  #mayExpire({ renewedAt, ttlMs }: Session): boolean {
+    return this.#components.calls.components.clock.now() - renewedAt + CHECK_MS >= ttlMs;
+  }
+
+  #endExpiring(): void {
+    for (const session of this.#open) {
+      if (!this.#mayExpire(session)) continue;
+      const why =
+        'no keep-alive was answered in time: the cluster was out of reach, or this process was paused or busy';
+      session.markEnded(sessionEndedError(why));
+    }
+  }
+
+  /** Waits for one whole turn of the event loop, which reads the answers that have arrived. */
+  async #checkLate(): Promise<void> {
+    const { clock } = this.#components.calls.components;
+    await endOfTurn(clock);
+    await endOfTurn(clock);
+    this.#lateCheck = undefined;
+    this.#endExpiring();
+  }
+
   /** Sends keep-alive requests, and ends the sessions that may expire before the next check. */
   #check(): void {
+    this.#endExpiring();
     const now = this.#components.calls.components.clock.now();
     for (const session of this.#open) {
       const quietMs = now - session.renewedAt;
-      if (quietMs + CHECK_MS >= session.ttlMs) {
-        session.markEnded(sessionEndedError('the cluster could not be reached for too long'));
-      }
       if (session.signal.aborted) this.#open.delete(session);
       else if (!this.#renewing.has(session) && quietMs >= keepAliveMs(session)) {
         void this.#keepAlive(session);
@@ -298,7 +373,8 @@ export class Sessions {
     const sentAt = this.#components.calls.components.clock.now();
     this.#renewing.add(session);
     try {
-      await this.#sendKeepAlive(session, session.renewedAt + session.ttlMs - sentAt);
+      this.#connections ??= this.#components.openConnections();
+      await sendKeepAlive(this.#connections, session, session.renewedAt + session.ttlMs - sentAt);
       session.renewedAt = sentAt;
     } catch (thrown) {
       if (isDleError(thrown, 'DLE_SESSION_ENDED')) session.markEnded(thrown);
@@ -306,31 +382,33 @@ export class Sessions {
       this.#renewing.delete(session);
     }
   }
-
-  #sendKeepAlive({ id, signal }: Session, timeoutMs: number): Promise<void> {
-    this.#connections ??= this.#components.openConnections();
-    const connections = this.#connections;
-    return perform(connections, {
-      name: 'keep-alive of a session',
-      envelope: keepAliveRequest(id),
-      repeatable: true,
-      route: connections.pool.leaderRoute,
-      parse: ({ control }, connection) => {
-        connections.pool.followLeader(
-          connection,
-          typeof control.leader === 'string' ? control.leader : undefined,
-        );
-      },
-      timeoutMs,
-      signal,
-    });
-  }
 }
 
 /**
  * Interval of the keep-alive requests. It leaves time for an election, which matters for sessions
  * with a short time to live.
  */
-function keepAliveMs({ ttlMs }: Session): number {
+function keepAliveMs({ ttlMs }: Pick<Session, 'ttlMs'>): number {
   return (ttlMs - ELECTION_MS) / KEEP_ALIVES;
+}
+
+function sendKeepAlive(
+  connections: CallComponents,
+  { id, signal }: { readonly id: Uint8Array; readonly signal: AbortSignal | undefined },
+  timeoutMs: number,
+): Promise<void> {
+  return perform(connections, {
+    name: 'keep-alive of a session',
+    envelope: keepAliveRequest(id),
+    repeatable: true,
+    route: connections.pool.leaderRoute,
+    parse: ({ control }, connection) => {
+      connections.pool.followLeader(
+        connection,
+        typeof control.leader === 'string' ? control.leader : undefined,
+      );
+    },
+    timeoutMs,
+    signal,
+  });
 }
