@@ -84,13 +84,13 @@ export interface ClientComponents {
 
 /**
  * A client of a dle cluster. It connects on first use, finds the leader, and follows it when
- * leadership changes. If a node fails, the client uses another one. It repeats calls that are safe
- * to repeat until their time is up.
+ * leadership changes. If a node fails, the client uses another one. It retries idempotent calls,
+ * which are safe to send twice, until their timeout.
  *
  * Every call may reject with DleError `DLE_TIMEOUT` (`message` lists the error of each endpoint),
  * `DLE_ABORTED`, `DLE_CLOSED` or `DLE_INVALID_ARGUMENT`. The field `effect` says whether the call
  * may have taken effect. A write may also reject with `DLE_OUTCOME_UNKNOWN`: it may have taken
- * effect, and the client has not repeated it.
+ * effect, and the client has not retried it.
  */
 export class Client implements AsyncDisposable {
   /** Roles and tokens of the cluster. */
@@ -167,7 +167,7 @@ export class Client implements AsyncDisposable {
 
   /**
    * Stores `value` under `key` and replaces an earlier value. Resolves when a majority of the
-   * cluster has flushed it to disk.
+   * cluster has flushed it to disk (fsync).
    *
    * @returns `revision`, also available as `index`: the position of the write in the order of all
    *   writes
@@ -205,17 +205,17 @@ export class Client implements AsyncDisposable {
     const request = {
       name: 'del',
       envelope: delRequest(bytesOf(key, 'key')),
-      repeatable: false,
+      idempotent: false,
       parse: this.#parseDel,
     };
     return this.#calls.perform(request, options);
   }
 
   /**
-   * Returns the value of `key`, or `undefined` if the key does not exist. At every level except
-   * `stale`, a read sees all writes that were acknowledged before it began. Any endpoint can answer
-   * reads of the levels `follower` and `stale`, and a `stale` read needs no leader. See
-   * `ReadLevel`.
+   * Returns the value of `key`, or `undefined` if the key does not exist. At every consistency
+   * level except `stale`, a read sees all writes that were acknowledged before it began. Any
+   * endpoint can answer reads of the levels `follower` and `stale`, and a `stale` read needs no
+   * leader. See `ReadLevel`.
    *
    * @throws DleError `DLE_KEY_TOO_LARGE`
    */
@@ -324,7 +324,7 @@ export class Client implements AsyncDisposable {
   /**
    * Waits for the lock `key` and resolves when this client holds it. Waiting clients get the lock
    * in the order of their requests, unless the leader changes meanwhile. Without `timeoutMs`, the
-   * call waits without a time limit.
+   * call waits without a timeout.
    *
    * A lock is not re-entrant: a task that holds it and asks for it again waits for itself.
    *
@@ -336,7 +336,7 @@ export class Client implements AsyncDisposable {
   }
 
   /**
-   * Takes the lock `key` if it is free. Resolves with `undefined` if another task or program holds
+   * Takes the lock `key` if it is free. Resolves with `undefined` if another task or client holds
    * it or waits for it.
    */
   tryLock(key: Bytes, options?: LockOptions): Promise<Lock | undefined> {
@@ -437,8 +437,8 @@ export class Client implements AsyncDisposable {
    * 2. Waits until it has caught up.
    * 3. Makes it a voter and removes the old member, in one step.
    *
-   * `timeoutMs` applies to step 1, and again to steps 2 and 3. A repeated call continues where the
-   * last one stopped. The result and the errors are those of `addMember`.
+   * `timeoutMs` applies to step 1, and again to steps 2 and 3. A retry continues where the last one
+   * stopped. The result and the errors are those of `addMember`.
    *
    * @throws DleError `DLE_INVALID_ARGUMENT`: `id` and `by` are equal
    */
@@ -456,7 +456,7 @@ export class Client implements AsyncDisposable {
    * release, and nodes of earlier releases can no longer join. Succeeds without a change if the
    * upgrade is already finished.
    *
-   * @returns `index`: the log index of the configuration with the new level
+   * @returns `index`: the log index of the configuration with the new cluster version
    * @throws DleError `DLE_CHANGE_REFUSED`: the message names the obstacle, such as a member of an
    *   earlier release; `DLE_OUTCOME_UNKNOWN`: call again
    */

@@ -180,7 +180,7 @@ export class Space<Value> {
     return writtenWith(answer.revision, { succeeded: answer.succeeded, results });
   }
 
-  // As in `Client`, nobody has to handle the error of a wait that `close` ends.
+  // As in `Client`, the application need not handle the error of a wait that `close` ends.
   lock(key: string, options?: LockOptions): Promise<Lock> {
     return quietly(async () => this.#client.lock(this.#records.keyOf(key), options));
   }

@@ -51,7 +51,7 @@ function unreliable(
 }
 
 it.each(Array.from({ length: rounds(4) }, (_, at) => at + 1))(
-  'calls take effect at most once despite aborts, losses, delays and repetitions (seed %i)',
+  'calls take effect at most once despite aborts, losses, delays and retries (seed %i)',
   async (seed) => {
     const random = new SeededRandom(seed);
     const { client, node, coordination, usual } = await startCoordinating({ clock: fastClock });
@@ -84,7 +84,7 @@ it.each(Array.from({ length: rounds(4) }, (_, at) => at + 1))(
 );
 
 it.each(Array.from({ length: rounds(4) }, (_, at) => at + 1))(
-  'locks have one holder despite aborts, losses, delays and repetitions (seed %i)',
+  'locks have one holder despite aborts, losses, delays and retries (seed %i)',
   async (seed) => {
     const random = new SeededRandom(seed);
     const { client, node, coordination, usual } = await startCoordinating({ clock: fastClock });
@@ -95,7 +95,7 @@ it.each(Array.from({ length: rounds(4) }, (_, at) => at + 1))(
     let token = 0;
     const call = async (): Promise<void> => {
       const controller = new AbortController();
-      // Every second call has a time limit.
+      // Every second call has a timeout.
       const isShort = random.nextUint32() % 2 === 0;
       const timer = isShort && setTimeout(() => controller.abort(), random.nextUint32() % 200);
       try {

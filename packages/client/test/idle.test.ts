@@ -26,7 +26,7 @@ function run(address: string, program: string) {
   return { child, ended };
 }
 
-it('a program ends without closing its client', async () => {
+it('an application ends without closing its client', async () => {
   const { node, coordination } = await startCoordinating();
   const { ended } = run(
     node.address,
@@ -41,7 +41,7 @@ it('a program ends without closing its client', async () => {
   expect(coordination.sessions.size).toBe(2);
 });
 
-it('a live map keeps a program alive only while it has a listener', async () => {
+it('a live map keeps an application alive only while it has a listener', async () => {
   const node = await startNode();
   const { ended } = run(
     node.address,
@@ -57,7 +57,7 @@ it('a live map keeps a program alive only while it has a listener', async () => 
   expect(await ended).toEqual({ code: 0, output: '0\nchanged\n' });
 });
 
-it('a program continues after it has closed its client', async () => {
+it('an application continues after it has closed its client', async () => {
   const { node, coordination } = await startCoordinating();
   const { ended } = run(
     node.address,
@@ -70,7 +70,7 @@ it('a program continues after it has closed its client', async () => {
   expect(coordination.sessions.size).toBe(0);
 });
 
-it('a program stays alive while it waits for a lock or holds one', async () => {
+it('an application stays alive while it waits for a lock or holds one', async () => {
   const { client, node, coordination } = await startCoordinating();
   const first = await client.lock('l');
   const { ended } = run(
@@ -88,7 +88,7 @@ it('a program stays alive while it waits for a lock or holds one', async () => {
   expect(await ended).toEqual({ code: 0, output: 'held\nDLE_LOCK_LOST\n' });
 });
 
-it('a program stays alive while it watches, and ends after the watch', async () => {
+it('an application stays alive while it watches, and ends after the watch', async () => {
   const { node, client, usual } = await startCoordinating();
   const { revision } = await client.put('key', '');
   let questions = 0;
@@ -109,7 +109,7 @@ it('a program stays alive while it watches, and ends after the watch', async () 
   expect(await ended).toEqual({ code: 0, output: 'del\n' });
 });
 
-it('a program without a catch closes its client while it watches', async () => {
+it('an application without a catch closes its client while it watches', async () => {
   const { node } = await startCoordinating();
   const { child, ended } = run(
     node.address,
@@ -126,7 +126,7 @@ it('a program without a catch closes its client while it watches', async () => {
   expect(await ended).toEqual({ code: 0, output: '0\nended\nended\n' });
 });
 
-it('a call keeps the program alive while the leader is not ready', async () => {
+it('a call keeps the application alive while the leader is not ready', async () => {
   const { node, usual } = await startCoordinating();
   let failures = 5;
   node.behaviour = (request, rpc) => {

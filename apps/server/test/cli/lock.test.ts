@@ -67,7 +67,7 @@ it('a command of dle lock can write only while it holds the lock', async () => {
   const write = `node '${DLE}' put result x --while-held job --endpoints ${node.address}`;
   const first = await lock(node.address, 'job', `echo $DLE_LOCK_TOKEN; ${write}`).result;
   const [token, answer] = first.stdout.toString().split('\n');
-  expect(answer).toMatch(/^stored at index \d+$/);
+  expect(answer).toMatch(/^stored at revision \d+$/);
   const late = await lock(node.address, 'job', `DLE_LOCK_TOKEN=${token} ${write}`).result;
   expect(late).toMatchObject({ exitCode: 3, stderr: expect.stringContaining('DLE_LOCK_LOST') });
 });

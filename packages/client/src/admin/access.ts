@@ -89,7 +89,7 @@ export class Access {
 
   /** Creates a token. The first token of a cluster must have the role `admin`. */
   async createToken(given: TokenOptions = {}, options?: CallOptions): Promise<NewToken> {
-    // Without this check, a program that has lost the role would create an administrator.
+    // Without this check, a variable that was never set would give the role `admin`.
     checkWriteOptions(given, TOKEN_OPTIONS, 'createToken');
     const { role = ADMIN_ROLE, note = '' } = given;
     const token = TOKEN_PREFIX + randomBytes(TOKEN_BYTES).toString('base64url');
@@ -134,7 +134,7 @@ export class Access {
       name: 'request about access',
       envelope: accessRequest(change),
       // Doing these twice has the same effect as doing them once.
-      repeatable: ['list', 'addToken', 'logOut'].includes(change.action),
+      idempotent: ['list', 'addToken', 'logOut'].includes(change.action),
     };
     return this.#calls.perform(
       {

@@ -77,7 +77,7 @@ export async function noteBackup(calls: Calls, verifiedAt: number): Promise<void
     {
       name: 'report of a backup',
       envelope,
-      repeatable: true,
+      idempotent: true,
       parse: ({ control }) => parseChangeResult(control),
     },
     undefined,
@@ -94,7 +94,7 @@ function ask(
   const request: Request<Answered> = {
     name: 'backup',
     envelope: backupRequest({ cursor, after, maxBytes: PART_BYTES }),
-    repeatable: true,
+    idempotent: true,
     route,
     parse: ({ control, raw }, connection) => ({ part: parseBackupPart(control, raw), connection }),
   };

@@ -131,13 +131,13 @@ function countsIn({ findings }: Survey, view: NodeStatus): (member: MemberStatus
   };
 }
 
-/** Whether the leader has no connection with a member, which may still answer this program. */
+/** Whether the leader has no connection with a member, which may still answer this process. */
 function isCutOff({ id, reachable }: MemberStatus, { role, node }: NodeStatus): boolean {
   return role === 'leader' && id !== node && reachable === false;
 }
 
 /**
- * Whether a member works although this program cannot reach it. Only a leader knows this for
+ * Whether a member works although this process cannot reach it. Only a leader knows this for
  * certain. A follower's connection to a hanging node stays open for a while, but a follower with a
  * leader has recently heard from it.
  */

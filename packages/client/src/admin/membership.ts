@@ -69,7 +69,7 @@ export class Membership {
     const request = {
       name: 'status',
       envelope: statusRequest(),
-      repeatable: true,
+      idempotent: true,
       anyNode: true,
       parse: ({ control }: Reply) => parseStatus(control),
     };
@@ -100,6 +100,6 @@ export class Membership {
       this.#calls.components.pool.followLeader(connection, result.leader);
       return result;
     };
-    return this.#calls.perform({ name, envelope, repeatable: false, parse }, options);
+    return this.#calls.perform({ name, envelope, idempotent: false, parse }, options);
   }
 }

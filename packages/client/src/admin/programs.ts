@@ -3,9 +3,12 @@ import { BUILD_VERSION, compareVersions } from '@dle/common/internal';
 import { FIRST_LEVEL, NEWEST_LEVEL, type NodeStatus } from '@dle/protocol';
 import type { Finding } from './survey.js';
 
-/** The first releases all have the same version, and later ones may have the same level. */
+/**
+ * The first releases all have the same version, and later ones may support the same cluster
+ * version.
+ */
 export interface Program {
-  /** The highest level that it supports. */
+  /** The highest cluster version that it supports. */
   readonly level: number;
   readonly version: string;
 }
@@ -46,8 +49,8 @@ export function describeUpgrade(findings: readonly Finding[]): string[] {
   const old = members.filter(({ status }) => isOlder(programOf(status!), newest));
   if (old.length > 0) {
     const ids = old.map(({ node }) => node).join(', ');
-    const who = old.length === 1 ? `Node ${ids} runs` : `Nodes ${ids} run`;
-    return [`${who} an old program: "dle upgrade" shows what is left to do.`];
+    const subject = old.length === 1 ? `Node ${ids} runs` : `Nodes ${ids} run`;
+    return [`${subject} an old program: "dle upgrade" shows what is left to do.`];
   }
   if (clusterLevel(members) >= newest.level) return [];
   return ['The upgrade is not finished: "dle upgrade" shows what is left to do.'];

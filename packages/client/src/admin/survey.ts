@@ -128,7 +128,7 @@ export function surveyOf(
 }
 
 /**
- * Returns a follower that is connected to the leader, for the case that this program cannot reach
+ * Returns a follower that is connected to the leader, for the case that this process cannot reach
  * the leader.
  */
 export function followerOf({
@@ -159,7 +159,7 @@ function settled(found: ReadonlyMap<string, Finding | undefined>): Finding[] {
  * Asks a node until it answers. As soon as another node has answered, `silentMs` returns how long
  * to wait for a silent node, and a node that refuses the connection is not asked again.
  *
- * Counts the time limits of the requests: if this process was paused, the node is not to blame.
+ * Counts the timeouts of the requests: if this process was paused, the node is not to blame.
  */
 async function askPatiently(
   client: Client,

@@ -1,4 +1,4 @@
-/** No time limit: the longest delay of a timer, in milliseconds. */
+/** No timeout: the longest delay of a timer, in milliseconds. */
 export const NO_TIMEOUT_MS: number = 2 ** 31 - 1;
 
 /** Formats a duration, such as `10 s` or `250 ms`. */

@@ -1,5 +1,5 @@
 /**
- * Calls a listener of the program. Turns its error into a warning, so that it does not end the
+ * Calls a listener of the application. Turns its error into a warning, so that it does not end the
  * process. `name` describes the listener.
  */
 export async function callListener<Event>(

@@ -20,12 +20,12 @@ const ENDPOINTS = {
 } as const;
 
 const TIMEOUT = {
-  describe: 'How long to try, such as 500ms, 10s or 2m [default: 10s]',
+  describe: 'How long to retry, such as 500ms, 10s or 2m [default: 10s]',
   type: 'string',
   requiresArg: true,
   coerce: durationOf('--timeout', {
     what: 'a duration such as 500ms, 10s or 2m',
-    mostMs: NO_TIMEOUT_MS,
+    maxMs: NO_TIMEOUT_MS,
   }),
 } as const;
 

@@ -15,7 +15,8 @@ export interface ConditionArguments {
 export function withConditions<T>(yargs: Argv<T>): Argv<T & ConditionArguments> {
   return yargs
     .option('if-revision', {
-      describe: 'Only if the key has this revision, which "dle get --revision-info" shows',
+      describe:
+        'Compare-and-swap: only if the key has this revision, which "dle get --revision-info" shows',
       type: 'string',
       requiresArg: true,
       coerce: revisionOf('--if-revision'),
@@ -58,7 +59,7 @@ interface TtlOption {
 
 const parseTtl = durationOf('--ttl', {
   what: 'a duration such as 30s, 5m or 2h',
-  mostMs: MAX_TTL_MS,
+  maxMs: MAX_TTL_MS,
 });
 
 export const KEY_TTL: TtlOption = { type: 'string', requiresArg: true, coerce: parseTtl };

@@ -12,12 +12,12 @@ const FIRST_CHECK_MS = 300;
  */
 const SECOND_CHECK_MS = 1_000;
 
-/** Time limit for the answer to the first two checks, in milliseconds. */
+/** Timeout for the answer to the first two checks, in milliseconds. */
 const ANSWER_MS = 300;
 
 /**
- * Interval and time limit of the further checks, in milliseconds. A command without a time limit
- * may lose its connection at any time.
+ * Interval and timeout of the further checks, in milliseconds. A command without a timeout may lose
+ * its connection at any time.
  */
 const LATER_CHECK_MS = 2_000;
 

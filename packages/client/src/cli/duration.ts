@@ -12,8 +12,8 @@ interface Durations {
   /** Describes the expected value in the error message. */
   readonly what: string;
   /** Default: any duration above 0. */
-  readonly leastMs?: number;
-  readonly mostMs: number;
+  readonly minMs?: number;
+  readonly maxMs: number;
 }
 
 /**
@@ -22,13 +22,13 @@ interface Durations {
  */
 export function durationOf(
   option: string,
-  { what, leastMs, mostMs }: Durations,
+  { what, minMs, maxMs }: Durations,
 ): (text: string) => number {
   return (text) => {
     const match = /^(\d+(?:\.\d+)?)(ms|s|m|h|d)?$/.exec(text);
     const durationMs = Number(match?.[1]) * UNITS[match?.[2] ?? 's']!;
-    const isEnough = leastMs === undefined ? durationMs > 0 : durationMs >= leastMs;
-    if (isEnough && durationMs <= mostMs) return durationMs;
+    const isEnough = minMs === undefined ? durationMs > 0 : durationMs >= minMs;
+    if (isEnough && durationMs <= maxMs) return durationMs;
     throw new UsageError(`${option} takes ${what}, not "${text}"`);
   };
 }

@@ -26,7 +26,7 @@ export interface LoaderOptions {
 const MAX_BYTES_IN_PROGRESS = 16 * 1024 * 1024;
 
 /**
- * Time limit of one put, in milliseconds. Afterwards the loader checks whether the load still makes
+ * Timeout of one put, in milliseconds. Afterwards the loader checks whether the load still makes
  * progress.
  */
 const PUT_TIMEOUT_MS = 10_000;
@@ -36,7 +36,7 @@ const ROUNDING_MS = 100;
 /**
  * Stores records, many at once, but only one per key. So the last line with a key wins.
  *
- * The loader repeats a put of unknown outcome. In general this is unsafe, because the second put
+ * The loader retries a put of unknown outcome. In general this is unsafe, because the second put
  * could overwrite a later write of another client. Here the user has declared that the keys belong
  * to the load: storing the same value twice has the same effect as once, and no other record with
  * that key starts in between. One risk remains: a delayed first put may arrive after a later line
@@ -126,7 +126,7 @@ export class Loader {
     let unsure = false;
     for (;;) {
       try {
-        // Rounded up: puts of one turn are sent together only if they have the same time limit.
+        // Rounded up: puts of one turn are sent together only if they have the same timeout.
         const remainingMs = Math.ceil(Math.max(1, this.#remainingMs()) / ROUNDING_MS) * ROUNDING_MS;
         const timeoutMs = Math.min(PUT_TIMEOUT_MS, remainingMs);
         await this.#client.put(key, value, { timeoutMs, signal: this.#options.abort });

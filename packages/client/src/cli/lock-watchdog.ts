@@ -26,7 +26,7 @@ function killTime(leftMs: number): number {
   return systemClock.now() + leftMs - KILL_MS;
 }
 
-// Who ends all processes of a job must leave this one until the command has ended.
+// A service manager may signal all processes. This one must outlive the command.
 process.on('SIGTERM', () => {});
 process.on('message', ({ pid, leftMs }: LockReport) => {
   command.first = pid;

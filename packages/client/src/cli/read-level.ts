@@ -11,6 +11,7 @@ export function withReadLevel<T>(yargs: Argv<T>): Argv<T & ReadLevelArguments> {
   return yargs
     .option('level', {
       describe:
+        'Consistency level. ' +
         'linearizable: the leader confirms with a majority that it leads; lease: it answers alone; ' +
         'follower: any node answers, up to date with the leader; stale: any node answers with ' +
         'what it has [default: linearizable]',

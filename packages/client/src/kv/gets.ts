@@ -60,8 +60,9 @@ class GetBatch implements Batch {
 }
 
 /**
- * Sends the gets of one turn of the event loop in one request. A batch has one try. If that fails,
- * each get continues by itself, so that one forbidden, damaged or large value fails no other get.
+ * Sends the gets of one turn of the event loop in one request. A batch has one attempt. If that
+ * fails, each get continues by itself, so that one forbidden, damaged or large value fails no other
+ * get.
  */
 export class Gets {
   readonly #calls: Calls;
@@ -114,7 +115,7 @@ export class Gets {
       name: 'get',
       envelope: readRequest(keys, level),
       operations: gets.length,
-      repeatable: true,
+      idempotent: true,
       isBatched: true,
       route: this.#calls.route(level),
       parse: ({ control, raw }, connection) => {
@@ -151,7 +152,7 @@ export class Gets {
       perform(this.#calls.components, {
         name: 'get',
         envelope: getRequest(key, level),
-        repeatable: true,
+        idempotent: true,
         isBatched,
         route,
         parse,

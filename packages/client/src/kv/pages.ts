@@ -17,7 +17,7 @@ export interface PagesCall<P extends Page> {
   readonly name: 'dump' | 'range';
   /** The nodes that can answer the first request. The node that answers it serves all pages. */
   readonly route: Route;
-  /** Time limit for each page. */
+  /** Timeout for each page. */
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
   readonly request: (cursor: string | undefined) => Envelope;
@@ -28,7 +28,7 @@ export interface PagesCall<P extends Page> {
 /** Maximum size of the entries in a page, in bytes. */
 export const PAGE_BYTES: number = 1024 * 1024;
 
-/** Time limit for releasing a cursor. If this fails, the node releases it after a timeout. */
+/** Timeout for releasing a cursor. If this fails, the node releases it after a timeout. */
 const RELEASE_TIMEOUT_MS = 1_000;
 
 /**
@@ -55,7 +55,7 @@ export async function* pagesOf<P extends Page>(
 }
 
 /**
- * Requests the next page. Repeats the request only if the node has certainly not received it,
+ * Requests the next page. Retries the request only if the node has certainly not received it,
  * because an answered cursor may be gone. Refuses a page of another revision: the pages of two
  * states must never be mixed.
  */
@@ -92,7 +92,7 @@ function askForPage<P extends Page>(
   return perform(components, {
     name,
     envelope: request(cursor),
-    repeatable: cursor === undefined,
+    idempotent: cursor === undefined,
     route,
     parse: (reply, connection) => ({ page: parse(reply), connection }),
     late: ({ control }, connection) => {

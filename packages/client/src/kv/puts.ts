@@ -95,7 +95,7 @@ class PutBatch implements Batch {
       name: 'put',
       envelope: putRequest(this.#puts),
       operations: waiters.length,
-      repeatable: false,
+      idempotent: false,
       isBatched: true,
       route: pool.leaderRoute,
       parse: this.#parse,

@@ -38,7 +38,7 @@ export class Reads {
       {
         name: 'read',
         envelope: readRequest(keys, level),
-        repeatable: true,
+        idempotent: true,
         route: this.#calls.route(level),
         parse: ({ control, raw }, connection) => {
           const result = parseReadResult(control, raw, keys.length);

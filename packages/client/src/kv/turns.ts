@@ -5,19 +5,21 @@ import type { Lock, Locks } from '../sessions/locks.js';
 
 /**
  * How long an update may keep the others waiting, in milliseconds. Then they continue beside it, so
- * that a function that takes long, or that waits for another update of the key, blocks nobody.
+ * that a function that takes long, or that waits for another update of the key, blocks no other
+ * update.
  */
 const MAX_TURN_MS = 1_000;
 /**
  * After a turn that took too long, the next one may take less by this factor, down to a minimum.
- * Hundreds of updates have then all been tried within 20 seconds if the cluster does not answer.
+ * Hundreds of updates have then all had an attempt within 20 seconds if the cluster does not
+ * answer.
  */
 const SHORTER = 0.9;
 const MIN_TURN_MS = 20;
 
 /**
- * How long an update waits for its turn among all clients before it is tried without, in
- * milliseconds. The program whose turn it is may have died, and its lock may last for a minute.
+ * How long an update waits for its turn among all clients before it continues without, in
+ * milliseconds. The client whose turn it is may have died, and its lock may last for a minute.
  */
 const MAX_WAIT_MS = 3_000;
 

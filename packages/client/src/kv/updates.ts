@@ -26,7 +26,7 @@ const OPTIONS: OptionNames<UpdateOptions> = {
   ...CALL_OPTIONS,
 };
 
-/** After a conflict, an update is tried again for this many times its time limit. */
+/** After a conflict, an update is retried for this many times its timeout. */
 const PATIENCE = 3;
 
 export type Change = (
@@ -40,7 +40,7 @@ export interface UpdatesComponents {
   readonly turns: Turns;
 }
 
-/** Reads a value, changes it and writes it back, unless another client has written meanwhile. */
+/** Reads a value, changes it and writes it back with compare-and-swap. */
 export class Updates {
   readonly #components: UpdatesComponents;
 
@@ -63,13 +63,13 @@ export class Updates {
     const turn = await turns.take(key, signal);
     try {
       let deadline: number | undefined;
-      for (let tries = 1; ; tries++) {
-        const result = await this.#try(key, change, options);
+      for (let attempts = 1; ; attempts++) {
+        const result = await this.#attempt(key, change, options);
         if (!isDleError(result)) return result;
         deadline ??= clock.now() + patienceMs;
-        if (clock.now() >= deadline) throw tooManyConflicts(patienceMs, tries, result);
+        if (clock.now() >= deadline) throw tooManyConflicts(patienceMs, attempts, result);
         if (await turn.extend(limits)) continue;
-        await backOff(calls.components, BACKOFFS.conflict, tries, signal);
+        await backOff(calls.components, BACKOFFS.conflict, attempts, signal);
       }
     } finally {
       turn.end();
@@ -78,9 +78,9 @@ export class Updates {
 
   /**
    * Returns the error if another client has changed the key meanwhile. Each request has the whole
-   * time limit: with the rest of it, a write could be sent without time for its answer.
+   * timeout: with the rest of it, a write could be sent without time for its answer.
    */
-  async #try(
+  async #attempt(
     key: Uint8Array,
     change: Change,
     options: UpdateOptions = {},
@@ -107,9 +107,9 @@ export class Updates {
   }
 }
 
-function tooManyConflicts(timeoutMs: number, tries: number, cause: DleError): DleError {
+function tooManyConflicts(timeoutMs: number, attempts: number, cause: DleError): DleError {
   const message =
     `the update did not succeed within ${describeDuration(timeoutMs)}: ` +
-    `other clients changed the key during each of ${tries} attempts`;
+    `other clients changed the key during each of ${attempts} attempts`;
   return new DleError('DLE_TIMEOUT', message, { cause, retryable: true });
 }

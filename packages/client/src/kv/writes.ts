@@ -63,22 +63,19 @@ export interface RangeWriteOptions extends Omit<WriteOptions, 'ifRevision'> {
 
 export interface TxnOptions extends CallOptions {
   /**
-   * How long the cluster waits for the tests to be met, in milliseconds. Then it carries out
-   * `else`. If several transactions wait for the same test, a change wakes them one after the
-   * other. Default 0.
+   * How long the cluster waits for the tests to be met, in milliseconds. Then it runs `else`. If
+   * several transactions wait for the same test, a change wakes them one after the other. Default
+   * 0.
    */
   readonly waitMs?: number;
 }
 
 export interface TxnAnswer<Result = TxnResult> extends Written {
-  /**
-   * `true` if all tests of `if` were met and `do` was carried out; `false` if `else` was carried
-   * out.
-   */
+  /** `true` if all tests of `if` were met and `do` was run; `false` if `else` was run. */
   readonly succeeded: boolean;
   /**
    * The result of each operation, in order. The list is empty if the first answer was lost and the
-   * results have more than 1,000 bytes: the cluster does not keep those for a repeated request.
+   * results have more than 1,000 bytes: the cluster does not keep those for a retry.
    */
   readonly results: readonly Result[];
 }
@@ -231,13 +228,13 @@ export class Writes {
     const send = async (session: Session): Promise<TxnAnswer> => {
       const slot = session.takeLockSlot();
       if (slot === undefined) throw tooManyWaits();
-      const place = { session, slot };
+      const lockSlot = { session, slot };
       try {
-        const answer = await transactions.send(content, { ...sending, ...place }, readTxn);
-        sessions.releaseLockSlot(session, place);
+        const answer = await transactions.send(content, { ...sending, ...lockSlot }, readTxn);
+        sessions.releaseLockSlot(session, lockSlot);
         return answer;
       } catch (thrown) {
-        void sessions.releaseLock(session, place, EMPTY_BYTES);
+        void sessions.releaseLock(session, lockSlot, EMPTY_BYTES);
         throw thrown;
       }
     };
@@ -256,8 +253,7 @@ export class Writes {
   }
 
   /**
-   * `session`: the session that makes the write safe to repeat. `'own'` uses the client's own
-   * session.
+   * `session`: the session that makes the write idempotent. `'own'` uses the client's own session.
    */
   #send<Result>(
     name: string,

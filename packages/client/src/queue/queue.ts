@@ -17,9 +17,9 @@ import type { SessionOptions } from '../sessions/sessions.js';
 import { checkTtl } from '../sessions/write-options.js';
 import {
   automaticId,
-  decodeTicket,
+  decodeRecord,
   describeError,
-  encodeTicket,
+  encodeRecord,
   idOf,
   lastPart,
   QueueKeys,
@@ -28,7 +28,7 @@ import {
   timerTtl,
   WORKER,
 } from './queue-keys.js';
-import { type JobHandler, MAX_PAUSE_MS, Worker, type WorkOptions } from './worker.js';
+import { type JobHandler, MAX_BACKOFF_MS, Worker, type WorkOptions } from './worker.js';
 
 export interface QueueOptions {
   /**
@@ -48,8 +48,8 @@ export interface AddOptions {
 }
 
 /**
- * `ready`: a worker can take it. `later`: it waits for its time, or for the next try. `running`: a
- * worker has it. `failed`: it was tried too often.
+ * `ready`: a worker can take it. `later`: it is delayed, or waits for its retry. `running`: a
+ * worker has it. `failed`: all its attempts have failed.
  */
 export type JobState = 'ready' | 'later' | 'running' | 'failed';
 
@@ -58,9 +58,9 @@ export interface QueuedJob<Job> {
   readonly state: JobState;
   /** Reading it throws if the codec cannot decode the job. */
   readonly job: Job;
-  /** Number of tries that have failed. */
+  /** Number of attempts that have failed. */
   readonly tries: number;
-  /** Why the last try has failed. */
+  /** Why the last attempt has failed. */
   readonly error?: string;
 }
 
@@ -84,9 +84,9 @@ const MAX_ID_BYTES = 200;
 const MAX_PRIORITY = 9;
 const MAX_CONCURRENCY = 256;
 const ONE_DAY_MS = 86_400_000;
-/** Maximum size of the description of a job in its ticket, in bytes. */
+/** Maximum size of the description of a job in its record, in bytes. */
 const MAX_DESCRIPTION_BYTES = 4_096;
-/** Maximum number and size of the tickets that are changed at the same time. */
+/** Maximum number and size of the records that are changed at the same time. */
 const MAX_GROUP = 100;
 const MAX_GROUP_BYTES: number = 1024 * 1024;
 
@@ -127,14 +127,14 @@ export class Queue<Job> {
     ];
     const encoded = bytesOf(this.#records.encode(id ?? '', job), 'job');
     checkSize(encoded);
-    const ticket = id === undefined ? { job: encoded } : { job: encoded, id: checkId(id) };
+    const record = id === undefined ? { job: encoded } : { job: encoded, id: checkId(id) };
     const timer = timerName(runtime.random);
     checkDelay(delayMs);
     const start = delayMs > 0 ? keys.heldBy(timer) : keys.ready;
     const { succeeded, revision } = await client.txn({
       if: id === undefined ? [] : [{ key: keys.id(id), absent: true }],
       do: [
-        { append: `${start}${rank}`, value: encodeTicket(ticket) },
+        { append: `${start}${rank}`, value: encodeRecord(record) },
         ...(delayMs > 0 ? [{ put: keys.owner(timer), value: '', ttlMs: timerTtl(delayMs) }] : []),
         ...(id === undefined ? [] : [{ put: keys.id(id), value: '' }]),
       ],
@@ -143,8 +143,8 @@ export class Queue<Job> {
   }
 
   /**
-   * Calls `handler` with one job after the other. If it throws, the job is tried again later.
-   * Resolves when the worker takes jobs.
+   * Calls `handler` with one job after the other. If it throws, the job is retried later. Resolves
+   * when the worker takes jobs.
    */
   async work(handler: JobHandler<Job>, options: WorkOptions = {}): Promise<Worker<Job>> {
     checkOptions(options, WORK_OPTIONS, 'work');
@@ -166,7 +166,7 @@ export class Queue<Job> {
     return Worker.start(parts, {
       concurrency: checkNumber('concurrency', concurrency, 1, MAX_CONCURRENCY),
       tries: checkNumber('tries', tries, 1, Number.MAX_SAFE_INTEGER),
-      pauseMs: checkNumber('pauseMs', pauseMs, 1, MAX_PAUSE_MS),
+      pauseMs: checkNumber('pauseMs', pauseMs, 1, MAX_BACKOFF_MS),
       ttlMs,
       onError: options.onError ?? onError,
     });
@@ -180,16 +180,16 @@ export class Queue<Job> {
     }
   }
 
-  /** Lets workers try a failed job again, or by default all of them. Returns their number. */
+  /** Retries a failed job, or by default all of them. Returns their number. */
   async retry(id?: string): Promise<number> {
     const { ready, failed } = this.#keys;
     let retried = 0;
-    for await (const tickets of this.#tickets(failed)) {
-      const answers = tickets.map((entry) => {
-        const { tries, error, ...ticket } = decodeTicket(entry.value!);
-        const place = lastPart(entry.key);
-        if (id !== undefined && idOf(ticket, place) !== id) return false;
-        return this.#replace(entry, [{ put: ready + place, value: encodeTicket(ticket) }]);
+    for await (const records of this.#recordGroups(failed)) {
+      const answers = records.map((entry) => {
+        const { tries, error, ...record } = decodeRecord(entry.value!);
+        const position = lastPart(entry.key);
+        if (id !== undefined && idOf(record, position) !== id) return false;
+        return this.#replace(entry, [{ put: ready + position, value: encodeRecord(record) }]);
       });
       retried += (await Promise.all(answers)).filter(Boolean).length;
     }
@@ -205,7 +205,7 @@ export class Queue<Job> {
     for (;;) {
       const entry = await this.#find(id);
       if (entry === undefined) return false;
-      const hasOwnId = decodeTicket(entry.value!).id !== undefined;
+      const hasOwnId = decodeRecord(entry.value!).id !== undefined;
       if (await this.#replace(entry, hasOwnId ? [{ del: this.#keys.id(id) }] : [])) return true;
     }
   }
@@ -225,12 +225,12 @@ export class Queue<Job> {
     for await (const entry of this.#components.client.range({ prefix: start })) {
       const key = entry.key.toString();
       if (![ready, held, failed].some((state) => key.startsWith(state))) continue;
-      if (idOf(decodeTicket(entry.value!), lastPart(entry.key)) === id) return entry;
+      if (idOf(decodeRecord(entry.value!), lastPart(entry.key)) === id) return entry;
     }
     return undefined;
   }
 
-  /** Deletes a ticket, and makes the other changes, unless the ticket has moved. */
+  /** Deletes a record, and makes the other changes, unless the record has moved. */
   async #replace({ key, revision }: KeyEntry, changes: readonly TxnOperation[]): Promise<boolean> {
     const txn = { if: [{ key, revision }], do: [{ del: key }, ...changes] };
     return (await this.#components.client.txn(txn)).succeeded;
@@ -238,8 +238,8 @@ export class Queue<Job> {
 
   /** A job that cannot be decoded throws when it is read, so that it does not hide the others. */
   #listed({ key, value }: KeyEntry, state: JobState): QueuedJob<Job> {
-    const { tries = 0, error, job, ...ticket } = decodeTicket(value!);
-    const id = idOf(ticket, lastPart(key));
+    const { tries = 0, error, job, ...record } = decodeRecord(value!);
+    const id = idOf(record, lastPart(key));
     const facts = { id, state, tries, ...(error !== undefined && { error }) };
     try {
       return { ...facts, job: this.#records.decode(id, job) as Job };
@@ -251,18 +251,18 @@ export class Queue<Job> {
     }
   }
 
-  /** Returns the tickets in groups that fit into memory. */
-  async *#tickets(start: string): AsyncGenerator<readonly KeyEntry[], void, undefined> {
-    let tickets: KeyEntry[] = [];
+  /** Returns the records in groups that fit into memory. */
+  async *#recordGroups(start: string): AsyncGenerator<readonly KeyEntry[], void, undefined> {
+    let records: KeyEntry[] = [];
     let bytes = 0;
-    for await (const ticket of this.#components.client.range({ prefix: start })) {
-      tickets.push(ticket);
-      bytes += ticket.value!.length;
-      if (tickets.length < MAX_GROUP && bytes < MAX_GROUP_BYTES) continue;
-      yield tickets;
-      [tickets, bytes] = [[], 0];
+    for await (const record of this.#components.client.range({ prefix: start })) {
+      records.push(record);
+      bytes += record.value!.length;
+      if (records.length < MAX_GROUP && bytes < MAX_GROUP_BYTES) continue;
+      yield records;
+      [records, bytes] = [[], 0];
     }
-    if (tickets.length > 0) yield tickets;
+    if (records.length > 0) yield records;
   }
 
   #startOf(state: JobState): string {
@@ -271,9 +271,9 @@ export class Queue<Job> {
   }
 }
 
-function checkNumber(name: string, number: number, least: number, most: number): number {
-  if (Number.isInteger(number) && number >= least && number <= most) return number;
-  const message = `${name} must be a whole number from ${least} to ${most}`;
+function checkNumber(name: string, number: number, min: number, max: number): number {
+  if (Number.isInteger(number) && number >= min && number <= max) return number;
+  const message = `${name} must be a whole number from ${min} to ${max}`;
   throw new DleError('DLE_INVALID_ARGUMENT', message);
 }
 
@@ -291,9 +291,9 @@ function checkId(id: string): string {
 
 /** @throws DleError `DLE_VALUE_TOO_LARGE` */
 function checkSize({ length }: Uint8Array): void {
-  const most = MAX_VALUE_BYTES - MAX_DESCRIPTION_BYTES;
-  if (length <= most) return;
-  throw new DleError('DLE_VALUE_TOO_LARGE', `the job has ${length} bytes; the limit is ${most}`);
+  const max = MAX_VALUE_BYTES - MAX_DESCRIPTION_BYTES;
+  if (length <= max) return;
+  throw new DleError('DLE_VALUE_TOO_LARGE', `the job has ${length} bytes; the limit is ${max}`);
 }
 
 function checkState(state: JobState): JobState {

@@ -8,25 +8,25 @@ import type { TxnAnswer } from '../kv/writes.js';
 import type { KvCalls } from '../kv-calls.js';
 import type { Session } from '../sessions/session.js';
 import type { SessionOptions } from '../sessions/sessions.js';
-import { Keeper } from './keeper.js';
 import {
-  decodeTicket,
+  decodeRecord,
   describeError,
-  encodeTicket,
-  failedTicket,
+  encodeRecord,
+  failedRecord,
   idOf,
+  type JobRecord,
   lastPart,
   type QueueKeys,
-  type Ticket,
   timerName,
   timerTtl,
   WORKER,
 } from './queue-keys.js';
+import { Reaper } from './reaper.js';
 
 /** What a handler gets beside the job. */
 export interface JobRun {
   readonly id: string;
-  /** Number of earlier tries that have failed. */
+  /** Number of earlier attempts that have failed. */
   readonly tries: number;
   /** Aborts when another worker may get the job. The handler should then stop. */
   readonly signal: AbortSignal;
@@ -37,17 +37,17 @@ export interface JobRun {
 export type JobHandler<Job> = (job: Job, run: JobRun) => unknown;
 
 export interface WorkOptions {
-  /** How many jobs this worker carries out at the same time. Default 1. */
+  /** How many jobs this worker runs at the same time. Default 1. */
   readonly concurrency?: number;
-  /** How often a job is tried before it counts as failed. Default 5. */
+  /** Maximum number of attempts before a job counts as failed. Default 5. */
   readonly tries?: number;
   /**
-   * Pause after the first failed try, in milliseconds. Each later pause is four times as long, up
-   * to an hour. Default 1,000.
+   * Backoff after the first failed attempt, in milliseconds. Each further backoff is four times as
+   * long, up to an hour. Default 1,000.
    */
   readonly pauseMs?: number;
   /**
-   * How long the cluster waits for a sign of life from the worker before others get its jobs, 5,000
+   * How long the cluster waits for a keep-alive from the worker before others get its jobs, 5,000
    * to 600,000 ms. Default 10,000.
    */
   readonly ttlMs?: number;
@@ -64,35 +64,38 @@ export interface WorkerComponents<Job> {
   readonly handler: JobHandler<Job>;
   /** How long the id of a job that is done stays taken, in milliseconds. */
   readonly keepMs: number;
-  /** Tells the program about a problem of the worker. */
+  /** Tells the application about a problem of the worker. */
   readonly warn: (text: string) => void;
 }
 
-/** The presence of a worker in the cluster. */
-interface Shift {
+/**
+ * One registration of a worker in the cluster. Each claim of a job tests the revision of its epoch,
+ * like a fencing token, so a delayed request of an earlier epoch claims nothing.
+ */
+interface WorkerEpoch {
   readonly session: Session;
   /** Aborts when the worker closes or the session ends. */
   readonly signal: AbortSignal;
   readonly owner: string;
   /** Revision of the key of the owner. */
   readonly revision: number;
-  /** Whether the worker may hold a job that it does not know. A new shift gives it back. */
+  /** Whether the worker may hold a job that it does not know. A new epoch gives it back. */
   isOver: boolean;
 }
 
-/** A job that this worker has taken. */
-interface Taken {
+/** A job that this worker has claimed: its record is under `held/OWNER/`. */
+interface ClaimedJob {
   readonly key: Uint8Array;
   readonly revision: number;
-  readonly ticket: Ticket;
-  readonly place: string;
+  readonly record: JobRecord;
+  readonly position: string;
   readonly id: string;
 }
 
-/** Longest pause between two tries, in milliseconds. */
-export const MAX_PAUSE_MS = 3_600_000;
+/** Longest backoff between two attempts, in milliseconds. */
+export const MAX_BACKOFF_MS = 3_600_000;
 /** Errors after which a worker goes on by itself. */
-const PASSING_CODES: readonly DleErrorCode[] = [
+const TRANSIENT_CODES: readonly DleErrorCode[] = [
   'DLE_SESSION_ENDED',
   'DLE_ABORTED',
   'DLE_LOCK_LOST',
@@ -104,7 +107,7 @@ const PASSING_CODES: readonly DleErrorCode[] = [
 export class Worker<Job> implements AsyncDisposable {
   readonly #components: WorkerComponents<Job>;
   readonly #options: Required<WorkOptions>;
-  readonly #keeper: Keeper;
+  readonly #reaper: Reaper;
   /** Aborts when the worker takes no more jobs. */
   readonly #closing = new AbortController();
   /** Aborts when the worker gives its jobs back. */
@@ -112,23 +115,23 @@ export class Worker<Job> implements AsyncDisposable {
   /** Aborts when the worker has closed and no job runs any more. */
   readonly #idle = new AbortController();
   #session: Session | undefined;
-  #shift: Promise<Shift> | undefined;
+  #epoch: Promise<WorkerEpoch> | undefined;
   /** Ends when no call of this worker waits for a job. */
   #waiting: Promise<unknown> = Promise.resolve();
   /**
-   * The jobs that this worker carries out, by revision. Each has a signal of its own: Node keeps
-   * some memory for each signal that `anySignal` derives from a session, as long as it lives.
+   * The jobs that this worker runs, by revision. Each has a signal of its own: Node keeps some
+   * memory for each signal that `anySignal` derives from a session, as long as it lives.
    */
   readonly #running = new Map<number, AbortController>();
-  /** The last error of the cluster that was told. */
-  #told: string | undefined;
-  #slots: Promise<unknown> = Promise.resolve();
+  /** The last error of the cluster that caused a warning. */
+  #lastWarning: string | undefined;
+  #runners: Promise<unknown> = Promise.resolve();
   #closed: Promise<void> | undefined;
 
   private constructor(components: WorkerComponents<Job>, options: Required<WorkOptions>) {
     this.#components = components;
     this.#options = options;
-    this.#keeper = new Keeper(components.client, components.keys, options.tries);
+    this.#reaper = new Reaper(components.client, components.keys, options.tries);
   }
 
   /** Resolves when the worker takes jobs. */
@@ -137,10 +140,10 @@ export class Worker<Job> implements AsyncDisposable {
     options: Required<WorkOptions>,
   ): Promise<Worker<Job>> {
     const worker = new Worker(components, options);
-    await worker.#openShift();
-    const slots = Array.from({ length: options.concurrency }, () => worker.#repeat(worker.#work));
-    worker.#slots = Promise.all(slots);
-    void worker.#repeat(worker.#keep);
+    await worker.#openEpoch();
+    const runners = Array.from({ length: options.concurrency }, () => worker.#loop(worker.#work));
+    worker.#runners = Promise.all(runners);
+    void worker.#loop(worker.#reap);
     return worker;
   }
 
@@ -167,9 +170,9 @@ export class Worker<Job> implements AsyncDisposable {
   }
 
   async #close(): Promise<void> {
-    void this.#slots.then(() => this.#idle.abort());
+    void this.#runners.then(() => this.#idle.abort());
     await once(this.#stopping.signal, 'abort');
-    await this.#shift?.catch(() => undefined);
+    await this.#epoch?.catch(() => undefined);
     const session = this.#session;
     if (session === undefined || session.signal.aborted) return;
     try {
@@ -192,38 +195,38 @@ export class Worker<Job> implements AsyncDisposable {
   }
 
   /** Calls `work` again and again until the worker closes. */
-  async #repeat(work: (shift: Shift) => Promise<void>): Promise<void> {
+  async #loop(work: (epoch: WorkerEpoch) => Promise<void>): Promise<void> {
     const { signal } = this.#closing;
     while (!signal.aborted) {
       try {
-        await work.call(this, await this.#openShift());
+        await work.call(this, await this.#openEpoch());
       } catch (thrown) {
         if (isDleError(thrown, 'DLE_CLOSED')) return;
-        this.#tell(thrown);
+        this.#warnIfLasting(thrown);
         await backOff(this.#components.runtime, BACKOFFS.worker, 1, signal);
       }
     }
   }
 
   /** Warns about an error that will not pass by itself. */
-  #tell(thrown: unknown): void {
+  #warnIfLasting(thrown: unknown): void {
     const { code, message } = DleError.from(thrown);
-    const passes = isTransient(thrown) || PASSING_CODES.includes(code);
-    if (passes || this.#closing.signal.aborted || this.#told === message) return;
-    this.#told = message;
+    const isPassing = isTransient(thrown) || TRANSIENT_CODES.includes(code);
+    if (isPassing || this.#closing.signal.aborted || this.#lastWarning === message) return;
+    this.#lastWarning = message;
     this.#components.warn(`a worker cannot take jobs: ${message}`);
   }
 
-  /** Returns the current shift, or begins a new one. */
-  async #openShift(): Promise<Shift> {
-    const last = this.#shift;
-    const shift = await last?.catch(() => undefined);
-    if (shift !== undefined && !shift.isOver && !shift.session.signal.aborted) return shift;
-    if (this.#shift === last) this.#shift = this.#beginNext();
-    return this.#shift!;
+  /** Returns the current epoch, or begins a new one. */
+  async #openEpoch(): Promise<WorkerEpoch> {
+    const last = this.#epoch;
+    const epoch = await last?.catch(() => undefined);
+    if (epoch !== undefined && !epoch.isOver && !epoch.session.signal.aborted) return epoch;
+    if (this.#epoch === last) this.#epoch = this.#beginNext();
+    return this.#epoch!;
   }
 
-  async #beginNext(): Promise<Shift> {
+  async #beginNext(): Promise<WorkerEpoch> {
     if (this.#session?.signal.aborted !== false) {
       const { signal } = this.#closing;
       const session = await this.#components.openSession({ ttlMs: this.#options.ttlMs, signal });
@@ -233,64 +236,65 @@ export class Worker<Job> implements AsyncDisposable {
     return this.#begin(this.#session, (revision) => this.#running.has(revision));
   }
 
-  /** Begins a shift, and gives back the jobs of earlier shifts that are not running. */
-  async #begin(session: Session, isRunning: (revision: number) => boolean): Promise<Shift> {
+  /** Begins an epoch, and gives back the jobs of earlier epochs that are not running. */
+  async #begin(session: Session, isRunning: (revision: number) => boolean): Promise<WorkerEpoch> {
     const { client, keys } = this.#components;
     const owner = WORKER + Buffer.from(session.id).toString('hex');
-    // Calls of earlier shifts that are still on their way expect another revision.
+    // Calls of earlier epochs that are still on their way expect another revision.
     const { revision } = await client.put(keys.owner(owner), '', { session });
-    await this.#keeper.giveBack(owner, isRunning);
+    await this.#reaper.giveBack(owner, isRunning);
     const signal = anySignal([this.#closing.signal, session.signal]);
     return { session, signal, owner, revision, isOver: false };
   }
 
-  async #keep({ session, signal }: Shift): Promise<void> {
+  /** Waits to become the reaper of the queue, and then does its work. */
+  async #reap({ session, signal }: WorkerEpoch): Promise<void> {
     const { client, keys } = this.#components;
-    const keep = (lock: { readonly signal: AbortSignal }): Promise<void> =>
-      this.#keeper.run(anySignal([signal, lock.signal]));
-    await client.withLock(keys.keeper, keep, { session, signal });
+    const reap = (lock: { readonly signal: AbortSignal }): Promise<void> =>
+      this.#reaper.run(anySignal([signal, lock.signal]));
+    await client.withLock(keys.reaperLock, reap, { session, signal });
   }
 
-  /** Carries out one job after the other, until the queue is empty. */
-  async #work(shift: Shift): Promise<void> {
+  /** Runs one job after the other, until the queue is empty. */
+  async #work(epoch: WorkerEpoch): Promise<void> {
     try {
-      let taken = await this.#next(shift);
-      while (taken !== undefined) taken = await this.#run(shift, taken);
+      let claimed = await this.#next(epoch);
+      while (claimed !== undefined) claimed = await this.#run(epoch, claimed);
     } catch (thrown) {
-      shift.isOver = true;
+      epoch.isOver = true;
       throw thrown;
     }
   }
 
-  /** Waits for the next job. Returns nothing if the shift is over. */
-  async #next(shift: Shift): Promise<Taken | undefined> {
-    const taken = await this.#take(shift, 0);
-    if (taken !== undefined || shift.isOver) return taken;
+  /** Waits for the next job. Returns nothing if the epoch is over. */
+  async #next(epoch: WorkerEpoch): Promise<ClaimedJob | undefined> {
+    const claimed = await this.#claim(epoch, 0);
+    if (claimed !== undefined || epoch.isOver) return claimed;
     // Only one call of a worker waits in the cluster.
-    const next = this.#waiting.then(() => this.#take(shift, NO_TIMEOUT_MS));
+    const next = this.#waiting.then(() => this.#claim(epoch, NO_TIMEOUT_MS));
     this.#waiting = next.catch(() => {});
     return next;
   }
 
   /** Moves the next job to this worker, if there is one after `waitMs`. */
-  async #take(shift: Shift, waitMs: number): Promise<Taken | undefined> {
+  async #claim(epoch: WorkerEpoch, waitMs: number): Promise<ClaimedJob | undefined> {
     const { client, keys } = this.#components;
-    const { signal, owner, revision } = shift;
-    const { if: tests, do: moves } = this.#takingFor(shift);
+    const { signal, owner, revision } = epoch;
+    const { if: tests, do: moves } = this.#claimFor(epoch);
     const txn = {
       if: [...tests, { range: { prefix: keys.ready }, exists: true } as const],
       do: moves,
       else: [{ get: keys.owner(owner) }],
     };
     const answer = await client.txn(txn, { waitMs, signal });
-    this.#told = undefined;
-    if (answer.succeeded) return this.#taken(shift, answer, 0);
-    shift.isOver ||= (answer.results[0] as FoundEntry | undefined)?.revision !== revision;
+    this.#lastWarning = undefined;
+    if (answer.succeeded) return this.#claimed(epoch, answer, 0);
+    epoch.isOver ||= (answer.results[0] as FoundEntry | undefined)?.revision !== revision;
     return undefined;
   }
 
   /** Returns the tests and the operation that move the next job to this worker. */
-  #takingFor({ owner, revision }: Shift): Required<Pick<Txn, 'if' | 'do'>> {
+  #claimFor({ owner, revision }: WorkerEpoch): Required<Pick<Txn, 'if' | 'do'>> {
     const { keys } = this.#components;
     return {
       if: [
@@ -301,26 +305,29 @@ export class Worker<Job> implements AsyncDisposable {
     };
   }
 
-  /** Returns the job that a transaction has moved. `at`: place of the operation. */
-  #taken(shift: Shift, { results, revision }: TxnAnswer, at: number): Taken | undefined {
-    // The cluster does not repeat a long answer that was lost. The next shift then gives the job
-    // back.
-    if (results.length === 0) shift.isOver = true;
+  /** Returns the job that a transaction has claimed. `at`: index of the operation. */
+  #claimed(
+    epoch: WorkerEpoch,
+    { results, revision }: TxnAnswer,
+    at: number,
+  ): ClaimedJob | undefined {
+    // The cluster does not keep a long answer for a retry. The next epoch then gives the job back.
+    if (results.length === 0) epoch.isOver = true;
     const moved = results[at] as FoundEntry | undefined;
-    if (shift.isOver || this.#closing.signal.aborted || moved?.key === undefined) return undefined;
+    if (epoch.isOver || this.#closing.signal.aborted || moved?.key === undefined) return undefined;
     this.#running.set(revision, new AbortController());
-    const [ticket, place] = [decodeTicket(moved.value!), lastPart(moved.key)];
-    return { key: moved.key, revision, ticket, place, id: idOf(ticket, place) };
+    const [record, position] = [decodeRecord(moved.value!), lastPart(moved.key)];
+    return { key: moved.key, revision, record, position, id: idOf(record, position) };
   }
 
-  /** Carries out a job. Returns the next one if there is one. */
-  async #run(shift: Shift, taken: Taken): Promise<Taken | undefined> {
+  /** Runs a job. Returns the next one if there is one. */
+  async #run(epoch: WorkerEpoch, claimed: ClaimedJob): Promise<ClaimedJob | undefined> {
     const { decode, handler, warn } = this.#components;
-    const { ticket, id } = taken;
-    const run = this.#running.get(taken.revision)!;
+    const { record, id } = claimed;
+    const run = this.#running.get(claimed.revision)!;
     const { signal } = run;
     // The session may have ended before the answer arrived.
-    if (shift.session.signal.aborted) run.abort(shift.session.signal.reason);
+    if (epoch.session.signal.aborted) run.abort(epoch.session.signal.reason);
     const changes: TxnOperation[] = [];
     let hasEnded = false;
     const done = (...more: readonly TxnOperation[]): void => {
@@ -329,16 +336,16 @@ export class Worker<Job> implements AsyncDisposable {
       else changes.push(...more);
     };
     try {
-      await handler(decode(id, ticket.job), { id, tries: ticket.tries ?? 0, signal, done });
+      await handler(decode(id, record.job), { id, tries: record.tries ?? 0, signal, done });
       hasEnded = true;
-      return await this.#end(shift, taken, [...changes, ...this.#keepId(ticket)]);
+      return await this.#end(epoch, claimed, [...changes, ...this.#keepId(record)]);
     } catch (thrown) {
       // A job that is given back has not failed.
       if (signal.aborted) return undefined;
       this.#failed(thrown, id);
-      return await this.#end(shift, taken, this.#retry(taken, thrown));
+      return await this.#end(epoch, claimed, this.#retry(claimed, thrown));
     } finally {
-      this.#running.delete(taken.revision);
+      this.#running.delete(claimed.revision);
     }
   }
 
@@ -351,24 +358,24 @@ export class Worker<Job> implements AsyncDisposable {
   }
 
   /**
-   * Ends the try, unless this worker has lost the job, and takes the next job in the same step.
+   * Ends the attempt, unless this worker has lost the job, and takes the next job in the same step.
    * `changes`: what becomes of the job.
    */
   async #end(
-    shift: Shift,
-    { key, revision }: Taken,
+    epoch: WorkerEpoch,
+    { key, revision }: ClaimedJob,
     changes: readonly TxnOperation[],
-  ): Promise<Taken | undefined> {
+  ): Promise<ClaimedJob | undefined> {
     const { client, runtime } = this.#components;
     const end = { if: [{ key, revision }], do: [{ del: key }, ...changes] };
-    if (!this.#closing.signal.aborted && !shift.isOver) {
-      const next = this.#takingFor(shift);
+    if (!this.#closing.signal.aborted && !epoch.isOver) {
+      const next = this.#claimFor(epoch);
       const both = { if: [...end.if, ...next.if], do: [...end.do, ...next.do] };
       const answer = await client.txn(both).catch((thrown: unknown) => {
         // The worker may hold a job that it does not know.
-        if (DleError.from(thrown).effect === 'unknown') shift.isOver = true;
+        if (DleError.from(thrown).effect === 'unknown') epoch.isOver = true;
       });
-      if (answer?.succeeded === true) return this.#taken(shift, answer, end.do.length);
+      if (answer?.succeeded === true) return this.#claimed(epoch, answer, end.do.length);
     }
     const { signal } = this.#stopping;
     const canRetry = (error: unknown): boolean => !signal.aborted && isTransient(error);
@@ -376,25 +383,27 @@ export class Worker<Job> implements AsyncDisposable {
     return undefined;
   }
 
-  #retry({ place, ticket }: Taken, error: unknown): readonly TxnOperation[] {
+  /** Returns the changes after a failed attempt: the job waits for its retry, or has failed. */
+  #retry({ position, record }: ClaimedJob, error: unknown): readonly TxnOperation[] {
     const { keys } = this.#components;
     const { random } = this.#components.runtime;
-    const tries = (ticket.tries ?? 0) + 1;
-    const next = failedTicket(ticket, error);
-    if (tries >= this.#options.tries) {
-      return [{ put: keys.failed + place, value: encodeTicket(next) }];
+    const attempts = (record.tries ?? 0) + 1;
+    const next = failedRecord(record, error);
+    if (attempts >= this.#options.tries) {
+      return [{ put: keys.failed + position, value: encodeRecord(next) }];
     }
-    const pauseMs = Math.min(this.#options.pauseMs * 4 ** (tries - 1), MAX_PAUSE_MS);
-    // Jobs that have failed together do not come back together.
-    const delayMs = pauseMs * (1 + randomBelow(random, 200) / 1_000);
+    const backoffMs = Math.min(this.#options.pauseMs * 4 ** (attempts - 1), MAX_BACKOFF_MS);
+    // Up to 20 % of jitter, so that jobs that have failed together are not retried together.
+    const delayMs = backoffMs * (1 + randomBelow(random, 200) / 1_000);
     const timer = timerName(random);
     return [
-      { put: keys.heldBy(timer) + place, value: encodeTicket(next) },
+      { put: keys.heldBy(timer) + position, value: encodeRecord(next) },
       { put: keys.owner(timer), value: '', ttlMs: timerTtl(delayMs) },
     ];
   }
 
-  #keepId({ id }: Ticket): readonly TxnOperation[] {
+  /** Returns the change that keeps the id of a finished job taken for `keepMs`. */
+  #keepId({ id }: JobRecord): readonly TxnOperation[] {
     const { keys, keepMs } = this.#components;
     return id === undefined ? [] : [{ put: keys.id(id), value: '', ttlMs: keepMs }];
   }

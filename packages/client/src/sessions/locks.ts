@@ -21,7 +21,7 @@ import type { Calls } from '../transport/calls.js';
 import type { NodeConnection } from '../transport/node-connection.js';
 import { LockQueue } from './lock-queue.js';
 import type { Session } from './session.js';
-import type { LockPlace, Sessions } from './sessions.js';
+import type { LockSlot, Sessions } from './sessions.js';
 import { closedError } from './shared-session.js';
 import { checkSession } from './write-options.js';
 
@@ -29,15 +29,15 @@ import { checkSession } from './write-options.js';
 const MAX_WAIT_MS = 12_000;
 /**
  * How long the cluster may take to answer after the time of a call is over, in milliseconds. An
- * election takes less. If the cluster does not answer, nobody knows whether the lock is taken.
+ * election takes less. If the cluster does not answer, it is unknown whether the lock is taken.
  */
 const ANSWER_MS = 2_000;
 
 export interface LockOptions extends CallOptions {
   /**
    * How long to wait for the lock, in milliseconds. With 0, the call takes the lock only if it is
-   * free. If the cluster does not answer, the call takes up to two seconds longer. Default: without
-   * a limit.
+   * free. If the cluster does not answer, the call takes up to two seconds longer. Default: no
+   * timeout.
    */
   readonly timeoutMs?: number;
   /**
@@ -49,7 +49,7 @@ export interface LockOptions extends CallOptions {
 
 const OPTIONS: OptionNames<LockOptions> = { session: true, ...CALL_OPTIONS };
 
-interface LockAttempt {
+interface LockCall {
   readonly key: StoredBytes;
   /** The key as text. */
   readonly name: string;
@@ -177,7 +177,7 @@ export class Locks {
       signal: checkSignal(options?.signal),
     };
     const isLimited = ifFree || options?.timeoutMs !== undefined;
-    const attempt = {
+    const call = {
       key: new StoredBytes(key),
       name: latin1(key),
       value,
@@ -187,7 +187,7 @@ export class Locks {
       deadline: calls.components.clock.now() + (isLimited ? waitMs : NO_TIMEOUT_MS),
     };
     try {
-      const take = (used: Session) => this.#takeInSession(used, attempt);
+      const take = (used: Session) => this.#takeInSession(used, call);
       return await sessions.use(session ?? 'own', limits, take);
     } catch (thrown) {
       if (isEnded() && !wasEnded) throw endedByApplication(DleError.from(thrown));
@@ -195,32 +195,32 @@ export class Locks {
     }
   }
 
-  async #takeInSession(owner: Session, attempt: LockAttempt): Promise<Lock | undefined> {
-    const { name, ifFree, limits } = attempt;
-    if (ifFree) return this.#takeInSlot(owner, attempt);
+  async #takeInSession(owner: Session, call: LockCall): Promise<Lock | undefined> {
+    const { name, ifFree, limits } = call;
+    if (ifFree) return this.#takeInSlot(owner, call);
     const signal = eitherSignal(owner.signal, limits.signal);
-    if (!(await this.#queue.enter(name, { timeoutMs: this.#remainingMs(attempt), signal }))) {
+    if (!(await this.#queue.enter(name, { timeoutMs: this.#remainingMs(call), signal }))) {
       if (limits.signal?.aborted === true) throw closedError(false, limits.signal);
       if (owner.signal.aborted) throw owner.signal.reason;
       return undefined;
     }
     try {
-      return await this.#takeInSlot(owner, attempt);
+      return await this.#takeInSlot(owner, call);
     } finally {
       this.#queue.leave(name);
     }
   }
 
-  async #takeInSlot(owner: Session, attempt: LockAttempt): Promise<Lock | undefined> {
-    const { signal } = attempt.limits;
+  async #takeInSlot(owner: Session, call: LockCall): Promise<Lock | undefined> {
+    const { signal } = call.limits;
     const { sessions } = this.#components;
-    const place = await sessions.takeLockSlot(owner, attempt.limits);
-    const { session } = place;
+    const lockSlot = await sessions.takeLockSlot(owner, call.limits);
+    const { session } = lockSlot;
     const letExit = this.#holdProcess(session);
-    const release = () => sessions.releaseLock(owner, place, attempt.key).finally(letExit);
+    const release = () => sessions.releaseLock(owner, lockSlot, call.key).finally(letExit);
     try {
-      const token = await this.#wait(place, attempt);
-      if (token !== undefined) return this.#hold(new Lock(attempt.key, token, session, release));
+      const token = await this.#wait(lockSlot, call);
+      if (token !== undefined) return this.#hold(new Lock(call.key, token, session, release));
     } catch (thrown) {
       // The leader may still grant the lock to this request. Release it in that case, too.
       void release();
@@ -229,7 +229,7 @@ export class Locks {
         if (session === owner || owner.signal.aborted) throw owner.signal.reason ?? thrown;
         // Only a further session has ended.
         session.markEnded(DleError.from(thrown));
-        return this.#takeInSlot(owner, attempt);
+        return this.#takeInSlot(owner, call);
       }
       throw thrown;
     }
@@ -263,45 +263,45 @@ export class Locks {
   }
 
   /** Resolves with the fencing token. Undefined if the lock is taken until the time is over. */
-  async #wait({ session, slot }: LockPlace, attempt: LockAttempt): Promise<number | undefined> {
+  async #wait({ session, slot }: LockSlot, call: LockCall): Promise<number | undefined> {
     const { calls } = this.#components;
-    const { key, value, limits } = attempt;
+    const { key, value, limits } = call;
     const request = {
       name: 'wait for a lock',
       envelope: lockRequest({ call: session.nextCall(slot), key, value }),
-      repeatable: true,
+      idempotent: true,
       isWrite: true,
       waitMs: MAX_WAIT_MS,
       parse: this.#parseLock,
     };
     const signal = eitherSignal(session.signal, limits.signal);
     for (let timeoutMs: number; ; ) {
-      timeoutMs = this.#remainingMs(attempt);
+      timeoutMs = this.#remainingMs(call);
       if (timeoutMs <= 0) break;
       try {
         const token = await calls.perform(request, { timeoutMs, signal });
         if (token !== undefined) return token;
-        this.#warnIfHeld(attempt);
+        this.#warnIfHeld(call);
       } catch (thrown) {
         if (!isDleError(thrown, 'DLE_TIMEOUT')) throw thrown;
       }
     }
     // The leader answers a waiting request at once when it gets another copy of it.
-    const options = { timeoutMs: attempt.answerMs, signal };
+    const options = { timeoutMs: call.answerMs, signal };
     return Promise.race([calls.perform(request, options), calls.perform(request, options)]);
   }
 
-  #remainingMs({ deadline }: LockAttempt): number {
+  #remainingMs({ deadline }: LockCall): number {
     return Math.min(deadline - this.#components.calls.components.clock.now(), NO_TIMEOUT_MS);
   }
 
   /** Warns once about a call that may wait for itself. It has waited for ten seconds. */
-  #warnIfHeld({ name, key }: LockAttempt): void {
+  #warnIfHeld({ name, key }: LockCall): void {
     if (this.#hasWarned || !this.#held.has(name)) return;
     this.#hasWarned = true;
     process.emitWarning(
       `a call has waited for ten seconds for the lock ${Buffer.from(key)}, which this dle client ` +
-        'holds itself. A lock is not re-entrant: a task that holds it and asks again waits for ever.',
+        'holds itself. A lock is not re-entrant: a task that holds it and asks again waits forever.',
     );
   }
 }

@@ -22,7 +22,7 @@ export interface SessionComponents {
  * as the client keeps it alive, and survives lost connections and changes of leader.
  */
 export class Session implements AsyncDisposable {
-  /** How long the session lives without a sign of life from the client, in milliseconds. */
+  /** How long the session lives without a keep-alive from the client, in milliseconds. */
   readonly ttlMs: number;
   /** Aborts with `DLE_SESSION_ENDED` when the session has ended or may have ended. */
   readonly signal: AbortSignal;
@@ -31,7 +31,7 @@ export class Session implements AsyncDisposable {
   /** The slot of the call that ends the session. @internal */
   readonly lastSlot: number = LAST_SLOT;
   /**
-   * When the last answered sign of life was sent, by the clock of the client. The cluster keeps the
+   * When the last answered keep-alive was sent, by the clock of the client. The cluster keeps the
    * session, its keys and locks for `ttlMs` from then on. @internal
    */
   renewedAt: number;

@@ -33,7 +33,7 @@ const CLOSE_MS = 2_000;
 
 export interface SessionOptions extends CallOptions {
   /**
-   * How long the session lives without a sign of life from the client, 5,000 to 600,000 ms. Default
+   * How long the session lives without a keep-alive from the client, 5,000 to 600,000 ms. Default
    * 30,000.
    */
   readonly ttlMs?: number;
@@ -53,7 +53,7 @@ export interface SessionsComponents {
 }
 
 /** A session, and the slot in it for a lock. */
-export interface LockPlace {
+export interface LockSlot {
   readonly session: Session;
   readonly slot: number;
 }
@@ -84,7 +84,7 @@ export class Sessions {
     return this.#open.size > 0 || this.#opening.size > 0;
   }
 
-  /** Whether the program has closed the client. */
+  /** Whether the application has closed the client. */
   get isClosed(): boolean {
     return this.#isClosed;
   }
@@ -150,7 +150,7 @@ export class Sessions {
    *
    * @throws DleError `DLE_SESSION_ENDED`, and those of `open`
    */
-  async takeLockSlot(owner: Session, limits: CallLimits): Promise<LockPlace> {
+  async takeLockSlot(owner: Session, limits: CallLimits): Promise<LockSlot> {
     if (owner.signal.aborted) throw owner.signal.reason;
     const slot = owner.takeLockSlot();
     if (slot !== undefined) return { session: owner, slot };
@@ -173,21 +173,21 @@ export class Sessions {
    * that still waits in the cluster has no effect any more. Retries until the cluster has answered,
    * or the session has ended and its locks with it.
    */
-  async releaseLock(owner: Session, place: LockPlace, key: Uint8Array): Promise<void> {
+  async releaseLock(owner: Session, lockSlot: LockSlot, key: Uint8Array): Promise<void> {
     const { calls, transactions } = this.#components;
-    const { signal } = place.session;
+    const { signal } = lockSlot.session;
     const content = { conditions: [], whenMet: [{ type: 'release', key } as const], otherwise: [] };
-    const sending = { name: 'release of a lock', ...place, timeoutMs: RELEASE_MS, signal };
+    const sending = { name: 'release of a lock', ...lockSlot, timeoutMs: RELEASE_MS, signal };
     // `signal` reports the end of the session. Every other error may be temporary.
     const policy = { backoff: BACKOFFS.release, signal, canRetry: () => true };
     await retry(calls.components, policy, async () => {
       if (!signal.aborted) await transactions.send(content, sending, () => {});
     });
-    this.releaseLockSlot(owner, place);
+    this.releaseLockSlot(owner, lockSlot);
   }
 
   /** Frees the slot, and closes a further session that no call needs any more. */
-  releaseLockSlot(owner: Session, { session, slot }: LockPlace): void {
+  releaseLockSlot(owner: Session, { session, slot }: LockSlot): void {
     session.releaseLockSlot(slot);
     // If this fails, the session ends after its time to live.
     if (session !== owner && session.isWithoutLocks) session.close().catch(() => {});
@@ -210,12 +210,14 @@ export class Sessions {
   }
 
   #openWithin(ttlMs: number, limits: CallLimits): Promise<Session> {
-    const opening = this.#tryToOpen(ttlMs, limits).finally(() => this.#opening.delete(opening));
+    const opening = this.#openWithRetries(ttlMs, limits).finally(() =>
+      this.#opening.delete(opening),
+    );
     this.#opening.add(opening);
     return opening;
   }
 
-  async #tryToOpen(ttlMs: number, { timeoutMs, signal }: CallLimits): Promise<Session> {
+  async #openWithRetries(ttlMs: number, { timeoutMs, signal }: CallLimits): Promise<Session> {
     const { calls, transactions } = this.#components;
     const { clock, random, pool } = calls.components;
     const deadline = clock.now() + timeoutMs;
@@ -313,7 +315,7 @@ export class Sessions {
     const sending = { name: 'end of a session', session, slot: session.lastSlot };
     const further = this.#lockSessions.get(session)?.map(({ current }) => current) ?? [];
     // The cluster may grant the locks of the session to other clients before it answers.
-    session.markEnded(sessionEndedError('the program closed it'));
+    session.markEnded(sessionEndedError('the application closed it'));
     try {
       await transactions.send(content, { ...sending, ...calls.limits(undefined) }, () => {});
     } catch (thrown) {
@@ -400,7 +402,7 @@ function sendKeepAlive(
   return perform(connections, {
     name: 'keep-alive of a session',
     envelope: keepAliveRequest(id),
-    repeatable: true,
+    idempotent: true,
     route: connections.pool.leaderRoute,
     parse: ({ control }, connection) => {
       connections.pool.followLeader(

@@ -7,7 +7,7 @@ import type { Session } from './session.js';
 export type ClientState =
   | ConnectionState
   /**
-   * A session with its keys and locks has ended, or may have ended. Not reported if the program
+   * A session with its keys and locks has ended, or may have ended. Not reported if the application
    * closed the session.
    */
   | { readonly state: 'sessionLost'; readonly session: Session; readonly reason: DleError };

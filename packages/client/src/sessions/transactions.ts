@@ -29,7 +29,7 @@ const MAX_BATCH_TRANSACTIONS = 1_024;
  * A transaction that the leader could not evaluate is not retried if less than this time would be
  * left for the answer, in milliseconds.
  */
-const MIN_TRY_MS = 50;
+const MIN_ATTEMPT_MS = 50;
 
 /** Conditions and operations that nodes of earlier releases do not know. */
 const RECENT: ReadonlySet<string> = new Set(['exists', 'some', 'none', 'append', 'move']);
@@ -37,7 +37,7 @@ const RECENT: ReadonlySet<string> = new Set(['exists', 'some', 'none', 'append',
 export interface SendOptions {
   /** Names the call in error messages. */
   readonly name: string;
-  /** The session that makes the transaction safe to repeat. */
+  /** The session that makes the transaction idempotent. */
   readonly session: Session | undefined;
   /** A slot of the session, if the caller has already taken one. */
   readonly slot?: number | undefined;
@@ -141,7 +141,7 @@ class TransactionBatch implements Batch {
 
 /**
  * Sends the transactions of one turn of the event loop together. A transaction of a session is
- * repeated until it is answered, and takes effect once.
+ * retried until it is answered, and takes effect once.
  */
 export class Transactions {
   readonly #components: CallComponents;
@@ -205,19 +205,19 @@ export class Transactions {
     batch.bytes += sizeOf(waiting);
   }
 
-  #perform(batch: TransactionBatch, wasRepeated: boolean, timeoutMs: number): void {
+  #perform(batch: TransactionBatch, wasRetry: boolean, timeoutMs: number): void {
     const { pool, clock } = this.#components;
     const { name, session, isRead = false, signal, waitUntil } = batch.options;
     const deadline = clock.now() + timeoutMs;
     const raw = encodeTransactions(batch.waiting, batch.bytes);
-    let isRepeated = wasRepeated;
+    let isRetry = wasRetry;
     const envelopeOf = (): Envelope => {
-      if (waitUntil === undefined) return transactionsRequest(raw, isRepeated);
+      if (waitUntil === undefined) return transactionsRequest(raw, isRetry);
       const waitMs = Math.max(0, Math.floor(waitUntil - clock.now()));
-      return waitRequest(raw, isRepeated, waitMs);
+      return waitRequest(raw, isRetry, waitMs);
     };
-    const repetition = () => {
-      isRepeated = true;
+    const retryEnvelope = () => {
+      isRetry = true;
       return envelopeOf();
     };
     perform(this.#components, {
@@ -227,16 +227,16 @@ export class Transactions {
       renewed: waitUntil === undefined ? undefined : envelopeOf,
       waitMs: waitUntil && MAX_WAIT_MS,
       operations: batch.waiting.length,
-      repeatable: session !== undefined || isRead,
-      repetition: session === undefined ? undefined : repetition,
-      isRepeated,
+      idempotent: session !== undefined || isRead,
+      retryEnvelope: session === undefined ? undefined : retryEnvelope,
+      isRetry,
       isBatched: true,
       route: pool.leaderRoute,
       parse: this.#parse,
       timeoutMs,
       signal,
     }).then(
-      (outcomes) => this.#settle(batch, outcomes, isRepeated, deadline),
+      (outcomes) => this.#settle(batch, outcomes, isRetry, deadline),
       (error: unknown) => {
         for (const one of batch.waiting) one.fail(error);
       },
@@ -246,16 +246,16 @@ export class Transactions {
   #settle(
     batch: TransactionBatch,
     outcomes: TransactionsResult['outcomes'],
-    isRepeated: boolean,
+    isRetry: boolean,
     deadline: number,
   ): void {
     const { clock } = this.#components;
     const { options, waiting } = batch;
     const { session, signal } = options;
     const retries: PendingCall[] = [];
-    for (let place = 0; place < waiting.length; place++) {
-      const one = waiting[place]!;
-      const answer = outcomes[place];
+    for (let at = 0; at < waiting.length; at++) {
+      const one = waiting[at]!;
+      const answer = outcomes[at];
       const refusal = answer === undefined ? missingOutcome() : answer.outcome.refusal;
       if (refusal === undefined) one.succeed(answer!.outcome, answer!.revision);
       else if (!isDleError(refusal, 'DLE_UNAVAILABLE')) {
@@ -264,15 +264,15 @@ export class Transactions {
           session?.markEnded(sessionEndedError('the cluster has removed it', refusal));
         }
         one.fail(refusal);
-      } else if (clock.now() + BACKOFFS.transaction.maxMs + MIN_TRY_MS < deadline)
+      } else if (clock.now() + BACKOFFS.transaction.maxMs + MIN_ATTEMPT_MS < deadline)
         retries.push(one);
-      else one.fail(isRepeated ? outcomeUnknown(options, refusal) : refusal);
+      else one.fail(isRetry ? outcomeUnknown(options, refusal) : refusal);
     }
     if (retries.length === 0) return;
     batch.waiting = retries;
     void backOff(this.#components, BACKOFFS.transaction, 1, signal).then(() => {
       const remainingMs = Math.max(1, deadline - clock.now());
-      this.#perform(batch, isRepeated, remainingMs);
+      this.#perform(batch, isRetry, remainingMs);
     });
   }
 }
@@ -282,7 +282,7 @@ function isRecentPart({ type }: Condition | Operation): boolean {
   return RECENT.has(type);
 }
 
-/** Whether two transactions can be sent, repeated and aborted together. */
+/** Whether two transactions can be sent, retried and aborted together. */
 function canShareRequest(one: SendOptions, other: SendOptions): boolean {
   return (
     one.waitUntil === undefined &&

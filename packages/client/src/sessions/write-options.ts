@@ -4,7 +4,7 @@ import { type Bytes, keyOf } from '../base/bytes.js';
 import { CALL_OPTIONS, type CallOptions } from '../base/client-options.js';
 import { Session } from './session.js';
 
-/** A `Lock`, or the key and token of a lock that another process holds. */
+/** A `Lock`, or the key and fencing token of a lock that another process holds. */
 export interface HeldLock {
   readonly key: Bytes;
   readonly token: number;
@@ -12,15 +12,15 @@ export interface HeldLock {
 
 export interface WriteOptions extends CallOptions {
   /**
-   * Writes only if the key has this revision, which `entry` returns, or only if the key does not
-   * exist (0). Otherwise the call fails with `DLE_CONFLICT`, and `details.revision` is the current
-   * revision.
+   * Compare-and-swap: writes only if the key has this revision, which `entry` returns, or only if
+   * the key does not exist (0). Otherwise the call fails with `DLE_CONFLICT`, and
+   * `details.revision` is the current revision.
    */
   readonly ifRevision?: number;
   /** Writes only while this lock is held. Otherwise the call fails with `DLE_LOCK_LOST`. */
   readonly whileHeld?: HeldLock;
   /**
-   * Repeats the request until it is answered, and takes effect once. Without this option, a lost
+   * Retries the request until it is answered, and takes effect once. Without this option, a lost
    * answer leads to `DLE_OUTCOME_UNKNOWN`.
    */
   readonly exactlyOnce?: boolean;

@@ -21,7 +21,7 @@ interface Source<Range, Event> {
 /**
  * Does the same as `source.watch`. When the loop is left, it reads on until the events result in
  * the keys that the cluster has. The loop ends with an error if they do not, so no test can pass
- * with a lost, repeated or reordered event. Nobody else may write to the range at that time.
+ * with a lost, repeated or reordered event. No other client may write to the range at that time.
  */
 export function comparedWatch<Range, Event extends AnyWatchEvent>(
   source: Source<Range, Event>,

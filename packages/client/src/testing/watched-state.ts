@@ -48,8 +48,8 @@ export class WatchedState {
   take({ revision, reset, changes }: AnyWatchEvent): void {
     // A state and a report of progress may repeat the last revision. A change may not. The first
     // state may be older than `after`, if the cluster does not have that revision.
-    const least = this.#revision + (reset || changes.length === 0 ? 0 : 1);
-    if (revision < least && !(reset && !this.#hasEvents)) {
+    const minRevision = this.#revision + (reset || changes.length === 0 ? 0 : 1);
+    if (revision < minRevision && !(reset && !this.#hasEvents)) {
       throw new Error(`the watch returned revision ${revision} after ${this.#revision}`);
     }
     this.#after = reset ? 0 : (this.#after ?? revision - 1);

@@ -7,7 +7,7 @@ import type { Route } from './route.js';
 /** The parts of a call that its errors depend on. */
 interface FailedCall {
   readonly name: string;
-  readonly repeatable: boolean;
+  readonly idempotent: boolean;
   readonly route: Route;
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
@@ -40,7 +40,7 @@ export function finalError(
   isClosed: boolean,
 ): DleError {
   // An aborted read had no effect, whether it was sent or not.
-  if (hasCode(error, 'DLE_ABORTED')) return call.repeatable ? aborted(call) : error;
+  if (hasCode(error, 'DLE_ABORTED')) return call.idempotent ? aborted(call) : error;
   if (!mayHaveEffect(error) || hasCode(error, 'DLE_OUTCOME_UNKNOWN')) return error;
   const reason = isClosed ? 'the client was closed before the answer arrived' : describe(error);
   const message =
@@ -49,7 +49,7 @@ export function finalError(
   return new DleError('DLE_OUTCOME_UNKNOWN', message, { cause: error, effect: 'unknown' });
 }
 
-/** Returns the error for a call that may have taken effect in one of its tries. */
+/** Returns the error for a call that may have taken effect in one of its attempts. */
 export function outcomeUnknown({ name }: { readonly name: string }, cause: DleError): DleError {
   if (hasCode(cause, 'DLE_OUTCOME_UNKNOWN')) return cause;
   if (hasCode(cause, 'DLE_ABORTED')) {

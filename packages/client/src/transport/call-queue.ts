@@ -6,11 +6,11 @@ const MAX_OPERATIONS = 4_096;
 /** Maximum size of the requests in progress, in bytes: two of the largest values. */
 const MAX_BYTES = 16 * 1024 * 1024;
 
-/** Interval for checking the time limits of queued calls, in milliseconds. */
+/** Interval for checking the timeouts of queued calls, in milliseconds. */
 const CHECK_MS = 100;
 
 export interface CallSize {
-  /** Number of operations in the request. A group of puts counts each put. */
+  /** Number of operations in the request. A batch of puts counts each put. */
   readonly operations: number;
   readonly bytes: number;
 }
@@ -23,7 +23,7 @@ export interface QueuedCall extends CallSize {
   queuedAt: number;
   /** Starts the call. */
   run(): void;
-  /** Fails the call: no other call was answered within its time limit. */
+  /** Fails the call: no other call was answered within its timeout. */
   expire(): void;
 }
 

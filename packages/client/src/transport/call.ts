@@ -25,25 +25,26 @@ export interface Call<Result> {
   readonly name: string;
   readonly envelope: Envelope;
   /**
-   * Creates the request anew for each try, if it depends on the time. A getter for `envelope` would
-   * move each call, with all that it refers to, into the old generation of the garbage collector.
+   * Creates the request anew for each attempt, if it depends on the time. A getter for `envelope`
+   * would move each call, with all that it refers to, into the old generation of the garbage
+   * collector.
    */
   readonly renewed?: (() => Envelope) | undefined;
   /** Number of puts, gets and other operations in the request. Default 1. */
   readonly operations?: number;
   /**
-   * Whether the cluster may carry out the request twice. If not, the client sends it again only if
-   * it certainly had no effect.
+   * Whether the cluster may execute the request twice. If not, the client sends it again only if it
+   * certainly had no effect.
    */
-  readonly repeatable: boolean;
+  readonly idempotent: boolean;
   /**
-   * Creates the request for a further try, after an earlier try may have had an effect. Set for
-   * writes of a session: they can be repeated, because the cluster carries them out once.
+   * Creates the request for a further attempt, after an earlier attempt may have had an effect. Set
+   * for writes of a session: they can be retried, because the cluster executes them once.
    */
-  readonly repetition?: (() => Envelope) | undefined;
+  readonly retryEnvelope?: (() => Envelope) | undefined;
   /** Whether an earlier call may have sent the same request. */
-  readonly isRepeated?: boolean;
-  /** Whether the request may change keys. Default: it does if it is not safe to repeat. */
+  readonly isRetry?: boolean;
+  /** Whether the request may change keys. Default: it does if it is not idempotent. */
   readonly isWrite?: boolean;
   /**
    * How long the node may wait before it answers, in milliseconds. Set for calls that wait for an
@@ -63,11 +64,11 @@ export interface Call<Result> {
   readonly anyNode?: boolean;
   /** Parses the answer. @throws DleError `DLE_FORMAT` */
   readonly parse: (reply: Reply, connection: NodeConnection) => Result;
-  /** Receives an answer that arrives after its try has ended. */
+  /** Receives an answer that arrives after its attempt has ended. */
   readonly late?: (reply: Reply, connection: NodeConnection) => void;
   /**
-   * Ends the call after its first failed try, in place of further tries. `spentMs`: how much of
-   * `timeoutMs` has passed.
+   * Ends the call after its first failed attempt, in place of further attempts. `spentMs`: how much
+   * of `timeoutMs` has passed.
    */
   readonly instead?: (spentMs: number) => Result;
   /** How much of `timeoutMs` an earlier call has used, in milliseconds. Default 0. */
@@ -86,21 +87,21 @@ export interface CallComponents {
 }
 
 /**
- * Time limit of the first try of a repeatable call, in milliseconds. It doubles with each try. A
- * try that is receiving its answer continues, so a large value arrives over a slow connection.
- * Calls that are not repeatable have one try, which lasts until the deadline.
+ * Timeout of the first attempt of an idempotent call, in milliseconds. It doubles with each
+ * attempt. An attempt that is receiving its answer continues, so a large value arrives over a slow
+ * connection. Calls that are not idempotent have one attempt, which lasts until the deadline.
  */
-const FIRST_TRY_MS = 2_000;
+const FIRST_ATTEMPT_MS = 2_000;
 
 /**
  * A write is not sent if less than this time is left, in milliseconds. The answer would hardly
  * arrive in time, and the outcome would be unknown.
  */
-const MIN_WRITE_TRY_MS = 50;
+const MIN_WRITE_ATTEMPT_MS = 50;
 
 /**
- * Tries until the call succeeds, fails with an error that a further try cannot avoid, or runs out
- * of time. A write of unknown outcome is not tried again: the caller decides whether to repeat it.
+ * Retries until the call succeeds, fails with an error that a further attempt cannot avoid, or runs
+ * out of time. A write of unknown outcome is not retried: the caller decides whether to retry it.
  *
  * @throws DleError `DLE_TIMEOUT` (effect `none`), `DLE_OUTCOME_UNKNOWN`, `DLE_ABORTED`,
  *   `DLE_CLOSED`, `DLE_FORMAT`, and the errors of the cluster
@@ -113,8 +114,8 @@ export function perform<Result>(components: CallComponents, call: Call<Result>):
 }
 
 /**
- * One call with all its tries. It uses callbacks instead of async functions: six promises for each
- * call would double the cost of a put in the client.
+ * One call with all its attempts. It uses callbacks instead of async functions: six promises for
+ * each call would double the cost of a put in the client.
  */
 class CallAttempts<Result> implements Waiter, QueuedCall {
   readonly bytes: number;
@@ -126,9 +127,9 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
   /** Number of watches that had begun before this call. */
   readonly #watches: number;
   #deadline = 0;
-  #tries = 0;
+  #failedAttempts = 0;
   #connection: NodeConnection | undefined;
-  /** Whether a try without an answer may have taken effect. */
+  /** Whether an attempt without an answer may have taken effect. */
   #mayHaveEffect: boolean;
   /** The last error of each node that was asked. */
   #failures: Map<NodeConnection, DleError> | undefined;
@@ -143,7 +144,7 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
     this.#call = call;
     this.#resolve = resolve;
     this.#reject = reject;
-    this.#mayHaveEffect = call.isRepeated === true;
+    this.#mayHaveEffect = call.isRetry === true;
     this.#watches = components.watchStarts.begun;
     this.bytes = bytesOf(call.envelope);
   }
@@ -178,7 +179,7 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
   run(): void {
     const now = this.#components.clock.now();
     this.#deadline = now + this.#call.timeoutMs - (this.#call.spentMs ?? 0);
-    this.#try(now);
+    this.#attempt(now);
   }
 
   expire(): void {
@@ -194,10 +195,10 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
     try {
       result = this.#call.parse(reply, connection);
     } catch (cause) {
-      // The node has carried out the request, but its answer cannot be parsed.
+      // The node has executed the request, but its answer cannot be parsed.
       const { code, message } = DleError.from(cause);
-      const { repeatable, repetition } = this.#call;
-      const effect = repeatable && repetition === undefined ? 'none' : 'unknown';
+      const { idempotent, retryEnvelope } = this.#call;
+      const effect = idempotent && retryEnvelope === undefined ? 'none' : 'unknown';
       this.#failed(connection, new DleError(code, message, { cause, effect }));
       return;
     }
@@ -211,26 +212,26 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
     this.#failed(connection, isUnknownRequest(error) ? unsupportedError(connection, error) : error);
   }
 
-  #try(now: number): void {
+  #attempt(now: number): void {
     const { route } = this.#call;
     const { pool, watchStarts } = this.#components;
     const refusal = this.#refusal(now);
     const connection = refusal === undefined ? route.pick(now) : undefined;
     const end = refusal ?? (connection === undefined ? route.refusal() : undefined);
     if (end !== undefined) this.#end(end);
-    else if (connection === undefined) this.#tryAfter(pool.connected, now);
+    else if (connection === undefined) this.#attemptAfter(pool.connected, now);
     else if (watchStarts.isUndecided(this.#watches) && this.#isWrite) {
-      this.#tryAfter(watchStarts.decided, now);
+      this.#attemptAfter(watchStarts.decided, now);
     } else this.#ask(connection, now);
   }
 
   get #isWrite(): boolean {
-    const { isWrite, repeatable, repetition } = this.#call;
-    return isWrite ?? (!repeatable || repetition !== undefined);
+    const { isWrite, idempotent, retryEnvelope } = this.#call;
+    return isWrite ?? (!idempotent || retryEnvelope !== undefined);
   }
 
-  #tryAfter(event: Notifier, now: number): void {
-    this.#tryAgainAfter(event.wait(this.#remainingMs(now), this.#call.signal));
+  #attemptAfter(event: Notifier, now: number): void {
+    this.#attemptWhen(event.wait(this.#remainingMs(now), this.#call.signal));
   }
 
   /** Rounding may make the difference larger than the longest delay of a timer. */
@@ -238,7 +239,7 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
     return Math.min(this.#deadline - now, this.#call.timeoutMs);
   }
 
-  /** Returns the error that ends the call before another try, if there is one. */
+  /** Returns the error that ends the call before another attempt, if there is one. */
   #refusal(now: number): DleError | undefined {
     const call = this.#call;
     const refusal = stopError(this.#components.pool, call);
@@ -247,11 +248,13 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
   }
 
   #ask(connection: NodeConnection, now: number): void {
-    const { envelope, renewed, repetition, repeatable, waitMs = 0 } = this.#call;
+    const { envelope, renewed, retryEnvelope, idempotent, waitMs = 0 } = this.#call;
     const { isBatched, anyNode = false, signal, late } = this.#call;
-    const isRepetition = this.#mayHaveEffect && repetition !== undefined;
+    const isMarkedRetry = this.#mayHaveEffect && retryEnvelope !== undefined;
     const remainingMs = this.#remainingMs(now);
-    const patienceMs = repeatable ? waitMs + FIRST_TRY_MS * 2 ** this.#tries : remainingMs;
+    const patienceMs = idempotent
+      ? waitMs + FIRST_ATTEMPT_MS * 2 ** this.#failedAttempts
+      : remainingMs;
     this.#connection = connection;
     const options = {
       timeoutMs: remainingMs,
@@ -259,7 +262,7 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
       signal,
       late: late && ((reply: Reply) => late(reply, connection)),
     };
-    const request = isRepetition ? repetition() : (renewed?.() ?? envelope);
+    const request = isMarkedRetry ? retryEnvelope() : (renewed?.() ?? envelope);
     connection.ask(request, this, options, now, anyNode, this.#waits);
     if (isBatched === true) connection.rpc?.flush();
   }
@@ -274,7 +277,7 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
     this.#mayHaveEffect ||= mayHaveEffect(error);
     const isUnknown = hasCode(error, 'DLE_UNSUPPORTED') && error.cause !== undefined;
     const mayRetry = isUnknown ? this.#mayOtherSupport(connection) : canRetry(this.#call, error);
-    if (mayRetry) this.#tryAgain(connection, error);
+    if (mayRetry) this.#retry(connection, error);
     else this.#end(finalError(this.#call, connection, error, this.#components.pool.closed));
   }
 
@@ -290,11 +293,11 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
       .some((one) => !isOld(one) && pool.mayUse(one) && (one.isOpen || one.isConnecting));
   }
 
-  #tryAgain(connection: NodeConnection, error: DleError): void {
+  #retry(connection: NodeConnection, error: DleError): void {
     const { clock, pool } = this.#components;
     if (pool.closed) {
       // Ends the call at once, because the process may end soon after its client is closed.
-      this.#try(clock.now());
+      this.#attempt(clock.now());
       return;
     }
     this.#failures ??= new Map();
@@ -304,11 +307,13 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
     avoidNode(pool, connection, error);
     const { signal } = this.#call;
     const leftMs = this.#deadline - clock.now();
-    this.#tryAgainAfter(backOff(this.#components, BACKOFFS.request, ++this.#tries, signal, leftMs));
+    this.#attemptWhen(
+      backOff(this.#components, BACKOFFS.request, ++this.#failedAttempts, signal, leftMs),
+    );
   }
 
-  #tryAgainAfter(wait: Promise<void>): void {
-    void wait.then(() => this.#try(this.#components.clock.now()));
+  #attemptWhen(wait: Promise<void>): void {
+    void wait.then(() => this.#attempt(this.#components.clock.now()));
   }
 
   #end(error: DleError): void {
@@ -317,7 +322,7 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
   }
 
   #rejectWith(error: DleError): void {
-    const isUnknown = this.#mayHaveEffect && this.#call.repetition !== undefined;
+    const isUnknown = this.#mayHaveEffect && this.#call.retryEnvelope !== undefined;
     this.#reject(isUnknown ? outcomeUnknown(this.#call, error) : error);
   }
 
@@ -341,14 +346,14 @@ function stopError<Result>({ closed }: ConnectionPool, call: Call<Result>): DleE
 }
 
 function isTooLate<Result>(call: Call<Result>, remainingMs: number): boolean {
-  if (call.repeatable) return remainingMs <= 0;
-  return remainingMs < Math.min(MIN_WRITE_TRY_MS, call.timeoutMs / 2);
+  if (call.idempotent) return remainingMs <= 0;
+  return remainingMs < Math.min(MIN_WRITE_ATTEMPT_MS, call.timeoutMs / 2);
 }
 
-/** Whether another try is safe and may succeed. */
+/** Whether another attempt is safe and may succeed. */
 function canRetry<Result>(call: Call<Result>, error: DleError): boolean {
   if (hasCode(error, 'DLE_ABORTED')) return false;
-  if (mayHaveEffect(error)) return call.repeatable;
+  if (mayHaveEffect(error)) return call.idempotent;
   return error.retryable || hasCode(error, 'DLE_CONNECTION_LOST', 'DLE_TIMEOUT');
 }
 

@@ -13,7 +13,7 @@ import { ConnectionPool, type PoolComponents } from './connection-pool.js';
 import type { Route } from './route.js';
 import { WatchStarts } from './watch-starts.js';
 
-/** A call without its time limit. `route`: default the leader. */
+/** A call without its timeout. `route`: default the leader. */
 export type Request<Result> = Omit<Call<Result>, keyof CallLimits | 'route'> & {
   readonly route?: Route;
 };
@@ -31,7 +31,7 @@ export function openTransport(
   return { clock, random, pool, queue, keepAlive, watchStarts: new WatchStarts({ clock }) };
 }
 
-/** Sends the requests of a client, with the time limit and the signal of each caller. */
+/** Sends the requests of a client, with the timeout and the signal of each caller. */
 export class Calls {
   readonly components: CallComponents;
   readonly #requestTimeoutMs: number;
@@ -52,7 +52,7 @@ export class Calls {
     return perform(this.components, { route, ...request, ...this.limits(options) });
   }
 
-  /** Returns the route for a read of this level. */
+  /** Returns the route for a read of this consistency level. */
   route(level: ReadLevel): Route {
     const { pool } = this.components;
     return isLeadersRead(level) ? pool.leaderRoute : pool.endpointRoute;

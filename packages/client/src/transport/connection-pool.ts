@@ -10,8 +10,8 @@ import { ASK_LEADER_MS, abandonIfReplaced } from './silent-node.js';
 /** The events of `Client.on` that are about connections. */
 export type ConnectionState =
   /**
-   * The client is connected, and the node at `leader` (`host:port`) leads. Repeated when the leader
-   * changes.
+   * The client is connected, and the node at `leader` (`host:port`) leads. Reported again when the
+   * leader changes.
    */
   | { readonly state: 'connected'; readonly leader: string }
   /** No node is connected. The client keeps trying to connect. */
@@ -31,8 +31,8 @@ const MAX_DISCOVERED = 16;
 const SECOND_ENDPOINT_MS = 500;
 
 /**
- * Bounds of the random delay before the client connects to all endpoints, in milliseconds. The
- * random delay spreads the load of many clients that start together.
+ * Bounds of the random delay before the client connects to all endpoints, in milliseconds. This
+ * jitter spreads the load of many clients that start together.
  */
 const MIN_CONNECT_ALL_MS = 500;
 const MAX_CONNECT_ALL_MS = 4_000;

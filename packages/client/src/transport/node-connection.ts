@@ -18,9 +18,10 @@ import type { ExpectedCluster } from './expected-cluster.js';
 const SILENT_AFTER_MS = 2_000;
 
 /**
- * If a node shows no sign of life for this time, in milliseconds, new requests go to other nodes.
+ * If a node sends nothing, not even a keep-alive, for this time, in milliseconds, new requests go
+ * to other nodes.
  */
-const NO_SIGN_OF_LIFE_MS = 500;
+const NO_KEEP_ALIVE_MS = 500;
 
 /**
  * After a request to a node has timed out, the client prefers other nodes for this time, in
@@ -34,7 +35,7 @@ const AVOID_MS = 5_000;
  */
 const BACKOFF = { minMs: 50, maxMs: 1_000 };
 
-/** Time limit for asking a node for its cluster, in milliseconds. */
+/** Timeout for asking a node for its cluster, in milliseconds. */
 const IDENTIFY_TIMEOUT_MS = 2_000;
 
 export interface ConnectionComponents {
@@ -55,7 +56,7 @@ export interface ConnectionEvents {
   readonly failed: () => void;
   /** The node is in another cluster. `isFirst`: it said so on the first attempt to connect. */
   readonly refused?: (reason: DleError, isFirst: boolean) => void;
-  /** The node has unanswered requests and shows no sign of life. */
+  /** The node has unanswered requests and sends nothing, not even a keep-alive. */
   readonly silent?: (connection: NodeConnection, rpc: Rpc) => void;
 }
 
@@ -133,7 +134,7 @@ export class NodeConnection {
   /** Whether the connection is open and the node responds. */
   isHealthy(now: number): boolean {
     if (!this.isOpen || now < this.#avoidUntil) return false;
-    if (this.rpc!.silentMs >= NO_SIGN_OF_LIFE_MS) return false;
+    if (this.rpc!.silentMs >= NO_KEEP_ALIVE_MS) return false;
     return this.#pending === 0 || now - this.#answeredAt < SILENT_AFTER_MS;
   }
 
@@ -156,7 +157,7 @@ export class NodeConnection {
     return true;
   }
 
-  /** Uses the node again before the pause after a timeout is over. */
+  /** Uses the node again although a request has timed out recently. */
   markResponsive(): void {
     this.#avoidUntil = Number.NEGATIVE_INFINITY;
   }

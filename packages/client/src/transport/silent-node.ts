@@ -6,12 +6,12 @@ import type { NodeConnection } from './node-connection.js';
 /** Interval for looking for a new leader while a node is silent, in milliseconds. */
 const CHECK_MS = 100;
 
-/** Time limit for asking another node for the leader, in milliseconds. */
+/** Timeout for asking another node for the leader, in milliseconds. */
 export const ASK_LEADER_MS = 500;
 
 /**
- * A node without a sign of life for this time, in milliseconds, is abandoned as soon as another
- * node answers, even if there is no new leader.
+ * A node without a keep-alive for this time, in milliseconds, is abandoned as soon as another node
+ * answers, even if there is no new leader.
  */
 const ABANDON_MS = 2_000;
 
@@ -26,7 +26,7 @@ interface Connections {
 
 /**
  * Fails the requests to a node that hangs, once another node leads. This matters for writes, which
- * are not repeated at another node. A node that is only slow keeps its connection.
+ * are not retried at another node. A node that is only slow keeps its connection.
  */
 export async function abandonIfReplaced(
   pool: Connections,

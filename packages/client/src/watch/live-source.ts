@@ -33,7 +33,7 @@ interface Prefix {
 /** The calls of a client that live maps are made of. They do not keep the process running. */
 export interface LiveComponents {
   readonly calls: Calls;
-  /** Keeps the process running while somebody waits for a map. */
+  /** Keeps the process running while a call waits for a map. */
   readonly keepAlive: KeepAlive;
   entry(key: string, options: CallOptions): Promise<Entry>;
   range(range: Prefix, options: CallOptions): AsyncIterable<KeyEntry>;
@@ -70,7 +70,7 @@ export class LiveSource<Value> {
     this.#range = { prefix: records.prefix };
     this.#state = new LiveState(records);
     this.#confirmed = new Notifier(components.calls.components.clock);
-    // Nobody may be waiting when it fails.
+    // It may fail while no call waits.
     this.#ready.promise.catch(() => {});
     void this.#follow();
   }
@@ -141,7 +141,7 @@ export class LiveSource<Value> {
     if (this.#revision >= wanted) return;
     const last = await this.#lastChange(wanted, signal);
     while (this.#revision < last) {
-      // Without this check, an ended wait would repeat for ever.
+      // Without this check, an ended wait would repeat forever.
       if (signal.aborted) return;
       const before = this.#revision;
       await this.#confirmed.wait(PATIENCE_MS, signal);
@@ -183,16 +183,16 @@ export class LiveSource<Value> {
     const client = this.#components;
     const { signal } = this.#ending;
     let after: number | undefined;
-    for (let tries = 0; !signal.aborted; tries++) {
+    for (let failures = 0; !signal.aborted; failures++) {
       try {
-        if (tries > 0) await backOff(client.calls.components, BACKOFFS.state, tries, signal);
+        if (failures > 0) await backOff(client.calls.components, BACKOFFS.state, failures, signal);
         after ??= await this.#read();
         const watch = client.watch(this.#range, { after, signal });
         this.#watch = watch;
         for await (const event of watch) {
           this.#apply(event);
           after = event.revision;
-          tries = 0;
+          failures = 0;
         }
         // Otherwise `restart` has ended it.
         if (this.#watch === watch) this.#end(endedError());

@@ -47,7 +47,7 @@ export class LiveState<Value> {
         return { type: 'put', key: name, revision, value: kept.value };
       }
     } catch (thrown) {
-      // Nobody misses a key that was deleted.
+      // A deleted key is no failure.
       if (value === undefined) return undefined;
       const unreadable = { key: name, error: DleError.from(thrown) };
       this.unreadable.set(latin1(key), unreadable);

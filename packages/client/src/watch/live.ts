@@ -13,7 +13,7 @@ export interface LiveOptions {
   /**
    * Is called for each value that cannot be decoded. The map leaves it out. Without a key, the map
    * cannot be brought up to date, for example because the token was revoked. It keeps its content
-   * and tries again. Default: a warning of the process for the first error.
+   * and retries. Default: a warning of the process for the first error.
    */
   readonly onError?: (key: string | undefined, error: DleError) => unknown;
 }

@@ -3,7 +3,7 @@ import { parseStatus, statusRequest } from '@dle/protocol';
 import type { Calls } from '../transport/calls.js';
 import type { NodeConnection } from '../transport/node-connection.js';
 
-/** Time limit for asking a member that the client does not usually ask, in milliseconds. */
+/** Timeout for asking a member that the client does not usually ask, in milliseconds. */
 export const ASK_OTHERS_MS = 3_000;
 
 /** A connection that stays open until `release` is called. */
@@ -27,7 +27,7 @@ export class WatchNodes {
   /** Returns the addresses of all members. */
   addresses(): Promise<string[]> {
     const parse = ({ control }: Reply) => parseStatus(control).members.map((one) => one.address);
-    const request = { name: 'watch', envelope: statusRequest(), repeatable: true, anyNode: true };
+    const request = { name: 'watch', envelope: statusRequest(), idempotent: true, anyNode: true };
     this.#asking ??= this.#calls
       .perform({ ...request, parse }, { timeoutMs: ASK_OTHERS_MS })
       .finally(() => {

@@ -16,9 +16,9 @@ import { ASK_OTHERS_MS, type HeldConnection, type WatchNodes } from './watch-nod
 
 /**
  * How long a node waits for the first change, in milliseconds. It does not notice that the caller
- * leaves the loop, so programs with many short loops would otherwise reach its limit of watches.
- * The time doubles with each request. By this time, or 0, a node knows a watch that can go to
- * another member.
+ * leaves the loop, so applications with many short loops would otherwise reach its limit of
+ * watches. The time doubles with each request. By this time, or 0, a node knows a watch that can go
+ * to another member.
  */
 export const FIRST_WAIT_MS = 900;
 /** A node answers at most this much later than requested, in milliseconds. */
@@ -75,7 +75,7 @@ export class WatchPolls {
     this.#setSpare(undefined);
   }
 
-  /** `insists`: all members are full, so the watch asks for a place above the limit. */
+  /** `insists`: all members are full, so the watch asks for a slot above the limit. */
   #poll({ range, after, waitMs }: WatchQuery, insists: boolean): Promise<WatchPage> {
     const { pool } = this.#calls.components;
     let preferred = this.#nodes.watches < MANY_WATCHES ? undefined : this.#last;
@@ -107,7 +107,7 @@ export class WatchPolls {
         name: 'watch',
         envelope: watchRequest(range, after, waitMs),
         renewed,
-        repeatable: true,
+        idempotent: true,
         waitMs: (insists ? 2 * FIRST_WAIT_MS : waitMs) + ANSWER_DELAY_MS,
         route: { ...pool.leaderRoute, pick },
         parse,
@@ -127,7 +127,7 @@ export class WatchPolls {
     const request = {
       name: 'watch',
       envelope: watchRequest(range, after, 0),
-      repeatable: true,
+      idempotent: true,
       waitMs: ANSWER_DELAY_MS,
       parse: ({ control, raw }: Reply) => parseWatchPage(control, raw),
     };

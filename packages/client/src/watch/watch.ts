@@ -79,7 +79,7 @@ const OPTIONS: OptionNames<WatchOptions> = {
 const PROGRESS_MS = MAX_WAIT_MS;
 /** Maximum size of a state that is returned as one event, in bytes. */
 const MAX_STATE_BYTES = 32 * 1024 * 1024;
-/** Time limit for one page of the state, in milliseconds. */
+/** Timeout for one page of the state, in milliseconds. */
 const STATE_PAGE_MS = 10_000;
 
 interface WatchState {
@@ -148,28 +148,28 @@ export class Watches {
     const { clock, pool } = this.#calls.components;
     const wasClosed = pool.closed;
     let { after } = request;
-    let isRepeated = false;
+    let isResumed = false;
     let progressAt = clock.now() + PROGRESS_MS;
     // The cluster usually has the revision `until`, and then answers at once.
-    let mostMs = until === undefined ? FIRST_WAIT_MS : 0;
+    let maxMs = until === undefined ? FIRST_WAIT_MS : 0;
     const isOver = (): boolean => until !== undefined && after !== undefined && after >= until;
     const polls = new WatchPolls(this.#calls, this.#nodes, signal);
     try {
       while (!isOver()) {
         let found: Found;
         if (after === undefined && initial) {
-          found = await this.#state(range, signal, isRepeated);
+          found = await this.#state(range, signal, isResumed);
         } else {
           after ??= await this.#start(signal);
           // Round up: a wait of less than 1 ms would repeat the request many times.
           const remainingMs = Math.ceil(Math.max(0, progressAt - clock.now()));
-          const waitMs = Math.min(mostMs, MAX_WAIT_MS, remainingMs);
-          mostMs = mostMs * 2 || 1;
+          const waitMs = Math.min(maxMs, MAX_WAIT_MS, remainingMs);
+          maxMs = maxMs * 2 || 1;
           found = await changesOf(polls.ask({ range, after, waitMs }), initial);
         }
         const { events, through } = found;
         after = through;
-        isRepeated = true;
+        isResumed = true;
         if (events.length > 0) {
           yield chunkOf(events);
           progressAt = clock.now() + PROGRESS_MS;
@@ -186,14 +186,14 @@ export class Watches {
     }
   }
 
-  /** Returns all keys of the range as one event. `isRepeated`: the watch has missed changes. */
-  async #state(range: KeyBounds, signal: AbortSignal, isRepeated: boolean): Promise<Found> {
+  /** Returns all keys of the range as one event. `isResumed`: the watch has missed changes. */
+  async #state(range: KeyBounds, signal: AbortSignal, isResumed: boolean): Promise<Found> {
     const policy = {
       backoff: BACKOFFS.state,
       signal,
       // The node that served the pages has failed, or no node can be reached.
       canRetry: (error: unknown) => isDleError(error, 'DLE_CURSOR_LOST', 'DLE_TIMEOUT'),
-      failures: isRepeated ? 1 : 0,
+      failures: isResumed ? 1 : 0,
     };
     const state = await retry(this.#calls.components, policy, () => this.#readState(range, signal));
     return { events: [state], through: state.revision };
@@ -227,7 +227,7 @@ export class Watches {
     const request = {
       name: 'watch',
       envelope: readRequest([], 'linearizable'),
-      repeatable: true,
+      idempotent: true,
       parse: ({ control, raw }: Reply, connection: NodeConnection) => {
         const result = parseReadResult(control, raw);
         this.#calls.components.pool.followLeader(connection, result.leader);

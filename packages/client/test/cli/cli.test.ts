@@ -118,7 +118,7 @@ describe('dle put, get, del', () => {
     const { address } = await startNode();
     const put = await runDle(address, ['put', 'Zürich', 'Bellevue']);
     expect(put).toMatchObject({ code: 0, stderr: '' });
-    expect(put.stdout.toString()).toBe('stored at index 1\n');
+    expect(put.stdout.toString()).toBe('stored at revision 1\n');
     const get = await runDle(address, ['get', 'Zürich']);
     expect(get).toMatchObject({ code: 0, stderr: '' });
     expect(get.stdout.toString()).toBe('Bellevue');

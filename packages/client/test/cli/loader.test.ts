@@ -109,14 +109,14 @@ describe('Loader', () => {
     );
   });
 
-  it('gives the puts of one turn the same time limit, so that they share a request', async () => {
+  it('gives the puts of one turn the same timeout, so that they share a request', async () => {
     const client = new ScriptedClient();
     const loader = newLoader(client, { concurrency: 100, stallTimeoutMs: 5_000 });
     const lines = Array.from({ length: 100 }, (_, key) => `${key}\t\n`);
     const done = load(loader, lines.join(''));
     await client.serve(done, (puts) => puts[0]!);
     await done;
-    // The time limits are rounded, so only few different ones can occur.
+    // The timeouts are rounded, so only few different ones can occur.
     expect(client.timeouts.size).toBeLessThan(20);
   });
 

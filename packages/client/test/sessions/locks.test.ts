@@ -23,7 +23,7 @@ describe('a lock', () => {
     expect(order).toEqual(['first', 'second']);
   });
 
-  it('has the same token after a repeated request', async () => {
+  it('has the same token after a retry', async () => {
     const { client, coordination, loseAnswer, countOf } = await startCoordinating();
     loseAnswer('lock');
     const lock = await client.lock('a');
@@ -131,7 +131,7 @@ describe('a session', () => {
       failures++;
       throw new Error('the leader is being elected');
     };
-    await eventually(() => coordination.signsOfLife >= 4);
+    await eventually(() => coordination.keepAlives >= 4);
     expect(failures).toBe(2);
     expect(node.connections).toBeGreaterThan(connections);
     expect(session.signal.aborted).toBe(false);
@@ -166,7 +166,7 @@ describe('a session', () => {
     const before = clock.now();
     await eventually(() => session.signal.aborted);
     expect(clock.now() - before).toBeLessThan(10_000);
-    expect(coordination.signsOfLife).toBe(0);
+    expect(coordination.keepAlives).toBe(0);
   });
 
   it('survives a pause of the cluster of half its time to live, whenever it begins', async () => {
@@ -182,7 +182,7 @@ describe('a session', () => {
       await over;
       return (await usual(request, rpc))!;
     };
-    // The worst moment: the last sign of life was as long ago as it can be.
+    // The worst moment: the last keep-alive was as long ago as it can be.
     while (!isAsked()) await clock.run(100);
     const pausedAt = clock.now();
     while (clock.now() < pausedAt + 2_500) await clock.run(100);

@@ -53,7 +53,7 @@ it('locks end with their session, however many it holds', async () => {
   expect(coordination.sessions.size).toBe(0);
 });
 
-it('a call that waits behind many others ends at its time-out and when it is aborted', async () => {
+it('a call that waits behind many others ends at its timeout and when it is aborted', async () => {
   const { client, coordination } = await startCoordinating();
   await client.lock('a');
   const waiting = times(() => client.lock('a').catch(() => {}));

@@ -23,7 +23,7 @@ describe('a call of a session', () => {
     expect(countOf('txn')).toBe(before + 2);
   });
 
-  it('marks each repetition, also after the leader was not ready', async () => {
+  it('marks each retry, also after the leader was not ready', async () => {
     const { client, node, usual, loseAnswer } = await startCoordinating();
     await client.increment('n');
     const from = node.requests.length;
@@ -73,7 +73,7 @@ describe('a call of a session', () => {
     await expect(late).rejects.toMatchObject({ code: 'DLE_ABORTED', effect: 'none' });
   });
 
-  it('is repeated in a new session if the old one has ended without effect', async () => {
+  it('is retried in a new session if the old one has ended without effect', async () => {
     const { client, coordination } = await startCoordinating();
     await client.increment('n');
     coordination.sessions.clear();

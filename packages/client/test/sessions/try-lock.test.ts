@@ -19,7 +19,7 @@ it('tryLock takes a free lock, and does not wait for one that is taken', async (
   expect(coordination.held.size).toBe(0);
 });
 
-it('a time-out of 0 means that a call does not wait for the lock', async () => {
+it('a timeout of 0 means that a call does not wait for the lock', async () => {
   const { client, connect } = await startCoordinating();
   const now = { timeoutMs: 0 };
   const lead = await client.campaign('a', 'me', now);
@@ -46,7 +46,7 @@ it('a client that waits for a lock of its own learns that it is not re-entrant',
   await expect(others).rejects.toThrow('the lock was not granted within 1 s');
 });
 
-it('a call without a time-out that waits for a lock of its own causes a warning', async () => {
+it('a call without a timeout that waits for a lock of its own causes a warning', async () => {
   const { client, node, usual } = await startCoordinating();
   const warnings: Error[] = [];
   const note = (warning: Error): void => void warnings.push(warning);

@@ -19,7 +19,7 @@ export async function startCoordinating(components: ClientComponents = {}) {
     onTestFinished(() => client.close());
     return client;
   };
-  /** Carries out the next request `op`, and closes the connection instead of answering. */
+  /** Executes the next request `op`, and closes the connection instead of answering. */
   const loseAnswer = (op: ClientRequest['op']): void => {
     node.behaviour = (request, rpc) => {
       if (request.op !== op) return usual(request, rpc);

@@ -39,7 +39,7 @@ export class Coordination {
   readonly sessions = new Set<string>();
   readonly held = new Map<string, Held>();
   waiting: Waiter[] = [];
-  signsOfLife = 0;
+  keepAlives = 0;
   #revision = 100;
   readonly #slots = new Map<string, Kept>();
 
@@ -54,7 +54,7 @@ export class Coordination {
         return this.#lock(readLock(request.raw));
       case 'keepAlive':
         if (!this.sessions.has(idOf(request.session))) throw sessionEndedError();
-        this.signsOfLife++;
+        this.keepAlives++;
         return emptyResult();
       default:
         return undefined;

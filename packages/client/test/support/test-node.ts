@@ -30,7 +30,7 @@ export class TestNode {
   leader: string | undefined;
   /** Fields that replace those of the default status. */
   statusOverrides: Partial<NodeStatus> = {};
-  /** Called for every request except `status`. */
+  /** Called forevery request except `status`. */
   behaviour: Behaviour = () => undefined;
   #server: TcpServer;
   #address = '';

@@ -37,7 +37,7 @@ it('connect fails at once if only other programs answer', async () => {
   await once(server, 'listening');
   const other = `127.0.0.1:${(server.address() as AddressInfo).port}`;
   const refusal = { code: 'DLE_BAD_FRAME', message: `${other} is not a dle node`, effect: 'none' };
-  // Longer than the time limit of the test.
+  // Longer than the timeout of the test.
   await expect(connect({ endpoints: [other], requestTimeoutMs: 60_000 })).rejects.toMatchObject(
     refusal,
   );

@@ -252,7 +252,7 @@ it('a loop that was left soon does not occupy a node for long', async () => {
 });
 
 describe('a watch that has to ask again where it starts', () => {
-  it('returns the writes that the program began after its loop', async () => {
+  it('returns the writes that the application began after its loop', async () => {
     const { client, nodes } = await start();
     const [node] = nodes;
     await write(client, 3);
@@ -300,7 +300,7 @@ describe('a watch that has to ask again where it starts', () => {
     await events.return();
   });
 
-  it('does not keep a write beyond its time limit, and the write has no effect', async () => {
+  it('does not keep a write beyond its timeout, and the write has no effect', async () => {
     const { client, nodes } = await start();
     const [node] = nodes;
     node!.behaviour = (request, rpc) => (request.op === 'read' ? silence(request, rpc) : undefined);

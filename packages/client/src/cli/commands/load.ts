@@ -33,7 +33,7 @@ export const loadCommand: CommandModule<ClusterArguments, LoadArguments> = {
   builder: (yargs) => {
     const { file, ...flags } = LOAD_FLAGS;
     return yargs
-      .describe('timeout', 'How long to try without storing any record [default: 60s]')
+      .describe('timeout', 'How long to retry without storing any record [default: 60s]')
       .positional('file', file)
       .options(flags)
       .option('concurrency', {

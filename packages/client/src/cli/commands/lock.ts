@@ -44,8 +44,8 @@ export const lockCommand = (
         requiresArg: true,
         coerce: durationOf('--timeout', {
           what: 'a duration such as 0, 500ms, 10s or 2m',
-          leastMs: 0,
-          mostMs: NO_TIMEOUT_MS,
+          minMs: 0,
+          maxMs: NO_TIMEOUT_MS,
         }),
       })
       .positional('name', { describe: 'Name of the lock', type: 'string', demandOption: true })
@@ -60,8 +60,8 @@ export const lockCommand = (
         requiresArg: true,
         coerce: durationOf('--ttl', {
           what: 'a duration from 5s to 10m',
-          leastMs: MIN_SESSION_TTL_MS,
-          mostMs: MAX_SESSION_TTL_MS,
+          minMs: MIN_SESSION_TTL_MS,
+          maxMs: MAX_SESSION_TTL_MS,
         }),
       })
       .example([

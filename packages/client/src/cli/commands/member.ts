@@ -163,7 +163,7 @@ const replaceCommand: CommandModule<ClusterArguments, ReplaceArguments> = {
         })
         .epilogue(
           'The new node becomes a learner. Once it has caught up, it becomes a voter and the old ' +
-            'one is removed, in one step, so the number of voters stays the same. Repeat the ' +
+            'one is removed, in one step, so the number of voters stays the same. Retry the ' +
             'command to continue after a timeout. Use it after a disk was lost: ' +
             'start the node empty, under a new id.',
         ),
@@ -236,7 +236,7 @@ export const memberCommand: CommandModule<ClusterArguments, ClusterArguments> = 
       .demandCommand(1)
       .epilogue(
         'One change runs at a time. A change is refused, with the reason, if too few voters would ' +
-          'be up and up to date after it. A change of unknown outcome can be repeated: it does ' +
+          'be up and up to date after it. A change is idempotent, so it can be retried: it does ' +
           'nothing if it is already done. Any node accepts these commands.',
       ),
   handler: () => {},

@@ -72,7 +72,7 @@ export const putCommand: CommandModule<ClusterArguments, PutArguments> = {
     const { index } = await withClient(options, (client) =>
       client.put(key, bytes, { ...conditions, ...lifetime }),
     );
-    process.stdout.write(json ? `${JSON.stringify({ index })}\n` : `stored at index ${index}\n`);
+    process.stdout.write(json ? `${JSON.stringify({ index })}\n` : `stored at revision ${index}\n`);
   },
 };
 
@@ -130,7 +130,7 @@ async function deleteKey(options: DelArguments, key: string): Promise<void> {
     client.del(key, conditionsOf(options)),
   );
   if (options.json) process.stdout.write(`${JSON.stringify({ index, existed })}\n`);
-  else if (existed) process.stdout.write(`deleted at index ${index}\n`);
+  else if (existed) process.stdout.write(`deleted at revision ${index}\n`);
   else complain('dle', 'not found');
   if (!existed) process.exitCode = EXIT_FAILED;
 }

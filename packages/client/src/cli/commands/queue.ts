@@ -43,7 +43,7 @@ interface WorkArguments extends QueueArguments {
 const NAME = { describe: 'Name of the queue', type: 'string', demandOption: true } as const;
 const STATES: readonly JobState[] = ['ready', 'later', 'running', 'failed'];
 
-/** The same queue as in programs. Jobs are the text or bytes that the program stores. */
+/** The same queue as in applications. Jobs are the text or bytes that the application stores. */
 function queueOf(client: Client, { name }: QueueArguments): Queue<Uint8Array> {
   return client.queue(name, bytes);
 }
@@ -66,7 +66,7 @@ const addCommand: CommandModule<ClusterArguments, AddArguments> = {
         requiresArg: true,
         coerce: durationOf('--delay', {
           what: 'a duration such as 30s or 2h',
-          mostMs: NO_TIMEOUT_MS,
+          maxMs: NO_TIMEOUT_MS,
         }),
       })
       .option('priority', {
@@ -119,7 +119,7 @@ const listCommand: CommandModule<ClusterArguments, ListArguments> = {
 
 const retryCommand: CommandModule<ClusterArguments, JobArguments> = {
   command: 'retry <name> [id]',
-  describe: 'Try failed jobs again',
+  describe: 'Retry failed jobs',
   builder: (yargs) =>
     withJson(yargs, '{"retried":…}')
       .positional('name', NAME)
@@ -174,7 +174,7 @@ const workCommand = (
         coerce: numberOf('--concurrency'),
       })
       .option('tries', {
-        describe: 'How often a job is tried [default: 5]',
+        describe: 'Maximum number of attempts for a job [default: 5]',
         type: 'string',
         requiresArg: true,
         coerce: numberOf('--tries'),
@@ -182,7 +182,7 @@ const workCommand = (
       .example('$0 queue work mail -- ./send.sh', '')
       .epilogue(
         'The command gets the job on standard input, and its id in DLE_JOB_ID. The job is done if ' +
-          'the exit code is 0. Otherwise it is tried again after a pause.',
+          'the exit code is 0. Otherwise it is retried with backoff.',
       ) as unknown as Argv<WorkArguments>,
   async handler(options) {
     if (program.length === 0) {
@@ -206,7 +206,7 @@ export const queueCommand = (
   program: readonly string[],
 ): CommandModule<ClusterArguments, ClusterArguments> => ({
   command: 'queue <command>',
-  describe: 'Add jobs to a queue, and carry them out',
+  describe: 'Add jobs to a queue, and run them',
   builder: (yargs) =>
     yargs
       .command(addCommand)

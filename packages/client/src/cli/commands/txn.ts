@@ -100,7 +100,7 @@ function jsonOf({ succeeded, revision, results }: TxnAnswer): string {
 /** Returns a line that says whether the tests were met, and one for each result. */
 function textOf({ succeeded, revision, results }: TxnAnswer, txn: Txn): string {
   const operations = (succeeded ? txn.do : txn.else) ?? [];
-  const lines = results.map((result, place) => lineOf(operations[place]!, result));
+  const lines = results.map((result, at) => lineOf(operations[at]!, result));
   return `${succeeded ? 'done' : 'tests not met'} at revision ${revision}\n${lines.join('')}`;
 }
 
