@@ -1,12 +1,12 @@
-// @module-tag long
-
 import { type DleError, SeededRandom } from '@dle/common';
 import { rounds } from '@dle/common/testing';
 import type { Answer } from '@dle/net';
+import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it } from 'vitest';
 import { eventually, startCoordinating } from './support/coordinating-node.js';
-import { fastClock } from './support/fast-clock.js';
 import { silence, type TestNode } from './support/test-node.js';
+
+onVirtualTime();
 
 const CALLS = 400;
 
@@ -16,16 +16,8 @@ function unreliable(
   random: SeededRandom,
   count: number,
 ): TestNode['behaviour'] {
-  const later = (work: () => unknown): Promise<Answer> =>
-    new Promise((resolve, reject) => {
-      setTimeout(() => {
-        try {
-          resolve(work() as Answer);
-        } catch (thrown) {
-          reject(thrown);
-        }
-      }, random.nextUint32() % 30);
-    });
+  const delayed = (work: () => unknown): Promise<Answer> =>
+    world.sleep(random.nextUint32() % 600).then(() => work() as Answer);
   return (request, rpc) => {
     switch (random.nextUint32() % count) {
       case 0:
@@ -36,12 +28,12 @@ function unreliable(
         rpc.close();
         return silence(request, rpc);
       case 2:
-        // Delivers a copy after the repetition.
-        later(() => usual(request, rpc)).catch(() => {});
+        // Delivers a copy after the retry.
+        delayed(() => usual(request, rpc)).catch(() => {});
         rpc.close();
         return silence(request, rpc);
       case 3:
-        return later(() => usual(request, rpc));
+        return delayed(() => usual(request, rpc));
       case 4:
         throw new Error('something went wrong');
       default:
@@ -54,21 +46,22 @@ it.each(Array.from({ length: rounds(4) }, (_, at) => at + 1))(
   'calls take effect at most once despite aborts, losses, delays and retries (seed %i)',
   async (seed) => {
     const random = new SeededRandom(seed);
-    const { client, node, coordination, usual } = await startCoordinating({ clock: fastClock });
+    const { client, node, coordination, usual } = await startCoordinating();
     node.behaviour = unreliable(usual, random, 12);
     let [done, unknown] = [0, 0];
     const call = async (): Promise<void> => {
       const controller = new AbortController();
       const { signal } = controller;
       const isShort = random.nextUint32() % 4 === 0;
-      const timer = isShort && setTimeout(() => controller.abort(), random.nextUint32() % 50);
+      const cancel =
+        isShort && world.clock.setTimer(() => controller.abort(), random.nextUint32() % 1_000);
       try {
         await client.increment('n', 1, isShort ? { signal } : {});
         done++;
       } catch (error) {
         if ((error as DleError).effect === 'unknown') unknown++;
       }
-      if (timer !== false) clearTimeout(timer);
+      if (cancel !== false) cancel();
     };
     for (let at = 0; at < CALLS; at += 40) {
       await Promise.all(Array.from({ length: 40 }, call));
@@ -87,7 +80,7 @@ it.each(Array.from({ length: rounds(4) }, (_, at) => at + 1))(
   'locks have one holder despite aborts, losses, delays and retries (seed %i)',
   async (seed) => {
     const random = new SeededRandom(seed);
-    const { client, node, coordination, usual } = await startCoordinating({ clock: fastClock });
+    const { client, node, coordination, usual } = await startCoordinating();
     await client.increment('n');
     // A lost connection loses the requests of all waiting calls.
     node.behaviour = unreliable(usual, random, 200);
@@ -97,19 +90,20 @@ it.each(Array.from({ length: rounds(4) }, (_, at) => at + 1))(
       const controller = new AbortController();
       // Every second call has a timeout.
       const isShort = random.nextUint32() % 2 === 0;
-      const timer = isShort && setTimeout(() => controller.abort(), random.nextUint32() % 200);
+      const cancel =
+        isShort && world.clock.setTimer(() => controller.abort(), random.nextUint32() % 4_000);
       try {
         const lock = await client.lock('l', { signal: controller.signal });
         expect(++holders).toBe(1);
         expect(lock.token).toBeGreaterThan(token);
         token = lock.token;
-        await new Promise((resolve) => setTimeout(resolve, random.nextUint32() % 3));
+        await world.sleep(random.nextUint32() % 60);
         holders--;
         await lock.release();
       } catch (error) {
         expect(error).toMatchObject({ code: 'DLE_ABORTED' });
       }
-      if (timer !== false) clearTimeout(timer);
+      if (cancel !== false) cancel();
     };
     await Promise.all(Array.from({ length: 30 }, call));
     node.behaviour = usual;

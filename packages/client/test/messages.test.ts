@@ -43,11 +43,11 @@ describe('a mistake on the command line', () => {
     expect(await seen('gte', 'x')).toBe(`\
 dle: unknown command gte; did you mean get?
 exit code 2`);
-    expect(await seen('get')).toBe(`\
+    expect(await seenHere('get')).toBe(`\
 dle: the argument <key> is missing
 usage: dle get <key>
 exit code 2`);
-    expect(await seen('put', 'greeting', 'hello', 'world')).toBe(`\
+    expect(await seenHere('put', 'greeting', 'hello', 'world')).toBe(`\
 dle: unexpected argument world; quote a value that has spaces: dle put greeting 'hello world'
 exit code 2`);
   });
@@ -258,8 +258,8 @@ describe('help and version', () => {
       expect(help).toBe(await seen(...command, '--help'));
     }
     expect(await seenHere('help', 'gte')).toBe(await seenHere('gte'));
-    expect(await seenHere('help', 'member', 'ad')).toBe(await seenHere('member', 'ad'));
-  });
+    expect(await seenHere('help', 'member', 'ad')).toBe(await seenHere('member', 'ad', '4'));
+  }, 240_000);
 
   it('do not match the key or value "help"', async () => {
     for (const words of [

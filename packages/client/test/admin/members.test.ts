@@ -1,9 +1,11 @@
-import { type Clock, DleError, systemClock } from '@dle/common';
+import { DleError } from '@dle/common';
 import { changeResult, transferResult } from '@dle/protocol';
+import { onVirtualTime, world } from '@dle/virtual/testing';
 import { describe, expect, it } from 'vitest';
 import { createClient, failureOf, startCluster, startNode } from '../support/cluster.js';
-import { fastClock } from '../support/fast-clock.js';
 import { silence } from '../support/test-node.js';
+
+onVirtualTime();
 
 describe('membership changes', () => {
   const refused = (reason: string, retryable: boolean) =>
@@ -11,10 +13,10 @@ describe('membership changes', () => {
 
   it('are retried at the leader while the learner catches up', async () => {
     const [leader, follower] = await startCluster(2);
-    const client = createClient([leader!, follower!], { clock: fastClock });
-    let tries = 0;
+    const client = createClient([leader!, follower!]);
+    let attempts = 0;
     leader!.behaviour = () => {
-      if (++tries < 4) throw refused('notCaughtUp', true);
+      if (++attempts < 4) throw refused('notCaughtUp', true);
       return changeResult({ index: 9 });
     };
     expect(await client.promoteMember(4)).toEqual({ index: 9 });
@@ -24,23 +26,16 @@ describe('membership changes', () => {
 
   it('report why the leader refused them', async () => {
     const node = await startNode();
-    // The clock advances only while the node handles a request. Pauses between tries take no time.
-    let now = 0;
-    const clock: Clock = {
-      now: () => now,
-      defer: systemClock.defer,
-      setTimer: (callback, ms) => (ms < 1_000 ? systemClock.setTimer(callback, 0) : () => {}),
-    };
-    const client = createClient([node], { clock }, { requestTimeoutMs: 20_000 });
+    const client = createClient([node], {}, { requestTimeoutMs: 20_000 });
     node.behaviour = () => {
       throw refused('wouldLoseQuorum', false);
     };
     const atOnce = await failureOf(client.removeMember(2));
     expect(atOnce).toMatchObject({ code: 'DLE_CHANGE_REFUSED', effect: 'none' });
     expect(node.asked).toEqual(['removeMember']);
-    // After ten tries, too little time is left for another one.
-    node.behaviour = () => {
-      now += 1_996;
+    // After ten attempts, too little time is left for another one.
+    node.behaviour = async () => {
+      await world.sleep(1_995);
       throw refused('notCaughtUp', true);
     };
     const late = await failureOf(client.promoteMember(4));

@@ -203,7 +203,8 @@ describe('dle dump', () => {
     };
     const failed = await runDle(node.address, ['dump', '--out', file, '--timeout', '1s']);
     expect(failed.code).toBe(1);
-    expect(failed.stderr).toMatch(/^dle: DLE_CURSOR_LOST: .*\n$/);
+    // A slow command first notices that the node is gone.
+    expect(failed.stderr).toMatch(/^(dle: no node answers .*\n)?dle: DLE_CURSOR_LOST: .*\n$/);
     expect(readdirSync(directory)).toEqual(['dump.tsv']);
 
     pages = 0;

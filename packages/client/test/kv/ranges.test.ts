@@ -1,8 +1,11 @@
 import { rangeResult, readResult } from '@dle/protocol';
+import { onVirtualTime } from '@dle/virtual/testing';
 import { describe, expect, it } from 'vitest';
 import type { Client, KeyEntry, RangeOptions } from '../../src/index.js';
 import { createClient, startNode, transfer } from '../support/cluster.js';
 import type { TestNode } from '../support/test-node.js';
+
+onVirtualTime();
 
 /** Starts a node with the keys `k00` to `k99`. A page holds about four of them. */
 async function startFilled(): Promise<{ node: TestNode; client: Client }> {

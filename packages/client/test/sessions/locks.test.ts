@@ -1,9 +1,10 @@
-import { LeapClock, ManualClock } from '@dle/common/testing';
-import { describe, expect, it, onTestFinished } from 'vitest';
-import { Client } from '../../src/index.js';
+import { onVirtualTime, world } from '@dle/virtual/testing';
+import { describe, expect, it } from 'vitest';
+import { createClient, startNode } from '../support/cluster.js';
 import { eventually, startCoordinating } from '../support/coordinating-node.js';
-import { fastClock } from '../support/fast-clock.js';
-import { silence, TestNode } from '../support/test-node.js';
+import { silence } from '../support/test-node.js';
+
+onVirtualTime();
 
 const lost = { name: 'DleError', code: 'DLE_LOCK_LOST' };
 
@@ -104,17 +105,15 @@ describe('a lock', () => {
 
   it('does not redirect other calls while it waits', async () => {
     const { client, node } = await startCoordinating();
-    const follower = await TestNode.start({ node: 2, store: node.store });
-    onTestFinished(() => follower.stop());
+    const follower = await startNode({ node: 2, store: node.store });
     follower.leader = node.address;
     await client.lock('a');
     const endpoints = [node.address, follower.address];
-    const other = new Client({ random: { nextUint32: () => 0 } }, { endpoints });
-    onTestFinished(() => other.close());
+    const other = createClient(endpoints);
     await Promise.all(endpoints.map((endpoint) => other.status(endpoint)));
     other.lock('a').catch(() => {});
     // Longer than a node may leave requests unanswered.
-    await new Promise((resolve) => setTimeout(resolve, 2_500));
+    await world.sleep(2_500);
     await other.get('x');
     expect(follower.asked).toEqual([]);
   });
@@ -122,7 +121,7 @@ describe('a lock', () => {
 
 describe('a session', () => {
   it('is kept alive over a separate connection, despite errors', async () => {
-    const { client, node, coordination, usual } = await startCoordinating({ clock: fastClock });
+    const { client, node, coordination, usual } = await startCoordinating();
     const session = await client.session({ ttlMs: 30_000 });
     const connections = node.connections;
     let failures = 0;
@@ -138,7 +137,7 @@ describe('a session', () => {
   });
 
   it('ends as soon as the cluster reports its end', async () => {
-    const { client, coordination } = await startCoordinating({ clock: fastClock });
+    const { client, coordination } = await startCoordinating();
     const session = await client.session({ ttlMs: 30_000 });
     const lock = await client.lock('a', { session });
     coordination.sessions.clear();
@@ -148,21 +147,22 @@ describe('a session', () => {
   });
 
   it('ends on the client before it can end in the cluster', async () => {
-    const clock = new ManualClock();
-    const { client, node } = await startCoordinating({ clock });
+    const { client, node } = await startCoordinating();
     const session = await client.session({ ttlMs: 30_000 });
     node.behaviour = silence;
-    const before = clock.now();
-    while (!session.signal.aborted) await clock.run(100);
-    expect(clock.now() - before).toBeLessThan(30_000);
+    const before = world.now;
+    await eventually(() => session.signal.aborted);
+    expect(world.now - before).toBeLessThan(30_000);
     expect(session.signal.reason).toMatchObject({ code: 'DLE_SESSION_ENDED' });
   });
 
   it('ends at the next check if the machine has slept for too long', async () => {
-    const clock = new LeapClock(20, Number.POSITIVE_INFINITY);
+    // Timers do not count the time of the sleep.
+    let sleptMs = 0;
+    const clock = { ...world.clock, now: () => world.now + sleptMs };
     const { client, coordination } = await startCoordinating({ clock });
     const session = await client.session({ ttlMs: 600_000 });
-    clock.leap(600_000);
+    sleptMs = 600_000;
     const before = clock.now();
     await eventually(() => session.signal.aborted);
     expect(clock.now() - before).toBeLessThan(10_000);
@@ -170,8 +170,7 @@ describe('a session', () => {
   });
 
   it('survives a pause of the cluster of half its time to live, whenever it begins', async () => {
-    const clock = new ManualClock();
-    const { client, node, usual } = await startCoordinating({ clock });
+    const { client, node, usual } = await startCoordinating();
     const session = await client.session({ ttlMs: 5_000 });
     const isAsked = (): boolean => node.requests.some(({ op }) => op === 'keepAlive');
     let goOn = (): void => {};
@@ -183,31 +182,29 @@ describe('a session', () => {
       return (await usual(request, rpc))!;
     };
     // The worst moment: the last keep-alive was as long ago as it can be.
-    while (!isAsked()) await clock.run(100);
-    const pausedAt = clock.now();
-    while (clock.now() < pausedAt + 2_500) await clock.run(100);
+    await eventually(isAsked);
+    await world.sleep(2_500);
     goOn();
-    for (let steps = 0; steps < 10; steps++) await clock.run(100);
+    await world.sleep(1_000);
     expect(session.signal.aborted).toBe(false);
   });
 
   it('counts an answer that has arrived during a pause of the process', async () => {
-    const clock = new ManualClock();
-    const { client, node, usual } = await startCoordinating({ clock });
+    const { components, pause } = world.process();
+    const { client, node, usual } = await startCoordinating(components);
     const session = await client.session({ ttlMs: 5_000 });
     let isPaused = false;
     node.behaviour = (request, rpc) => {
       if (request.op === 'keepAlive' && !isPaused) {
         isPaused = true;
-        // The process pauses after the answer was sent, and before the client has read it: timers
-        // that are due run before the next read.
-        setTimeout(() => clock.pause(3_700));
-        for (const dueAt = performance.now() + 3; performance.now() < dueAt; );
+        // The answer arrives during the pause, later than the next check is due.
+        pause(3_700);
+        return world.sleep(1_000).then(() => usual(request, rpc)!);
       }
       return usual(request, rpc);
     };
-    while (!isPaused) await clock.run(100);
-    await clock.run(100);
+    await eventually(() => isPaused);
+    await world.sleep(3_800);
     expect(session.signal.aborted).toBe(false);
   });
 
@@ -233,9 +230,9 @@ it('a client with a session and a lock closes soon if no node answers', async ()
   const lock = await client.lock('a');
   const waiting = client.lock('a').catch((error: unknown) => error);
   node.behaviour = silence;
-  const before = performance.now();
+  const before = world.now;
   await Promise.all([client.close(), client.close()]);
-  expect(performance.now() - before).toBeLessThan(4_000);
+  expect(world.now - before).toBeLessThan(4_000);
   expect(lock.signal.aborted).toBe(true);
   expect(await waiting).toMatchObject({ code: 'DLE_CLOSED' });
   await expect(client.lock('a')).rejects.toMatchObject({ code: 'DLE_CLOSED' });

@@ -1,5 +1,8 @@
+import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it } from 'vitest';
 import { eventually, startCoordinating } from '../support/coordinating-node.js';
+
+onVirtualTime();
 
 /** More than a session has slots for locks. */
 const MANY = 600;
@@ -60,7 +63,9 @@ it('a call that waits behind many others ends at its timeout and when it is abor
   await eventually(() => coordination.waiting.length >= 500);
   const late = client.lock('a', { timeoutMs: 50 });
   await expect(late).rejects.toMatchObject({ code: 'DLE_TIMEOUT', effect: 'none' });
-  const aborted = client.lock('a', { signal: AbortSignal.timeout(50) });
+  const controller = new AbortController();
+  world.clock.setTimer(() => controller.abort(), 50);
+  const aborted = client.lock('a', { signal: controller.signal });
   await expect(aborted).rejects.toMatchObject({ code: 'DLE_ABORTED' });
   await client.close();
   await Promise.all(waiting);

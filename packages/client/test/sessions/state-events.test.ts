@@ -1,10 +1,12 @@
+import { onVirtualTime } from '@dle/virtual/testing';
 import { expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
 import type { ClientState } from '../../src/index.js';
 import { eventually, startCoordinating } from '../support/coordinating-node.js';
-import { fastClock } from '../support/fast-clock.js';
+
+onVirtualTime();
 
 it('the client reports the leader, a lost connection and a new one', async () => {
-  const { client, node } = await startCoordinating({ clock: fastClock });
+  const { client, node } = await startCoordinating();
   const told: ClientState[] = [];
   const stop = client.on('state', (state) => told.push(state));
   await Promise.all([client.get('a'), client.get('b')]);
@@ -23,7 +25,7 @@ it('the client reports the leader, a lost connection and a new one', async () =>
 });
 
 it('the client reports a lost session, but not a closed one', async () => {
-  const { client, coordination } = await startCoordinating({ clock: fastClock });
+  const { client, coordination } = await startCoordinating();
   const told: ClientState[] = [];
   client.on('state', (state) => told.push(state));
   await (await client.session()).close();

@@ -1,11 +1,13 @@
 import { runInNewContext } from 'node:vm';
 import { DleError } from '@dle/common';
 import { encodeOutcome, transactionsResult } from '@dle/protocol';
+import { onVirtualTime } from '@dle/virtual/testing';
 import { describe, expect, it } from 'vitest';
 import { utf8 } from '../../src/index.js';
 import { eventually, startCoordinating } from '../support/coordinating-node.js';
-import { fastClock } from '../support/fast-clock.js';
 import { silence } from '../support/test-node.js';
+
+onVirtualTime();
 
 const refusal = (code: 'DLE_UNAVAILABLE' | 'DLE_SESSION_ENDED') =>
   transactionsResult([
@@ -43,7 +45,7 @@ describe('a call of a session', () => {
   });
 
   it('has an unknown outcome if it is never answered', async () => {
-    const { client, node } = await startCoordinating({ clock: fastClock });
+    const { client, node } = await startCoordinating();
     await client.increment('n');
     node.behaviour = silence;
     const error = { code: 'DLE_OUTCOME_UNKNOWN', effect: 'unknown' };
@@ -51,7 +53,7 @@ describe('a call of a session', () => {
   });
 
   it('times out without effect if it was never sent', async () => {
-    const { client, node } = await startCoordinating({ clock: fastClock });
+    const { client, node } = await startCoordinating();
     await client.increment('n');
     await node.stop();
     const error = { code: 'DLE_TIMEOUT', effect: 'none' };
@@ -121,7 +123,7 @@ it('a conditional put without a session is sent once if its answer is lost', asy
 });
 
 it('a read-only transaction never has an unknown outcome', async () => {
-  const { client, node } = await startCoordinating({ clock: fastClock });
+  const { client, node } = await startCoordinating();
   node.behaviour = silence;
   const read = client.txn({ do: [{ get: 'a' }] });
   await expect(read).rejects.toMatchObject({ code: 'DLE_TIMEOUT', effect: 'none' });

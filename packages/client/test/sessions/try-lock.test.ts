@@ -1,9 +1,9 @@
-// @module-tag long
-
-import { expect, it, onTestFinished } from 'vitest';
+import { onVirtualTime } from '@dle/virtual/testing';
+import { expect, it, vi } from 'vitest';
 import { eventually, startCoordinating } from '../support/coordinating-node.js';
-import { fastClock } from '../support/fast-clock.js';
 import { silence } from '../support/test-node.js';
+
+onVirtualTime();
 
 const taken = { name: 'DleError', code: 'DLE_TIMEOUT', effect: 'none', retryable: true };
 
@@ -38,7 +38,7 @@ it('a timeout of 0 means that a call does not wait for the lock', async () => {
 });
 
 it('a client that waits for a lock of its own learns that it is not re-entrant', async () => {
-  const { client, connect } = await startCoordinating({ clock: fastClock });
+  const { client, connect } = await startCoordinating();
   await client.lock('a');
   const again = client.lock('a', { timeoutMs: 1_000 });
   await expect(again).rejects.toThrow(/this client holds it itself, and a lock is not re-entrant$/);
@@ -48,10 +48,7 @@ it('a client that waits for a lock of its own learns that it is not re-entrant',
 
 it('a call without a timeout that waits for a lock of its own causes a warning', async () => {
   const { client, node, usual } = await startCoordinating();
-  const warnings: Error[] = [];
-  const note = (warning: Error): void => void warnings.push(warning);
-  process.on('warning', note);
-  onTestFinished(() => void process.off('warning', note));
+  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   await client.lock('a');
   node.behaviour = (request, rpc) => {
     const answer = usual(request, rpc);
@@ -59,9 +56,9 @@ it('a call without a timeout that waits for a lock of its own causes a warning',
     return request.op === 'lock' ? { control: {}, raw: [] } : answer;
   };
   client.lock('a').catch(() => {});
-  await eventually(() => warnings.length > 0);
+  await eventually(() => warn.mock.calls.length > 0);
   node.behaviour = usual;
-  expect(warnings.map(({ message }) => message)).toEqual([
+  expect(warn.mock.calls.map(([message]) => message)).toEqual([
     expect.stringMatching(/waited for ten seconds for the lock a, .* holds itself.*not re-entrant/),
   ]);
 });

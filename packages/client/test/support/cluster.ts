@@ -1,6 +1,9 @@
-import { DleError } from '@dle/common';
+import { DleError, systemClock } from '@dle/common';
+import { endOfTurn } from '@dle/common/internal';
+import { world } from '@dle/virtual/testing';
 import { expect, onTestFinished } from 'vitest';
 import { type CallOptions, Client, type ClientComponents } from '../../src/index.js';
+import { isVirtual, newMachine } from './machine.js';
 import { MemoryStore } from './memory-store.js';
 import { TestNode, type TestNodeOptions } from './test-node.js';
 
@@ -34,9 +37,12 @@ export function createClient(
   options: { requestTimeoutMs?: number } = {},
 ): Client {
   const endpoints = nodes.map((node) => (typeof node === 'string' ? node : node.address));
-  // Always 0: selects the first endpoint and the shortest pauses.
+  // Always 0: selects the first endpoint and the shortest backoff.
   const random = { nextUint32: () => 0 };
-  const client = new Client({ random, ...components }, { endpoints, ...options });
+  const client = new Client(
+    { ...newMachine().components, random, ...components },
+    { endpoints, ...options },
+  );
   onTestFinished(() => client.close());
   return client;
 }
@@ -62,7 +68,7 @@ export async function failureOf(promise: Promise<unknown>): Promise<DleError> {
 
 /** Waits until all callbacks that are ready have run. */
 export function tick(): Promise<void> {
-  return new Promise((resolve) => setImmediate(resolve));
+  return endOfTurn(isVirtual() ? world.clock : systemClock);
 }
 
 /** Transfers the memory of `value`. Node refuses if the memory is shared with other values. */

@@ -1,7 +1,9 @@
 import type { ClientRequest } from '@dle/protocol';
+import { world } from '@dle/virtual/testing';
 import { onTestFinished } from 'vitest';
 import { Client, type ClientComponents } from '../../src/index.js';
 import { Coordination } from './coordination.js';
+import { isVirtual, newMachine } from './machine.js';
 import { silence, TestNode } from './test-node.js';
 
 /**
@@ -15,7 +17,10 @@ export async function startCoordinating(components: ClientComponents = {}) {
   const usual: TestNode['behaviour'] = (request) => coordination.answer(request);
   node.behaviour = usual;
   const connect = (): Client => {
-    const client = new Client(components, { endpoints: [node.address] });
+    const client = new Client(
+      { ...newMachine().components, ...components },
+      { endpoints: [node.address] },
+    );
     onTestFinished(() => client.close());
     return client;
   };
@@ -36,6 +41,7 @@ export async function startCoordinating(components: ClientComponents = {}) {
 
 /** Waits until `look` returns a value. */
 export async function eventually<T>(look: () => T | undefined | false): Promise<T> {
+  if (isVirtual()) return world.until(String(look), look);
   for (;;) {
     const found = look();
     if (found !== undefined && found !== false) return found;

@@ -1,9 +1,12 @@
-import { silentLogger, systemClock } from '@dle/common';
+import { silentLogger } from '@dle/common';
 import { type Answer, type Rpc, TcpServer } from '@dle/net';
 import { type ClientRequest, parseRequest } from '@dle/protocol';
 import { exampleStatus } from '@dle/protocol/testing';
 import type { NodeStatus } from '../../src/index.js';
+import { isVirtual, newMachine } from './machine.js';
 import { MemoryStore } from './memory-store.js';
+
+const VIRTUAL_PORT = 9_001;
 
 /** Returns the answer to a request, or `undefined` for the default answer. */
 export type Behaviour = (request: ClientRequest, rpc: Rpc) => Answer | Promise<Answer> | undefined;
@@ -17,7 +20,7 @@ export interface TestNodeOptions {
   readonly port?: number;
 }
 
-/** A server on a real port with a map as its store. Tests can change how it behaves. */
+/** A server with a map as its store. Tests can change how it behaves. */
 export class TestNode {
   readonly node: number;
   readonly store: MemoryStore;
@@ -32,11 +35,12 @@ export class TestNode {
   statusOverrides: Partial<NodeStatus> = {};
   /** Called forevery request except `status`. */
   behaviour: Behaviour = () => undefined;
+  readonly #machine = newMachine();
   #server: TcpServer;
   #address = '';
 
   private constructor(options: TestNodeOptions) {
-    const { node = 1, store = new MemoryStore(), port = 0 } = options;
+    const { node = 1, store = new MemoryStore(), port = isVirtual() ? VIRTUAL_PORT : 0 } = options;
     this.node = node;
     this.cluster = 'cluster' in options ? options.cluster : 'c1';
     this.store = store;
@@ -113,11 +117,11 @@ export class TestNode {
     };
     return new TcpServer(
       {
-        clock: systemClock,
+        ...this.#machine.components,
         logger: silentLogger,
         acceptor: { hello: welcome, accepted },
       },
-      { host: '127.0.0.1', port, closeTimeoutMs: 1 },
+      { host: this.#machine.host, port, closeTimeoutMs: 1 },
     );
   }
 

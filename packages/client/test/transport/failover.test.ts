@@ -1,4 +1,5 @@
-import { type Clock, DleError, systemClock } from '@dle/common';
+import { DleError } from '@dle/common';
+import { onVirtualTime, world } from '@dle/virtual/testing';
 import { describe, expect, it } from 'vitest';
 import type { CallOptions, Client } from '../../src/index.js';
 import {
@@ -11,8 +12,9 @@ import {
   startNode,
   tick,
 } from '../support/cluster.js';
-import { fastClock } from '../support/fast-clock.js';
 import { silence } from '../support/test-node.js';
+
+onVirtualTime();
 
 describe('failing over', () => {
   it('uses another endpoint if the first one is down', async () => {
@@ -48,18 +50,14 @@ describe('failing over', () => {
   it('lists the error of every endpoint after a timeout, with effect none', async () => {
     const dead = await deadAddress();
     const refusing = await startNode();
-    // The clock advances only when a node answers.
-    let now = 0;
     refusing.behaviour = () => {
-      now += 10_000;
       throw new DleError('DLE_UNAVAILABLE', 'no leader now', { retryable: true });
     };
-    const clock = { ...systemClock, now: () => now };
-    const client = createClient([dead, refusing], { clock }, { requestTimeoutMs: 300_000 });
+    const client = createClient([dead, refusing], {}, { requestTimeoutMs: 300 });
     const calls = [put(client, 'a'), client.get('a'), client.del('a')];
     for (const error of await Promise.all(calls.map(failureOf))) {
       expect(error).toMatchObject({ code: 'DLE_TIMEOUT', effect: 'none', retryable: true });
-      expect(error.message).toContain('300 s');
+      expect(error.message).toContain('300 ms');
       expect(error.message).toMatch(new RegExp(`${dead} \\(.*connection refused`));
       expect(error.message).toContain(`${refusing.address} (DLE_UNAVAILABLE: no leader now)`);
     }
@@ -93,7 +91,7 @@ describe('failing over', () => {
     removed!.behaviour = () => {
       throw new DleError('DLE_MEMBER_REMOVED', 'this node is none', { retryable: true });
     };
-    const client = createClient([await deadAddress(), removed!, leader!], { clock: fastClock });
+    const client = createClient([await deadAddress(), removed!, leader!]);
     await Promise.all([removed!, leader!].map(({ address }) => client.status(address)));
     await put(client, 'a');
     expect(removed!.asked).toEqual(['put a']);
@@ -125,7 +123,7 @@ describe('failing over', () => {
 
   it('repeats a read at another node if the connection is lost or the node hangs', async () => {
     const [hanging, cut, whole] = await startCluster();
-    const client = createClient([hanging!, cut!, whole!], { clock: fastClock });
+    const client = createClient([hanging!, cut!, whole!]);
     await connectTo(client, [hanging!, cut!, whole!]);
     hanging!.behaviour = silence;
     cut!.behaviour = (_, rpc) => {
@@ -143,7 +141,7 @@ describe('failing over', () => {
 
   it('returns to a node that has paused if the other one cannot serve', async () => {
     const [leader, useless] = await startCluster(2);
-    const client = createClient([leader!, useless!], { clock: fastClock });
+    const client = createClient([leader!, useless!]);
     await connectTo(client, [leader!, useless!]);
     useless!.behaviour = () => {
       throw new DleError('DLE_UNAVAILABLE', 'not in a cluster yet', { retryable: true });
@@ -156,13 +154,13 @@ describe('failing over', () => {
 
   it('sends new calls to another node while a node leaves all requests unanswered', async () => {
     const [leader, other] = await startCluster(2);
-    const client = createClient([leader!, other!], { clock: fastClock });
+    const client = createClient([leader!, other!]);
     await connectTo(client, [leader!, other!]);
     await put(client, 'a');
     leader!.behaviour = silence;
     other!.leader = undefined;
     const stuck = failureOf(put(client, 'b'));
-    const seen = new Promise<void>((resolve) => fastClock.setTimer(resolve, 2_500));
+    const seen = world.sleep(2_500);
     await seen;
     await put(client, 'c');
     expect(other!.asked).toEqual(['put c']);
@@ -184,7 +182,7 @@ describe('a write of unknown outcome', () => {
       await connectTo(client, [node!]);
       node!.behaviour = silence;
       const failure = failureOf(write(client));
-      while (node!.asked.length === 0) await new Promise((resolve) => setTimeout(resolve, 5));
+      await world.until('the request', () => node!.asked.length > 0);
       await client.close();
       expect(await failure).toMatchObject({
         code: 'DLE_OUTCOME_UNKNOWN',
@@ -211,22 +209,8 @@ describe('a write of unknown outcome', () => {
 
   it.each(writes)('%s: is sent once if the node does not answer in time', async (name, write) => {
     const node = await startNode();
-    const timeoutMs = 300_000;
-    // The clock passes the timeout as soon as the node has received the request.
-    let passedMs = 0;
-    let timeOut = (): void => {};
-    node.behaviour = (...asked) => {
-      passedMs = timeoutMs;
-      timeOut();
-      return silence(...asked);
-    };
-    const setTimer: Clock['setTimer'] = (callback, delayMs) => {
-      if (delayMs > timeoutMs / 2) timeOut = callback;
-      return systemClock.setTimer(callback, delayMs);
-    };
-    const now = (): number => systemClock.now() + passedMs;
-    const client = createClient([node], { clock: { ...systemClock, now, setTimer } });
-    const error = await failureOf(write(client, { timeoutMs }));
+    node.behaviour = silence;
+    const error = await failureOf(write(createClient([node]), { timeoutMs: 300_000 }));
     expect(error).toMatchObject({ code: 'DLE_OUTCOME_UNKNOWN', effect: 'unknown' });
     expect(node.asked).toEqual([`${name} a`]);
   });

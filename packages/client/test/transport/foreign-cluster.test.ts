@@ -1,16 +1,16 @@
-// @module-tag long
-
 import { once } from 'node:events';
 import { DleError, type Logger, silentLogger } from '@dle/common';
+import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it } from 'vitest';
 import { createClient, startNode } from '../support/cluster.js';
 import { startCoordinating } from '../support/coordinating-node.js';
-import { fastClock } from '../support/fast-clock.js';
 import type { TestNode } from '../support/test-node.js';
+
+onVirtualTime();
 
 /** Waits until the client has connected to `node` by itself. */
 async function connected(node: TestNode, count = 1): Promise<void> {
-  while (node.connections < count) await new Promise((resolve) => setTimeout(resolve, 5));
+  await world.until('a connection', () => node.connections >= count);
 }
 
 it('the client does not follow a leader hint into another cluster', async () => {
@@ -93,7 +93,7 @@ it('a dump from a node of another cluster fails at once', async () => {
 });
 
 it('a session is not kept alive in another cluster at the same address', async () => {
-  const { node, client, countOf } = await startCoordinating({ clock: fastClock });
+  const { node, client, countOf } = await startCoordinating();
   const session = await client.session();
   await node.stop();
   node.cluster = 'c2';
