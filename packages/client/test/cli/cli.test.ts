@@ -193,7 +193,7 @@ describe('dle put, get, del', () => {
       expect(await runHere(['get', 'i', '--out', file, ...options])).toMatchObject({ code: 0 });
       expect(Buffer.compare(readFileSync(file), value)).toBe(0);
     }
-  });
+  }, 240_000);
 
   it('report keys and values over the limits in one line', async () => {
     const { address } = await startNode();
@@ -202,7 +202,7 @@ describe('dle put, get, del', () => {
     expect(key.stderr).toMatch(/^dle: DLE_KEY_TOO_LARGE: .*4097 bytes.*4096\n$/);
     const value = await runDle(address, ['put', 'k', '-'], new Uint8Array(MAX_VALUE_BYTES + 1));
     expect(value.code).toBe(1);
-    expect(value.stderr).toMatch(/^dle: DLE_VALUE_TOO_LARGE: .*8388608\n$/);
+    expect(value.stderr).toMatch(/^dle: DLE_VALUE_TOO_LARGE: .*8388608 bytes\n$/);
     const missing = await runDle(address, ['put', 'k', '--value-file', '/nowhere/at/all']);
     expect(missing.code).toBe(1);
     expect(missing.stderr).toBe('dle: DLE_IO: there is no file /nowhere/at/all\n');

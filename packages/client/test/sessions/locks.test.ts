@@ -191,20 +191,24 @@ describe('a session', () => {
 
   it('counts an answer that has arrived during a pause of the process', async () => {
     const { components, pause } = world.process();
-    const { client, node, usual } = await startCoordinating(components);
+    let skippedMs = 0;
+    const clock = { ...components.clock, now: () => world.now + skippedMs };
+    const { client, node, usual } = await startCoordinating({ ...components, clock });
     const session = await client.session({ ttlMs: 5_000 });
     let isPaused = false;
     node.behaviour = (request, rpc) => {
       if (request.op === 'keepAlive' && !isPaused) {
         isPaused = true;
-        // The answer arrives during the pause, later than the next check is due.
-        pause(3_700);
-        return world.sleep(1_000).then(() => usual(request, rpc)!);
+        // The pause takes 3,700 ms by the client's clock. During it, the next check becomes due,
+        // and then the answer arrives.
+        pause(520);
+        skippedMs = 3_180;
+        return world.sleep(510).then(() => usual(request, rpc)!);
       }
       return usual(request, rpc);
     };
     await eventually(() => isPaused);
-    await world.sleep(3_800);
+    await world.sleep(600);
     expect(session.signal.aborted).toBe(false);
   });
 
