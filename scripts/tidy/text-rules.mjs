@@ -20,7 +20,7 @@ const LEFTOVER = new RegExp(`\\b(?:${['TO' + 'DO', 'FIX' + 'ME', 'X' + 'XX'].joi
 
 /** An object literal that is spread into another one. It hides wrong fields from the compiler. */
 const PACKED_FIELDS = /^\s*\.\.\.\{.*\},$/;
-const STILL_PACKED = /^(?:packages\/client|apps\/server\/test)\//;
+const STILL_PACKED = /^apps\/server\/test\//;
 
 /** Spaces and umlauts in this path are still encoded. */
 const ENCODED_PATH = /import\.meta\.url\)\.pathname/;
