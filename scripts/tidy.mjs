@@ -11,6 +11,7 @@ import { portProblems } from './tidy/port-rules.mjs';
 import { readmeProblems } from './tidy/readme-rules.mjs';
 import { longFiles, textProblems } from './tidy/text-rules.mjs';
 import { readTree } from './tidy/tree.mjs';
+import { wordProblems } from './tidy/word-rules.mjs';
 import { REPOSITORY } from './workspace.mjs';
 
 const RULES = [
@@ -18,6 +19,7 @@ const RULES = [
   circleProblems,
   portProblems,
   textProblems,
+  wordProblems,
   packageProblems,
   linkProblems,
   readmeProblems,

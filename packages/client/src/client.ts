@@ -326,7 +326,7 @@ export class Client implements AsyncDisposable {
    * in the order of their requests, unless the leader changes meanwhile. Without `timeoutMs`, the
    * call waits without a timeout.
    *
-   * A lock is not re-entrant: a task that holds it and asks for it again waits for itself.
+   * A lock is not reentrant: a task that holds it and asks for it again waits for itself.
    *
    * @throws DleError `DLE_TIMEOUT`: another task holds the lock; `DLE_UNAVAILABLE`: the cluster did
    *   not answer

@@ -37,7 +37,7 @@ import { isLeaderOutdated } from './forwarded-requests.js';
 import type { LeaderTime } from './leader-time.js';
 import type { Responder } from './responder.js';
 
-/** Read levels that need a read index. */
+/** Consistency levels that need a read index. */
 type IndexedLevel = Exclude<ReadLevel, 'stale'>;
 
 /**

@@ -60,7 +60,7 @@ interface Present {
 type Plan = MembershipChange | 'done';
 
 /**
- * Carries out membership changes on the leader. A change that has already been made succeeds again,
+ * Makes membership changes on the leader. A change that has already been made succeeds again,
  * so an operator can repeat a request whose outcome is unknown.
  */
 export class MemberChanges {

@@ -23,9 +23,9 @@ export const SNAPSHOT_LANE = 'snapshot';
 const BACKOFF = { minMs: 20, maxMs: 400 };
 
 /**
- * Keepalive interval, in connection timeouts. A member that is silent for one interval is asked for
- * a sign of life. A dead connection is closed after two to three intervals. Otherwise it could keep
- * two members from electing a leader while the third is down.
+ * Keepalive interval, in connection timeouts. A member that is silent for one interval gets a ping.
+ * A dead connection is closed after two to three intervals. Otherwise it could keep two members
+ * from electing a leader while the third is down.
  */
 const KEEPALIVE_TIMEOUTS = 2;
 

@@ -4,7 +4,7 @@ import { isDleError, systemClock } from '@dle/common';
 import { idleSockets, type Socket } from '@dle/net';
 
 /**
- * A client process that carries out jobs. The parent can pause it, kill it, or cut it off from the
+ * A client process that runs jobs. The parent can pause it, kill it, or cut it off from the
  * cluster at any point.
  */
 

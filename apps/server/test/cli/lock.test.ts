@@ -24,7 +24,7 @@ it('dle lock runs one command at a time, each with a higher token, and returns i
   expect(Number(stdout)).toBeGreaterThan(Number(token));
 });
 
-it('dle lock with a time-out of 0 does not wait', async () => {
+it('dle lock with a timeout of 0 does not wait', async () => {
   const node = await startNode();
   const first = lock(node.address, 'now', WAIT_FOR_USR1);
   await once(first.child.stdout!, 'data');

@@ -5,7 +5,7 @@ import { expect, it } from 'vitest';
 import { dle, startDle } from '../dle-command.js';
 import { startNode } from './lock-node.js';
 
-it('dle queue carries out each job with a command, and shows those that have failed', async () => {
+it('dle queue runs each job with a command, and shows those that have failed', async () => {
   const { address } = await startNode();
   const queue = async (line: string, input?: Uint8Array) => {
     const words = [...line.split(' '), '--endpoints', address];

@@ -26,7 +26,7 @@ const KILLER = 20;
 /** A worker waits up to ten seconds for its jobs, and then for the cluster. */
 const END_MS = 40_000;
 
-/** Processes that carry out jobs while they are paused, killed and cut off at random times. */
+/** Processes that run jobs while they are paused, killed and cut off at random times. */
 export class QueueWorkers {
   readonly problems: string[] = [];
   readonly #cluster: FaultyCluster;

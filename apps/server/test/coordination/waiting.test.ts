@@ -58,7 +58,7 @@ it('evaluates only the first of many waiting transactions for one change', async
   expect(node.lastIndex).toBe(before + 2);
 });
 
-it('carries out "else" when the time is over', async () => {
+it('runs "else" when the time is over', async () => {
   const reply = node.wait({ ...take('a/'), else: [put('late', '1')] }, 2_000);
   await node.live(1_500);
   expect(reply.isSettled).toBe(false);

@@ -301,7 +301,7 @@ export class Locks {
     this.#hasWarned = true;
     process.emitWarning(
       `a call has waited for ten seconds for the lock ${Buffer.from(key)}, which this dle client ` +
-        'holds itself. A lock is not re-entrant: a task that holds it and asks again waits forever.',
+        'holds itself. A lock is not reentrant: a task that holds it and asks again waits forever.',
     );
   }
 }
@@ -319,7 +319,7 @@ function takenError(timeoutMs: number | undefined, isOwn: boolean): DleError {
   const what = timeoutMs
     ? `the lock was not granted within ${describeDuration(timeoutMs)}`
     : 'the lock is taken';
-  const why = isOwn ? ': this client holds it itself, and a lock is not re-entrant' : '';
+  const why = isOwn ? ': this client holds it itself, and a lock is not reentrant' : '';
   return new DleError('DLE_TIMEOUT', what + why, { retryable: true });
 }
 

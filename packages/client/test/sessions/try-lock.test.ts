@@ -37,11 +37,11 @@ it('a timeout of 0 means that a call does not wait for the lock', async () => {
   expect(hasRun).toBe(true);
 });
 
-it('a client that waits for a lock of its own learns that it is not re-entrant', async () => {
+it('a client that waits for a lock of its own learns that it is not reentrant', async () => {
   const { client, connect } = await startCoordinating();
   await client.lock('a');
   const again = client.lock('a', { timeoutMs: 1_000 });
-  await expect(again).rejects.toThrow(/this client holds it itself, and a lock is not re-entrant$/);
+  await expect(again).rejects.toThrow(/this client holds it itself, and a lock is not reentrant$/);
   const others = connect().lock('a', { timeoutMs: 1_000 });
   await expect(others).rejects.toThrow('the lock was not granted within 1 s');
 });
@@ -59,7 +59,7 @@ it('a call without a timeout that waits for a lock of its own causes a warning',
   await eventually(() => warn.mock.calls.length > 0);
   node.behaviour = usual;
   expect(warn.mock.calls.map(([message]) => message)).toEqual([
-    expect.stringMatching(/waited for ten seconds for the lock a, .* holds itself.*not re-entrant/),
+    expect.stringMatching(/waited for ten seconds for the lock a, .* holds itself.*not reentrant/),
   ]);
 });
 

@@ -293,7 +293,7 @@ export class Connection {
   }
 
   /**
-   * Handles all complete frames. Not re-entrant, because a handler that answers immediately may
+   * Handles all complete frames. Not reentrant, because a handler that answers immediately may
    * resume reading.
    */
   #parse(): void {

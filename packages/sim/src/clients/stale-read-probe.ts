@@ -11,8 +11,8 @@ import { EXPECTED_CODES } from './call-log.js';
 /** The key that only this client writes. */
 const KEY = 'probe';
 /**
- * Read levels that must see all acknowledged writes. Lease reads are the most interesting ones at a
- * deposed leader.
+ * Consistency levels that must see all acknowledged writes. Lease reads are the most interesting
+ * ones at a deposed leader.
  */
 const LEVELS: readonly ReadLevel[] = ['lease', 'lease', 'linearizable', 'follower'];
 const WRITE_TIMEOUT_MS = 1_000;

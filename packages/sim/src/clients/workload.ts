@@ -25,7 +25,7 @@ const PROBE_HOST = 511;
 const READER_HOST = 510;
 /** Prefix of keys that are written once. */
 const ONCE = 'once/';
-/** Read levels that must see all acknowledged writes. */
+/** Consistency levels that must see all acknowledged writes. */
 const LEVELS: readonly ReadLevel[] = ['linearizable', 'lease', 'follower'];
 const REQUEST_TIMEOUT_MS = 2_500;
 /**
