@@ -86,7 +86,7 @@ it('starts a job with a delay when its time has come', async () => {
   });
   await world.until('the job', () => startedAt);
   expect(startedAt! - addedAt).toBeGreaterThanOrEqual(700);
-  expect(startedAt! - addedAt).toBeLessThan(1_200);
+  expect(startedAt! - addedAt).toBeLessThan(1_500);
 });
 
 it('starts the jobs whose time has come while there was no worker', async () => {

@@ -1,5 +1,3 @@
-// @module-tag long
-
 import { type Client, json } from '@dle/client';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -212,7 +210,7 @@ describe('what a key belongs to', () => {
   });
 });
 
-describe('deleteRange in parts', () => {
+describe('deleteRange in parts', { tags: 'long' }, () => {
   const MANY = 10_500;
   const fill = async (): Promise<void> => {
     const puts = Array.from({ length: MANY }, (_, at) => ({ put: `many/${at}`, value: '1' }));
@@ -280,19 +278,23 @@ describe('update', () => {
   it.each([
     ['one client', 1, 500],
     ['many clients', 100, 2],
-  ])('hundreds of one key at once do not compete: %s', async (_, clients, each) => {
-    let calls = 0;
-    const counting = (value: Uint8Array | undefined): string => {
-      calls++;
-      return add(value);
-    };
-    const all = Array.from({ length: clients }, newClient).flatMap((one) =>
-      Array.from({ length: each }, () => one.update('n', counting)),
-    );
-    await Promise.all(all);
-    expect(await textAt('n')).toBe(String(clients * each));
-    expect(calls).toBeLessThan(3 * clients * each);
-  });
+  ])(
+    'hundreds of one key at once do not compete: %s',
+    { tags: 'long' },
+    async (_, clients, each) => {
+      let calls = 0;
+      const counting = (value: Uint8Array | undefined): string => {
+        calls++;
+        return add(value);
+      };
+      const all = Array.from({ length: clients }, newClient).flatMap((one) =>
+        Array.from({ length: each }, () => one.update('n', counting)),
+      );
+      await Promise.all(all);
+      expect(await textAt('n')).toBe(String(clients * each));
+      expect(calls).toBeLessThan(3 * clients * each);
+    },
+  );
 
   it('waits only seconds for a client that was killed in its turn', async () => {
     const conflicting = (then: () => Promise<string> | string) => {

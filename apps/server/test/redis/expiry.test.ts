@@ -1,5 +1,3 @@
-// @module-tag long
-
 import type { Client } from '@dle/client';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import type { Redis } from 'ioredis';
@@ -100,6 +98,8 @@ it('a follower that has just started gives the remaining time of the leader', as
   await world.until(
     'a clock that is set',
     () => clockOf(1).now().real - clockOf(3).now().real < 500,
+    // Sooner than the next stamp in the log.
+    3_000,
   );
   const before = await redis.pttl('k');
   await cluster.client.transferLeadership(3);

@@ -1,5 +1,3 @@
-// @module-tag long
-
 import type { Client } from '@dle/client';
 import { toBytes } from '@dle/common';
 import { watchRequest } from '@dle/protocol';

@@ -140,7 +140,9 @@ describe('a watch', () => {
     }
   });
 
-  it('splits many changes into several messages, but never a revision', async () => {
+  it('splits many changes into several messages, but never a revision', {
+    tags: 'long',
+  }, async () => {
     const { asOf: after } = await client.entry('large');
     const value = 'x'.repeat(150_000);
     const keys = Array.from({ length: 20 }, (_, at) => `large/${at}`);
@@ -246,7 +248,9 @@ describe('a node', () => {
   });
 });
 
-it('a node serves 10,000 watches, refuses another one at once, and accepts new ones when they end', async () => {
+it('a node serves 10,000 watches, refuses another one at once, and accepts new ones when they end', {
+  tags: 'long',
+}, async () => {
   await start(1);
   const rpc = await cluster.connect(1);
   const { asOf: after } = await client.entry('idle');
