@@ -16,7 +16,8 @@ import { Client } from '@dle/client';
 import { expect, it, onTestFinished } from 'vitest';
 import { changeId, chooseId, forgetLost } from '../../src/cli/auto-id.js';
 import { freePorts, ServerProcess } from '../../src/testing/index.js';
-import { eventually } from '../support/memory-cluster.js';
+import { put } from '../support/content.js';
+import { eventually, PATIENCE_MS } from '../support/eventually.js';
 
 it('all nodes choose different ids, however they list each other', () => {
   const addresses = ['b:1', 'c:1', 'a:1'];
@@ -70,14 +71,14 @@ it('nodes with equal settings form a cluster, and one that lost its data is repl
     const logFile = join(root, `${at}.log`);
     return new ServerProcess({ id, port, dataDir, peers: endpoints, flags, logFile });
   });
-  const client = new Client({ endpoints });
+  const client = new Client({ endpoints, requestTimeoutMs: PATIENCE_MS });
   onTestFinished(async () => {
     await client.close();
     await Promise.all(servers.map((server) => server.stop()));
     rmSync(root, { recursive: true });
   });
   for (const server of servers) server.start();
-  await client.put('key', 'value', { timeoutMs: 20_000 });
+  await put(client, 'key', 'value');
   const ids = async (): Promise<number[]> => (await client.status()).members.map(({ id }) => id);
   expect(await ids()).toEqual([1, 2, 3]);
   await servers[1]!.stop('SIGKILL');
@@ -90,10 +91,10 @@ it('nodes with equal settings form a cluster, and one that lost its data is repl
   await eventually('the new member', async () => {
     const { members } = await client.status();
     const kinds = members.map(({ id, kind }) => `${id} ${kind}`).join();
-    return /^1 voter,3 voter,[45] voter$/.test(kinds) ? true : undefined;
+    return /^1 voter,3 voter,[45] voter$/.test(kinds);
   });
-  await client.put('key', 'again');
-});
+  await put(client, 'key', 'again');
+}, 180_000);
 
 it('nodes with equal settings form a cluster behind a shared address', async () => {
   const root = mkdtempSync(join(tmpdir(), 'dle-auto-'));
@@ -113,7 +114,10 @@ it('nodes with equal settings form a cluster behind a shared address', async () 
     const logFile = join(root, `${at}.log`);
     return new ServerProcess({ id, port, dataDir: join(root, `volume-${at}`), peers, logFile });
   });
-  const client = new Client({ endpoints: ports.map((port) => `127.0.0.1:${port}`) });
+  const client = new Client({
+    endpoints: ports.map((port) => `127.0.0.1:${port}`),
+    requestTimeoutMs: PATIENCE_MS,
+  });
   onTestFinished(async () => {
     await client.close();
     await Promise.all(servers.map((server) => server.stop()));
@@ -121,6 +125,6 @@ it('nodes with equal settings form a cluster behind a shared address', async () 
     rmSync(root, { recursive: true });
   });
   for (const server of servers) server.start();
-  await client.put('key', 'value', { timeoutMs: 30_000 });
+  await put(client, 'key', 'value');
   expect((await client.status()).members.map(({ id }) => id)).toEqual([1, 2, 3]);
 });

@@ -11,8 +11,7 @@ const dataDir = mkdtempSync(join(tmpdir(), 'dle-commands-'));
 let node: DleNode;
 
 beforeAll(async () => {
-  // A short election timeout, so that the single node leads sooner.
-  node = await createNode({ port: 0, electionTimeoutMs: 100, heartbeatIntervalMs: 20, dataDir });
+  node = await createNode({ port: 0, dataDir });
 });
 afterAll(async () => {
   await node.close();

@@ -5,11 +5,13 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Client } from '@dle/client';
 import { systemClock } from '@dle/common';
 import { FaultProxy } from '@dle/net/testing';
 import { expect, it, onTestFinished } from 'vitest';
 import { ProcessCluster } from '../../src/testing/index.js';
 import { DLE } from '../dle-command.js';
+import { PATIENCE_MS } from '../support/eventually.js';
 import { lock, startNode } from './lock-node.js';
 
 /** The terminal of a test. */
@@ -74,7 +76,7 @@ it('no process of a command runs when another machine gets the lock, whatever it
     await network?.close();
   });
   cluster.startAll();
-  await cluster.leader();
+  await cluster.leader(PATIENCE_MS);
   const jobs = HAS_SCRIPT ? [newJob(''), newJob('')] : [newJob('')];
   const firsts = jobs.map(({ line }, at) => {
     if (at === 1) return lockInTerminal(far, `${at} --ttl 5s`, hidden(line));
@@ -100,8 +102,11 @@ it.each(['SIGKILL', 'SIGSTOP'] as const)(
     const job = newJob('');
     const first = lock(node.address, 'key --ttl 5s', hidden(job.line));
     await text(first.child, 'up');
+    // Starting another process could take longer than the lock lasts.
+    await using client = new Client(node.address);
     first.child.kill(signal);
-    expect((await lock(node.address, 'key --timeout 100ms', 'true').result).exitCode).toBe(124);
+    const early = client.lock('key', { timeoutMs: 100 });
+    await expect(early).rejects.toMatchObject({ code: 'DLE_TIMEOUT' });
     const second = await lock(node.address, 'key', job.check).result;
     expect(second.stdout.toString()).toBe('alone\n');
     first.child.kill('SIGCONT');

@@ -8,9 +8,7 @@ import { startDle } from '../dle-command.js';
 /** Starts a node that runs until the end of the test. */
 export async function startNode(): Promise<DleNode> {
   const dataDir = mkdtempSync(join(tmpdir(), 'dle-lock-'));
-  // A short election timeout, so that the single node leads sooner.
-  const times = { electionTimeoutMs: 100, heartbeatIntervalMs: 20 };
-  const node = await createNode({ port: 0, ...times, dataDir });
+  const node = await createNode({ port: 0, dataDir });
   onTestFinished(async () => {
     await node.close();
     rmSync(dataDir, { recursive: true });

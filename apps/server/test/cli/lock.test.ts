@@ -5,10 +5,10 @@ import { expect, it } from 'vitest';
 import { DLE } from '../dle-command.js';
 import { lock, startNode } from './lock-node.js';
 
-/** Runs until SIGTERM and then exits with 7. */
+/** Runs until SIGUSR1 and then exits with 7. */
 const WAIT_FOR_USR1 = 'trap "exit 7" USR1; echo $DLE_LOCK_TOKEN; while :; do sleep 0.05; done';
 
-it('dle lock runs one command at a time, each with a higher token, and returns its exit code', async () => {
+it('dle lock runs one command at a time, each with a higher fencing token, and returns its exit code', async () => {
   const node = await startNode();
   const first = lock(node.address, 'turn', WAIT_FOR_USR1);
   const [token] = await once(first.child.stdout!, 'data');

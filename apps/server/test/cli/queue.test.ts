@@ -40,7 +40,7 @@ it('dle queue runs each job with a command, and shows those that have failed', a
   expect(await queue('retry mail')).toEqual([0, '1 job is ready\n', '']);
   expect(await queue(`remove mail ${job.id}`)).toEqual([0, `removed job ${job.id}\n`, '']);
   expect(await queue(`remove mail ${job.id}`)).toEqual([1, `there is no job ${job.id}\n`, '']);
-});
+}, 180_000);
 
 it('dle queue work gives its job back if it is stopped, or cannot start the command', async () => {
   const { address } = await startNode();

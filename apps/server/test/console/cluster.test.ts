@@ -5,9 +5,18 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describeHealth, surveyCluster } from '@dle/client/internal';
 import type { Page } from 'playwright-core';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { ProcessCluster } from '../../src/testing/index.js';
-import { accessibilityProblems, CHROMIUM, closeBrowser, openPage } from '../support/browser.js';
+import {
+  accessibilityProblems,
+  BROWSER_TEST_MS,
+  CHROMIUM,
+  closeBrowser,
+  openPage,
+} from '../support/browser.js';
+import { PATIENCE_MS } from '../support/eventually.js';
+
+vi.setConfig({ testTimeout: BROWSER_TEST_MS });
 
 const TOKEN = 'a-token-of-an-administrator';
 /** More than the connections that a browser opens to one address. */
@@ -23,7 +32,7 @@ describe.runIf(CHROMIUM)('the screen Cluster', () => {
     const flags = ['--admin-token-file', join(place, 'token')];
     cluster = await ProcessCluster.create({ http: true, flags, credentials: { token: TOKEN } });
     cluster.startAll();
-    await cluster.converged();
+    await cluster.converged(PATIENCE_MS);
   });
   afterAll(async () => {
     await Promise.all([closeBrowser(), cluster.destroy()]);
@@ -60,8 +69,12 @@ describe.runIf(CHROMIUM)('the screen Cluster', () => {
       await tab.getByText(`Node ${leader} stopped answering.`).waitFor();
     }
     await using client = cluster.client();
-    const survey = await surveyCluster(client, cluster.endpoints, 2_000);
-    expect(await linesIn(page)).toEqual(describeHealth(survey));
+    // A busy machine may cause another election, which the page shows a little later.
+    const compare = async (): Promise<void> => {
+      const survey = await surveyCluster(client, cluster.endpoints, 2_000);
+      expect(await linesIn(page)).toEqual(describeHealth(survey));
+    };
+    await vi.waitFor(compare, { timeout: PATIENCE_MS });
     expect(await accessibilityProblems(page)).toEqual([]);
 
     // Without a majority, the last node says why it has no keys.

@@ -6,6 +6,8 @@ import { text } from 'node:stream/consumers';
 import { Client } from '@dle/client';
 import { createNode, type DleNode, type NodeOptions } from '../../src/index.js';
 import { freePorts } from '../../src/testing/index.js';
+import { put } from '../support/content.js';
+import { PATIENCE_MS, STEADY_ELECTION_MS } from '../support/eventually.js';
 
 export interface ConsoleCluster {
   readonly nodes: readonly DleNode[];
@@ -33,18 +35,24 @@ export async function startConsoles(
         peers: endpoints,
         dataDir,
         http: `${httpHost(at + 1)}:${http[at]}`,
+        electionTimeoutMs: STEADY_ELECTION_MS,
         ...more,
       }),
     ),
   );
   const tls = more.tlsCa === undefined ? undefined : { ca: readFileSync(more.tlsCa) };
-  const client = new Client({ endpoints, token: more.adminToken, tls });
+  const client = new Client({
+    endpoints,
+    token: more.adminToken,
+    tls,
+    requestTimeoutMs: PATIENCE_MS,
+  });
   const close = async (): Promise<void> => {
     await client.close();
     await Promise.all(nodes.map((node) => node.close()));
     rmSync(dataDir, { recursive: true, force: true });
   };
-  await client.put('started', 'yes');
+  await put(client, 'started', 'yes');
   return { nodes, client, urls: http.map((port) => `http://127.0.0.1:${port}/`), close };
 }
 

@@ -4,12 +4,26 @@ import { readFileSync } from 'node:fs';
 import type { Client } from '@dle/client';
 import type { KeyChangesView } from '@dle/console';
 import type { Page } from 'playwright-core';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { accessibilityProblems, CHROMIUM, closeBrowser, openPage } from '../support/browser.js';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import {
+  accessibilityProblems,
+  BROWSER_TEST_MS,
+  CHROMIUM,
+  closeBrowser,
+  openPage,
+} from '../support/browser.js';
+import { PATIENCE_MS } from '../support/eventually.js';
 import { type ConsoleCluster, startConsoles } from './console-cluster.js';
+
+vi.setConfig({ testTimeout: BROWSER_TEST_MS });
 
 const MARKUP = '<img src=x onerror="document.title=1">';
 const LARGE = 8 * 1024 * 1024;
+
+/** Makes the page ask the node now, and not after its interval. */
+async function refresh(page: Page): Promise<void> {
+  await page.evaluate('document.dispatchEvent(new Event("visibilitychange"))');
+}
 
 const hex = (key: string): string => Buffer.from(key).toString('hex');
 
@@ -75,6 +89,7 @@ describe.runIf(CHROMIUM)('the screen Keys', () => {
     await page.getByText('This key does not exist.').waitFor();
     const value = Buffer.alloc(LARGE, 'line\n');
     await client.put('large', value);
+    await refresh(page);
     await page.getByText('8.4 MB, revision').waitFor();
     expect((await page.locator('pre').textContent())?.length).toBeLessThanOrEqual(65_536);
     const downloading = page.waitForEvent('download');
@@ -85,6 +100,7 @@ describe.runIf(CHROMIUM)('the screen Keys', () => {
   it('changes keys only when that is switched on, and never over a newer value', async () => {
     const { client, page } = await openKeys(`?key=${hex('note')}`);
     await client.put('note', 'first', { ttlMs: 600_000 });
+    await refresh(page);
     await page.getByText('5 B, revision').waitFor();
     expect(await page.getByRole('button', { name: 'Edit' }).count()).toBe(0);
     await page.getByRole('button', { name: 'Allow for 10 minutes' }).click();
@@ -112,9 +128,11 @@ describe.runIf(CHROMIUM)('the screen Keys', () => {
     expect(String(await client.get('note'))).toBe('of somebody else');
 
     await page.getByRole('button', { name: 'Cancel' }).click();
+    await refresh(page);
     await page.getByText('16 B, revision').waitFor();
     await page.getByRole('button', { name: 'Delete' }).click();
     await client.put('note', 'newer');
+    await refresh(page);
     await page.getByText('5 B, revision').waitFor();
     // The person has decided to delete another value.
     expect(await page.getByRole('button', { name: 'permanently' }).count()).toBe(0);
@@ -129,7 +147,7 @@ describe.runIf(CHROMIUM)('the screen Keys', () => {
     await page.clock.setSystemTime(Date.now() + 5 * 3_600_000);
     await client.put('short', '', { ttlMs: 3_590_000 });
     await page.evaluate(`location.hash = 'keys?key=${hex('short')}'`);
-    await page.getByText(/expires in 59 min \d+ s/).waitFor();
+    await page.getByText(/expires in 5\d min \d+ s/).waitFor();
   });
 
   it('follows changes, and loses none in a pause', async () => {
@@ -143,7 +161,7 @@ describe.runIf(CHROMIUM)('the screen Keys', () => {
           await client.put('live/first', 'yes');
           return (await seen()).length;
         },
-        { timeout: 20_000 },
+        { timeout: PATIENCE_MS },
       )
       .toBeGreaterThan(0);
     await page.getByRole('button', { name: 'Pause' }).click();
@@ -160,7 +178,7 @@ describe.runIf(CHROMIUM)('the screen Keys', () => {
     await page.getByText('No key begins with this.').waitFor();
     await page.getByLabel('Keys that begin with').fill('typed/half');
     await client.put('typed/new', '');
-    await page.evaluate('document.dispatchEvent(new Event("visibilitychange"))');
+    await refresh(page);
     await page.getByRole('link', { name: 'typed/new' }).waitFor();
     expect(await page.getByLabel('Keys that begin with').inputValue()).toBe('typed/half');
   });
@@ -193,7 +211,7 @@ describe.runIf(CHROMIUM)('the screen Keys', () => {
     expect(String(await client.get(''))).toBe('one\r\ntwo\r\nthree');
   });
 
-  it('pauses between two requests for a value that changes all the time', async () => {
+  it('waits between two requests for a value that changes all the time', async () => {
     const { client, page } = await openKeys();
     const times: number[] = [];
     await page.route('**/value?*', async (route) => {

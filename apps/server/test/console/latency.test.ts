@@ -1,8 +1,16 @@
 // @module-tag long
 
-import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
-import { accessibilityProblems, CHROMIUM, closeBrowser, openPage } from '../support/browser.js';
+import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import {
+  accessibilityProblems,
+  BROWSER_TEST_MS,
+  CHROMIUM,
+  closeBrowser,
+  openPage,
+} from '../support/browser.js';
 import { startConsoles } from './console-cluster.js';
+
+vi.setConfig({ testTimeout: BROWSER_TEST_MS });
 
 /** Whether a canvas has a point in the colour of p99. */
 const HAS_RED = `(canvas) => {

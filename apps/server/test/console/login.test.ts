@@ -5,6 +5,7 @@ import { hashOf } from '../../src/access/access.js';
 import { isLoggedOut, MAX_LOGOUTS, withLogout } from '../../src/access/logouts.js';
 import { LOGIN_MS } from '../../src/http/console-logins.js';
 import { makeTicket, readTicket } from '../../src/http/console-ticket.js';
+import { PATIENCE_MS } from '../support/eventually.js';
 import { ask, type ConsoleCluster, logIn, startConsoles } from './console-cluster.js';
 
 const ADMIN = 'Verwaltung-von-Zürich-🔑';
@@ -25,11 +26,15 @@ describe('a login', () => {
 
   it('is valid at all nodes, and writes nothing', async () => {
     const { token } = await newToken();
-    const { revision } = await cluster.client.put('before', '');
+    const terms = () => cluster.nodes.map((node) => node.status().term);
+    const firstTerm = Math.min(...terms());
+    const { revision } = await cluster.client.put('before', '', { exactlyOnce: true });
     for (const one of [token, ADMIN]) {
       expect(await statuses(await logIn(cluster.urls[1]!, one))).toEqual([200, 200, 200]);
     }
-    expect((await cluster.client.put('after', '')).revision).toBe(revision + 1);
+    const after = await cluster.client.put('after', '', { exactlyOnce: true });
+    // A busy machine may cause elections, and each new leader writes an entry.
+    expect(after.revision - revision).toBeLessThanOrEqual(1 + Math.max(...terms()) - firstTerm);
   });
 
   it('ends with its token', async () => {
@@ -38,7 +43,9 @@ describe('a login', () => {
     expect(await statuses(as, 'cluster')).toEqual([200, 200, 200]);
     await cluster.client.access.revokeToken(id);
     expect(await statuses(as)).toEqual([401, 401, 401]);
-    await expect.poll(() => statuses(as, 'cluster')).toEqual([401, 401, 401]);
+    await expect
+      .poll(() => statuses(as, 'cluster'), { timeout: PATIENCE_MS })
+      .toEqual([401, 401, 401]);
   });
 
   it.each(['reader', 'administrator'])(
@@ -54,7 +61,7 @@ describe('a login', () => {
         expect.stringMatching(/=; Max-Age=0;/),
       ]);
       expect((await ask(`${second}console/keys`, as)).body).toContain('ended with a logout');
-      await expect.poll(() => statuses(as)).toEqual([401, 401, 401]);
+      await expect.poll(() => statuses(as), { timeout: PATIENCE_MS }).toEqual([401, 401, 401]);
       expect(await statuses(colleague)).toEqual([200, 200, 200]);
     },
   );

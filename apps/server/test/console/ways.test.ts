@@ -10,8 +10,18 @@ import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Certificates, freePorts } from '../../src/testing/index.js';
-import { accessibilityProblems, CHROMIUM, closeBrowser, openPage } from '../support/browser.js';
+import {
+  accessibilityProblems,
+  BROWSER_TEST_MS,
+  CHROMIUM,
+  closeBrowser,
+  openPage,
+} from '../support/browser.js';
+import { put } from '../support/content.js';
+import { PATIENCE_MS } from '../support/eventually.js';
 import { ask, type ConsoleCluster, logIn, startConsoles } from './console-cluster.js';
+
+vi.setConfig({ testTimeout: BROWSER_TEST_MS });
 
 const TOKEN = 'Verwaltung-von-Zürich-🔑';
 const HEALTHY = 'Clients can read and write. One more node can fail.';
@@ -109,7 +119,9 @@ describe('with TLS required', () => {
     }
     for (const path of ['livez', 'readyz', 'writez']) {
       await expect
-        .poll(async () => (await ask(url + path, { host: remote.host })).status)
+        .poll(async () => (await ask(url + path, { host: remote.host })).status, {
+          timeout: PATIENCE_MS,
+        })
         .toBe(200);
     }
   });
@@ -157,12 +169,12 @@ it.runIf(CHROMIUM)(
   async () => {
     const cluster = await startConsoles(3, { adminToken: TOKEN }, (id) => `node${id}.test`);
     onTestFinished(cluster.close);
-    await cluster.client.put('k', 'a value');
+    await put(cluster.client, 'k', 'a value');
     const url = cluster.urls[0]!.replace('127.0.0.1', 'node1.test');
     // The page may use only the consoles that its node knew when it sent the page.
     const policy = async () =>
       (await ask(cluster.urls[0]!, { host: new URL(url).host })).headers['content-security-policy'];
-    await expect.poll(policy, { timeout: 20_000 }).toMatch(/node2.*node3/);
+    await expect.poll(policy, { timeout: PATIENCE_MS }).toMatch(/node2.*node3/);
     const { page, sent } = await open(url);
     await typeToken(page);
     await page.getByText(HEALTHY).waitFor();

@@ -6,7 +6,7 @@ import { turns } from '@dle/common/testing';
 import { Admission, type AdmissionOptions, parseAddress } from '@dle/net';
 import { expect, it, onTestFinished } from 'vitest';
 import { type HttpAnswer, type HttpHandler, HttpPort, TEXT } from '../../src/http/http-port.js';
-import { eventually } from '../support/memory-cluster.js';
+import { eventually } from '../support/eventually.js';
 
 const MIB = 1024 * 1024;
 
@@ -62,12 +62,12 @@ it('answers no further request while the client does not read', async () => {
   });
   const socket = connect(address).pause();
   socket.write(get('/large').repeat(100));
-  await eventually('a full socket', () => admission.memory.usedBytes > MIB || undefined);
+  await eventually('a full socket', () => admission.memory.usedBytes > MIB);
   for (let round = 0; round < 100; round++) await talk(get('/small'));
   // The operating system takes some.
   expect(calls).toBeLessThan(50);
   socket.resume();
-  await eventually('all answers', () => calls === 100 || undefined);
+  await eventually('all answers', () => calls === 100);
 });
 
 it('refuses large bodies and answers for which there is no memory', async () => {
@@ -126,8 +126,8 @@ it('counts a body and reserved memory until the handler has answered, also if th
   socket.write(post('x'.repeat(100_000)));
   await eventually('the handler', () => answer);
   socket.resetAndDestroy();
-  await eventually('the end', () => admission.ports[0]!.connections === 0 || undefined);
+  await eventually('the end', () => admission.ports[0]!.connections === 0);
   expect(admission.memory.usedBytes).toBe(MIB + 100_000);
   answer!();
-  await eventually('free memory', () => admission.memory.usedBytes === 0 || undefined);
+  await eventually('free memory', () => admission.memory.usedBytes === 0);
 });

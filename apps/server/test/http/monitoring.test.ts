@@ -12,7 +12,8 @@ import { expect, it, onTestFinished } from 'vitest';
 import { Health, type HealthView } from '../../src/http/health.js';
 import { createNode, type DleNode, type NodeOptions } from '../../src/index.js';
 import { Certificates, freePorts } from '../../src/testing/index.js';
-import { eventually } from '../support/memory-cluster.js';
+import { put } from '../support/content.js';
+import { eventually, PATIENCE_MS } from '../support/eventually.js';
 
 async function start(size: number, more: NodeOptions = {}) {
   const ports = await freePorts(2 * size);
@@ -21,7 +22,11 @@ async function start(size: number, more: NodeOptions = {}) {
   const http = ports.slice(size);
   const startNode = (at: number): Promise<DleNode> =>
     createNode({
-      ...{ id: at + 1, port: ports[at]!, peers: endpoints, dataDir, http: http[at]! },
+      id: at + 1,
+      port: ports[at]!,
+      peers: endpoints,
+      dataDir,
+      http: http[at]!,
       ...more,
     });
   const nodes = await Promise.all(endpoints.map((_, at) => startNode(at)));
@@ -29,7 +34,7 @@ async function start(size: number, more: NodeOptions = {}) {
     await Promise.all(nodes.map((node) => node.close()));
     rmSync(dataDir, { recursive: true, force: true });
   });
-  const client = new Client({ endpoints, token: more.adminToken });
+  const client = new Client({ endpoints, token: more.adminToken, requestTimeoutMs: PATIENCE_MS });
   onTestFinished(() => client.close());
   const ask = async (at: number, path: string, headers = {}): Promise<[number, string]> => {
     const response = await fetch(`http://127.0.0.1:${http[at]}${path}`, { headers });
@@ -40,17 +45,16 @@ async function start(size: number, more: NodeOptions = {}) {
 
 it('a node is ready after it has caught up, and stays ready without a leader', async () => {
   const { nodes, client, ask } = await start(3);
-  await client.put('key', 'value');
+  await put(client, 'key', 'value');
   for (const at of [0, 1, 2]) {
-    await eventually('readiness', async () =>
-      (await ask(at, '/readyz'))[0] === 200 ? true : undefined,
-    );
+    await eventually('readiness', async () => (await ask(at, '/readyz'))[0] === 200);
     expect(await ask(at, '/livez')).toEqual([200, 'ok\n']);
-    expect(await ask(at, '/writez')).toEqual([200, 'ok\n']);
+    // A busy machine may cause an election at any time.
+    await expect.poll(() => ask(at, '/writez'), { timeout: PATIENCE_MS }).toEqual([200, 'ok\n']);
   }
   await Promise.all([nodes[1]!.close(), nodes[2]!.close()]);
   await eventually('the loss of the majority', async () => {
-    return (await ask(0, '/writez'))[0] === 503 ? true : undefined;
+    return (await ask(0, '/writez'))[0] === 503;
   });
   expect(await ask(0, '/readyz')).toEqual([200, 'ok\n']);
   expect(await ask(0, '/livez')).toEqual([200, 'ok\n']);
@@ -58,19 +62,19 @@ it('a node is ready after it has caught up, and stays ready without a leader', a
 
 it('the leader reports how many voters can fail', async () => {
   const { nodes, client, ask } = await start(3);
-  await client.put('key', 'value');
+  await put(client, 'key', 'value');
   const spares = async (): Promise<(string | undefined)[]> => {
     const texts = await Promise.all(nodes.map((_, at) => ask(at, '/metrics').catch(() => [])));
     return texts.map(([, text]) => /^dle_spare_voters (\d)/m.exec(text ?? '')?.[1]);
   };
-  const leader = (await client.status()).leader! - 1;
-  const only = (value: string) => [0, 1, 2].map((at) => (at === leader ? value : undefined));
   const shows = (value: string) =>
-    eventually(`${value} spare`, async () =>
-      isDeepStrictEqual(await spares(), only(value)) ? true : undefined,
-    );
+    eventually(`${value} spare`, async () => {
+      const found = await spares();
+      const only = nodes.map((node) => (node.status().role === 'leader' ? value : undefined));
+      return only.includes(value) && isDeepStrictEqual(found, only);
+    });
   await shows('1');
-  await nodes[(leader + 1) % 3]!.close();
+  await nodes.find((node) => node.status().role !== 'leader')!.close();
   await shows('0');
 });
 
@@ -101,7 +105,7 @@ it('a node that waits for other nodes is alive but not ready, and reports the re
   expect(await ask('/livez')).toEqual([200, 'ok\n']);
   await eventually('the reason', async () => {
     const [status, text] = await ask('/readyz');
-    return status === 503 && text.includes('no answer from') ? true : undefined;
+    return status === 503 && text.includes('no answer from');
   });
   expect((await ask('/else'))[0]).toBe(404);
   expect((await fetch(`http://127.0.0.1:${http}/livez`, { method: 'POST' })).status).toBe(405);
@@ -135,7 +139,8 @@ it('metrics count the requests of clients by outcome', async () => {
   await client.put('key', 'value');
   await client.put('key', 'value', { ifRevision: 99 }).catch(() => undefined);
   await client.get('key');
-  await new Client(endpoints).status();
+  await using other = new Client(endpoints);
+  await other.status();
   const [status, text] = await ask(0, '/metrics');
   expect(status).toBe(200);
   const samples = new Map(

@@ -16,8 +16,9 @@ import {
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { createNode, type DleNode } from '../../src/index.js';
 import { freePorts } from '../../src/testing/index.js';
+import { PATIENCE_MS, STEADY_ELECTION_MS } from '../support/eventually.js';
 
-/** `DLE_REDIS_SEED` repeats one seed. `DLE_TEST_EFFORT` multiplies their number. */
+/** `DLE_REDIS_SEED` reruns one seed. `DLE_TEST_EFFORT` multiplies their number. */
 const seed = process.env.DLE_REDIS_SEED;
 const seeds =
   seed === undefined ? Array.from({ length: rounds(4) }, (_, at) => 1_000 + at) : [Number(seed)];
@@ -33,11 +34,12 @@ describe.skipIf(!hasRedis())('a cluster answers as redis-server (skipped without
     redis = await startRedis();
     const [first, second, redisPort] = (await freePorts(3)) as [number, number, number];
     const peers = [first, second].map((port) => `127.0.0.1:${port}`);
+    const common = { peers, dataDir, electionTimeoutMs: STEADY_ELECTION_MS };
     nodes = await Promise.all([
-      createNode({ id: 1, port: first, peers, dataDir }),
-      createNode({ id: 2, port: second, peers, dataDir, redisPort }),
+      createNode({ ...common, id: 1, port: first }),
+      createNode({ ...common, id: 2, port: second, redisPort }),
     ]);
-    const client = new Client({ endpoints: peers });
+    const client = new Client({ endpoints: peers, requestTimeoutMs: PATIENCE_MS });
     // The commands then pass through both nodes.
     await client.transferLeadership(1);
     await client.close();

@@ -13,7 +13,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'v
 import type { NodeOptions } from '../../src/index.js';
 import { FORMING_LANE } from '../../src/peers/identify.js';
 import { Certificates } from '../../src/testing/index.js';
-import { eventually } from '../support/memory-cluster.js';
+import { eventually } from '../support/eventually.js';
 import { type Identity, type PortName, type Raw, readDoc, ThreePorts } from './ports.js';
 
 const PORTS: readonly PortName[] = ['dle', 'redis', 'http'];
@@ -53,12 +53,8 @@ function asMember(node: ThreePorts, sockets?: Sockets, logger = silentLogger): P
   return client.connect();
 }
 
-function until(what: string, isSo: () => boolean | Promise<boolean>): Promise<true> {
-  return eventually(what, async () => (await isSo()) || undefined);
-}
-
 function hears({ heard }: Pick<Raw, 'heard'>, pattern: RegExp): Promise<true> {
-  return until(`${pattern}`, () => pattern.test(heard()));
+  return eventually(`${pattern}`, () => pattern.test(heard()));
 }
 
 async function send(node: ThreePorts, port: PortName, bytes: Uint8Array): Promise<Raw> {
@@ -203,9 +199,9 @@ const RULES: Readonly<Record<string, Rule>> = {
       const bytes = await node.bytesOf(port, 'key');
       const connections = /^dle_connections{port="(dle|redis)"/;
       // The client keeps its connection.
-      await until('one connection', async () => (await node.metric(connections)) === 1);
+      await eventually('one connection', async () => (await node.metric(connections)) === 1);
       for (const other of ['dle', 'redis', 'redis'] as const) await node.open(other);
-      await until('a full node', async () => (await node.metric(connections)) === 4);
+      await eventually('a full node', async () => (await node.metric(connections)) === 4);
       const refusal = {
         dle: /already has 4 connections/,
         redis: /^-ERR max number of clients reached\r\n$/,
@@ -271,7 +267,7 @@ const RULES: Readonly<Record<string, Rule>> = {
         const node = await ThreePorts.start(options);
         await node.open(port);
         const isOwn = (socket: unknown) => (socket as Socket).localPort === node.ports[port];
-        await until('keep-alive', () => spy.mock.contexts.some(isOwn));
+        await eventually('keep-alive', () => spy.mock.contexts.some(isOwn));
         expect(spy.mock.calls[spy.mock.contexts.findIndex(isOwn)]).toEqual([true, 60_000]);
       }
     },
@@ -287,7 +283,7 @@ const RULES: Readonly<Record<string, Rule>> = {
       const node = await ThreePorts.start();
       const raw = await send(node, port, await node.bytesOf(port, 'key'));
       await hears(raw, /./);
-      await until('the end', () => {
+      await eventually('the end', () => {
         node.clock.endDeadlines();
         return raw.socket.destroyed;
       });
@@ -304,7 +300,7 @@ const RULES: Readonly<Record<string, Rule>> = {
       const stuck: Raw[] = [];
       for (let count = 1; count <= 3; count++) {
         stuck.push(await send(node, port, bytes));
-        await until('used memory', async () => (await used()) > count * 499_000);
+        await eventually('used memory', async () => (await used()) > count * 499_000);
       }
       // Another port notices it.
       const other = await node.visit(port === 'redis' ? 'dle' : 'redis');
@@ -329,7 +325,7 @@ const RULES: Readonly<Record<string, Rule>> = {
       const raw = await node.open(port);
       raw.socket.pause().write(Buffer.concat([one, ...Array(80).fill(request)]));
       const used = () => node.metric(/^dle_client_memory_bytes/);
-      await until('responses that wait', async () => (await used()) > MIB / 2);
+      await eventually('responses that wait', async () => (await used()) > MIB / 2);
       for (let round = 0; round < 30; round++) await client.get('key');
       expect(await used()).toBeLessThan({ dle: 34, redis: 7, http: 2 }[port] * MIB);
     },
@@ -346,7 +342,7 @@ const RULES: Readonly<Record<string, Rule>> = {
       }[port];
       const all = await Promise.all(Array.from({ length: 40 }, () => node.open(port)));
       const open = new RegExp(`^dle_connections{port="${port}"`);
-      await until('all connections', async () => (await node.metric(open)) >= 40);
+      await eventually('all connections', async () => (await node.metric(open)) >= 40);
       node.clock.stepMs = 5;
       for (const { socket } of all) socket.write(bytes);
       let most = 0;
@@ -431,7 +427,7 @@ it.each(['off', 'optional'] as const)(
     onTestFinished(() => spy.mockRestore());
     const node = await ThreePorts.start(tls === 'off' ? {} : withTls({ tls }));
     const [silent, other] = [await node.open('redis'), await node.open('redis')];
-    await until('both clients', () => {
+    await eventually('both clients', () => {
       other.socket.write('CLIENT LIST\r\n');
       return /\nid=\d+ .*\nid=/.test(other.heard());
     });
@@ -454,7 +450,7 @@ it.each([undefined, 'wrong'])(
     });
     for (let round = 0; round < 3; round++) {
       const before = calls;
-      await until('further writes', () => calls > before + 4);
+      await eventually('further writes', () => calls > before + 4);
       node.clock.endDeadlines();
       await admin.get('key');
     }

@@ -15,7 +15,7 @@ import { onTestFinished } from 'vitest';
 import { DleNode } from '../../src/node/node.js';
 import { type NodeOptions, resolveOptions } from '../../src/node/options.js';
 import { freePorts } from '../../src/testing/index.js';
-import { eventually } from '../support/memory-cluster.js';
+import { eventually } from '../support/eventually.js';
 
 export type PortName = 'dle' | 'redis' | 'http';
 
@@ -90,7 +90,7 @@ export class ThreePorts {
       await node.close();
       rmSync(dataDir, { recursive: true });
     });
-    await eventually('a leader', () => (node.status().applied > 0 ? true : undefined));
+    await eventually('a leader', () => node.status().applied > 0);
     return own;
   }
 
@@ -160,8 +160,9 @@ export class ThreePorts {
     await said(value === undefined ? client.get(key) : client.put(key, value));
     const bytes = streams.map((chunks) => Buffer.concat(chunks)).find((one) => one.includes(key))!;
     await client.close();
-    await eventually('the end of the connection', async () =>
-      (await this.metric(/^dle_client_memory_bytes/)) === 0 ? true : undefined,
+    await eventually(
+      'the end of the connection',
+      async () => (await this.metric(/^dle_client_memory_bytes/)) === 0,
     );
     return bytes;
   }

@@ -4,12 +4,15 @@ import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from '
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Client, type ClientOptions } from '@dle/client';
-import { DleError, type Logger, silentLogger, systemClock, systemRandom } from '@dle/common';
+import { type DleError, type Logger, silentLogger, systemClock, systemRandom } from '@dle/common';
 import { type Hello, PROTOCOL_RANGE, type Sockets, TcpClient, TlsSockets } from '@dle/net';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createNode, type DleNode, type NodeOptions } from '../../src/index.js';
 import { Certificates, freePorts } from '../../src/testing/index.js';
-import { eventually } from '../support/memory-cluster.js';
+import { put } from '../support/content.js';
+import { eventually, PATIENCE_MS } from '../support/eventually.js';
+
+vi.setConfig({ testTimeout: 180_000 });
 
 let root: string;
 let files: Certificates;
@@ -62,9 +65,13 @@ async function cluster(
   return { nodes, endpoints, start };
 }
 
+function newClient(options: ClientOptions): Client {
+  return new Client({ requestTimeoutMs: PATIENCE_MS, ...options });
+}
+
 /** Returns the value that a client reads, or its error. */
 async function get(endpoints: readonly string[], more: Partial<ClientOptions>): Promise<string> {
-  const client = new Client({ endpoints, requestTimeoutMs: 30_000, ...more });
+  const client = newClient({ endpoints, ...more });
   try {
     return `${await client.get('key')}`;
   } catch (thrown) {
@@ -86,11 +93,13 @@ async function callAsMember(
     { clock: systemClock, random: systemRandom, logger: silentLogger, sockets },
     { addresses: [address], hello: () => hello },
   );
+  // The client would retry until its timeout.
+  const refusal = new Promise<string>((resolve) => {
+    client.onFailed(({ code, message }) => code === 'DLE_TIMEOUT' || resolve(message));
+  });
   try {
-    await client.connect({ timeoutMs: 3_000 });
-    return 'let in';
-  } catch (thrown) {
-    return DleError.from(thrown).message;
+    const connected = client.connect({ timeoutMs: PATIENCE_MS });
+    return await Promise.race([refusal, connected.then(() => 'let in')]);
   } finally {
     await client.close();
   }
@@ -100,8 +109,8 @@ describe('a cluster that requires TLS', () => {
   it('serves clients that trust its authority, and tells other clients the reason', async () => {
     const { endpoints } = await cluster([tlsOf('node'), tlsOf('node'), tlsOf('node')]);
     const ca = read('ca.crt');
-    const client = new Client({ endpoints, tls: { ca } });
-    await client.put('key', 'value');
+    const client = newClient({ endpoints, tls: { ca } });
+    await put(client, 'key', 'value');
     await client.close();
     const value = `${Buffer.from('value')}`;
     expect(await get(endpoints, { tls: { ca } })).toBe(value);
@@ -141,9 +150,15 @@ describe('a cluster that requires TLS', () => {
     expect(await callAsMember(address, anonymous, hello)).toContain('requires a certificate');
   });
 
-  it('does not form with a node whose certificate is for another host', async () => {
-    const { nodes } = await cluster([tlsOf('node'), tlsOf('elsewhere')]);
-    await new Promise((resolve) => setTimeout(resolve, 1_000));
+  it('does not form with a node whose certificate is for another host, and names that node', async () => {
+    const { nodes, endpoints } = await cluster([tlsOf('node'), tlsOf('elsewhere')]);
+    const reasons = [
+      `${endpoints[1]} cannot be reached: its certificate is for elsewhere`,
+      `no answer from ${endpoints[0]}`,
+    ];
+    for (const [at, reason] of reasons.entries()) {
+      await eventually(reason, () => nodes[at]!.status().reason?.includes(reason));
+    }
     expect(nodes.map((node) => node.status().role)).toEqual(['forming', 'forming']);
   });
 
@@ -197,8 +212,8 @@ describe('certificates that are only for servers', () => {
     files.make('server', servers);
     const { endpoints } = await cluster([tlsOf('server'), tlsOf('server'), tlsOf('server')]);
     const [ca, cert, key] = ['ca.crt', 'server.crt', 'server.key'].map(read);
-    const client = new Client({ endpoints, tls: { ca, cert, key } });
-    await client.put('key', 'value');
+    const client = newClient({ endpoints, tls: { ca, cert, key } });
+    await put(client, 'key', 'value');
     await client.close();
   });
 
@@ -221,7 +236,7 @@ describe('certificates that are only for servers', () => {
     files.make('by-address', { ...servers, names: 'IP:127.0.0.1' });
     files.make('by-name', { ...servers, names: 'DNS:localhost' });
     const { endpoints } = await cluster([tlsOf('by-address')]);
-    const client = new Client({ endpoints, tls: { ca: read('ca.crt') } });
+    const client = newClient({ endpoints, tls: { ca: read('ca.crt') } });
     const [port] = (await freePorts(1)) as [number];
     const add = async (peers: readonly string[]): Promise<void> => {
       const dataDir = mkdtempSync(join(root, 'data-'));
@@ -255,43 +270,43 @@ it('the authority can be replaced by one of the same name without a restart', as
   files.write('trusted.crt', `${read('first.crt')}`);
   const options = { ...tlsOf('own'), tlsCa: files.path('trusted.crt') };
   const { nodes, endpoints, start } = await cluster([options, options, options]);
-  const put = async (): Promise<void> => {
-    const client = new Client({ endpoints, tls: { ca: read('trusted.crt') } });
-    await client.put('key', 'value');
+  const write = async (): Promise<void> => {
+    const client = newClient({ endpoints, tls: { ca: read('trusted.crt') } });
+    await put(client, 'key', 'value');
     await client.close();
   };
-  await put();
+  await write();
   files.write('trusted.crt', `${read('first.crt')}${read('second.crt')}`);
   await Promise.all(nodes.map((node) => node.reload()));
   use('by-second');
   for (const at of [0, 1, 2]) {
-    await put();
+    await write();
     await nodes[at]!.close();
     await start(at, options);
     await eventually('its return', () => nodes[at]!.status().leader);
   }
-  await put();
+  await write();
   files.write('trusted.crt', `${read('second.crt')}`);
   await Promise.all(nodes.map((node) => node.reload()));
-  await put();
+  await write();
 });
 
 it('a cluster changes to TLS in two rolling restarts and serves all the time', async () => {
   const off = { tls: 'off' } as const;
   const { nodes, endpoints, start } = await cluster([off, off, off]);
-  const plain = new Client({ endpoints });
-  await plain.put('key', 'off');
+  const plain = newClient({ endpoints });
+  await put(plain, 'key', 'off');
   for (const mode of ['optional', 'required'] as const) {
     for (const at of [0, 1, 2]) {
       await nodes[at]!.close();
       await start(at, tlsOf('node', mode));
       await eventually('its return', () => {
         const { applied, commit, leader } = nodes[at]!.status();
-        return (leader !== undefined && applied === commit) || undefined;
+        return leader !== undefined && applied === commit;
       });
-      const client = new Client({ endpoints, tls: { ca: read('ca.crt') } });
-      if (mode === 'required') await client.put('key', `${mode} ${at}`);
-      else await plain.put('key', `${mode} ${at}`);
+      const client = newClient({ endpoints, tls: { ca: read('ca.crt') } });
+      if (mode === 'required') await put(client, 'key', `${mode} ${at}`);
+      else await put(plain, 'key', `${mode} ${at}`);
       await client.close();
     }
   }
@@ -361,9 +376,9 @@ it('with optional TLS, an invalid certificate is logged and the member is accept
   const warn = (_: object, message: string): void => void lines.add(message);
   const modes = [tlsOf('node', 'optional'), tlsOf('expired', 'optional')];
   const { endpoints } = await cluster(modes, { ...silentLogger, warn });
-  expect(await get(endpoints, { requestTimeoutMs: 10_000 })).toBe('undefined');
+  expect(await get(endpoints, {})).toBe('undefined');
   const logged = (text: string) =>
-    eventually(text, () => [...lines].some((line) => line.includes(text)) || undefined);
+    eventually(text, () => [...lines].some((line) => line.includes(text)));
   await logged('node 2 will be refused once TLS is required: the certificate has expired');
   await logged(`${endpoints[1]} is connected without TLS: its certificate has expired`);
 });
@@ -371,7 +386,7 @@ it('with optional TLS, an invalid certificate is logged and the member is accept
 it('a client with wrong TLS settings gets an error at once', async () => {
   const { endpoints } = await cluster([tlsOf('node'), tlsOf('node')]);
   for (const more of [{}, { tls: { ca: read('other.crt') } }]) {
-    const client = new Client({ endpoints, ...more, requestTimeoutMs: 600_000 });
+    const client = newClient({ endpoints, ...more, requestTimeoutMs: 600_000 });
     await expect(client.get('key')).rejects.toMatchObject({ code: 'DLE_HELLO_REFUSED' });
     await client.close();
   }
@@ -381,13 +396,7 @@ it('a node does not take a peer for a member because of an authority for clients
   const first = { ...tlsOf('node'), tlsClientCa: files.path('other.crt') };
   const { nodes } = await cluster([first, tlsOf('foreign')]);
   const reason = 'its certificate is not signed by a trusted authority';
-  await eventually(reason, () => nodes[0]!.status().reason?.includes(reason) || undefined);
-});
-
-it('a node without a cluster names the peer whose certificate is invalid', async () => {
-  const { nodes, endpoints } = await cluster([tlsOf('node'), tlsOf('elsewhere')]);
-  const reason = `${endpoints[1]} cannot be reached: its certificate is for elsewhere`;
-  await eventually(reason, () => nodes[0]!.status().reason?.includes(reason) || undefined);
+  await eventually(reason, () => nodes[0]!.status().reason?.includes(reason));
 });
 
 it('all certificates in a file are read, whatever else the file contains', async () => {

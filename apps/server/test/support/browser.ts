@@ -1,12 +1,16 @@
 import { existsSync } from 'node:fs';
 import AxeBuilder from '@axe-core/playwright';
 import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core';
+import { PATIENCE_MS } from './eventually.js';
 
 const PLACES = ['/usr/bin/chromium', '/usr/bin/chromium-browser', '/usr/bin/google-chrome'];
 
 /** Undefined if this machine has no Chromium. The tests that need one are skipped then. */
 export const CHROMIUM: string | undefined = PLACES.find((place) => existsSync(place));
 if (CHROMIUM === undefined) console.log('no chromium: the console is not tested in a browser');
+
+/** The timeout of a test that takes many steps in a browser. */
+export const BROWSER_TEST_MS = 240_000;
 
 let browser: Promise<Browser> | undefined;
 
@@ -16,6 +20,7 @@ export async function openPage(url: string, options: BrowserContextOptions = {})
   const args = ['--no-sandbox', '--host-resolver-rules=MAP *.test 127.0.0.1'];
   browser ??= chromium.launch({ executablePath: CHROMIUM!, args });
   const context = await (await browser).newContext(options);
+  context.setDefaultTimeout(PATIENCE_MS);
   const page = await context.newPage();
   await page.goto(url);
   return page;

@@ -1,12 +1,19 @@
 import { Client, type ClientOptions } from '@dle/client';
-import { type Clock, DleError, type Logger, type Random, SeededRandom } from '@dle/common';
-import type { Rpc } from '@dle/net';
+import {
+  type Clock,
+  DleError,
+  type Logger,
+  type Random,
+  SeededRandom,
+  silentLogger,
+} from '@dle/common';
+import { type Rpc, TcpClient } from '@dle/net';
 import { MemVfs } from '@dle/storage/testing';
 import { addressOf, type VirtualProcess } from '@dle/virtual';
 import { world } from '@dle/virtual/testing';
+import { onTestFinished } from 'vitest';
 import { createNode, type DleNode } from '../../src/index.js';
 import type { NodeComponents } from '../../src/node/options.js';
-import { connect } from './raw-connection.js';
 import { TestCluster, type TestClusterOptions } from './test-cluster.js';
 
 const PORT = 9_001;
@@ -163,7 +170,15 @@ export class VirtualCluster extends TestCluster {
 
   /** Opens a connection to node `id`, on which the test sends requests itself. */
   connect(id: number, components = world.process().components): Promise<Rpc> {
-    return connect(endpointOf(id), components);
+    const connection = new TcpClient(
+      { ...components, logger: silentLogger },
+      {
+        addresses: [endpointOf(id)],
+        hello: () => ({ protocol: [1, 1], role: 'client', lane: 'client' }),
+      },
+    );
+    onTestFinished(() => connection.close());
+    return connection.connect({ timeoutMs: 5_000 });
   }
 
   protected until<T>(what: string, condition: () => T | undefined | Promise<T | undefined>) {
