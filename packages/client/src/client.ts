@@ -20,6 +20,7 @@ import {
   newPut,
   type Pair,
   parseDelResult,
+  type QueueCounts,
 } from '@dle/protocol';
 import { Access } from './admin/access.js';
 import { type BackupOptions, noteBackup, type ReadPart, readBackup } from './admin/backups.js';
@@ -55,6 +56,7 @@ import {
   Writes,
 } from './kv/writes.js';
 import { Queue, type QueueOptions } from './queue/queue.js';
+import { Queues } from './queue/queues.js';
 import { type Lock, type LockOptions, Locks } from './sessions/locks.js';
 import type { Session } from './sessions/session.js';
 import { type SessionOptions, Sessions } from './sessions/sessions.js';
@@ -107,6 +109,7 @@ export class Client implements AsyncDisposable {
   readonly #locks: Locks;
   readonly #watches: Watches;
   readonly #liveMaps: LiveMaps;
+  readonly #queues: Queues;
   readonly #membership: Membership;
   readonly #states: StateEvents;
   #closing: Promise<void> | undefined;
@@ -160,6 +163,12 @@ export class Client implements AsyncDisposable {
       entry: (key, options) => this.entry(key, options),
       range: (range, options) => readRange(background, range, options),
       watch: (range, options) => watches.watch(range, options),
+    });
+    this.#queues = new Queues({
+      client: this,
+      runtime: components,
+      openSession: (sessionOptions) => this.#sessions.open(sessionOptions),
+      txnIn: async (session, txn, txnOptions) => this.#writes.txn(txn, txnOptions, session),
     });
     this.#membership = new Membership(calls);
     this.access = new Access(calls);
@@ -389,9 +398,12 @@ export class Client implements AsyncDisposable {
    * `utf8`, `bytes` or your own.
    */
   queue<Job>(name: string, codec: Codec<Job>, options?: QueueOptions): Queue<Job> {
-    const openSession = this.#sessions.open.bind(this.#sessions);
-    const { components: runtime } = this.#calls;
-    return new Queue({ client: this, openSession, runtime }, name, codec, options);
+    return new Queue(this.#queues, name, codec, options);
+  }
+
+  /** Returns the counts of all queues that have jobs or workers or are paused, by name. */
+  queues(options?: CallOptions): Promise<readonly QueueCounts[]> {
+    return this.#queues.count('', options);
   }
 
   /**
@@ -524,8 +536,8 @@ export class Client implements AsyncDisposable {
   }
 
   /**
-   * Closes all sessions and connections. Calls in progress reject, the loops of watches end, and
-   * the client accepts no more calls. Idempotent.
+   * Closes all workers, sessions and connections. Calls in progress reject, the loops of watches
+   * end, and the client accepts no more calls. Idempotent.
    */
   close(): Promise<void> {
     this.#closing ??= this.#close();
@@ -542,6 +554,7 @@ export class Client implements AsyncDisposable {
     const { components } = this.#calls;
     this.#puts.flush();
     this.#gets.flush();
+    if (this.#queues.workers.size > 0) await this.#queues.close();
     if (this.#sessions.isInUse) await this.#sessions.close();
     const closed = components.pool.close();
     components.queue.close();

@@ -9,12 +9,14 @@ export {
 } from '@dle/common';
 export type {
   Grants,
+  JobState,
   KeyEntry,
   MemberKind,
   MemberStatus,
   NodeRole,
   NodeStatus,
   Pair,
+  QueueCounts,
   ReadLevel,
   RepairStatus,
   Role,
@@ -38,12 +40,14 @@ export { Client, type ClientComponents, connect } from './client.js';
 export type { DeleteProgress } from './kv/range-deletes.js';
 export type { RangeOptions } from './kv/ranges.js';
 export type { Entry } from './kv/reads.js';
-export type { Test, Txn, TxnOperation, TxnResult } from './kv/txn.js';
+export type { QueueOperation, Test, Txn, TxnOperation, TxnResult } from './kv/txn.js';
 export type { UpdateOptions } from './kv/updates.js';
 export type { IncrementOptions, RangeWriteOptions, TxnAnswer, TxnOptions } from './kv/writes.js';
 export { msgpack } from './msgpack.js';
-export type { AddOptions, JobState, Queue, QueuedJob, QueueOptions } from './queue/queue.js';
-export type { JobHandler, JobRun, Worker, WorkOptions } from './queue/worker.js';
+export type { JobHandler, JobRun } from './queue/attempt.js';
+export { NoRetryError, RetryAfterError } from './queue/job-errors.js';
+export type { AddOptions, JobOptions, Queue, QueuedJob, QueueOptions } from './queue/queue.js';
+export type { Worker, WorkOptions } from './queue/worker.js';
 export { Lock, type LockOptions } from './sessions/locks.js';
 export { Session } from './sessions/session.js';
 export type { SessionOptions } from './sessions/sessions.js';

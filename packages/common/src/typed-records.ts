@@ -8,11 +8,11 @@ export class TypedRecords<Value> {
   readonly codec: Codec<Value>;
   readonly #prefixBytes: number;
 
-  /** @throws DleError `DLE_INVALID_ARGUMENT` */
-  constructor(prefix: string, codec: Codec<Value>) {
+  /** `call` names the call in errors. @throws DleError `DLE_INVALID_ARGUMENT` */
+  constructor(prefix: string, codec: Codec<Value>, call: string = 'space') {
     if (typeof codec?.encode !== 'function' || typeof codec.decode !== 'function') {
       const message = 'the codec must be utf8, bytes, json(), msgpack() or { encode, decode }';
-      throw new DleError('DLE_INVALID_ARGUMENT', `space: ${message}`);
+      throw new DleError('DLE_INVALID_ARGUMENT', `${call}: ${message}`);
     }
     if (typeof prefix !== 'string') {
       throw new DleError('DLE_INVALID_ARGUMENT', 'space: the prefix must be a string');

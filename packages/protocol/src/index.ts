@@ -20,6 +20,7 @@ export { checkPairs, type Pair, PairsWriter, pairBytes, readPairs } from './pair
 export { parseRequest } from './parse-request.js';
 export { checkKeyLength, checkValueLength, payloadChecksum } from './payload.js';
 export { MAX_PUTS, newPut, type Put, type Puts, putBytes, writeUint32 } from './puts.js';
+export * from './queues.js';
 export * from './ranges.js';
 export * from './reads.js';
 export * from './requests.js';

@@ -1,15 +1,22 @@
-import { crc32, DleError } from '@dle/common';
+import { crc32, DleError, toBytes, toText } from '@dle/common';
 import { ByteReader } from './byte-reader.js';
 import { ByteWriter } from './byte-writer.js';
 import { badRequest } from './field-reader.js';
-import { MAX_CALL_KEYS, MAX_SLOTS, SESSION_ID_BYTES } from './limits.js';
+import { MAX_CALL_KEYS, MAX_SLOTS, MAX_TTL_MS, SESSION_ID_BYTES } from './limits.js';
 import {
   type Envelope,
   type Forwardable,
   UNKNOWN_CONDITION,
   UNKNOWN_OPERATION,
 } from './message.js';
-import { checkChecksum, checkValueLength, payloadChecksum, readKey } from './payload.js';
+import {
+  checkChecksum,
+  checkKeyLength,
+  checkValueLength,
+  payloadChecksum,
+  readKey,
+} from './payload.js';
+import { isPosition } from './queues.js';
 import { type KeyBounds, readBounds, writeBounds } from './ranges.js';
 
 /**
@@ -77,6 +84,21 @@ export type Operation =
     }
   /** Replaces the beginning `from` of the first key that begins with it by `to`. */
   | { readonly type: 'move'; readonly from: Uint8Array; readonly to: Uint8Array }
+  /**
+   * Stores a job that is due after `delayMs`, unless its id is taken. `position`: that of a job
+   * that comes back, or only the first digit for a new one. `id`: empty if none is to be taken.
+   */
+  | {
+      readonly type: 'putJob';
+      readonly queue: string;
+      readonly position: string;
+      readonly id: string;
+      readonly delayMs: number;
+      readonly value: Uint8Array;
+    }
+  | { readonly type: 'findJob'; readonly queue: string; readonly id: string }
+  /** An empty name counts the jobs of all queues. */
+  | { readonly type: 'countJobs'; readonly queue: string }
   | { readonly type: 'openSession'; readonly ttlMs: number; readonly random: number }
   /** Ends the session of the call, and deletes its keys and locks. */
   | { readonly type: 'closeSession' }
@@ -124,6 +146,9 @@ const OPERATIONS = [
   'release',
   'append',
   'move',
+  'putJob',
+  'findJob',
+  'countJobs',
 ] as const;
 const NONE: readonly never[] = [];
 const LIFETIMES = ['unlimited', 'keep', 'session'] as const;
@@ -238,6 +263,21 @@ function writeOperation(writer: ByteWriter, operation: Operation): void {
       writer.key(operation.from);
       writer.key(operation.to);
       break;
+    case 'putJob':
+      writer.value(toBytes(operation.queue));
+      writer.value(toBytes(operation.id));
+      writer.value(toBytes(operation.position));
+      writer.uint64(operation.delayMs);
+      writer.uint32(crc32(operation.value));
+      writer.value(operation.value);
+      break;
+    case 'findJob':
+      writer.value(toBytes(operation.queue));
+      writer.value(toBytes(operation.id));
+      break;
+    case 'countJobs':
+      writer.value(toBytes(operation.queue));
+      break;
     default:
       writer.key(operation.key);
   }
@@ -331,6 +371,12 @@ function readOperation(reader: ByteReader): Operation {
     }
     case 'move':
       return { type, from: readKey(reader), to: readKey(reader) };
+    case 'putJob':
+      return readPutJob(reader);
+    case 'findJob':
+      return { type, queue: readQueue(reader, false), id: readText(reader) };
+    case 'countJobs':
+      return { type, queue: readQueue(reader, true) };
     case 'delete':
     case 'get':
     case 'release':
@@ -338,6 +384,33 @@ function readOperation(reader: ByteReader): Operation {
     default:
       throw reader.invalid(UNKNOWN_OPERATION);
   }
+}
+
+function readPutJob(reader: ByteReader): Operation {
+  const [queue, id, position] = [readQueue(reader, false), readText(reader), readText(reader)];
+  if (!/^\d$/.test(position) && !isPosition(position)) throw reader.invalid('bad position');
+  const delayMs = reader.uint64();
+  if (delayMs > MAX_TTL_MS) throw reader.invalid(`a delay is at most ${MAX_TTL_MS} ms`);
+  const checksum = reader.uint32();
+  const value = reader.value();
+  checkValueLength(value.length);
+  checkChecksum(checksum, crc32(value));
+  return { type: 'putJob', queue, position, id, delayMs, value };
+}
+
+function readQueue(reader: ByteReader, mayBeEmpty: boolean): string {
+  const name = readText(reader);
+  if (name.includes('/') || (name === '' && !mayBeEmpty)) throw reader.invalid('bad queue name');
+  return name;
+}
+
+/** Reads text that becomes a part of a key. */
+function readText(reader: ByteReader): string {
+  const bytes = reader.value();
+  if (bytes.length > 0) checkKeyLength(bytes.length);
+  const text = toText(bytes);
+  if (text === undefined) throw reader.invalid('text must be UTF-8');
+  return text;
 }
 
 function readLifetime(reader: ByteReader): Lifetime {

@@ -25,6 +25,8 @@ export interface Plan {
   readonly device: DevicePlan;
   /** Largest error of the clocks, relative to the elapsed time. */
   readonly skew: number;
+  /** How far the wall clocks differ when a node starts. Default: they have nothing in common. */
+  readonly wallOffsetMs?: number;
   /** Whether nodes lose data that the others have. */
   readonly losesData: boolean;
   /** Whether the faults begin only after the cluster is formed. */

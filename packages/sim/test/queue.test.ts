@@ -1,7 +1,7 @@
 // @module-tag long
 
 import { Client, json, type Queue } from '@dle/client';
-import { silentLogger } from '@dle/common';
+import { isDleError, silentLogger } from '@dle/common';
 import { Dice, rounds } from '@dle/common/testing';
 import type { Life } from '@dle/virtual';
 import { isolated } from '@dle/virtual';
@@ -12,7 +12,11 @@ import { isServing } from '../src/cluster/at-rest.js';
 import { SimCluster } from '../src/cluster/sim-cluster.js';
 import { drawPlan } from '../src/plan.js';
 
-const JOBS = 40;
+const ADDED = 40;
+/** So many of these jobs add another one when they are done. */
+const FOLLOWERS = 8;
+const JOBS = ADDED + FOLLOWERS;
+const FAILURE = new Error('the first attempt fails');
 const WORKERS = 3;
 const FIRST_HOST = 400;
 const SESSION_MS = 5_000;
@@ -32,6 +36,7 @@ interface Program {
 class QueueRun {
   /** How often the handlers have begun. */
   starts = 0;
+  readonly errors: unknown[] = [];
   readonly #dice: Dice;
   readonly #cluster: SimCluster;
   readonly #workers: Life[] = [];
@@ -43,7 +48,8 @@ class QueueRun {
     const options = { ...drawn.options, electionTimeoutMs: 1_000, heartbeatIntervalMs: 200 };
     const parts = { dice, runHistory: new RunHistory(undefined), coverage: new Coverage() };
     const tuning = { ...drawn.tuning, core: { ...drawn.tuning.core, diskTimeoutMs: 10_000 } };
-    const plan = { ...drawn, nodes: 3, spares: 0, options, tuning };
+    // Delays end by the wall clock of the leader.
+    const plan = { ...drawn, nodes: 3, spares: 0, options, tuning, wallOffsetMs: 2_000 };
     this.#dice = dice;
     this.#cluster = new SimCluster({ ...parts, wrapDisk: (vfs) => vfs }, plan);
   }
@@ -84,29 +90,43 @@ class QueueRun {
 
   async #produce(): Promise<readonly string[]> {
     const { client, queue, sleep } = this.#program(FIRST_HOST + WORKERS);
-    for (let job = 0; job < JOBS; job++) {
+    for (let job = 0; job < ADDED; job++) {
       const options = { id: `${job}`, priority: job % 10, delayMs: job % 5 === 0 ? 1_000 : 0 };
       await persist(sleep, () => queue.add(job, options));
       await sleep(200);
     }
     // Late ends of lost workers would count a job again.
     const count = () => client.getMany(Array.from({ length: JOBS }, (_, job) => `count/${job}`));
-    while ((await persist(sleep, count)).some(({ value }) => value === undefined)) await sleep(500);
+    while ((await persist(sleep, count)).some(({ value }) => value === undefined)) {
+      // A job fails if a fault meets each of its attempts.
+      await persist(sleep, () => queue.retry());
+      await sleep(500);
+    }
     await sleep(3 * SESSION_MS);
     const left = await persist(sleep, () => queue.list().next());
     const counts = (await persist(sleep, count)).map(({ value }) => `${value}`);
+    const { ready, later, running, failed } = await persist(sleep, () => queue.counts());
+    if (ready || later || running || failed) return [`counted: ${[ready, later, running, failed]}`];
     return left.done ? counts : [...counts, `left: ${left.value.id}`];
   }
 
   #startWorker(at: number): void {
     const { life, queue, sleep } = this.#program(FIRST_HOST + at);
     this.#workers[at] = life;
-    const options = { concurrency: 2, tries: 100, pauseMs: 100, ttlMs: SESSION_MS };
+    // With so few attempts, jobs of lost workers run alone.
+    const tries = this.#dice.pick([3, 4, 100]);
+    const onError = (error: unknown): void => {
+      if (error !== FAILURE && !isDleError(error, 'DLE_SESSION_ENDED')) this.errors.push(error);
+    };
+    const options = { concurrency: 2, tries, pauseMs: 100, ttlMs: SESSION_MS, onError };
     const work = () =>
-      queue.work(async (job, { done }) => {
+      queue.work(async (job, { done, tries: failures }) => {
+        if (job % 7 === 0 && failures === 0) throw FAILURE;
         this.starts++;
         await sleep(this.#dice.between(500, 2_000));
         done({ increment: `count/${job}` });
+        // These have no id, so a second end would add them twice.
+        if (job < FOLLOWERS) done(queue.adding(ADDED + job, { delayMs: (job % 2) * 500 }));
       }, options);
     void persist(sleep, work);
   }
@@ -162,9 +182,11 @@ it('each job is counted once while workers are killed, paused and cut off, and l
   const warn = vi.spyOn(process, 'emitWarning');
   onTestFinished(() => warn.mockRestore());
   let repeats = 0;
-  for (let seed = 1; seed <= rounds(3); seed++) {
+  const first = Number(process.env.DLE_TEST_SEED ?? 1);
+  for (let seed = first; seed < first + rounds(3); seed++) {
     const run = new QueueRun(seed);
     expect(await isolated(() => run.run()), `seed ${seed}`).toEqual(Array(JOBS).fill('1'));
+    expect(run.errors).toEqual([]);
     repeats += run.starts - JOBS;
   }
   expect(warn).not.toHaveBeenCalled();

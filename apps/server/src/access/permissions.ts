@@ -8,6 +8,8 @@ import {
   type LockCall,
   type Operation,
   type Puts,
+  QUEUES,
+  QueueKeys,
   readKeys,
   type Transaction,
 } from '@dle/protocol';
@@ -190,12 +192,33 @@ function authorizeOperation(permissions: Permissions, operation: Operation): voi
     case 'get':
       permissions.requireKey('read', operation.key);
       return;
+    case 'putJob':
+      authorizeJob(permissions, operation);
+      return;
+    case 'findJob':
+    case 'countJobs': {
+      const { queue } = operation;
+      permissions.requireKey('read', toBytes(queue === '' ? QUEUES : new QueueKeys(queue).start));
+      return;
+    }
     case 'openSession':
     case 'closeSession':
     // A session can only release its own locks.
     case 'release':
       return;
   }
+}
+
+function authorizeJob(
+  permissions: Permissions,
+  { queue, id, delayMs }: Extract<Operation, { type: 'putJob' }>,
+): void {
+  const keys = new QueueKeys(queue);
+  const written = delayMs === 0 ? [keys.ready] : [keys.byTime, keys.dueOf('')];
+  for (const start of written) permissions.requireKey('write', toBytes(start));
+  if (id === '') return;
+  permissions.requireKey('read', toBytes(keys.id(id)));
+  permissions.requireKey('write', toBytes(keys.id(id)));
 }
 
 function forbidden(what: string): DleError {

@@ -43,6 +43,8 @@ import {
 import { ClusterClock } from './cluster-clock.js';
 import { Evaluator } from './evaluator.js';
 import { Expiry, type SettledTime } from './expiry.js';
+import { JobScheduler } from './job-scheduler.js';
+import { Jobs } from './jobs.js';
 import { Keyspace, type KeyspaceComponents, type KeyspaceOf, type KnownTime } from './keyspace.js';
 import { Lifetimes } from './lifetimes.js';
 import { Locks } from './locks.js';
@@ -88,6 +90,7 @@ export class Coordinator {
   readonly #writeParts: StepsWriteComponents;
   readonly #locks: Locks;
   readonly #expiry: Expiry;
+  readonly #scheduler: JobScheduler;
   readonly #evaluator: Evaluator;
   readonly #waiting: WaitingTransactions;
   /**
@@ -123,7 +126,10 @@ export class Coordinator {
     const parts = { clock, sessions, lifetimes, keyspaceOf, push, failed };
     this.#writeParts = parts;
     this.#locks = new Locks({ ...parts, polls });
-    this.#evaluator = new Evaluator({ ...parts, locks: this.#locks });
+    const appliedKeys = (): Keyspace => this.appliedKeys(this.#timeNow(true));
+    this.#scheduler = new JobScheduler({ clock, store, counts, keyspaceOf, appliedKeys, push });
+    const jobs = new Jobs({ clock, counts, appliedKeys });
+    this.#evaluator = new Evaluator({ ...parts, locks: this.#locks, jobs });
     const { awaitChange } = components;
     const evaluator = this.#evaluator;
     this.#waiting = new WaitingTransactions({ clock, polls, push, awaitChange, evaluator });
@@ -360,6 +366,7 @@ export class Coordinator {
     const failed = (thrown: unknown): void => this.#failed(thrown, signal);
     if (!this.#isEndingSessions) this.#endSessions(overdue, signal).catch(failed);
     this.#expiry.review(signal).catch(failed);
+    this.#scheduler.review(signal).catch(failed);
   }
 
   /** Ends sessions whose time to live is over. */

@@ -15,6 +15,7 @@ import {
   type OperationResult,
   type Outcome,
   type SessionCall,
+  serialOf,
   type Transaction,
 } from '@dle/protocol';
 import type { Caller } from '../access/access.js';
@@ -31,6 +32,7 @@ import {
   sessionKey,
 } from '../state/system-keys.js';
 import { canStillBeMet, findFailedCondition, firstKeyIn } from './conditions.js';
+import type { Jobs, JobsEvaluation } from './jobs.js';
 import type { Keyspace, KeyspaceOf } from './keyspace.js';
 import type { Lifetimes } from './lifetimes.js';
 import type { Locks } from './locks.js';
@@ -49,8 +51,6 @@ const REFUSALS = [
   'DLE_UNAUTHENTICATED',
   'DLE_FORBIDDEN',
 ] as const;
-/** Number of digits of a revision in a key, so that the keys are in the order of the revisions. */
-const REVISION_DIGITS = 16;
 /** A longer value is not taken for a number. */
 const MAX_NUMBER_LENGTH = 100;
 
@@ -58,6 +58,7 @@ export interface EvaluatorComponents {
   readonly lifetimes: Lifetimes;
   readonly sessions: Sessions;
   readonly locks: Locks;
+  readonly jobs: Jobs;
   readonly keyspaceOf: KeyspaceOf;
   /** Called when the store could not be read. */
   readonly failed: (error: DleError) => void;
@@ -80,8 +81,7 @@ interface Context {
 }
 
 /** State of the transaction that is being evaluated. */
-interface Evaluation extends Context {
-  readonly keys: Keyspace;
+interface Evaluation extends Context, JobsEvaluation {
   /** Size of the values read so far. */
   bytesRead: number;
 }
@@ -185,7 +185,8 @@ export class Evaluator {
     checkChangedOnce(otherwise);
     const keys = this.#components.keyspaceOf(batch.state);
     for (;;) {
-      const evaluation = { batch, draft, call, maxReadBytes, keys, bytesRead: 0 };
+      const { index } = batch;
+      const evaluation = { batch, draft, call, maxReadBytes, keys, index, added: 0, bytesRead: 0 };
       const failed = findFailedCondition(batch.state, keys, conditions);
       const operations = failed === undefined ? whenMet : otherwise;
       const results = operations.map((operation) => this.#executeOperation(operation, evaluation));
@@ -193,7 +194,7 @@ export class Evaluator {
         keys.write(batch, draft);
         return { failed, results };
       }
-      // The entry now gets another index, which `append` has put into its keys.
+      // The entry now gets another index, which is a part of its new keys.
       keys.forgetChanges();
     }
   }
@@ -225,16 +226,26 @@ export class Evaluator {
         return this.#get(operation.key, evaluation);
       case 'append': {
         const { key: start, value, lifetime } = operation;
-        const key = concatBytes([
-          start,
-          toBytes(String(batch.index).padStart(REVISION_DIGITS, '0')),
-        ]);
+        const key = this.#appendedKey(start, evaluation);
         refuseRepeat(keys, key);
         keys.put(key, value, this.#lifetimeOf(key, lifetime, evaluation));
         return undefined;
       }
       case 'move':
         return this.#move(operation, evaluation);
+      case 'putJob': {
+        const id = this.#components.jobs.put(operation, evaluation);
+        return id !== false && toBytes(id);
+      }
+      case 'findJob': {
+        const found = this.#components.jobs.find(operation.queue, operation.id, keys);
+        return found && { ...this.#get(found.key, evaluation, found.keys), key: found.key };
+      }
+      case 'countJobs': {
+        const counts = toBytes(JSON.stringify(this.#components.jobs.count(operation.queue, keys)));
+        countRead(evaluation, counts);
+        return counts;
+      }
       case 'openSession':
         return this.#openSession(operation.ttlMs, operation.random, evaluation);
       case 'closeSession':
@@ -244,6 +255,16 @@ export class Evaluator {
       case 'release':
         if (call === undefined) throw sessionEnded();
         return this.#components.locks.release(batch.state, keys, draft, operation.key, call);
+    }
+  }
+
+  /** Keys from a dump can have the revision already. The new key then comes right behind them. */
+  #appendedKey(start: Uint8Array, evaluation: Evaluation): Uint8Array {
+    const serial = this.#components.jobs.appendedSerial(start, evaluation);
+    if (serial !== undefined) return concatBytes([start, toBytes(serial)]);
+    for (let earlier = 0; ; earlier++) {
+      const key = concatBytes([start, toBytes(serialOf(evaluation.index, earlier))]);
+      if (evaluation.keys.stored(key) === undefined) return key;
     }
   }
 
@@ -284,12 +305,9 @@ export class Evaluator {
     return value;
   }
 
-  #get(key: Uint8Array, evaluation: Evaluation): FoundEntry {
-    const { keys } = evaluation;
+  #get(key: Uint8Array, evaluation: Evaluation, keys: Keyspace = evaluation.keys): FoundEntry {
     const found = keys.describe(keys.stored(key));
-    evaluation.bytesRead += found.value?.length ?? 0;
-    if (evaluation.bytesRead > evaluation.maxReadBytes)
-      throw tooManyReadBytes(evaluation.bytesRead);
+    countRead(evaluation, found.value);
     return found;
   }
 
@@ -397,6 +415,12 @@ function mustKeepOutcome(
 function outcomeUnknown(cause: DleError): DleError {
   const message = 'the session has ended, so it is unknown whether the call took effect';
   return new DleError('DLE_OUTCOME_UNKNOWN', message, { effect: 'unknown', cause });
+}
+
+/** @throws DleError `DLE_LIMIT`, `DLE_UNAVAILABLE` */
+function countRead(evaluation: Evaluation, value: Uint8Array | undefined): void {
+  evaluation.bytesRead += value?.length ?? 0;
+  if (evaluation.bytesRead > evaluation.maxReadBytes) throw tooManyReadBytes(evaluation.bytesRead);
 }
 
 function tooManyReadBytes(bytes: number): DleError {

@@ -166,7 +166,9 @@ export class Monitoring {
         body: `${JSON.stringify(status, undefined, 2)}\n`,
       };
     }
+    const counts = node.node.openReplica?.counts;
     const body = this.#components.metrics.write({
+      queues: counts?.isComplete === true ? counts.queues.report() : undefined,
       startedAt,
       status,
       ...votersIn(status),

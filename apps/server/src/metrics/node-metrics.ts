@@ -1,6 +1,6 @@
 import type { Clock } from '@dle/common';
 import type { Admission } from '@dle/net';
-import type { NodeStatus } from '@dle/protocol';
+import { JOB_STATES, type NodeStatus, type QueueCounts } from '@dle/protocol';
 import { Histogram, MetricsText } from './instruments.js';
 import { LatencyHistory } from './latency-history.js';
 import { RequestMetrics } from './request-metrics.js';
@@ -8,12 +8,16 @@ import { writeResources } from './resources.js';
 
 /** Interval at which the delay of timers is measured, in milliseconds. */
 const DELAY_EVERY_MS = 100;
+/** Maximum number of queues in the metrics. */
+const MAX_QUEUES = 1_000;
 
 /** Values that are read when the metrics are requested. */
 export interface MetricsView {
   /** When the request for the metrics arrived. */
   readonly startedAt: number;
   readonly status: NodeStatus;
+  /** Undefined while the node counts its keys. */
+  readonly queues?: readonly QueueCounts[] | undefined;
   readonly voters: number;
   /** Number of voters that can fail without losing the majority. Undefined on followers. */
   readonly spareVoters: number | undefined;
@@ -103,6 +107,7 @@ export class NodeMetrics {
   write(view: MetricsView): string {
     const text = new MetricsText();
     writeGauges(text, view);
+    writeQueues(text, view.queues ?? []);
     const { requests, flushes, authFailures } = this;
     const changes = 'Number of leader changes that this node has seen.';
     text.metric('counter', 'leader_changes_total', changes, this.#leaderChanges);
@@ -133,6 +138,22 @@ export class NodeMetrics {
       text.sample('clock_offset_seconds', offsetMs / 1_000, `peer="${peer}"`);
     }
   }
+}
+
+/** Applications may have a queue for each customer, so only the largest are reported. */
+function writeQueues(text: MetricsText, all: readonly QueueCounts[]): void {
+  const size = (queue: QueueCounts) => JOB_STATES.reduce((sum, state) => sum + queue[state], 0);
+  const queues = [...all].sort((one, other) => size(other) - size(one)).slice(0, MAX_QUEUES);
+  const label = ({ name }: QueueCounts) =>
+    `queue="${name.replace(/[\\"]/g, '\\$&').replaceAll('\n', '\\n')}"`;
+  text.describe('queue_jobs', 'gauge', 'Number of jobs of a queue in each state.');
+  for (const queue of queues) {
+    for (const state of JOB_STATES) {
+      text.sample('queue_jobs', queue[state], `${label(queue)},state="${state}"`);
+    }
+  }
+  text.describe('queue_workers', 'gauge', 'Number of workers of a queue.');
+  for (const queue of queues) text.sample('queue_workers', queue.workers, label(queue));
 }
 
 function writeGauges(text: MetricsText, view: MetricsView): void {

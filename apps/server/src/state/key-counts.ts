@@ -1,8 +1,10 @@
-import { type Clock, DleError } from '@dle/common';
+import { type Clock, DleError, prefixEnd, toBytes } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
+import { QUEUES } from '@dle/protocol';
 import type { LogStore } from '@dle/storage';
 import { RecordKind, type RecordView } from '@dle/storage/internal';
 import { unavailable } from '../shared/errors.js';
+import { isQueueKey, QueueIndex } from './queue-index.js';
 import {
   type ClockName,
   deadlineIn,
@@ -15,6 +17,9 @@ import {
 import { UsedSlots } from './used-slots.js';
 
 const LISTED_AT_ONCE = 1_024;
+const QUEUE_KEYS = { gte: toBytes(QUEUES), lt: prefixEnd(toBytes(QUEUES))! };
+/** Empty queues are forgotten once in so many entries. */
+const FORGET_EVERY = 10_000;
 /** After an error of the store, counting begins again after this time, in milliseconds. */
 const RETRY_MS = 5_000;
 
@@ -39,15 +44,18 @@ class Tally {
 /**
  * Counts the keys of clients in the applied state. The store counts all records, so this class
  * counts those of the cluster: once when the store has opened, and then with each applied entry.
+ * It keeps the index of the queues in the same way.
  */
 export class KeyCounts {
   readonly #store: LogStore;
   readonly #clock: Clock;
   #tally = new Tally();
+  #queues = new QueueIndex();
+  #forgetAt = 0;
   #isComplete = false;
   readonly #slots = new UsedSlots();
   #cancel: () => void = () => {};
-  /** The records of the cluster in the entries that are being applied: the last for each key. */
+  /** The records of the cluster and of queues that are being applied: the last for each key. */
   #changes = new Map<string, { readonly key: Uint8Array; readonly isPut: boolean }>();
 
   constructor(components: { readonly store: LogStore; readonly clock: Clock }) {
@@ -64,7 +72,17 @@ export class KeyCounts {
   /** The same, exactly. @throws DleError `DLE_UNAVAILABLE` */
   get keyCount(): number {
     if (this.#isComplete) return this.keys;
-    throw unavailable('this node is still counting its keys; try again');
+    throw stillCounting();
+  }
+
+  get isComplete(): boolean {
+    return this.#isComplete;
+  }
+
+  /** @throws DleError `DLE_UNAVAILABLE` */
+  get queues(): QueueIndex {
+    if (this.#isComplete) return this.#queues;
+    throw stillCounting();
   }
 
   /** Whether a key may have a time to live or an owner. */
@@ -96,7 +114,13 @@ export class KeyCounts {
         batch.slice(first, last).forEachRecord(this.#note);
       });
       for (const { key, isPut } of this.#changes.values()) {
-        if (store.has(key) !== isPut) this.#tally.add(key, isPut ? 1 : -1);
+        if (store.has(key) === isPut) continue;
+        if (isSystemKey(key)) this.#tally.add(key, isPut ? 1 : -1);
+        else this.#queues.add(key, isPut ? 1 : -1);
+      }
+      if (this.#isComplete && index >= this.#forgetAt) {
+        this.#queues.forgetEmpty(index);
+        this.#forgetAt = index + FORGET_EVERY;
       }
     } catch {
       this.#retry();
@@ -113,10 +137,12 @@ export class KeyCounts {
   readonly #note = (record: RecordView): void => {
     const { bytes, keyStart, keyLength, kind } = record;
     // This runs for every record, so it makes no view of the key before it has to.
-    if (keyLength < SYSTEM_KEYS.gte.length || !isSystemKey(bytes, keyStart)) return;
+    if (keyLength < SYSTEM_KEYS.gte.length) return;
+    const isSystem = isSystemKey(bytes, keyStart);
+    if (!isSystem && !isQueueKey(bytes, keyStart)) return;
     const isPut = kind === RecordKind.put;
     if (!isPut && kind !== RecordKind.delete) return;
-    if (this.#slots.replaces(bytes, keyStart, keyLength, isPut)) return;
+    if (isSystem && this.#slots.replaces(bytes, keyStart, keyLength, isPut)) return;
     const { key } = record;
     this.#changes.set(latin1(key), { key, isPut });
   };
@@ -130,24 +156,36 @@ export class KeyCounts {
     });
   }
 
-  /** The iterator shows the state of this moment. `beforeApply` adds the later changes. */
+  /** The iterators show the state of this moment. `beforeApply` adds the later changes. */
   async #count(signal: AbortSignal): Promise<void> {
-    const tally = new Tally();
+    const store = this.#store;
+    const [tally, queues] = [new Tally(), new QueueIndex()];
     this.#tally = tally;
+    this.#queues = queues;
     // An ordered read is not free: it sorts the keys of the newest segments.
-    if (this.#store.stats().keys > 0) {
-      const keys = this.#store.keys({ ...SYSTEM_KEYS, signal });
-      try {
-        for (;;) {
-          const some = await keys.nextv(LISTED_AT_ONCE);
-          if (some.length === 0) break;
-          for (const key of some) tally.add(key, 1);
-        }
-      } finally {
-        await keys.close();
-      }
+    if (store.stats().keys > 0) {
+      await Promise.all([
+        this.#visit({ ...SYSTEM_KEYS, signal }, (key) => tally.add(key, 1)),
+        this.#visit({ ...QUEUE_KEYS, signal }, (key) => queues.add(key, 1, store)),
+      ]);
     }
     this.#isComplete = !signal.aborted;
+  }
+
+  async #visit(
+    range: { readonly gte: Uint8Array; readonly lt: Uint8Array; readonly signal: AbortSignal },
+    visit: (key: Uint8Array) => void,
+  ): Promise<void> {
+    const keys = this.#store.keys(range);
+    try {
+      for (;;) {
+        const some = await keys.nextv(LISTED_AT_ONCE);
+        if (some.length === 0) break;
+        for (const key of some) visit(key);
+      }
+    } finally {
+      await keys.close();
+    }
   }
 
   /** The store reports damage by itself, and a repair replaces the store and its counts. */
@@ -156,4 +194,8 @@ export class KeyCounts {
     this.#isComplete = false;
     this.#cancel = this.#clock.setTimer(() => this.#begin(), RETRY_MS);
   }
+}
+
+function stillCounting(): DleError {
+  return unavailable('this node is still counting its keys; try again');
 }

@@ -85,8 +85,8 @@ while (worker === undefined) {
 async function handle(job: TestJob, run: JobRun): Promise<void> {
   if (job.kind === 'kill') process.kill(process.pid, 'SIGKILL');
   if (job.kind === 'keep') {
-    tell({ type: 'keeps', tries: run.tries });
-    if (run.tries === 0) await new Promise(() => {});
+    tell({ type: 'keeps', tries: run.tries + run.stalls });
+    if (run.stalls === 0) await new Promise(() => {});
     return;
   }
   if (run.tries === 0 && Number(run.id) % FAILING === 0) throw new Error('the first try fails');

@@ -1,6 +1,7 @@
 // @module-tag long
 
 import { once } from 'node:events';
+import { connect, utf8 } from '@dle/client';
 import { expect, it } from 'vitest';
 import { dle, startDle } from '../dle-command.js';
 import { startNode } from './lock-node.js';
@@ -59,4 +60,40 @@ it('dle queue work gives its job back if it is stopped, or cannot start the comm
   child.kill('SIGTERM');
   expect((await result).exitCode).toBe(0);
   expect(JSON.parse(await list())).toMatchObject({ state: 'ready', tries: 0 });
+});
+
+it('dle queue shows counts and single jobs, and names stay text', async () => {
+  const { address } = await startNode();
+  const queue = async (...words: string[]) => {
+    const { exitCode, stdout, stderr } = await dle(['queue', ...words, '--endpoints', address]);
+    return [exitCode, `${stdout}${stderr}`];
+  };
+  const [name, id] = ['a\x1b[2J', 'i\nd'];
+  const added = await queue('add', name, 'x', '--id', id, '--delay', '30d');
+  expect(added).toEqual([0, 'added job i\\x0ad\n']);
+  expect(await queue('status')).toEqual([
+    0,
+    'queue     ready  later  running  failed  workers  paused\n' +
+      'a\\x1b[2J  0      1      0        0       0        no\n',
+  ]);
+  expect(await queue('get', name, id)).toEqual([0, 'later\ti\\nd\tx\n']);
+  expect(await queue('get', name, 'other')).toEqual([1, 'dle: there is no job other\n']);
+});
+
+it('dle queue work kills a command that ignores SIGTERM before it gives the job back', async () => {
+  const { address } = await startNode();
+  await using client = await connect(address);
+  const queue = client.queue('w', utf8);
+  const { id } = await queue.add('x');
+  const script = 'trap "" TERM; echo $$; exec sleep 60';
+  const work = ['queue', 'work', 'w', '--endpoints', address, '--'];
+  const { child, result } = startDle([...work, 'sh', '-c', script]);
+  const pid = Number(`${await once(child.stdout!, 'data')}`);
+  const isReady = { range: { prefix: 'queue/w/ready/' }, exists: true } as const;
+  child.kill('SIGINT');
+  child.kill('SIGTERM');
+  await client.txn({ if: [isReady] }, { waitMs: 50_000 });
+  expect(() => process.kill(pid, 0)).toThrow('ESRCH');
+  expect(await result).toMatchObject({ exitCode: 0, stderr: expect.stringMatching(/killing it/) });
+  expect(await queue.get(id)).toMatchObject({ state: 'ready', tries: 0 });
 });

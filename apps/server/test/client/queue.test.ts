@@ -48,6 +48,14 @@ async function listed(queue: Queue<Task>, state?: JobState): Promise<unknown[]> 
   return jobs;
 }
 
+/** Acts as if the time of all delayed jobs were over. */
+async function makeDue(client: Client, name: string): Promise<void> {
+  for await (const { key, value } of client.range({ prefix: `queue/${name}/held/timer-` })) {
+    const ready = `queue/${name}/ready/${String(key).split('/').at(-1)}`;
+    await client.txn({ do: [{ del: key }, { put: ready, value: value! }] });
+  }
+}
+
 const QUIET: WorkOptions = { onError: () => {} };
 
 it('starts jobs by priority, then in the order of add', async () => {
@@ -101,17 +109,11 @@ it('starts the jobs whose time has come while there was no worker', async () => 
 });
 
 it('measures delays in real time, although the clock of the cluster is slower', async () => {
+  // Clients assume this when they add a delayed job at a leader of an earlier release.
   expect(CLUSTER_CLOCK_LAG).toBe(DEFAULT_RAFT_CONFIG.maxClockDriftPercent / 100);
-  const client = newClient();
-  const [queue] = queueOf(client);
-  await queue.add({ n: 1 }, { delayMs: 3_600_000 });
-  for await (const { key } of client.range({ prefix: 'queue/tasks/owner/' })) {
-    const { ttlMs } = await client.entry(key);
-    // On the clock of the cluster, an hour has 54 minutes.
-    expect(Math.ceil(ttlMs! / 60_000)).toBe(54);
-    return;
-  }
-  expect.unreachable('the job has no timer');
+  const [queue] = queueOf(newClient());
+  const { id } = await queue.add({ n: 1 }, { delayMs: 3_600_000 });
+  expect(((await queue.get(id))!.dueAt! - Date.now()) / 1_000).toBeCloseTo(3_600, 0);
 });
 
 it('retries a job, keeps it after its last attempt, and retries it on request', async () => {
@@ -142,21 +144,17 @@ it('retries a job, keeps it after its last attempt, and retries it on request', 
 it('makes each backoff four times as long, up to an hour with 20 % of jitter', async () => {
   const client = newClient();
   const queue = client.queue('pauses', json<Task>());
-  await queue.add({ n: 1 });
+  const { id } = await queue.add({ n: 1 });
   await using _ = await queue.work(() => Promise.reject(new Error('no')), {
     pauseMs: 600_000,
     ...QUIET,
   });
   for (const minutes of [10, 40, 60]) {
-    const timer = await world.until('the backoff', async () => {
-      for await (const { key } of client.range({ prefix: 'queue/pauses/owner/timer-' })) return key;
-      return undefined;
-    });
-    const part = (await client.entry(timer)).ttlMs! / (minutes * 60_000);
-    expect(part).toBeGreaterThan(0.8);
+    const dueAt = await world.until('the backoff', async () => (await queue.get(id))?.dueAt);
+    const part = (dueAt - Date.now()) / (minutes * 60_000);
+    expect(part).toBeGreaterThan(0.99);
     expect(part).toBeLessThanOrEqual(1.2);
-    // As if the time were over.
-    await client.del(timer);
+    await makeDue(client, 'pauses');
   }
 });
 
@@ -230,7 +228,7 @@ it('another worker gets the jobs of a client that was closed', async () => {
   await using _ = await other.work((_job, run) => tries.push(run.tries));
   await client.close();
   await world.until('the second worker', () => tries.length > 0);
-  expect(tries).toEqual([1]);
+  expect(tries).toEqual([0]);
 });
 
 it('takes no jobs while the queue is paused', async () => {
@@ -282,18 +280,14 @@ it('removes a job that changes its state meanwhile', async () => {
   const [client, other] = [newClient(), newClient()];
   const queue = client.queue('moving', json<Task>());
   await queue.add({ n: 1 }, { id: 'one', delayMs: 600_000 });
-  // Its time comes when `remove` has read the first keys.
-  const range = client.range.bind(client);
-  client.range = async function* (...parts) {
-    client.range = range;
-    const found = [];
-    for await (const entry of range(...parts)) found.push(entry);
-    for await (const { key, value } of other.range({ prefix: 'queue/moving/held/' })) {
-      const ready = `queue/moving/ready/${String(key).split('/').at(-1)}`;
-      await other.txn({ do: [{ del: key }, { put: ready, value: value! }] });
-    }
-    yield* found;
-  } as Client['range'];
+  // Its time comes when `remove` has found it.
+  const txn = client.txn.bind(client);
+  client.txn = async (...parts) => {
+    client.txn = txn;
+    const answer = await txn(...parts);
+    await makeDue(other, 'moving');
+    return answer;
+  };
   expect(await queue.remove('one')).toBe(true);
   expect(await listed(queue)).toEqual([]);
 });
@@ -344,7 +338,7 @@ it('says which options are wrong', async () => {
   expect(() => client.queue('a/b', json())).toThrow(/name of a queue/);
   const [queue] = queueOf(client);
   await expect(queue.add({ n: 1 }, { priority: 10 })).rejects.toThrow(/0 to 9/);
-  await expect(queue.add({ n: 1 }, { delayMs: -1 })).rejects.toThrow(/delayMs must be/);
+  await expect(queue.add({ n: 1 }, { delayMs: 1e20 })).rejects.toThrow(/delayMs must be/);
   await expect(queue.add({ n: 1 }, { id: '' })).rejects.toThrow(/id must be/);
   await expect(queue.add({ n: 1 }, { delay: 5 } as never)).rejects.toThrow(/delay/);
   await expect(queue.work(() => {}, { concurrency: 0 })).rejects.toThrow(/concurrency/);

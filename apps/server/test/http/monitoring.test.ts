@@ -6,7 +6,7 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { Client } from '@dle/client';
+import { Client, utf8 } from '@dle/client';
 import { systemClock } from '@dle/common';
 import { expect, it, onTestFinished } from 'vitest';
 import { Health, type HealthView } from '../../src/http/health.js';
@@ -192,4 +192,23 @@ it('on a public address, metrics need a token with that permission and health ch
     expect(await ask(path, monitor!.token)).toBe(200);
     expect(await ask(path, adminToken)).toBe(200);
   }
+});
+
+it('a node reports the jobs of each queue, with any name as one label', async () => {
+  const { client, ask } = await start(1);
+  const queue = client.queue('a "b"\\\nc', utf8);
+  await queue.add('now');
+  await queue.add('later', { delayMs: 600_000 });
+  const label = String.raw`queue="a \"b\"\\\nc"`;
+  const lines = await eventually('the counts', async () => {
+    const [, text] = await ask(0, '/metrics');
+    return text.includes('state="later"} 1') ? text.match(/^dle_queue.*/gm) : undefined;
+  });
+  expect(lines).toEqual([
+    `dle_queue_jobs{${label},state="ready"} 1`,
+    `dle_queue_jobs{${label},state="later"} 1`,
+    `dle_queue_jobs{${label},state="running"} 0`,
+    `dle_queue_jobs{${label},state="failed"} 0`,
+    `dle_queue_workers{${label}} 0`,
+  ]);
 });

@@ -100,6 +100,11 @@ export class ChildCommand {
     this.#processes.signalAll('SIGTERM');
   }
 
+  /** Ends all processes of the command. */
+  kill(): void {
+    this.#processes.signalAll('SIGKILL');
+  }
+
   /** Resolves when no process of the command runs any more. */
   async #endRest(): Promise<void> {
     // The other processes have already received a SIGTERM.

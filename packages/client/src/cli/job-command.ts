@@ -2,14 +2,21 @@ import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { complain } from '@dle/cli-kit';
 import { NO_TIMEOUT_MS } from '../base/duration.js';
-import type { Queue } from '../queue/queue.js';
-import type { JobRun, WorkOptions } from '../queue/worker.js';
+import type { JobRun } from '../queue/attempt.js';
+import { describeError, RetryAfterError } from '../queue/job-errors.js';
+import { printable, type Queue } from '../queue/queue.js';
+import type { WorkOptions } from '../queue/worker.js';
 import { ChildCommand } from './child-command.js';
 import type { Interruption } from './interruption.js';
 
+/** A command gets SIGKILL this long after SIGTERM, in milliseconds. */
+const KILL_MS = 2_000;
+/** The exit codes of a command that SIGINT or SIGTERM has ended. */
+const INTERRUPTED: readonly number[] = [130, 143];
+
 /**
  * Runs a command for each job. After Ctrl-C, it takes no more jobs. When `abort` aborts, it ends
- * the commands that still run, and gives their jobs back. Returns the exit code.
+ * the commands that still run, and then gives their jobs back. Returns the exit code.
  */
 export async function runJobs(
   queue: Queue<Uint8Array>,
@@ -17,30 +24,44 @@ export async function runJobs(
   options: WorkOptions,
   { stop, abort }: Interruption,
 ): Promise<number> {
-  const running = new Set<Promise<number>>();
+  /** Each running command, with the id of its job. */
+  const running = new Map<ChildCommand, string>();
+  const allEnded = () => Promise.all([...running.keys()].map(({ exitCode }) => exitCode));
   let exitCode = 0;
   const handler = async (job: Uint8Array, { id, signal }: JobRun): Promise<void> => {
     const command = new ChildCommand(program, randomUUID(), { DLE_JOB_ID: id }, job);
-    signal.addEventListener('abort', () => command.end());
-    running.add(command.exitCode);
+    signal.addEventListener('abort', () => end(command, id));
+    running.set(command, id);
     const code = await command.exitCode;
-    running.delete(command.exitCode);
+    running.delete(command);
+    // A service manager sends its signal to the commands as well.
+    if (abort.aborted || (stop.aborted && INTERRUPTED.includes(code))) throw new RetryAfterError(0);
     if (code === 0) return;
     if (command.pid !== undefined) throw new Error(`the command ended with exit code ${code}`);
     // The command cannot be started, so no job can be done. This one goes back to the queue.
     exitCode = code;
     void worker.close({ timeoutMs: 0 });
     await once(signal, 'abort');
-    throw signal.reason;
   };
   const onError = (error: unknown, id: string): void =>
-    complain('dle', `job ${id}: ${(error as Error).message}`);
+    complain('dle', printable(`job ${id}: ${describeError(error)}`));
   const worker = await queue.work(handler, { onError, ...options });
-  const closed = once(worker.signal, 'abort');
-  stop.addEventListener('abort', () => void worker.close({ timeoutMs: NO_TIMEOUT_MS }));
-  abort.addEventListener('abort', () => void worker.close({ timeoutMs: 0 }));
-  await closed;
-  await worker.close();
-  await Promise.all(running);
+  const finish = (): void => void worker.close({ timeoutMs: NO_TIMEOUT_MS });
+  if (stop.aborted) finish();
+  stop.addEventListener('abort', finish);
+  abort.addEventListener('abort', () => {
+    for (const [command, id] of running) end(command, id);
+    void allEnded().then(() => worker.close({ timeoutMs: 0 }));
+  });
+  await worker.closed.finally(allEnded);
   return exitCode;
+}
+
+function end(command: ChildCommand, id: string): void {
+  command.end();
+  const timer = setTimeout(() => {
+    complain('dle', printable(`job ${id}: the command has not ended at SIGTERM; killing it`));
+    command.kill();
+  }, KILL_MS);
+  void command.exitCode.then(() => clearTimeout(timer));
 }

@@ -29,7 +29,7 @@ function bold(heading: string): string {
 }
 
 function coloured(cell: string): string {
-  const colour = COLOURS[cell];
+  const colour = Object.hasOwn(COLOURS, cell) ? COLOURS[cell] : undefined;
   return colour === undefined ? cell : styleText(colour, cell, { stream: process.stdout });
 }
 

@@ -30,6 +30,22 @@ export type Test<Key = Bytes, Value = Bytes, Range = KeyRange> =
   /** The range has no key. */
   | { readonly range: Range; readonly absent: true };
 
+/** An operation on a queue, from `queue.adding`. */
+export class QueueOperation {
+  /** @internal */
+  readonly operation: Operation;
+
+  /** @internal */
+  constructor(operation: Operation) {
+    this.operation = operation;
+  }
+
+  /** Tells this operation from the others. */
+  get isQueueOperation(): true {
+    return true;
+  }
+}
+
 /** One operation of a transaction. A transaction may change each key once. */
 export type TxnOperation<Key = Bytes, Value = Bytes, Range = KeyRange> =
   | ({ readonly put: Key; readonly value: Value } & Pick<PutOptions, 'ttlMs' | 'session'>)
@@ -40,14 +56,15 @@ export type TxnOperation<Key = Bytes, Value = Bytes, Range = KeyRange> =
   | { readonly get: Key }
   /**
    * Stores the value under a new key: the given one, followed by the revision of the transaction
-   * with 16 digits. These keys are in the order of the writes.
+   * with 16 digits. These keys are in the order of the writes. No key is overwritten.
    */
   | ({ readonly append: Key; readonly value: Value } & Pick<PutOptions, 'ttlMs' | 'session'>)
   /**
    * Moves the first key that begins with `move`: replaces this beginning by `to`. The key has no
    * time to live then, and belongs to no session.
    */
-  | { readonly move: Key; readonly to: Key };
+  | { readonly move: Key; readonly to: Key }
+  | QueueOperation;
 
 export interface Txn<Key = Bytes, Value = Bytes, Range = KeyRange> {
   /** The tests that must all be met. Default: none. */
@@ -60,9 +77,10 @@ export interface Txn<Key = Bytes, Value = Bytes, Range = KeyRange> {
 /**
  * The result of an operation. `put`: nothing. `del`: whether the key existed. `deleteRange`: the
  * number of deleted keys. `increment`: the new value. `get`: the entry. `append`: nothing. `move`:
- * the entry with its new `key`, or nothing if there was none.
+ * the entry with its new `key`, or nothing if there was none. `queue.adding`: the id of the job,
+ * or false if it is taken.
  */
-export type TxnResult<Found = FoundEntry> = undefined | boolean | number | Found;
+export type TxnResult<Found = FoundEntry> = undefined | boolean | number | string | Found;
 
 const TESTS = {
   range: { range: true, exists: true, absent: true },
@@ -115,6 +133,7 @@ export type UsualLifetime = (key: Uint8Array) => 'keep' | 'unlimited';
 
 /** @throws DleError `DLE_INVALID_ARGUMENT`, `DLE_KEY_TOO_LARGE`, `DLE_VALUE_TOO_LARGE` */
 export function operationOf(operation: TxnOperation, usual: UsualLifetime): Operation {
+  if (operation instanceof QueueOperation) return operation.operation;
   const kinds =
     '{ put, value }, { del }, { deleteRange }, { increment }, { get }, { append, value } or { move, to }';
   checkKind(operation, OPERATIONS, kinds);

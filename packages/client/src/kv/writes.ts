@@ -3,8 +3,10 @@ import {
   checkWriteOptions,
   DleError,
   EMPTY_BYTES,
+  isBytes,
   isDleError,
   type OptionNames,
+  toText,
 } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
 import {
@@ -12,6 +14,7 @@ import {
   type FoundEntry,
   MAX_CALL_KEYS,
   type Operation,
+  type OperationResult,
   type Outcome,
 } from '@dle/protocol';
 import { type Bytes, copyBytes } from '../base/bytes.js';
@@ -181,7 +184,12 @@ export class Writes {
     return this.#send('increment', content, options, 'own', readIncrement);
   }
 
-  txn(txn: Txn, options: TxnOptions | undefined): Promise<TxnAnswer> {
+  /** `usualSession`: makes the transaction safe to retry, unless its keys belong to a session. */
+  txn(
+    txn: Txn,
+    options: TxnOptions | undefined,
+    usualSession: Session | 'own' = 'own',
+  ): Promise<TxnAnswer> {
     checkWriteOptions(txn, TXN, 'txn');
     checkWriteOptions(options, TXN_OPTIONS, 'txn');
     const { if: tests = [], do: whenMet = [], else: otherwise = [] } = txn ?? {};
@@ -203,8 +211,8 @@ export class Writes {
     checkChangedOnce(content.whenMet);
     checkChangedOnce(content.otherwise);
     const operations = [...whenMet, ...otherwise];
-    const isRead = operations.every((operation) => 'get' in operation);
-    const session = isRead ? undefined : (ownerOf(operations) ?? 'own');
+    const isRead = content.whenMet.every(onlyReads) && content.otherwise.every(onlyReads);
+    const session = isRead ? undefined : (ownerOf(operations) ?? usualSession);
     const waitMs = checkWait(options?.waitMs ?? 0);
     if (waitMs > 0) return this.#wait(content, session, options!, waitMs);
     return this.#send('txn', content, options, session, readTxn, isRead);
@@ -327,10 +335,17 @@ const readIncrement: ReadOutcome<Written & { value: number }> = (outcome, revisi
 const readTxn: ReadOutcome<TxnAnswer> = ({ failed, results = [] }, revision) =>
   writtenWith(revision, {
     succeeded: failed === undefined,
-    results: (results as readonly TxnResult[]).map((result) =>
-      typeof result === 'object' ? copyEntry(result) : result,
-    ),
+    results: results.map(resultOf),
   });
+
+function resultOf(result: OperationResult): TxnResult {
+  if (typeof result !== 'object') return result;
+  return isBytes(result) ? toText(result) : copyEntry(result);
+}
+
+function onlyReads({ type }: Operation): boolean {
+  return type === 'get' || type === 'findJob' || type === 'countJobs';
+}
 
 function copyEntry({ key, value, ...rest }: FoundEntry): FoundEntry {
   const entry = { ...rest, value: value && copyBytes(value) };

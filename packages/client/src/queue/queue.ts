@@ -4,31 +4,35 @@ import {
   checkOptions,
   checkWriteOptions,
   DleError,
+  isDleError,
   MAX_VALUE_BYTES,
   type OptionNames,
 } from '@dle/common';
 import { TypedRecords } from '@dle/common/internal';
-import { type KeyEntry, MAX_TTL_MS } from '@dle/protocol';
-import type { RetryComponents } from '../base/retry.js';
-import type { TxnOperation } from '../kv/txn.js';
-import type { KvCalls } from '../kv-calls.js';
-import type { Session } from '../sessions/session.js';
-import type { SessionOptions } from '../sessions/sessions.js';
-import { checkTtl } from '../sessions/write-options.js';
 import {
-  automaticId,
-  decodeRecord,
-  describeError,
-  encodeRecord,
+  decodeJob,
+  encodeJob,
+  type FoundEntry,
   idOf,
-  lastPart,
+  JOB_STATES,
+  type JobRecord,
+  type JobState,
+  type KeyEntry,
+  MAX_PRIORITY,
+  MAX_TTL_MS,
+  positionIn,
+  type QueueCounts,
   QueueKeys,
-  TIMER,
-  timerName,
-  timerTtl,
-  WORKER,
-} from './queue-keys.js';
-import { type JobHandler, MAX_BACKOFF_MS, Worker, type WorkOptions } from './worker.js';
+} from '@dle/protocol';
+import { CALL_OPTIONS, type CallOptions } from '../base/client-options.js';
+import { NO_TIMEOUT_MS } from '../base/duration.js';
+import { QueueOperation, type TxnOperation } from '../kv/txn.js';
+import type { KvCalls } from '../kv-calls.js';
+import type { JobHandler } from './attempt.js';
+import { addingAtOlderNode, MAX_BACKOFF_MS, putJob } from './job-changes.js';
+import { checkDelay, describeError } from './job-errors.js';
+import type { Queues } from './queues.js';
+import { Worker, type WorkOptions } from './worker.js';
 
 export interface QueueOptions {
   /**
@@ -38,20 +42,18 @@ export interface QueueOptions {
   readonly keepMs?: number;
 }
 
-export interface AddOptions {
+export interface JobOptions {
   /** A job with this id is added only once. Default: the cluster chooses an id. */
   readonly id?: string;
-  /** The job starts after this number of milliseconds, or about a second later. Default 0. */
+  /** The job is ready after this number of milliseconds, or about a second later. Default 0. */
   readonly delayMs?: number;
   /** Jobs with a higher priority come first, 0 to 9. Default 5. */
   readonly priority?: number;
+  /** An attempt fails after this number of milliseconds. Default: the option of the worker. */
+  readonly jobTimeoutMs?: number;
 }
 
-/**
- * `ready`: a worker can take it. `later`: it is delayed, or waits for its retry. `running`: a
- * worker has it. `failed`: all its attempts have failed.
- */
-export type JobState = 'ready' | 'later' | 'running' | 'failed';
+export interface AddOptions extends JobOptions, CallOptions {}
 
 export interface QueuedJob<Job> {
   readonly id: string;
@@ -62,84 +64,90 @@ export interface QueuedJob<Job> {
   readonly tries: number;
   /** Why the last attempt has failed. */
   readonly error?: string;
+  /** When a job in the state `later` is due, in milliseconds since 1970. */
+  readonly dueAt?: number;
 }
 
-export interface QueueComponents {
-  readonly client: KvCalls;
-  readonly openSession: (options: SessionOptions) => Promise<Session>;
-  readonly runtime: RetryComponents;
+/** A job as it is stored. */
+interface Stored {
+  readonly key: string;
+  readonly revision: number;
+  readonly record: JobRecord;
 }
 
 const QUEUE_OPTIONS: OptionNames<QueueOptions> = { keepMs: true };
-const ADD_OPTIONS: OptionNames<AddOptions> = { id: true, delayMs: true, priority: true };
+const JOB_OPTIONS: OptionNames<JobOptions> = {
+  id: true,
+  delayMs: true,
+  priority: true,
+  jobTimeoutMs: true,
+};
+const ADD_OPTIONS: OptionNames<AddOptions> = { ...JOB_OPTIONS, ...CALL_OPTIONS };
 const WORK_OPTIONS: OptionNames<WorkOptions> = {
   concurrency: true,
   tries: true,
   pauseMs: true,
   ttlMs: true,
+  jobTimeoutMs: true,
   onError: true,
 };
-const STATES: readonly JobState[] = ['ready', 'later', 'running', 'failed'];
 const MAX_ID_BYTES = 200;
-const MAX_PRIORITY = 9;
 const MAX_CONCURRENCY = 256;
 const ONE_DAY_MS = 86_400_000;
 /** Maximum size of the description of a job in its record, in bytes. */
 const MAX_DESCRIPTION_BYTES = 4_096;
-/** Maximum number and size of the records that are changed at the same time. */
-const MAX_GROUP = 100;
-const MAX_GROUP_BYTES: number = 1024 * 1024;
+/** Maximum number and size of the jobs that `retry` changes at the same time. */
+const MAX_BATCH = 100;
+const MAX_BATCH_BYTES: number = 1024 * 1024;
 
 /**
  * A durable queue. Jobs start in the order of `add`, and each one is done once: its end and the
  * changes of the handler are one transaction. A handler may run again after a crash.
  */
 export class Queue<Job> {
-  readonly #components: QueueComponents;
-  readonly #name: string;
+  readonly #queues: Queues;
+  readonly #client: KvCalls;
   readonly #keys: QueueKeys;
   readonly #records: TypedRecords<Job>;
   readonly #keepMs: number;
 
   /** @internal */
-  constructor(
-    components: QueueComponents,
-    name: string,
-    codec: Codec<Job>,
-    options: QueueOptions = {},
-  ) {
+  constructor(queues: Queues, name: string, codec: Codec<Job>, options: QueueOptions = {}) {
     checkOptions(options, QUEUE_OPTIONS, 'queue');
-    this.#components = components;
-    this.#name = name;
+    if (typeof name !== 'string' || name === '' || name.includes('/')) {
+      const message = 'the name of a queue must be text without a slash';
+      throw new DleError('DLE_INVALID_ARGUMENT', message);
+    }
+    this.#queues = queues;
+    this.#client = queues.components.client;
     this.#keys = new QueueKeys(name);
-    this.#records = new TypedRecords(`queue/${name}/`, codec);
-    this.#keepMs = checkTtl(options.keepMs ?? ONE_DAY_MS);
+    this.#records = new TypedRecords(this.#keys.start, codec, 'queue');
+    this.#keepMs = checkDuration('keepMs', options.keepMs ?? ONE_DAY_MS, 0, MAX_TTL_MS);
   }
 
   /** Resolves when the job is stored. `added` is false if the id is taken. */
   async add(job: Job, options: AddOptions = {}): Promise<{ id: string; added: boolean }> {
     checkWriteOptions(options, ADD_OPTIONS, 'add');
-    const { id, delayMs = 0, priority = 5 } = options;
-    const { client, runtime } = this.#components;
-    const [keys, rank] = [
-      this.#keys,
-      MAX_PRIORITY - checkNumber('priority', priority, 0, MAX_PRIORITY),
-    ];
-    const encoded = bytesOf(this.#records.encode(id ?? '', job), 'job');
-    checkSize(encoded);
-    const record = id === undefined ? { job: encoded } : { job: encoded, id: checkId(id) };
-    const timer = timerName(runtime.random);
-    checkDelay(delayMs);
-    const start = delayMs > 0 ? keys.heldBy(timer) : keys.ready;
-    const { succeeded, revision } = await client.txn({
-      if: id === undefined ? [] : [{ key: keys.id(id), absent: true }],
-      do: [
-        { append: `${start}${rank}`, value: encodeRecord(record) },
-        ...(delayMs > 0 ? [{ put: keys.owner(timer), value: '', ttlMs: timerTtl(delayMs) }] : []),
-        ...(id === undefined ? [] : [{ put: keys.id(id), value: '' }]),
-      ],
-    });
-    return { id: id ?? automaticId(revision), added: succeeded };
+    const { id, delayMs, priority, jobTimeoutMs, ...call } = options;
+    const adding = this.#adding(job, options);
+    try {
+      const { results } = await this.#client.txn({ do: [adding] }, call);
+      return { id: id ?? (results[0] as string), added: results[0] !== false };
+    } catch (thrown) {
+      if (!isUnsupported(thrown)) throw thrown;
+      const txn = addingAtOlderNode(this.#keys, this.#queues.components.runtime.random, adding);
+      const { succeeded, revision } = await this.#client.txn(txn, call);
+      return { id: id ?? `auto-${revision}`, added: succeeded };
+    }
+  }
+
+  /**
+   * Returns an operation for `txn` or `done` that adds the job. Its result is the id, or false if
+   * the id is taken. The other operations take effect in both cases.
+   */
+  adding(job: Job, options: JobOptions = {}): QueueOperation {
+    checkWriteOptions(options, JOB_OPTIONS, 'adding');
+    return this.#adding(job, options);
   }
 
   /**
@@ -148,127 +156,173 @@ export class Queue<Job> {
    */
   async work(handler: JobHandler<Job>, options: WorkOptions = {}): Promise<Worker<Job>> {
     checkOptions(options, WORK_OPTIONS, 'work');
-    if (typeof handler !== 'function') {
-      throw new DleError('DLE_INVALID_ARGUMENT', 'work: the handler must be a function');
+    const warn = (text: string): void =>
+      process.emitWarning(printable(`queue "${this.#keys.name}": ${text}`));
+    const { concurrency = 1, tries = 5, pauseMs = 1_000, ttlMs = 10_000 } = options;
+    const onError =
+      options.onError ?? ((error, id) => warn(`job ${id} has failed: ${describeError(error)}`));
+    if (typeof handler !== 'function' || typeof onError !== 'function') {
+      const what = typeof handler === 'function' ? 'onError' : 'the handler';
+      throw new DleError('DLE_INVALID_ARGUMENT', `work: ${what} must be a function`);
     }
-    const warn = (text: string): void => process.emitWarning(`queue "${this.#name}": ${text}`);
     const parts = {
-      ...this.#components,
+      ...this.#queues.components,
+      queues: this.#queues,
       warn,
       keys: this.#keys,
       keepMs: this.#keepMs,
       handler,
       decode: (id: string, job: Uint8Array) => this.#records.decode(id, job) as Job,
     };
-    const onError = (error: unknown, id: string): void =>
-      warn(`job ${id} has failed: ${describeError(error)}`);
-    const { concurrency = 1, tries = 5, pauseMs = 1_000, ttlMs = 10_000 } = options;
     return Worker.start(parts, {
       concurrency: checkNumber('concurrency', concurrency, 1, MAX_CONCURRENCY),
       tries: checkNumber('tries', tries, 1, Number.MAX_SAFE_INTEGER),
       pauseMs: checkNumber('pauseMs', pauseMs, 1, MAX_BACKOFF_MS),
       ttlMs,
-      onError: options.onError ?? onError,
+      jobTimeoutMs: checkJobTimeout(options.jobTimeoutMs),
+      onError,
     });
+  }
+
+  /** Returns the number of jobs in each state, without reading them. */
+  async counts(options?: CallOptions): Promise<QueueCounts> {
+    return (await this.#queues.count(this.#keys.name, options))[0]!;
+  }
+
+  /** Returns a job that is not done. */
+  async get(id: string, options?: CallOptions): Promise<QueuedJob<Job> | undefined> {
+    checkOptions(options, CALL_OPTIONS, 'get');
+    const found = await this.#find(id, options);
+    return found && this.#listed(found);
   }
 
   /** Returns the jobs in `state`, or by default all jobs that are not done. */
   async *list(state?: JobState): AsyncGenerator<QueuedJob<Job>, void, undefined> {
-    for (const one of state === undefined ? STATES : [checkState(state)]) {
-      const range = this.#components.client.range({ prefix: this.#startOf(one) });
-      for await (const entry of range) yield this.#listed(entry, one);
+    for (const one of state === undefined ? JOB_STATES : [checkState(state)]) {
+      for await (const entry of this.#client.range({ prefix: this.#keys[one] })) {
+        yield this.#listed(storedOf(entry));
+      }
     }
   }
 
-  /** Retries a failed job, or by default all of them. Returns their number. */
+  /** Makes a failed job ready again, or by default all of them. Returns their number. */
   async retry(id?: string): Promise<number> {
-    const { ready, failed } = this.#keys;
-    let retried = 0;
-    for await (const records of this.#recordGroups(failed)) {
-      const answers = records.map((entry) => {
-        const { tries, error, ...record } = decodeRecord(entry.value!);
-        const position = lastPart(entry.key);
-        if (id !== undefined && idOf(record, position) !== id) return false;
-        return this.#replace(entry, [{ put: ready + position, value: encodeRecord(record) }]);
-      });
-      retried += (await Promise.all(answers)).filter(Boolean).length;
+    if (id !== undefined) {
+      const found = await this.#find(id, undefined);
+      return found?.key.startsWith(this.#keys.failed) ? this.#retryAll([found]) : 0;
     }
-    return retried;
+    let [retried, bytes] = [0, 0];
+    const batch: Stored[] = [];
+    for await (const entry of this.#client.range({ prefix: this.#keys.failed })) {
+      batch.push(storedOf(entry));
+      bytes += entry.value!.length;
+      if (batch.length < MAX_BATCH && bytes < MAX_BATCH_BYTES) continue;
+      retried += await this.#retryAll(batch.splice(0));
+      bytes = 0;
+    }
+    return retried + (await this.#retryAll(batch));
   }
 
   /**
    * Removes a job that is not done, and frees its id. Returns whether there was one. If a worker
    * has the job, its handler goes on, but the end of the job changes nothing.
    */
-  async remove(id: string): Promise<boolean> {
-    checkId(id);
+  async remove(id: string, options?: CallOptions): Promise<boolean> {
+    checkWriteOptions(options, CALL_OPTIONS, 'remove');
+    const keys = this.#keys;
     for (;;) {
-      const entry = await this.#find(id);
-      if (entry === undefined) return false;
-      const hasOwnId = decodeRecord(entry.value!).id !== undefined;
-      if (await this.#replace(entry, hasOwnId ? [{ del: this.#keys.id(id) }] : [])) return true;
+      const found = await this.#find(id, options);
+      if (found === undefined) return false;
+      const changes: TxnOperation[] = [{ del: keys.dueOf(positionIn(found.key).slice(1)) }];
+      if (found.record.id !== undefined) changes.push({ del: keys.id(id) });
+      if (await this.#replace(found, changes, options)) return true;
     }
   }
 
   /** Lets workers take no more jobs until `resume`. Jobs that are running go on. */
   async pause(): Promise<void> {
-    await this.#components.client.put(this.#keys.paused, '', { exactlyOnce: true });
+    await this.#client.put(this.#keys.paused, '', { exactlyOnce: true });
   }
 
   async resume(): Promise<void> {
-    await this.#components.client.del(this.#keys.paused, { exactlyOnce: true });
+    await this.#client.del(this.#keys.paused, { exactlyOnce: true });
   }
 
-  /** Looks at all states at one moment, because jobs move between them. */
-  async #find(id: string): Promise<KeyEntry | undefined> {
-    const { start, ready, held, failed } = this.#keys;
-    for await (const entry of this.#components.client.range({ prefix: start })) {
+  #adding(job: Job, { id, delayMs = 0, priority = 5, jobTimeoutMs }: JobOptions): QueueOperation {
+    const rank = MAX_PRIORITY - checkNumber('priority', priority, 0, MAX_PRIORITY);
+    const encoded = bytesOf(this.#records.encode(id ?? '', job), 'job');
+    checkSize(encoded);
+    if (id !== undefined) checkId(id);
+    const record = { job: encoded, id, timeoutMs: checkJobTimeout(jobTimeoutMs) };
+    return putJob(this.#keys, String(rank), record, checkDelay(delayMs));
+  }
+
+  async #find(id: string, options: CallOptions | undefined): Promise<Stored | undefined> {
+    checkId(id);
+    const find = new QueueOperation({ type: 'findJob', queue: this.#keys.name, id });
+    const found = await this.#client.txn({ do: [find] }, options).then(
+      ({ results }) => results[0] as Required<FoundEntry> | undefined | false,
+      (thrown: unknown) => (isUnsupported(thrown) ? false : Promise.reject(thrown)),
+    );
+    if (found !== false) return found && storedOf(found);
+    // The leader is of an earlier release, or the job is, and comes from a dump.
+    for await (const entry of this.#client.range({ prefix: this.#keys.start }, options)) {
       const key = entry.key.toString();
-      if (![ready, held, failed].some((state) => key.startsWith(state))) continue;
-      if (idOf(decodeRecord(entry.value!), lastPart(entry.key)) === id) return entry;
+      if (!JOB_STATES.some((state) => key.startsWith(this.#keys[state]))) continue;
+      if (idOf(decodeJob(entry.value!), positionIn(key)) === id) return storedOf(entry);
     }
     return undefined;
   }
 
-  /** Deletes a record, and makes the other changes, unless the record has moved. */
-  async #replace({ key, revision }: KeyEntry, changes: readonly TxnOperation[]): Promise<boolean> {
+  async #retryAll(jobs: readonly Stored[]): Promise<number> {
+    const answers = jobs.map((stored) => {
+      const { job, id, timeoutMs } = stored.record;
+      const put = this.#keys.ready + positionIn(stored.key);
+      return this.#replace(stored, [{ put, value: encodeJob({ job, id, timeoutMs }) }], undefined);
+    });
+    return (await Promise.all(answers)).filter(Boolean).length;
+  }
+
+  /** Deletes the record of a job, and makes the other changes, unless the job has moved. */
+  async #replace(
+    { key, revision }: Stored,
+    changes: readonly TxnOperation[],
+    options: CallOptions | undefined,
+  ): Promise<boolean> {
     const txn = { if: [{ key, revision }], do: [{ del: key }, ...changes] };
-    return (await this.#components.client.txn(txn)).succeeded;
+    return (await this.#client.txn(txn, options)).succeeded;
   }
 
   /** A job that cannot be decoded throws when it is read, so that it does not hide the others. */
-  #listed({ key, value }: KeyEntry, state: JobState): QueuedJob<Job> {
-    const { tries = 0, error, job, ...record } = decodeRecord(value!);
-    const id = idOf(record, lastPart(key));
-    const facts = { id, state, tries, ...(error !== undefined && { error }) };
+  #listed({ key, record }: Stored): QueuedJob<Job> {
+    const { tries = 0, error, job } = record;
+    const [id, dueAt] = [idOf(record, positionIn(key)), this.#keys.dueAtIn(key)];
+    const facts: Record<string, unknown> = { id, state: this.#keys.stateOf(key), tries };
+    if (error !== undefined) facts.error = error;
+    if (dueAt !== undefined) facts.dueAt = dueAt;
     try {
-      return { ...facts, job: this.#records.decode(id, job) as Job };
+      facts.job = this.#records.decode(id, job);
     } catch (thrown) {
       const get = (): never => {
         throw thrown;
       };
-      return Object.defineProperty(facts, 'job', { get }) as QueuedJob<Job>;
+      Object.defineProperty(facts, 'job', { get });
     }
+    return facts as unknown as QueuedJob<Job>;
   }
+}
 
-  /** Returns the records in groups that fit into memory. */
-  async *#recordGroups(start: string): AsyncGenerator<readonly KeyEntry[], void, undefined> {
-    let records: KeyEntry[] = [];
-    let bytes = 0;
-    for await (const record of this.#components.client.range({ prefix: start })) {
-      records.push(record);
-      bytes += record.value!.length;
-      if (records.length < MAX_GROUP && bytes < MAX_GROUP_BYTES) continue;
-      yield records;
-      [records, bytes] = [[], 0];
-    }
-    if (records.length > 0) yield records;
-  }
+/** Escapes control characters, so that the text of users stays text in a terminal. */
+export function printable(text: string): string {
+  return text.replace(/\p{Cc}/gu, (one) => `\\x${one.charCodeAt(0).toString(16).padStart(2, '0')}`);
+}
 
-  #startOf(state: JobState): string {
-    if (state === 'running') return this.#keys.held + WORKER;
-    return state === 'later' ? this.#keys.held + TIMER : this.#keys[state];
-  }
+function isUnsupported(thrown: unknown): boolean {
+  return isDleError(thrown, 'DLE_UNSUPPORTED') && thrown.effect !== 'unknown';
+}
+
+function storedOf({ key, value, revision }: KeyEntry | Required<FoundEntry>): Stored {
+  return { key: Buffer.from(key).toString(), revision, record: decodeJob(value!) };
 }
 
 function checkNumber(name: string, number: number, min: number, max: number): number {
@@ -277,15 +331,18 @@ function checkNumber(name: string, number: number, min: number, max: number): nu
   throw new DleError('DLE_INVALID_ARGUMENT', message);
 }
 
-function checkDelay(delayMs: number): void {
-  if (delayMs === 0 || (Number.isFinite(delayMs) && delayMs > 0 && delayMs <= MAX_TTL_MS)) return;
-  const message = `delayMs must be from 0 to ${MAX_TTL_MS}, not ${String(delayMs)}`;
-  throw new DleError('DLE_INVALID_ARGUMENT', message);
+function checkDuration(name: string, ms: number, min: number, max: number): number {
+  if (typeof ms === 'number' && ms >= min && ms <= max) return Math.ceil(ms);
+  throw new DleError('DLE_INVALID_ARGUMENT', `${name} must be from ${min} to ${max}`);
 }
 
-function checkId(id: string): string {
+function checkJobTimeout(ms: number | undefined): number | undefined {
+  return ms === undefined ? undefined : checkDuration('jobTimeoutMs', ms, 1, NO_TIMEOUT_MS);
+}
+
+function checkId(id: string): void {
   const length = typeof id === 'string' ? bytesOf(id, 'id').length : 0;
-  if (length > 0 && length <= MAX_ID_BYTES) return id;
+  if (length > 0 && length <= MAX_ID_BYTES) return;
   throw new DleError('DLE_INVALID_ARGUMENT', `id must be text of 1 to ${MAX_ID_BYTES} bytes`);
 }
 
@@ -297,6 +354,7 @@ function checkSize({ length }: Uint8Array): void {
 }
 
 function checkState(state: JobState): JobState {
-  if (STATES.includes(state)) return state;
-  throw new DleError('DLE_INVALID_ARGUMENT', `the state of a job is one of ${STATES.join(', ')}`);
+  if (JOB_STATES.includes(state)) return state;
+  const message = `the state of a job is one of ${JOB_STATES.join(', ')}`;
+  throw new DleError('DLE_INVALID_ARGUMENT', message);
 }

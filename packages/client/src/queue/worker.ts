@@ -1,49 +1,35 @@
-import { once } from 'node:events';
-import { anySignal, DleError, type DleErrorCode, isDleError, randomBelow } from '@dle/common';
-import type { FoundEntry } from '@dle/protocol';
-import { NO_TIMEOUT_MS } from '../base/duration.js';
-import { BACKOFFS, backOff, type RetryComponents, retry } from '../base/retry.js';
-import type { Txn, TxnOperation } from '../kv/txn.js';
-import type { TxnAnswer } from '../kv/writes.js';
-import type { KvCalls } from '../kv-calls.js';
-import type { Session } from '../sessions/session.js';
-import type { SessionOptions } from '../sessions/sessions.js';
+import { anySignal, checkOptions, DleError, type DleErrorCode, isDleError } from '@dle/common';
+import { timeOfDayOn } from '@dle/common/internal';
 import {
-  decodeRecord,
-  describeError,
-  encodeRecord,
-  failedRecord,
+  CURRENT_WORKER,
+  decodeJob,
+  doneUntil,
+  encodeJob,
+  type FoundEntry,
   idOf,
   type JobRecord,
-  lastPart,
+  positionIn,
   type QueueKeys,
-  timerName,
-  timerTtl,
-  WORKER,
-} from './queue-keys.js';
-import { Reaper } from './reaper.js';
-
-/** What a handler gets beside the job. */
-export interface JobRun {
-  readonly id: string;
-  /** Number of earlier attempts that have failed. */
-  readonly tries: number;
-  /** Aborts when another worker may get the job. The handler should then stop. */
-  readonly signal: AbortSignal;
-  /** Adds changes that are stored in the same step as the end of the job. */
-  readonly done: (...changes: readonly TxnOperation[]) => void;
-}
-
-export type JobHandler<Job> = (job: Job, run: JobRun) => unknown;
+  stalledJob,
+} from '@dle/protocol';
+import { describeDuration, NO_TIMEOUT_MS } from '../base/duration.js';
+import { BACKOFFS, backOff, retry } from '../base/retry.js';
+import type { Txn, TxnOperation } from '../kv/txn.js';
+import type { TxnAnswer } from '../kv/writes.js';
+import type { Session } from '../sessions/session.js';
+import { type JobHandler, type JobRun, runAttempt } from './attempt.js';
+import { afterError } from './job-changes.js';
+import { describeError, retryAskedBy } from './job-errors.js';
+import type { Queues, QueuesComponents } from './queues.js';
 
 export interface WorkOptions {
   /** How many jobs this worker runs at the same time. Default 1. */
   readonly concurrency?: number;
-  /** Maximum number of attempts before a job counts as failed. Default 5. */
+  /** Maximum number of attempts for a job. Default 5. */
   readonly tries?: number;
   /**
-   * Backoff after the first failed attempt, in milliseconds. Each further backoff is four times as
-   * long, up to an hour. Default 1,000.
+   * Backoff after the first failed attempt, in milliseconds. Each later one is four times as long,
+   * up to an hour. Default 1,000.
    */
   readonly pauseMs?: number;
   /**
@@ -51,14 +37,21 @@ export interface WorkOptions {
    * to 600,000 ms. Default 10,000.
    */
   readonly ttlMs?: number;
-  /** Called with each error of the handler. Default: a warning of the process. */
-  readonly onError?: (error: unknown, id: string) => void;
+  /** An attempt fails after this time, unless its job has a limit of its own. Default: none. */
+  readonly jobTimeoutMs?: number;
+  /**
+   * Called with each error of the handler, and if the worker has lost a job. Default: a warning of
+   * the process.
+   */
+  readonly onError?: (error: unknown, id: string) => unknown;
 }
 
-export interface WorkerComponents<Job> {
-  readonly client: KvCalls;
-  readonly openSession: (options: SessionOptions) => Promise<Session>;
-  readonly runtime: RetryComponents;
+type Settings = Required<Omit<WorkOptions, 'jobTimeoutMs'>> & {
+  readonly jobTimeoutMs: number | undefined;
+};
+
+export interface WorkerComponents<Job> extends QueuesComponents {
+  readonly queues: Queues;
   readonly keys: QueueKeys;
   readonly decode: (id: string, job: Uint8Array) => Job;
   readonly handler: JobHandler<Job>;
@@ -68,10 +61,7 @@ export interface WorkerComponents<Job> {
   readonly warn: (text: string) => void;
 }
 
-/**
- * One registration of a worker in the cluster. Each claim of a job tests the revision of its epoch,
- * like a fencing token, so a delayed request of an earlier epoch claims nothing.
- */
+/** One registration of a worker. Requests of an earlier epoch fail their condition. */
 interface WorkerEpoch {
   readonly session: Session;
   /** Aborts when the worker closes or the session ends. */
@@ -83,67 +73,75 @@ interface WorkerEpoch {
   isOver: boolean;
 }
 
-/** A job that this worker has claimed: its record is under `held/OWNER/`. */
-interface ClaimedJob {
-  readonly key: Uint8Array;
-  readonly revision: number;
-  readonly record: JobRecord;
+/** A job that this worker has taken. */
+interface Taken {
+  readonly key: string;
   readonly position: string;
   readonly id: string;
+  readonly record: JobRecord;
+  /** Undefined while the worker rewrites the record. */
+  revision: number | undefined;
+  /** Whether the stored record says that the job runs alone. */
+  isAlone: boolean;
+  /** Node keeps memory for each signal that is derived from that of a session, so this is not. */
+  readonly controller: AbortController;
 }
 
-/** Longest backoff between two attempts, in milliseconds. */
-export const MAX_BACKOFF_MS = 3_600_000;
+/** Even after its `timeoutMs`, `close` takes this long to give jobs back, in milliseconds. */
+const GIVE_BACK_MS = 1_000;
 /** Errors after which a worker goes on by itself. */
-const TRANSIENT_CODES: readonly DleErrorCode[] = [
+const PASSING_CODES: readonly DleErrorCode[] = [
   'DLE_SESSION_ENDED',
   'DLE_ABORTED',
-  'DLE_LOCK_LOST',
-  'DLE_HISTORY_GONE',
   'DLE_CURSOR_LOST',
 ];
 
 /** Takes jobs out of a queue and gives them to a handler. */
 export class Worker<Job> implements AsyncDisposable {
+  /**
+   * Resolves when the worker has closed. Rejects with `DLE_FOREIGN_CLUSTER` if another cluster has
+   * taken the place of its own. Like any rejection, that ends the process unless it is handled.
+   */
+  readonly closed: Promise<void>;
   readonly #components: WorkerComponents<Job>;
-  readonly #options: Required<WorkOptions>;
-  readonly #reaper: Reaper;
+  readonly #options: Settings;
   /** Aborts when the worker takes no more jobs. */
   readonly #closing = new AbortController();
   /** Aborts when the worker gives its jobs back. */
   readonly #stopping = new AbortController();
-  /** Aborts when the worker has closed and no job runs any more. */
-  readonly #idle = new AbortController();
+  /** Aborts when `close` waits for the cluster no longer. */
+  readonly #leaving = new AbortController();
+  readonly #running = new Set<Taken>();
+  readonly #left: Promise<void>;
   #session: Session | undefined;
   #epoch: Promise<WorkerEpoch> | undefined;
   /** Ends when no call of this worker waits for a job. */
   #waiting: Promise<unknown> = Promise.resolve();
-  /**
-   * The jobs that this worker runs, by revision. Each has a signal of its own: Node keeps some
-   * memory for each signal that `anySignal` derives from a session, as long as it lives.
-   */
-  readonly #running = new Map<number, AbortController>();
-  /** The last error of the cluster that caused a warning. */
-  #lastWarning: string | undefined;
-  #runners: Promise<unknown> = Promise.resolve();
-  #closed: Promise<void> | undefined;
+  /** The last error of the cluster that was told. */
+  #told: string | undefined;
+  #failure: DleError | undefined;
 
-  private constructor(components: WorkerComponents<Job>, options: Required<WorkOptions>) {
+  private constructor(components: WorkerComponents<Job>, options: Settings) {
     this.#components = components;
     this.#options = options;
-    this.#reaper = new Reaper(components.client, components.keys, options.tries);
+    this.#left = aborted(this.#stopping.signal).then(() => this.#leave());
+    this.closed = this.#left.then(() => this.#failure && Promise.reject(this.#failure));
   }
 
-  /** Resolves when the worker takes jobs. */
+  /** Resolves when the worker takes jobs. @internal */
   static async start<Job>(
     components: WorkerComponents<Job>,
-    options: Required<WorkOptions>,
+    options: Settings,
   ): Promise<Worker<Job>> {
+    const { queues, keys } = components;
+    // Nodes of earlier releases refuse this. They would not return the jobs of a lost worker.
+    await queues.count(keys.name, undefined);
     const worker = new Worker(components, options);
     await worker.#openEpoch();
-    const runners = Array.from({ length: options.concurrency }, () => worker.#loop(worker.#work));
-    worker.#runners = Promise.all(runners);
-    void worker.#loop(worker.#reap);
+    queues.workers.add(worker);
+    queues.gate.slots += options.concurrency;
+    const slots = Array.from({ length: options.concurrency }, () => worker.#runSlot());
+    void Promise.all(slots).then(() => worker.#stop());
     return worker;
   }
 
@@ -154,67 +152,87 @@ export class Worker<Job> implements AsyncDisposable {
 
   /**
    * Takes no more jobs, and waits up to `timeoutMs` for the running ones, 10 seconds by default.
-   * Then aborts their signals and gives them back, so that other workers start them at once. A
-   * further call can shorten the time.
+   * Then aborts their signals and gives them back, so that other workers start them at once. That
+   * takes at most a second more. A further call can shorten the time.
    */
-  close({ timeoutMs = 10_000 }: { readonly timeoutMs?: number } = {}): Promise<void> {
-    this.#closing.abort();
-    const stop = (): void => this.#stop(new DleError('DLE_ABORTED', 'the worker was closed'));
-    void this.#components.runtime.pool.closing.wait(timeoutMs, this.#idle.signal).then(stop);
-    this.#closed ??= this.#close();
-    return this.#closed;
+  async close(options?: { readonly timeoutMs?: number }): Promise<void> {
+    checkOptions(options, { timeoutMs: true }, 'close');
+    const { timeoutMs = 10_000 } = options ?? {};
+    if (typeof timeoutMs !== 'number' || Number.isNaN(timeoutMs)) {
+      throw new DleError('DLE_INVALID_ARGUMENT', 'timeoutMs must be a number of milliseconds');
+    }
+    this.#closing.abort(this.#failure);
+    const { pool, keepAlive } = this.#components.runtime;
+    const waitMs = Math.max(0, Math.min(timeoutMs, NO_TIMEOUT_MS));
+    const keepTime = async (): Promise<void> => {
+      await pool.closing.wait(waitMs, this.#leaving.signal);
+      this.#stop();
+      await pool.closing.wait(GIVE_BACK_MS, this.#leaving.signal);
+      this.#leaving.abort();
+    };
+    await keepAlive.hold(Promise.all([keepTime(), this.#left]));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }
 
-  async #close(): Promise<void> {
-    void this.#runners.then(() => this.#idle.abort());
-    await once(this.#stopping.signal, 'abort');
-    await this.#epoch?.catch(() => undefined);
-    const session = this.#session;
-    if (session === undefined || session.signal.aborted) return;
-    try {
-      await this.#begin(session, () => false);
-      await session.close();
-    } catch {
-      // The cluster cannot be reached. Others get the jobs when the session has ended.
-      void session.close().catch(() => {});
-    }
-  }
-
-  #stop(reason: DleError): void {
+  #stop(): void {
+    const reason = this.#failure ?? new DleError('DLE_ABORTED', 'the worker was closed');
+    this.#closing.abort(reason);
     this.#stopping.abort(reason);
     this.#abortRuns(reason);
   }
 
   /** Tells all handlers that others may get their jobs. */
   #abortRuns(reason: DleError): void {
-    for (const run of this.#running.values()) run.abort(reason);
+    for (const { controller } of this.#running) controller.abort(reason);
   }
 
-  /** Calls `work` again and again until the worker closes. */
-  async #loop(work: (epoch: WorkerEpoch) => Promise<void>): Promise<void> {
+  async #leave(): Promise<void> {
+    const { queues } = this.#components;
+    const giveBack = async (): Promise<void> => {
+      await this.#epoch?.catch(() => undefined);
+      const session = this.#session;
+      if (session === undefined || session.signal.aborted) return;
+      await this.#register(session, () => false).finally(() => session.close());
+    };
+    // If the cluster cannot be reached, others get the jobs when the session has ended.
+    await Promise.race([giveBack().catch(() => {}), aborted(this.#leaving.signal)]);
+    this.#leaving.abort();
+    queues.workers.delete(this);
+    queues.gate.slots -= this.#options.concurrency;
+  }
+
+  /** Runs one job after the other until the worker closes. */
+  async #runSlot(): Promise<void> {
     const { signal } = this.#closing;
     while (!signal.aborted) {
+      let epoch: WorkerEpoch | undefined;
       try {
-        await work.call(this, await this.#openEpoch());
+        epoch = await this.#openEpoch();
+        let taken = await this.#next(epoch);
+        while (taken !== undefined) taken = await this.#run(epoch, taken);
       } catch (thrown) {
+        if (epoch !== undefined) epoch.isOver = true;
         if (isDleError(thrown, 'DLE_CLOSED')) return;
-        this.#warnIfLasting(thrown);
+        this.#tell(DleError.from(thrown));
         await backOff(this.#components.runtime, BACKOFFS.worker, 1, signal);
       }
     }
   }
 
-  /** Warns about an error that will not pass by itself. */
-  #warnIfLasting(thrown: unknown): void {
-    const { code, message } = DleError.from(thrown);
-    const isPassing = isTransient(thrown) || TRANSIENT_CODES.includes(code);
-    if (isPassing || this.#closing.signal.aborted || this.#lastWarning === message) return;
-    this.#lastWarning = message;
-    this.#components.warn(`a worker cannot take jobs: ${message}`);
+  /** Warns about an error that will not pass by itself, or ends the worker with it. */
+  #tell(error: DleError): void {
+    if (this.#closing.signal.aborted) return;
+    if (error.code === 'DLE_FOREIGN_CLUSTER') {
+      this.#failure = error;
+      void this.close({ timeoutMs: 0 });
+      return;
+    }
+    if (isTransient(error) || PASSING_CODES.includes(error.code)) return;
+    if (this.#told !== error.message) this.#components.warn(`a worker waits: ${error.message}`);
+    this.#told = error.message;
   }
 
   /** Returns the current epoch, or begins a new one. */
@@ -222,79 +240,73 @@ export class Worker<Job> implements AsyncDisposable {
     const last = this.#epoch;
     const epoch = await last?.catch(() => undefined);
     if (epoch !== undefined && !epoch.isOver && !epoch.session.signal.aborted) return epoch;
-    if (this.#epoch === last) this.#epoch = this.#beginNext();
+    if (this.#epoch === last) this.#epoch = this.#beginEpoch();
     return this.#epoch!;
   }
 
-  async #beginNext(): Promise<WorkerEpoch> {
+  async #beginEpoch(): Promise<WorkerEpoch> {
     if (this.#session?.signal.aborted !== false) {
       const { signal } = this.#closing;
       const session = await this.#components.openSession({ ttlMs: this.#options.ttlMs, signal });
       session.signal.addEventListener('abort', () => this.#abortRuns(session.signal.reason));
       this.#session = session;
     }
-    return this.#begin(this.#session, (revision) => this.#running.has(revision));
+    const isRunning = (key: string, revision: number): boolean =>
+      [...this.#running].some((job) => job.key === key && (job.revision ?? revision) === revision);
+    return this.#register(this.#session, isRunning);
   }
 
   /** Begins an epoch, and gives back the jobs of earlier epochs that are not running. */
-  async #begin(session: Session, isRunning: (revision: number) => boolean): Promise<WorkerEpoch> {
+  async #register(
+    session: Session,
+    isRunning: (key: string, revision: number) => boolean,
+  ): Promise<WorkerEpoch> {
     const { client, keys } = this.#components;
-    const owner = WORKER + Buffer.from(session.id).toString('hex');
-    // Calls of earlier epochs that are still on their way expect another revision.
-    const { revision } = await client.put(keys.owner(owner), '', { session });
-    await this.#reaper.giveBack(owner, isRunning);
+    const owner = CURRENT_WORKER + Buffer.from(session.id).toString('hex');
+    const options = { signal: this.#leaving.signal };
+    const { revision } = await client.put(keys.owner(owner), '', { session, ...options });
+    const returns: Txn[] = [];
+    for await (const held of client.range({ prefix: keys.heldBy(owner) }, options)) {
+      const key = held.key.toString();
+      if (isRunning(key, held.revision)) continue;
+      const value = encodeJob({ ...decodeJob(held.value!), aloneIn: undefined });
+      const put = keys.ready + positionIn(key);
+      returns.push({ if: [{ key, revision: held.revision }], do: [{ del: key }, { put, value }] });
+    }
+    await Promise.all(returns.map((txn) => client.txn(txn, options)));
     const signal = anySignal([this.#closing.signal, session.signal]);
     return { session, signal, owner, revision, isOver: false };
   }
 
-  /** Waits to become the reaper of the queue, and then does its work. */
-  async #reap({ session, signal }: WorkerEpoch): Promise<void> {
-    const { client, keys } = this.#components;
-    const reap = (lock: { readonly signal: AbortSignal }): Promise<void> =>
-      this.#reaper.run(anySignal([signal, lock.signal]));
-    await client.withLock(keys.reaperLock, reap, { session, signal });
-  }
-
-  /** Runs one job after the other, until the queue is empty. */
-  async #work(epoch: WorkerEpoch): Promise<void> {
-    try {
-      let claimed = await this.#next(epoch);
-      while (claimed !== undefined) claimed = await this.#run(epoch, claimed);
-    } catch (thrown) {
-      epoch.isOver = true;
-      throw thrown;
-    }
-  }
-
   /** Waits for the next job. Returns nothing if the epoch is over. */
-  async #next(epoch: WorkerEpoch): Promise<ClaimedJob | undefined> {
-    const claimed = await this.#claim(epoch, 0);
-    if (claimed !== undefined || epoch.isOver) return claimed;
+  async #next(epoch: WorkerEpoch): Promise<Taken | undefined> {
+    const taken = await this.#take(epoch, 0);
+    if (taken !== undefined || epoch.isOver) return taken;
     // Only one call of a worker waits in the cluster.
-    const next = this.#waiting.then(() => this.#claim(epoch, NO_TIMEOUT_MS));
+    const next = this.#waiting.then(() => this.#take(epoch, NO_TIMEOUT_MS));
     this.#waiting = next.catch(() => {});
     return next;
   }
 
   /** Moves the next job to this worker, if there is one after `waitMs`. */
-  async #claim(epoch: WorkerEpoch, waitMs: number): Promise<ClaimedJob | undefined> {
-    const { client, keys } = this.#components;
-    const { signal, owner, revision } = epoch;
-    const { if: tests, do: moves } = this.#claimFor(epoch);
+  async #take(epoch: WorkerEpoch, waitMs: number): Promise<Taken | undefined> {
+    const { txnIn, keys } = this.#components;
+    const { session, signal, owner, revision } = epoch;
+    const { if: tests, do: moves } = this.#takingFor(epoch);
     const txn = {
       if: [...tests, { range: { prefix: keys.ready }, exists: true } as const],
       do: moves,
       else: [{ get: keys.owner(owner) }],
     };
-    const answer = await client.txn(txn, { waitMs, signal });
-    this.#lastWarning = undefined;
-    if (answer.succeeded) return this.#claimed(epoch, answer, 0);
+    // A session has room for a limited number of waiting calls, so each worker uses its own.
+    const answer = await txnIn(session, txn, { waitMs, signal });
+    if (answer.succeeded) return this.#taken(epoch, answer, 0);
     epoch.isOver ||= (answer.results[0] as FoundEntry | undefined)?.revision !== revision;
     return undefined;
   }
 
   /** Returns the tests and the operation that move the next job to this worker. */
-  #claimFor({ owner, revision }: WorkerEpoch): Required<Pick<Txn, 'if' | 'do'>> {
+  #takingFor({ owner, revision }: WorkerEpoch): Required<Pick<Txn, 'if' | 'do'>> {
     const { keys } = this.#components;
     return {
       if: [
@@ -305,56 +317,78 @@ export class Worker<Job> implements AsyncDisposable {
     };
   }
 
-  /** Returns the job that a transaction has claimed. `at`: index of the operation. */
-  #claimed(
-    epoch: WorkerEpoch,
-    { results, revision }: TxnAnswer,
-    at: number,
-  ): ClaimedJob | undefined {
-    // The cluster does not keep a long answer for a retry. The next epoch then gives the job back.
+  /** Returns the job that a transaction has moved. `at`: index of the operation. */
+  #taken(epoch: WorkerEpoch, { results, revision }: TxnAnswer, at: number): Taken | undefined {
+    this.#told = undefined;
+    // The cluster does not keep a long answer for a retry. The next epoch gives the job back.
     if (results.length === 0) epoch.isOver = true;
     const moved = results[at] as FoundEntry | undefined;
-    if (epoch.isOver || this.#closing.signal.aborted || moved?.key === undefined) return undefined;
-    this.#running.set(revision, new AbortController());
-    const [record, position] = [decodeRecord(moved.value!), lastPart(moved.key)];
-    return { key: moved.key, revision, record, position, id: idOf(record, position) };
+    if (epoch.isOver || epoch.signal.aborted || moved?.key === undefined) return undefined;
+    const key = Buffer.from(moved.key).toString();
+    const [record, position] = [decodeJob(moved.value!), positionIn(key)];
+    const [id, controller] = [idOf(record, position), new AbortController()];
+    const taken = { key, position, id, record, revision, isAlone: false, controller };
+    this.#running.add(taken);
+    return taken;
   }
 
-  /** Runs a job. Returns the next one if there is one. */
-  async #run(epoch: WorkerEpoch, claimed: ClaimedJob): Promise<ClaimedJob | undefined> {
-    const { decode, handler, warn } = this.#components;
-    const { record, id } = claimed;
-    const run = this.#running.get(claimed.revision)!;
-    const { signal } = run;
-    // The session may have ended before the answer arrived.
-    if (epoch.session.signal.aborted) run.abort(epoch.session.signal.reason);
-    const changes: TxnOperation[] = [];
-    let hasEnded = false;
-    const done = (...more: readonly TxnOperation[]): void => {
-      if (hasEnded)
-        warn(`job ${id} has called done after its handler: these changes are not stored`);
-      else changes.push(...more);
-    };
+  /**
+   * Runs a job. Returns the next one if there is one. If stalls have left the job one attempt, it
+   * runs alone: only then does the loss of this worker prove that the job is the cause.
+   */
+  async #run(epoch: WorkerEpoch, taken: Taken): Promise<Taken | undefined> {
+    const { gate } = this.#components.queues;
+    const { tries = 0, stalls = 0 } = taken.record;
+    const isLast = tries + stalls + 1 >= this.#options.tries;
     try {
-      await handler(decode(id, record.job), { id, tries: record.tries ?? 0, signal, done });
-      hasEnded = true;
-      return await this.#end(epoch, claimed, [...changes, ...this.#keepId(record)]);
-    } catch (thrown) {
-      // A job that is given back has not failed.
-      if (signal.aborted) return undefined;
-      this.#failed(thrown, id);
-      return await this.#end(epoch, claimed, this.#retry(claimed, thrown));
+      if (!isLast || (stalls === 0 && gate.slots > 1)) {
+        return await gate.shared(epoch.signal, () => this.#attempt(epoch, taken));
+      }
+      return await gate.alone(epoch.signal, async () =>
+        (await this.#markAlone(epoch, taken)) ? this.#attempt(epoch, taken) : undefined,
+      );
     } finally {
-      this.#running.delete(claimed.revision);
+      this.#running.delete(taken);
     }
   }
 
-  #failed(thrown: unknown, id: string): void {
-    try {
-      this.#options.onError(thrown, id);
-    } catch (error) {
-      this.#components.warn(`onError has thrown: ${describeError(error)}`);
+  /** Returns whether the worker still has the job. */
+  async #markAlone({ owner, session, signal }: WorkerEpoch, taken: Taken): Promise<boolean> {
+    const { key, record, revision } = taken;
+    const value = encodeJob({ ...record, aloneIn: owner });
+    taken.revision = undefined;
+    const mark = { if: [{ key, revision: revision! }], do: [{ put: key, value }] };
+    const answer = await this.#components.txnIn(session, mark, { signal });
+    taken.revision = answer.revision;
+    taken.isAlone = true;
+    return answer.succeeded;
+  }
+
+  async #attempt(epoch: WorkerEpoch, taken: Taken): Promise<Taken | undefined> {
+    const { decode, handler, warn, keys, runtime } = this.#components;
+    const { id, record, controller } = taken;
+    const { tries = 0, stalls = 0, timeoutMs = this.#options.jobTimeoutMs } = record;
+    let outcome = await runAttempt(
+      { clock: runtime.clock, warn },
+      { id, tries, stalls, timeoutMs, controller },
+      (run: JobRun) => handler(decode(id, record.job), run),
+    );
+    if (outcome.type === 'done') {
+      try {
+        return await this.#end(epoch, taken, [...outcome.changes, ...this.#keepId(record)], true);
+      } catch (error) {
+        // The cluster has refused the changes of the handler.
+        outcome = this.#stopping.signal.aborted ? { type: 'stopped' } : { type: 'failed', error };
+      }
     }
+    if (outcome.type === 'stopped') {
+      this.#reportLoss(id);
+      return undefined;
+    }
+    const { error } = outcome;
+    if (typeof retryAskedBy(error) !== 'number') void this.#report(error, id);
+    const change = afterError({ keys, random: runtime.random }, this.#options, taken, error);
+    return this.#end(epoch, taken, [change], false);
   }
 
   /**
@@ -363,54 +397,87 @@ export class Worker<Job> implements AsyncDisposable {
    */
   async #end(
     epoch: WorkerEpoch,
-    { key, revision }: ClaimedJob,
+    taken: Taken,
     changes: readonly TxnOperation[],
-  ): Promise<ClaimedJob | undefined> {
-    const { client, runtime } = this.#components;
-    const end = { if: [{ key, revision }], do: [{ del: key }, ...changes] };
-    if (!this.#closing.signal.aborted && !epoch.isOver) {
-      const next = this.#claimFor(epoch);
+    isDone: boolean,
+  ): Promise<Taken | undefined> {
+    const { client, keys } = this.#components;
+    const { key, revision, record, position } = taken;
+    const end = { if: [{ key, revision: revision! }], do: [{ del: key }, ...changes] };
+    if (!epoch.signal.aborted && !epoch.isOver) {
+      const next = this.#takingFor(epoch);
       const both = { if: [...end.if, ...next.if], do: [...end.do, ...next.do] };
       const answer = await client.txn(both).catch((thrown: unknown) => {
         // The worker may hold a job that it does not know.
         if (DleError.from(thrown).effect === 'unknown') epoch.isOver = true;
       });
-      if (answer?.succeeded === true) return this.#claimed(epoch, answer, end.do.length);
+      if (answer?.succeeded === true) return this.#taken(epoch, answer, end.do.length);
     }
-    const { signal } = this.#stopping;
-    const canRetry = (error: unknown): boolean => !signal.aborted && isTransient(error);
-    await retry(runtime, { backoff: BACKOFFS.worker, signal, canRetry }, () => client.txn(end));
+    const ended = await this.#insist({ ...end, else: [{ get: keys.owner(epoch.owner) }] });
+    // If the worker is still registered, the job was removed, or an earlier request has ended it.
+    if (ended.succeeded || (ended.results[0] as FoundEntry | undefined)?.revision) return undefined;
+    if (isDone) {
+      // The leader has returned the job. It can still end here, unless another worker has taken it.
+      const held = taken.isAlone ? { ...record, aloneIn: epoch.owner } : record;
+      const { state, value } = stalledJob(held, epoch.owner);
+      const returned = keys[state] + position;
+      const late = { if: [{ key: returned, value }], do: [{ del: returned }, ...changes] };
+      if ((await this.#insist(late)).succeeded) return undefined;
+    }
+    this.#reportLoss(taken.id);
     return undefined;
   }
 
-  /** Returns the changes after a failed attempt: the job waits for its retry, or has failed. */
-  #retry({ position, record }: ClaimedJob, error: unknown): readonly TxnOperation[] {
-    const { keys } = this.#components;
-    const { random } = this.#components.runtime;
-    const attempts = (record.tries ?? 0) + 1;
-    const next = failedRecord(record, error);
-    if (attempts >= this.#options.tries) {
-      return [{ put: keys.failed + position, value: encodeRecord(next) }];
-    }
-    const backoffMs = Math.min(this.#options.pauseMs * 4 ** (attempts - 1), MAX_BACKOFF_MS);
-    // Up to 20 % of jitter, so that jobs that have failed together are not retried together.
-    const delayMs = backoffMs * (1 + randomBelow(random, 200) / 1_000);
-    const timer = timerName(random);
-    return [
-      { put: keys.heldBy(timer) + position, value: encodeRecord(next) },
-      { put: keys.owner(timer), value: '', ttlMs: timerTtl(delayMs) },
-    ];
+  #keepId({ id }: JobRecord): readonly TxnOperation[] {
+    const { keys, keepMs, runtime } = this.#components;
+    if (id === undefined) return [];
+    if (keepMs === 0) return [{ del: keys.id(id) }];
+    const value = doneUntil(Math.ceil(timeOfDayOn(runtime.clock) + keepMs));
+    return [{ put: keys.id(id), value, ttlMs: keepMs }];
   }
 
-  /** Returns the change that keeps the id of a finished job taken for `keepMs`. */
-  #keepId({ id }: JobRecord): readonly TxnOperation[] {
-    const { keys, keepMs } = this.#components;
-    return id === undefined ? [] : [{ put: keys.id(id), value: '', ttlMs: keepMs }];
+  /** Retries while the cluster cannot be reached, or a node of an earlier release leads. */
+  #insist(txn: Txn): Promise<TxnAnswer> {
+    const { client, runtime } = this.#components;
+    const { signal } = this.#stopping;
+    const canRetry = (thrown: unknown): boolean => {
+      const error = DleError.from(thrown);
+      if (signal.aborted || !(isTransient(error) || error.code === 'DLE_UNSUPPORTED')) return false;
+      this.#tell(error);
+      return true;
+    };
+    const options = { signal: this.#leaving.signal };
+    return retry(runtime, { backoff: BACKOFFS.worker, signal, canRetry }, () =>
+      client.txn(txn, options),
+    );
+  }
+
+  /** A job that `close` has given back is not lost. */
+  #reportLoss(id: string): void {
+    if (this.#stopping.signal.aborted) return;
+    const message =
+      'the worker has lost the job, which may run again: the cluster had no keep-alive from it ' +
+      `within ttlMs (${describeDuration(this.#options.ttlMs)}). If the handler computes for so ` +
+      'long, raise ttlMs or use a worker thread';
+    void this.#report(new DleError('DLE_SESSION_ENDED', message), id);
+  }
+
+  async #report(error: unknown, id: string): Promise<void> {
+    try {
+      await this.#options.onError(error, id);
+    } catch (thrown) {
+      this.#components.warn(`onError has thrown: ${describeError(thrown)}`);
+    }
   }
 }
 
-/** Whether the cluster could not be reached, or its answer was lost. */
-function isTransient(error: unknown): boolean {
-  const { retryable, effect } = DleError.from(error);
+function isTransient({ retryable, effect }: DleError): boolean {
   return retryable || effect === 'unknown';
+}
+
+function aborted(signal: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    if (signal.aborted) resolve();
+    else signal.addEventListener('abort', () => resolve());
+  });
 }

@@ -32,7 +32,16 @@ const MAX_BATCH_TRANSACTIONS = 1_024;
 const MIN_ATTEMPT_MS = 50;
 
 /** Conditions and operations that nodes of earlier releases do not know. */
-const RECENT: ReadonlySet<string> = new Set(['exists', 'some', 'none', 'append', 'move']);
+const RECENT: ReadonlySet<string> = new Set([
+  'exists',
+  'some',
+  'none',
+  'append',
+  'move',
+  'putJob',
+  'findJob',
+  'countJobs',
+]);
 
 export interface SendOptions {
   /** Names the call in error messages. */

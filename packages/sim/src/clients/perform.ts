@@ -138,6 +138,7 @@ function testOf(condition: Condition, { lock }: Means): Test {
 
 function plain(result: TxnResult): Result {
   if (result === undefined) return null;
+  if (typeof result === 'string') throw new Error('only operations on queues return text');
   if (typeof result !== 'object') return result;
   const { key, value, revision } = result;
   if (key !== undefined) return { key: latin1(key), value: value && latin1(value), revision };

@@ -198,10 +198,12 @@ export class Machine {
 
   #begin(): Life {
     const { time, dice, nextNumber } = this.#components;
+    const { skew, wallOffsetMs } = this.#plan;
+    const earliestMs = wallOffsetMs === undefined ? 0 : time.now;
     return new Life(time, {
       number: nextNumber(),
-      rate: 1 + dice.within(-this.#plan.skew, this.#plan.skew),
-      startMs: dice.within(0, MAX_START_MS),
+      rate: 1 + dice.within(-skew, skew),
+      startMs: earliestMs + dice.within(0, wallOffsetMs ?? MAX_START_MS),
       isDown: () => this.vfs.down,
     });
   }

@@ -1,5 +1,6 @@
 import {
   bytesToJson,
+  complain,
   EXIT_FAILED,
   readValue,
   STANDARD_INPUT,
@@ -7,15 +8,17 @@ import {
   UsageError,
 } from '@dle/cli-kit';
 import { bytes } from '@dle/common';
+import { JOB_STATES, type JobState, MAX_TTL_MS, type QueueCounts } from '@dle/protocol';
 import type { Argv, CommandModule } from 'yargs';
 import { NO_TIMEOUT_MS } from '../../base/duration.js';
 import type { Client } from '../../client.js';
-import type { JobState, Queue, QueuedJob } from '../../queue/queue.js';
+import { printable, type Queue, type QueuedJob } from '../../queue/queue.js';
 import { type ClusterArguments, withClient } from '../cluster-options.js';
 import { type JsonArguments, printResult, withJson } from '../common-options.js';
 import { durationOf } from '../duration.js';
 import { interruptible } from '../interruption.js';
 import { runJobs } from '../job-command.js';
+import { table } from '../table.js';
 
 interface QueueArguments extends ClusterArguments {
   readonly name: string;
@@ -35,13 +38,17 @@ interface ListArguments extends QueueArguments, JsonArguments {
   readonly state: JobState | undefined;
 }
 
+interface StatusArguments extends ClusterArguments, JsonArguments {
+  readonly name: string | undefined;
+}
+
 interface WorkArguments extends QueueArguments {
+  readonly jobTimeout: number | undefined;
   readonly concurrency: number | undefined;
   readonly tries: number | undefined;
 }
 
 const NAME = { describe: 'Name of the queue', type: 'string', demandOption: true } as const;
-const STATES: readonly JobState[] = ['ready', 'later', 'running', 'failed'];
 
 /** The same queue as in applications. Jobs are the text or bytes that the application stores. */
 function queueOf(client: Client, { name }: QueueArguments): Queue<Uint8Array> {
@@ -65,8 +72,9 @@ const addCommand: CommandModule<ClusterArguments, AddArguments> = {
         type: 'string',
         requiresArg: true,
         coerce: durationOf('--delay', {
-          what: 'a duration such as 30s or 2h',
-          maxMs: NO_TIMEOUT_MS,
+          what: 'a duration such as 30s or 2h, at most 36500d',
+          minMs: 0,
+          maxMs: MAX_TTL_MS,
         }),
       })
       .option('priority', {
@@ -91,7 +99,7 @@ const addCommand: CommandModule<ClusterArguments, AddArguments> = {
       queueOf(client, options).add(content, chosen),
     );
     const what = answer.added ? 'added job' : 'there was already a job';
-    printResult(json, answer, `${what} ${answer.id}`);
+    printResult(json, answer, printable(`${what} ${answer.id}`));
   },
 };
 
@@ -101,7 +109,7 @@ const listCommand: CommandModule<ClusterArguments, ListArguments> = {
   builder: (yargs) =>
     withJson(yargs, 'a line of JSON for each job')
       .positional('name', NAME)
-      .positional('state', { describe: 'Only jobs in this state', choices: STATES })
+      .positional('state', { describe: 'Only jobs in this state', choices: JOB_STATES })
       .example([
         ['$0 queue list mail', ''],
         ['$0 queue list mail failed --json', 'with the reasons'],
@@ -115,6 +123,42 @@ const listCommand: CommandModule<ClusterArguments, ListArguments> = {
         }
       }),
     ),
+};
+
+const statusCommand: CommandModule<ClusterArguments, StatusArguments> = {
+  command: 'status [name]',
+  describe: 'Show the queues, and the number of their jobs in each state',
+  builder: (yargs) =>
+    withJson(yargs, 'a line of JSON for each queue')
+      .positional('name', { describe: 'Only this queue', type: 'string' })
+      .example('$0 queue status', '') as unknown as Argv<StatusArguments>,
+  async handler(options) {
+    const { name, json } = options;
+    const queues = await withClient(options, async (client) =>
+      name === undefined ? client.queues() : [await client.queue(name, bytes).counts()],
+    );
+    const lines = (): string => queues.map((queue) => `${JSON.stringify(queue)}\n`).join('');
+    process.stdout.write(json ? lines() : tableOf(queues));
+  },
+};
+
+const getCommand: CommandModule<ClusterArguments, JobArguments> = {
+  command: 'get <name> <id>',
+  describe: 'Show a job that is not done',
+  builder: (yargs) =>
+    withJson(yargs, 'the job with its attempts and its last error')
+      .positional('name', NAME)
+      .positional('id', { describe: 'Id of the job', type: 'string', demandOption: true })
+      .example('$0 queue get mail auto-1042 --json', '') as unknown as Argv<JobArguments>,
+  async handler(options) {
+    const { id, json } = options;
+    const job = await withClient(options, (client) => queueOf(client, options).get(id!));
+    if (job !== undefined) process.stdout.write(json ? jsonOf(job) : lineOf(job));
+    else {
+      process.exitCode = EXIT_FAILED;
+      complain('dle', printable(`there is no job ${id}`));
+    }
+  },
 };
 
 const retryCommand: CommandModule<ClusterArguments, JobArguments> = {
@@ -145,7 +189,7 @@ const removeCommand: CommandModule<ClusterArguments, JobArguments> = {
     const { id, json } = options;
     const removed = await withClient(options, (client) => queueOf(client, options).remove(id!));
     if (!removed) process.exitCode = EXIT_FAILED;
-    printResult(json, { removed }, removed ? `removed job ${id}` : `there is no job ${id}`);
+    printResult(json, { removed }, printable(`${removed ? 'removed' : 'there is no'} job ${id}`));
   },
 };
 
@@ -179,6 +223,15 @@ const workCommand = (
         requiresArg: true,
         coerce: numberOf('--tries'),
       })
+      .option('job-timeout', {
+        describe: 'End a command after this time, such as 30s; the attempt has then failed',
+        type: 'string',
+        requiresArg: true,
+        coerce: durationOf('--job-timeout', {
+          what: 'a duration such as 30s or 2h, at most 24d',
+          maxMs: NO_TIMEOUT_MS,
+        }),
+      })
       .example('$0 queue work mail -- ./send.sh', '')
       .epilogue(
         'The command gets the job on standard input, and its id in DLE_JOB_ID. The job is done if ' +
@@ -188,10 +241,11 @@ const workCommand = (
     if (program.length === 0) {
       throw new UsageError('write the command after --', ': dle queue work <name> -- <command..>');
     }
-    const { concurrency, tries } = options;
+    const { concurrency, tries, jobTimeout: jobTimeoutMs } = options;
     const chosen = {
       ...(concurrency !== undefined && { concurrency }),
       ...(tries !== undefined && { tries }),
+      ...(jobTimeoutMs !== undefined && { jobTimeoutMs }),
     };
     process.exitCode = await interruptible((interruption) =>
       withClient(options, (client) =>
@@ -211,7 +265,9 @@ export const queueCommand = (
     yargs
       .command(addCommand)
       .command(workCommand(program))
+      .command(statusCommand)
       .command(listCommand)
+      .command(getCommand)
       .command(retryCommand)
       .command(removeCommand)
       .command(pauseCommand)
@@ -231,7 +287,7 @@ function switchCommand(
     builder: (yargs) => yargs.positional('name', NAME),
     async handler(options) {
       await withClient(options, (client) => queueOf(client, options)[name]());
-      process.stdout.write(`the queue ${options.name} ${state}\n`);
+      process.stdout.write(`the queue ${printable(options.name)} ${state}\n`);
     },
   };
 }
@@ -242,6 +298,16 @@ function numberOf(option: string): (text: string) => number {
     if (/^\d{1,15}$/.test(text)) return Number(text);
     throw new UsageError(`${option} must be a whole number, not "${text}"`);
   };
+}
+
+function tableOf(queues: readonly QueueCounts[]): string {
+  const rows = queues.map((queue) => [
+    printable(queue.name),
+    ...JOB_STATES.map((state) => `${queue[state]}`),
+    `${queue.workers}`,
+    queue.paused ? 'yes' : 'no',
+  ]);
+  return table(['queue', ...JOB_STATES, 'workers', 'paused'], rows);
 }
 
 function jsonOf({ job, ...rest }: QueuedJob<Uint8Array>): string {

@@ -1,0 +1,189 @@
+import { type Clock, toBytes, toText } from '@dle/common';
+import { timeOfDayOn } from '@dle/common/internal';
+import {
+  CURRENT_WORKER,
+  decodeJob,
+  isPosition,
+  positionIn,
+  stalledJob,
+  WORKER,
+} from '@dle/protocol';
+import type { LogStore } from '@dle/storage';
+import { type Batch, EntryDraft, type Write } from '../state/batch.js';
+import type { KeyCounts } from '../state/key-counts.js';
+import type { IndexedQueue, Owner } from '../state/queue-index.js';
+import type { Keyspace, KeyspaceOf } from './keyspace.js';
+
+/** Maximum number of jobs of a queue that one review starts, and of owners that it checks. */
+const MAX_PER_REVIEW = 10_000;
+/** Limits of one entry. It ends with the job that reaches one. */
+const MAX_ENTRY_JOBS = 500;
+const MAX_ENTRY_BYTES: number = 1024 * 1024;
+/** Number of queues that are reviewed at the same time. */
+const QUEUES_AT_ONCE = 16;
+
+export interface JobSchedulerComponents {
+  readonly clock: Clock;
+  readonly store: LogStore;
+  readonly counts: KeyCounts;
+  readonly keyspaceOf: KeyspaceOf;
+  readonly appliedKeys: () => Keyspace;
+  readonly push: (write: Write) => void;
+}
+
+/** A change that tests what it needs, because the state may have changed since it was planned. */
+interface Step {
+  /** Steps run in this order, so that workers take the jobs of several entries in theirs. */
+  readonly position: string;
+  readonly run: (keys: Keyspace) => void;
+}
+
+/**
+ * Makes jobs ready: those that are due, and those whose owner is gone. Runs on the leader, so no
+ * job depends on a worker.
+ */
+export class JobScheduler {
+  readonly #components: JobSchedulerComponents;
+  #isReviewing = false;
+
+  constructor(components: JobSchedulerComponents) {
+    this.#components = components;
+  }
+
+  /** After a failure, the next call tries again. */
+  async review(signal: AbortSignal): Promise<void> {
+    const { clock, counts } = this.#components;
+    if (this.#isReviewing || !counts.isComplete) return;
+    const now = timeOfDayOn(clock);
+    const waiting = [...counts.queues.all].filter(
+      ({ nextDueAt, unchecked }) => nextDueAt <= now || unchecked.size > 0,
+    );
+    const next = waiting.values();
+    const work = async (): Promise<void> => {
+      for (const queue of next) if (!signal.aborted) await this.#reviewQueue(queue, now, signal);
+    };
+    if (waiting.length === 0) return;
+    this.#isReviewing = true;
+    const results = await Promise.allSettled(Array.from({ length: QUEUES_AT_ONCE }, work));
+    this.#isReviewing = false;
+    for (const result of results) if (result.status === 'rejected') throw result.reason;
+  }
+
+  async #reviewQueue(queue: IndexedQueue, now: number, signal: AbortSignal): Promise<void> {
+    const from = queue.nextDueAt;
+    try {
+      const due = from <= now ? await this.#dueSteps(queue, now, signal) : [];
+      const steps = due.concat(this.#orphanSteps(queue));
+      steps.sort((one, other) => (one.position < other.position ? -1 : 1));
+      for (let at = 0; at < steps.length; ) at = await this.#write(steps, at);
+    } catch (thrown) {
+      queue.nextDueAt = Math.min(queue.nextDueAt, from);
+      throw thrown;
+    }
+  }
+
+  /** Starts at `nextDueAt`, which avoids reading the tombstones of earlier jobs again. */
+  async #dueSteps(queue: IndexedQueue, now: number, signal: AbortSignal): Promise<Step[]> {
+    const layout = queue.keys;
+    const [gte, lt] = [layout.delayed(queue.nextDueAt, ''), `${layout.byTime}9`];
+    // The index lowers it again for jobs that are applied while the keys are read.
+    queue.nextDueAt = Number.POSITIVE_INFINITY;
+    const steps: Step[] = [];
+    for await (const found of this.#components.store.keys({ gte, lt, signal })) {
+      const text = toText(found) ?? '';
+      const [dueAt = Number.NaN, position] = [layout.dueAtIn(text), positionIn(text)];
+      if (!isPosition(position) || text !== layout.delayed(dueAt, position)) continue;
+      if (dueAt > now || steps.length === MAX_PER_REVIEW) {
+        queue.nextDueAt = Math.min(queue.nextDueAt, dueAt);
+        break;
+      }
+      const run = (keys: Keyspace): void => {
+        const value = take(keys, text);
+        if (value === undefined) return;
+        keys.delete(toBytes(layout.dueOf(position.slice(1))));
+        keys.put(toBytes(layout.ready + position), value);
+      };
+      steps.push({ position, run });
+    }
+    return steps;
+  }
+
+  /** An owner that is gone stays unchecked until its jobs have moved. */
+  #orphanSteps(queue: IndexedQueue): Step[] {
+    const applied = this.#components.appliedKeys();
+    const steps: Step[] = [];
+    let checked = 0;
+    for (const owner of queue.unchecked) {
+      if (++checked > MAX_PER_REVIEW) break;
+      const key = toBytes(queue.keys.owner(owner.name));
+      applied.work.beginStep();
+      if (isAlive(applied, key)) {
+        queue.unchecked.delete(owner);
+        continue;
+      }
+      if (owner.hasKey) {
+        steps.push({ position: '', run: (keys) => isAlive(keys, key) || keys.delete(key) });
+      }
+      if (isLeftToWorkers(queue, owner)) continue;
+      for (const position of owner.jobs) {
+        const run = (keys: Keyspace): void => {
+          if (!isAlive(keys, key)) returnJob(keys, queue, owner.name, position);
+        };
+        steps.push({ position, run });
+      }
+    }
+    return steps;
+  }
+
+  /** Writes one entry with steps from `first` on. Resolves with the next step when it is applied. */
+  #write(steps: readonly Step[], first: number): Promise<number> {
+    let at = first;
+    const evaluate = (batch: Batch): void => {
+      const keys = this.#components.keyspaceOf(batch.state);
+      const end = Math.min(steps.length, first + MAX_ENTRY_JOBS);
+      for (at = first; at < end && keys.bytes < MAX_ENTRY_BYTES; at++) steps[at]!.run(keys);
+      keys.deleteExpired(batch);
+      const draft = new EntryDraft();
+      keys.write(batch, draft);
+      if (!draft.isEmpty) batch.add(draft);
+    };
+    return new Promise((resolve, reject) => {
+      const settle = (error: unknown): void => (error === undefined ? resolve(at) : reject(error));
+      this.#components.push({ evaluate, settle });
+    });
+  }
+}
+
+/** The key of an owner ends with its session or its time. One from a dump would never end. */
+function isAlive(keys: Keyspace, ownerKey: Uint8Array): boolean {
+  return keys.stored(ownerKey)?.lifetime !== undefined;
+}
+
+/**
+ * Workers of earlier releases return each other's jobs, and only they know their limit of attempts.
+ * If the leader did it for them, a job that ends its process would never fail.
+ */
+function isLeftToWorkers({ owners }: IndexedQueue, { name }: Owner): boolean {
+  if (!name.startsWith(WORKER) || name.startsWith(CURRENT_WORKER)) return false;
+  for (const other of owners.values()) {
+    if (other.hasKey && other.name.startsWith(CURRENT_WORKER)) return false;
+  }
+  return true;
+}
+
+function returnJob(keys: Keyspace, queue: IndexedQueue, owner: string, position: string): void {
+  const held = take(keys, queue.keys.heldBy(owner) + position);
+  if (held === undefined) return;
+  const { state, value } = owner.startsWith(WORKER)
+    ? stalledJob(decodeJob(held), owner)
+    : ({ state: 'ready', value: held } as const);
+  keys.put(toBytes(queue.keys[state] + position), value);
+}
+
+/** Deletes a key, and returns its value. */
+function take(keys: Keyspace, text: string): Uint8Array | undefined {
+  const key = toBytes(text);
+  const value = keys.stored(key)?.value;
+  if (value !== undefined) keys.deleteListed(key);
+  return value;
+}

@@ -1,0 +1,135 @@
+import { type Clock, toBytes, toText } from '@dle/common';
+import { timeOfDayOn } from '@dle/common/internal';
+import {
+  decodeJob,
+  freeAtIn,
+  idOf,
+  MAX_PRIORITY,
+  type Operation,
+  positionIn,
+  type QueueCounts,
+  serialIn,
+  serialOf,
+  sortable,
+} from '@dle/protocol';
+import { KEY_WORK } from '../shared/work.js';
+import type { KeyCounts } from '../state/key-counts.js';
+import { IndexedQueue, isQueueKey } from '../state/queue-index.js';
+import type { Keyspace } from './keyspace.js';
+
+/** Clients of earlier releases add a job with an `append` to such a key. */
+const APPENDED_JOB = /^queue\/([^/]+)\/(?:ready|held\/timer-\w+)\/\d$/;
+
+export interface JobsComponents {
+  readonly clock: Clock;
+  readonly counts: KeyCounts;
+  /** Returns the applied keys, which the index of the queues describes. */
+  readonly appliedKeys: () => Keyspace;
+}
+
+/** What the operations of one transaction share. */
+export interface JobsEvaluation {
+  readonly keys: Keyspace;
+  /** Index of the entry of the transaction. */
+  readonly index: number;
+  /** How many jobs the transaction has added. */
+  added: number;
+}
+
+/** Evaluates the operations on queues. Each may throw `DLE_UNAVAILABLE` while the node counts. */
+export class Jobs {
+  readonly #components: JobsComponents;
+
+  constructor(components: JobsComponents) {
+    this.#components = components;
+  }
+
+  /** Returns the id of the job, or false if its id is taken. */
+  put(
+    { queue: name, position: given, id, delayMs, value }: Extract<Operation, { type: 'putJob' }>,
+    evaluation: JobsEvaluation,
+  ): string | false {
+    const { keys } = evaluation;
+    const queue = this.#components.counts.queues.open(name);
+    const idKey = id === '' ? undefined : toBytes(queue.keys.id(id));
+    if (idKey !== undefined && this.#isTaken(keys, idKey)) return false;
+    const position = given.length === 1 ? given + nextSerial(queue, evaluation) : given;
+    if (idKey !== undefined) keys.put(idKey, toBytes(position));
+    if (delayMs === 0) keys.put(toBytes(queue.keys.ready + position), value);
+    else {
+      const dueAt = Math.ceil(timeOfDayOn(this.#components.clock) + delayMs);
+      keys.put(toBytes(queue.keys.delayed(dueAt, position)), value);
+      keys.put(toBytes(queue.keys.dueOf(position.slice(1))), toBytes(String(dueAt)));
+    }
+    return id || idOf({}, position);
+  }
+
+  /** Returns the serial number if an `append` to `start` adds a job. */
+  appendedSerial(start: Uint8Array, evaluation: JobsEvaluation): string | undefined {
+    if (!isQueueKey(start)) return undefined;
+    const name = APPENDED_JOB.exec(toText(start) ?? '')?.[1];
+    return name && nextSerial(this.#components.counts.queues.open(name), evaluation);
+  }
+
+  /**
+   * Returns the key of a job in the applied state, and the keys to read it from. False if only a
+   * scan can tell: an earlier release has added the job, and it may come from a dump.
+   */
+  find(
+    name: string,
+    id: string,
+    { work }: Keyspace,
+  ): { key: Uint8Array; keys: Keyspace } | undefined | false {
+    const queue = this.#components.counts.queues.get(name);
+    if (queue === undefined) return undefined;
+    const keys = this.#components.appliedKeys();
+    const taken = keys.stored(toBytes(queue.keys.id(id)));
+    const isOld = taken?.value.length === 0 && taken.lifetime === undefined;
+    const ownSerial = isOld ? sortable(taken.index) : taken && toText(taken.value)?.slice(1);
+    for (const serial of [ownSerial, serialIn(id)]) {
+      for (const text of serial === undefined ? [] : possibleKeys(queue, keys, serial)) {
+        const key = toBytes(text);
+        const found = keys.get(key);
+        work.spend(KEY_WORK + (found?.value.length ?? 0));
+        if (found && idOf(decodeJob(found.value), positionIn(text)) === id) return { key, keys };
+      }
+    }
+    return isOld ? false : undefined;
+  }
+
+  /** Returns the counts of one queue, or of all if `name` is empty. */
+  count(name: string, { work }: Keyspace): QueueCounts[] {
+    const { queues } = this.#components.counts;
+    if (name !== '') return [(queues.get(name) ?? new IndexedQueue(name)).report()];
+    const all = queues.report();
+    work.spend(all.length * KEY_WORK);
+    return all;
+  }
+
+  /** A dump has no times to live, so the key of a job that is done also holds its time. */
+  #isTaken(keys: Keyspace, idKey: Uint8Array): boolean {
+    const found = keys.get(idKey);
+    if (found === undefined || found.lifetime !== undefined) return found !== undefined;
+    const freeAt = freeAtIn(toText(found.value) ?? '');
+    return freeAt === undefined || freeAt > timeOfDayOn(this.#components.clock);
+  }
+}
+
+/** A new job gets the revision, unless jobs from a dump are ahead of it. */
+function nextSerial(queue: IndexedQueue, evaluation: JobsEvaluation): string {
+  if (queue.highest < evaluation.index) return serialOf(evaluation.index, evaluation.added++);
+  return serialOf(++queue.highest, 0);
+}
+
+/** Returns each key that the job with this serial number can have. */
+function possibleKeys(queue: IndexedQueue, keys: Keyspace, serial: string): string[] {
+  const layout = queue.keys;
+  const holder = queue.holders.get(serial);
+  const due = keys.get(toBytes(layout.dueOf(serial)));
+  const starts = [layout.ready, layout.failed];
+  if (holder !== undefined) starts.push(layout.heldBy(holder.name));
+  if (due !== undefined) starts.push(layout.delayed(Number(toText(due.value)), ''));
+  return starts.flatMap((start) =>
+    Array.from({ length: MAX_PRIORITY + 1 }, (_, rank) => `${start}${rank}${serial}`),
+  );
+}

@@ -1,0 +1,145 @@
+import { toBytes, toText } from '@dle/common';
+import { isPosition, QUEUES, type QueueCounts, QueueKeys, WORKER } from '@dle/protocol';
+
+const PREFIX = toBytes(QUEUES);
+/** The parts of a key: queue, state, time of a delay, owner, position. */
+const JOB_KEY =
+  /^queue\/([^/]+)\/(?:(ready|failed)|held\/timer-\/([0-8]\d{15})\/due|held\/((?:worker|timer)-[\w-]+))\/([\d.]+)$/;
+/** The parts of a key: queue, owner. */
+const OTHER_KEY = /^queue\/([^/]+)\/(?:paused|owner\/((?:worker|timer)-[\w-]+))$/;
+
+/** A worker, or a timer of an earlier release. */
+export interface Owner {
+  readonly name: string;
+  /** The positions of the jobs that it holds. */
+  readonly jobs: Set<string>;
+  hasKey: boolean;
+}
+
+/** What a node knows about one queue without reading it. */
+export class IndexedQueue {
+  readonly keys: QueueKeys;
+  readonly counts = { ready: 0, later: 0, running: 0, failed: 0, workers: 0, paused: 0 };
+  /** No job has a higher serial number. Jobs from a dump can be ahead of the revision. */
+  highest = 0;
+  /** No delayed job is due before this time. */
+  nextDueAt: number = Number.POSITIVE_INFINITY;
+  readonly owners: Map<string, Owner> = new Map();
+  /** The owners that have changed since the leader has found them alive. */
+  readonly unchecked: Set<Owner> = new Set();
+  /** The owner of each held job, by its serial number. */
+  readonly holders: Map<string, Owner> = new Map();
+
+  constructor(name: string) {
+    this.keys = new QueueKeys(name);
+  }
+
+  get isEmpty(): boolean {
+    return this.owners.size === 0 && Object.values(this.counts).every((count) => count === 0);
+  }
+
+  report(): QueueCounts {
+    return { name: this.keys.name, ...this.counts, paused: this.counts.paused > 0 };
+  }
+
+  /** Notes whether the owner holds the job. Without a position: whether its own key exists. */
+  setOwned(name: string, position: string | undefined, exists: boolean): void {
+    const owner = this.owners.get(name) ?? { name, jobs: new Set(), hasKey: false };
+    const isWorker = name.startsWith(WORKER);
+    const by = exists ? 1 : -1;
+    if (exists === (position === undefined ? owner.hasKey : owner.jobs.has(position))) return;
+    if (position === undefined) {
+      owner.hasKey = exists;
+      if (isWorker) this.counts.workers += by;
+    } else {
+      this.counts[isWorker ? 'running' : 'later'] += by;
+      this.#setHeld(owner, position, exists);
+    }
+    if (owner.hasKey || owner.jobs.size > 0) {
+      this.owners.set(name, owner);
+      this.unchecked.add(owner);
+    } else {
+      this.owners.delete(name);
+      this.unchecked.delete(owner);
+    }
+  }
+
+  #setHeld(owner: Owner, position: string, exists: boolean): void {
+    const serial = position.slice(1);
+    if (exists) {
+      owner.jobs.add(position);
+      this.holders.set(serial, owner);
+      return;
+    }
+    owner.jobs.delete(position);
+    // Entries that are applied together may have handed the job to another owner.
+    if (this.holders.get(serial) === owner) this.holders.delete(serial);
+  }
+}
+
+/**
+ * The queues in the applied state. Jobs that are ready, delayed or failed are only counted, so its
+ * size follows the number of jobs that are running. `KeyCounts` keeps it up to date.
+ */
+export class QueueIndex {
+  readonly #queues = new Map<string, IndexedQueue>();
+
+  get all(): Iterable<IndexedQueue> {
+    return this.#queues.values();
+  }
+
+  get(name: string): IndexedQueue | undefined {
+    return this.#queues.get(name);
+  }
+
+  open(name: string): IndexedQueue {
+    let queue = this.#queues.get(name);
+    if (queue === undefined) {
+      queue = new IndexedQueue(name);
+      this.#queues.set(name, queue);
+    }
+    return queue;
+  }
+
+  /** Returns the queues that have jobs or workers or are paused, by name. */
+  report(): QueueCounts[] {
+    const queues = [...this.all].filter(({ isEmpty }) => !isEmpty);
+    return queues.map((queue) => queue.report()).sort((a, b) => (a.name < b.name ? -1 : 1));
+  }
+
+  /**
+   * Notes that a key was added or deleted. The first count passes its `store`: it runs beside later
+   * changes, so the key may be gone by now.
+   */
+  add(key: Uint8Array, by: 1 | -1, store?: { has(key: Uint8Array): boolean }): void {
+    const text = toText(key) ?? '';
+    const job = JOB_KEY.exec(text);
+    if (job === null) {
+      const [, name, owner] = OTHER_KEY.exec(text) ?? [];
+      if (owner !== undefined)
+        this.open(name!).setOwned(owner, undefined, store?.has(key) ?? by > 0);
+      else if (name !== undefined) this.open(name).counts.paused += by;
+      return;
+    }
+    const [, name, state, dueAt, owner, position] = job;
+    if (!isPosition(position!)) return;
+    const queue = this.open(name!);
+    queue.highest = Math.max(queue.highest, Number.parseInt(position!.slice(1), 10));
+    if (owner !== undefined) queue.setOwned(owner, position, store?.has(key) ?? by > 0);
+    else queue.counts[(state as 'ready' | 'failed' | undefined) ?? 'later'] += by;
+    if (dueAt !== undefined && by > 0) queue.nextDueAt = Math.min(queue.nextDueAt, Number(dueAt));
+  }
+
+  /** Forgets empty queues, unless their serial numbers are ahead of the revision. */
+  forgetEmpty(revision: number): void {
+    for (const [name, queue] of this.#queues) {
+      if (queue.highest <= revision && queue.isEmpty) this.#queues.delete(name);
+    }
+  }
+}
+
+/** Whether the key, which begins at `start`, is below `queue/`. */
+export function isQueueKey(bytes: Uint8Array, start: number = 0): boolean {
+  for (let at = 0; at < PREFIX.length; at++) if (bytes[start + at] !== PREFIX[at]) return false;
+  return true;
+}

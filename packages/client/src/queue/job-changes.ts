@@ -1,0 +1,65 @@
+import { type Random, randomBelow } from '@dle/common';
+import {
+  CLUSTER_CLOCK_LAG,
+  encodeJob,
+  type JobRecord,
+  type Operation,
+  type QueueKeys,
+} from '@dle/protocol';
+import { QueueOperation, type Txn, type TxnOperation } from '../kv/txn.js';
+import { describeError, retryAskedBy } from './job-errors.js';
+
+/** Longest backoff between two attempts, in milliseconds. */
+export const MAX_BACKOFF_MS = 3_600_000;
+/** Maximum length of the error in the record of a job, in characters. */
+const MAX_ERROR_LENGTH = 300;
+
+export interface RetryOptions {
+  readonly tries: number;
+  readonly pauseMs: number;
+}
+
+/** Returns the operation that stores a job. See `putJob` of the protocol. */
+export function putJob(
+  { name: queue }: QueueKeys,
+  position: string,
+  record: JobRecord,
+  delayMs: number,
+): QueueOperation {
+  const id = position.length === 1 ? (record.id ?? '') : '';
+  const value = encodeJob(record);
+  return new QueueOperation({ type: 'putJob', queue, position, id, delayMs, value });
+}
+
+/** Returns a transaction that adds the job in the way that a leader of `c5d1cfb` knows. */
+export function addingAtOlderNode(keys: QueueKeys, random: Random, adding: QueueOperation): Txn {
+  const { position, id, delayMs, value } = adding.operation as Operation & { type: 'putJob' };
+  const timer = `timer-${random.nextUint32().toString(36)}${random.nextUint32().toString(36)}`;
+  const append = (delayMs > 0 ? keys.heldBy(timer) : keys.ready) + position;
+  const changes: TxnOperation[] = [{ append, value }];
+  const ttlMs = Math.ceil(delayMs * (1 - CLUSTER_CLOCK_LAG));
+  if (delayMs > 0) changes.push({ put: keys.owner(timer), value: '', ttlMs });
+  if (id === '') return { do: changes };
+  const key = keys.id(id);
+  return { if: [{ key, absent: true }], do: [...changes, { put: key, value: '' }] };
+}
+
+/** Returns what becomes of a job whose handler has thrown `error`. */
+export function afterError(
+  { keys, random }: { readonly keys: QueueKeys; readonly random: Random },
+  options: RetryOptions,
+  { position, record }: { readonly position: string; readonly record: JobRecord },
+  error: unknown,
+): TxnOperation {
+  const asked = retryAskedBy(error);
+  if (typeof asked === 'number') return putJob(keys, position, record, asked);
+  const tries = (record.tries ?? 0) + 1;
+  const next = { ...record, tries, error: describeError(error).slice(0, MAX_ERROR_LENGTH) };
+  if (asked === 'never' || tries >= options.tries) {
+    return { put: keys.failed + position, value: encodeJob(next) };
+  }
+  const backoffMs = Math.min(options.pauseMs * 4 ** (tries - 1), MAX_BACKOFF_MS);
+  // Jobs that have failed together do not come back together.
+  const delayMs = Math.ceil(backoffMs * (1 + randomBelow(random, 200) / 1_000));
+  return putJob(keys, position, next, delayMs);
+}

@@ -1,0 +1,66 @@
+import { DleError } from '@dle/common';
+import { MAX_TTL_MS } from '@dle/protocol';
+
+/** Marks the errors below, so that a worker also knows those of another copy of this package. */
+const RETRY = Symbol.for('dle.retry');
+/** Maximum number of causes in the description of an error. */
+const MAX_CAUSES = 5;
+
+/** A handler throws this to fail its job at once, whatever number of attempts is left. */
+export class NoRetryError extends Error {
+  override readonly name: string = 'NoRetryError';
+
+  constructor(message?: string, options?: { readonly cause?: unknown }) {
+    super(message, options);
+    Object.defineProperty(this, RETRY, { value: 'never' });
+  }
+}
+
+/** A handler throws this to run its job again after `delayMs`. That uses up no attempt. */
+export class RetryAfterError extends Error {
+  override readonly name: string = 'RetryAfterError';
+
+  /** @throws DleError `DLE_INVALID_ARGUMENT` */
+  constructor(delayMs: number, options?: { readonly cause?: unknown }) {
+    const checkedMs = checkDelay(delayMs);
+    super(`retry after ${checkedMs} ms`, options);
+    Object.defineProperty(this, RETRY, { value: checkedMs });
+  }
+}
+
+/** Returns when a handler wants its job to be retried, if its error says so. */
+export function retryAskedBy(thrown: unknown): number | 'never' | undefined {
+  return (thrown as { readonly [RETRY]?: number | 'never' } | null | undefined)?.[RETRY];
+}
+
+/** A time that has just passed, as from `dueAt - Date.now()`, means now. */
+export function checkDelay(delayMs: number): number {
+  if (Number.isFinite(delayMs) && delayMs <= MAX_TTL_MS) return Math.max(0, Math.ceil(delayMs));
+  const message = `delayMs must be a number up to ${MAX_TTL_MS}, not ${String(delayMs)}`;
+  throw new DleError('DLE_INVALID_ARGUMENT', message);
+}
+
+/** Returns the message of an error and those of its causes. A handler can throw any value. */
+export function describeError(thrown: unknown): string {
+  const texts: string[] = [];
+  const errors = [thrown];
+  try {
+    for (let at = 0; at < errors.length && at <= MAX_CAUSES; at++) {
+      const text = textOf(errors[at]);
+      if (!texts.some((earlier) => earlier.includes(text))) texts.push(text);
+      const { cause, errors: parts } = Object(errors[at]) as Record<string, unknown>;
+      if (cause !== undefined) errors.push(cause);
+      if (Array.isArray(parts)) errors.push(...parts.slice(0, MAX_CAUSES));
+    }
+  } catch {
+    // A getter has thrown, or the value has a cycle. The texts so far are all there is.
+  }
+  return texts.filter((text) => text !== '').join(': ') || 'an error without a text';
+}
+
+function textOf(error: unknown): string {
+  if (typeof error !== 'object' || error === null) return String(error);
+  const { message, code, name } = error as Record<string, unknown>;
+  const text = String(message || code || name || JSON.stringify(error));
+  return text === '{}' ? '' : text;
+}

@@ -1,0 +1,43 @@
+import { type Clock, checkOptions, type Random } from '@dle/common';
+import type { QueueCounts } from '@dle/protocol';
+import { CALL_OPTIONS, type CallOptions } from '../base/client-options.js';
+import type { RetryComponents } from '../base/retry.js';
+import { QueueOperation, type Txn } from '../kv/txn.js';
+import type { TxnAnswer, TxnOptions } from '../kv/writes.js';
+import type { KvCalls } from '../kv-calls.js';
+import type { Session } from '../sessions/session.js';
+import type { SessionOptions } from '../sessions/sessions.js';
+import { JobGate } from './job-gate.js';
+
+export interface QueuesComponents {
+  readonly client: KvCalls;
+  readonly openSession: (options: SessionOptions) => Promise<Session>;
+  /** Runs a transaction in `session`, and not in the client's own one. */
+  readonly txnIn: (session: Session, txn: Txn, options: TxnOptions) => Promise<TxnAnswer>;
+  readonly runtime: RetryComponents & { readonly clock: Clock; readonly random: Random };
+}
+
+/** What all queues of a client share. */
+export class Queues {
+  readonly components: QueuesComponents;
+  readonly gate: JobGate;
+  readonly workers: Set<{ close(options: { timeoutMs: number }): Promise<void> }> = new Set();
+
+  constructor(components: QueuesComponents) {
+    this.components = components;
+    this.gate = new JobGate(components.runtime.clock);
+  }
+
+  /** Returns the counts of one queue, or of all if `queue` is empty. */
+  async count(queue: string, options: CallOptions | undefined): Promise<readonly QueueCounts[]> {
+    checkOptions(options, CALL_OPTIONS, queue === '' ? 'queues' : 'counts');
+    const count = new QueueOperation({ type: 'countJobs', queue });
+    const { results } = await this.components.client.txn({ do: [count] }, options);
+    return JSON.parse(results[0] as string) as readonly QueueCounts[];
+  }
+
+  /** Gives back the jobs of all workers, so that the end of the client costs them no attempt. */
+  async close(): Promise<void> {
+    await Promise.all([...this.workers].map((worker) => worker.close({ timeoutMs: 0 })));
+  }
+}
