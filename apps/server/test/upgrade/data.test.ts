@@ -1,27 +1,73 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+// @module-tag long
+
 import { join } from 'node:path';
-import { gunzipSync } from 'node:zlib';
 import { LogStore } from '@dle/storage';
 import { expect, it, onTestFinished } from 'vitest';
-import { hasFirstRelease, unpackSample } from './releases.js';
+import { ProcessCluster } from '../../src/testing/index.js';
+import { START_TIMEOUT_MS } from './mixed-cluster.js';
+import { FIRST_RELEASE, loadRelease, RELEASES, type ReleaseName } from './releases.js';
+import { untilKnown } from './unknown-outcome.js';
 
-it.runIf(hasFirstRelease)('the data of the first release can be opened without loss', async () => {
-  const root = mkdtempSync(join(tmpdir(), 'dle-first-data-'));
-  onTestFinished(() => rmSync(root, { recursive: true }));
-  const listing = gunzipSync(readFileSync(unpackSample(root))).toString();
-  const lines = listing.trim().split('\n');
-  const expected = new Map(
-    lines.map((line) => JSON.parse(line)).map((pair) => [pair.key, pair.value]),
-  );
-  const nodes = readdirSync(join(root, 'data'));
-  expect(nodes).toHaveLength(3);
-  for (const node of nodes) {
-    await using store = await LogStore.open(join(root, 'data', node), { replicated: true });
-    const found = new Map<string, string>();
-    for await (const { key, value } of store.entries()) {
-      found.set(Buffer.from(key).toString(), Buffer.from(value).toString());
-    }
-    expect(found).toEqual(expected);
+type Entries = AsyncIterable<{ key: Uint8Array; value: Uint8Array }>;
+
+const OPTIONS = { timeout: 5 * START_TIMEOUT_MS };
+const WRITE = { timeoutMs: START_TIMEOUT_MS };
+
+it('the store opens the data of the first release without loss', OPTIONS, async () => {
+  const { cluster, expected } = await writtenBy(FIRST_RELEASE);
+  for (const { options } of cluster.servers) {
+    const directory = join(options.dataDir, `node-${options.id}`);
+    await using store = await LogStore.open(directory, { replicated: true });
+    expect(await textOf(store.entries())).toEqual(expected);
   }
 });
+
+it.each(RELEASES)('each node serves the data that release %s has left', OPTIONS, async (name) => {
+  const { cluster, expected } = await writtenBy(name);
+  cluster.startAll();
+  await cluster.leader(START_TIMEOUT_MS);
+  await cluster.converged(START_TIMEOUT_MS);
+  await using client = cluster.client();
+  for (const endpoint of cluster.endpoints) {
+    expect(await textOf(client.dump({ endpoint, level: 'stale' }))).toEqual(expected);
+  }
+});
+
+/** Writes, replaces and deletes keys with a release. Kills one node and stops the others. */
+async function writtenBy(name: ReleaseName) {
+  const old = await loadRelease(name);
+  const cluster = await ProcessCluster.create();
+  onTestFinished(() => cluster.destroy());
+  for (const server of cluster.servers) server.start(old.server);
+  await cluster.leader(START_TIMEOUT_MS);
+
+  const client = new old.Client({}, { endpoints: cluster.endpoints });
+  onTestFinished(() => client.close());
+  const expected = new Map<string, string>();
+  const put = (key: string, value: string) => {
+    expected.set(key, value);
+    return untilKnown(() => client.put(key, value, WRITE));
+  };
+  const del = (key: string) => {
+    expected.delete(key);
+    return untilKnown(() => client.del(key, WRITE));
+  };
+  const keys = Array.from({ length: 2_500 }, (_, number) => `city/${number}`);
+  await Promise.all(keys.map((key, number) => put(key, `${number}-${'ü'.repeat(number % 40)}`)));
+  await Promise.all(keys.slice(0, 500).map((key) => put(key, `replaced ${key}`)));
+  await Promise.all(keys.slice(400, 600).map(del));
+  await put('large', 'x'.repeat(300_000));
+
+  await cluster.converged(START_TIMEOUT_MS);
+  await cluster.server(3).stop('SIGKILL');
+  await cluster.stopAll();
+  return { cluster, expected };
+}
+
+async function textOf(entries: Entries): Promise<Map<string, string>> {
+  const found = new Map<string, string>();
+  for await (const { key, value } of entries) {
+    found.set(Buffer.from(key).toString(), Buffer.from(value).toString());
+  }
+  return found;
+}

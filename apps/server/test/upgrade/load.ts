@@ -1,9 +1,8 @@
 import type { Client } from '@dle/client';
+import { isUnknownOutcome } from './unknown-outcome.js';
 
 /** Pause between two operations of one worker, in milliseconds, so that the nodes get CPU time. */
 const REST_MS = 5;
-/** Errors that a change of the leader can cause. */
-const EXPECTED: ReadonlySet<unknown> = new Set(['DLE_OUTCOME_UNKNOWN', 'DLE_TIMEOUT']);
 
 /** Clients that write and read until `stop`, with the results that they received. */
 export class Load {
@@ -60,9 +59,8 @@ export class Load {
     try {
       await work();
     } catch (thrown) {
-      // The error class may belong to another release.
       const { code, message } = thrown as { code?: string; message: string };
-      if (!EXPECTED.has(code)) this.problems.push(`${what}: ${code} ${message}`);
+      if (!isUnknownOutcome(thrown)) this.problems.push(`${what}: ${code} ${message}`);
     }
   }
 }

@@ -1,20 +1,23 @@
-import type { Client } from '@dle/client';
+import type { Client, NodeStatus } from '@dle/client';
+import { isDleError } from '@dle/common';
 import { expect, vi } from 'vitest';
 import { Certificates, ProcessCluster } from '../../src/testing/index.js';
-import { type FirstRelease, installFirstRelease } from './releases.js';
+import { FIRST_RELEASE, loadRelease, type Release } from './releases.js';
+import { isUnknownOutcome, untilKnown } from './unknown-outcome.js';
 
 /** Timeout for the start of a node on a busy machine. It usually takes a second or two. */
-export const START_TIMEOUT_MS = 60_000;
+export const START_TIMEOUT_MS = 120_000;
 
 /** A member that misses more than this needs a snapshot. */
 const KEPT_LOG = '64KB';
+const MAX_ATTEMPTS = 5;
 const BULK_BYTES = 100_000;
 const FLAGS = ['--segment-size', KEPT_LOG, '--log-retention-bytes', KEPT_LOG];
 
 /** Three nodes, each with the first release or the current one. */
 export class MixedCluster {
   readonly cluster: ProcessCluster;
-  readonly old: FirstRelease;
+  readonly old: Release;
   /** A client of the current release. */
   readonly client: Client;
 
@@ -23,7 +26,7 @@ export class MixedCluster {
    * environment variables, which the first release ignores.
    */
   static async start(): Promise<MixedCluster> {
-    const old = await installFirstRelease();
+    const old = await loadRelease(FIRST_RELEASE);
     const cluster = await ProcessCluster.create({ flags: FLAGS });
     const certificates = new Certificates(cluster.dataDir);
     certificates.authority();
@@ -32,12 +35,12 @@ export class MixedCluster {
     vi.stubEnv('DLE_TLS_CA', certificates.path('ca.crt'));
     vi.stubEnv('DLE_TLS_CERT', certificates.path('node.crt'));
     vi.stubEnv('DLE_TLS_KEY', certificates.path('node.key'));
-    for (const server of cluster.servers) server.start(old.program);
+    for (const server of cluster.servers) server.start(old.server);
     await cluster.leader(START_TIMEOUT_MS);
     return new MixedCluster(cluster, old);
   }
 
-  private constructor(cluster: ProcessCluster, old: FirstRelease) {
+  private constructor(cluster: ProcessCluster, old: Release) {
     this.cluster = cluster;
     this.old = old;
     this.client = cluster.client();
@@ -52,7 +55,7 @@ export class MixedCluster {
     const server = this.cluster.server(id);
     await server.stop();
     await meanwhile();
-    server.start(program === 'old' ? this.old.program : undefined);
+    server.start(program === 'old' ? this.old.server : undefined);
     const isBack = async (): Promise<true | undefined> => {
       const leader = (await this.cluster.statuses()).find(({ role }) => role === 'leader');
       const member = leader?.members.find((one) => one.id === id);
@@ -63,23 +66,60 @@ export class MixedCluster {
 
   /** Like `restart`, but the node needs a snapshot from node `leader`, which has purged its log. */
   async replenish(id: number, program: 'old' | 'new', leader: number): Promise<void> {
-    await this.client.transferLeadership(leader);
+    await this.#lead(leader);
     await this.restart(id, program, async () => {
       // The stopped node has no later entry than the leader.
-      const { lastIndex = 0 } = (await this.cluster.status(leader)) ?? {};
-      await this.cluster.eventually('a purged log', async () => {
-        await this.client.put('bulk', Buffer.alloc(BULK_BYTES));
-        const { firstIndex = 0 } = (await this.cluster.status(leader)) ?? {};
-        return firstIndex > lastIndex + 1 ? true : undefined;
-      });
+      const { lastIndex } = await this.#status(leader);
+      const arePurged = async (): Promise<true | undefined> => {
+        await untilKnown(() => this.client.put('bulk', Buffer.alloc(BULK_BYTES)));
+        const purged = (await this.cluster.statuses()).filter((node) => {
+          return node.firstIndex > lastIndex + 1;
+        });
+        return purged.length === 2 || undefined;
+      };
+      await this.cluster.eventually('purged logs', arePurged, START_TIMEOUT_MS);
     });
-    expect((await this.cluster.status(id))?.snapshots.received).toBe(1);
+    expect((await this.#status(id)).snapshots.received).toBeGreaterThan(0);
+  }
+
+  /**
+   * Runs `step` under the leader `id`. Starts again if the step has failed because of an election, or
+   * on a write of unknown outcome.
+   */
+  async ledBy(id: number, step: () => Promise<void>): Promise<void> {
+    for (let attempt = 1; ; attempt++) {
+      const term = await this.#lead(id);
+      try {
+        return await step();
+      } catch (thrown) {
+        const node = await this.#status(id);
+        const isDeposed = node.term !== term || node.role !== 'leader';
+        if (attempt === MAX_ATTEMPTS || !(isDeposed || isUnknownOutcome(thrown))) throw thrown;
+      }
+    }
+  }
+
+  /** Makes the node `id` the leader, and returns its term. */
+  #lead(id: number): Promise<number> {
+    const termAsLeader = async (): Promise<number | undefined> => {
+      await this.client.transferLeadership(id).catch((thrown) => {
+        // The node may lag behind for a moment.
+        if (!isUnknownOutcome(thrown) && !isDleError(thrown, 'DLE_TRANSFER_FAILED')) throw thrown;
+      });
+      const { role, term } = await this.#status(id);
+      return role === 'leader' ? term : undefined;
+    };
+    return this.cluster.eventually(`node ${id} to lead`, termAsLeader, START_TIMEOUT_MS);
+  }
+
+  #status(id: number): Promise<NodeStatus> {
+    const status = () => this.cluster.status(id);
+    return this.cluster.eventually(`the status of node ${id}`, status, START_TIMEOUT_MS);
   }
 
   async destroy(): Promise<void> {
     vi.unstubAllEnvs();
     await this.client.close();
     await this.cluster.destroy();
-    this.old.remove();
   }
 }

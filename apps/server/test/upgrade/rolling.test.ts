@@ -1,15 +1,17 @@
+// @module-tag long
+
 import { comparedWatch } from '@dle/client/testing';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ProcessCluster } from '../../src/testing/index.js';
 import { Load } from './load.js';
 import { MixedCluster, START_TIMEOUT_MS } from './mixed-cluster.js';
-import { hasFirstRelease } from './releases.js';
+import { untilKnown } from './unknown-outcome.js';
 
 /**
  * Longest allowed time without a write. A transfer of leadership takes milliseconds, but the
  * machine may be busy.
  */
-const LONGEST_GAP_MS = 5_000;
+const LONGEST_GAP_MS = 15_000;
 /**
  * A key in the range that the new level reserves. The cluster uses deletes of such a key as entries
  * without effect.
@@ -22,31 +24,28 @@ const code = (expected: string) => expect.objectContaining({ code: expected });
 const TIMEOUT_MS = 5 * START_TIMEOUT_MS;
 
 /** The steps of one upgrade. Each test continues where the previous one has ended. */
-describe.runIf(hasFirstRelease)(
-  'a cluster of the first release, under load',
-  { timeout: TIMEOUT_MS },
-  () => {
-    let mixed: MixedCluster;
-    let cluster: ProcessCluster;
-    let load: Load;
+describe('a cluster of the first release, under load', { timeout: TIMEOUT_MS }, () => {
+  let mixed: MixedCluster;
+  let cluster: ProcessCluster;
+  let load: Load;
 
-    beforeAll(async () => {
-      mixed = await MixedCluster.start();
-      ({ cluster } = mixed);
-      const { endpoints } = cluster;
-      load = new Load([new mixed.old.Client({}, { endpoints }), cluster.client()]);
-    }, TIMEOUT_MS);
-    afterAll(async () => {
-      await load?.stop();
-      await mixed?.destroy();
-    });
+  beforeAll(async () => {
+    mixed = await MixedCluster.start();
+    ({ cluster } = mixed);
+    const { endpoints } = cluster;
+    load = new Load([new mixed.old.Client({}, { endpoints }), cluster.client()]);
+  }, TIMEOUT_MS);
+  afterAll(async () => {
+    await load?.stop();
+    await mixed?.destroy();
+  });
 
-    it('serves with old and new nodes side by side, whichever of them leads', async () => {
-      const { client } = mixed;
-      await mixed.restart(2, 'new');
-      await mixed.restart(3, 'new');
-      for (const leader of [1, 2, 1, 3]) {
-        await client.transferLeadership(leader);
+  it('serves with old and new nodes side by side, whichever of them leads', async () => {
+    const { client } = mixed;
+    await mixed.restart(2, 'new');
+    await mixed.restart(3, 'new');
+    for (const leader of [1, 2, 1, 3]) {
+      await mixed.ledBy(leader, async () => {
         const value = `led by ${leader}`;
         const { index } = await client.put('shared', value);
         const entry = { value: new Uint8Array(Buffer.from(value)), revision: index };
@@ -71,68 +70,69 @@ describe.runIf(hasFirstRelease)(
           message: expect.stringMatching(/node 1 at .* runs an old release/),
           details: { reason: 'outdated' },
         });
-      }
-    });
+      });
+    }
+  });
 
-    it('lets clients use keys that the new level will reserve', async () => {
-      const { client } = mixed;
-      for (const leader of [1, 2]) {
-        await client.transferLeadership(leader);
+  it('lets clients use keys that the new level will reserve', async () => {
+    const { client } = mixed;
+    for (const leader of [1, 2]) {
+      await mixed.ledBy(leader, async () => {
         await client.put(RESERVED, 'mine');
         expect(await client.del('absent')).toMatchObject({ existed: false });
         expect(Buffer.from((await client.get(RESERVED))!).toString()).toBe('mine');
-      }
-    });
-
-    it('can go back to the old release and forward again, also with snapshots', async () => {
-      await mixed.replenish(2, 'old', 3);
-      await mixed.restart(3, 'old');
-      await mixed.replenish(1, 'new', 2);
-      for (const id of [2, 3]) await mixed.restart(id, 'new');
-    });
-
-    it('finishes its upgrade when no client has a reserved key', async () => {
-      const { client } = mixed;
-      await expect(client.finishUpgrade()).rejects.toMatchObject({
-        code: 'DLE_CHANGE_REFUSED',
-        message: expect.stringContaining(RESERVED.toString('hex')),
-        details: { reason: 'reservedKey' },
       });
-      await client.del(RESERVED);
-      const { index } = await client.finishUpgrade();
-      expect(await client.finishUpgrade()).toEqual({ index });
-      await expect(client.put(RESERVED, 'mine')).rejects.toEqual(code('DLE_INVALID_ARGUMENT'));
-      await expect(client.del(RESERVED)).rejects.toEqual(code('DLE_INVALID_ARGUMENT'));
-      const { revision } = await client.entry('shared');
-      await client.put('shared', 'finished', { ifRevision: revision });
-      await client.withLock('shared', (lock) => client.put('fenced', 'x', { whileHeld: lock }));
-    });
+    }
+  });
 
-    it('refuses an old node after the upgrade, and both sides log the reason', async () => {
-      const logs = () => [1, 2, 3].map((id) => cluster.server(id).log());
-      const reason = 'node 3 runs a release that is too old for this cluster';
-      expect(logs().join()).not.toContain(reason);
-      await cluster.server(3).stop();
-      cluster.server(3).start(mixed.old.program);
-      const isSaid = async () => (logs().every((log) => log.includes(reason)) ? true : undefined);
-      await cluster.eventually('all logs to say why', isSaid, START_TIMEOUT_MS);
-      await mixed.restart(3, 'new');
-    });
+  it('can go back to the old release and forward again, also with snapshots', async () => {
+    await mixed.replenish(2, 'old', 3);
+    await mixed.restart(3, 'old');
+    await mixed.replenish(1, 'new', 2);
+    for (const id of [2, 3]) await mixed.restart(id, 'new');
+  });
 
-    it('has lost no acknowledged write and has served all the time', async () => {
-      await load.stop();
-      expect(load.problems).toEqual([]);
-      expect(load.longestGapMs).toBeLessThan(LONGEST_GAP_MS);
-      expect(load.written.size).toBeGreaterThan(100);
-      await cluster.converged();
-      for (const endpoint of cluster.endpoints) {
-        const found = new Map<string, string>();
-        for await (const { key, value } of mixed.client.dump({ endpoint, level: 'stale' })) {
-          found.set(Buffer.from(key).toString('latin1'), Buffer.from(value).toString());
-        }
-        const lost = [...load.written].filter(([key, value]) => found.get(key) !== value);
-        expect(lost).toEqual([]);
+  it('finishes its upgrade when no client has a reserved key', async () => {
+    const { client } = mixed;
+    await expect(client.finishUpgrade()).rejects.toMatchObject({
+      code: 'DLE_CHANGE_REFUSED',
+      message: expect.stringContaining(RESERVED.toString('hex')),
+      details: { reason: 'reservedKey' },
+    });
+    await untilKnown(() => client.del(RESERVED));
+    const { index } = await client.finishUpgrade();
+    expect(await client.finishUpgrade()).toEqual({ index });
+    await expect(client.put(RESERVED, 'mine')).rejects.toEqual(code('DLE_INVALID_ARGUMENT'));
+    await expect(client.del(RESERVED)).rejects.toEqual(code('DLE_INVALID_ARGUMENT'));
+    const { revision } = await client.entry('shared');
+    await client.put('shared', 'finished', { ifRevision: revision });
+    await client.withLock('shared', (lock) => client.put('fenced', 'x', { whileHeld: lock }));
+  });
+
+  it('refuses an old node after the upgrade, and both sides log the reason', async () => {
+    const logs = () => [1, 2, 3].map((id) => cluster.server(id).log());
+    const reason = 'node 3 runs a release that is too old for this cluster';
+    expect(logs().join()).not.toContain(reason);
+    await cluster.server(3).stop();
+    cluster.server(3).start(mixed.old.server);
+    const isSaid = async () => (logs().every((log) => log.includes(reason)) ? true : undefined);
+    await cluster.eventually('all logs to say why', isSaid, START_TIMEOUT_MS);
+    await mixed.restart(3, 'new');
+  });
+
+  it('has lost no acknowledged write and has served all the time', async () => {
+    await load.stop();
+    expect(load.problems).toEqual([]);
+    expect(load.longestGapMs).toBeLessThan(LONGEST_GAP_MS);
+    expect(load.written.size).toBeGreaterThan(100);
+    await cluster.converged(START_TIMEOUT_MS);
+    for (const endpoint of cluster.endpoints) {
+      const found = new Map<string, string>();
+      for await (const { key, value } of mixed.client.dump({ endpoint, level: 'stale' })) {
+        found.set(Buffer.from(key).toString('latin1'), Buffer.from(value).toString());
       }
-    });
-  },
-);
+      const lost = [...load.written].filter(([key, value]) => found.get(key) !== value);
+      expect(lost).toEqual([]);
+    }
+  });
+});

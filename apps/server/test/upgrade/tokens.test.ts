@@ -1,45 +1,45 @@
+// @module-tag long
+
 import { Client } from '@dle/client';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { ProcessCluster } from '../../src/testing/index.js';
 import { START_TIMEOUT_MS } from './mixed-cluster.js';
-import { hasFirstRelease, installFirstRelease } from './releases.js';
+import { FIRST_RELEASE, loadRelease } from './releases.js';
+import { isUnknownOutcome } from './unknown-outcome.js';
 
 const token = 'token-of-an-administrator';
 
-it.runIf(hasFirstRelease)(
-  'a node that requires tokens forwards requests to a leader that does not know tokens',
-  { timeout: 2 * START_TIMEOUT_MS },
-  async () => {
-    const old = await installFirstRelease();
-    onTestFinished(() => old.remove());
-    const cluster = await ProcessCluster.create({ nodes: 1 });
-    onTestFinished(() => cluster.destroy());
-    cluster.server(1).start(old.program);
-    await cluster.leader(START_TIMEOUT_MS);
-    const { server, advertised } = await cluster.addServer();
-    vi.stubEnv('DLE_ADMIN_TOKEN', token);
-    onTestFinished(() => void vi.unstubAllEnvs());
-    server.start();
-    const leader = cluster.client([cluster.server(1).address]);
-    onTestFinished(() => leader.close());
-    const add = () =>
-      leader.addMember(2, advertised).then(
-        () => true as const,
-        () => undefined,
-      );
-    await cluster.eventually('the new node to be added', add, START_TIMEOUT_MS);
+it('a node that requires tokens forwards requests to a leader that does not know tokens', {
+  timeout: 5 * START_TIMEOUT_MS,
+}, async () => {
+  const old = await loadRelease(FIRST_RELEASE);
+  const cluster = await ProcessCluster.create({ nodes: 1 });
+  onTestFinished(() => cluster.destroy());
+  cluster.server(1).start(old.server);
+  await cluster.leader(START_TIMEOUT_MS);
+  const { server, advertised } = await cluster.addServer();
+  vi.stubEnv('DLE_ADMIN_TOKEN', token);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  server.start();
+  const leader = cluster.client([cluster.server(1).address]);
+  onTestFinished(() => leader.close());
+  const add = () =>
+    leader.addMember(2, advertised).then(
+      () => true as const,
+      () => undefined,
+    );
+  await cluster.eventually('the new node to be added', add, START_TIMEOUT_MS);
 
-    const client = new Client({}, { endpoints: [advertised], token });
-    onTestFinished(() => client.close());
-    const put = async () => (await client.put('a', '1').catch(unlessNew))?.index;
-    await cluster.eventually('a write through the new node', put, START_TIMEOUT_MS);
-    expect(Buffer.from((await client.get('a'))!).toString()).toBe('1');
-    expect(await client.del('a')).toMatchObject({ existed: true });
-    await expect(client.access.list()).rejects.toMatchObject({ code: 'DLE_UNSUPPORTED' });
-  },
-);
+  const client = new Client({}, { endpoints: [advertised], token });
+  onTestFinished(() => client.close());
+  const put = async () => (await client.put('a', '1').catch(unlessNew))?.index;
+  await cluster.eventually('a write through the new node', put, START_TIMEOUT_MS);
+  expect(Buffer.from((await client.get('a'))!).toString()).toBe('1');
+  expect(await client.del('a')).toMatchObject({ existed: true });
+  await expect(client.access.list()).rejects.toMatchObject({ code: 'DLE_UNSUPPORTED' });
+});
 
 /** A node that was just added may not know its cluster or its leader yet. */
 function unlessNew(thrown: unknown): undefined {
-  expect(thrown).toMatchObject({ code: 'DLE_TIMEOUT' });
+  if (!isUnknownOutcome(thrown)) throw thrown;
 }
