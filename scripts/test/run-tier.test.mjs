@@ -56,14 +56,16 @@ const MIXED = {
 test('a quick run imports no long file, prints sums, and says what it has left out', async () => {
   const { lines, error, failed } = await run('quick', { ...MIXED, long: `${LONG}throw 1;` });
   expect(lines).toEqual([
-    expect.stringMatching(/^ok +a: 3 passed +\d+ s$/),
+    expect.stringMatching(/^ok +a: 2 passed +\d+ s$/),
     '',
     '1 skipped: needs chromium',
     '1 skipped: needs root',
     '1 skipped: in a/quick.test.mjs',
-    expect.stringContaining('--all: 1 long test files, 1 long tests in other files'),
+    'Left for ./scripts/test.sh --all:',
+    '  1 long test files, and 1 long tests in other files',
+    expect.stringContaining('native addon'),
     expect.stringContaining('packed packages'),
-    '3 passed, 0 failed',
+    '2 passed, 0 failed',
   ]);
   expect({ error, failed }).toEqual({ error: '', failed: 0 });
 });

@@ -46,7 +46,7 @@ async function runTests(root, tier) {
   try {
     await vitest.standalone();
     const files = await vitest.globTestSpecifications();
-    const chosen = files.filter(({ moduleId }) => !isQuick || !isLong(moduleId));
+    const chosen = isQuick ? quickFiles(files) : files;
     const { testModules, unhandledErrors } = await vitest.runTestSpecifications(chosen, true);
     const { passed, failures, skipped, long } = count(testModules, root, isQuick);
     failures.push(...unhandledErrors.map((error) => `outside of a test: ${messageOf(error)}`));
@@ -54,14 +54,28 @@ async function runTests(root, tier) {
     if (isQuick) {
       const longFiles = new Set(files.map(({ moduleId }) => moduleId).filter(isLong)).size;
       notes.push(
-        `Left for ./scripts/test.sh --all: ${longFiles} long test files, ${long} long tests in ` +
-          'other files,\nand the checks of the packed packages, the installation from git and Windows.',
+        'Left for ./scripts/test.sh --all:',
+        `  ${longFiles} long test files, and ${long} long tests in other files`,
+        '  the tests of the store once more, without the native addon',
+        '  the checks of the packed packages, of the installation from git, and of Windows',
       );
     }
     return { passed, failures, notes };
   } finally {
     await vitest.close();
   }
+}
+
+/**
+ * Returns the files without the tag. A file that runs in several projects runs only in the last.
+ * @param {readonly import('vitest/node').TestSpecification[]} files
+ */
+function quickFiles(files) {
+  const position = (/** @type {(typeof files)[number]} */ { project }) =>
+    project.vitest.projects.indexOf(project);
+  const sorted = files.toSorted((one, other) => position(one) - position(other));
+  const byPath = new Map(sorted.map((file) => [file.moduleId, file]));
+  return [...byPath.values()].filter(({ moduleId }) => !isLong(moduleId));
 }
 
 /** @param {string} file */

@@ -10,7 +10,7 @@ const TIMEOUT_MS = 300_000;
 const COUNT = RANGE + 1;
 
 it.skipIf(!EtcdCluster.isInstalled || !EtcdLoad.canBeBuilt)(
-  'both clients of etcd do all operations',
+  'both clients of etcd do all operations (needs etcd and Go)',
   async ({ signal }) => {
     const program = await EtcdLoad.build(directory, signal);
     const etcd = new EtcdCluster(directory);

@@ -93,27 +93,33 @@ describe('the benchmark programs', { timeout: 180_000 }, () => {
     expect(readdirSync(directory).sort()).toEqual(['out.html', 'out.json']);
   });
 
-  it.runIf(existsSync('/proc/self/task'))('bench all ends the nodes of a killed part', async () => {
-    const bench = start('all', '--only', 'latency', '--json', 'out.json');
-    const ended = finish(bench);
-    const [part] = await childrenOf(bench.pid!, 1);
-    const nodes = await childrenOf(part!, 3);
-    process.kill(part!, 'SIGKILL');
-    expect(await ended).toMatchObject({ exitCode: 1 });
-    expect(json().parts).toMatchObject([{ error: 'its process ended with SIGKILL' }]);
-    await expect.poll(() => nodes.filter(isRunning), { timeout: 30_000 }).toEqual([]);
-  });
+  it.runIf(existsSync('/proc/self/task'))(
+    'bench all ends the nodes of a killed part (needs Linux)',
+    async () => {
+      const bench = start('all', '--only', 'latency', '--json', 'out.json');
+      const ended = finish(bench);
+      const [part] = await childrenOf(bench.pid!, 1);
+      const nodes = await childrenOf(part!, 3);
+      process.kill(part!, 'SIGKILL');
+      expect(await ended).toMatchObject({ exitCode: 1 });
+      expect(json().parts).toMatchObject([{ error: 'its process ended with SIGKILL' }]);
+      await expect.poll(() => nodes.filter(isRunning), { timeout: 30_000 }).toEqual([]);
+    },
+  );
 
-  it.skipIf(!hasRedis())('bench redis compares one and three nodes with redis-server', async () => {
-    const started = start('redis', '--ops', '100', '--json', 'out.json');
-    const { exitCode, stdout, stderr } = await finish(started);
-    expect({ exitCode, stderr }).toEqual({ exitCode: 0, stderr: '' });
-    expect(stdout).toContain('three nodes');
-    const { rows, targets } = json();
-    expect(rows).toHaveLength(6);
-    expect(targets).toHaveLength(3);
-    expect(readdirSync(directory)).toEqual(['out.json']);
-  });
+  it.skipIf(!hasRedis())(
+    'bench redis compares one and three nodes with redis-server (needs redis-server)',
+    async () => {
+      const started = start('redis', '--ops', '100', '--json', 'out.json');
+      const { exitCode, stdout, stderr } = await finish(started);
+      expect({ exitCode, stderr }).toEqual({ exitCode: 0, stderr: '' });
+      expect(stdout).toContain('three nodes');
+      const { rows, targets } = json();
+      expect(rows).toHaveLength(6);
+      expect(targets).toHaveLength(3);
+      expect(readdirSync(directory)).toEqual(['out.json']);
+    },
+  );
 
   it.runIf(existsSync('/proc/self/task')).each([
     ['cluster', 6],

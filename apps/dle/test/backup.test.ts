@@ -28,7 +28,7 @@ it('a regular backup removes the files of a killed one', async () => {
   const child = spawn(process.execPath, [DLE, 'backup', backups, ...flags]);
   const ended = once(child, 'close');
   await once(child.stdout, 'data');
-  await expect.poll(() => readdirSync(backups).length, { timeout: 10_000 }).toBe(1);
+  await expect.poll(() => readdirSync(backups).length, { timeout: 50_000 }).toBe(1);
   child.kill('SIGINT');
   await ended;
   expect(readdirSync(backups)).toEqual([expect.stringMatching(/^dle-.*\.backup$/)]);

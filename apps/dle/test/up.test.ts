@@ -329,11 +329,14 @@ it('lastLine skips empty lines and the version of Node', () => {
   expect(lastLine('')).toBe('(nothing)');
 });
 
-it.runIf(spawnSync('ps').status === 0)('a process is older than a file that it has written', () => {
-  const file = join(makeDataDir(), 'file');
-  writeFileSync(file, '');
-  expect(isOlder(process.pid, file)).toBe(true);
-  expect(isOlder(2 ** 22 + 1, file)).toBe(false);
-  utimesSync(file, 0, 0);
-  expect(isOlder(process.pid, file)).toBe(false);
-});
+it.runIf(spawnSync('ps').status === 0)(
+  'a process is older than a file that it has written (needs ps)',
+  () => {
+    const file = join(makeDataDir(), 'file');
+    writeFileSync(file, '');
+    expect(isOlder(process.pid, file)).toBe(true);
+    expect(isOlder(2 ** 22 + 1, file)).toBe(false);
+    utimesSync(file, 0, 0);
+    expect(isOlder(process.pid, file)).toBe(false);
+  },
+);

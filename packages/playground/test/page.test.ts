@@ -29,7 +29,7 @@ describe('the built page', () => {
 if (CHROMIUM === undefined) console.log('chromium was not found: the page is not tested');
 
 // Most of the time they wait for the page, so they run at once.
-describe.skipIf(CHROMIUM === undefined)('in a browser, the page', () => {
+describe.skipIf(CHROMIUM === undefined)('in a browser, the page (needs chromium)', () => {
   let browser: Browser;
   let site: Site;
   const problems: string[] = [];

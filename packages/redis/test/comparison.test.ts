@@ -20,7 +20,7 @@ const seeds =
   seed === undefined ? Array.from({ length: rounds(20) }, (_, at) => at) : [Number(seed)];
 const COMMANDS = 250;
 
-describe.skipIf(!hasRedis())('the same commands as at redis-server (skipped without it)', () => {
+describe.skipIf(!hasRedis())('the same commands as at redis-server (needs redis-server)', () => {
   let redis: RedisServer;
   let memory: MemoryServer;
   let actual: Endpoint;

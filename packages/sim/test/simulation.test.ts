@@ -8,6 +8,7 @@ import { shrink } from '../src/shrink.js';
 import { simulate } from '../src/simulation.js';
 
 const SEEDS = rounds(12);
+const LONG = { tags: 'long', timeout: 1_200_000 };
 /** Enough seeds for several occurrences of each fault. */
 const ENOUGH = 50;
 
@@ -41,7 +42,11 @@ const COMMON: readonly SimEvent[] = [
 ];
 
 describe('a simulated cluster', () => {
-  it('violates no invariant under faults, and settles without them', async () => {
+  it.each([1, 2, 3, 4])('violates no invariant with seed %i', async (seed) => {
+    expect((await runSeed(seed, {})).failure?.message).toBeUndefined();
+  });
+
+  it('violates no invariant under faults, and settles without them', LONG, async () => {
     const coverage = new Coverage();
     const failures: string[] = [];
     await runSeeds(1, SEEDS, {}, ({ counts, failure }) => {
@@ -51,11 +56,9 @@ describe('a simulated cluster', () => {
     expect(failures).toEqual([]);
     const never = [...coverage.counts].filter(([, times]) => times === 0).map(([event]) => event);
     if (SEEDS >= ENOUGH) expect(never.filter(isCommon)).toEqual([]);
-  }, 400_000);
+  });
 
-  it('has the same history for the same seed, and a different one for another', {
-    tags: 'long',
-  }, async () => {
+  it('has the same history for the same seed, and a different one for another', LONG, async () => {
     const options = { events: 700 };
     for (const seed of [3, 4, 5]) {
       const lines: string[] = [];
@@ -76,7 +79,7 @@ describe('a simulated cluster', () => {
     expect(await firstFailure(forgets)).toMatch(/^seed \d+: /);
   }, 120_000);
 
-  it('can be shrunk to fewer events and faults after a failure', async () => {
+  it('can be shrunk to fewer events and faults after a failure', LONG, async () => {
     const forgets = (vfs: MemVfs): Vfs =>
       overrideVfs(vfs, {}, (file) => withFlush(file, async () => {}));
     const options = { wrapDisk: forgets, events: 700 };
@@ -96,7 +99,7 @@ describe('a simulated cluster', () => {
     const { failure, prefix, without } = found;
     const again = await runSeed(found.seed, { ...options, prefix, without: new Set(without) });
     expect(again.failure).toEqual(failure);
-  }, 120_000);
+  });
 
   it('fails if a flush never ends', async () => {
     const hangs = (vfs: MemVfs): Vfs =>

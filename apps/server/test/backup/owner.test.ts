@@ -21,7 +21,7 @@ function notOfService(directory: string): string[] {
 }
 
 it.runIf(process.getuid?.() === 0)(
-  'what root writes belongs to the user of the service',
+  'what root writes belongs to the user of the service (needs root)',
   async () => {
     const dataDir = mkdtempSync(join(tmpdir(), 'dle-owner-'));
     onTestFinished(() => rmSync(dataDir, { recursive: true }));

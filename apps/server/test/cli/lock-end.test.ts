@@ -127,7 +127,7 @@ it('dle lock keeps the lock until all processes of its command have ended after 
 });
 
 it.skipIf(!HAS_SCRIPT)(
-  'Ctrl-C ends all processes of a command before its lock is free',
+  'Ctrl-C ends all processes of a command before its lock is free (needs the program script)',
   async () => {
     const node = await startNode();
     const job = newJob('sleep 1; exit');

@@ -23,7 +23,7 @@ const TOKEN = 'a-token-of-an-administrator';
 const TABS = 7;
 const HEALTHY = 'Clients can read and write. One more node can fail.';
 
-describe.runIf(CHROMIUM)('the screen Cluster', () => {
+describe.runIf(CHROMIUM)('the screen Cluster (needs chromium)', () => {
   let cluster: ProcessCluster;
   let place: string;
   beforeAll(async () => {

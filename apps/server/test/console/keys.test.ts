@@ -27,7 +27,7 @@ async function refresh(page: Page): Promise<void> {
 
 const hex = (key: string): string => Buffer.from(key).toString('hex');
 
-describe.runIf(CHROMIUM)('the screen Keys', () => {
+describe.runIf(CHROMIUM)('the screen Keys (needs chromium)', () => {
   let cluster: ConsoleCluster;
   beforeAll(async () => {
     cluster = await startConsoles(1);

@@ -18,7 +18,7 @@ const HAS_RED = `(canvas) => {
   return new Uint32Array(data.buffer).includes(0xff002ccb);
 }`;
 
-describe.runIf(CHROMIUM)('the screen Latency', () => {
+describe.runIf(CHROMIUM)('the screen Latency (needs chromium)', () => {
   afterAll(closeBrowser);
 
   it('has a table with the numbers of each plot, and works by keyboard', async () => {

@@ -126,17 +126,20 @@ describe('with TLS required', () => {
     }
   });
 
-  it.runIf(CHROMIUM)('the page asks for no token without TLS, also behind a proxy', async () => {
-    const direct = `http://node1.test:${new URL(cluster.urls[0]!).port}/`;
-    for (const url of [direct, `http://dle.test:${await startProxy(cluster.urls, false)}/dle/`]) {
-      const { page } = await open(url);
-      await page.getByText('this node requires TLS').waitFor();
-      expect(await page.getByLabel('Token').count()).toBe(0);
-    }
-  });
+  it.runIf(CHROMIUM)(
+    'the page asks for no token without TLS, also behind a proxy (needs chromium)',
+    async () => {
+      const direct = `http://node1.test:${new URL(cluster.urls[0]!).port}/`;
+      for (const url of [direct, `http://dle.test:${await startProxy(cluster.urls, false)}/dle/`]) {
+        const { page } = await open(url);
+        await page.getByText('this node requires TLS').waitFor();
+        expect(await page.getByLabel('Token').count()).toBe(0);
+      }
+    },
+  );
 
   it.runIf(CHROMIUM)(
-    'the page works below a path of a load balancer, and stays there',
+    'the page works below a path of a load balancer, and stays there (needs chromium)',
     async () => {
       const base = `https://dle.test:${await startProxy(cluster.urls, true)}`;
       const { page, sent } = await open(`${base}/dle#keys?key=6b`);
@@ -157,15 +160,20 @@ describe('with TLS required', () => {
     },
   );
 
-  it.runIf(CHROMIUM)('the page names the setting for a proxy with an unknown name', async () => {
-    const { page } = await open(`https://other.test:${await startProxy(cluster.urls, true)}/dle/`);
-    await typeToken(page);
-    await page.getByText('no name other.test: add it to --http-names').waitFor();
-  });
+  it.runIf(CHROMIUM)(
+    'the page names the setting for a proxy with an unknown name (needs chromium)',
+    async () => {
+      const { page } = await open(
+        `https://other.test:${await startProxy(cluster.urls, true)}/dle/`,
+      );
+      await typeToken(page);
+      await page.getByText('no name other.test: add it to --http-names').waitFor();
+    },
+  );
 });
 
 it.runIf(CHROMIUM)(
-  'a login goes on at another site when its node fails, without the token',
+  'a login goes on at another site when its node fails, without the token (needs chromium)',
   async () => {
     const cluster = await startConsoles(3, { adminToken: TOKEN }, (id) => `node${id}.test`);
     onTestFinished(cluster.close);

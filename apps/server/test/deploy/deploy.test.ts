@@ -148,22 +148,28 @@ it('every metric in the alerts and the dashboard exists', async () => {
   expect(unknown).toEqual([]);
 });
 
-it.runIf(isInstalled('promtool'))('the alerts report the problems that they are for', () => {
-  const shown = execFileSync('promtool', ['check', 'rules', join(FOLDER, 'alerts.yaml')]);
-  expect(shown.toString()).toContain('SUCCESS');
-  const cases = fileURLToPath(new URL('../http/alerts.yaml', import.meta.url));
-  const { status, stdout, stderr } = spawnSync('promtool', ['test', 'rules', cases]);
-  expect({ status, said: `${stdout}${stderr}` }).toMatchObject({ status: 0 });
-});
+it.runIf(isInstalled('promtool'))(
+  'the alerts report the problems that they are for (needs promtool)',
+  () => {
+    const shown = execFileSync('promtool', ['check', 'rules', join(FOLDER, 'alerts.yaml')]);
+    expect(shown.toString()).toContain('SUCCESS');
+    const cases = fileURLToPath(new URL('../http/alerts.yaml', import.meta.url));
+    const { status, stdout, stderr } = spawnSync('promtool', ['test', 'rules', cases]);
+    expect({ status, said: `${stdout}${stderr}` }).toMatchObject({ status: 0 });
+  },
+);
 
-it.runIf(isInstalled('systemd-analyze'))('systemd accepts the unit file', () => {
-  const unit = join(FOLDER, 'dle.service');
-  const { status, stderr } = spawnSync('systemd-analyze', ['verify', unit]);
-  expect(
-    stderr
-      .toString()
-      .split('\n')
-      .filter((line) => line.includes('dle.service')),
-  ).toEqual([]);
-  expect(status).toBe(0);
-});
+it.runIf(isInstalled('systemd-analyze'))(
+  'systemd accepts the unit file (needs systemd-analyze)',
+  () => {
+    const unit = join(FOLDER, 'dle.service');
+    const { status, stderr } = spawnSync('systemd-analyze', ['verify', unit]);
+    expect(
+      stderr
+        .toString()
+        .split('\n')
+        .filter((line) => line.includes('dle.service')),
+    ).toEqual([]);
+    expect(status).toBe(0);
+  },
+);

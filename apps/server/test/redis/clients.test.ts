@@ -390,7 +390,7 @@ it('keyv stores values with and without an end', async () => {
   expect(await keyv.get('b')).toBeUndefined();
 });
 
-describe.skipIf(!hasRedis())('the tools of Redis (skipped without them)', () => {
+describe.skipIf(!hasRedis())('the tools of Redis (needs redis-server)', () => {
   const run = async (program: string, ...words: string[]): Promise<string> => {
     const all = ['-p', `${cluster.redisPorts[2]}`, ...words];
     return (await promisify(execFile)(program, all, { timeout: 150_000 })).stdout;

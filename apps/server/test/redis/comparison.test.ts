@@ -24,7 +24,7 @@ const seeds =
   seed === undefined ? Array.from({ length: rounds(4) }, (_, at) => 1_000 + at) : [Number(seed)];
 const COMMANDS = 250;
 
-describe.skipIf(!hasRedis())('a cluster answers as redis-server (skipped without it)', () => {
+describe.skipIf(!hasRedis())('a cluster answers as redis-server (needs redis-server)', () => {
   let redis: RedisServer;
   let nodes: readonly DleNode[];
   let actual: { readonly host: string; readonly port: number };

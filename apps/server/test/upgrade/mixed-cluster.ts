@@ -83,8 +83,8 @@ export class MixedCluster {
   }
 
   /**
-   * Runs `step` under the leader `id`. Starts again if the step has failed because of an election, or
-   * on a write of unknown outcome.
+   * Runs `step` under the leader `id`. Starts again if the step has failed because of an election,
+   * or on a write of unknown outcome.
    */
   async ledBy(id: number, step: () => Promise<void>): Promise<void> {
     for (let attempt = 1; ; attempt++) {

@@ -1,4 +1,4 @@
-import { statSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { mkdtemp, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
@@ -7,12 +7,13 @@ import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vit
 import { LogStore, type LogStoreOptions } from '../../src/index.js';
 import { NodeVfs } from '../../src/vfs/node-vfs.js';
 import { OPTIONS } from '../support/compacting.js';
+import { DISK } from '../support/disk.js';
 import { DIRECTORY, Machine } from '../support/logs.js';
 import { pairsOf } from '../support/pairs.js';
 
 /** A directory on another disk than the temporary directory. Undefined if there is none. */
-const OTHER_DISK = ['/dev/shm'].find(
-  (path) => statSync(path, { throwIfNoEntry: false })?.dev !== statSync(tmpdir()).dev,
+const OTHER_DISK = [DISK, '/dev/shm'].find(
+  (path) => existsSync(path) && statSync(path).dev !== statSync(tmpdir()).dev,
 );
 
 /** A file system without hard links. */
@@ -142,28 +143,31 @@ describe('a backup', () => {
     expect(await contentOf('backup')).toEqual(model);
   });
 
-  it.skipIf(OTHER_DISK === undefined)('copies all files to another disk', async () => {
-    const other = await mkdtemp(join(OTHER_DISK!, 'dle-backup-'));
-    onTestFinished(() => rm(other, { recursive: true }));
-    const backup = join(other, 'backup');
-    const store = await open('store');
-    await write(store, 0, 600);
-    await store.compact();
-    await write(store, 600, 900);
-    await store.verify();
-    const first = await store.backup(backup);
-    expect(first).toMatchObject({ linkedFiles: 0, keptFiles: 0, copiedFiles: first.files });
-    const names = await new NodeVfs().list(backup);
-    expect(names).toHaveLength(first.files);
-    // The next backup copies only the changed files.
-    await write(store, 900, 910);
-    const again = await store.backup(backup);
-    expect(again.linkedFiles).toBe(0);
-    expect(again.keptFiles).toBeGreaterThan(first.files - 4);
-    await store.close();
-    await LogStore.restore(backup, place('restored'));
-    expect(await contentOf('restored')).toEqual(model);
-  });
+  it.skipIf(OTHER_DISK === undefined)(
+    'copies all files to another disk (needs a second disk)',
+    async () => {
+      const other = await mkdtemp(join(OTHER_DISK!, 'dle-backup-'));
+      onTestFinished(() => rm(other, { recursive: true }));
+      const backup = join(other, 'backup');
+      const store = await open('store');
+      await write(store, 0, 600);
+      await store.compact();
+      await write(store, 600, 900);
+      await store.verify();
+      const first = await store.backup(backup);
+      expect(first).toMatchObject({ linkedFiles: 0, keptFiles: 0, copiedFiles: first.files });
+      const names = await new NodeVfs().list(backup);
+      expect(names).toHaveLength(first.files);
+      // The next backup copies only the changed files.
+      await write(store, 900, 910);
+      const again = await store.backup(backup);
+      expect(again.linkedFiles).toBe(0);
+      expect(again.keptFiles).toBeGreaterThan(first.files - 4);
+      await store.close();
+      await LogStore.restore(backup, place('restored'));
+      expect(await contentOf('restored')).toEqual(model);
+    },
+  );
 
   it('can be repeated after the disk was full at any step', async () => {
     const machine = new Machine();

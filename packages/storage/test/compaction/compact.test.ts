@@ -92,18 +92,21 @@ describe('compact', () => {
     expect(again.stats().keys).toBe(0);
   });
 
-  it.runIf(process.platform === 'linux')('keeps no memory for deleted files', async () => {
-    const store = await desk.open();
-    await desk.put(0, KEYS, textFor);
-    await desk.put(0, KEYS, textFor);
-    const reads: unknown[] = [];
-    for (let n = 0; n < KEYS; n++) reads.push(store.getSync(keyOf(n)), store.get(keyOf(n)));
-    await Promise.all(reads);
-    await store.compact();
-    expect(await unlinkedAndHeld(desk.directory)).toEqual([]);
-  });
+  it.runIf(process.platform === 'linux')(
+    'keeps no memory for deleted files (needs Linux)',
+    async () => {
+      const store = await desk.open();
+      await desk.put(0, KEYS, textFor);
+      await desk.put(0, KEYS, textFor);
+      const reads: unknown[] = [];
+      for (let n = 0; n < KEYS; n++) reads.push(store.getSync(keyOf(n)), store.get(keyOf(n)));
+      await Promise.all(reads);
+      await store.compact();
+      expect(await unlinkedAndHeld(desk.directory)).toEqual([]);
+    },
+  );
 
-  it.runIf(process.platform === 'linux')('keeps no large deleted files', async () => {
+  it.runIf(process.platform === 'linux')('keeps no large deleted files (needs Linux)', async () => {
     const store = await desk.open({ segmentSize: 16 * 1024 * 1024 });
     const LARGE_KEYS = 160;
     for (const letter of ['a', 'b']) {
@@ -116,7 +119,7 @@ describe('compact', () => {
   });
 
   it.runIf(process.env.DLE_NATIVE === 'require' && process.platform === 'linux')(
-    'loads the pages of its output before the first read',
+    'loads the pages of its output before the first read (needs a C compiler)',
     async () => {
       const store = await desk.open();
       await desk.put(0, KEYS, textFor);
@@ -151,7 +154,7 @@ describe('compact', () => {
   });
 
   it.runIf(process.env.DLE_NATIVE === 'require')(
-    'updates the keys of a finished file even if the background thread has ended',
+    'updates the keys of a finished file even if the background thread has ended (needs a C compiler)',
     async () => {
       const store = await desk.open();
       await desk.put(0, KEYS, textFor);

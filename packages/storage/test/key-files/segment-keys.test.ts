@@ -159,7 +159,7 @@ describe('the key file of a segment', () => {
   });
 });
 
-describe.runIf(nativeStatus().loaded)('the key collector of the addon', () => {
+describe.runIf(nativeStatus().loaded)('the key collector of the addon (needs a C compiler)', () => {
   it('accepts the frames that EntryBatch.decode accepts', () => {
     const batch = fc.record({ draws, gap: fc.constantFrom(0, 0, 0, 1, -1), term: fc.nat(2) });
     let [accepted, refused] = [0, 0];

@@ -34,7 +34,7 @@ describe('preallocation', () => {
 
   it('fails with DLE_DISK_FULL on a full disk, and works again with free space', async (test) => {
     const mount = spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=1m', 'none', directory]);
-    if (mount.status !== 0) test.skip('only root can mount a small disk');
+    if (mount.status !== 0) test.skip('needs root');
     try {
       const file = vfs.createSync(join(directory, 'file'));
       file.writeSync([Uint8Array.of(1)], 0);
@@ -67,20 +67,23 @@ describe('preallocation', () => {
   });
 });
 
-describe.runIf(nativeStatus().loaded)('the file functions of the addon', () => {
-  it('throw for arguments that are not numbers', () => {
-    const native = nativeBinding()!;
-    const wrong = 'x' as unknown as number;
-    expect(() => native.preallocate(wrong, 0, 1)).toThrow(TypeError);
-    expect(() => (native.preallocate as (fd: number) => number)(1)).toThrow(TypeError);
-    expect(() => native.lockFile(wrong)).toThrow(TypeError);
-  });
+describe.runIf(nativeStatus().loaded)(
+  'the file functions of the addon (needs a C compiler)',
+  () => {
+    it('throw for arguments that are not numbers', () => {
+      const native = nativeBinding()!;
+      const wrong = 'x' as unknown as number;
+      expect(() => native.preallocate(wrong, 0, 1)).toThrow(TypeError);
+      expect(() => (native.preallocate as (fd: number) => number)(1)).toThrow(TypeError);
+      expect(() => native.lockFile(wrong)).toThrow(TypeError);
+    });
 
-  it('return the errno of a failure', () => {
-    const native = nativeBinding()!;
-    expect(native.lockFile(-1)).toBeGreaterThan(0);
-    const descriptor = openSync(join(directory, 'file'), 'w');
-    expect(native.preallocate(descriptor, -1, 1)).toBeGreaterThan(0);
-    closeSync(descriptor);
-  });
-});
+    it('return the errno of a failure', () => {
+      const native = nativeBinding()!;
+      expect(native.lockFile(-1)).toBeGreaterThan(0);
+      const descriptor = openSync(join(directory, 'file'), 'w');
+      expect(native.preallocate(descriptor, -1, 1)).toBeGreaterThan(0);
+      closeSync(descriptor);
+    });
+  },
+);

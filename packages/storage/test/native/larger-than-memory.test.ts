@@ -42,7 +42,7 @@ function advice(): string[] {
 }
 
 describe.runIf(nativeStatus().loaded && existsSync(MAPS))(
-  'a store that outgrows the memory',
+  'a store that outgrows the memory (needs a C compiler)',
   () => {
     it('stops reading ahead in all its maps, and begins again when it has shrunk', async () => {
       await add(0, 3_000);

@@ -185,17 +185,20 @@ describe('a store on a disk', () => {
     await store.close();
   });
 
-  it.runIf(nativeStatus().loaded)('deletes keys without a system call for each', async () => {
-    const store = await LogStore.open(directory, { durability: 'none' });
-    const keys = Array.from({ length: 3_000 }, (_, n) => `${n}`);
-    await store.batch(keys.map((key) => ({ type: 'put', key, value: key })));
-    const reads = vi.spyOn(NodeFile.prototype, 'readSync');
-    onTestFinished(() => reads.mockRestore());
-    await store.batch(keys.map((key) => ({ type: 'del', key })));
-    expect(store.stats().keys).toBe(0);
-    expect(reads.mock.calls.length).toBeLessThan(10);
-    await store.close();
-  });
+  it.runIf(nativeStatus().loaded)(
+    'deletes keys without a system call for each (needs a C compiler)',
+    async () => {
+      const store = await LogStore.open(directory, { durability: 'none' });
+      const keys = Array.from({ length: 3_000 }, (_, n) => `${n}`);
+      await store.batch(keys.map((key) => ({ type: 'put', key, value: key })));
+      const reads = vi.spyOn(NodeFile.prototype, 'readSync');
+      onTestFinished(() => reads.mockRestore());
+      await store.batch(keys.map((key) => ({ type: 'del', key })));
+      expect(store.stats().keys).toBe(0);
+      expect(reads.mock.calls.length).toBeLessThan(10);
+      await store.close();
+    },
+  );
 
   it('distinguishes keys with equal index entries in full buckets', async () => {
     const groups = confusedKeys(2_000_000, 3);
@@ -217,7 +220,7 @@ describe('a store on a disk', () => {
   });
 
   it.runIf(nativeStatus().loaded)(
-    'handles keys with equal index entries in C, because large stores have many',
+    'handles keys with equal index entries in C, because large stores have many (needs a C compiler)',
     async () => {
       const groups = confusedKeys(400_000, 2);
       expect(groups.length).toBeGreaterThan(50);

@@ -79,14 +79,17 @@ describe('loading the addon', () => {
     expect(() => NativeLoading.of('require', path).binding).toThrow(/cannot be loaded; /);
   });
 
-  it.runIf(existsSync(nativePath()))('does not accept an addon of another version', () => {
-    const loading = NativeLoading.of('auto', nativePath(), NATIVE_VERSION + 1);
-    expect(loading.binding).toBeUndefined();
-    expect(loading.status.reason).toBe(
-      `its version is ${NATIVE_VERSION} instead of ${NATIVE_VERSION + 1}; ` +
-        `it belongs to another @dle/storage`,
-    );
-  });
+  it.runIf(existsSync(nativePath()))(
+    'does not accept an addon of another version (needs a C compiler)',
+    () => {
+      const loading = NativeLoading.of('auto', nativePath(), NATIVE_VERSION + 1);
+      expect(loading.binding).toBeUndefined();
+      expect(loading.status.reason).toBe(
+        `its version is ${NATIVE_VERSION} instead of ${NATIVE_VERSION + 1}; ` +
+          `it belongs to another @dle/storage`,
+      );
+    },
+  );
 });
 
 describe('building the addon', () => {

@@ -27,12 +27,6 @@ const PACKAGE = fileURLToPath(new URL('../..', import.meta.url));
 const MINUTES = 60_000;
 
 const possible = nativeStatus().loaded && canRunOthers();
-if (nativeStatus().loaded && !possible) {
-  console.log(
-    'The native addon is not tried on arm64 and with musl: that takes Linux on x64, and the ' +
-      'Debian packages gcc-aarch64-linux-gnu, qemu-user and musl',
-  );
-}
 
 /** A copy of the packed package with the binaries for all systems. */
 let root: string;
@@ -85,50 +79,53 @@ async function functionsOfGlibc(compiler: string): Promise<Set<string>> {
   return new Set(found.map(([name]) => name));
 }
 
-describe.runIf(possible)('the native addon for other systems', () => {
-  it.each([
-    ['linux-x64', 'cc'],
-    ['linux-arm64', ARM64_COMPILER],
-  ])('uses only functions that all C libraries have: %s', async (target, compiler) => {
-    const glibc = await functionsOfGlibc(compiler);
-    const musl = (await symbolsOf(MUSL)).filter(({ isDefined }) => isDefined);
-    const both = musl.filter(({ name }) => glibc.has(name)).map(({ name }) => name);
-    const known = new Set([...both, ...NODE_API]);
-    const binary = join(root, 'prebuilds', target, 'dle-storage.node');
-    const wanted = (await symbolsOf(binary)).filter(({ isDefined }) => !isDefined);
-    expect(wanted.length).toBeGreaterThan(10);
-    expect(wanted.filter(({ name }) => name !== '' && !known.has(name))).toEqual([]);
-    const { stdout } = await run('readelf', ['--dynamic', binary]);
-    expect(stdout).not.toContain('(NEEDED)');
-  });
+describe.runIf(possible)(
+  'the native addon for other systems (needs gcc-aarch64-linux-gnu, qemu-user, musl)',
+  () => {
+    it.each([
+      ['linux-x64', 'cc'],
+      ['linux-arm64', ARM64_COMPILER],
+    ])('uses only functions that all C libraries have: %s', async (target, compiler) => {
+      const glibc = await functionsOfGlibc(compiler);
+      const musl = (await symbolsOf(MUSL)).filter(({ isDefined }) => isDefined);
+      const both = musl.filter(({ name }) => glibc.has(name)).map(({ name }) => name);
+      const known = new Set([...both, ...NODE_API]);
+      const binary = join(root, 'prebuilds', target, 'dle-storage.node');
+      const wanted = (await symbolsOf(binary)).filter(({ isDefined }) => !isDefined);
+      expect(wanted.length).toBeGreaterThan(10);
+      expect(wanted.filter(({ name }) => name !== '' && !known.has(name))).toEqual([]);
+      const { stdout } = await run('readelf', ['--dynamic', binary]);
+      expect(stdout).not.toContain('(NEEDED)');
+    });
 
-  it(
-    'reads, locks and writes a store as TypeScript does',
-    async () => {
-      const entry = join(root, 'dist/index.js');
-      const plain = { name: 'typescript', program: [process.execPath], environment: {} };
-      const seen = new Map<string, string[]>();
-      for (const { name, program, environment } of [plain, ...runtimes]) {
-        const directory = join(root, name);
-        const mode = { DLE_NATIVE: name === plain.name ? '0' : 'require' };
-        const child = await Child.startBy(
-          program,
-          { ...environment, ...mode },
-          'whole-store.mjs',
-          entry,
-          directory,
-        );
-        await child.saysMoreThan(4);
-        await expect(LogStore.open(directory)).rejects.toMatchObject({ code: 'DLE_LOCKED' });
-        await child.kill();
-        seen.set(name, child.lines);
-        await using store = await LogStore.open(directory);
-        expect((await store.verify()).damage).toEqual([]);
-      }
-      const [first, ...others] = [...seen.values()];
-      expect(first![0]).toBe('without the addon');
-      for (const lines of others) expect(lines).toEqual(['with the addon', ...first!.slice(1)]);
-    },
-    4 * MINUTES,
-  );
-});
+    it(
+      'reads, locks and writes a store as TypeScript does',
+      async () => {
+        const entry = join(root, 'dist/index.js');
+        const plain = { name: 'typescript', program: [process.execPath], environment: {} };
+        const seen = new Map<string, string[]>();
+        for (const { name, program, environment } of [plain, ...runtimes]) {
+          const directory = join(root, name);
+          const mode = { DLE_NATIVE: name === plain.name ? '0' : 'require' };
+          const child = await Child.startBy(
+            program,
+            { ...environment, ...mode },
+            'whole-store.mjs',
+            entry,
+            directory,
+          );
+          await child.saysMoreThan(4);
+          await expect(LogStore.open(directory)).rejects.toMatchObject({ code: 'DLE_LOCKED' });
+          await child.kill();
+          seen.set(name, child.lines);
+          await using store = await LogStore.open(directory);
+          expect((await store.verify()).damage).toEqual([]);
+        }
+        const [first, ...others] = [...seen.values()];
+        expect(first![0]).toBe('without the addon');
+        for (const lines of others) expect(lines).toEqual(['with the addon', ...first!.slice(1)]);
+      },
+      4 * MINUTES,
+    );
+  },
+);

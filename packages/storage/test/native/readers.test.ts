@@ -33,31 +33,34 @@ async function expectWhole(place: string): Promise<void> {
 }
 
 // Only the addon maps files.
-describe.runIf(nativeStatus().loaded)('threads with views of mapped files', () => {
-  it('can be terminated while other threads read', async () => {
-    const places = [1, 2, 3].map((n) => join(directory, `${n}`));
-    for (let round = 0; round < ROUNDS; round++) {
-      const workers = places.map((place) => new Worker(WORKER, { workerData: place }));
-      for (const [said] of await Promise.all(workers.map((worker) => once(worker, 'message')))) {
-        expect(said).toBe('reading');
+describe.runIf(nativeStatus().loaded)(
+  'threads with views of mapped files (needs a C compiler)',
+  () => {
+    it('can be terminated while other threads read', async () => {
+      const places = [1, 2, 3].map((n) => join(directory, `${n}`));
+      for (let round = 0; round < ROUNDS; round++) {
+        const workers = places.map((place) => new Worker(WORKER, { workerData: place }));
+        for (const [said] of await Promise.all(workers.map((worker) => once(worker, 'message')))) {
+          expect(said).toBe('reading');
+        }
+        // The other threads continue to read while a thread ends and its maps are removed.
+        for (const worker of workers) await worker.terminate();
       }
-      // The other threads continue to read while a thread ends and its maps are removed.
-      for (const worker of workers) await worker.terminate();
-    }
-    for (const place of places) await expectWhole(place);
-  });
+      for (const place of places) await expectWhole(place);
+    });
 
-  it.each([
-    ['exit', 7],
-    ['throw', 1],
-    ['end', 0],
-  ])('end with their process without a crash: %s', async (how, code) => {
-    const child = await Child.start('exiting-with-views.mjs', directory, how);
-    expect(child.lines).toEqual(['reading,reading']);
-    expect(await child.ends()).toBe(code);
-    for (const name of ['1', '2']) await expectWhole(join(directory, name));
-    const store = await LogStore.open(join(directory, 'main'));
-    await expectReads(store, Buffer.from('key'), Buffer.from('value'.repeat(1_000)));
-    await store.close();
-  });
-});
+    it.each([
+      ['exit', 7],
+      ['throw', 1],
+      ['end', 0],
+    ])('end with their process without a crash: %s', async (how, code) => {
+      const child = await Child.start('exiting-with-views.mjs', directory, how);
+      expect(child.lines).toEqual(['reading,reading']);
+      expect(await child.ends()).toBe(code);
+      for (const name of ['1', '2']) await expectWhole(join(directory, name));
+      const store = await LogStore.open(join(directory, 'main'));
+      await expectReads(store, Buffer.from('key'), Buffer.from('value'.repeat(1_000)));
+      await store.close();
+    });
+  },
+);

@@ -61,43 +61,49 @@ describe('a view of a value', () => {
 /** What a program may overwrite by mistake through a view, in a store with three keys. */
 const PLACES = ['the value', 'the header', 'the value before', 'the value behind', 'everything'];
 
-describe.runIf(nativeStatus().loaded)('an accidental write through a view', () => {
-  const KEYS = ['before', 'key', 'behind'].map((key) => Buffer.from(key));
-  const contentOf = (key: Uint8Array) => Buffer.from(`value of ${Buffer.from(key)}`.repeat(20));
+describe.runIf(nativeStatus().loaded)(
+  'an accidental write through a view (needs a C compiler)',
+  () => {
+    const KEYS = ['before', 'key', 'behind'].map((key) => Buffer.from(key));
+    const contentOf = (key: Uint8Array) => Buffer.from(`value of ${Buffer.from(key)}`.repeat(20));
 
-  function spoil(view: Uint8Array, place: string): void {
-    const memory = new Uint8Array(view.buffer);
-    const { byteOffset, length } = view;
-    const stride = length + 64 + 8;
-    if (place === 'the value') view[5]! ^= 1;
-    else if (place === 'the header') memory[byteOffset - 30]! ^= 1;
-    else if (place === 'the value before') memory[byteOffset - stride]! ^= 1;
-    else if (place === 'the value behind') memory[byteOffset + stride]! ^= 1;
-    else memory.fill(0xff, 0, 4_096);
-  }
+    function spoil(view: Uint8Array, place: string): void {
+      const memory = new Uint8Array(view.buffer);
+      const { byteOffset, length } = view;
+      const stride = length + 64 + 8;
+      if (place === 'the value') view[5]! ^= 1;
+      else if (place === 'the header') memory[byteOffset - 30]! ^= 1;
+      else if (place === 'the value before') memory[byteOffset - stride]! ^= 1;
+      else if (place === 'the value behind') memory[byteOffset + stride]! ^= 1;
+      else memory.fill(0xff, 0, 4_096);
+    }
 
-  it.each(PLACES)('changes neither later reads nor the file: %s', async (place) => {
-    // No idle frame may change the file before the comparison.
-    const store = await LogStore.open(directory, { idleFlushMs: 60_000 });
-    for (const key of KEYS) await store.put(key, contentOf(key));
-    for (const key of KEYS) await expectReads(store, key, contentOf(key));
-    const file = join(directory, (await readdir(directory)).find((name) => /segment$/.test(name))!);
-    const before = await readFile(file);
-    const view = store.getView(KEYS[1]!)!;
-    spoil(view, place);
-    for (let times = 0; times < 2; times++) {
+    it.each(PLACES)('changes neither later reads nor the file: %s', async (place) => {
+      // No idle frame may change the file before the comparison.
+      const store = await LogStore.open(directory, { idleFlushMs: 60_000 });
+      for (const key of KEYS) await store.put(key, contentOf(key));
       for (const key of KEYS) await expectReads(store, key, contentOf(key));
-    }
-    expect(Buffer.compare(await readFile(file), before)).toBe(0);
-    expect((await store.verify()).damage).toEqual([]);
-    // Later records are correct, even if they are in the pages that were overwritten.
-    for (let n = 0; n < 40; n++) await store.put(`later ${n}`, `value ${n}`);
-    for (let n = 0; n < 40; n++) {
-      await expectReads(store, Buffer.from(`later ${n}`), Buffer.from(`value ${n}`));
-    }
-    await store.close();
-    const reopened = await LogStore.open(directory);
-    for (const key of KEYS) await expectReads(reopened, key, contentOf(key));
-    await reopened.close();
-  });
-});
+      const file = join(
+        directory,
+        (await readdir(directory)).find((name) => /segment$/.test(name))!,
+      );
+      const before = await readFile(file);
+      const view = store.getView(KEYS[1]!)!;
+      spoil(view, place);
+      for (let times = 0; times < 2; times++) {
+        for (const key of KEYS) await expectReads(store, key, contentOf(key));
+      }
+      expect(Buffer.compare(await readFile(file), before)).toBe(0);
+      expect((await store.verify()).damage).toEqual([]);
+      // Later records are correct, even if they are in the pages that were overwritten.
+      for (let n = 0; n < 40; n++) await store.put(`later ${n}`, `value ${n}`);
+      for (let n = 0; n < 40; n++) {
+        await expectReads(store, Buffer.from(`later ${n}`), Buffer.from(`value ${n}`));
+      }
+      await store.close();
+      const reopened = await LogStore.open(directory);
+      for (const key of KEYS) await expectReads(reopened, key, contentOf(key));
+      await reopened.close();
+    });
+  },
+);

@@ -14,7 +14,6 @@ const FULL = expect.objectContaining({ code: 'DLE_DISK_FULL', retryable: true, e
 
 const probe = SmallDisk.mount(1);
 probe?.unmount();
-if (probe === undefined) console.log('Full disks are not tried: only root can mount a small one');
 
 let disk: SmallDisk;
 let directory: string;
@@ -54,7 +53,7 @@ async function expectAll(store: LogStore, count: number): Promise<void> {
   for (let n = 0; n < count; n++) await expectReads(store, keyOf(n), contentOf(n));
 }
 
-describe.runIf(probe)('a store on a full disk', () => {
+describe.runIf(probe)('a store on a full disk (needs root)', () => {
   it('reports that, serves reads, and continues when there is space', async () => {
     const store = await LogStore.open(directory, OPTIONS);
     const count = await fill(store);

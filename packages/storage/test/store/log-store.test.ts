@@ -14,6 +14,8 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { LogStore } from '../../src/index.js';
 import { stride } from '../support/stride.js';
 
+const LONG = { tags: 'long', timeout: 120_000 };
+
 /** Distance between the places at which a file is truncated or changed. */
 const STRIDE = stride(5);
 
@@ -134,7 +136,7 @@ describe('a log that was cut or damaged', () => {
     return length;
   }
 
-  it('opens with a prefix of the writes, wherever its last bytes are cut off', async () => {
+  it('opens with a prefix of the writes, wherever its last bytes are cut off', LONG, async () => {
     const { directory, file, count } = await stopped();
     const pristine = join(root, 'pristine');
     cpSync(directory, pristine, { recursive: true });
@@ -147,27 +149,31 @@ describe('a log that was cut or damaged', () => {
       // Each put has its own frame of about 144 bytes. All but the last are known to be flushed.
       expect(length).toBeGreaterThanOrEqual(count - 1 - Math.ceil(cut / 100));
     }
-  }, 120_000);
+  });
 
-  it('never returns wrong data if a byte is flipped, and names the damaged place', async () => {
-    const { directory, file, count } = await stopped();
-    const pristine = readFileSync(file);
-    const end = pristine.findLastIndex((byte) => byte !== 0) + 1;
-    let corrupt = 0;
-    for (let position = 0; position < end; position += 3 * STRIDE) {
-      for (const name of segmentsOf(directory)) rmSync(join(directory, name));
-      const damaged = Buffer.from(pristine.subarray(0, end + 4_096));
-      damaged[position]! ^= 0x10;
-      writeFileSync(file, damaged);
-      try {
-        // If no flushed frame follows the damage, it can only be in the last write.
-        expect(await prefixIn(directory, count)).toBeGreaterThanOrEqual(count - 1);
-      } catch (thrown) {
-        if (!isDleError(thrown, 'DLE_CORRUPT', 'DLE_FORMAT')) throw thrown;
-        expect(thrown.message).toContain('.segment');
-        corrupt++;
+  it(
+    'never returns wrong data if a byte is flipped, and names the damaged place',
+    LONG,
+    async () => {
+      const { directory, file, count } = await stopped();
+      const pristine = readFileSync(file);
+      const end = pristine.findLastIndex((byte) => byte !== 0) + 1;
+      let corrupt = 0;
+      for (let position = 0; position < end; position += 3 * STRIDE) {
+        for (const name of segmentsOf(directory)) rmSync(join(directory, name));
+        const damaged = Buffer.from(pristine.subarray(0, end + 4_096));
+        damaged[position]! ^= 0x10;
+        writeFileSync(file, damaged);
+        try {
+          // If no flushed frame follows the damage, it can only be in the last write.
+          expect(await prefixIn(directory, count)).toBeGreaterThanOrEqual(count - 1);
+        } catch (thrown) {
+          if (!isDleError(thrown, 'DLE_CORRUPT', 'DLE_FORMAT')) throw thrown;
+          expect(thrown.message).toContain('.segment');
+          corrupt++;
+        }
       }
-    }
-    expect(corrupt).toBeGreaterThan(end / 6 / STRIDE);
-  }, 120_000);
+      expect(corrupt).toBeGreaterThan(end / 6 / STRIDE);
+    },
+  );
 });

@@ -10,7 +10,7 @@ import { LogStore } from '../../src/index.js';
 const openFiles = async () => (await readdir('/proc/self/fd')).length;
 
 it.runIf(process.platform === 'linux')(
-  'hundreds of segments need a bounded number of file descriptors, and free them',
+  'hundreds of segments need a bounded number of file descriptors, and free them (needs Linux)',
   async () => {
     const directory = await mkdtemp(join(tmpdir(), 'dle-many-'));
     const before = await openFiles();
@@ -39,7 +39,7 @@ it.runIf(process.platform === 'linux')(
 );
 
 it.runIf(process.platform === 'linux')(
-  'a compaction and a scan of all segments need a bounded number of file descriptors',
+  'a compaction and a scan of all segments need a bounded number of file descriptors (needs Linux)',
   async () => {
     const directory = await mkdtemp(join(tmpdir(), 'dle-many-'));
     const before = await openFiles();

@@ -146,7 +146,6 @@ async function expectNothingLost(directory: string, lines: readonly string[]): P
 }
 
 const traced = canTrace();
-if (!traced) console.log('Failing system calls are not tried: strace is missing, or may not trace');
 
 const STRIDE = stride(4);
 
@@ -156,7 +155,7 @@ const each = (cases: readonly Case[]) =>
     .flatMap(([call, error, ...whens]) => whens.map((when) => ({ call, error, when })))
     .filter((_, at) => at % STRIDE === 0);
 
-describe.runIf(traced)('a process whose system calls fail', () => {
+describe.runIf(traced)('a process whose system calls fail (needs strace)', () => {
   it.each(each(WRITING))(
     'reports the failed operation, and loses nothing: $error of $call, $when, while it writes',
     async (fault) => {

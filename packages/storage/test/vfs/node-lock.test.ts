@@ -73,24 +73,27 @@ describe('the lock of a directory', () => {
     },
   );
 
-  it.runIf(nativeStatus().loaded)('is a kernel lock on the directory', async () => {
-    const native = nativeBinding()!;
-    const descriptor = openSync(directory, 'r');
-    expect(native.lockFile(descriptor)).toBe(0);
-    await expect(vfs.lock(directory)).rejects.toMatchObject({
-      code: 'DLE_LOCKED',
-      message: expect.stringContaining('in use by another process'),
-    });
-    expect(await readdir(directory)).toEqual([]);
-    closeSync(descriptor);
-    const lock = await vfs.lock(directory);
-    const another = openSync(directory, 'r');
-    expect(native.lockFile(another)).not.toBe(0);
-    await lock.release();
-    expect(native.lockFile(another)).toBe(0);
-    closeSync(another);
-    await expectLockable();
-  });
+  it.runIf(nativeStatus().loaded)(
+    'is a kernel lock on the directory (needs a C compiler)',
+    async () => {
+      const native = nativeBinding()!;
+      const descriptor = openSync(directory, 'r');
+      expect(native.lockFile(descriptor)).toBe(0);
+      await expect(vfs.lock(directory)).rejects.toMatchObject({
+        code: 'DLE_LOCKED',
+        message: expect.stringContaining('in use by another process'),
+      });
+      expect(await readdir(directory)).toEqual([]);
+      closeSync(descriptor);
+      const lock = await vfs.lock(directory);
+      const another = openSync(directory, 'r');
+      expect(native.lockFile(another)).not.toBe(0);
+      await lock.release();
+      expect(native.lockFile(another)).toBe(0);
+      closeSync(another);
+      await expectLockable();
+    },
+  );
 
   it('excludes other processes, names the holder, and is free when the holder is killed', async () => {
     const child = await Child.start('holder.mjs', directory);
