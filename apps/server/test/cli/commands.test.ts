@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { run } from '@dle/client/cli';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { createNode, type DleNode } from '../../src/index.js';
-import { dle, startDle } from '../dle-command.js';
+import { dle, startDle } from '../support/dle-command.js';
 
 const dataDir = mkdtempSync(join(tmpdir(), 'dle-commands-'));
 let node: DleNode;

@@ -10,7 +10,7 @@ import { systemClock } from '@dle/common';
 import { FaultProxy } from '@dle/net/testing';
 import { expect, it, onTestFinished } from 'vitest';
 import { ProcessCluster } from '../../src/testing/index.js';
-import { DLE } from '../dle-command.js';
+import { DLE } from '../support/dle-command.js';
 import { PATIENCE_MS } from '../support/eventually.js';
 import { lock, startNode } from './lock-node.js';
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { createNode, type DleNode } from '../../src/index.js';
-import { startDle } from '../dle-command.js';
+import { startDle } from '../support/dle-command.js';
 
 /** Starts a node that runs until the end of the test. */
 export async function startNode(): Promise<DleNode> {

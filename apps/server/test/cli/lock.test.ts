@@ -2,7 +2,7 @@
 
 import { once } from 'node:events';
 import { expect, it } from 'vitest';
-import { DLE } from '../dle-command.js';
+import { DLE } from '../support/dle-command.js';
 import { lock, startNode } from './lock-node.js';
 
 /** Runs until SIGUSR1 and then exits with 7. */

@@ -3,7 +3,7 @@
 import { once } from 'node:events';
 import { connect, utf8 } from '@dle/client';
 import { expect, it } from 'vitest';
-import { dle, startDle } from '../dle-command.js';
+import { dle, startDle } from '../support/dle-command.js';
 import { startNode } from './lock-node.js';
 
 it('dle queue runs each job with a command, and shows those that have failed', async () => {

@@ -5,7 +5,7 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { ProcessCluster } from '../../src/testing/index.js';
-import { dle } from '../dle-command.js';
+import { dle } from '../support/dle-command.js';
 
 /** Only a cluster that hangs needs this long, even on a busy machine. */
 const TIMEOUT_MS = 50_000;

@@ -55,7 +55,7 @@ describe('every node of a cluster', () => {
     ['a value with every byte', () => EVERY_BYTE],
     ['a mebibyte', () => randomBytes(1024 ** 2)],
     ['the largest value that is allowed', () => randomBytes(8 * 1024 ** 2)],
-  ])('keeps %s', async (_, make) => {
+  ])('keeps %s', { tags: 'long' }, async (_, make) => {
     const value = make();
     await cluster.client.put('key', value);
     for (const id of IDS) {

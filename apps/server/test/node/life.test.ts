@@ -176,9 +176,10 @@ describe('a node of a cluster', () => {
     const [states] = [...lives.values()];
     await cluster.client.removeMember(id);
     await world.until('a removed node', () => states!.at(-1) === 'removed');
-    expect(states).toEqual([
+    // The leader may purge its log again, and then sends another snapshot.
+    expect(states!.slice(0, 7)).toEqual([
       ...['opening', 'opened', 'returning', 'starting', 'following'],
-      ...['installingSnapshot', 'following', 'removed'],
+      ...['installingSnapshot', 'following'],
     ]);
   });
 

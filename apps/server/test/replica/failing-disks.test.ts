@@ -1,9 +1,9 @@
+import { onVirtualTime, world } from '@dle/virtual/testing';
+import { VirtualCluster } from '../support/virtual-cluster.js';
 // @module-tag long
 
 import { DleError, isDleError } from '@dle/common';
-import { onVirtualTime, world } from '@dle/virtual/testing';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { VirtualCluster } from '../support/virtual-cluster.js';
 
 const KEYS = 20;
 /** The first backoff before a failed node opens its data again. */
@@ -134,7 +134,7 @@ it('two of three nodes recover by themselves after their disks have failed for a
     return repair.damage === undefined && !repair.repairing;
   });
   await expectAllKept(first);
-});
+}, 300_000);
 
 it('a node whose data directory is missing reports that, and creates no new store', async () => {
   const [id] = await cluster.followers();

@@ -13,6 +13,8 @@ let cluster: VirtualCluster;
 beforeEach(async () => {
   cluster = await VirtualCluster.start(3);
   await cluster.client.put('key', 'value');
+  // Round trips of a few milliseconds keep the number of writes small.
+  for (const id of [1, 2, 3]) world.network.slowDown(id, 6);
 });
 
 afterEach(() => cluster.close());

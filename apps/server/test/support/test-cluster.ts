@@ -79,6 +79,9 @@ export abstract class TestCluster {
   /** Waits until all running nodes have applied the same entries. */
   async converged(): Promise<void> {
     await this.until('equal nodes', () => {
+      // A cheap check first, as in `leader`.
+      const replicas = this.nodes.flatMap((node) => node?.internals.consensus?.replica ?? []);
+      if (new Set(replicas.map(({ store }) => store.appliedIndex)).size > 1) return undefined;
       const all = this.nodes.filter((node) => node !== undefined).map((node) => node.status());
       const isIdle = all.every(({ applied, lastIndex }) => applied === lastIndex);
       return isIdle && new Set(all.map(({ applied }) => applied)).size === 1 ? true : undefined;

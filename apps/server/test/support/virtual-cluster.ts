@@ -17,6 +17,7 @@ import type { NodeComponents } from '../../src/node/options.js';
 import { TestCluster, type TestClusterOptions } from './test-cluster.js';
 
 const PORT = 9_001;
+const FAILURE_TIMEOUT_MS = 20_000;
 
 /** Returns the address of the node on `host`. Node `id` of a cluster is on the host `id`. */
 export function endpointOf(host: number): string {
@@ -95,12 +96,13 @@ export class VirtualCluster extends TestCluster {
   /** Starts node `id`, and returns the error with which it stops. */
   async failureOf(id: number, options: TestClusterOptions = {}): Promise<DleError> {
     try {
-      await (await this.startNode(id, options)).closed;
+      const { closed } = await this.startNode(id, options);
+      await Promise.race([closed, world.sleep(FAILURE_TIMEOUT_MS)]);
     } catch (thrown) {
       await this.stopNode(id);
       return DleError.from(thrown);
     }
-    throw new Error(`node ${id} has stopped without an error`);
+    throw new Error(`node ${id} has not failed`);
   }
 
   /** Adds a host with an empty disk for `startNode`. Returns its number. */

@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 
 export const DLE: string = fileURLToPath(
-  new URL('../../../packages/client/bin/dle.js', import.meta.url),
+  new URL('../../../../packages/client/bin/dle.js', import.meta.url),
 );
 
 export interface CommandResult {
