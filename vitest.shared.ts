@@ -8,6 +8,9 @@ import { defineConfig, type ViteUserConfig } from 'vitest/config';
  */
 const WORKERS = Math.min(16, Math.max(3, availableParallelism() - 1));
 
+/** The timeout leaves room for a busy machine. A timeout in the test itself takes precedence. */
+const LONG = { name: 'long', description: 'Only test.sh --all runs it.', timeout: 600_000 };
+
 const BEFORE_EACH_FILE = fileURLToPath(new URL('scripts/testing/before-file.mjs', import.meta.url));
 
 /** The settings that the tests of all packages share. */
@@ -15,7 +18,7 @@ export function packageTests(overrides: ViteUserConfig['test'] = {}): ViteUserCo
   return defineConfig({
     test: {
       include: ['test/**/*.test.ts'],
-      tags: [{ name: 'long', description: 'scripts/test.sh runs it only with --all.' }],
+      tags: [LONG],
       // Node loads the builds of other packages itself, which is much faster than through Vite.
       server: { deps: { external: [/\/dist\/.*\.js$/] } },
       testTimeout: 60_000,

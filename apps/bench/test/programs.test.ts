@@ -20,7 +20,7 @@ import {
 
 const TINY = ['--ops', '100', '--rounds', '1', '--round-ms', '50'];
 
-describe('the benchmark programs', { timeout: 180_000 }, () => {
+describe('the benchmark programs', () => {
   it('bench measures one store, and removes its files', async () => {
     const { exitCode, stdout, stderr } = await finish(start('--ops', '1000', '--json', 'out.json'));
     expect({ exitCode, stderr }).toEqual({ exitCode: 0, stderr: '' });

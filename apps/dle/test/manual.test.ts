@@ -161,22 +161,18 @@ async function emptyCluster(): Promise<void> {
   await client.close();
 }
 
-it.each(PAGES)(
-  'the examples in %s work',
-  async (name) => {
-    let page = readFileSync(join(REPOSITORY, name), 'utf8');
-    for (const [named, port] of ports) page = page.replaceAll(named, `${port}`);
-    const folder = mkdtempSync(join(tmpdir(), 'dle-manual-'));
-    onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
-    installedIn(folder);
-    await emptyCluster();
+it.each(PAGES)('the examples in %s work', async (name) => {
+  let page = readFileSync(join(REPOSITORY, name), 'utf8');
+  for (const [named, port] of ports) page = page.replaceAll(named, `${port}`);
+  const folder = mkdtempSync(join(tmpdir(), 'dle-manual-'));
+  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  installedIn(folder);
+  await emptyCluster();
 
-    for (const example of examplesOf(page)) {
-      const { code, printed } = await run(example, folder, cluster.endpoints.join(','));
-      const place = `${name}:${example.line}\n${example.source}\n${printed}`;
-      expect(code, place).toBe(0);
-      if (example.printed) expect(printed.trimEnd(), place).toMatch(patternOf(example.printed));
-    }
-  },
-  180_000,
-);
+  for (const example of examplesOf(page)) {
+    const { code, printed } = await run(example, folder, cluster.endpoints.join(','));
+    const place = `${name}:${example.line}\n${example.source}\n${printed}`;
+    expect(code, place).toBe(0);
+    if (example.printed) expect(printed.trimEnd(), place).toMatch(patternOf(example.printed));
+  }
+});

@@ -37,11 +37,11 @@ describe('mutants', () => {
   it('all apply to the current sources', async () => {
     const { code, output } = await mutants('--check');
     expect(code, output).toBe(0);
-  }, 60_000);
+  });
 
   it('are found by the simulation', async () => {
     const { code, output } = await mutants(...QUICK.flatMap((name) => ['--only', name]));
     expect(code, output).toBe(0);
     expect(output).toContain(`${QUICK.length} of ${QUICK.length} mutants caught`);
-  }, 300_000);
+  });
 });

@@ -31,7 +31,7 @@ const require = createRequire(import.meta.url);
 const tape: { createHarness(): Harness } = require('tape');
 const suite: (options: object) => void = require('abstract-level/test');
 
-it('passes the public test suite of abstract-level', { timeout: 300_000 }, async () => {
+it('passes the public test suite of abstract-level', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'dle-level-'));
   const harness = tape.createHarness();
   // The stream reports all tests that are defined after this line.

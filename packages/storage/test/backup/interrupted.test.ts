@@ -124,7 +124,7 @@ describe('a crash in any operation', () => {
       },
     );
     expect(times).toBeGreaterThan(30);
-  }, 120_000);
+  });
 
   it('of a second backup leaves one that can continue', async () => {
     const history = new History();
@@ -154,7 +154,7 @@ describe('a crash in any operation', () => {
       },
     );
     expect(times).toBeGreaterThan(30);
-  }, 120_000);
+  });
 
   it.each([true, false])(
     'of a backup leaves one that can continue after more writes; hard links: %s',
@@ -190,7 +190,6 @@ describe('a crash in any operation', () => {
       );
       expect(times).toBeGreaterThan(30);
     },
-    120_000,
   );
 
   it('of a restore leaves a complete store or an unfinished one that can continue', async () => {
@@ -223,7 +222,7 @@ describe('a crash in any operation', () => {
       },
     );
     expect(times).toBeGreaterThan(60);
-  }, 120_000);
+  });
 
   it('of a repair leaves one that can continue, with the same report', async () => {
     const history = new History();
@@ -259,7 +258,7 @@ describe('a crash in any operation', () => {
       },
     );
     expect(times).toBeGreaterThan(100);
-  }, 240_000);
+  });
 });
 
 it('a repair that was killed in its last step still reports the losses', async () => {

@@ -108,5 +108,5 @@ describe('liveBytes', () => {
       }),
       { numRuns: rounds(8) },
     );
-  }, 120_000);
+  });
 });

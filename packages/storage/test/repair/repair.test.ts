@@ -103,7 +103,7 @@ describe('a repair', () => {
     for (const [outcome, times] of Object.entries(outcomes)) {
       expect(times, outcome).toBeGreaterThan(0);
     }
-  }, 300_000);
+  });
 
   it.each([
     ['the first put', 'first', { saved: 'second', gone: undefined, lost: [] }],

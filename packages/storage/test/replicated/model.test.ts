@@ -46,7 +46,7 @@ it(`a replicated store holds what its log says after replaced entries, floors an
   for (const [what, times] of Object.entries(tally)) {
     expect([what, times > SEEDS]).toEqual([what, true]);
   }
-}, 300_000);
+});
 
 it('a replicated store holds what its log says after a crash in any operation', async () => {
   const seeds = Math.ceil(SEEDS / 40);
@@ -63,4 +63,4 @@ it('a replicated store holds what its log says after a crash in any operation', 
       }
     });
   }
-}, 300_000);
+});

@@ -295,7 +295,7 @@ describe('the snapshot of a replicated store', () => {
     expect(outcomes).toEqual(new Set([true, false]));
     expect(resumed).toBeGreaterThan(10 / STRIDE);
     await member.store.close();
-  }, 300_000);
+  });
 
   it('is received again from the start if received files are missing', async () => {
     const member = await source();

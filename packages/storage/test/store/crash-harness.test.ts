@@ -41,7 +41,7 @@ describe('the crash harness', () => {
     expect(lines[1]).toEqual(lines[0]);
     expect(hashes.slice(COMPARED)).toEqual(hashes.slice(0, COMPARED));
     expect(new Set(hashes).size).toBe(COMPARED);
-  }, 600_000);
+  });
 
   it('reports the failed seed, what happened, and how to repeat it', async () => {
     const flushNothing = (vfs: MemVfs) =>

@@ -42,7 +42,7 @@ describe('a store with one changed bit', () => {
     expect(outcomes.refused).toBeGreaterThan(0);
     expect(outcomes.found).toBeGreaterThan(0);
     expect(outcomes.harmless).toBeGreaterThan(0);
-  }, 300_000);
+  });
 
   it('never returns wrong data after compaction and more writes', async () => {
     const machine = new Machine();
@@ -60,5 +60,5 @@ describe('a store with one changed bit', () => {
     expect(outcomes.refused).toBeGreaterThan((IS_THOROUGH ? 160 : 10) / STRIDE);
     expect(outcomes.found).toBeGreaterThan((IS_THOROUGH ? 1_000 : 60) / STRIDE);
     expect(outcomes.harmless).toBeGreaterThan(0);
-  }, 300_000);
+  });
 });

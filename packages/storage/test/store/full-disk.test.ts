@@ -186,7 +186,6 @@ describe.runIf(probe)('a store on a full disk (needs root)', () => {
       }
       expect(store.stats().poisoned).toBe(false);
     },
-    120_000,
   );
 
   it('can be opened after it was closed, and after its process was killed', async () => {

@@ -14,7 +14,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { LogStore } from '../../src/index.js';
 import { stride } from '../support/stride.js';
 
-const LONG = { tags: 'long', timeout: 120_000 };
+const LONG = { tags: 'long' };
 
 /** Distance between the places at which a file is truncated or changed. */
 const STRIDE = stride(5);
