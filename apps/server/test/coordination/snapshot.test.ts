@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it, onTestFinished } from 'vitest';
 import { fill } from '../support/content.js';

@@ -51,7 +51,7 @@ it.each([1, 3])('with %i full disks, roles apply and a token can be revoked', as
   await expect(revoked.get('in/key')).rejects.toMatchObject({ code: 'DLE_UNAUTHENTICATED' });
 });
 
-it('thousands of tokens can be listed and revoked', async () => {
+it('thousands of tokens can be listed and revoked', { tags: 'long' }, async () => {
   cluster = await VirtualCluster.start(1);
   const admin = clientWith((await cluster.client.access.createToken()).token);
   await admin.access.setRole('shop', {});

@@ -149,7 +149,7 @@ const ROLES: Readonly<Record<Exclude<Right, 'admin'>, Grants>> = {
   backup: { backup: true },
 };
 
-describe.each([0, 1, 2])('through node %i', (at) => {
+describe.each([0, 1, 2])('through node %i', { tags: 'long' }, (at) => {
   it.each(Object.entries(ROLES))(
     'a client with the right %s can do exactly what the right allows',
     async (right, grants) => {

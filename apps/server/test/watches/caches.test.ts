@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { type Client, type KeyRange, utf8, type WatchEvent } from '@dle/client';
 import { isDleError, type Random, SeededRandom } from '@dle/common';
 import { rounds } from '@dle/common/testing';
