@@ -1,5 +1,4 @@
-// @module-tag long
-
+import { isDeepStrictEqual } from 'node:util';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it, onTestFinished } from 'vitest';
 import { fill } from '../support/content.js';
@@ -34,8 +33,12 @@ it('a member that got a snapshot can lead with all sessions, locks and deadlines
   const contents = await Promise.all(
     cluster.nodes.map((node) => node!.internals.consensus!.replica.store.entries().all()),
   );
-  expect(contents[1]).toEqual(contents[0]);
-  expect(contents[2]).toEqual(contents[0]);
+  // `toEqual` takes seconds for a megabyte.
+  expect(contents.map((content) => isDeepStrictEqual(content, contents[0]))).toEqual([
+    true,
+    true,
+    true,
+  ]);
 
   await world.until('the member leads', async () => {
     const leader = await cluster.leader();
