@@ -1,4 +1,4 @@
-import { concatBytes, toBytes, toText } from '@dle/common';
+import { toText } from '@dle/common';
 
 /** The beginning of the keys of all queues. */
 export const QUEUES = 'queue/';
@@ -14,6 +14,7 @@ const AUTOMATIC_ID = /^auto-(\d{1,16})(\.\d{4})?$/;
 const POSITION = /^\d[0-8]\d{15}(?:\.\d{4})?$/;
 /** Ends the description in the record of a job. */
 const LINE_FEED = 0x0a;
+const [OPEN, CLOSE] = [0x7b, 0x7d];
 
 /**
  * `ready`: a worker can take it. `later`: it waits for its time, or for the next attempt.
@@ -149,12 +150,14 @@ export function serialIn(id: string): string | undefined {
 
 /** Encodes the description of a job as a line of JSON, and then the job. */
 export function encodeJob({ job, ...description }: JobRecord): Uint8Array {
-  return concatBytes([toBytes(`${JSON.stringify(description)}\n`), job]);
+  return Buffer.concat([Buffer.from(`${JSON.stringify(description)}\n`), job]);
 }
 
 /** A value without a description, as a plain `put` can store it, is all job. */
 export function decodeJob(value: Uint8Array): JobRecord {
   const end = value.indexOf(LINE_FEED);
+  // Most jobs have an empty description.
+  if (end === 2 && value[0] === OPEN && value[1] === CLOSE) return { job: value.subarray(3) };
   const line = end < 0 ? undefined : toText(value.subarray(0, end));
   if (line?.startsWith('{') !== true) return { job: value };
   try {

@@ -1,4 +1,4 @@
-import { crc32, DleError, toBytes, toText } from '@dle/common';
+import { crc32, DleError, toText } from '@dle/common';
 import { ByteReader } from './byte-reader.js';
 import { ByteWriter } from './byte-writer.js';
 import { badRequest } from './field-reader.js';
@@ -264,19 +264,19 @@ function writeOperation(writer: ByteWriter, operation: Operation): void {
       writer.key(operation.to);
       break;
     case 'putJob':
-      writer.value(toBytes(operation.queue));
-      writer.value(toBytes(operation.id));
-      writer.value(toBytes(operation.position));
+      writer.value(Buffer.from(operation.queue));
+      writer.value(Buffer.from(operation.id));
+      writer.value(Buffer.from(operation.position));
       writer.uint64(operation.delayMs);
       writer.uint32(crc32(operation.value));
       writer.value(operation.value);
       break;
     case 'findJob':
-      writer.value(toBytes(operation.queue));
-      writer.value(toBytes(operation.id));
+      writer.value(Buffer.from(operation.queue));
+      writer.value(Buffer.from(operation.id));
       break;
     case 'countJobs':
-      writer.value(toBytes(operation.queue));
+      writer.value(Buffer.from(operation.queue));
       break;
     default:
       writer.key(operation.key);
@@ -407,7 +407,8 @@ function readQueue(reader: ByteReader, mayBeEmpty: boolean): string {
 /** Reads text that becomes a part of a key. */
 function readText(reader: ByteReader): string {
   const bytes = reader.value();
-  if (bytes.length > 0) checkKeyLength(bytes.length);
+  if (bytes.length === 0) return '';
+  checkKeyLength(bytes.length);
   const text = toText(bytes);
   if (text === undefined) throw reader.invalid('text must be UTF-8');
   return text;

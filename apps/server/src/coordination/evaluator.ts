@@ -235,7 +235,7 @@ export class Evaluator {
         return this.#move(operation, evaluation);
       case 'putJob': {
         const id = this.#components.jobs.put(operation, evaluation);
-        return id !== false && toBytes(id);
+        return id !== false && Buffer.from(id);
       }
       case 'findJob': {
         const found = this.#components.jobs.find(operation.queue, operation.id, keys);

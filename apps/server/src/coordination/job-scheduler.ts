@@ -1,4 +1,4 @@
-import { type Clock, toBytes, toText } from '@dle/common';
+import { type Clock, toText } from '@dle/common';
 import { timeOfDayOn } from '@dle/common/internal';
 import {
   CURRENT_WORKER,
@@ -100,8 +100,8 @@ export class JobScheduler {
       const run = (keys: Keyspace): void => {
         const value = take(keys, text);
         if (value === undefined) return;
-        keys.delete(toBytes(layout.dueOf(position.slice(1))));
-        keys.put(toBytes(layout.ready + position), value);
+        keys.delete(Buffer.from(layout.dueOf(position.slice(1))));
+        keys.put(Buffer.from(layout.ready + position), value);
       };
       steps.push({ position, run });
     }
@@ -115,7 +115,7 @@ export class JobScheduler {
     let checked = 0;
     for (const owner of queue.unchecked) {
       if (++checked > MAX_PER_REVIEW) break;
-      const key = toBytes(queue.keys.owner(owner.name));
+      const key = Buffer.from(queue.keys.owner(owner.name));
       applied.work.beginStep();
       if (isAlive(applied, key)) {
         queue.unchecked.delete(owner);
@@ -177,12 +177,12 @@ function returnJob(keys: Keyspace, queue: IndexedQueue, owner: string, position:
   const { state, value } = owner.startsWith(WORKER)
     ? stalledJob(decodeJob(held), owner)
     : ({ state: 'ready', value: held } as const);
-  keys.put(toBytes(queue.keys[state] + position), value);
+  keys.put(Buffer.from(queue.keys[state] + position), value);
 }
 
 /** Deletes a key, and returns its value. */
 function take(keys: Keyspace, text: string): Uint8Array | undefined {
-  const key = toBytes(text);
+  const key = Buffer.from(text);
   const value = keys.stored(key)?.value;
   if (value !== undefined) keys.deleteListed(key);
   return value;

@@ -1,4 +1,4 @@
-import { type Clock, toBytes, toText } from '@dle/common';
+import { type Clock, toText } from '@dle/common';
 import { timeOfDayOn } from '@dle/common/internal';
 import {
   decodeJob,
@@ -51,15 +51,15 @@ export class Jobs {
   ): string | false {
     const { keys } = evaluation;
     const queue = this.#components.counts.queues.open(name);
-    const idKey = id === '' ? undefined : toBytes(queue.keys.id(id));
+    const idKey = id === '' ? undefined : Buffer.from(queue.keys.id(id));
     if (idKey !== undefined && this.#isTaken(keys, idKey)) return false;
     const position = given.length === 1 ? given + nextSerial(queue, evaluation) : given;
-    if (idKey !== undefined) keys.put(idKey, toBytes(position));
-    if (delayMs === 0) keys.put(toBytes(queue.keys.ready + position), value);
+    if (idKey !== undefined) keys.put(idKey, Buffer.from(position));
+    if (delayMs === 0) keys.put(Buffer.from(queue.keys.ready + position), value);
     else {
       const dueAt = Math.ceil(timeOfDayOn(this.#components.clock) + delayMs);
-      keys.put(toBytes(queue.keys.delayed(dueAt, position)), value);
-      keys.put(toBytes(queue.keys.dueOf(position.slice(1))), toBytes(String(dueAt)));
+      keys.put(Buffer.from(queue.keys.delayed(dueAt, position)), value);
+      keys.put(Buffer.from(queue.keys.dueOf(position.slice(1))), Buffer.from(String(dueAt)));
     }
     return id || idOf({}, position);
   }
@@ -83,12 +83,12 @@ export class Jobs {
     const queue = this.#components.counts.queues.get(name);
     if (queue === undefined) return undefined;
     const keys = this.#components.appliedKeys();
-    const taken = keys.stored(toBytes(queue.keys.id(id)));
+    const taken = keys.stored(Buffer.from(queue.keys.id(id)));
     const isOld = taken?.value.length === 0 && taken.lifetime === undefined;
     const ownSerial = isOld ? sortable(taken.index) : taken && toText(taken.value)?.slice(1);
     for (const serial of [ownSerial, serialIn(id)]) {
       for (const text of serial === undefined ? [] : possibleKeys(queue, keys, serial)) {
-        const key = toBytes(text);
+        const key = Buffer.from(text);
         const found = keys.get(key);
         work.spend(KEY_WORK + (found?.value.length ?? 0));
         if (found && idOf(decodeJob(found.value), positionIn(text)) === id) return { key, keys };
@@ -125,7 +125,7 @@ function nextSerial(queue: IndexedQueue, evaluation: JobsEvaluation): string {
 function possibleKeys(queue: IndexedQueue, keys: Keyspace, serial: string): string[] {
   const layout = queue.keys;
   const holder = queue.holders.get(serial);
-  const due = keys.get(toBytes(layout.dueOf(serial)));
+  const due = keys.get(Buffer.from(layout.dueOf(serial)));
   const starts = [layout.ready, layout.failed];
   if (holder !== undefined) starts.push(layout.heldBy(holder.name));
   if (due !== undefined) starts.push(layout.delayed(Number(toText(due.value)), ''));

@@ -113,10 +113,10 @@ export class KeyCounts {
       store.log.entries.visit(store.appliedIndex + 1, index, (batch, first, last) => {
         batch.slice(first, last).forEachRecord(this.#note);
       });
-      for (const { key, isPut } of this.#changes.values()) {
+      for (const [text, { key, isPut }] of this.#changes) {
         if (store.has(key) === isPut) continue;
         if (isSystemKey(key)) this.#tally.add(key, isPut ? 1 : -1);
-        else this.#queues.add(key, isPut ? 1 : -1);
+        else this.#queues.add(text, isPut ? 1 : -1);
       }
       if (this.#isComplete && index >= this.#forgetAt) {
         this.#queues.forgetEmpty(index);
@@ -166,7 +166,9 @@ export class KeyCounts {
     if (store.stats().keys > 0) {
       await Promise.all([
         this.#visit({ ...SYSTEM_KEYS, signal }, (key) => tally.add(key, 1)),
-        this.#visit({ ...QUEUE_KEYS, signal }, (key) => queues.add(key, 1, store)),
+        this.#visit({ ...QUEUE_KEYS, signal }, (key) =>
+          queues.add(latin1(key), 1, () => store.has(key)),
+        ),
       ]);
     }
     this.#isComplete = !signal.aborted;

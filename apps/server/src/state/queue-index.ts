@@ -2,6 +2,7 @@ import { toBytes, toText } from '@dle/common';
 import { isPosition, QUEUES, type QueueCounts, QueueKeys, WORKER } from '@dle/protocol';
 
 const PREFIX = toBytes(QUEUES);
+const NOT_ASCII = /[\x80-\xff]/;
 /** The parts of a key: queue, state, time of a delay, owner, position. */
 const JOB_KEY =
   /^queue\/([^/]+)\/(?:(ready|failed)|held\/timer-\/([0-8]\d{15})\/due|held\/((?:worker|timer)-[\w-]+))\/([\d.]+)$/;
@@ -108,16 +109,15 @@ export class QueueIndex {
   }
 
   /**
-   * Notes that a key was added or deleted. The first count passes its `store`: it runs beside later
-   * changes, so the key may be gone by now.
+   * Notes that a key was added or deleted. `key` is its `latin1` text. The first count runs beside
+   * later changes, so it passes `exists`: the key may be gone by now.
    */
-  add(key: Uint8Array, by: 1 | -1, store?: { has(key: Uint8Array): boolean }): void {
-    const text = toText(key) ?? '';
+  add(key: string, by: 1 | -1, exists?: () => boolean): void {
+    const text = NOT_ASCII.test(key) ? (toText(Buffer.from(key, 'latin1')) ?? '') : key;
     const job = JOB_KEY.exec(text);
     if (job === null) {
       const [, name, owner] = OTHER_KEY.exec(text) ?? [];
-      if (owner !== undefined)
-        this.open(name!).setOwned(owner, undefined, store?.has(key) ?? by > 0);
+      if (owner !== undefined) this.open(name!).setOwned(owner, undefined, exists?.() ?? by > 0);
       else if (name !== undefined) this.open(name).counts.paused += by;
       return;
     }
@@ -125,7 +125,7 @@ export class QueueIndex {
     if (!isPosition(position!)) return;
     const queue = this.open(name!);
     queue.highest = Math.max(queue.highest, Number.parseInt(position!.slice(1), 10));
-    if (owner !== undefined) queue.setOwned(owner, position, store?.has(key) ?? by > 0);
+    if (owner !== undefined) queue.setOwned(owner, position, exists?.() ?? by > 0);
     else queue.counts[(state as 'ready' | 'failed' | undefined) ?? 'later'] += by;
     if (dueAt !== undefined && by > 0) queue.nextDueAt = Math.min(queue.nextDueAt, Number(dueAt));
   }

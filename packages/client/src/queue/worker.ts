@@ -1,4 +1,11 @@
-import { anySignal, checkOptions, DleError, type DleErrorCode, isDleError } from '@dle/common';
+import {
+  anySignal,
+  checkOptions,
+  DleError,
+  type DleErrorCode,
+  isDleError,
+  toBytes,
+} from '@dle/common';
 import { timeOfDayOn } from '@dle/common/internal';
 import {
   CURRENT_WORKER,
@@ -69,6 +76,8 @@ interface WorkerEpoch {
   readonly owner: string;
   /** Revision of the key of the owner. */
   readonly revision: number;
+  /** The tests and the operation that move the next job to this worker. */
+  readonly taking: Required<Pick<Txn, 'if' | 'do'>>;
   /** Whether the worker may hold a job that it does not know. A new epoch gives it back. */
   isOver: boolean;
 }
@@ -275,7 +284,15 @@ export class Worker<Job> implements AsyncDisposable {
     }
     await Promise.all(returns.map((txn) => client.txn(txn, options)));
     const signal = anySignal([this.#closing.signal, session.signal]);
-    return { session, signal, owner, revision, isOver: false };
+    // Each job needs these keys, so they are encoded once.
+    const taking = {
+      if: [
+        { key: toBytes(keys.owner(owner)), revision },
+        { key: toBytes(keys.paused), absent: true } as const,
+      ],
+      do: [{ move: toBytes(keys.ready), to: toBytes(keys.heldBy(owner)) }],
+    };
+    return { session, signal, owner, revision, taking, isOver: false };
   }
 
   /** Waits for the next job. Returns nothing if the epoch is over. */
@@ -292,7 +309,7 @@ export class Worker<Job> implements AsyncDisposable {
   async #take(epoch: WorkerEpoch, waitMs: number): Promise<Taken | undefined> {
     const { txnIn, keys } = this.#components;
     const { session, signal, owner, revision } = epoch;
-    const { if: tests, do: moves } = this.#takingFor(epoch);
+    const { if: tests, do: moves } = epoch.taking;
     const txn = {
       if: [...tests, { range: { prefix: keys.ready }, exists: true } as const],
       do: moves,
@@ -303,18 +320,6 @@ export class Worker<Job> implements AsyncDisposable {
     if (answer.succeeded) return this.#taken(epoch, answer, 0);
     epoch.isOver ||= (answer.results[0] as FoundEntry | undefined)?.revision !== revision;
     return undefined;
-  }
-
-  /** Returns the tests and the operation that move the next job to this worker. */
-  #takingFor({ owner, revision }: WorkerEpoch): Required<Pick<Txn, 'if' | 'do'>> {
-    const { keys } = this.#components;
-    return {
-      if: [
-        { key: keys.owner(owner), revision },
-        { key: keys.paused, absent: true },
-      ],
-      do: [{ move: keys.ready, to: keys.heldBy(owner) }],
-    };
   }
 
   /** Returns the job that a transaction has moved. `at`: index of the operation. */
@@ -402,10 +407,11 @@ export class Worker<Job> implements AsyncDisposable {
     isDone: boolean,
   ): Promise<Taken | undefined> {
     const { client, keys } = this.#components;
-    const { key, revision, record, position } = taken;
+    const { revision, record, position } = taken;
+    const key = Buffer.from(taken.key);
     const end = { if: [{ key, revision: revision! }], do: [{ del: key }, ...changes] };
     if (!epoch.signal.aborted && !epoch.isOver) {
-      const next = this.#takingFor(epoch);
+      const next = epoch.taking;
       const both = { if: [...end.if, ...next.if], do: [...end.do, ...next.do] };
       const answer = await client.txn(both).catch((thrown: unknown) => {
         // The worker may hold a job that it does not know.
