@@ -319,7 +319,7 @@ export class Evaluator {
     const first = firstKeyIn(batch.state, keys, { gte: from, lt: prefixEnd(from) });
     if (first === undefined) return undefined;
     const entry = this.#get(first, evaluation);
-    const key = concatBytes([to, first.subarray(from.length)]);
+    const key = Buffer.concat([to, first.subarray(from.length)]);
     refuseRepeat(keys, first);
     keys.deleteListed(first);
     refuseRepeat(keys, key);
