@@ -191,3 +191,26 @@ it('the limits of one call hold for the jobs that it adds', async () => {
   await expect(long.add(1)).rejects.toMatchObject({ code: 'DLE_KEY_TOO_LARGE' });
   expect(await client.queues()).toEqual([]);
 });
+
+it('a job that only waits for long does not stall, and close lets it end', async () => {
+  const { queue, sleep } = application(await VirtualCluster.start(1));
+  await queue.add('slow');
+  const handler = vi.fn(() => sleep(30_000));
+  const worker = await queue.work(handler, { ttlMs: 5_000, concurrency: 2 });
+  await world.sleep(15_000);
+  await worker.close({ timeoutMs: 60_000 });
+  expect([handler.mock.calls.length, await listed(queue)]).toEqual([1, []]);
+});
+
+it('a delayed job that is removed and added again with its id runs once, at its new time', async () => {
+  const { queue } = application(await VirtualCluster.start(1));
+  await queue.add('old', { id: 'reminder', delayMs: 1_000 });
+  await queue.remove('reminder');
+  await queue.add('new', { id: 'reminder', delayMs: 5_000 });
+  const started: string[] = [];
+  await queue.work((job) => started.push(job));
+  await world.sleep(4_900);
+  expect(started).toEqual([]);
+  await drained(queue);
+  expect(started).toEqual(['new']);
+});
