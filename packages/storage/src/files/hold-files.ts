@@ -63,7 +63,7 @@ async function tryToHold(vfs: Vfs, directory: string): Promise<HeldFiles | undef
     const isSame = newest?.identity() === manifest?.identity();
     await newest?.close();
     if (manifest !== undefined) files.set(MANIFEST_NAME, await inMemory(manifest));
-    if (isSame) return { names, files, close };
+    if (isSame) return { names: new Set(names), files, close };
   } catch (thrown) {
     await close();
     throw thrown;

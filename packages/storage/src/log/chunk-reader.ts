@@ -27,10 +27,17 @@ export class ChunkReader {
   #chunkOffset = 0;
 
   readonly #chunkBytes: number;
+  #nextBytes: number;
 
-  constructor(file: ReadableFile, chunkBytes: number = CHUNK_BYTES) {
+  /** The first piece has `firstBytes` bytes. Each further one is twice as large, up to `chunkBytes`. */
+  constructor(
+    file: ReadableFile,
+    chunkBytes: number = CHUNK_BYTES,
+    firstBytes: number = chunkBytes,
+  ) {
     this.#file = file;
     this.#chunkBytes = chunkBytes;
+    this.#nextBytes = firstBytes;
     this.size = file.size();
   }
 
@@ -44,7 +51,8 @@ export class ChunkReader {
   }
 
   async #fill(offset: number, wanted: number): Promise<void> {
-    const bytes = Math.min(Math.max(this.#chunkBytes, wanted), Math.max(0, this.size - offset));
+    const bytes = Math.min(Math.max(this.#nextBytes, wanted), Math.max(0, this.size - offset));
+    this.#nextBytes = Math.min(2 * this.#nextBytes, this.#chunkBytes);
     const chunk = allocate(bytes);
     const count = await this.#file.read(chunk, offset);
     this.#chunk = chunk.subarray(0, count);

@@ -77,6 +77,27 @@ export async function readFlushMark(
   }
 }
 
+/** As `readFlushMark`, without a wait for the thread pool. */
+export function readFlushMarkSync(vfs: Vfs, directory: string): FoundMark | 'missing' | 'damaged' {
+  try {
+    return decodeFlushMark(contentSync(vfs, directory), flushMarkPath(directory));
+  } catch (thrown) {
+    if (isMissing(thrown)) return 'missing';
+    throw thrown;
+  }
+}
+
+function contentSync(vfs: Vfs, directory: string): Uint8Array {
+  const file = vfs.openSync(flushMarkPath(directory), { readOnly: true });
+  try {
+    const bytes = new Uint8Array(MARK_BYTES);
+    return bytes.subarray(0, file.readSync(bytes, 0));
+  } finally {
+    // The file was only read, so a failed close loses nothing.
+    file.close().catch(() => undefined);
+  }
+}
+
 /** Decodes the content of a flush mark file. Throws `DLE_FORMAT`. */
 export function decodeFlushMark(content: Uint8Array, path: string): FoundMark | 'damaged' {
   const copies = [0, COPY_BYTES].map((offset) => decodeCopy(content, offset, path));
@@ -104,21 +125,14 @@ function decodeCopy(content: Uint8Array, offset: number, path: string): FoundMar
  * `DLE_IO`.
  */
 export function findMarkDamage(vfs: Vfs, directory: string, storeId: string): number | undefined {
-  const file = vfs.openSync(flushMarkPath(directory), { readOnly: true });
-  try {
-    const bytes = new Uint8Array(MARK_BYTES);
-    const content = bytes.subarray(0, file.readSync(bytes, 0));
-    for (const offset of [0, COPY_BYTES]) {
-      const origin = { name: file.path, offset };
-      const found = readFileHeader(FORMAT, content.subarray(offset), origin);
-      if (found?.storeId !== storeId) return offset;
-    }
-    const between = content.subarray(FILE_HEADER_BYTES, COPY_BYTES).findIndex((byte) => byte !== 0);
-    return between === -1 ? undefined : FILE_HEADER_BYTES + between;
-  } finally {
-    // The file was only read, so a failed close loses nothing.
-    file.close().catch(() => undefined);
+  const content = contentSync(vfs, directory);
+  for (const offset of [0, COPY_BYTES]) {
+    const origin = { name: flushMarkPath(directory), offset };
+    const found = readFileHeader(FORMAT, content.subarray(offset), origin);
+    if (found?.storeId !== storeId) return offset;
   }
+  const between = content.subarray(FILE_HEADER_BYTES, COPY_BYTES).findIndex((byte) => byte !== 0);
+  return between === -1 ? undefined : FILE_HEADER_BYTES + between;
 }
 
 export function encodeFlushMark(mark: FoundMark): Uint8Array {

@@ -33,6 +33,8 @@ export interface Chain {
   /** Where the chain ends: place in the list of segments, and offset. */
   readonly place: number;
   readonly offset: number;
+  /** Offset after the last frame, in the segment of that frame. */
+  readonly tail: number;
   /** Whether the next segment does not follow the last frame of the chain. */
   readonly gap: boolean;
   /** Why the bytes after the chain were rejected, if they looked like a frame. */
@@ -71,6 +73,7 @@ export async function followChain(
   let clean = false;
   let gap = false;
   let place = 0;
+  let tail = 0;
   for (const [candidate, segment] of segments.entries()) {
     const { sequence } = scan.chain;
     gap = !follows(segment.header, scan.chain);
@@ -99,6 +102,7 @@ export async function followChain(
       clean = false;
       const chain = { sequence: end.lastSequence, checksum: end.lastChecksum };
       scan = { chain, offset: end.end, damage: undefined };
+      tail = end.end;
       continue;
     }
     if (ends.length > 0) await observer.restore(ends.splice(0), clears);
@@ -114,12 +118,25 @@ export async function followChain(
     });
     if (scan.chain.sequence === sequence) break;
     lastSequences.push(scan.chain.sequence);
+    tail = scan.offset;
     if (next !== undefined && scan.chain.sequence < lastSequence) break;
   }
   if (ends.length > 0) await observer.restore(ends, clears);
   const { chain: end, offset, damage } = scan;
-  const tail = { unflushed: unflushed[0], withCheckpoint };
-  return { end, place, offset, gap, damage, clean, flushed, lastIndex, lastSequences, ...tail };
+  return {
+    end,
+    place,
+    offset,
+    tail,
+    gap,
+    damage,
+    clean,
+    flushed,
+    lastIndex,
+    lastSequences,
+    unflushed: unflushed[0],
+    withCheckpoint,
+  };
 }
 
 /** What is known about a sealed segment without reading it frame by frame. */
@@ -168,6 +185,7 @@ function agrees(
   );
 }
 
-function follows(header: SegmentHeader | undefined, chain: ChainEnd): boolean {
+/** Whether the segment with `header` continues `chain`. */
+export function follows(header: SegmentHeader | undefined, chain: ChainEnd): boolean {
   return header?.firstSequence === chain.sequence + 1 && header.previousChecksum === chain.checksum;
 }

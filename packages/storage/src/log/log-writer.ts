@@ -452,6 +452,14 @@ export class LogWriter {
     return !this.#pending.some((frame) => frame.segment === segment);
   }
 
+  /** Moves the end of a read-only log to a frame that another process has written. */
+  follow(segment: number, sequence: number): void {
+    this.#lastSegment = segment;
+    this.#accepted = sequence;
+    this.#submitted = sequence;
+    this.#flushed = sequence;
+  }
+
   /** Refuses all writes from the start, for `reason`. */
   refuse(reason: DleError): void {
     this.#failure = reason;

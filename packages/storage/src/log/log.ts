@@ -15,11 +15,18 @@ import {
 } from './log-options.js';
 import { LogWriter, type SealedSegment } from './log-writer.js';
 import { ownFrame } from './pending-writes.js';
-import { type RecoveredLog, recoverLog } from './recover-log.js';
+import { type RecoveredLog, recoverLog, replayFrame } from './recover-log.js';
 import type { Recovered } from './recovery.js';
 import { Segment } from './segment.js';
 import { SegmentFiles } from './segment-files.js';
+import type { ChainEnd, ScannedFrame } from './segment-scan.js';
 import { type SegmentAccounts, SpaceBehind } from './segment-space.js';
+
+/** The last frame of a log, and the position after it. */
+export interface LogEnd extends ChainEnd {
+  readonly segment: number;
+  readonly offset: number;
+}
 
 interface LogParts extends RecoveredLog {
   readonly files: SegmentFiles;
@@ -56,6 +63,7 @@ export class Log {
   readonly #withoutCheckpoint: SealedSegment[];
   /** Stops adding to `#withoutCheckpoint`, once `onSealed` has a listener. */
   readonly #stopCollecting: () => void;
+  #followedEnd: LogEnd;
   #closed: Promise<void> | undefined;
 
   /**
@@ -127,7 +135,8 @@ export class Log {
         freeSpace: () => this.freeSpace(),
       },
     );
-    const { resume, sequence } = recovered;
+    const { resume, sequence, checksum, lastSegment, tail } = recovered;
+    this.#followedEnd = { sequence, checksum, segment: lastSegment, offset: tail };
     if (resume !== undefined) {
       const segment = Segment.reopen(vfs, directory, resume.segment, nextSegmentBytes());
       this.#writer.resume(segment, resume.tail);
@@ -216,6 +225,30 @@ export class Log {
   /** Whether the log was opened with `readOnly`. */
   get isReadOnly(): boolean {
     return this.failure?.code === 'DLE_READ_ONLY';
+  }
+
+  /** Read-only log: its end after recovery, or after the last call of `follow`. */
+  get followedEnd(): LogEnd {
+    return this.#followedEnd;
+  }
+
+  /** Read-only log: adds the next frame, which another process has written. Throws `DLE_CORRUPT`. */
+  follow(frame: ScannedFrame): void {
+    replayFrame(frame, this.entries, this.#localState);
+    const { sequence, checksum, segment, length } = frame.header;
+    this.#followedEnd = { sequence, checksum, segment, offset: frame.origin.offset + length };
+    this.#writer.follow(segment, sequence);
+  }
+
+  /**
+   * Read-only log: call it before `follow` gets the first frame of `segment`. Returns the segment
+   * before, which is complete.
+   */
+  followInto(segment: number): SealedSegment {
+    const sealed = { id: this.lastSegment, lastSequence: this.accepted };
+    this.#withoutCheckpoint.push(sealed);
+    this.#writer.space.noteSegment(segment);
+    return sealed;
   }
 
   get counters(): { segments: number; bytes: number; flushes: number; frames: number } {

@@ -95,7 +95,11 @@ async function openMark(
  * Adds the entries or the local state of a valid frame during recovery. Throws `DLE_CORRUPT` if the
  * frame contradicts the frames before it.
  */
-function replayFrame(frame: ScannedFrame, entries: LogEntries, localState: LocalState): void {
+export function replayFrame(
+  frame: ScannedFrame,
+  entries: LogEntries,
+  localState: LocalState,
+): void {
   const { header } = frame;
   if (frame.localState !== undefined) localState.adopt(frame.localState);
   if (frame.entries !== undefined) replayEntries(frame, entries);

@@ -29,6 +29,8 @@ export interface Recovered {
   readonly resume: { readonly segment: number; readonly tail: number } | undefined;
   /** Id of the last segment; 0 if there is none. */
   readonly lastSegment: number;
+  /** Offset after the last frame in that segment. */
+  readonly tail: number;
   /** Sealed segments without a valid checkpoint. */
   readonly withoutCheckpoint: readonly SealedSegment[];
   /** Number and total size of the segments. */
@@ -96,6 +98,7 @@ export async function recover(
     nextSegment: Math.max((segments.at(-1)?.id ?? 0) + 1, known.nextId),
     resume: resumes ? { segment: last.id, tail: chain.offset } : undefined,
     lastSegment: last?.id ?? 0,
+    tail: chain.tail,
     // The last segment is not sealed.
     withoutCheckpoint: kept
       .slice(0, -1)

@@ -147,6 +147,12 @@ export class SegmentSpace implements SegmentAccounts {
     return this.#nextSegment++;
   }
 
+  /** Counts the segment `id`, which another process has begun. */
+  noteSegment(id: number): void {
+    this.#segments++;
+    this.#nextSegment = Math.max(this.#nextSegment, id + 1);
+  }
+
   /** Updates the totals when compaction adds or removes segments. */
   adjust(segments: number, bytes: number): void {
     this.#segments += segments;

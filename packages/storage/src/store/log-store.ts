@@ -584,10 +584,11 @@ export class LogStore {
   }
 
   /**
-   * Read-only store: shows the state of this moment from now on, with all writes that another
-   * process has finished. Open snapshots and iterators keep their state. Takes as long as `open`.
-   * Does nothing if the store was opened for writing. Rejects as `open` does; then the earlier
-   * state stays.
+   * Read-only store: shows all writes that another process has finished before the call. Open
+   * snapshots and iterators keep their state. Reads only what was written since the last call, and
+   * concurrent calls share the work. After compaction has removed files, it takes as long as
+   * `open`. Does nothing if the store was opened for writing. Rejects as `open` does; then the store
+   * may show only the first of the new writes.
    */
   async refresh(): Promise<void> {
     this.#checkOpen();

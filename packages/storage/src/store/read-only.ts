@@ -23,7 +23,7 @@ export async function openBesideWriter<Opened>(
   for (let attempt = 1; ; attempt++) {
     const held = await holdFiles(vfs, directory);
     try {
-      if (!held.names.some(isStoreName)) {
+      if (![...held.names].some(isStoreName)) {
         const why =
           describeLostLink(directory) ??
           `there is no store in ${directory}, and readOnly does not create one`;

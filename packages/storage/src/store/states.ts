@@ -2,21 +2,27 @@ import { TaskQueue } from '@dle/common/internal';
 import type { OrderedReads } from '../scan/ordered-reads.js';
 import type { Snapshot } from '../scan/types.js';
 import { closeAll } from '../shared/close-all.js';
+import { ReadOnlyVfs } from '../vfs/read-only-vfs.js';
+import { Follower } from './follower.js';
 import { closeParts, type StoreParts } from './store-parts.js';
 
 /**
- * The state that a store shows. A read-only store can move on to a later one. It keeps an earlier
- * state open until its last read ends.
+ * The state that a store shows. A read-only store follows the log of its writer. If that is not
+ * possible, it opens a later state, and keeps the earlier one open until its last read ends.
  */
 export class StoreStates {
   #current: StoreParts;
+  #follower: Follower | undefined;
   readonly #open: () => Promise<StoreParts>;
   readonly #earlier = new Set<StoreParts>();
   readonly #refreshes = new TaskQueue();
+  /** The refresh that has not begun yet. One that has begun may miss the latest writes. */
+  #next: Promise<void> | undefined;
 
   /** `open` opens the store again. */
   constructor(current: StoreParts, open: () => Promise<StoreParts>) {
     this.#current = current;
+    this.#follower = followerOf(current);
     this.#open = open;
   }
 
@@ -25,18 +31,25 @@ export class StoreStates {
   }
 
   /**
-   * Opens the present state and passes it to `show`. Rejects as `open` does; then the state stays.
+   * Moves on to the present state. Calls `show` if that has other parts. Rejects as `open` does.
    */
   refresh(show: (current: StoreParts) => void): Promise<void> {
-    return this.#refreshes.run(async () => {
-      const earlier = this.#current;
-      this.#current = await this.#open();
-      show(this.#current);
-      this.#earlier.add(earlier);
-      earlier.catalog.whenUnheld(() => {
-        // An error changes nothing, because the files were only read.
-        if (this.#earlier.delete(earlier)) closeParts(earlier).catch(() => undefined);
-      });
+    this.#next ??= this.#refreshes.run(async () => {
+      this.#next = undefined;
+      if ((await this.#follower?.catchUp()) !== true) await this.#reopen(show);
+    });
+    return this.#next;
+  }
+
+  async #reopen(show: (current: StoreParts) => void): Promise<void> {
+    const earlier = this.#current;
+    this.#current = await this.#open();
+    this.#follower = followerOf(this.#current);
+    show(this.#current);
+    this.#earlier.add(earlier);
+    earlier.catalog.whenUnheld(() => {
+      // An error changes nothing, because the files were only read.
+      if (this.#earlier.delete(earlier)) closeParts(earlier).catch(() => undefined);
     });
   }
 
@@ -54,4 +67,9 @@ export class StoreStates {
     this.#earlier.clear();
     await closeAll(...all.map((parts) => () => closeParts(parts)));
   }
+}
+
+function followerOf(parts: StoreParts): Follower | undefined {
+  const { vfs } = parts.place;
+  return parts.log.isReadOnly && vfs instanceof ReadOnlyVfs ? new Follower(parts, vfs) : undefined;
 }

@@ -1,14 +1,16 @@
 import { constants } from 'node:os';
-import { basename, dirname, join } from 'node:path';
+import { basename, dirname } from 'node:path';
+import { assert } from '@dle/common';
 import { errorOf, fromSystemError, isMissing } from './system-error.js';
 import { type Vfs, type VfsFile, type VfsLock, withFile } from './vfs.js';
 
 /** Open files of a directory, which stay readable when they are deleted. */
 export interface HeldFiles {
   /** All names in the directory at that time. */
-  readonly names: readonly string[];
+  readonly names: Set<string>;
   /** The files that a store reads, by their names. */
-  readonly files: ReadonlyMap<string, VfsFile>;
+  readonly files: Map<string, VfsFile>;
+  /** Closes the files that are in `files` at the call. */
   close(): Promise<void>;
 }
 
@@ -21,7 +23,8 @@ export class ReadOnlyVfs implements Vfs {
   readonly #directory: string;
   readonly #held: HeldFiles | undefined;
   /**
-   * Files that were deleted through this object, for example compacted segments. They are hidden.
+   * Names of the files that were deleted through this object, for example compacted segments. They
+   * are hidden.
    */
   readonly #removed = new Set<string>();
 
@@ -32,10 +35,24 @@ export class ReadOnlyVfs implements Vfs {
     this.#held = held;
   }
 
+  /** The file system as it is now. */
+  get source(): Vfs {
+    return this.#vfs;
+  }
+
+  /** Shows `file` under `name` from now on, and closes it with the other held files. */
+  hold(name: string, file: VfsFile): void {
+    assert(this.#held !== undefined, 'no files are held');
+    this.#release(name);
+    this.#removed.delete(name);
+    this.#held.names.add(name);
+    this.#held.files.set(name, file);
+  }
+
   async list(directory: string): Promise<string[]> {
     if (directory !== this.#directory) return this.#vfs.list(directory);
     const names = this.#held?.names ?? (await this.#vfs.list(directory));
-    return names.filter((name) => !this.#removed.has(join(directory, name)));
+    return [...names].filter((name) => !this.#removed.has(name));
   }
 
   openSync(path: string, options?: { readonly readOnly?: boolean }): VfsFile {
@@ -78,12 +95,12 @@ export class ReadOnlyVfs implements Vfs {
   }
 
   async unlink(path: string): Promise<void> {
-    if (this.#isProtected(path)) this.#removed.add(path);
+    if (this.#isProtected(path)) this.#remove(basename(path));
     else await this.#vfs.unlink(path);
   }
 
   unlinkSync(path: string): void {
-    if (this.#isProtected(path)) this.#removed.add(path);
+    if (this.#isProtected(path)) this.#remove(basename(path));
     else this.#vfs.unlinkSync(path);
   }
 
@@ -101,6 +118,19 @@ export class ReadOnlyVfs implements Vfs {
 
   async syncDirectory(directory: string): Promise<void> {
     if (directory !== this.#directory) await this.#vfs.syncDirectory(directory);
+  }
+
+  #remove(name: string): void {
+    this.#removed.add(name);
+    this.#release(name);
+  }
+
+  /** An open file would keep its disk space after the writer has deleted it. */
+  #release(name: string): void {
+    const file = this.#held?.files.get(name);
+    this.#held?.files.delete(name);
+    // The file was only read, so a failed close loses nothing.
+    file?.close().catch(() => undefined);
   }
 
   #isProtected(path: string): boolean {
