@@ -204,6 +204,7 @@ class Simulation {
       () => problems().length === 0,
     );
     this.#audit(known);
+    await this.#removeReplacedFiles();
     this.#noteCompactions();
     if (this.#plan.endsVerified) await this.#verify();
     await this.#close();
@@ -300,6 +301,16 @@ class Simulation {
     cluster.coverage.count('single fault survived');
     fault.end();
     await this.#eventually('repair its data', () => isServing(cluster, cluster.invariants.commit));
+  }
+
+  async #removeReplacedFiles(): Promise<void> {
+    for (const machine of membersOf(this.#cluster)) {
+      const leftover = (): string | undefined => machine.removal.leftover(machine.store);
+      await this.#eventually(
+        () => `remove what compaction has replaced (${leftover()})`,
+        () => leftover() === undefined,
+      );
+    }
   }
 
   #noteCompactions(): void {
@@ -414,13 +425,8 @@ class Simulation {
   /** Closes all processes, so that leftovers cannot affect the next run. */
   async #close(): Promise<void> {
     const machines = this.#cluster.machines.filter(({ node }) => node !== undefined);
-    const closed: Machine[] = [];
-    for (const machine of machines) machine.close(() => closed.push(machine));
+    for (const machine of machines) machine.close(() => {});
     const isOver = (): boolean => machines.every(({ isRunning }) => !isRunning);
     await this.#within(CLOSE_MS, 'close', isOver);
-    for (const { name, vfs } of closed) {
-      if (vfs.openPaths.length === 0) continue;
-      throw new InvariantViolation(`${name} has closed, and left open ${vfs.openPaths.join(', ')}`);
-    }
   }
 }

@@ -65,6 +65,8 @@ const EVENTS = [
   'snapshot installed',
   'log purged',
   'files compacted',
+  'replaced file held',
+  'replaced file removed',
   'single fault survived',
   'leader elected',
   'leader replaced',

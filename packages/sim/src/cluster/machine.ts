@@ -6,6 +6,7 @@ import type { Vfs } from '@dle/storage/internal';
 import { MemVfs } from '@dle/storage/testing';
 import type { VirtualTime } from '@dle/virtual';
 import { addressOf, Life, type VirtualNetwork } from '@dle/virtual';
+import { FileRemoval, type FileRemovalComponents } from '../checks/file-removal.js';
 import { loggerFor, type RunHistory } from '../checks/run-history.js';
 import type { Plan } from '../plan.js';
 import { Device } from './device.js';
@@ -14,13 +15,16 @@ const PORT = 9_001;
 /** Largest value of a process clock at its start, in milliseconds. */
 const MAX_START_MS = 1_000_000;
 
-export interface MachineComponents {
+export interface MachineComponents
+  extends Pick<FileRemovalComponents, 'coverage' | 'timeouts' | 'fail'> {
   readonly time: VirtualTime;
   readonly network: VirtualNetwork;
   readonly runHistory: RunHistory;
   readonly dice: Dice;
   /** Replaces the disk of the node, to test that the simulation finds defects. */
   readonly wrapDisk: (vfs: MemVfs) => Vfs;
+  /** Whether the simulation has ever damaged a file of the machine. */
+  readonly wasDamaged: (machine: Machine) => boolean;
   /** Returns the number of the next process. */
   readonly nextNumber: () => number;
   /** Called when a process starts. */
@@ -37,6 +41,7 @@ export class Machine {
   /** Whether it is not one of the first members. */
   readonly isSpare: boolean;
   readonly device: Device;
+  readonly removal: FileRemoval;
   readonly #components: MachineComponents;
   readonly #plan: Plan;
   readonly #peers: readonly string[];
@@ -58,6 +63,9 @@ export class Machine {
     this.#peers = others.map((other) => `${other}@${endpointOf(other)}`);
     const streams = { time, dice: new Dice(dice.random.nextUint32(), 0), life: () => this.#life };
     this.device = new Device(streams, plan.device);
+    const isDamaged = (): boolean => components.wasDamaged(this);
+    const own = new Dice(dice.random.nextUint32(), 0);
+    this.removal = new FileRemoval({ ...components, dice: own, isDamaged }, this);
     this.#vfs = this.#newDisk();
     this.#logger = loggerFor(time, runHistory, this.name);
     this.#life = this.#begin();
@@ -109,6 +117,7 @@ export class Machine {
     this.#say('starts');
     const random = new SeededRandom(dice.random.nextUint32());
     const sockets = network.socketsOf(life, this.id);
+    const vfs = this.removal.watch(wrapDisk(this.vfs));
     createNode(
       {
         ...options,
@@ -120,7 +129,7 @@ export class Machine {
         join: this.isSpare,
         dataDir: '/data',
       },
-      { clock: life.clock, random, logger: this.#logger, vfs: wrapDisk(this.vfs), sockets, tuning },
+      { clock: life.clock, random, logger: this.#logger, vfs, sockets, tuning },
     ).then(
       (node) => this.#started(life, node),
       (error: DleError) => this.#exit(life, error),
@@ -168,6 +177,7 @@ export class Machine {
       void node.close().then(() => {
         if (life.gone) return;
         this.#say('has closed');
+        this.#checkClosed();
         life.end();
         this.#components.network.processEnded(life);
         closed();
@@ -189,6 +199,15 @@ export class Machine {
 
   goOn(): void {
     this.#life.pausedUntil = Math.min(this.#life.pausedUntil, this.#components.time.now);
+  }
+
+  #checkClosed(): void {
+    const { fail } = this.#components;
+    const { openPaths } = this.vfs;
+    if (openPaths.length > 0)
+      fail(`${this.name} has closed, and left open ${openPaths.join(', ')}`);
+    const leftover = this.removal.leftover(undefined);
+    if (leftover !== undefined) fail(`${leftover}, and has closed`);
   }
 
   #newDisk(): MemVfs {

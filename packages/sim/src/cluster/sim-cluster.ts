@@ -92,6 +92,12 @@ export class SimCluster {
       runHistory,
       dice,
       wrapDisk,
+      coverage,
+      timeouts: (count: number) => this.timeouts(count),
+      wasDamaged: (machine: Machine) => this.damagedFiles(machine).size > 0,
+      fail: (problem: string) => {
+        this.#broken ??= new InvariantViolation(problem);
+      },
       nextNumber: () => ++this.#lives,
       born: (life: Life, machine: Machine) => void this.#machineOf.set(life, machine),
       exited: (machine: Machine, error: DleError) => this.#exited(machine, error),

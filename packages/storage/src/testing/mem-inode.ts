@@ -82,6 +82,13 @@ export class MemInode {
     return this.#seen.read(target, position);
   }
 
+  /** Returns the content that is on the disk. */
+  durableContent(): Uint8Array {
+    const bytes = new Uint8Array(this.#device.size);
+    this.#device.read(bytes, 0);
+    return bytes;
+  }
+
   /** Moves the writes before `mark` to the disk. */
   flush(mark: number): void {
     for (const write of this.#unflushed.takeTo(mark)) {

@@ -20,6 +20,11 @@ export class MemNames {
     return this.#seen.get(path);
   }
 
+  /** Returns the file that has this name if a crash loses all unflushed changes. */
+  getDurable(path: string): MemInode | undefined {
+    return this.#device.get(path);
+  }
+
   paths(): IterableIterator<string> {
     return this.#seen.keys();
   }

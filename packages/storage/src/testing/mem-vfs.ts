@@ -187,6 +187,10 @@ export class MemVfs implements Vfs {
     else this.#inode(path).replace(content);
   }
 
+  exists(path: string): boolean {
+    return this.#names.get(path) !== undefined;
+  }
+
   /** Returns the size of a file as processes see it. */
   sizeOf(path: string): number {
     return this.#inode(path).size;
@@ -198,6 +202,11 @@ export class MemVfs implements Vfs {
     const bytes = new Uint8Array(inode.size);
     inode.read(bytes, 0);
     return bytes;
+  }
+
+  /** Returns what is left of a file if a crash loses all unflushed data and names. */
+  durableContentOf(path: string): Uint8Array | undefined {
+    return this.#names.getDurable(path)?.durableContent();
   }
 
   async makeDirectory(directory: string): Promise<void> {

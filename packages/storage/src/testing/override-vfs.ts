@@ -1,9 +1,8 @@
 import type { Vfs, VfsFile } from '../vfs/vfs.js';
-import type { MemVfs } from './mem-vfs.js';
 
 /** Returns `vfs` with some of its methods replaced, to test that a test finds defects. */
 export function overrideVfs(
-  vfs: MemVfs,
+  vfs: Vfs,
   changes: Partial<Vfs>,
   changeFile: (file: VfsFile) => VfsFile = (file) => file,
 ): Vfs {
