@@ -407,10 +407,6 @@ importers:
       '@dle/virtual':
         specifier: workspace:*
         version: link:../virtual
-    devDependencies:
-      fast-check:
-        specifier: 4.10.2
-        version: 4.10.2
 
   packages/storage:
     dependencies:

@@ -20,7 +20,6 @@ const LEFTOVER = new RegExp(`\\b(?:${['TO' + 'DO', 'FIX' + 'ME', 'X' + 'XX'].joi
 
 /** An object literal that is spread into another one. It hides wrong fields from the compiler. */
 const PACKED_FIELDS = /^\s*\.\.\.\{.*\},$/;
-const STILL_PACKED = /^apps\/server\/test\//;
 
 /** Spaces and umlauts in this path are still encoded. */
 const ENCODED_PATH = /import\.meta\.url\)\.pathname/;
@@ -41,7 +40,7 @@ export function* textProblems(tree) {
         const message = 'fails in a folder with a space in its name: use fileURLToPath';
         yield { file: path, line: index + 1, message };
       }
-      if (CODE.test(path) && PACKED_FIELDS.test(text) && !STILL_PACKED.test(path)) {
+      if (CODE.test(path) && PACKED_FIELDS.test(text)) {
         const message = 'this spread only saves lines: write the fields in the object itself';
         yield { file: path, line: index + 1, message };
       }

@@ -64,12 +64,13 @@ export class AccessWrite implements Write {
     const draft = new EntryDraft(false);
     if (change.action === 'logOut') {
       // A leader that needs no tokens has not checked the caller.
-      if (!isOn || caller.hash === undefined) throw conflict('clients of the leader need no token');
+      if (!isOn || caller.hash === undefined)
+        throw conflict('this cluster does not require tokens');
       draft.put(logoutsKey(caller.hash), withLogout(state, caller.hash, change.login));
       batch.add(draft);
       return;
     }
-    this.#carryOut(change, state, draft);
+    this.#apply(change, state, draft);
     if (draft.isEmpty) return;
     if (this.#options.isFull) draft.delete(ACCESS_KEY);
     // A random value differs from all earlier ones, including those of entries that were never
@@ -83,7 +84,7 @@ export class AccessWrite implements Write {
     else this.#settle(error, undefined);
   }
 
-  #carryOut(
+  #apply(
     change: Exclude<AccessChange, { action: 'list' | 'logOut' }>,
     state: LatestState,
     draft: EntryDraft,
@@ -133,14 +134,14 @@ export class AccessWrite implements Write {
     const { role, hash } = change;
     const { hasOtherAdmin, isOn } = this.#options;
     const key = tokenKey(hashFrom(hash));
-    // The request is repeated.
+    // A retry: the token exists already.
     if (state.read(key) !== undefined) return;
     if (role !== ADMIN_ROLE && state.read(roleKey(role)) === undefined) {
       throw new DleError('DLE_INVALID_ARGUMENT', `there is no role ${role}: create it first`);
     }
     if (!isOn && !hasOtherAdmin && role !== ADMIN_ROLE) {
       throw conflict(
-        'the first token makes every client need one: create the token of an administrator first',
+        'once a token exists, every client needs one: create the token of an administrator first',
       );
     }
     if (state.keysIn(TOKENS, MAX_TOKENS).length >= MAX_TOKENS)

@@ -99,7 +99,7 @@ export class Access {
 
   #permissionsOf(hash: Uint8Array | undefined, state: ReadableState): Permissions {
     if (hash === undefined) {
-      throw new DleError('DLE_UNAUTHENTICATED', 'this cluster requires a token, and none was sent');
+      throw new DleError('DLE_UNAUTHENTICATED', 'this cluster requires a token, but none was sent');
     }
     const text = latin1(hash);
     if (this.#adminTokens.has(text)) return ADMIN;

@@ -28,13 +28,13 @@ export async function changeAccess(
   }
   pendingActions.push(action);
   try {
-    return await carryOut(consensus, components, change, caller);
+    return await applyChange(consensus, components, change, caller);
   } finally {
     pendingActions.splice(pendingActions.indexOf(action), 1);
   }
 }
 
-async function carryOut(
+async function applyChange(
   { coordinator, changes }: Consensus,
   { access, random }: AccessComponents,
   change: AccessChange,

@@ -157,7 +157,7 @@ export class ClientApi {
       case 'txn':
         return this.#coordinate(request, caller, ({ coordinator }) => {
           const transactions = readTransactions(request.raw);
-          const options = { isRepeated: request.repeated, caller };
+          const options = { isRetry: request.repeated, caller };
           return this.#responder.defer((settle) =>
             coordinator.transact(transactions, options, settle),
           );
@@ -208,7 +208,7 @@ export class ClientApi {
       case 'removeMember':
       case 'replaceMember':
         return this.#administer(request, caller, async ({ changes }) =>
-          changeResult({ index: await changes.carryOut(request) }),
+          changeResult({ index: await changes.run(request) }),
         );
       case 'transfer':
         return this.#administer(request, caller, (consensus) =>
@@ -311,7 +311,7 @@ export class ClientApi {
 
   /**
    * Moves the leadership. If the leader stops meanwhile, the outcome is unknown. The client must
-   * not repeat the request, because that could move the leadership twice.
+   * not retry the request, because that could move the leadership twice.
    */
   async #transfer({ raft, changes }: Consensus, target: number | undefined): Promise<Answer> {
     try {
@@ -344,7 +344,7 @@ function isLeader({ raft }: Consensus): boolean {
 
 /** @throws DleError `DLE_INVALID_ARGUMENT` */
 function waitingCall(
-  { raw, repeated: isRepeated, waitMs }: WaitRequest,
+  { raw, repeated: isRetry, waitMs }: WaitRequest,
   rpc: Rpc,
   caller: Caller,
 ): WaitingCall {
@@ -353,5 +353,5 @@ function waitingCall(
     throw new DleError('DLE_INVALID_ARGUMENT', 'only one transaction can wait in a request');
   }
   const isGone = (): boolean => rpc.closedReason !== undefined;
-  return { transaction: transaction!, isRepeated, caller, waitMs, isGone };
+  return { transaction: transaction!, isRetry, caller, waitMs, isGone };
 }

@@ -25,7 +25,7 @@ const CHECK_MS = 200;
 /** Timeout of a forwarded request, in milliseconds. An election or a flush takes less. */
 const TIMEOUT_MS = 5_000;
 
-/** Requests that change nothing. The client can repeat them if the answer is lost. */
+/** Requests that change nothing. The client can retry them if the answer is lost. */
 const READS: ReadonlySet<ClientRequest['op']> = new Set(['get', 'read', 'keepAlive', 'time']);
 
 interface PendingRequest {

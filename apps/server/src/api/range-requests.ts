@@ -9,7 +9,7 @@ import { COORDINATION_LEVEL } from '../shared/level.js';
 /** Maximum time for all pages of a range together, in milliseconds. A dump has no limit. */
 const MAX_RANGE_MS = 600_000;
 
-/** `level` is the level of the cluster. */
+/** `level` is the cluster version. */
 export function pagedRangeOf(request: RangeRequest, level: number): PagedRange {
   const { op, range, reverse, keysOnly, limit = Number.POSITIVE_INFINITY } = request;
   const maxMs = op === 'dump' ? Number.POSITIVE_INFINITY : MAX_RANGE_MS;

@@ -141,13 +141,13 @@ export class Reads {
       later.answer(watchResult({ leader, ...found }));
     };
     const poll = (): void => {
-      const most = this.#watchLimit(request, rpc, consensus);
+      const maxPolls = this.#watchLimit(request, rpc, consensus);
       try {
-        watches.poll(request, isGone, settle, most);
+        watches.poll(request, isGone, settle, maxPolls);
       } catch (thrown) {
-        const isNew = most === MAX_POLLS || request.waitMs === EARLIER_FIRST_WAIT_MS;
+        const isNew = maxPolls === MAX_POLLS || request.waitMs === EARLIER_FIRST_WAIT_MS;
         if (isNew || !isDleError(thrown, 'DLE_LIMIT')) throw thrown;
-        throw unavailable('this node has no room for the watch; ask another node', thrown);
+        throw unavailable('this node has reached its limit of watches; ask another node', thrown);
       }
       later.wait();
     };

@@ -86,14 +86,14 @@ export class Commands {
 
   /** Runs commands that another member has forwarded to this one, as the leader. */
   answer(request: CommandsRequest, caller: Caller): DeferredAnswer {
-    const { raw, resp3, call, repeated: isRepeated = false, from } = request;
+    const { raw, resp3, call, repeated: isRetry = false, from } = request;
     const later = new DeferredAnswer();
     const [steps, protocol] = [readSteps(raw), resp3 ? 3 : 2] as const;
     const settle: SettleSteps = (error, result) => {
       if (error !== undefined) this.#components.responder.fail(later, error);
       else later.answer(commandsResult(writeReplies(result!.replies), result!.rest));
     };
-    this.#consensus().coordinator.run({ steps, protocol, caller, call, isRepeated, from }, settle);
+    this.#consensus().coordinator.run({ steps, protocol, caller, call, isRetry, from }, settle);
     return later;
   }
 
@@ -133,8 +133,7 @@ export class Commands {
       consensus,
       { ...request, forwarded: false },
       caller,
-      (settle) =>
-        consensus.coordinator.transact(transactions, { isRepeated: false, caller }, settle),
+      (settle) => consensus.coordinator.transact(transactions, { isRetry: false, caller }, settle),
     );
     const bytes = raw instanceof Uint8Array ? raw : concatBytes(raw!);
     const { refusal, results } = parseTransactionsResult({}, bytes).outcomes[0]!.outcome;
@@ -242,14 +241,14 @@ export class Commands {
   }
 
   async #forward(consensus: Consensus, stepsCall: StepsCall): Promise<StepsResult> {
-    const { steps, protocol, caller, call, isRepeated } = stepsCall;
+    const { steps, protocol, caller, call, isRetry } = stepsCall;
     const isOutdated = stepsCall.from !== undefined && isLeaderOutdated(consensus, REDIS_LEVEL);
     const request: CommandsRequest = {
       op: 'commands',
       raw: writeSteps(steps),
       resp3: protocol === 3,
       call,
-      repeated: isRepeated,
+      repeated: isRetry,
       from: isOutdated ? undefined : stepsCall.from,
       forwarded: false,
     };

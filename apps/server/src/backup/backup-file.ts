@@ -213,7 +213,8 @@ export class BackupReader {
 
 function throwDiskError(cause: NodeJS.ErrnoException): never {
   if (cause.code !== 'ENOSPC' && cause.code !== 'EDQUOT') throw cause;
-  const message = 'the disk for the backup is full: free space, then run the same command again';
+  const message =
+    'the disk for the backup is full: free some space, then run the same command again';
   throw new DleError('DLE_DISK_FULL', message, { cause });
 }
 

@@ -57,8 +57,8 @@ export async function inspectSurvivor(dataDir: string, id: number): Promise<Surv
 
 /**
  * Creates a new cluster of one node from the data of a survivor, if the majority of the old cluster
- * is lost for good. The new cluster has all entries of the survivor's log, also uncommitted ones.
- * The old data is kept beside the new data.
+ * is permanently lost. The new cluster has all entries of the survivor's log, also uncommitted
+ * ones. The old data is kept beside the new data.
  *
  * @throws DleError `DLE_CHANGE_REFUSED` if another member of the old cluster still answers;
  *   otherwise as `inspectSurvivor` does
@@ -247,13 +247,13 @@ async function refuseIfOthersRun(
     const { address, cluster: by } = replacedBy;
     const message =
       `${replacement(cluster, `${by}`)} at ${address}: add an empty node to it. To use the data of ` +
-      `node ${id} instead, first stop that cluster for good`;
+      `node ${id} instead, first stop that cluster permanently`;
     throw new DleError('DLE_CHANGE_REFUSED', message);
   }
   const present = answers.filter((answer) => answer !== undefined);
   if (present.length === 0) return;
   const message =
-    `${present.join(' and ')} of the old cluster still answers: stop it for good first. If you can ` +
+    `${present.join(' and ')} of the old cluster still answers: stop it permanently first. If you can ` +
     'start enough members for a majority instead, no data is lost';
   throw new DleError('DLE_CHANGE_REFUSED', message);
 }

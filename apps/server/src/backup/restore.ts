@@ -22,7 +22,7 @@ const SEGMENT_BYTES: number = 64 * 1024 * 1024;
 export interface RestorableState {
   readonly index: number;
   readonly term: number;
-  /** Level of the old cluster. */
+  /** Cluster version of the old cluster. */
   readonly level: number;
   /** Whether clients of the old cluster needed a token. */
   readonly wantsTokens: boolean;
@@ -48,7 +48,7 @@ export interface Restored {
   readonly index: number;
   /** Number of records, including those of the cluster itself. */
   readonly records: number;
-  /** The level of the old cluster, so that the release that ran it can run the new one. */
+  /** The old cluster version, so that the release that ran it can run the new one. */
   readonly level: number;
 }
 

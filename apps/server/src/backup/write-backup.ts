@@ -7,7 +7,7 @@ import { BackupReader, BackupWriter, type FilePart } from './backup-file.js';
 import { renameDurably, WorkDirectory } from './work-directory.js';
 
 /** How often a backup starts again at another node after it has lost its node. */
-const MAX_TRIES = 3;
+const MAX_RETRIES = 3;
 
 export interface BackupProgress {
   readonly records: number;
@@ -73,7 +73,7 @@ async function writeWithRetries(
   signal: AbortSignal | undefined,
 ): Promise<WrittenBackup> {
   let before = await findUnfinished(path, client);
-  for (let tries = 1; ; tries++) {
+  for (let attempt = 1; ; attempt++) {
     // An unfinished backup that cannot be continued does not count as an attempt.
     let hasBegun = before !== undefined;
     const report = (done: BackupProgress): void => {
@@ -84,7 +84,7 @@ async function writeWithRetries(
       return await write(client, path, before, report, signal);
     } catch (thrown) {
       const isNodeLost = isDleError(thrown, 'DLE_CURSOR_LOST', 'DLE_TIMEOUT', 'DLE_UNAVAILABLE');
-      if (!isNodeLost || !hasBegun || tries > MAX_TRIES) throw thrown;
+      if (!isNodeLost || !hasBegun || attempt > MAX_RETRIES) throw thrown;
       before = undefined;
     }
   }

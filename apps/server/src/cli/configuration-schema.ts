@@ -7,7 +7,7 @@ const PORT = { type: 'integer', minimum: 1, maximum: 65_535 };
 /** Returns the JSON schema of the settings file, which is in `docs/config.schema.json`. */
 export function configurationSchema(): object {
   const properties = schemasOfOptions();
-  /** Settings that are written differently in a file than in a program, or exist only in files. */
+  /** Settings that are written differently in a file than in code, or exist only in files. */
   const others: Readonly<Record<string, object>> = {
     id: { anyOf: [properties.id, { const: 'auto' }], default: 1 },
     dataDir: { type: 'string', minLength: 1, default: './data' },

@@ -233,13 +233,13 @@ function parseJson(text: string, path: string): unknown {
 function findMistake(text: string, { message }: Error): number {
   const position = /at position (\d+)/.exec(message)?.[1];
   if (position !== undefined) return Number(position);
-  let [least, most] = [0, text.length];
-  while (least < most) {
-    const middle = (least + most) >> 1;
-    if (hasWrongToken(text.slice(0, middle))) most = middle;
-    else least = middle + 1;
+  let [low, high] = [0, text.length];
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if (hasWrongToken(text.slice(0, middle))) high = middle;
+    else low = middle + 1;
   }
-  return least;
+  return low;
 }
 
 function hasWrongToken(text: string): boolean {

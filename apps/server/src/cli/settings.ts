@@ -4,7 +4,7 @@ import { parseSize } from '../shared/size.js';
 export const LOG_LEVELS = ['debug', 'info', 'warn', 'error'] as const;
 type LogLevel = (typeof LOG_LEVELS)[number];
 
-/** The options of a node that `dle-server` can set, and the settings of the program itself. */
+/** The options of a node that `dle-server` can set, and the settings of the command itself. */
 export interface Settings extends Omit<NodeOptions, 'dataDir'> {
   readonly dataDir?: string;
   readonly replaceLost?: boolean;
@@ -60,7 +60,7 @@ const DESCRIBED: Readonly<Record<SettingName, Described>> = {
   },
   dataDir: { describe: 'the node keeps its data in <data-dir>/node-<id>' },
   http: { describe: 'port for health and metrics, or host:port (default: none)' },
-  httpNames: { describe: 'further host names of the console, separated by commas' },
+  httpNames: { describe: 'additional host names of the console, separated by commas' },
   redisPort: { describe: 'port for Redis clients, on --host (default: none)' },
   redisAdvertise: {
     describe: 'host:port at which Redis clients reach this node (default: its Redis port)',
@@ -86,12 +86,12 @@ const DESCRIBED: Readonly<Record<SettingName, Described>> = {
     isSize: true,
   },
   snapshotBytesPerSecond: {
-    describe: 'maximum speed at which this node sends snapshots, in total',
+    describe: 'rate limit for all snapshots that this node sends',
     isSize: true,
     isReloaded: true,
   },
   electionTimeoutMs: {
-    describe: 'minimum time without a leader before an election',
+    describe: 'election timeout: minimum time without a leader before an election',
     isRare: true,
   },
   heartbeatIntervalMs: {

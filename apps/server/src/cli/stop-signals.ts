@@ -13,7 +13,7 @@ const SAME_SIGNAL_MS = 100;
 export type StopSignal = 'SIGTERM' | 'SIGINT';
 
 /**
- * Handles SIGTERM and SIGINT. The first signal stops the program, and another one ends it at once.
+ * Handles SIGTERM and SIGINT. The first signal starts the shutdown, and another one exits at once.
  * Created before everything else, because the system ignores unhandled signals to process 1 of a
  * container.
  */
@@ -26,17 +26,17 @@ export class StopSignals {
     for (const signal of ['SIGTERM', 'SIGINT'] as const) {
       process.on(signal, () => this.#take(signal));
     }
-    // At a terminal, SIGHUP means that the terminal was closed, and must end the program.
+    // At a terminal, SIGHUP means that the terminal was closed, and must end the process.
     const hasTerminal = [0, 1, 2].some(isatty);
     if (!hasTerminal) process.on('SIGHUP', () => this.#reload());
   }
 
-  /** Sets what the program does on SIGHUP, unless it was started at a terminal. */
+  /** Sets what the process does on SIGHUP, unless it was started at a terminal. */
   onReload(reload: () => void): void {
     this.#reload = reload;
   }
 
-  /** Sets how the program stops. Before the first call, a signal ends the process at once. */
+  /** Sets how the process shuts down. Before the first call, a signal ends the process at once. */
   onStop(stop: (signal: StopSignal) => void): void {
     this.#stop = stop;
   }

@@ -4,7 +4,7 @@ import type { Consensus, RaftRunner } from './raft-runner.js';
 
 /** How long a stopping leader tries to transfer its leadership, in milliseconds. */
 const TRANSFER_MS = 2_000;
-/** Pause between two attempts. A voter may have to catch up or may be restarting. */
+/** Delay between two attempts. A voter may have to catch up or may be restarting. */
 const RETRY_MS = 20;
 /** A voter that has been silent for longer is down and not restarting, in milliseconds. */
 const RESTART_MS = 10_000;

@@ -26,8 +26,8 @@ import { checkNewMember, type NewMember, refusedChange, refuseRunningCopy } from
 /** Reasons that often end within moments, such as a node that is starting or a new leader. */
 const TEMPORARY: ReadonlySet<unknown> = new Set(['wouldLoseQuorum', 'unreachable']);
 
-/** Pause between two attempts to start a change, in milliseconds. */
-const RETRY_PAUSE_MS = 50;
+/** Delay between two attempts to start a change, in milliseconds. */
+const RETRY_DELAY_MS = 50;
 
 export interface MemberChangesComponents extends IdentifyComponents {
   readonly raft: RaftNode<LogProposal>;
@@ -78,7 +78,7 @@ export class MemberChanges {
    * @throws DleError `DLE_CHANGE_REFUSED` (retryable if waiting helps), `DLE_NOT_LEADER`,
    *   `DLE_UNAVAILABLE`, `DLE_OUTCOME_UNKNOWN`
    */
-  async carryOut(request: MembershipRequest): Promise<number> {
+  async run(request: MembershipRequest): Promise<number> {
     switch (request.op) {
       case 'addMember': {
         const newMember = await this.#newMember(request);
@@ -97,10 +97,10 @@ export class MemberChanges {
   }
 
   /**
-   * Raises the level of the cluster to the newest one. All members must be reachable and support
-   * it, and no client may have stored a key that the level reserves. Resolves as `carryOut` does.
+   * Raises the cluster version to the newest one. All members must be reachable and support
+   * it, and no client may have stored a key that the level reserves. Resolves as `run` does.
    *
-   * @throws DleError as `carryOut` does
+   * @throws DleError as `run` does
    */
   async finishUpgrade(): Promise<number> {
     const { coordinator } = this.#components;
@@ -116,7 +116,7 @@ export class MemberChanges {
     });
   }
 
-  /** Sets whether clients need a token. Resolves as `carryOut` does. */
+  /** Sets whether clients need a token. Resolves as `run` does. */
   wantTokens(wantsTokens: boolean): Promise<number> {
     return this.#change(({ membership }) => {
       if ((membership.wantsTokens ?? false) === wantsTokens) return 'done';
@@ -142,7 +142,7 @@ export class MemberChanges {
     ];
     const message =
       `the upgrade cannot be finished yet: ${obstacles.join('; ')}. Start each member with the new ` +
-      "release, and remove members that are lost for good with 'dle member remove'";
+      "release, and remove members that are permanently lost with 'dle member remove'";
     throw refusedChange(old.length > 0 ? 'outdated' : 'unreachable', message);
   }
 
@@ -208,7 +208,7 @@ export class MemberChanges {
         const error = DleError.from(thrown);
         if (!TEMPORARY.has(error.details?.reason)) throw error;
         if (clock.now() >= deadline) throw withoutRetry(error, 'DLE_CHANGE_REFUSED');
-        await sleep(clock, RETRY_PAUSE_MS);
+        await sleep(clock, RETRY_DELAY_MS);
       }
     }
   }
@@ -370,6 +370,6 @@ function withoutRetry(error: DleError, code: DleErrorCode): DleError {
 function unknownOutcome(cause: DleError): DleError {
   const message =
     `the membership change may or may not have been made (${cause.message}): check with ` +
-    "'dle member list', or repeat the command, which does nothing if the change is already made";
+    "'dle member list', or retry the command, which is idempotent";
   return new DleError('DLE_OUTCOME_UNKNOWN', message, { effect: 'unknown', cause });
 }

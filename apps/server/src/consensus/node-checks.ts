@@ -10,12 +10,12 @@ import {
 } from '../peers/identify.js';
 import type { Member } from '../shared/member.js';
 
-/** Pause between two checks whether a copy of this node has stopped, in milliseconds. */
+/** Delay between two checks whether a copy of this node has stopped, in milliseconds. */
 const CHECK_COPY_MS = 1_000;
 
 export interface NewMember {
   readonly member: Member;
-  /** The highest level that the node supports. */
+  /** The highest cluster version that the node supports. */
   readonly level: number;
 }
 
@@ -84,7 +84,7 @@ export async function refuseRunningCopy(
   throw refusedChange(
     'invalid',
     `node ${known.id} still runs at ${known.address}, and the node at ${address} has a copy of its ` +
-      'data directory: stop one of them for good',
+      'data directory: stop one of them permanently',
   );
 }
 

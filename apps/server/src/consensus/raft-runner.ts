@@ -50,7 +50,7 @@ export type Replacement = keyof typeof REPLACEMENTS;
 const REPLACEMENTS = {
   installingSnapshot: 'a snapshot is being installed',
   repairing: 'this node is repairing its data',
-  reopening: 'this node opens its data again because its disk has failed',
+  reopening: 'this node is reopening its data after a disk error',
 } as const;
 
 export interface RaftRunnerComponents extends IdentifyComponents {

@@ -5,7 +5,7 @@ import { idleSockets } from '@dle/net';
 import type { IdentifyComponents } from '../peers/identify.js';
 import type { Member } from '../shared/member.js';
 
-/** Pause between two attempts, in milliseconds. */
+/** Delay between two attempts, in milliseconds. */
 const RETRY_MS = 5_000;
 /** Timeout of one attempt, in milliseconds. The new node has to catch up in this time. */
 const CATCH_UP_MS = 600_000;

@@ -32,7 +32,7 @@ import { lifetimeRecord } from './lifetimes.js';
  * while puts of the same request are refused. The request is answered when all writes are settled.
  */
 export class TransactionsRequest {
-  readonly isRepeated: boolean;
+  readonly isRetry: boolean;
   readonly caller: Caller;
   readonly writes: readonly Write[];
   readonly #settle: Settle;
@@ -46,13 +46,13 @@ export class TransactionsRequest {
   constructor(
     {
       transactions,
-      isRepeated,
+      isRetry,
       caller,
-    }: { transactions: readonly Transaction[]; isRepeated: boolean; caller: Caller },
+    }: { transactions: readonly Transaction[]; isRetry: boolean; caller: Caller },
     evaluator: Evaluator,
     settle: Settle,
   ) {
-    this.isRepeated = isRepeated;
+    this.isRetry = isRetry;
     this.caller = caller;
     this.#settle = settle;
     this.writes = transactions.map(
@@ -80,7 +80,7 @@ export class TransactionsRequest {
       this.#outcomes[place] = retryableOutcome(error);
     }
     if (++this.#settled < this.writes.length) return;
-    // If one transaction may have taken effect, the client has to repeat the whole request.
+    // If one transaction may have taken effect, the client has to retry the whole request.
     const isFailure = this.#failed === this.#settled || this.#error?.effect === 'unknown';
     if (isFailure) this.#settle(this.#error, undefined);
     else this.#settle(undefined, transactionsResult(this.#outcomes));
@@ -110,9 +110,9 @@ class TransactionWrite implements Write {
   }
 
   evaluate(batch: Batch): void {
-    const { isRepeated, caller } = this.#request;
+    const { isRetry, caller } = this.#request;
     const maxReadBytes = this.#request.maxReadBytesAt(this.#place);
-    const options = { isRepeated, caller, maxReadBytes };
+    const options = { isRetry, caller, maxReadBytes };
     const outcome = this.#evaluator.evaluate(this.#transaction, batch, options);
     this.#request.evaluated(this.#place, outcome);
   }

@@ -70,7 +70,7 @@ export class ClusterClock {
     return this.#after(time, ms, time.day && Math.floor(time.day + ms));
   }
 
-  /** Returns the most that the clock of the leader can show now, if it showed `time` after `askedAt`. */
+  /** Returns the latest time that the leader's clock can show now, if it showed `time` after `askedAt`. */
   latest(time: Moment, askedAt: number): Moment {
     // The leader has rounded its time down.
     const ms = (this.#clock.now() - askedAt) * (1 + 2 * this.#drift) + 2;

@@ -192,13 +192,13 @@ export class Coordinator {
     this.#writes.push(new DeleteWrite(request, caller, this.#keyspaceOf, settle));
   }
 
-  /** `isRepeated`: the client may have sent the request before. */
+  /** `isRetry`: the client may have sent the request before. */
   transact(
     transactions: readonly Transaction[],
-    { isRepeated, caller }: { readonly isRepeated: boolean; readonly caller: Caller },
+    { isRetry, caller }: { readonly isRetry: boolean; readonly caller: Caller },
     settle: Settle,
   ): void {
-    const request = { transactions, isRepeated, caller };
+    const request = { transactions, isRetry, caller };
     const { writes } = new TransactionsRequest(request, this.#evaluator, settle);
     const push = (): void => {
       for (const write of writes) this.#writes.push(write);

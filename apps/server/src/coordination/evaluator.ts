@@ -66,7 +66,7 @@ export interface EvaluatorComponents {
 
 export interface EvaluationOptions {
   /** Whether an earlier copy of the request may exist. It may still arrive. */
-  readonly isRepeated: boolean;
+  readonly isRetry: boolean;
   readonly caller: Caller;
   /** Maximum size of the values that the transaction may read. */
   readonly maxReadBytes: number;
@@ -96,12 +96,12 @@ export class Evaluator {
 
   /**
    * Adds the entry of the transaction to `batch`, if the transaction changes anything. The client
-   * repeats a transaction that is refused with `DLE_UNAVAILABLE`.
+   * retries a transaction that is refused with `DLE_UNAVAILABLE`.
    */
   evaluate(
     transaction: Transaction,
     batch: Batch,
-    { isRepeated, caller, maxReadBytes }: EvaluationOptions,
+    { isRetry, caller, maxReadBytes }: EvaluationOptions,
   ): EncodedOutcome {
     const { call } = transaction;
     const { sessions } = this.#components;
@@ -114,7 +114,7 @@ export class Evaluator {
     } catch (thrown) {
       // The slot is not changed: it may contain the outcome of another call.
       const isGone = isDleError(thrown, 'DLE_SESSION_ENDED');
-      return this.#refuse(batch, isGone && isRepeated ? outcomeUnknown(thrown) : thrown);
+      return this.#refuse(batch, isGone && isRetry ? outcomeUnknown(thrown) : thrown);
     }
     const [first] = transaction.whenMet;
     let draft = new EntryDraft(first?.type !== 'closeSession');
@@ -128,7 +128,7 @@ export class Evaluator {
       draft = new EntryDraft();
       outcome = { refusal: thrown };
     }
-    const isNeeded = isRepeated || !draft.isEmpty;
+    const isNeeded = isRetry || !draft.isEmpty;
     if (slot !== undefined && mustKeepOutcome(transaction, outcome, isNeeded)) {
       keepOutcome(sessions, draft, slot, call!, outcome);
     }
@@ -165,7 +165,7 @@ export class Evaluator {
   }
 
   /**
-   * A damaged record must not count as absent, so the client repeats the call until the record is
+   * A damaged record must not count as absent, so the client retries the call until the record is
    * repaired.
    */
   #refusalFor(thrown: unknown): DleError {
@@ -278,7 +278,7 @@ export class Evaluator {
     if (lifetime === 'keep') return keys.lifetimeOf(key);
     if (lifetime !== 'session') return this.#components.lifetimes.after(lifetime);
     if (call !== undefined) return { session: call.session };
-    const message = 'only a call of a session can put a key that belongs to the session';
+    const message = 'a key that belongs to a session can only be written through that session';
     throw new DleError('DLE_INVALID_ARGUMENT', message);
   }
 
@@ -394,7 +394,7 @@ function checkSingle({ conditions, whenMet, otherwise }: Transaction): void {
 }
 
 /**
- * Whether the slot of the call stores the outcome for repeated requests. `isNeeded`: the call has
+ * Whether the slot of the call stores the outcome for retries. `isNeeded`: the call has
  * changed something, or another copy of the request may still arrive.
  */
 function mustKeepOutcome(
@@ -405,7 +405,7 @@ function mustKeepOutcome(
   const [first] = whenMet;
   // Closing the session also deletes the slot.
   if (first?.type === 'closeSession') return false;
-  // A repeated release finds the lock released, so a release needs no disk space. If the call only
+  // A retried release finds the lock released, so a release needs no disk space. If the call only
   // gives up waiting, its outcome is stored: the request that waits for the lock may arrive again.
   if (first?.type === 'release') return results?.[0] !== true;
   return isNeeded;
@@ -425,9 +425,7 @@ function countRead(evaluation: Evaluation, value: Uint8Array | undefined): void 
 
 function tooManyReadBytes(bytes: number): DleError {
   if (bytes <= MAX_CALL_BYTES) {
-    return unavailable(
-      'calls that were sent together read more than fits into one answer; try again',
-    );
+    return unavailable('this batch of calls reads more than fits into one response; try again');
   }
   return new DleError('DLE_LIMIT', `one call can read at most ${MAX_CALL_BYTES} bytes`);
 }

@@ -35,8 +35,8 @@ export interface KeyState {
   read(key: Uint8Array): StoredValue | undefined;
   /** Does the same as `read`, faster and without the index. */
   view(key: Uint8Array): Uint8Array | undefined;
-  /** Returns the first `most` keys of a range. Some may not exist. */
-  keysInOrder(range: KeyBounds, most: number): Uint8Array[];
+  /** Returns the first `limit` keys of a range. Some may not exist. */
+  keysInOrder(range: KeyBounds, limit: number): Uint8Array[];
   /** Whether a key from `keysInOrder` is being deleted. */
   isDeleted(key: Uint8Array): boolean;
   /** Number of keys of clients. @throws DleError `DLE_UNAVAILABLE` */
@@ -207,11 +207,12 @@ export class Keyspace {
     return this.#lifetimes.remainingMs(lifetime, this.time.now);
   }
 
-  /** Returns the first `most` keys of a range in order. `exists` tells which of them count. */
-  list(range: KeyBounds, most: number): Uint8Array[] {
+  /** Returns the first `limit` keys of a range in order. `exists` tells which of them count. */
+  list(range: KeyBounds, limit: number): Uint8Array[] {
     let keys: Uint8Array[] = [];
     for (const part of clientKeysIn(range)) {
-      if (keys.length < most) keys = keys.concat(this.#state.keysInOrder(part, most - keys.length));
+      if (keys.length < limit)
+        keys = keys.concat(this.#state.keysInOrder(part, limit - keys.length));
     }
     this.work.spend(LIST_WORK + keys.length * KEY_WORK);
     if (this.#changes === undefined) return keys;
@@ -220,7 +221,7 @@ export class Keyspace {
     for (const [text, { key, value }] of this.#changes) {
       if (value !== undefined && !listed.has(text) && isWithin(range, key)) keys.push(key);
     }
-    return keys.sort(compareBytes).slice(0, most);
+    return keys.sort(compareBytes).slice(0, limit);
   }
 
   /** Whether a key from a list of the state exists. Its value is not read. */

@@ -11,9 +11,9 @@ import type { Keyspace, KeyspaceOf } from './keyspace.js';
 import type { Sessions } from './sessions.js';
 import { keepOutcome, type Slot, slotOf, slotReused } from './slots.js';
 
-/** A call that waits this long, in milliseconds, is answered without the lock and repeated. */
+/** A call that waits this long, in milliseconds, is answered without the lock and retried. */
 export const LOCK_WAIT_MS = 10_000;
-/** A call leaves the queue if the client does not repeat it within this time, in milliseconds. */
+/** A call leaves the queue if the client does not retry it within this time, in milliseconds. */
 const ABANDONED_AFTER_MS = 15_000;
 
 /** Errors that concern only the call. After other errors the lock can be granted later. */
@@ -38,7 +38,7 @@ export interface LocksComponents {
 /** A call stays in the queue without its client, which may come back on another connection. */
 interface Waiter extends LockCall, LongPoll {
   readonly caller: Caller;
-  /** Undefined after the call was answered without the lock. The client may repeat it. */
+  /** Undefined after the call was answered without the lock. The client may retry it. */
   settle: Settle | undefined;
   until: number;
 }
@@ -48,7 +48,7 @@ type Queue = Map<string, Waiter>;
 
 /**
  * Grants locks. The store contains the holders. The waiting calls are only in the memory of the
- * leader, and clients repeat them at the next one.
+ * leader, and clients retry them at the next one.
  */
 export class Locks {
   readonly #components: LocksComponents;
@@ -118,7 +118,7 @@ export class Locks {
     this.#stalled.clear();
   }
 
-  /** Adds a call to the queue of its lock. A repeated call keeps its place. */
+  /** Adds a call to the queue of its lock. A retried call keeps its place. */
   enqueue(state: LatestState, call: LockCall & Pick<Waiter, 'caller'>, settle: Settle): void {
     const name = latin1(call.key);
     const key = waiterKey(call.call);
@@ -244,7 +244,7 @@ class AcquireLock implements Write {
 
   evaluate(batch: Batch): void {
     const { call, key, caller } = this.#call;
-    // A repeated call that has got the lock is told so, even if its token was revoked meanwhile.
+    // A retried call that has got the lock is told so, even if its token was revoked meanwhile.
     this.#token = slotOf(batch.state, call).kept?.revision;
     if (this.#token !== undefined) return;
     caller.check(batch.state, (permissions) => authorizeLock(permissions, this.#call));
@@ -294,7 +294,7 @@ function deleteValue(keys: Keyspace, name: Uint8Array, session: Uint8Array): voi
   if (owner !== undefined && equalBytes(owner, session)) keys.delete(name);
 }
 
-/** Answers a waiting call without the lock. The client repeats the call. */
+/** Answers a waiting call without the lock. The client retries the call. */
 function answer(waiter: Waiter): void {
   const { settle } = waiter;
   waiter.settle = undefined;

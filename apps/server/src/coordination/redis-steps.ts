@@ -37,10 +37,10 @@ export interface StepsCall {
   readonly steps: readonly Step[];
   readonly protocol: Protocol;
   readonly caller: Caller;
-  /** The slot that keeps the replies. Without one, the call must not be repeated. */
+  /** The slot that keeps the replies. Without one, the call must not be retried. */
   readonly call: SessionCall | undefined;
   /** Whether an earlier copy of the call may have arrived, or may still arrive. */
-  readonly isRepeated: boolean;
+  readonly isRetry: boolean;
   /** The key from which the first step, a `FLUSHALL`, goes on. */
   readonly from: Uint8Array | undefined;
 }
@@ -191,9 +191,9 @@ export class StepsWrite implements Write {
       }
       [run, draft] = [refused(error), new EntryDraft()];
     }
-    const { call, isRepeated } = this.#call;
+    const { call, isRetry } = this.#call;
     // Without a change, the slot only keeps an earlier copy of the call from running later.
-    if (slot !== undefined && (isRepeated || !draft.isEmpty)) {
+    if (slot !== undefined && (isRetry || !draft.isEmpty)) {
       keepBytes(sessions, draft, slot, call!, keptOf(run));
     }
     if (!draft.isEmpty) batch.add(draft);
@@ -205,7 +205,7 @@ export class StepsWrite implements Write {
   }
 }
 
-/** Returns the replies that a repeated call gets. Its other steps have changed nothing and run again. */
+/** Returns the replies that a retried call gets. Its other steps have changed nothing and run again. */
 function keptOf({ replies, changing }: Run): Uint8Array {
   const kept = replies.slice(0, changing);
   let bytes = 0;

@@ -43,7 +43,7 @@ export function slotOf(state: LatestState, call: SessionCall): Slot {
   return { key, isNew: false, kept: { revision: index, outcome: value.subarray(HEADER_BYTES) } };
 }
 
-/** Stores the outcome of `call` in its slot. A repeated request then gets the same answer. */
+/** Stores the outcome of `call` in its slot. A retry then gets the same answer. */
 export function keepOutcome(
   sessions: Sessions,
   draft: EntryDraft,

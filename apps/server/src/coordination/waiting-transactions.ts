@@ -28,7 +28,7 @@ export interface WaitingTransactionsComponents {
 
 export interface WaitingCall {
   readonly transaction: Transaction;
-  readonly isRepeated: boolean;
+  readonly isRetry: boolean;
   readonly caller: Caller;
   readonly waitMs: number;
   /** Whether the client has stopped waiting. */
@@ -57,7 +57,7 @@ interface Group {
 
 /**
  * Keeps transactions until their conditions are met. They are only in the memory of the leader, and
- * clients repeat them at the next one. A change wakes only the first transaction that waits for it.
+ * clients retry them at the next one. A change wakes only the first transaction that waits for it.
  * The next one is evaluated when the first no longer waits for this change.
  */
 export class WaitingTransactions {
@@ -101,7 +101,7 @@ export class WaitingTransactions {
     const earlier = this.#bySlot.get(slot);
     if (earlier === undefined) return;
     if (earlier.transaction.call!.sequence > transaction.call!.sequence) throw slotReused();
-    this.fail(earlier, unavailable('the slot has a later request'));
+    this.fail(earlier, unavailable('a later request of this session has replaced this one'));
   }
 
   /** The client sends the transaction again, to the same node. */
@@ -121,7 +121,7 @@ export class WaitingTransactions {
   attempt(waiter: Waiter, batch: Batch): Write | undefined {
     const { clock, evaluator, polls } = this.#components;
     if (!polls.has(waiter)) return undefined;
-    const { transaction, isRepeated, caller, settle } = waiter;
+    const { transaction, isRetry, caller, settle } = waiter;
     const isOver = waiter.waitMs <= MAX_WAIT_MS && waiter.until <= clock.now();
     let condition: Condition | undefined;
     try {
@@ -135,7 +135,7 @@ export class WaitingTransactions {
       return undefined;
     }
     this.#remove(waiter);
-    const request = { transactions: [transaction], isRepeated, caller };
+    const request = { transactions: [transaction], isRetry, caller };
     return new TransactionsRequest(request, evaluator, settle).writes[0];
   }
 

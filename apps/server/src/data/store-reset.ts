@@ -181,7 +181,7 @@ async function moveFilesAway(vfs: Vfs, directory: string, keeps: boolean): Promi
   }
 }
 
-/** Creates the empty store. Repeating this after a crash is safe. */
+/** Creates the empty store. It is idempotent, so it can run again after a crash. */
 async function createEmptyStore(
   { vfs, clock }: StoreResetComponents,
   directory: string,

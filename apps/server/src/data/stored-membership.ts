@@ -50,7 +50,7 @@ export async function readStoredMembership(
 function refuseNewer(level: number): void {
   if (level <= NEWEST_LEVEL) return;
   const message =
-    `the cluster of this node has been upgraded to level ${level}, and this program supports only ` +
-    `levels up to ${NEWEST_LEVEL}: start the node with a newer release`;
+    `the cluster of this node has been upgraded to cluster version ${level}, but this release supports only ` +
+    `versions up to ${NEWEST_LEVEL}: start the node with a newer release`;
   throw new DleError('DLE_FORMAT', message);
 }

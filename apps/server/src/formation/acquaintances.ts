@@ -49,7 +49,7 @@ export class Acquaintances {
   /** Whether every address in `peers` has led back to this node in the last round. */
   #isLedBack = false;
   #met: readonly string[];
-  #mostAnnounced = 0;
+  #maxAnnounced = 0;
 
   /** `nodes` is the option of this name. */
   constructor(self: Member, hints: readonly PeerHint[], nodes: number | undefined) {
@@ -97,13 +97,13 @@ export class Acquaintances {
   get expected(): number | undefined {
     if (this.#nodes !== undefined) return this.#nodes;
     if (this.#shared.size === 0 && !this.#isLedBack) return undefined;
-    return Math.max(DEFAULT_NODES, this.#hints.length, this.#mostAnnounced);
+    return Math.max(DEFAULT_NODES, this.#hints.length, this.#maxAnnounced);
   }
 
   /** Sets the nodes that this one announces as the members of the new cluster. See `metOf`. */
   announce(met: readonly string[]): void {
     this.#met = met;
-    this.#mostAnnounced = Math.max(this.#mostAnnounced, met.length);
+    this.#maxAnnounced = Math.max(this.#maxAnnounced, met.length);
   }
 
   /** Notes that an empty node has asked this one at `address`. Returns whether that is news. */

@@ -24,7 +24,7 @@ export interface DecideOptions {
 }
 
 export type Decision =
-  /** Create the first configuration with these members, at the highest level that all support. */
+  /** Create the first configuration with these members, at the highest cluster version that all support. */
   | { readonly kind: 'form'; readonly members: readonly Member[]; readonly level: number }
   /** Join this existing cluster, which has this node as a member. */
   | { readonly kind: 'adopt'; readonly cluster: string; readonly members: readonly Member[] }
@@ -226,7 +226,7 @@ function shown(met: readonly string[]): string {
 }
 
 /**
- * Error details for a program that can start the node under another id: the next free id, and the
+ * Error details for a caller that can start the node under another id: the next free id, and the
  * member at this node's address, which the node could replace.
  */
 function alternativeIds(

@@ -18,7 +18,7 @@ import { Formation, type FormationOptions } from './formation.js';
 const WAIT_MS = 250;
 
 /** How often restored data asks at each address, which may lead to another node each time. */
-const RESTORED_TRIES = 5;
+const RESTORED_ATTEMPTS = 5;
 
 export interface FindClusterOptions extends FormationOptions {
   readonly directory: string;
@@ -110,8 +110,8 @@ async function askAround(
       return [];
     }
   };
-  const tries = Array.from({ length: isRestored ? RESTORED_TRIES : 1 }, () => [...addresses]);
-  const asking = Promise.all(tries.flat().map(ask)).then((answers) => {
+  const attempts = Array.from({ length: isRestored ? RESTORED_ATTEMPTS : 1 }, () => [...addresses]);
+  const asking = Promise.all(attempts.flat().map(ask)).then((answers) => {
     const own = [cluster, ...roster.replaced.map((one) => one.cluster)];
     const isStranger = (info: NodeInfo) =>
       info.cluster !== undefined && !own.includes(info.cluster);

@@ -14,8 +14,8 @@ import { Acquaintances, type DirectAnswer, type HintAnswer } from './acquaintanc
 import { type Answer, type Decision, decide } from './decide.js';
 
 /**
- * Shortest and longest pause between two rounds of requests, in milliseconds. It doubles while
- * nothing changes. A new node asks this one, which ends the pause.
+ * Shortest and longest backoff between two rounds of requests, in milliseconds. It doubles while
+ * nothing changes. A new node asks this one, which ends the backoff.
  */
 const ROUND_MS: readonly [number, number] = [100, 1_000];
 
@@ -57,7 +57,7 @@ export class Formation {
   #roundsInDoubt = 0;
   /** The number of rounds in which nothing has changed. */
   #quietRounds = 0;
-  #pause = new AbortController();
+  #backoff = new AbortController();
 
   constructor(components: IdentifyComponents, options: FormationOptions) {
     const { self, peers, nodes } = options;
@@ -103,7 +103,7 @@ export class Formation {
    */
   async run(signal: AbortSignal): Promise<Exclude<Decision, { kind: 'wait' }>> {
     const { self, joinsOnly } = this.#options;
-    const stop = (): void => this.#pause.abort();
+    const stop = (): void => this.#backoff.abort();
     signal.addEventListener('abort', stop);
     try {
       for (;;) {
@@ -181,7 +181,7 @@ export class Formation {
     }
   }
 
-  /** Whether `peers` names nobody but this node, and no other one has asked for it. */
+  /** Whether `peers` names only this node, and no other one has asked for it. */
   get #isAtHome(): boolean {
     const { self, nodes, listens } = this.#options;
     const own = { advertised: self.address, listens };
@@ -202,14 +202,14 @@ export class Formation {
   async #rest(): Promise<void> {
     const { clock, random } = this.#components;
     const delay = doubledDelay(...ROUND_MS, this.#quietRounds++);
-    this.#pause = new AbortController();
+    this.#backoff = new AbortController();
     // Random, so that a load balancer does not send the nodes to the same places each time.
-    await sleep(clock, delay / 2 + randomBelow(random, delay), this.#pause.signal);
+    await sleep(clock, delay / 2 + randomBelow(random, delay), this.#backoff.signal);
   }
 
   #hurry(): void {
     this.#quietRounds = 0;
-    this.#pause.abort();
+    this.#backoff.abort();
   }
 }
 

@@ -36,7 +36,7 @@ export function targetOf({ headers, isEncrypted }: Channel): Origin | undefined 
   return parseOrigin(`${isEncrypted ? 'https' : 'http'}://${headers.host ?? ''}`);
 }
 
-/** Returns the address that the browser or program at the far end uses, as far as it is known. */
+/** Returns the address that the browser or client at the far end uses, as far as it is known. */
 export function farEndOf(request: Channel): Origin | undefined {
   const { headers } = request;
   const page = headers.origin ?? headers[PAGE_HEADER];

@@ -175,9 +175,9 @@ export class Console {
    */
   async #callIn(request: HttpRequest, name: string): Promise<Call> {
     const { method, query, headers } = request;
-    const most = name === 'write' ? MAX_WRITE_BYTES : MAX_LOGIN_BYTES;
+    const maxBytes = name === 'write' ? MAX_WRITE_BYTES : MAX_LOGIN_BYTES;
     const body = async (): Promise<string> =>
-      method === 'POST' ? (toText(await request.body(most)) ?? '') : '';
+      method === 'POST' ? (toText(await request.body(maxBytes)) ?? '') : '';
     if (method === 'POST' && query.has('with-ticket')) {
       const [ticket, rest = ''] = (await body()).split(/\n(.*)/s);
       const what = `${POSTED.has(name) ? 'POST' : 'GET'} ${name}`;

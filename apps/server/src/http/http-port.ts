@@ -20,8 +20,8 @@ export interface HttpRequest {
   readonly isEncrypted: boolean;
   /** Whether the connection comes from this machine. */
   readonly isLocal: boolean;
-  /** Reads the body. Rejects if it has more than `most` bytes, or if memory is short. */
-  readonly body: (most: number) => Promise<Uint8Array>;
+  /** Reads the body. Rejects if it has more than `maxBytes` bytes, or if memory is short. */
+  readonly body: (maxBytes: number) => Promise<Uint8Array>;
   /**
    * Takes memory of all clients for the work on this request, until the handler has answered.
    *
@@ -133,7 +133,7 @@ export class HttpPort {
         headers,
         isEncrypted: 'encrypted' in admitted.socket,
         isLocal: isLocal(admitted.socket as Socket),
-        body: (most) => bodyOf(request, most, reserve),
+        body: (maxBytes) => bodyOf(request, maxBytes, reserve),
         reserve,
       });
     } catch (thrown) {
@@ -169,17 +169,20 @@ function affordable(answer: HttpAnswer, memory: MemoryAccount): HttpAnswer {
 
 async function bodyOf(
   request: IncomingMessage,
-  most: number,
+  maxBytes: number,
   reserve: HttpRequest['reserve'],
 ): Promise<Uint8Array> {
-  const refusal = new DleError('DLE_INVALID_ARGUMENT', `the request has more than ${most} bytes`);
-  if (Number(request.headers['content-length']) > most) throw refusal;
+  const refusal = new DleError(
+    'DLE_INVALID_ARGUMENT',
+    `the request has more than ${maxBytes} bytes`,
+  );
+  if (Number(request.headers['content-length']) > maxBytes) throw refusal;
   const chunks: Uint8Array[] = [];
   let bytes = 0;
   try {
     for await (const chunk of request.iterator({ destroyOnReturn: false })) {
       bytes += chunk.length;
-      if (bytes > most) throw refusal;
+      if (bytes > maxBytes) throw refusal;
       reserve(chunk.length);
       chunks.push(chunk);
     }

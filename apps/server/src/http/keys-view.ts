@@ -124,7 +124,7 @@ function fieldsIn(json: string): Readonly<Record<string, unknown>> {
   try {
     return Object(JSON.parse(json)) as Record<string, unknown>;
   } catch {
-    throw invalid('the request is no JSON');
+    throw invalid('the request body is not JSON');
   }
 }
 

@@ -20,7 +20,7 @@ import {
 } from './http-port.js';
 
 /** Interval at which changes in the cluster are noticed, in milliseconds. */
-const LOOK_EVERY_MS = 1_000;
+const CHECK_INTERVAL_MS = 1_000;
 
 const PATHS = ['/livez', '/readyz', '/writez', '/metrics', '/status'];
 
@@ -181,7 +181,7 @@ export class Monitoring {
   /** Notices changes, and samples what the probes of the other members have measured. */
   #look(): void {
     const { clock, metrics } = this.#components;
-    this.#cancelLooking = clock.setTimer(() => this.#look(), LOOK_EVERY_MS);
+    this.#cancelLooking = clock.setTimer(() => this.#look(), CHECK_INTERVAL_MS);
     this.#console!.tick();
     for (const { member, report, isAnswering } of this.#peers()) {
       if (report === undefined || !isAnswering) continue;

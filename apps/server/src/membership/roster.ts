@@ -84,7 +84,7 @@ export class Roster {
     return retired?.includes(id) === true && this.member(id) === undefined;
   }
 
-  /** The committed level of the cluster, which every member must support. */
+  /** The committed cluster version, which every member must support. */
   level(commit: number): number {
     return this.#committed(commit)?.level ?? FIRST_LEVEL;
   }

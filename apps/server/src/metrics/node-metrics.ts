@@ -117,11 +117,16 @@ export class NodeMetrics {
     if (this.#admission !== undefined) writeResources(text, this.#admission);
     const commits = 'Time between appending an entry at the leader and its commit.';
     text.metric('histogram', 'commit_duration_seconds', commits, this.#commits);
-    text.metric('histogram', 'flush_duration_seconds', 'Duration of a flush of the log.', flushes);
-    const delays = 'Delay of timers in the process.';
+    text.metric(
+      'histogram',
+      'flush_duration_seconds',
+      'Duration of a flush (fsync) of the log.',
+      flushes,
+    );
+    const delays = 'Event-loop lag: the delay of timers in the process.';
     text.metric('histogram', 'event_loop_delay_seconds', delays, this.#delays);
     this.#writePeers(text);
-    const scrapes = 'Duration of the previous requests for metrics.';
+    const scrapes = 'Duration of the previous scrapes.';
     text.metric('histogram', 'scrape_duration_seconds', scrapes, this.#scrapes);
     const written = text.toString();
     this.#scrapes.observe(this.#clock.now() - view.startedAt);
@@ -133,7 +138,11 @@ export class NodeMetrics {
     for (const [peer, { roundTrips }] of this.#peers) {
       roundTrips.write(text, 'peer_round_trip_seconds', `peer="${peer}"`);
     }
-    text.describe('clock_offset_seconds', 'gauge', 'How far the clock of another member is ahead.');
+    text.describe(
+      'clock_offset_seconds',
+      'gauge',
+      'Clock skew: how far the clock of another member is ahead.',
+    );
     for (const [peer, { offsetMs }] of this.#peers) {
       text.sample('clock_offset_seconds', offsetMs / 1_000, `peer="${peer}"`);
     }
@@ -162,7 +171,7 @@ function writeGauges(text: MetricsText, view: MetricsView): void {
   const seconds = (ms: number | undefined) => ms && ms / 1_000;
   const gauges = [
     ['has_leader', 'Whether the node knows a leader.', status.leader !== undefined],
-    ['is_leader', 'Whether the node leads.', status.role === 'leader'],
+    ['is_leader', 'Whether the node is the leader.', status.role === 'leader'],
     ['term', 'Current Raft term.', status.term],
     ['commit_index', 'Index of the last entry known to be committed.', status.commit],
     ['applied_index', 'Index of the last applied entry.', status.applied],
@@ -192,7 +201,7 @@ function writeGauges(text: MetricsText, view: MetricsView): void {
     ],
   ] as const;
   for (const [name, help, value] of gauges) text.metric('gauge', name, help, value);
-  text.describe('build_info', 'gauge', 'The version of the program.');
+  text.describe('build_info', 'gauge', 'The version of dle.');
   text.sample('build_info', 1, `version="${version}"`);
   const others = members.filter(({ id }) => id !== node);
   text.describe('member_reachable', 'gauge', 'Whether this node is connected to the member.');
@@ -201,7 +210,7 @@ function writeGauges(text: MetricsText, view: MetricsView): void {
   text.describe(
     'member_lag_entries',
     'gauge',
-    'Entries that the member still needs; only at the leader.',
+    'Replication lag: entries that the member still needs; only at the leader.',
   );
   for (const { id, lag } of others) text.sample('member_lag_entries', lag, `peer="${id}"`);
 }

@@ -26,7 +26,11 @@ export function writeResources(text: MetricsText, admission: Admission): void {
     ['file_descriptors_limit', 'Limit for the file descriptors.', ifKnown(maxDescriptors)],
     ['resident_memory_bytes', 'Resident memory of the process.', ifKnown(process.memoryUsage.rss)],
     ['heap_bytes', 'Used memory of the JavaScript heap.', heap.used_heap_size],
-    ['heap_limit_bytes', 'Size of the heap at which the process ends.', heap.heap_size_limit],
+    [
+      'heap_limit_bytes',
+      'Heap size at which the process runs out of memory.',
+      heap.heap_size_limit,
+    ],
     ['client_memory_bytes', 'Memory for the requests and responses of clients.', memory.usedBytes],
     ['client_memory_limit_bytes', 'Limit for the memory of all clients.', memory.maxBytes],
   ] as const;

@@ -56,7 +56,7 @@ export type ClosingStep = (typeof CLOSING_STEPS)[number];
 
 const START = { following: 'Raft has started', leading: 'Raft has started with one voter' };
 const FAILURE = { failed: 'its data cannot be used' };
-const REMOVAL = { removed: 'the cluster does not want it any more' };
+const REMOVAL = { removed: 'it has been removed or replaced' };
 const HALT = { halted: 'its log or its state machine has failed' };
 const REPLACEMENT = {
   installingSnapshot: 'it lacks log entries, and the leader has sent a snapshot',

@@ -118,7 +118,7 @@ export class NodeAcceptor implements Acceptor {
   }
 
   /**
-   * Closes connections that would be refused now. The members or the level of the cluster may have
+   * Closes connections that would be refused now. The members or the cluster version may have
    * changed since they were accepted.
    */
   review(): void {

@@ -215,7 +215,7 @@ export class DleNode {
   }
 
   /**
-   * Replaces the member `lost`, whose data is lost for good, by this new node. Retries until the
+   * Replaces the member `lost`, whose data is permanently lost, by this new node. Retries until the
    * cluster accepts the change or the node closes.
    */
   async replaceLostMember(lost: number): Promise<void> {

@@ -156,9 +156,9 @@ export interface ResolvedOptions
 export type NameOption = (option: string) => string;
 
 /** Schema of a whole number. `what` names the unit in error messages. */
-function whole(least: number, most: number, what = ''): z.ZodNumber {
-  const takes = `a whole number ${what}from ${least} to ${most}`;
-  return z.int(takes).min(least, takes).max(most, takes);
+function integerBetween(min: number, max: number, what = ''): z.ZodNumber {
+  const takes = `a whole number ${what}from ${min} to ${max}`;
+  return z.int(takes).min(min, takes).max(max, takes);
 }
 
 /** Options whose values must not appear in error messages. */
@@ -171,29 +171,31 @@ const HOST_NAMES = "a list of host names without scheme, port or path, such as [
 const HOST_NAME = /^[^\s/:@*?#]+$/;
 const PATH = z.string('the path of a file').min(1, 'the path of a file').optional();
 const DIRECTORY = 'a path or a file: URL';
-const TOKEN = 'a text of at least 16 characters without blanks';
+const TOKEN = 'a string of at least 16 characters without spaces';
 const MS = 'of milliseconds ';
 const BYTES = 'of bytes ';
 
 /** Each message completes the sentence "<option> must be". */
 const schema = z.object({
-  id: whole(1, MAX_NODE_ID).default(1),
+  id: integerBetween(1, MAX_NODE_ID).default(1),
   host: z.string('a name or an address').min(1, 'a name or an address').default('127.0.0.1'),
-  port: whole(0, 65_535).default(9001),
+  port: integerBetween(0, 65_535).default(9001),
   advertise: z.string("an address, such as 'my-host:9001'").optional(),
   peers: z
     .array(z.string(PEERS), PEERS)
     .max(MAX_PEERS, `a list of at most ${MAX_PEERS} addresses`)
     .default([]),
-  nodes: whole(1, MAX_PEERS + 1).optional(),
+  nodes: integerBetween(1, MAX_PEERS + 1).optional(),
   join: z.boolean('true or false').default(false),
   dataDir: z.union([z.string().min(1, DIRECTORY), z.instanceof(URL)], DIRECTORY).default('./data'),
-  segmentSize: whole(4_096, 1024 ** 3, BYTES).default(64 * 1024 ** 2),
-  logRetentionBytes: whole(0, Number.MAX_SAFE_INTEGER, BYTES).default(256 * 1024 ** 2),
+  segmentSize: integerBetween(4_096, 1024 ** 3, BYTES).default(64 * 1024 ** 2),
+  logRetentionBytes: integerBetween(0, Number.MAX_SAFE_INTEGER, BYTES).default(256 * 1024 ** 2),
   // At a lower speed, a receiver could time out while it waits for the largest value.
-  snapshotBytesPerSecond: whole(512 * 1024, Number.MAX_SAFE_INTEGER, BYTES).default(64 * 1024 ** 2),
-  electionTimeoutMs: whole(50, 60_000, MS).default(500),
-  heartbeatIntervalMs: whole(5, 10_000, MS).default(50),
+  snapshotBytesPerSecond: integerBetween(512 * 1024, Number.MAX_SAFE_INTEGER, BYTES).default(
+    64 * 1024 ** 2,
+  ),
+  electionTimeoutMs: integerBetween(50, 60_000, MS).default(500),
+  heartbeatIntervalMs: integerBetween(5, 10_000, MS).default(50),
   tls: z.enum(['off', 'optional', 'required'], 'off, optional or required').default('off'),
   tlsCert: PATH,
   tlsKey: PATH,
@@ -202,7 +204,7 @@ const schema = z.object({
   adminToken: z.string(TOKEN).regex(TOKEN_PATTERN, TOKEN).optional(),
   adminTokenFile: PATH,
   insecure: z.boolean('true or false').default(false),
-  redisPort: whole(0, 65_535).optional(),
+  redisPort: integerBetween(0, 65_535).optional(),
   redisAdvertise: z.string("an address, such as 'my-host:6379'").optional(),
   httpNames: z
     .array(z.string(HOST_NAMES).trim().regex(HOST_NAME, HOST_NAMES), HOST_NAMES)
@@ -248,7 +250,7 @@ export function resolveOptions(
   const isAlone = peers.length === 0 && !rest.join && (nodes ?? 1) === 1;
   if (advertise === undefined && !isAlone && isWildcard(rest.host)) {
     throw invalid(
-      `the other members cannot call ${rest.host}: say with ${nameOf('advertise')} where they reach ` +
+      `the other members cannot connect to ${rest.host}: set ${nameOf('advertise')} to the address of ` +
         `this node, such as my-host:${rest.port}`,
     );
   }

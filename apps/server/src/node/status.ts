@@ -54,7 +54,7 @@ export function nodeStatus(node: NodeState, uptimeMs: number): NodeStatus {
     cluster: node.cluster,
     level: roster.membership?.level,
     role: ROLES[last.name] ?? consensus!.raft.core.role,
-    reason: diskShortage(parts) ?? fullDisks(node) ?? node.reason,
+    reason: diskShortage(parts) ?? diskFullReason(node) ?? node.reason,
     instability: node.running && watch?.instability,
     electionTimeoutMs: watch?.timing.electionTimeoutMs,
     term: core?.term ?? 0,
@@ -113,7 +113,7 @@ function diskShortage({ member, consensus }: Parts): string | undefined {
  * Returns the reason if writes are refused because the disks of this node or of a majority are
  * full.
  */
-function fullDisks({ running, reason }: NodeState): string | undefined {
+function diskFullReason({ running, reason }: NodeState): string | undefined {
   if (running === undefined) return undefined;
   const { core } = running.raft;
   if (core.role === 'leader' && core.isClusterFull) {

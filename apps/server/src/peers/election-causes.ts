@@ -14,7 +14,7 @@ export interface MemberTiming extends Timing {
 /** The delays, each with its words and its remedy apart from a longer timeout. */
 const DELAYS = [
   ['usualRoundTripMs', 'a round trip to node ID takes', ''],
-  ['flushMs', 'a flush of the disk of node ID took about', 'use a faster disk, or '],
+  ['flushMs', 'an fsync at node ID took about', 'use a faster disk, or '],
   ['pauseMs', 'the event loop of node ID was blocked for', 'give the process more CPU time, or '],
 ] as const;
 
@@ -46,8 +46,8 @@ export function causesIn(members: readonly MemberTiming[], timeoutMs: number): M
   if (silent.length > 0) {
     causes.set(
       'silence',
-      `no answer comes from node ${silent.join(', ')} in time, and ${setting}: if the node ` +
-        'runs, look for a network that drops packets in one direction, or raise it on all nodes ' +
+      `node ${silent.join(', ')} does not answer in time, and ${setting}: if the node ` +
+        'runs, look for a one-way network partition, or raise it on all nodes ' +
         'for long round trips',
     );
   }
@@ -56,7 +56,7 @@ export function causesIn(members: readonly MemberTiming[], timeoutMs: number): M
 
 export function unknownCause(timeoutMs: number): string {
   return (
-    'round trips, flushes and pauses are short at the moment, and electionTimeoutMs is ' +
-    `${timeoutMs}: look for a network that loses packets, or raise it on all nodes`
+    'round trips, fsyncs and event-loop pauses are short at the moment, and electionTimeoutMs is ' +
+    `${timeoutMs}: look for packet loss, or raise it on all nodes`
   );
 }

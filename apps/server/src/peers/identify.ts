@@ -41,7 +41,7 @@ export interface NodeInfo extends Member {
   readonly nodes?: readonly Member[] | undefined;
   /** The node waits until it is added to a cluster, and does not form one. */
   readonly joins?: boolean | undefined;
-  /** The highest level that the node supports. */
+  /** The highest cluster version that the node supports. */
   readonly level?: number | undefined;
   /** Ids of the clusters that the node's cluster has replaced. */
   readonly replaced?: readonly string[] | undefined;

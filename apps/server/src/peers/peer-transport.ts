@@ -28,7 +28,7 @@ export interface PeerTransportOptions {
   readonly removalNoticeMs: number;
   /** What this node answers to `identify` requests of the nodes that it connects to. */
   readonly nodeInfo: () => NodeInfo;
-  /** The level that every member must support. */
+  /** The cluster version that every member must support. */
   readonly level: () => number;
   /** The clusters that the cluster of this node has replaced. */
   readonly replaced: () => readonly ReplacedCluster[];
@@ -38,7 +38,7 @@ export interface PeerTransportOptions {
 
 /**
  * Sends Raft messages to the other members. A message is dropped if there is no open connection,
- * because Raft repeats it.
+ * because Raft sends it again.
  */
 export class PeerTransport implements Transport {
   readonly leaderWatch: LeaderWatch;
@@ -122,7 +122,7 @@ export class PeerTransport implements Transport {
     this.#memberFinder.search();
   }
 
-  /** Checks all connections again after the level of the cluster may have changed. */
+  /** Checks all connections again after the cluster version may have changed. */
   review(): void {
     for (const peer of this.#peers.values()) peer.review();
   }

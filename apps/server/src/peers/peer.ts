@@ -66,7 +66,7 @@ export class Peer {
       readonly lost: () => void;
       /** Called with each result of the probe. */
       readonly probed: (peer: Peer) => void;
-      /** The level that the member must support. */
+      /** The cluster version that the member must support. */
       readonly level: () => number;
     },
   ) {
@@ -173,13 +173,13 @@ export class Peer {
     return this.#probe.report;
   }
 
-  /** The highest level that the member supports. Undefined while it is not connected. */
+  /** The highest cluster version that the member supports. Undefined while it is not connected. */
   get level(): number | undefined {
     const rpc = this.#lanes.get('control')?.rpc;
     return rpc && (rpc.welcome.level ?? FIRST_LEVEL);
   }
 
-  /** Checks the open connections again after the level of the cluster may have changed. */
+  /** Checks the open connections again after the cluster version may have changed. */
   review(): void {
     for (const { rpc } of this.#lanes.values()) if (rpc !== undefined) this.#check(rpc);
   }

@@ -30,7 +30,7 @@ type Done = RedisWrite['done'];
 /** The steps of a connection, or of a group, from their first attempt to their replies. */
 interface Run extends StepsCall {
   call: SessionCall | undefined;
-  isRepeated: boolean;
+  isRetry: boolean;
   from: Uint8Array | undefined;
   /** Whether the steps can change something, and so should run through a slot. */
   readonly wantsSlot: boolean;
@@ -113,14 +113,14 @@ export class CommandRunner {
       run.done(replies);
       return;
     }
-    this.#attempt({ ...run, from: rest, isRepeated: false, failedAt: undefined, doubt: undefined });
+    this.#attempt({ ...run, from: rest, isRetry: false, failedAt: undefined, doubt: undefined });
   }
 
   #fail(run: Run, error: DleError): void {
     const hasSlot = run.call !== undefined;
     if (error.effect === 'unknown') {
       if (run.wantsSlot) run.doubt = error;
-      run.isRepeated = hasSlot;
+      run.isRetry = hasSlot;
       if (hasSlot || !run.wantsSlot) this.#retry(run, error);
       else this.#giveUp(run, error);
       return;
@@ -132,7 +132,7 @@ export class CommandRunner {
       for (const part of run.parts) this.#attempt(runOf(part, true));
       return;
     }
-    if (!hasSlot || run.isRepeated || !(hasEnded || isWithoutSlot(error))) {
+    if (!hasSlot || run.isRetry || !(hasEnded || isWithoutSlot(error))) {
       this.#retry(run, error);
       return;
     }
@@ -184,7 +184,7 @@ function runOf(
     protocol,
     caller,
     call: undefined,
-    isRepeated: false,
+    isRetry: false,
     from: undefined,
     wantsSlot,
     failedAt: undefined,

@@ -44,7 +44,7 @@ export class ErrorMapper {
     if (error.code === 'DLE_UNAVAILABLE') return this.#withUnreachable(error);
     // The replica is being replaced, or the store is rebuilding a damaged key file.
     if (error.code === 'DLE_CLOSED' || isKeyFileDamage(error)) {
-      return unavailable('this node could not answer for a moment; try again', error);
+      return unavailable('this node was briefly unavailable; try again', error);
     }
     const { stopped } = this.#components.consensus()?.raft ?? {};
     const isOwn = DISK_FAILURES.has(error.code) || error.code === stopped?.code;

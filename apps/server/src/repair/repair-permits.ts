@@ -21,8 +21,8 @@ const VALID_MS = 2_000;
 const MIN_PERMIT_INTERVAL_MS = 2 * VALID_MS;
 
 /**
- * Shortest and longest pause between two requests for a permit, in milliseconds. It doubles each
- * time. The first pauses are short because leaders may change often, and a new leader refuses all
+ * Shortest and longest backoff between two requests for a permit, in milliseconds. It doubles each
+ * time. The first delays are short because leaders may change often, and a new leader refuses all
  * requests for some seconds.
  */
 export const PERMIT_RETRY_MS: readonly [number, number] = [500, 5_000];

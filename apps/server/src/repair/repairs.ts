@@ -23,7 +23,7 @@ import { PERMIT_RETRY_MS, type RepairPermit, requestRepairPermit } from './repai
  * Shortest and longest time between two resets in one run of the node, in milliseconds. It doubles
  * each time, so a failing disk does not keep the other members busy.
  */
-const RESET_PAUSE_MS: readonly [number, number] = [60_000, 3_600_000];
+const RESET_BACKOFF_MS: readonly [number, number] = [60_000, 3_600_000];
 /** How often a waiting node checks whether the repair is still needed, in milliseconds. */
 const CHECK_MS = 30_000;
 
@@ -210,9 +210,10 @@ export class Repairs {
   async #waitAndReset(damage: string): Promise<void> {
     const { clock } = this.#components;
     const { signal } = this.#closing;
-    const minPauseMs = this.#resets === 0 ? 0 : doubledDelay(...RESET_PAUSE_MS, this.#resets - 1);
-    const earliest = this.#lastResetAt + minPauseMs;
-    for (let tries = 0; this.isWaitingForPermit && !signal.aborted; tries++) {
+    const minBackoffMs =
+      this.#resets === 0 ? 0 : doubledDelay(...RESET_BACKOFF_MS, this.#resets - 1);
+    const earliest = this.#lastResetAt + minBackoffMs;
+    for (let attempt = 0; this.isWaitingForPermit && !signal.aborted; attempt++) {
       const leftMs = Math.max(0, earliest - clock.now());
       const isEarly = leftMs > 0;
       const obstacle = isEarly
@@ -221,10 +222,10 @@ export class Repairs {
       if (obstacle === undefined) break;
       this.#obstacles.report(damage, `the repair has to wait: ${obstacle}`);
       if (this.#phase.name === 'waitingForPermit') this.#phase = { ...this.#phase, obstacle };
-      const pauseMs = isEarly
+      const backoffMs = isEarly
         ? Math.min(leftMs, CHECK_MS)
-        : doubledDelay(...PERMIT_RETRY_MS, tries);
-      await sleep(clock, pauseMs, signal);
+        : doubledDelay(...PERMIT_RETRY_MS, attempt);
+      await sleep(clock, backoffMs, signal);
     }
     if (!signal.aborted) this.#obstacles.end(damage);
     this.#obstacles.clear();

@@ -8,7 +8,7 @@ import type { ReplacementComponents } from './install-snapshot.js';
  * doubles if the disk fails again within this time. Opening reads the whole log, which must not
  * keep a failing disk busy, but a disk that works again must be used without help from an operator.
  */
-const PAUSE_MS: readonly [number, number] = [60_000, 3_600_000];
+const BACKOFF_MS: readonly [number, number] = [60_000, 3_600_000];
 
 export interface ReplicaReopenerComponents extends Omit<ReplacementComponents, 'identity'> {
   readonly clock: Clock;
@@ -28,7 +28,7 @@ export class ReplicaReopener {
   readonly #components: ReplicaReopenerComponents;
   readonly #closing = new AbortController();
   #lastAt = Number.NEGATIVE_INFINITY;
-  #pauseMs = PAUSE_MS[0];
+  #backoffMs = BACKOFF_MS[0];
   /** When the next attempt is due. */
   #dueAt: number | undefined;
 
@@ -45,16 +45,16 @@ export class ReplicaReopener {
 
   /**
    * Reports the error that has stopped Raft or closed the replica. Returns whether the replica will
-   * be opened again, at once or after a pause.
+   * be opened again, at once or after a backoff.
    */
   report(error: DleError): boolean {
     if (!isDamage(error) && !isDiskFailure(error)) return false;
     if (this.#dueAt !== undefined) return true;
     const now = this.#components.clock.now();
-    const leftMs = this.#lastAt + this.#pauseMs - now;
-    this.#pauseMs = leftMs > 0 ? Math.min(2 * this.#pauseMs, PAUSE_MS[1]) : PAUSE_MS[0];
+    const leftMs = this.#lastAt + this.#backoffMs - now;
+    this.#backoffMs = leftMs > 0 ? Math.min(2 * this.#backoffMs, BACKOFF_MS[1]) : BACKOFF_MS[0];
     // Damage is still there after a restart, so the other members get time to repair it first.
-    const afterMs = Math.max(leftMs, isDamage(error) ? PAUSE_MS[0] : 0);
+    const afterMs = Math.max(leftMs, isDamage(error) ? BACKOFF_MS[0] : 0);
     if (afterMs <= 0) this.#reopen(error);
     else void this.#reopenLater(error, now, afterMs);
     return true;
@@ -85,7 +85,7 @@ export class ReplicaReopener {
         await old.abandon(logger);
         return await open();
       } finally {
-        // Opening can take long, so the pause starts after it.
+        // Opening can take long, so the backoff starts after it.
         this.#lastAt = clock.now();
       }
     });

@@ -44,7 +44,8 @@ export class BackupExports {
   ): Promise<BackupPart> {
     const found = this.#exports.get(cursor);
     if (found === undefined) {
-      const message = 'this node has closed the state of this backup; start the backup again';
+      const message =
+        'this node has closed the snapshot that the backup was reading; start the backup again';
       throw new DleError('DLE_CURSOR_LOST', message);
     }
     this.#touch(cursor, found);

@@ -137,7 +137,7 @@ export class RangeCursors {
     if (found === undefined || Number(page) !== found.page) {
       throw new DleError(
         'DLE_CURSOR_LOST',
-        'this node has closed the state that the pages show, because the next page was not ' +
+        'this node has closed the cursor, because the next page was not ' +
           'requested in time or the node has reopened its data; start again',
       );
     }

@@ -88,8 +88,8 @@ export class RangeReader {
   /** Reads about `maxBytes` of entries into `#read`, which stays empty at the end of the range. */
   async #readMore(maxBytes: number): Promise<void> {
     for (let part = this.#parts[0]; part !== undefined; part = this.#parts[0]) {
-      const most = Math.min(this.#limit, MAX_ENTRIES_PER_READ);
-      const { pages } = await part.nextPacked(most, Math.max(maxBytes, 1));
+      const maxEntries = Math.min(this.#limit, MAX_ENTRIES_PER_READ);
+      const { pages } = await part.nextPacked(maxEntries, Math.max(maxBytes, 1));
       this.#read = this.#expired === undefined ? [...pages] : await this.#expired.without(pages);
       if (this.#read.length > 0) return;
       if (pages.length > 0) continue;

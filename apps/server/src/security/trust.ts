@@ -5,7 +5,7 @@ import { detailsOf, elementsIn } from './extensions.js';
 
 /** Longest chain of certificates between a node and an authority. */
 const MAX_DEPTH = 16;
-const LEAST_RSA_BITS = 2_048;
+const MIN_RSA_BITS = 2_048;
 /** RSA and ECDSA with SHA-256, SHA-384 and SHA-512, Ed25519, Ed448. */
 const STRONG_SIGNATURES = new Set([
   ...['2a864886f70d01010b', '2a864886f70d01010c', '2a864886f70d01010d'],
@@ -80,8 +80,8 @@ export function isCurrent({ validFrom, validTo }: X509Certificate): boolean {
 function isUsable(certificate: X509Certificate, purpose: string, below: number): boolean {
   const purposes: readonly string[] | undefined = certificate.keyUsage;
   if (!isCurrent(certificate) || purposes?.includes(purpose) === false) return false;
-  const { modulusLength = LEAST_RSA_BITS } = certificate.publicKey.asymmetricKeyDetails ?? {};
-  if (modulusLength < LEAST_RSA_BITS) return false;
+  const { modulusLength = MIN_RSA_BITS } = certificate.publicKey.asymmetricKeyDetails ?? {};
+  if (modulusLength < MIN_RSA_BITS) return false;
   const { signature, extensions } = detailsOf(certificate.raw);
   // The signature of a root proves nothing, so it may be weak.
   if (!STRONG_SIGNATURES.has(signature) && !hasSigned(certificate, certificate)) return false;
@@ -96,6 +96,8 @@ function isUsable(certificate: X509Certificate, purpose: string, below: number):
 function maxAuthoritiesBelow(extensions: ReturnType<typeof detailsOf>['extensions']): number {
   // OpenSSL has read this extension before, because it says that the certificate is an authority.
   const constraints = elementsIn(extensions.get(BASIC_CONSTRAINTS)!.value)[0]!.content;
-  const most = elementsIn(constraints)[1]?.content;
-  return most === undefined ? MAX_DEPTH : most.reduce((sum, byte) => sum * 256 + byte, 0);
+  const pathLength = elementsIn(constraints)[1]?.content;
+  return pathLength === undefined
+    ? MAX_DEPTH
+    : pathLength.reduce((sum, byte) => sum * 256 + byte, 0);
 }

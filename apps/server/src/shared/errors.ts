@@ -5,7 +5,7 @@ export function unavailable(message: string, cause?: unknown): DleError {
   return new DleError('DLE_UNAVAILABLE', message, { retryable: true, cause });
 }
 
-/** The level of the cluster does not allow the request yet. */
+/** The cluster version does not allow the request yet. */
 export function upgradeNotFinished(): DleError {
   const message =
     'this needs newer nodes, and works once the upgrade of the cluster is finished: ' +

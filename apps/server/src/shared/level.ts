@@ -3,8 +3,8 @@ import { FIRST_LEVEL } from '@dle/protocol';
 import type { Configuration } from '@dle/raft';
 
 /*
- * The level of a cluster says which features all its members support. It is a part of the
- * configuration.
+ * The cluster version, `level` in code and on the wire, says which features all its members
+ * support. It is a part of the configuration.
  *
  *   1  Puts, deletes and reads.
  *   2  Transactions, sessions, locks and times to live. Keys that begin with ff 'dle' are reserved
@@ -14,11 +14,11 @@ import type { Configuration } from '@dle/raft';
  *      and a member can ask the leader for its time.
  */
 
-/** From this level on, the cluster stores its own records beside those of clients. */
+/** From this cluster version on, the cluster stores its own records beside those of clients. */
 export const COORDINATION_LEVEL = 2;
-/** From this level on, the cluster can require tokens from clients. */
+/** From this cluster version on, the cluster can require tokens from clients. */
 export const ACCESS_LEVEL = 3;
-/** From this level on, Redis commands run through slots, and their expiry counts downtime. */
+/** From this cluster version on, Redis commands run through slots, and their expiry counts downtime. */
 export const REDIS_LEVEL = 4;
 
 /**
@@ -40,7 +40,7 @@ export function outdated(
 ): DleError | undefined {
   if (newest >= level) return undefined;
   const message =
-    `node ${node} runs a release that is too old for this cluster: it supports level ${newest}, and ` +
-    `the cluster has been upgraded to level ${level}. Start it with the release of the other members`;
+    `node ${node} runs a release that is too old for this cluster: it supports cluster version ${newest}, but ` +
+    `the cluster has been upgraded to version ${level}. Start it with the release of the other members`;
   return new DleError('DLE_HELLO_REFUSED', message);
 }

@@ -73,7 +73,7 @@ export class Work {
 
 function tooLong(maxMs: number): DleError {
   const message =
-    `the call takes more than ${maxMs} ms in one piece, a fifth of electionTimeoutMs, and has ` +
+    `the call takes more than ${maxMs} ms without yielding, a fifth of electionTimeoutMs, and has ` +
     `changed nothing: split it into calls of at most ${MAX_CALL_KEYS} keys and 12 MiB`;
   return new DleError('DLE_LIMIT', message);
 }

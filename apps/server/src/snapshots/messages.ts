@@ -90,11 +90,11 @@ export function encodeSnapshotRequest(request: SnapshotRequest): readonly [Contr
 /** @throws DleError `DLE_FORMAT` */
 export function parseSnapshotRequest(control: Control, raw: Uint8Array): SnapshotRequest {
   const { op } = control;
-  const id = { term: whole(control, 'term'), index: whole(control, 'index') };
+  const id = { term: integerField(control, 'term'), index: integerField(control, 'index') };
   switch (op) {
     case 'snapshotBegin': {
-      const floor = { index: id.index, term: whole(control, 'entryTerm'), state: raw };
-      return { op, ...id, floor, bytes: whole(control, 'bytes') };
+      const floor = { index: id.index, term: integerField(control, 'entryTerm'), state: raw };
+      return { op, ...id, floor, bytes: integerField(control, 'bytes') };
     }
     case 'snapshotChunk': {
       const [after, next] = [key(control, 'after'), key(control, 'next')];
@@ -114,7 +114,7 @@ export function parseProgress(control: Control): Progress {
   return { after: key(control, 'after'), complete };
 }
 
-function whole(control: Control, name: string): number {
+function integerField(control: Control, name: string): number {
   const value = control[name];
   if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0) return value;
   throw invalid(`${name} must be a whole number`);

@@ -27,7 +27,7 @@ const FINISH_TIMEOUT_MS = 120_000;
  * for a restart of the receiver. Raft requests another transfer when the receiver is back.
  */
 const SILENT_MS = 30_000;
-/** Pause between two attempts, in milliseconds. */
+/** Delay between two attempts, in milliseconds. */
 const RETRY_MS = 200;
 
 export interface SnapshotSenderComponents {

@@ -28,8 +28,8 @@ export class AppliedState {
     return this.#store.getView(key);
   }
 
-  keysInOrder(range: KeyBounds, most: number): Uint8Array[] {
-    return firstKeysIn(this.#store, range, most);
+  keysInOrder(range: KeyBounds, limit: number): Uint8Array[] {
+    return firstKeysIn(this.#store, range, limit);
   }
 
   isDeleted(): boolean {

@@ -7,8 +7,8 @@ const READ_AHEAD = 1_000;
 const MAX_RANGES = 32;
 
 export interface FirstKeysSource {
-  /** Returns the first `most` keys of a range in order, and perhaps keys that no longer exist. */
-  readonly list: (range: KeyBounds, most: number) => Uint8Array[];
+  /** Returns the first `limit` keys of a range in order, and perhaps keys that no longer exist. */
+  readonly list: (range: KeyBounds, limit: number) => Uint8Array[];
   readonly exists: (key: Uint8Array) => boolean;
 }
 

@@ -43,7 +43,7 @@ export class LatestState {
     this.#store = store;
     this.#counts = counts;
     this.#firstKeys = new FirstKeys({
-      list: (range, most) => this.keysInOrder(range, most),
+      list: (range, limit) => this.keysInOrder(range, limit),
       exists: (key) => this.read(key) !== undefined,
     });
   }
@@ -157,13 +157,13 @@ export class LatestState {
     return this.#firstKeys.find(`${latin1(gte)} ${lt === undefined ? '' : latin1(lt)}`, range);
   }
 
-  /** Returns the keys of a range, unordered. It stops at `most + 1` keys. */
-  keysIn(range: KeyBounds, most: number): Uint8Array[] {
+  /** Returns the keys of a range, unordered. It stops at `limit + 1` keys. */
+  keysIn(range: KeyBounds, limit: number): Uint8Array[] {
     const { gte, lt } = range;
     const found: Uint8Array[] = [];
     const iterator = this.#store.keys(lt === undefined ? { gte } : { gte, lt });
     try {
-      while (found.length <= most) {
+      while (found.length <= limit) {
         const some = iterator.nextvSync(LISTED_AT_ONCE);
         if (some.length === 0) break;
         for (const key of some) if (this.#pending.get(key) === undefined) found.push(key);
@@ -174,7 +174,7 @@ export class LatestState {
     for (const { key, value } of this.#pending.values()) {
       if (value !== undefined && isWithin(range, key)) found.push(key);
     }
-    return found.slice(0, most + 1);
+    return found.slice(0, limit + 1);
   }
 
   /** Tells `#firstKeys` the puts that were applied before this state has read them from the log. */
@@ -193,10 +193,10 @@ export class LatestState {
     });
   }
 
-  /** Returns the first `most` keys of a range. It may contain keys that are being deleted. */
-  keysInOrder(range: KeyBounds, most: number): Uint8Array[] {
-    const found = firstKeysIn(this.#store, range, most);
-    const last = found.length < most ? undefined : found.at(-1);
+  /** Returns the first `limit` keys of a range. It may contain keys that are being deleted. */
+  keysInOrder(range: KeyBounds, limit: number): Uint8Array[] {
+    const found = firstKeysIn(this.#store, range, limit);
+    const last = found.length < limit ? undefined : found.at(-1);
     for (const { key, value } of this.#pending.values()) {
       if (value === undefined || !isWithin(range, key)) continue;
       if (last === undefined || compareBytes(key, last) < 0) found.push(key);
@@ -204,15 +204,15 @@ export class LatestState {
     found.sort(compareBytes);
     return found
       .filter((key, at) => at === 0 || compareBytes(found[at - 1]!, key) !== 0)
-      .slice(0, most);
+      .slice(0, limit);
   }
 }
 
-/** Returns the first `most` keys of a range in the store. */
-export function firstKeysIn(store: LogStore, { gte, lt }: KeyBounds, most: number): Uint8Array[] {
+/** Returns the first `limit` keys of a range in the store. */
+export function firstKeysIn(store: LogStore, { gte, lt }: KeyBounds, limit: number): Uint8Array[] {
   const iterator = store.keys(lt === undefined ? { gte } : { gte, lt });
   try {
-    return iterator.nextvSync(most);
+    return iterator.nextvSync(limit);
   } finally {
     void iterator.close();
   }

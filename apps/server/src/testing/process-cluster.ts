@@ -27,7 +27,7 @@ export interface ProcessClusterOptions {
   readonly front?: (id: number, port: number) => Promise<string>;
 }
 
-/** Pause between two checks of a condition, in milliseconds. */
+/** Delay between two checks of a condition, in milliseconds. */
 const POLL_MS = 50;
 /** The ports of test nodes. Test runs on one machine need separate ranges. */
 const [LOWEST_PORT, HIGHEST_PORT] = (process.env.DLE_TEST_PORTS ?? '10000-31999')

@@ -65,16 +65,16 @@ export class LongPolls {
   }
 
   /**
-   * Adds a poll unless `most` of its kind are waiting.
+   * Adds a poll unless `maxPolls` of its kind are waiting.
    *
    * @throws DleError `DLE_LIMIT` if there are too many polls, `DLE_OVERLOADED` if they are too
    *   large, `DLE_UNAVAILABLE`
    */
-  add<Poll extends LongPoll>(kind: PollKind<Poll>, poll: Poll, most: number = MAX_POLLS): void {
+  add<Poll extends LongPoll>(kind: PollKind<Poll>, poll: Poll, maxPolls: number = MAX_POLLS): void {
     if (this.#closed !== undefined) throw this.#closed;
     if (!kind.isLeadersOnly && !this.#components.hasLeader()) throw noLeader();
     const usage = this.usage(kind);
-    if (usage.count >= most) {
+    if (usage.count >= maxPolls) {
       const advice = kind.advice === undefined ? '' : `: ${kind.advice}`;
       const message = `${usage.count} ${kind.name} are already waiting, which is the maximum${advice}`;
       throw new DleError('DLE_LIMIT', message);
@@ -153,6 +153,6 @@ export class LongPolls {
 
 function noLeader(): DleError {
   return unavailable(
-    'this node hears no leader and may miss changes; try again, or ask another node',
+    'this node has no contact with a leader and may miss changes; try again, or ask another node',
   );
 }

@@ -79,13 +79,13 @@ export class Watches {
 
   /**
    * Calls `settle` with the changes after the revision `after`. It waits for the first change, for
-   * `waitMs` at most. `isGone` says whether the client has stopped waiting. `most`: the limit of
+   * `waitMs` at most. `isGone` says whether the client has stopped waiting. `maxPolls`: the limit of
    * waiting polls.
    *
    * @throws DleError `DLE_LIMIT`, `DLE_OVERLOADED`, `DLE_UNAVAILABLE`
    */
-  poll(query: Query, isGone: () => boolean, settle: SettlePoll, most?: number): void {
-    this.#poll(this.#watches, query, isGone, settle, most);
+  poll(query: Query, isGone: () => boolean, settle: SettlePoll, maxPolls?: number): void {
+    this.#poll(this.#watches, query, isGone, settle, maxPolls);
   }
 
   /** Calls `changed` once: after the next change in `range`, after `MAX_WAIT_MS`, or on failure. */
@@ -104,7 +104,7 @@ export class Watches {
     { range, after, waitMs }: Query,
     isGone: () => boolean,
     settle: SettlePoll,
-    most?: number,
+    maxPolls?: number,
   ): void {
     const { clock, polls } = this.#components;
     const poll = new Poll({
@@ -120,7 +120,7 @@ export class Watches {
         settle(error, answer);
       },
     });
-    polls.add(kind, poll, most);
+    polls.add(kind, poll, maxPolls);
     this.#arrived.add(poll);
     this.#schedule();
   }

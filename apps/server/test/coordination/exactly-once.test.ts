@@ -57,8 +57,8 @@ it('keeps the outcome of a later call when a late copy of an earlier one arrives
   const late = { call: session.call(), do: [increment] };
   await node.txn(early);
   await node.txn(late);
-  for (const isRepeated of [false, true]) {
-    await expect(node.txn(early, isRepeated)).rejects.toMatchObject({
+  for (const isRetry of [false, true]) {
+    await expect(node.txn(early, isRetry)).rejects.toMatchObject({
       code: 'DLE_INVALID_ARGUMENT',
     });
     expect((await node.txn(late, true)).results).toEqual([2]);
@@ -70,8 +70,8 @@ it('refuses a copied client that uses the same session, and keeps the results of
   const call = session.call();
   await node.txn({ call, do: [increment] });
   const copy = { call: { ...call, random: 5 }, do: [increment] };
-  for (const isRepeated of [false, true]) {
-    await expect(node.txn(copy, isRepeated)).rejects.toThrow('two processes use the same session');
+  for (const isRetry of [false, true]) {
+    await expect(node.txn(copy, isRetry)).rejects.toThrow('two processes use the same session');
   }
   expect((await node.txn({ call, do: [increment] }, true)).results).toEqual([1]);
 });

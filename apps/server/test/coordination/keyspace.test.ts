@@ -274,14 +274,14 @@ describe('commands in a slot', () => {
     node.isQuick = true;
     await node.lead();
     // The last step has changed nothing, so the port sends it again.
-    expect(await node.redis(lines, { call, isRepeated: true })).toEqual([':1', '$1 1', ':2']);
+    expect(await node.redis(lines, { call, isRetry: true })).toEqual([':1', '$1 1', ':2']);
     expect(node.text('n')).toBe('2');
   });
 
   it('do not run when a late copy arrives after a repetition that has changed nothing', async () => {
     const call = (await node.openSession()).call();
     await node.redis(['SET lock other']);
-    expect(await node.redis(['SETNX lock me'], { call, isRepeated: true })).toEqual([':0']);
+    expect(await node.redis(['SETNX lock me'], { call, isRetry: true })).toEqual([':0']);
     await node.redis(['DEL lock']);
     await node.redis(['SETNX lock me'], { call });
     expect(node.text('lock')).toBeUndefined();
@@ -291,7 +291,7 @@ describe('commands in a slot', () => {
     const call = (await node.openSession()).call();
     await node.redis([`SETRANGE k ${8 * 1024 * 1024 - 1} x`]);
     expect((await node.redis(['GETDEL k'], { call }))[0]).toMatch(/^\$8388608 /);
-    const [again] = await node.redis(['GETDEL k'], { call, isRepeated: true });
+    const [again] = await node.redis(['GETDEL k'], { call, isRetry: true });
     expect(again).toMatch(/^-ERR .* has run, but its large reply was lost/);
   });
 });
@@ -321,7 +321,9 @@ describe('the time of a turn', () => {
     expect(reply).toMatch(/^-ERR DLE_LIMIT .*electionTimeoutMs/);
     expect(node.clock.now() - began).toBeLessThan(250);
     const conditions = many.map((key) => ({ type: 'exists', key: toBytes(key) }) as const);
-    await expect(node.txn({ if: conditions, do: [put('k', '1')] })).rejects.toThrow('in one piece');
+    await expect(node.txn({ if: conditions, do: [put('k', '1')] })).rejects.toThrow(
+      'without yielding',
+    );
     expect(node.text('k')).toBeUndefined();
   });
 

@@ -148,12 +148,12 @@ class Run {
     }
   }
 
-  #send(request: Request, isRepeated: boolean): Reply {
+  #send(request: Request, isRetry: boolean): Reply {
     this.#sent.push(request);
     const { type, name, call } = request;
     if (type === 'lock') return this.node.lock(call, name, `of ${call.slot}`);
     const release: Operation = { type, key: toBytes(name) };
-    return this.node.ask([{ call, do: [release] }], isRepeated);
+    return this.node.ask([{ call, do: [release] }], isRetry);
   }
 
   #notice(): void {

@@ -25,9 +25,9 @@ async function lock(of: TestSession, slot = 0, value?: string): Promise<number> 
 }
 
 /** Returns whether the slot held the lock. */
-async function release(of: TestSession, slot = 0, isRepeated = false): Promise<boolean> {
+async function release(of: TestSession, slot = 0, isRetry = false): Promise<boolean> {
   const wish = { call: of.call(slot), do: [{ type: 'release' as const, key: toBytes('l') }] };
-  return (await node.txn(wish, isRepeated)).results![0] as boolean;
+  return (await node.txn(wish, isRetry)).results![0] as boolean;
 }
 
 const held = (token: number) => ({ type: 'held' as const, key: toBytes('l'), token });

@@ -73,7 +73,7 @@ const wish = fc.record({
 });
 const request = fc.record({
   wishes: fc.array(wish, { minLength: 1, maxLength: 3 }),
-  isRepeated: fc.boolean(),
+  isRetry: fc.boolean(),
 });
 const event = fc.oneof(
   {
@@ -95,7 +95,7 @@ const event = fc.oneof(
     arbitrary: fc.record({
       type: fc.constant('again' as const),
       at: fc.nat(),
-      isRepeated: fc.boolean(),
+      isRetry: fc.boolean(),
     }),
   },
   {
@@ -166,8 +166,8 @@ class Run {
     switch (event.type) {
       case 'ask':
         this.#ask(
-          event.requests.map(({ wishes, isRepeated }) => {
-            return { wishes: wishes.map((one) => this.#wishOf(one)), isRepeated };
+          event.requests.map(({ wishes, isRetry }) => {
+            return { wishes: wishes.map((one) => this.#wishOf(one)), isRetry };
           }),
         );
         break;
@@ -181,7 +181,7 @@ class Run {
       }
       case 'again': {
         const again = this.#sent[event.at % this.#sent.length];
-        if (again !== undefined) await this.#askAgain(again, event.isRepeated);
+        if (again !== undefined) await this.#askAgain(again, event.isRetry);
         break;
       }
       case 'deleteRange': {
@@ -236,19 +236,17 @@ class Run {
   }
 
   /** Sends requests in one turn of the event loop, and computes their expected results. */
-  #ask(
-    requests: readonly { readonly wishes: readonly Wish[]; readonly isRepeated: boolean }[],
-  ): void {
+  #ask(requests: readonly { readonly wishes: readonly Wish[]; readonly isRetry: boolean }[]): void {
     const node = this.node;
     const model = this.#model;
     const before = model.index;
-    const replies = requests.map(({ wishes, isRepeated }) => node.ask(wishes, isRepeated));
+    const replies = requests.map(({ wishes, isRetry }) => node.ask(wishes, isRetry));
     node.clock.endTurn();
     const isFull = node.refusal?.code === 'DLE_DISK_FULL';
-    const steps = requests.map(({ wishes, isRepeated }) =>
+    const steps = requests.map(({ wishes, isRetry }) =>
       wishes.map((one) => {
         this.#sent.push(one);
-        const step = model.evaluate(one, isRepeated, node.clock.now());
+        const step = model.evaluate(one, isRetry, node.clock.now());
         if (step.next !== undefined && isFull && !step.onlyDeletes) return undefined;
         if (step.next !== undefined) model.add(step.next);
         return step;
@@ -263,16 +261,16 @@ class Run {
     }
   }
 
-  async #askAgain(one: Wish, isRepeated: boolean): Promise<void> {
+  async #askAgain(one: Wish, isRetry: boolean): Promise<void> {
     const listsKeys = one.do?.some(({ type }) => type === 'deleteRange' || type === 'closeSession');
-    if (listsKeys === true) await this.#askAlone(one, isRepeated);
-    else this.#ask([{ wishes: [one], isRepeated }]);
+    if (listsKeys === true) await this.#askAlone(one, isRetry);
+    else this.#ask([{ wishes: [one], isRetry }]);
   }
 
   /** Used for transactions that list keys before they are evaluated, or close a session. */
-  async #askAlone(one: Wish, isRepeated = false): Promise<void> {
+  async #askAlone(one: Wish, isRetry = false): Promise<void> {
     await this.#quiet();
-    this.#ask([{ wishes: [one], isRepeated }]);
+    this.#ask([{ wishes: [one], isRetry }]);
     await this.#quiet();
     for (const [at, { id }] of this.#sessions.entries()) {
       if (!this.#model.state.sessions.has(idOf({ session: id }))) await this.#openSession(at);

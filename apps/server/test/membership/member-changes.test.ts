@@ -113,9 +113,9 @@ describe('a membership change', () => {
   it('is one change of the configuration, and keeps the level and the ids of removed members', async () => {
     const leader = new Leader([1, 2, 3], { learners: [4], retired: [9], level: 2 });
     const changes = leader.changes();
-    expect(await changes.carryOut(promote(4))).toBe(11);
-    expect(await changes.carryOut(remove(3))).toBe(11);
-    expect(await changes.carryOut(replace(2, 4))).toBe(11);
+    expect(await changes.run(promote(4))).toBe(11);
+    expect(await changes.run(remove(3))).toBe(11);
+    expect(await changes.run(replace(2, 4))).toBe(11);
     expect(leader.asked).toMatchObject([
       { promote: [4] },
       { remove: [3], members: { retired: [9, 3], level: 2 } },
@@ -125,7 +125,7 @@ describe('a membership change', () => {
 
   it('replaces a learner by a learner', async () => {
     const leader = new Leader([1, 2, 3], { learners: [4, 5] });
-    await leader.changes().carryOut(replace(4, 5));
+    await leader.changes().run(replace(4, 5));
     expect(leader.asked).toMatchObject([{ remove: [4] }]);
     expect(leader.asked[0]).not.toHaveProperty('promote');
   });
@@ -133,10 +133,10 @@ describe('a membership change', () => {
   it('succeeds without effect if it is already made and committed', async () => {
     const leader = new Leader([1, 2, 4], { retired: [3] });
     const done = [promote(4), remove(3), replace(3, 4)];
-    for (const change of done) expect(await leader.changes().carryOut(change)).toBe(7);
+    for (const change of done) expect(await leader.changes().run(change)).toBe(7);
     leader.commit = 6;
     for (const change of done) {
-      expect(await refusalOf(leader.changes().carryOut(change))).toMatchObject({
+      expect(await refusalOf(leader.changes().run(change))).toMatchObject({
         retryable: true,
         details: { reason: 'changeUnderWay' },
       });
@@ -146,7 +146,7 @@ describe('a membership change', () => {
 
   it('is not complete while joint consensus lasts', async () => {
     const leader = new Leader([1, 2, 4], { outgoing: [1, 2, 3] });
-    expect(await refusalOf(leader.changes().carryOut(promote(4)))).toMatchObject({
+    expect(await refusalOf(leader.changes().run(promote(4)))).toMatchObject({
       details: { reason: 'changeUnderWay' },
     });
   });
@@ -159,7 +159,7 @@ describe('a membership change', () => {
       const leader = new Leader([1, 2, 3]);
       leader.silentMs.set(3, silentMs);
       if (gone) leader.unreachable.add(3);
-      const refusal = await refusalOf(leader.changes().carryOut(remove(2)));
+      const refusal = await refusalOf(leader.changes().run(remove(2)));
       expect(refusal).toMatchObject({
         code: 'DLE_CHANGE_REFUSED',
         retryable: false,
@@ -168,7 +168,7 @@ describe('a membership change', () => {
       expect(refusal.message).toContain('of the new voters 1, 3');
       expect(leader.asked).toEqual([]);
       // The silent voter itself can be removed.
-      expect(await leader.changes().carryOut(remove(3))).toBe(11);
+      expect(await leader.changes().run(remove(3))).toBe(11);
     }
   });
 
@@ -179,13 +179,13 @@ describe('a membership change', () => {
     Object.defineProperty(leader, 'silentMs', {
       get: () => (++looks < 4 ? new Map() : answers),
     });
-    expect(await leader.changes().carryOut(remove(2))).toBe(11);
+    expect(await leader.changes().run(remove(2))).toBe(11);
     expect(looks).toBe(4);
   });
 
   it('that removes the leader first transfers leadership, and names the new leader', async () => {
     const leader = new Leader([1, 2, 3]);
-    const handedOver = await refusalOf(leader.changes().carryOut(remove(1)));
+    const handedOver = await refusalOf(leader.changes().run(remove(1)));
     expect(handedOver).toMatchObject({
       code: 'DLE_NOT_LEADER',
       retryable: true,
@@ -197,7 +197,7 @@ describe('a membership change', () => {
   it('that removes the only voter is refused by Raft', async () => {
     const leader = new Leader([1], { learners: [2] });
     leader.change = (settle) => settle(new DleError('DLE_CHANGE_REFUSED', 'nobody'), 0);
-    expect((await refusalOf(leader.changes().carryOut(remove(1)))).message).toBe('nobody');
+    expect((await refusalOf(leader.changes().run(remove(1)))).message).toBe('nobody');
   });
 
   it.each([
@@ -206,7 +206,7 @@ describe('a membership change', () => {
     ['a voter in place of another', replace(2, 3), 'invalid'],
   ])('refuses %s', async (_, change, reason) => {
     const leader = new Leader([1, 2, 3], { retired: [9] });
-    const refusal = await refusalOf(leader.changes().carryOut(change));
+    const refusal = await refusalOf(leader.changes().run(change));
     expect(refusal).toMatchObject({ code: 'DLE_CHANGE_REFUSED', details: { reason } });
     expect(leader.asked).toEqual([]);
   });
@@ -216,7 +216,7 @@ describe('a membership change', () => {
     leader.change = (settle) => {
       settle(new DleError('DLE_OUTCOME_UNKNOWN', 'the leader changed', { effect: 'unknown' }), 0);
     };
-    const unsure = await refusalOf(leader.changes().carryOut(remove(2)));
+    const unsure = await refusalOf(leader.changes().run(remove(2)));
     expect(unsure).toMatchObject({ code: 'DLE_OUTCOME_UNKNOWN', effect: 'unknown' });
     expect(unsure.message).toContain('dle member list');
   });

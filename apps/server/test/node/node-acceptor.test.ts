@@ -91,7 +91,7 @@ describe('a node that accepts connections from members', () => {
     upgrading.review();
     expect(closed.map(({ code }) => code)).toEqual(['DLE_HELLO_REFUSED']);
     expect(closed[0]!.message).toMatch(
-      new RegExp(`node 2 runs a release that is too old .* level 1, .* level ${NEWEST_LEVEL}`),
+      new RegExp(`node 2 runs a release that is too old .* version 1, .* version ${NEWEST_LEVEL}`),
     );
     expect(codeOf(() => upgrading.hello(hello(2, 'i2')))).toBe('DLE_HELLO_REFUSED');
     const newest = { level: NEWEST_LEVEL };

@@ -90,7 +90,7 @@ describe('resolveOptions', () => {
     [['--segment-size=64XB'], "--segment-size: '64XB' is not a size such as 64MB, 512KB or 1GB"],
     [
       ['--host=0.0.0.0', '--peers=localhost:9002'],
-      'the other members cannot call 0.0.0.0: say with --advertise where they reach this node, ' +
+      'the other members cannot connect to 0.0.0.0: set --advertise to the address of this node, ' +
         'such as my-host:9001',
     ],
   ])('tells a user in words what is wrong with %j', async (words, message) => {

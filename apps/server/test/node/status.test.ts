@@ -15,8 +15,16 @@ type Lists = Partial<Pick<CoreStatus, 'role' | 'voters' | 'outgoing' | 'learners
  */
 function statusOf(lists: Lists, more: { removed?: boolean; transferTarget?: number } = {}) {
   const core = {
-    ...{ id: 1, role: 'leader', term: 2, leader: 1, lastIndex: 100, durableIndex: 99, commit: 90 },
-    ...{ voters: [1, 2, 3], outgoing: [], learners: [] },
+    id: 1,
+    role: 'leader',
+    term: 2,
+    leader: 1,
+    lastIndex: 100,
+    durableIndex: 99,
+    commit: 90,
+    voters: [1, 2, 3],
+    outgoing: [],
+    learners: [],
     peers: [2, 3, 4].map((id) => ({ id, match: 90, isCaughtUp: id !== 3 })),
     ...lists,
   };

@@ -60,8 +60,8 @@ const CAUSES: readonly (readonly [string, (node: Watching) => void])[] = [
     ({ set }) => set({ report: { pauseMs: 700, flushMs: 150 } }),
   ],
   ['but 100 at node 2', ({ set }) => set({ report: { electionTimeoutMs: 100 } })],
-  ['no answer comes from node 2, 3', ({ set }) => set({ isAnswering: false, isSilent: true })],
-  ['a network that loses packets', () => {}],
+  ['node 2, 3 does not answer in time', ({ set }) => set({ isAnswering: false, isSilent: true })],
+  ['look for packet loss', () => {}],
 ];
 
 describe.each([

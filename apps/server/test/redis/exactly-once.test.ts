@@ -40,7 +40,7 @@ it('a node whose session has ended opens another one', async () => {
     otherwise: [],
   };
   const { caller } = run.mock.calls[0]![0];
-  coordinator.transact([transaction as never], { isRepeated: false, caller }, () => {});
+  coordinator.transact([transaction as never], { isRetry: false, caller }, () => {});
   await world.until('the end of the session', () => !store.has(session));
   expect(await redis.incr('n')).toBe(2);
 });

@@ -3,7 +3,7 @@ import { addressOf } from '@dle/virtual';
 import { world } from '@dle/virtual/testing';
 import { AbstractConnector, Redis } from 'ioredis';
 import { onTestFinished } from 'vitest';
-import type { TestClusterOptions } from '../support/test-cluster.js';
+import type { ClusterOptions } from '../support/virtual-cluster.js';
 import { VirtualCluster } from '../support/virtual-cluster.js';
 
 const REDIS_PORT = 6_379;
@@ -19,7 +19,7 @@ export interface RedisCluster {
 /** Starts nodes with Redis ports on virtual time. The test file calls `onVirtualTime()`. */
 export async function startRedisCluster(
   size: number,
-  options: TestClusterOptions = {},
+  options: ClusterOptions = {},
   startNode = (cluster: VirtualCluster, id: number): Promise<unknown> => cluster.startNode(id),
 ): Promise<RedisCluster> {
   const cluster = new VirtualCluster(size, { redisPort: REDIS_PORT, ...options });

@@ -35,7 +35,10 @@ function setUp(failing: DleError | undefined) {
     },
   } as unknown as RaftRunner;
   const reopener: ReplicaReopener = new ReplicaReopener({
-    ...{ clock, logger: silentLogger, raftRunner, hasFailed: () => isOut },
+    clock,
+    logger: silentLogger,
+    raftRunner,
+    hasFailed: () => isOut,
     open: async () => {
       opened.push(now);
       if (failing !== undefined) throw failing;

@@ -12,9 +12,9 @@ import { MemVfs } from '@dle/storage/testing';
 import { addressOf, type VirtualProcess } from '@dle/virtual';
 import { world } from '@dle/virtual/testing';
 import { onTestFinished } from 'vitest';
-import { createNode, type DleNode } from '../../src/index.js';
+import type { Consensus } from '../../src/consensus/raft-runner.js';
+import { createNode, type DleNode, type NodeOptions } from '../../src/index.js';
 import type { NodeComponents } from '../../src/node/options.js';
-import { TestCluster, type TestClusterOptions } from './test-cluster.js';
 
 const PORT = 9_001;
 const FAILURE_TIMEOUT_MS = 20_000;
@@ -24,19 +24,16 @@ export function endpointOf(host: number): string {
   return `${addressOf(host)}:${PORT}`;
 }
 
-/** Returns a client in a process of its own. */
-export function virtualClient(
-  options: ClientOptions,
-  process: VirtualProcess = world.process(),
-): Client {
-  return new Client(process.components, options);
-}
-
 /** Returns components with a disk in memory, for a part of a node that a test runs alone. */
 export function virtualDisk(seed: number): { vfs: MemVfs; clock: Clock; random: Random } {
   const { clock } = world;
   const random = new SeededRandom(seed);
   return { vfs: new MemVfs({ random, clock }), clock, random };
+}
+
+export interface ClusterOptions extends NodeOptions {
+  /** A longer log is purged even if a member that is down still needs it. */
+  readonly maxLogBytes?: number;
 }
 
 /** A line of the log of a node, with its fields. */
@@ -47,27 +44,30 @@ export interface LogLine {
 }
 
 /** A cluster on virtual time and the virtual network. The test file calls `onVirtualTime()`. */
-export class VirtualCluster extends TestCluster {
+export class VirtualCluster {
+  /** The node with id 1 is at index 0. A stopped node is undefined. */
+  readonly nodes: (DleNode | undefined)[] = [];
   readonly disks: { readonly vfs: MemVfs }[];
   /** The addresses of the first members. */
   readonly addresses: readonly string[];
   readonly client: Client;
-  readonly #options: TestClusterOptions;
+  readonly #options: ClusterOptions;
   readonly #processes: VirtualProcess[] = [];
   readonly #logs: LogLine[][] = [];
 
   /** Resolves when all nodes run and one leads. */
-  static async start(size: number, options: TestClusterOptions = {}): Promise<VirtualCluster> {
+  static async start(size: number, options: ClusterOptions = {}): Promise<VirtualCluster> {
     const cluster = new VirtualCluster(size, options);
     await Promise.all(cluster.disks.map((_, at) => cluster.startNode(at + 1)));
-    await cluster.formed();
+    await world.until('a cluster that has formed', () =>
+      cluster.nodes.every((node) => node?.internals.consensus !== undefined),
+    );
     await cluster.leader();
     return cluster;
   }
 
   /** Starts no node yet. */
-  constructor(size: number, options: TestClusterOptions = {}) {
-    super();
+  constructor(size: number, options: ClusterOptions = {}) {
     const ids = Array.from({ length: size }, (_, at) => at + 1);
     // The virtual hosts are not this machine, where a node would need no credentials.
     this.#options = { insecure: true, ...options };
@@ -79,14 +79,17 @@ export class VirtualCluster extends TestCluster {
   /** Starts a new process. `options` and `components` replace those of the cluster. */
   async startNode(
     id: number,
-    options: TestClusterOptions = {},
+    options: ClusterOptions = {},
     components: Partial<NodeComponents> = {},
   ): Promise<DleNode> {
     const { vfs } = this.disks[id - 1]!;
     if (vfs.down) vfs.restart();
     const process = world.process(id);
     this.#processes[id - 1] = process;
-    const { options: common, tuning } = this.settingsOf(id, this.#options, endpointOf(id));
+    const { maxLogBytes, ...given } = this.#options;
+    const peers = this.addresses.filter((other) => other !== endpointOf(id));
+    const common = { dataDir: '/data', ...given, id, host: addressOf(id), port: PORT, peers };
+    const tuning = { core: maxLogBytes === undefined ? {} : { maxLogBytes } };
     const parts = { ...process.components, vfs, tuning, logger: this.#loggerOf(id), ...components };
     const node = await createNode({ ...common, ...options }, parts);
     this.nodes[id - 1] = node;
@@ -94,7 +97,7 @@ export class VirtualCluster extends TestCluster {
   }
 
   /** Starts node `id`, and returns the error with which it stops. */
-  async failureOf(id: number, options: TestClusterOptions = {}): Promise<DleError> {
+  async failureOf(id: number, options: ClusterOptions = {}): Promise<DleError> {
     try {
       const { closed } = await this.startNode(id, options);
       await Promise.race([closed, world.sleep(FAILURE_TIMEOUT_MS)]);
@@ -161,8 +164,8 @@ export class VirtualCluster extends TestCluster {
   }
 
   /** Returns a further client, by default of all nodes and in a process of its own. */
-  newClient(options: Partial<ClientOptions> = {}, process?: VirtualProcess): Client {
-    return virtualClient({ endpoints: this.addresses, ...options }, process);
+  newClient(options: Partial<ClientOptions> = {}, process = world.process()): Client {
+    return new Client(process.components, { endpoints: this.addresses, ...options });
   }
 
   /** Returns a client that only knows node `id`. */
@@ -183,8 +186,83 @@ export class VirtualCluster extends TestCluster {
     return connection.connect({ timeoutMs: 5_000 });
   }
 
-  protected until<T>(what: string, condition: () => T | undefined | Promise<T | undefined>) {
-    return world.until<T>(what, condition);
+  async stopNode(id: number): Promise<void> {
+    await this.nodes[id - 1]?.close();
+    this.nodes[id - 1] = undefined;
+  }
+
+  node(id: number): DleNode {
+    return this.nodes[id - 1]!;
+  }
+
+  /** Waits for a leader and returns its id. */
+  leader(): Promise<number> {
+    return world.until('a leader', () => {
+      // Asks Raft first, because a status is too expensive to build after every virtual event.
+      const leaders = this.nodes.filter((node) => node?.internals.consensus?.raft.isLeader);
+      return leaders.map((node) => node!.status()).find(({ role }) => role === 'leader')?.node;
+    });
+  }
+
+  /** Waits for a leader and returns the ids of the other running nodes. */
+  async followers(): Promise<[number, number, ...number[]]> {
+    const leader = await this.leader();
+    const running = this.nodes.flatMap((node, at) => (node === undefined ? [] : at + 1));
+    return running.filter((id) => id !== leader) as [number, number];
+  }
+
+  /** Waits until the leader reports that node `id` is down. */
+  async missed(id: number): Promise<void> {
+    await world.until(`a leader that misses node ${id}`, () => {
+      const members = this.nodes.flatMap((node) => node?.status().members ?? []);
+      return members.some((member) => member.id === id && member.caughtUp === false) || undefined;
+    });
+  }
+
+  /** Waits until all running nodes have applied the same entries. */
+  async converged(): Promise<void> {
+    await world.until('equal nodes', () => {
+      // A cheap check first, as in `leader`.
+      const replicas = this.nodes.flatMap((node) => node?.internals.consensus?.replica ?? []);
+      if (new Set(replicas.map(({ store }) => store.appliedIndex)).size > 1) return undefined;
+      const all = this.nodes.filter((node) => node !== undefined).map((node) => node.status());
+      const isIdle = all.every(({ applied, lastIndex }) => applied === lastIndex);
+      return isIdle && new Set(all.map(({ applied }) => applied)).size === 1 ? true : undefined;
+    });
+  }
+
+  /** Makes flushes at node `id` fail. Returns the consensus that stops because of that. */
+  async failLog(id: number): Promise<Consensus> {
+    const consensus = this.node(id).internals.consensus!;
+    const { vfs } = this.disks[id - 1]!;
+    let failures: number | undefined;
+    await world.until('a log that fails', async () => {
+      if (vfs.failures.length !== failures) vfs.plan({ failFlush: 1 });
+      failures = vfs.failures.length;
+      // The outcome is unknown if the disk of the leader fails.
+      await this.client.put('failing', 'it', { timeoutMs: 1_000 }).catch(() => undefined);
+      return consensus.raft.stopped !== undefined || undefined;
+    });
+    return consensus;
+  }
+
+  /** Flips a bit in every copy of the value `text` on the disk of node `id`. */
+  damage(id: number, text: string): void {
+    const { vfs } = this.disks[id - 1]!;
+    for (const path of vfs.paths.filter((one) => one.endsWith('.segment'))) {
+      const at = Buffer.from(vfs.contentOf(path)).indexOf(text);
+      if (at >= 0) vfs.flipBit(path, at + 1, 1);
+    }
+  }
+
+  /** Returns the files that node `id` has set aside as damaged. */
+  setAside(id: number): string[] {
+    return this.disks[id - 1]!.vfs.paths.filter((path) => path.includes('/damaged/'));
+  }
+
+  async close(): Promise<void> {
+    await this.client.close();
+    await Promise.all(this.nodes.map((node) => node?.close()));
   }
 
   #loggerOf(id: number): Logger {

@@ -78,7 +78,7 @@ export class Coordination {
     );
     const outcome: Outcome =
       failed < 0
-        ? { results: whenMet.map((operation) => this.#carryOut(operation, call)) }
+        ? { results: whenMet.map((operation) => this.#perform(operation, call)) }
         : { failed: { place: failed, revision: this.#revision }, results: [] };
     const answer = { revision: this.#revision, outcome: encodeOutcome(outcome) };
     if (call !== undefined && (failed < 0 || isRepeated)) {
@@ -94,7 +94,7 @@ export class Coordination {
     throw new DleError('DLE_INVALID_ARGUMENT', 'a later call has taken the place of this one');
   }
 
-  #carryOut(operation: Operation, call: SessionCall | undefined): OperationResult {
+  #perform(operation: Operation, call: SessionCall | undefined): OperationResult {
     const revision = ++this.#revision;
     switch (operation.type) {
       case 'openSession': {

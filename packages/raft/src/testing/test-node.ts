@@ -118,11 +118,11 @@ export class TestNode {
 
   step(event: Event): void {
     const effects = this.core.step(event);
-    for (const effect of effects) this.#carryOut(effect);
+    for (const effect of effects) this.#perform(effect);
     this.#environment.onStep(this, event, effects);
   }
 
-  #carryOut(effect: CoreEffect): void {
+  #perform(effect: CoreEffect): void {
     switch (effect.type) {
       case 'saveVote':
         this.log.saveVote(effect.write, this.#applied, effect);

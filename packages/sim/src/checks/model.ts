@@ -123,7 +123,7 @@ export class Model {
     const operations = succeeded ? whenMet : otherwise;
     return {
       succeeded,
-      results: operations.map((operation) => this.#carryOut(operation, draft)),
+      results: operations.map((operation) => this.#perform(operation, draft)),
       ...draft,
     };
   }
@@ -173,7 +173,7 @@ export class Model {
     return keys.sort()[0];
   }
 
-  #carryOut(operation: Operation, { revision, writes, lifetimes }: Draft): Result {
+  #perform(operation: Operation, { revision, writes, lifetimes }: Draft): Result {
     if ('put' in operation) {
       writes.set(operation.put, operation.value);
       lifetimes.set(operation.put, operation.lifetime);

@@ -87,11 +87,11 @@ export class Model {
     this.#states.set(this.index, { ...this.state, keys: left });
   }
 
-  evaluate({ call, ...wish }: Wish, isRepeated: boolean, now: number): Step {
+  evaluate({ call, ...wish }: Wish, isRetry: boolean, now: number): Step {
     const { state, index } = this;
     const nothing = { revision: index, onlyDeletes: false };
     if (call !== undefined) {
-      const kept = this.#kept(call, isRepeated);
+      const kept = this.#kept(call, isRetry);
       if (kept !== undefined) return { ...kept, onlyDeletes: false };
     }
     const keys = new Map(state.keys);
@@ -103,7 +103,7 @@ export class Model {
       const operations = (failed === undefined ? wish.do : wish.else) ?? [];
       if (operations.some(({ type }) => type === 'closeSession')) return this.#close(call!);
       const results = operations.map((one) =>
-        carryOut(state, keys, changed, { one, call, now, revision: index + 1 }),
+        perform(state, keys, changed, { one, call, now, revision: index + 1 }),
       );
       outcome = { failed, results };
     } catch (thrown) {
@@ -111,7 +111,7 @@ export class Model {
       outcome = { refusal: 'DLE_INVALID_ARGUMENT' };
       changed.clear();
     }
-    const isKept = call !== undefined && (changed.size > 0 || isRepeated);
+    const isKept = call !== undefined && (changed.size > 0 || isRetry);
     if (changed.size === 0 && !isKept) return { ...nothing, ...outcome };
     const revision = index + 1;
     const slots = new Map(state.slots);
@@ -121,10 +121,10 @@ export class Model {
     return { revision, ...outcome, next, onlyDeletes: !isPut };
   }
 
-  #kept(call: SessionCall, isRepeated: boolean): Expected | undefined {
+  #kept(call: SessionCall, isRetry: boolean): Expected | undefined {
     const { state, index: revision } = this;
     if (!state.sessions.has(idOf(call))) {
-      const refusal = isRepeated ? 'DLE_OUTCOME_UNKNOWN' : 'DLE_SESSION_ENDED';
+      const refusal = isRetry ? 'DLE_OUTCOME_UNKNOWN' : 'DLE_SESSION_ENDED';
       return { revision, refusal };
     }
     const slot = state.slots.get(placeOf(call));
@@ -148,7 +148,7 @@ export class Model {
   }
 }
 
-function carryOut(
+function perform(
   before: State,
   keys: Map<string, Value>,
   changed: Set<string>,

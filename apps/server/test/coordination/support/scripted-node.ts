@@ -218,15 +218,15 @@ export class ScriptedNode {
     }
   }
 
-  /** Sends transactions in one request. `isRepeated`: an earlier copy may exist. */
-  ask(wishes: readonly Wish[], isRepeated = false, caller: Caller = ANONYMOUS): Reply {
+  /** Sends transactions in one request. `isRetry`: an earlier copy may exist. */
+  ask(wishes: readonly Wish[], isRetry = false, caller: Caller = ANONYMOUS): Reply {
     const transactions = wishes.map(
       ({ call, if: conditions = [], do: whenMet = [], else: otherwise = [] }): Transaction => {
         return { call, conditions, whenMet, otherwise };
       },
     );
     const reply = new Reply();
-    this.coordinator.transact(transactions, { isRepeated, caller }, reply.settle);
+    this.coordinator.transact(transactions, { isRetry, caller }, reply.settle);
     return reply;
   }
 
@@ -238,7 +238,7 @@ export class ScriptedNode {
     const reply = new Reply();
     const transaction = { call, conditions, whenMet, otherwise };
     const isGone = (): boolean => reply.isGone;
-    const waiting = { transaction, isRepeated: false, caller: ANONYMOUS, waitMs, isGone };
+    const waiting = { transaction, isRetry: false, caller: ANONYMOUS, waitMs, isGone };
     this.coordinator.wait(waiting, reply.settle);
     return reply;
   }
@@ -261,8 +261,8 @@ export class ScriptedNode {
   }
 
   /** Executes one transaction and returns its outcome. @throws DleError */
-  async txn(wish: Wish, isRepeated = false): Promise<Outcome & { readonly revision: number }> {
-    const reply = this.ask([wish], isRepeated);
+  async txn(wish: Wish, isRetry = false): Promise<Outcome & { readonly revision: number }> {
+    const reply = this.ask([wish], isRetry);
     await this.until(() => reply.isSettled);
     if (reply.error !== undefined) throw reply.error;
     const { outcome, revision } = reply.outcomes[0]!;
@@ -280,7 +280,7 @@ export class ScriptedNode {
       return { commands, isTransaction: commands.length > 1, watches: [] };
     });
     const sent: { result?: StepsResult | DleError } = {};
-    const call = { protocol: 2, caller: ANONYMOUS, isRepeated: false } as const;
+    const call = { protocol: 2, caller: ANONYMOUS, isRetry: false } as const;
     this.coordinator.run(
       { ...call, call: undefined, from: undefined, steps, ...more },
       (error, result) => {
