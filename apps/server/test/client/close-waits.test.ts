@@ -59,15 +59,15 @@ it('closing a client ends its waits for locks without an unhandled rejection', a
     async function workForEver() {
       for (;;) await client.withLock('a', work);
     }
-    workForEver().catch((error) => console.log(error.code));
+    workForEver();
     const late = client.lock('a');
     await client.get('a');
     await client.close();
-    console.log(await late.catch((error) => error.code));
+    console.log(await late.catch((error) => error.code), process.listenerCount('unhandledRejection'));
     setTimeout(() => Promise.reject(new Error('another one')), 10);`;
   expect(run(directory, endpoint, inFunctions)).toEqual({
     status: 1,
-    stdout: 'DLE_CLOSED\nDLE_CLOSED\n',
+    stdout: 'DLE_CLOSED 0\n',
     stderr: expect.stringContaining('another one'),
   });
   const otherError = `
@@ -93,6 +93,17 @@ it('closing a client ends its waits for locks without an unhandled rejection', a
   const late = run(directory, endpoint, afterwards);
   expect(late.status).toBe(1);
   expect(late.stderr).toContain('the client is closed');
+  // This one comes last, because the process ends while it holds the lock.
+  const inSameTurn = `${begin}
+    client.lock('a').catch(() => {
+      for (const text of ['the first', 'the second']) Promise.reject(new Error(text));
+    });
+    await client.get('a');
+    await client.close();`;
+  expect(run(directory, endpoint, inSameTurn)).toMatchObject({
+    status: 1,
+    stderr: expect.stringContaining('Error: the first'),
+  });
 });
 
 it('closing a client ends its live maps without an unhandled rejection', async () => {

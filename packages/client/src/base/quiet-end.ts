@@ -1,5 +1,10 @@
+import { systemClock } from '@dle/common';
+
 /** Errors of waits that the application itself has ended. */
 const quiet = new WeakSet<object>();
+
+/** In these modes of Node, a listener does not decide whether a rejection ends the process. */
+const LISTENER_IS_USELESS = /--unhandled.rejections[= ](?:strict|none|warn)(?![\w-])/;
 
 /** Marks the error of a wait that ends because the application closes its client or session. */
 export function endedByApplication<Thrown extends object>(error: Thrown): Thrown {
@@ -12,31 +17,33 @@ export function endedByApplication<Thrown extends object>(error: Thrown): Thrown
  * not handle it. Every other error is an unhandled rejection as usual.
  */
 export function quietly<Result>(work: () => Promise<Result>): Promise<Result> {
-  return QuietPromise.resolve(work());
+  const result = work().catch((thrown: unknown) => {
+    if (quiet.has(thrown as object)) {
+      result.catch(() => {});
+      surviveThisTurn();
+    }
+    throw thrown;
+  });
+  return result;
 }
 
-type Executor<Result> = (
-  resolve: (result: Result | PromiseLike<Result>) => void,
-  reject: (error: unknown) => void,
-) => void;
-
 /**
- * Counts as handled when it rejects with a marked error. `then`, `catch` and `finally` return
- * promises of this class, too. An async function of the application returns a plain promise, which
- * only a listener on the process could silence, and a library must not add one.
+ * An async function that awaits the wait has a promise of its own, which only a listener on the
+ * process can handle. This one exists until the end of this event-loop turn, and only if Node would
+ * otherwise end the process. It gives all other rejections back to Node, in their order.
  */
-class QuietPromise<Result> extends Promise<Result> {
-  constructor(executor: Executor<Result>) {
-    let resolve!: (result: Result) => void;
-    let reject!: (error: unknown) => void;
-    super((...settlers) => {
-      [resolve, reject] = settlers;
+function surviveThisTurn(): void {
+  const flags = `${process.env.NODE_OPTIONS} ${process.execArgv.join(' ')}`;
+  if (process.listenerCount('unhandledRejection') > 0 || LISTENER_IS_USELESS.test(flags)) return;
+  const remove = (): void => void process.off('unhandledRejection', listener);
+  const listener = (reason: unknown): void => {
+    // The application may have added a listener since.
+    if (quiet.has(reason as object) || process.listenerCount('unhandledRejection') > 1) return;
+    process.nextTick(() => {
+      remove();
+      void Promise.reject(reason);
     });
-    const fail = (error: unknown): void => {
-      if (quiet.has(error as object)) this.catch(() => {});
-      reject(error);
-    };
-    // A result may be a promise that rejects with a marked error.
-    executor((result) => void Promise.resolve(result).then(resolve, fail), fail);
-  }
+  };
+  process.on('unhandledRejection', listener);
+  systemClock.defer(remove);
 }
