@@ -63,7 +63,8 @@ it('closing a client ends its waits for locks without an unhandled rejection', a
     const late = client.lock('a');
     await client.get('a');
     await client.close();
-    console.log(await late.catch((error) => error.code), process.listenerCount('unhandledRejection'));
+    const code = await late.catch((error) => error.code);
+    console.log(code, process.listenerCount('unhandledRejection'));
     setTimeout(() => Promise.reject(new Error('another one')), 10);`;
   expect(run(directory, endpoint, inFunctions)).toEqual({
     status: 1,
