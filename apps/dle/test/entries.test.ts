@@ -5,7 +5,8 @@ import { expect, it } from 'vitest';
 import * as dle from '../src/index.js';
 
 it('all entries of the package export the same classes', () => {
-  const all: Record<string, unknown> = { ...client, ...server, ...storage };
+  // The store has a function `msgpack` of its own, for the same format.
+  const all: Record<string, unknown> = { ...storage, ...server, ...client };
   expect(Object.keys(dle)).toEqual(
     expect.arrayContaining(['Client', 'createNode', 'DleError', 'LogStore']),
   );
