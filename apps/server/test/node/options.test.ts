@@ -56,7 +56,7 @@ describe('resolveOptions', () => {
     [{ segmentSize: 100 }, /segmentSize/],
     [{ peers: ['nowhere'] }, /host:port/],
     [{ peers: ['x@localhost:1'] }, /host:port/],
-    [{ host: '0.0.0.0', peers: ['localhost:9002'] }, /say with advertise where/],
+    [{ host: '0.0.0.0', peers: ['localhost:9002'] }, /set advertise to the address/],
     [{ heartbeatIntervalMs: 500 }, /four times/],
   ])('refuses %j, and says why', (options, reason) => {
     expect(() => resolveOptions(options)).toThrow(reason);

@@ -52,8 +52,8 @@ type Watching = ReturnType<typeof watching>;
 
 const CAUSES: readonly (readonly [string, (node: Watching) => void])[] = [
   ['a round trip to node 2 takes 600 ms', ({ set }) => set({ report: { usualRoundTripMs: 600 } })],
-  ['the disk of node 1 took about 1000 ms', ({ flushes }) => flushes.observe(900)],
-  ['the disk of node 2 took about 800 ms', ({ set }) => set({ report: { flushMs: 800 } })],
+  ['an fsync at node 1 took about 1000 ms', ({ flushes }) => flushes.observe(900)],
+  ['an fsync at node 2 took about 800 ms', ({ set }) => set({ report: { flushMs: 800 } })],
   ['the event loop of node 1 was blocked for 875 ms', ({ clock }) => clock.pause(1_000)],
   [
     'the event loop of node 2 was blocked',
