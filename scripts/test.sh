@@ -43,7 +43,7 @@ export TURBO_TELEMETRY_DISABLED=1 DO_NOT_TRACK=1
 [ -d node_modules ] || echo 'Installing and building …'
 step 'install and build' node scripts/setup.mjs || stop 'test.sh: nothing was tested.'
 step 'lint' biome check --error-on-warnings .
-step 'types of the tests' turbo run typecheck --output-logs=errors-only --continue
+step 'types of the tests' pnpm --silent typecheck
 step 'types of the scripts' tsc -p scripts
 step 'tidy' node scripts/tidy.mjs
 step 'dead files, exports and dependencies' knip

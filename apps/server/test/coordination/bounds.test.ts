@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { toBytes } from '@dle/common';
 import { MAX_CALL_KEYS, type SessionCall } from '@dle/protocol';
 import { onVirtualTime } from '@dle/virtual/testing';

@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { onVirtualTime } from '@dle/virtual/testing';
 import { expect, it } from 'vitest';
 import { startBusyRedisCluster, startRedisCluster } from './redis-cluster.js';

@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { setFlagsFromString } from 'node:v8';
