@@ -52,6 +52,8 @@ export class PackageReporter extends DefaultReporter {
     ended.push(module);
     const name = relative(this.ctx.config.root, root);
     const now = performance.now();
+    // The details follow at the end, which can be many minutes away.
+    if (!module.ok()) this.log(`FAIL  ${relative(this.ctx.config.root, module.moduleId)}`);
     if (ended.length === files) {
       const { passed, failures } = count(ended, root);
       const [mark, failed] = failures.length ? ['FAIL', `, ${failures.length} failed`] : ['ok', ''];
