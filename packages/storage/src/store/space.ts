@@ -169,7 +169,7 @@ export class StoreSpace<Value> {
   ): Promise<unknown> {
     checkArray(operations, 'batch takes an array of operations');
     const whole = operations.map((operation) => this.#own(operation) as BatchOperation);
-    if (!(options instanceof Object) || options.if === undefined) {
+    if (options?.if === undefined) {
       return this.#store.batch(whole, options as WriteOptions);
     }
     const conditions = [options.if].flat();
@@ -213,7 +213,7 @@ export class StoreSpace<Value> {
 
   #rangeOf(options: SpaceIteratorOptions): IteratorOptions {
     // The store reports what is not a range.
-    if (!(options instanceof Object)) return options;
+    if (typeof options !== 'object' || options === null) return options;
     const range: Record<string, unknown> = { ...options };
     for (const name of BOUNDS) {
       const bound = options[name];

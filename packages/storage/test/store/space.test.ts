@@ -1,6 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { runInNewContext } from 'node:vm';
 import { afterEach, beforeEach, expect, expectTypeOf, it } from 'vitest';
 import { json, LogStore, msgpack, type StoreSpace, utf8 } from '../../src/index.js';
 
@@ -200,4 +201,14 @@ it('stores dates and bytes with msgpack(), and refuses what it would lose', asyn
   await expect(any.put('c', { user: Promise.resolve(ANNA) })).rejects.toThrow('Promise as {}');
   expect(packed.getSync('a')?.date).toEqual(value.date);
   expect([...(await packed.get('a'))!.bytes]).toEqual([1]);
+});
+
+it.each([
+  ['without a prototype', (options: object) => Object.assign(Object.create(null), options)],
+  ['of another realm', (options: object) => runInNewContext(`(${JSON.stringify(options)})`)],
+])('options %s stay within the space', async (_, copy) => {
+  expect(await users.batch([], copy({ if: { key: '1', absent: true } }))).toBe(false);
+  expect(await users.keys(copy({ gt: '1' })).all()).toEqual(['2']);
+  await users.clear(copy({}));
+  expect(await store.count()).toBe(3);
 });
