@@ -117,7 +117,9 @@ export class JobScheduler {
       if (++checked > MAX_PER_REVIEW) break;
       const key = Buffer.from(queue.keys.owner(owner.name));
       applied.work.beginStep();
-      if (isAlive(applied, key)) {
+      // The key of a timer without a job may belong to an application.
+      const isIdleTimer = owner.jobs.size === 0 && !owner.name.startsWith(WORKER);
+      if (isIdleTimer || isAlive(applied, key)) {
         queue.unchecked.delete(owner);
         continue;
       }

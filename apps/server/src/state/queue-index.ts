@@ -3,11 +3,14 @@ import { isPosition, QUEUES, type QueueCounts, QueueKeys, WORKER } from '@dle/pr
 
 const PREFIX = toBytes(QUEUES);
 const NOT_ASCII = /[\x80-\xff]/;
+/** Only the names that clients generate, because applications may have similar keys of their own. */
+const OWNER = 'worker-(?:2-)?[0-9a-f]{24}|timer-[0-9a-z]{2,14}';
 /** The parts of a key: queue, state, time of a delay, owner, position. */
-const JOB_KEY =
-  /^queue\/([^/]+)\/(?:(ready|failed)|held\/timer-\/([0-8]\d{15})\/due|held\/((?:worker|timer)-[\w-]+))\/([\d.]+)$/;
+const JOB_KEY = new RegExp(
+  `^queue/([^/]+)/(?:(ready|failed)|held/timer-/([0-8]\\d{15})/due|held/(${OWNER}))/([\\d.]+)$`,
+);
 /** The parts of a key: queue, owner. */
-const OTHER_KEY = /^queue\/([^/]+)\/(?:paused|owner\/((?:worker|timer)-[\w-]+))$/;
+const OTHER_KEY = new RegExp(`^queue/([^/]+)/(?:paused|owner/(${OWNER}))$`);
 
 /** A worker, or a timer of an earlier release. */
 export interface Owner {
@@ -36,7 +39,7 @@ export class IndexedQueue {
   }
 
   get isEmpty(): boolean {
-    return this.owners.size === 0 && Object.values(this.counts).every((count) => count === 0);
+    return Object.values(this.counts).every((count) => count === 0);
   }
 
   report(): QueueCounts {
@@ -133,7 +136,8 @@ export class QueueIndex {
   /** Forgets empty queues, unless their serial numbers are ahead of the revision. */
   forgetEmpty(revision: number): void {
     for (const [name, queue] of this.#queues) {
-      if (queue.highest <= revision && queue.isEmpty) this.#queues.delete(name);
+      if (queue.highest > revision || queue.owners.size > 0) continue;
+      if (queue.isEmpty) this.#queues.delete(name);
     }
   }
 }

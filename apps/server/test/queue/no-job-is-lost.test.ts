@@ -225,3 +225,15 @@ it('a job that must run alone is not stuck behind one that waits for its result'
   await drained(queue, 80_000);
   expect(await listed(queue)).toEqual([]);
 });
+
+it('the leader leaves keys alone that only look like those of a queue', async () => {
+  const { client } = await VirtualCluster.start(1);
+  const keys = ['held/worker-1/50000000000000001', 'owner/timer-main', 'owner/worker-eu-west'].map(
+    (key) => `queue/mine/${key}`,
+  );
+  for (const key of keys) await client.put(key, 'mine');
+  await world.sleep(2_000);
+  const left: string[] = [];
+  for await (const { key } of client.range({ prefix: 'queue/' })) left.push(`${key}`);
+  expect([left, await client.queues()]).toEqual([keys, []]);
+});
