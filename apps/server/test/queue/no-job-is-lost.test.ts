@@ -131,6 +131,15 @@ it('delays, retries and jobs of lost workers do not wait for a dead worker with 
   expect(done.sort()).toEqual(['delay', 'retry', 'stalls']);
 });
 
+it('a job that a plain put has stored without a position does not block the queue', async () => {
+  const { queue, client } = application(await VirtualCluster.start(1));
+  await client.put('queue/jobs/ready/1-by-hand', '"by hand"');
+  await queue.add('next');
+  await queue.work((job) => job === 'next' || Promise.reject(), QUIET);
+  await world.sleep(1_000);
+  expect(await listed(queue)).toEqual(['failed by hand 1']);
+});
+
 type Three = [Application, Application, Application];
 
 it.each([1, 2, 5])('a job that ends its process fails alone, with tries: %i', async (tries) => {

@@ -2,6 +2,7 @@ import { type Random, randomBelow } from '@dle/common';
 import {
   CLUSTER_CLOCK_LAG,
   encodeJob,
+  isPosition,
   type JobRecord,
   type Operation,
   type QueueKeys,
@@ -51,7 +52,8 @@ export function afterError(
   { position, record }: { readonly position: string; readonly record: JobRecord },
   error: unknown,
 ): TxnOperation {
-  const asked = retryAskedBy(error);
+  // A plain `put` can store a job under a key that the leader cannot delay.
+  const asked = isPosition(position) ? retryAskedBy(error) : 'never';
   if (typeof asked === 'number') return putJob(keys, position, record, asked);
   const tries = (record.tries ?? 0) + 1;
   const next = { ...record, tries, error: describeError(error).slice(0, MAX_ERROR_LENGTH) };
