@@ -136,3 +136,16 @@ it('refusals name the option, and a time that has passed means now', async () =>
   await queue.add('a', { delayMs: -3 });
   expect(await listed(queue)).toEqual(['ready a 0']);
 });
+
+it('a worker that cannot start leaves no session behind', async () => {
+  const cluster = await VirtualCluster.start(1);
+  const admin = cluster.newClient({ token: (await cluster.client.access.createToken()).token });
+  await admin.access.setRole('reader', { read: ['queue/'] });
+  const { token } = await admin.access.createToken({ role: 'reader' });
+  const queue = cluster.newClient({ token }).queue('jobs', json());
+  const records = () => cluster.node(1).internals.consensus!.replica.store.stats().keys;
+  const before = records();
+  await expect(queue.work(() => {})).rejects.toMatchObject({ code: 'DLE_FORBIDDEN' });
+  await world.sleep(1_000);
+  expect(records()).toBe(before);
+});

@@ -146,7 +146,13 @@ export class Worker<Job> implements AsyncDisposable {
     // Nodes of earlier releases refuse this. They would not return the jobs of a lost worker.
     await queues.count(keys.name, undefined);
     const worker = new Worker(components, options);
-    await worker.#openEpoch();
+    try {
+      await worker.#openEpoch();
+    } catch (thrown) {
+      // If this fails, the session ends after its time to live.
+      worker.#session?.close().catch(() => {});
+      throw thrown;
+    }
     queues.workers.add(worker);
     queues.gate.slots += options.concurrency;
     const slots = Array.from({ length: options.concurrency }, () => worker.#runSlot());
