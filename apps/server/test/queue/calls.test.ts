@@ -214,3 +214,17 @@ it('a delayed job that is removed and added again with its id runs once, at its 
   await drained(queue);
   expect(started).toEqual(['new']);
 });
+
+it('with keepMs: 0, a job can add its successor under its own id', async () => {
+  const { client } = await VirtualCluster.start(1);
+  const queue = client.queue('ticks', json<number>(), { keepMs: 0 });
+  const started: number[] = [];
+  await queue.add(0, { id: 'tick' });
+  await queue.work((tick, { done }) => {
+    started.push(tick);
+    done(queue.adding(tick + 1, { id: 'tick', delayMs: tick < 2 ? 100 : 60_000 }));
+  });
+  await world.sleep(3_000);
+  expect(started).toEqual([0, 1, 2]);
+  expect(await queue.get('tick')).toMatchObject({ state: 'later', job: 3 });
+});

@@ -386,7 +386,8 @@ export class Worker<Job> implements AsyncDisposable {
     );
     if (outcome.type === 'done') {
       try {
-        return await this.#end(epoch, taken, [...outcome.changes, ...this.#keepId(record)], true);
+        // If the id becomes free, the changes can add a job with it.
+        return await this.#end(epoch, taken, [...this.#keepId(record), ...outcome.changes], true);
       } catch (error) {
         // The cluster has refused the changes of the handler.
         outcome = this.#stopping.signal.aborted ? { type: 'stopped' } : { type: 'failed', error };
