@@ -156,7 +156,11 @@ export class FileRemoval {
 
   #hold(store: LogStore): void {
     const manifest = this.#manifest();
-    const inUse = this.#dataFiles().filter((path) => isNeeded(this.#recordsOf(path), manifest));
+    const inUse = this.#dataFiles().filter((path) => {
+      const records = this.#recordsOf(path);
+      // A key file is removed a moment after its segment.
+      return this.#machine.vfs.exists(records) && isNeeded(records, manifest);
+    });
     this.#held = { store, snapshot: store.snapshot(), paths: new Set(inUse) };
   }
 
