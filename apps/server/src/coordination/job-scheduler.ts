@@ -1,4 +1,4 @@
-import { type Clock, toText } from '@dle/common';
+import { type Clock, MAX_VALUE_BYTES, toText } from '@dle/common';
 import { timeOfDayOn } from '@dle/common/internal';
 import {
   CURRENT_WORKER,
@@ -179,7 +179,11 @@ function returnJob(keys: Keyspace, queue: IndexedQueue, owner: string, position:
   const { state, value } = owner.startsWith(WORKER)
     ? stalledJob(decodeJob(held), owner)
     : ({ state: 'ready', value: held } as const);
-  keys.put(Buffer.from(queue.keys[state] + position), value);
+  // Only a record from a plain `put` can lack the room for its description.
+  keys.put(
+    Buffer.from(queue.keys[state] + position),
+    value.length > MAX_VALUE_BYTES ? held : value,
+  );
 }
 
 /** Deletes a key, and returns its value. */

@@ -1,6 +1,7 @@
 // @module-tag long
 
 import { json } from '@dle/client';
+import { MAX_VALUE_BYTES } from '@dle/common';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it } from 'vitest';
 import { VirtualCluster } from '../support/virtual-cluster.js';
@@ -138,6 +139,15 @@ it('a job that a plain put has stored without a position does not block the queu
   await queue.work((job) => job === 'next' || Promise.reject(), QUIET);
   await world.sleep(1_000);
   expect(await listed(queue)).toEqual(['failed by hand 1']);
+});
+
+it('a stalled job whose record has no room for the stall does not hold up the others', async () => {
+  const { queue, client } = application(await VirtualCluster.start(1));
+  const key = `queue/jobs/held/worker-2-${'0'.repeat(24)}/40000000000000001`;
+  await client.put(key, Buffer.alloc(MAX_VALUE_BYTES));
+  await queue.add('due', { delayMs: 1_000 });
+  await world.sleep(2_000);
+  expect(await queue.counts()).toMatchObject({ ready: 2, later: 0, running: 0 });
 });
 
 type Three = [Application, Application, Application];
