@@ -78,6 +78,8 @@ it('dle queue shows counts and single jobs, and names stay text', async () => {
   ]);
   expect(await queue('get', name, id)).toEqual([0, 'later\ti\\nd\tx\n']);
   expect(await queue('get', name, 'other')).toEqual([1, 'dle: there is no job other\n']);
+  await queue('add', name, '\x9b2J', '--id', 'é');
+  expect(await queue('get', name, 'é')).toEqual([0, 'ready\té\t\\xc2\\x9b2J\n']);
 });
 
 it('dle queue work kills a command that ignores SIGTERM before it gives the job back', async () => {

@@ -316,5 +316,7 @@ function jsonOf({ job, ...rest }: QueuedJob<Uint8Array>): string {
 
 /** Formats a job as `state<TAB>id<TAB>job`, with the escapes of `dle dump`. */
 function lineOf({ state, id, job }: QueuedJob<Uint8Array>): string {
-  return `${state}\t${Buffer.from(tsvWriter.format({ key: Buffer.from(id), value: job }))}`;
+  const line = `${state}\t${Buffer.from(tsvWriter.format({ key: Buffer.from(id), value: job }))}`;
+  // A dump keeps these control characters, but a terminal may act on them.
+  return line.replace(/[\x80-\x9f]/g, (one) => `\\xc2${printable(one)}`);
 }
