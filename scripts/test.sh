@@ -51,6 +51,8 @@ if [ $tier = all ]; then
   step 'packages as their users get them' node scripts/check-packages.mjs
   step 'installation from git' node scripts/check-git-install.mjs
   step 'Windows' node scripts/check-windows.mjs
+  # Packing has rebuilt the pages. A test that builds would restore them while others read.
+  step 'build' node scripts/setup.mjs
 fi
 
 node scripts/run-tests.mjs $tier ${failed_steps[@]+"${failed_steps[@]}"}

@@ -11,6 +11,6 @@ it('is built by the command in the README', () => {
   const readme = readFileSync(new URL('../README.md', import.meta.url), 'utf8');
   const command = /```sh\n(.*?)\n```/s.exec(readme)![1]!;
   const repository = fileURLToPath(new URL('../../..', import.meta.url));
-  execFileSync('bash', ['-c', command], { cwd: repository });
+  execFileSync('bash', ['-c', command], { cwd: repository, stdio: 'pipe' });
   expect(existsSync(join(SITE, 'index.html'))).toBe(true);
 });
