@@ -68,6 +68,8 @@ export class FileRemover {
     await files.forget(id).catch(() => undefined);
     await log.forgetFile(id).catch(() => undefined);
     await vfs.unlink(path).catch(() => undefined);
+    // A read of log entries that began before the floor rose may have opened the file again.
+    await log.forgetFile(id).catch(() => undefined);
     await vfs.unlink(join(this.#directory, keyFileName(id))).catch(() => undefined);
   }
 }

@@ -1,7 +1,10 @@
 import { toBytes } from '@dle/common';
+import { withResolvers } from '@dle/common/internal';
+import { turns } from '@dle/common/testing';
 import { describe, expect, it } from 'vitest';
 import { LogStore } from '../../src/index.js';
 import { EntryBatchBuilder } from '../../src/internal.js';
+import { overrideVfs } from '../../src/testing/index.js';
 import { DIRECTORY, Machine } from '../support/logs.js';
 import { pairsOf } from '../support/pairs.js';
 import { Member } from './member.js';
@@ -44,6 +47,50 @@ describe('a floor', () => {
     await expect(store.setFloor({ index: 11, term, state })).rejects.toMatchObject({
       code: 'DLE_CLOSED',
     });
+  });
+
+  it('leaves no removed segment open for a read of the log that began before it', async () => {
+    const machine = new Machine();
+    const { promise: isRemoving, resolve: beginRemoval } = withResolvers<void>();
+    let holdsReads = false;
+    // The first part of the read ends when the next file is closed and not yet unlinked.
+    const vfs = overrideVfs(machine.vfs, {
+      openSync: (path, options) => {
+        const file = machine.vfs.openSync(path, options);
+        const read = file.read.bind(file);
+        file.read = async (bytes, offset) => {
+          const isHeld = holdsReads;
+          holdsReads = false;
+          const count = await read(bytes, offset);
+          if (isHeld) await isRemoving;
+          return count;
+        };
+        return file;
+      },
+      unlink: async (path) => {
+        if (path.endsWith('.segment')) beginRemoval();
+        await turns();
+        return machine.vfs.unlink(path);
+      },
+    });
+    const options = { ...REPLICATED, tailCacheBytes: 0 };
+    const store = await LogStore.open(DIRECTORY, options, { ...machine, vfs });
+    for (let index = 1; index <= 12; index++) {
+      const builder = new EntryBatchBuilder(index, 1);
+      builder.put(toBytes('key'), new Uint8Array(1_000));
+      builder.endEntry();
+      store.log.append(builder.finish());
+      await store.flush();
+    }
+    store.log.setCommit(12);
+    store.apply(12);
+    holdsReads = true;
+    const reading = Promise.allSettled([store.log.read(1, 11)]);
+    await store.setFloor({ index: 12, term: 1, state: new Uint8Array(0) });
+    await store.compact();
+    await reading;
+    expect(machine.vfs.openPaths.filter((path) => !machine.vfs.exists(path))).toEqual([]);
+    await store.close();
   });
 
   it('never goes down', async () => {
