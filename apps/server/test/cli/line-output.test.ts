@@ -29,7 +29,8 @@ it.each(['a full disk', 'a pipe whose reader has ended'])(
     node.stderr?.destroy();
     const client = new Client({}, { endpoints: [`127.0.0.1:${port}`] });
     try {
-      await client.put('key', 'value');
+      // The node prints nothing that would tell when it has started.
+      await client.put('key', 'value', { timeoutMs: 50_000 });
     } finally {
       await client.close();
       node.kill('SIGTERM');

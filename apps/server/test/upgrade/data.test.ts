@@ -57,6 +57,8 @@ async function writtenBy(name: ReleaseName) {
   await Promise.all(keys.slice(0, 500).map((key) => put(key, `replaced ${key}`)));
   await Promise.all(keys.slice(400, 600).map(del));
   await put('large', 'x'.repeat(300_000));
+  // A log records that an entry is committed with the next one. These change nothing.
+  for (const key of keys.slice(-2)) await put(key, expected.get(key)!);
 
   await cluster.converged(START_TIMEOUT_MS);
   await cluster.server(3).stop('SIGKILL');
