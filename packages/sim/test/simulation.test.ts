@@ -3,7 +3,7 @@ import type { Vfs } from '@dle/storage/internal';
 import { type MemVfs, overrideVfs, withFlush } from '@dle/storage/testing';
 import { describe, expect, it } from 'vitest';
 import { Coverage, type SimEvent } from '../src/checks/coverage.js';
-import { runSeed, runSeeds } from '../src/seed-report.js';
+import { runSeed, runSeeds, type SeedReport } from '../src/seed-report.js';
 import { shrink } from '../src/shrink.js';
 import { simulate } from '../src/simulation.js';
 
@@ -11,6 +11,8 @@ const SEEDS = rounds(12);
 const LONG = { tags: 'long', timeout: 1_200_000 };
 /** Enough seeds for several occurrences of each fault. */
 const ENOUGH = 50;
+/** The first seeds with the faults `splitVoters` and `flipBits`. */
+const SEEDS_WITH_RARER_FAULTS = [71, 115];
 
 /** Whether any selection of so few seeds should meet the event. */
 function isCommon(event: SimEvent): boolean {
@@ -49,10 +51,12 @@ describe('a simulated cluster', () => {
   it('violates no invariant under faults, and settles without them', LONG, async () => {
     const coverage = new Coverage();
     const failures: string[] = [];
-    await runSeeds(1, SEEDS, {}, ({ counts, failure }) => {
+    const note = ({ counts, failure }: SeedReport): void => {
       coverage.add(counts);
       if (failure !== undefined) failures.push(failure.message);
-    });
+    };
+    await runSeeds(1, SEEDS, {}, note);
+    for (const seed of SEEDS_WITH_RARER_FAULTS) note(await runSeed(seed, {}));
     expect(failures).toEqual([]);
     const never = [...coverage.counts].filter(([, times]) => times === 0).map(([event]) => event);
     if (SEEDS >= ENOUGH) expect(never.filter(isCommon)).toEqual([]);

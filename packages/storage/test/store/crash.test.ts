@@ -12,6 +12,9 @@ const FIRST_SEED =
 /** Seeds outside of that range that have found a defect. */
 const KNOWN_SEEDS = [1_651, 2_006_119, 25_001_935, 90_002_870];
 
+/** The first seed in which a repair reports lost keys. */
+const SEED_WITH_LOST_KEYS = 231;
+
 /** Events that the seeds from 1 on must meet, each within a number of seeds. */
 const EVENTS: readonly (readonly [CrashEvent, number])[] = [
   ['value larger than a segment', 40],
@@ -36,6 +39,7 @@ it(`a crashed store has all acknowledged writes and a prefix of the others (seed
   await runSeeds(FIRST_SEED, SEEDS, {}, (result) => coverage.add(result.coverage));
   // Some events are so rare that another range of seeds may miss them.
   if (FIRST_SEED > 1) return;
+  coverage.add((await runCrashes(SEED_WITH_LOST_KEYS)).coverage);
   for (const [event, seeds] of EVENTS) {
     if (SEEDS >= seeds) expect([event, coverage.timesOf(event)]).not.toContain(0);
   }
