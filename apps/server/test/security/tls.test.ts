@@ -152,13 +152,10 @@ describe('a cluster that requires TLS', () => {
 
   it('does not form with a node whose certificate is for another host, and names that node', async () => {
     const { nodes, endpoints } = await cluster([tlsOf('node'), tlsOf('elsewhere')]);
-    const reasons = [
-      `${endpoints[1]} cannot be reached: its certificate is for elsewhere`,
-      `no answer from ${endpoints[0]}`,
-    ];
-    for (const [at, reason] of reasons.entries()) {
-      await eventually(reason, () => nodes[at]!.status().reason?.includes(reason));
-    }
+    // Each node asks all its peers, itself included, so both find the same fault.
+    const fault = 'its certificate is for elsewhere, and not for 127.0.0.1';
+    const reason = `${endpoints[1]} cannot be reached: ${fault}`;
+    await eventually(reason, () => nodes.every((node) => node.status().reason === reason));
     expect(nodes.map((node) => node.status().role)).toEqual(['forming', 'forming']);
   });
 
