@@ -114,6 +114,7 @@ export class NodeBackend implements Backend {
       if (raft === undefined) throw unavailable('the node has not joined its cluster; try again');
       return waitForReadIndex(raft, raft.isLeader ? 'linearizable' : 'follower');
     }, this.#waitMs);
+    this.#ledAt = this.#components.clock.now();
     this.#options.caughtUp();
     return revision;
   }

@@ -282,3 +282,27 @@ it('PUBLISH counts the receivers at another node, also if that takes several tur
   await connect(2).psubscribe(`*${'a'.repeat(4_000)}b`);
   expect(await redis.publish(`${'a'.repeat(8_000)}b`, 'x')).toBe(1);
 });
+
+it('a node that returns from a partition confirms no subscription that it is about to end', async () => {
+  const { cluster, clients, connect } = await start(3);
+  const redis = clients[0]!;
+  await redis.config('SET', 'notify-keyspace-events', 'EA');
+  await cluster.converged();
+  cluster.partition(2);
+  await once(clients[1]!, 'end');
+  await redis.set('old', 'x');
+
+  // The node ends its connections in each election timeout, here while SUBSCRIBE waits.
+  const early = connect(2);
+  await early.ping();
+  const subscribed = Promise.allSettled([early.subscribe('__keyevent@0__:set')]);
+  await once(connect(2), 'end');
+  cluster.heal();
+  expect(await subscribed).toMatchObject([{ reason: { message: 'Connection is closed.' } }]);
+
+  const subscriber = connect(2);
+  const heard = once(subscriber, 'message');
+  await subscriber.subscribe('__keyevent@0__:set');
+  await redis.set('new', 'x');
+  expect((await heard)[1]).toBe('new');
+});

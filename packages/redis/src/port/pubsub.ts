@@ -65,8 +65,9 @@ function subscribeTo(kind: Kind, name: string): PortCommand['run'] {
       } catch {
         // Libraries subscribe again after a lost connection, but not after an error.
         client.isLeaving = true;
-        return EMPTY_BYTES;
       }
+      // The node may have hung up meanwhile. A confirmation would promise events that never come.
+      if (client.isLeaving) return EMPTY_BYTES;
     }
     return yield* confirmEach(client, topics, (word) => {
       const topic = latin1(word);
