@@ -4,6 +4,7 @@ import {
   type Codec,
   checkOptions,
   checkWriteOptions,
+  DleError,
   type Logger,
   type Random,
   type StoredBytes,
@@ -573,7 +574,13 @@ export class Client implements AsyncDisposable {
  * @throws DleError `DLE_TIMEOUT`: no node has answered within `requestTimeoutMs` (10 s by default);
  *   `DLE_INVALID_ARGUMENT`
  */
-export async function connect(to: Endpoints | ClientOptions): Promise<Client> {
+export function connect(to: Endpoints | ClientOptions): Promise<Client>;
+export async function connect(to: Endpoints | ClientOptions, misplaced?: unknown): Promise<Client> {
+  // `addresses.map(connect)` passes a number.
+  if (typeof misplaced === 'object' && misplaced !== null) {
+    const message = 'connect takes one argument: write connect({ endpoints, ...options })';
+    throw new DleError('DLE_INVALID_ARGUMENT', message);
+  }
   const client = new Client(to as ClientOptions);
   try {
     await client.status();

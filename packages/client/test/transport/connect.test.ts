@@ -58,6 +58,16 @@ it.each([
   });
 });
 
+it('connect refuses options in a second argument, which it would ignore', async () => {
+  const { address } = await startNode();
+  // @ts-expect-error: JavaScript has no such check.
+  await expect(connect(address, { token: 'a-token' })).rejects.toMatchObject({
+    code: 'DLE_INVALID_ARGUMENT',
+    message: 'connect takes one argument: write connect({ endpoints, ...options })',
+  });
+  for (const client of await Promise.all([address].map(connect))) await client.close();
+});
+
 it('connect retries after one damaged answer', async () => {
   const node = await startNode();
   const [host, port] = node.address.split(':') as [string, string];
