@@ -73,7 +73,7 @@ describe('close', () => {
       handler: { request: () => new Promise(() => {}) },
     });
     const asked = failure(rpc.request({}));
-    await until(() => rpc.bufferedBytes === 0);
+    await until(() => peer.requestCount === 1);
     const closing = server.close();
     await until(() => clock.delays.includes(700));
     clock.pass(699);
@@ -100,13 +100,13 @@ describe('close', () => {
   });
 
   test('a hello during close is refused', async () => {
-    const { server, port, rpc, logger } = await connectedPair({
+    const { server, port, rpc, peer, logger } = await connectedPair({
       closeTimeoutMs: 60_000,
       handler: { request: () => new Promise(() => {}) },
     });
     rpc.request({}).catch(() => {});
     const late = new RawPeer(port);
-    await until(() => server.stats().connections === 2);
+    await until(() => server.stats().connections === 2 && peer.requestCount === 1);
     const closing = server.close();
     late.hello();
     expect(await late.heard(FrameKind.refusal)).toMatchObject({ code: 'DLE_CLOSED' });
@@ -117,11 +117,12 @@ describe('close', () => {
 });
 
 test('stats count open, accepted and refused connections', async () => {
-  const { server, port, rpc } = await connectedPair();
+  const { server, port, client } = await connectedPair();
   expect(server.stats()).toEqual({ connections: 1, welcomed: 1, refused: 0, usedBytes: 0 });
   const bad = new RawPeer(port).say(Buffer.alloc(64, 1));
   await bad.closed;
-  rpc.close();
+  // After the end of only its connection, the client would open another one.
+  await client.close();
   await until(() => server.stats().connections === 0);
   expect(server.stats()).toEqual({ connections: 0, welcomed: 1, refused: 1, usedBytes: 0 });
 });
