@@ -162,8 +162,10 @@ async function emptyCluster(): Promise<void> {
 }
 
 it.each(PAGES)('the examples in %s work', async (name) => {
-  let page = readFileSync(join(REPOSITORY, name), 'utf8');
-  for (const [named, port] of ports) page = page.replaceAll(named, `${port}`);
+  // In one pass, because a port of this test, such as 19004, can contain one of the page.
+  const named = new RegExp([...ports.keys()].join('|'), 'g');
+  const original = readFileSync(join(REPOSITORY, name), 'utf8');
+  const page = original.replaceAll(named, (port) => `${ports.get(port)}`);
   const folder = mkdtempSync(join(tmpdir(), 'dle-manual-'));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
   installedIn(folder);

@@ -12,8 +12,7 @@ import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { freePorts } from '@dle/server/testing';
 import { expect, it, onTestFinished } from 'vitest';
-import { membersOf } from '../src/up/layout.js';
-import { checkPortsAreFree, lastLine } from '../src/up/nodes.js';
+import { lastLine } from '../src/up/nodes.js';
 import { isOlder, type RunningProcess, runningNodes } from '../src/up/processes.js';
 
 /** Time limit for start, election and stop on a busy machine, in milliseconds. */
@@ -39,13 +38,8 @@ function makeDataDir(): string {
 /** Returns the first of several free, consecutive ports. */
 async function firstOfFreePorts(nodes: number): Promise<string> {
   for (;;) {
-    const [basePort] = (await freePorts(1)) as [number];
-    const check = checkPortsAreFree(membersOf('', { nodes, basePort }));
-    const areFree = await check.then(
-      () => true,
-      () => false,
-    );
-    if (areFree) return String(basePort);
+    const ports = await freePorts(nodes);
+    if (ports.every((port, at) => port === ports[0]! + at)) return String(ports[0]);
   }
 }
 

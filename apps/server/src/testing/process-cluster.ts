@@ -33,15 +33,13 @@ const POLL_MS = 50;
 const [LOWEST_PORT, HIGHEST_PORT] = (process.env.DLE_TEST_PORTS ?? '10000-31999')
   .split('-')
   .map(Number) as [number, number];
-/**
- * Number of port sequences. Each worker process of Vitest takes every 16th port from its own start.
- */
-const STEP = 16;
+/** Each worker process of Vitest has a block of ports to itself. */
+const BLOCKS = 16;
+const BLOCK_SIZE = Math.floor((HIGHEST_PORT - LOWEST_PORT + 1) / BLOCKS);
 /** Vitest numbers its workers from 1. */
-const FIRST_PORT = LOWEST_PORT + (Number(process.env.VITEST_POOL_ID ?? 0) % STEP);
-/** The last port that was checked. */
-let lastPort =
-  FIRST_PORT + STEP * randomBelow(systemRandom, Math.floor((HIGHEST_PORT - FIRST_PORT) / STEP));
+const FIRST_PORT = LOWEST_PORT + BLOCK_SIZE * (Number(process.env.VITEST_POOL_ID ?? 0) % BLOCKS);
+/** The position in the block of the last port that was checked. */
+let lastPosition = randomBelow(systemRandom, BLOCK_SIZE);
 
 /**
  * A cluster of real `dle-server` processes on free ports of 127.0.0.1, for tests and benchmarks.
@@ -246,10 +244,8 @@ function newServer(
 export async function freePorts(count: number): Promise<number[]> {
   const ports: number[] = [];
   while (ports.length < count) {
-    lastPort += STEP;
-    if (lastPort > HIGHEST_PORT) lastPort = FIRST_PORT;
-    // Copied, because concurrent calls change `lastPort`.
-    const port = lastPort;
+    lastPosition = (lastPosition + 1) % BLOCK_SIZE;
+    const port = FIRST_PORT + lastPosition;
     if (await isFree(port)) ports.push(port);
   }
   return ports;

@@ -60,6 +60,14 @@ function listed(directory: string): string[] {
   return existsSync(directory) ? readdirSync(directory) : [];
 }
 
+/** Any node may answer, also one that has not joined its cluster yet. */
+function memberIds(client: Client): Promise<number[]> {
+  return eventually('the members', async () => {
+    const { members } = await client.status();
+    return members.length > 0 && members.map(({ id }) => id);
+  });
+}
+
 it('nodes with equal settings form a cluster, and one that lost its data is replaced', async () => {
   const root = mkdtempSync(join(tmpdir(), 'dle-auto-'));
   const ports = await freePorts(3);
@@ -79,8 +87,7 @@ it('nodes with equal settings form a cluster, and one that lost its data is repl
   });
   for (const server of servers) server.start();
   await put(client, 'key', 'value');
-  const ids = async (): Promise<number[]> => (await client.status()).members.map(({ id }) => id);
-  expect(await ids()).toEqual([1, 2, 3]);
+  expect(await memberIds(client)).toEqual([1, 2, 3]);
   await servers[1]!.stop('SIGKILL');
   rmSync(join(root, 'volume-1'), { recursive: true });
   servers[1]!.start();
@@ -126,5 +133,5 @@ it('nodes with equal settings form a cluster behind a shared address', async () 
   });
   for (const server of servers) server.start();
   await put(client, 'key', 'value');
-  expect((await client.status()).members.map(({ id }) => id)).toEqual([1, 2, 3]);
+  expect(await memberIds(client)).toEqual([1, 2, 3]);
 });
