@@ -70,7 +70,8 @@ function memberIds(client: Client): Promise<number[]> {
 
 it('nodes with equal settings form a cluster, and one that lost its data is replaced', async () => {
   const root = mkdtempSync(join(tmpdir(), 'dle-auto-'));
-  const ports = await freePorts(3);
+  // The nodes take their ids in the order of their addresses, as text.
+  const ports = (await freePorts(3)).sort();
   const endpoints = ports.map((port) => `127.0.0.1:${port}`);
   const servers = ports.map((port, at) => {
     const dataDir = join(root, `volume-${at}`);
