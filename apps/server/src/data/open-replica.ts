@@ -21,14 +21,21 @@ export interface OpenReplicaOptions extends ReplicaOptions {
   /** Id of this node. */
   readonly id: number;
   /**
-   * Called when the data is damaged. Resolves when the next attempt to open it is due, and rejects
-   * if there is none. `attempts` counts the earlier calls.
+   * Called when the data is damaged. Resolves when the next attempt to open it is due, with whether
+   * the store was reset. Rejects if there is no further attempt.
    */
   readonly awaitRepair: (
     identity: Identity | undefined,
     damage: DleError,
-    attempts: number,
-  ) => Promise<void>;
+    earlier: EarlierRepairs,
+  ) => Promise<boolean>;
+}
+
+export interface EarlierRepairs {
+  /** The number of earlier calls of `awaitRepair`. */
+  readonly attempts: number;
+  /** Whether the last one has reset the store, so that the damage is in a new, empty one. */
+  readonly wasReset: boolean;
 }
 
 export interface OpenedReplica {
@@ -72,7 +79,7 @@ async function openOrReset(
   await components.vfs.list(directory).catch((thrown: unknown) => {
     if (isPathError(DleError.from(thrown))) throw thrown;
   });
-  for (let attempts = 0; ; attempts++) {
+  for (let attempts = 0, wasReset = false; ; attempts++) {
     const identity = await readIdentity(components, directory);
     const damage = await resumeStoreReset(components, directory);
     try {
@@ -94,7 +101,7 @@ async function openOrReset(
         const replica = await Replica.open(components, { ...options, isOnlyCopy });
         return { replica, identity, damage };
       }
-      await options.awaitRepair(identity, error, attempts);
+      wasReset = await options.awaitRepair(identity, error, { attempts, wasReset });
     }
   }
 }

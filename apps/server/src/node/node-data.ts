@@ -54,8 +54,8 @@ export function openData(
       flushed: (ms) => metrics.flushes.observe(ms),
       damaged: (error, foundBy) => life.parts.member?.repairs.report(error, foundBy),
       rolled: (segment) => life.parts.member?.identity.updateSegment(segment),
-      awaitRepair: (identity, damage, attempts) =>
-        awaitRepair(components, repair, identity, damage, attempts),
+      awaitRepair: (identity, damage, earlier) =>
+        awaitRepair(components, repair, identity, damage, earlier),
     });
   const first = open().then((opened) => {
     life.enter({ name: 'opened', opened });

@@ -2,7 +2,7 @@ import { DleError, toBytes } from '@dle/common';
 import { doubledDelay, FaultLog, sleep } from '@dle/common/internal';
 import { lostDataStates } from '@dle/raft';
 import { canBeRepaired, type Identity } from '../data/identity.js';
-import { CLUSTER_STATE } from '../data/open-replica.js';
+import { CLUSTER_STATE, type EarlierRepairs } from '../data/open-replica.js';
 import { resetStore, type StoreResetComponents } from '../data/store-reset.js';
 import type { IdentifyComponents } from '../peers/identify.js';
 import { FAILURE_CODE } from './error-mapper.js';
@@ -38,8 +38,8 @@ export interface RepairWait {
 }
 
 /**
- * Resets the store when the leader permits it. No file is changed before the permit. Resolves
- * without a reset when the next attempt to open the data is due.
+ * Resets the store when the leader permits it. No file is changed before the permit. Resolves to
+ * true after a reset, and to false when the next attempt to open the data is due without one.
  *
  * @throws DleError `damage` with advice, if no other member can repair the data; `DLE_ABORTED`
  */
@@ -48,8 +48,8 @@ export async function awaitRepair(
   { directory, id, hints, signal, waits }: AwaitRepairOptions,
   identity: Identity | undefined,
   damage: DleError,
-  attempts: number,
-): Promise<void> {
+  { attempts, wasReset }: EarlierRepairs,
+): Promise<boolean> {
   if (identity === undefined) throw withAdvice(damage, 'its identity file cannot be read either');
   if (!canBeRepaired(identity, id)) {
     throw withAdvice(damage, 'the cluster has no other voter');
@@ -67,20 +67,31 @@ export async function awaitRepair(
   const places = { cluster, addresses: [...new Set([...addresses, ...hints])] };
   const obstacles = new FaultLog(components);
   const { clock } = components;
+  const backOff = async (obstacle: string, ms: number): Promise<void> => {
+    waits(waitOf(identity, damage, obstacle));
+    await sleep(clock, ms, signal);
+    if (signal.aborted) throw new DleError('DLE_ABORTED', 'the node is stopping');
+  };
+  // Even the empty store is damaged. Another reset would not help, and would keep the permit from
+  // other members. Every second call is such a backoff.
+  if (wasReset) {
+    const backoffMs = doubledDelay(...RETRY_MS, Math.floor(attempts / 2));
+    await backOff('the last repair was a short time ago', backoffMs);
+    return false;
+  }
   const end = clock.now() + doubledDelay(...RETRY_MS, attempts);
   waits(waitOf(identity, damage, 'the other members have not been asked yet'));
   for (let requests = 0; clock.now() < end; requests++) {
     const permit = await requestRepairPermit(components, self, places);
     if (typeof permit === 'string') {
       obstacles.report(directory, `the repair has to wait: ${permit}`);
-      waits(waitOf(identity, damage, permit));
-      await sleep(clock, doubledDelay(...PERMIT_RETRY_MS, requests), signal);
-      if (signal.aborted) throw new DleError('DLE_ABORTED', 'the node is stopping');
+      await backOff(permit, doubledDelay(...PERMIT_RETRY_MS, requests));
     } else if (await resetStore(components, directory, store, damage.message, permit.until)) {
       obstacles.end(directory);
-      return;
+      return true;
     }
   }
+  return false;
 }
 
 function waitOf(identity: Identity, { code, message }: DleError, obstacle: string): RepairWait {

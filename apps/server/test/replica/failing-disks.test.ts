@@ -1,9 +1,9 @@
-import { onVirtualTime, world } from '@dle/virtual/testing';
-import { VirtualCluster } from '../support/virtual-cluster.js';
 // @module-tag long
 
 import { DleError, isDleError } from '@dle/common';
+import { onVirtualTime, world } from '@dle/virtual/testing';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { VirtualCluster } from '../support/virtual-cluster.js';
 
 const KEYS = 20;
 /** The first backoff before a failed node opens its data again. */
@@ -135,6 +135,26 @@ it('two of three nodes recover by themselves after their disks have failed for a
   });
   await expectAllKept(first);
 }, 300_000);
+
+it('a node that cannot read its new, empty store does not reset it without a backoff', async () => {
+  const [id] = await cluster.followers();
+  // A new leader permits no repair.
+  await world.sleep(5_000);
+  await cluster.stopNode(id);
+  vfsOf(id).unreadable = (path) => path.endsWith('.segment');
+  await cluster.startNode(id);
+  const attempts = () =>
+    cluster.logOf(id).filter(({ message }) => message.startsWith('the data is damaged')).length;
+  await world.until('a reset', () => attempts() > 1);
+  await world.sleep(2_000);
+  expect(attempts()).toBe(2);
+  expect(cluster.node(id).status().repair.obstacle).toBe('the last repair was a short time ago');
+  vfsOf(id).unreadable = undefined;
+  await world.sleep(BACKOFF_MS);
+  await takesPart(id);
+  await cluster.converged();
+  expect(`${await cluster.clientOf(id).get('key 0', { level: 'stale' })}`).toBe('value 0');
+});
 
 it('a node whose data directory is missing reports that, and creates no new store', async () => {
   const [id] = await cluster.followers();
