@@ -72,7 +72,7 @@ const ROWS = {
     ['queue'],
     ['cli'],
   ],
-  'packages/redis': [['protocol'], ['commands'], ['port']],
+  'packages/redis': [['protocol', 'collections'], ['commands'], ['port']],
   'apps/server': [
     ['shared', 'metrics', 'security'],
     ['membership', 'state'],

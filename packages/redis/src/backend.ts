@@ -4,12 +4,17 @@ export type Command = readonly Uint8Array[];
 /** The version of the protocol that a client has chosen: RESP2 or RESP3. */
 export type Protocol = 2 | 3;
 
+/** The number of databases. */
+export const DATABASES = 16;
+
 /** What takes effect as a whole: one command, or the commands between `MULTI` and `EXEC`. */
 export interface Step {
   readonly commands: readonly Command[];
   readonly isTransaction: boolean;
   /** The step is aborted if a watched key has changed. */
   readonly watches: readonly Watch[];
+  /** The database in which the step begins. Default: 0. */
+  readonly database?: number | undefined;
 }
 
 /** Notes whether keys change after `WATCH`. */
@@ -37,6 +42,8 @@ export interface Endpoint {
 export interface KeyChange {
   readonly name: string;
   readonly key: Uint8Array;
+  /** Default: 0. */
+  readonly database?: number | undefined;
   /** See `Backend.catchUp`. */
   readonly revision: number;
 }
@@ -55,7 +62,7 @@ export interface Backend {
     done: (replies: readonly Uint8Array[]) => void,
   ): void;
   /** Watches keys from now on. Later steps of the caller see a state that is at least as new. */
-  watch(keys: readonly Uint8Array[], caller: Caller): Promise<Watch>;
+  watch(keys: readonly Uint8Array[], caller: Caller, database?: number): Promise<Watch>;
   /**
    * Sends a request of this port to the ports of the other nodes, or to that of `node` alone.
    * Resolves with what `RedisPort.answer` returns there. Nodes that do not answer are left out.

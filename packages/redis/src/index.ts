@@ -1,4 +1,6 @@
-export type * from './backend.js';
+export * from './backend.js';
+export { Collection, type CollectionType, type HeadSummary } from './collections/collection.js';
+export type { CollectionHost } from './collections/pages.js';
 export { isReadOnly, runStep } from './commands/run-step.js';
 export type * from './keyspace.js';
 export type {
@@ -11,5 +13,6 @@ export type {
 export type { PortSocket } from './port/port-socket.js';
 export { RedisPort, type RedisPortOptions } from './port/redis-port.js';
 export { errorReply } from './protocol/errors.js';
+export { StepMessages } from './protocol/messages.js';
 export { abortedReply, MAX_RUN_BYTES } from './protocol/replies.js';
 export { decodeSteps, decodeWords, encodeSteps, encodeWords } from './protocol/steps.js';

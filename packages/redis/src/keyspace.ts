@@ -1,3 +1,5 @@
+import type { Collection, CollectionType } from './collections/collection.js';
+
 /** The value of a key. */
 export interface StoredString {
   readonly value: Uint8Array;
@@ -5,13 +7,29 @@ export interface StoredString {
   readonly expiresAt: number | undefined;
   /** The remaining time in milliseconds, if it is not exactly the time until `expiresAt`. */
   readonly ttlMs?: number | undefined;
+  /** Set if the key is a collection. `value` is then its label. */
+  readonly collection?: Collection | undefined;
+}
+
+/**
+ * The part of a keyspace that stores collections. `Keyspace.get` returns the same object for a
+ * collection until its changes are written. When a key is replaced or deleted, its collection is
+ * freed, unless it was put under another key.
+ */
+export interface CollectionStore {
+  create(type: CollectionType): Collection;
+  /** Does the same as `Keyspace.set`, for a collection. @throws DleError */
+  put(key: Uint8Array, collection: Collection, expiresAt?: number, like?: StoredString): void;
+  /** Puts the collection. If it is that of the key already, the key keeps its expiry. */
+  save(key: Uint8Array, collection: Collection): void;
 }
 
 /**
  * The keys as the commands of one step see and change them. Changes are visible at once to later
  * commands of the step. An expired key is absent.
  *
- * A method that throws a DleError ends the step: none of its changes may take effect.
+ * A method that throws a DleError ends the step: none of its changes may take effect. Commands that
+ * need a missing optional member are refused.
  */
 export interface Keyspace {
   /** Unix time in milliseconds. It stands still during a step. */
@@ -47,4 +65,19 @@ export interface Keyspace {
    * @throws DleError if the step takes too long
    */
   spend?(work: number): void;
+  readonly collections?: CollectionStore;
+  /** The database that all keys are in. `runStep` sets it. Undefined if there is only one. */
+  database?: number;
+  /** Deletes the keys of all databases. Default: `clear`. @throws DleError */
+  clearAll?(): void;
+  /** Returns a number from 0 to below 1. */
+  random?(): number;
+  /** Returns the source of a script. `sha`: its SHA-1 in lower-case hexadecimal digits. */
+  script?(sha: string): Uint8Array | undefined;
+  /** Stores a script. Returns false if there are too many, or if it is too long. */
+  putScript?(sha: string, source: Uint8Array): boolean;
+  /** @throws DleError */
+  clearScripts?(): void;
+  /** Publishes a message when the step has taken effect. See `StepMessages`. @throws DleError */
+  publish?(channel: Uint8Array, message: Uint8Array, isSharded: boolean): void;
 }

@@ -27,6 +27,29 @@ export interface KeyCommand extends CommandFacts {
   readonly hasCursor: boolean;
   /** Runs the command and returns its reply. The number of words is right. */
   readonly run: (words: Command, keyspace: Keyspace, protocol: Protocol) => Uint8Array;
+  /**
+   * For a blocking command. `run` never waits: it replies with a null if there is nothing yet, and
+   * the port then runs it again when a key has changed. Returns undefined if these words do not
+   * block, or are wrong, so that `run` gives the reply.
+   */
+  readonly waits?: (words: Command) => Wait | undefined;
+}
+
+/** What a blocking command waits for. */
+export interface Wait {
+  readonly keys: readonly Uint8Array[];
+  /** `Infinity` for no limit. */
+  readonly timeoutMs: number;
+  /** Whether a change serves all waiting commands, and not only the first. */
+  readonly wakesAll?: boolean;
+  /**
+   * For words whose meaning must be fixed when the command begins, such as the id `$`: commands
+   * that only read, and a function from their replies to the words to wait with.
+   */
+  readonly pin?: {
+    readonly commands: readonly Command[];
+    readonly words: (replies: readonly Uint8Array[]) => Command;
+  };
 }
 
 type Run = KeyCommand['run'];

@@ -1,10 +1,11 @@
 import { latin1 } from '@dle/common/internal';
 import type { Command } from '../backend.js';
-import type { Keyspace } from '../keyspace.js';
+import type { Keyspace, StoredString } from '../keyspace.js';
 import { NOT_AN_INTEGER } from '../protocol/errors.js';
 import { parseInteger } from '../protocol/integers.js';
 import { errorMessage } from '../protocol/replies.js';
 import { isWord } from '../protocol/words.js';
+import { putStored } from './access.js';
 
 /** How a command states when a key expires: a number of seconds or milliseconds, from now or since 1970. */
 export interface TimeUnit {
@@ -105,15 +106,15 @@ export function allows(
 export function putUntil(
   keyspace: Keyspace,
   key: Uint8Array,
-  value: Uint8Array,
+  stored: Pick<StoredString, 'value' | 'collection'>,
   expiresAt: number,
 ): boolean {
   if (expiresAt > keyspace.now) {
-    keyspace.set(key, value, expiresAt);
+    putStored(keyspace, key, stored, expiresAt);
     return true;
   }
   // A client that watches the key must notice, even if it did not exist before.
-  keyspace.set(key, value);
+  keyspace.set(key, stored.value);
   keyspace.delete(key);
   return false;
 }

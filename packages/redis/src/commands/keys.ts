@@ -1,15 +1,11 @@
 import type { Command, Protocol } from '../backend.js';
-import type { Keyspace } from '../keyspace.js';
-import {
-  NO_SUCH_KEY,
-  NOT_AN_INTEGER,
-  SYNTAX_ERROR,
-  unknownSubcommand,
-} from '../protocol/errors.js';
-import { parseInteger } from '../protocol/integers.js';
+import type { Keyspace, StoredString } from '../keyspace.js';
+import { NO_SUCH_KEY, SYNTAX_ERROR, unknownSubcommand } from '../protocol/errors.js';
 import { errorMessage, integerReply, nullReply, OK, statusReply } from '../protocol/replies.js';
 import { isWord } from '../protocol/words.js';
+import { newCollection, putStored } from './access.js';
 import { ALL_KEYS, type KeyCommand, NO_KEYS, ONE_KEY, read, TWO_KEYS, write } from './command.js';
+import { databaseIn, inDatabase } from './databases.js';
 import {
   allows,
   expireConditions,
@@ -27,10 +23,7 @@ const RECORD_BYTES = 36;
 const NO_KEY = -2;
 const NO_EXPIRY = -1;
 
-const STRING = statusReply('string');
-const NONE = statusReply('none');
 const SAME_OBJECT = errorMessage('ERR source and destination objects are the same');
-const NO_DATABASE = errorMessage('ERR DB index is out of range');
 
 /** Commands on keys, whatever their values. */
 export const GENERIC_COMMANDS: readonly KeyCommand[] = [
@@ -38,9 +31,7 @@ export const GENERIC_COMMANDS: readonly KeyCommand[] = [
   write('unlink', -2, ALL_KEYS, deleteAll),
   read('exists', -2, ALL_KEYS, countExisting),
   read('touch', -2, ALL_KEYS, countExisting),
-  read('type', 2, ONE_KEY, (words, keyspace) =>
-    keyspace.get(words[1]!) === undefined ? NONE : STRING,
-  ),
+  read('type', 2, ONE_KEY, (words, keyspace) => statusReply(typeOf(keyspace.get(words[1]!)))),
   write('rename', 3, TWO_KEYS, rename),
   write('renamenx', 3, TWO_KEYS, renameNew),
   write('copy', -3, TWO_KEYS, copy),
@@ -61,9 +52,16 @@ export const GENERIC_COMMANDS: readonly KeyCommand[] = [
   read('pexpiretime', 2, ONE_KEY, (words, keyspace) => timeOf(words, keyspace, UNIX_MILLISECONDS)),
   read('memory', -3, [2, 2, 1], memoryUsage),
   read('dbsize', 1, NO_KEYS, (_words, keyspace) => integerReply(keyspace.count())),
-  write('flushdb', -1, NO_KEYS, clear),
-  write('flushall', -1, NO_KEYS, clear),
+  write('flushdb', -1, NO_KEYS, (words, keyspace) => clear(words, keyspace, false)),
+  write('flushall', -1, NO_KEYS, (words, keyspace) => clear(words, keyspace, true)),
 ];
+
+export const MOVE_COMMANDS: readonly KeyCommand[] = [write('move', 3, ONE_KEY, moveToDatabase)];
+
+/** Returns what `TYPE` replies. */
+export function typeOf(stored: StoredString | undefined): string {
+  return stored === undefined ? 'none' : (stored.collection?.type ?? 'string');
+}
 
 function deleteAll(words: Command, keyspace: Keyspace): Uint8Array {
   let count = 0;
@@ -82,7 +80,9 @@ function memoryUsage(words: Command, keyspace: Keyspace, protocol: Protocol): Ui
   const key = words[2]!;
   const found = keyspace.get(key);
   if (found === undefined) return nullReply(protocol);
-  return integerReply(RECORD_BYTES + key.length + found.value.length);
+  return integerReply(
+    RECORD_BYTES + key.length + found.value.length + (found.collection?.bytes ?? 0),
+  );
 }
 
 function countExisting(words: Command, keyspace: Keyspace): Uint8Array {
@@ -109,35 +109,55 @@ function move(words: Command, keyspace: Keyspace): boolean {
   const stored = keyspace.get(from);
   if (stored === undefined) return false;
   if (Buffer.compare(from, to) === 0) return true;
-  keyspace.set(to, stored.value, stored.expiresAt, stored);
+  putStored(keyspace, to, stored, stored.expiresAt, stored);
   keyspace.delete(from);
   keyspace.event('rename_from', from);
   keyspace.event('rename_to', to);
   return true;
 }
 
+function moveToDatabase(words: Command, keyspace: Keyspace): Uint8Array {
+  const key = words[1]!;
+  const target = databaseIn(words[2]!);
+  if (target === (keyspace.database ?? 0)) return SAME_OBJECT;
+  const stored = keyspace.get(key);
+  if (stored === undefined) return integerReply(0);
+  if (inDatabase(keyspace, target, () => keyspace.get(key)) !== undefined) return integerReply(0);
+  keyspace.delete(key);
+  keyspace.event('move_from', key);
+  inDatabase(keyspace, target, () => {
+    putStored(keyspace, key, stored, stored.expiresAt, stored);
+    keyspace.event('move_to', key);
+  });
+  return integerReply(1);
+}
+
 function copy(words: Command, keyspace: Keyspace): Uint8Array {
   const from = words[1]!;
   const to = words[2]!;
+  const own = keyspace.database ?? 0;
+  let target = own;
   let replaces = false;
   for (let at = 3; at < words.length; at++) {
     if (isWord(words[at]!, 'replace')) {
       replaces = true;
     } else if (isWord(words[at]!, 'db') && at + 1 < words.length) {
-      const database = parseInteger(words[++at]!);
-      if (Number.isNaN(database)) return NOT_AN_INTEGER;
-      if (database !== 0) return NO_DATABASE;
+      target = databaseIn(words[++at]!);
     } else {
       return SYNTAX_ERROR;
     }
   }
-  if (Buffer.compare(from, to) === 0) return SAME_OBJECT;
+  if (target === own && Buffer.compare(from, to) === 0) return SAME_OBJECT;
   const stored = keyspace.get(from);
   if (stored === undefined) return integerReply(0);
-  if (!replaces && keyspace.get(to) !== undefined) return integerReply(0);
-  keyspace.set(to, stored.value, stored.expiresAt, stored);
-  keyspace.event('copy_to', to);
-  return integerReply(1);
+  return inDatabase(keyspace, target, () => {
+    if (!replaces && keyspace.get(to) !== undefined) return integerReply(0);
+    const collection = stored.collection && newCollection(keyspace, stored.collection.type);
+    stored.collection?.copyTo(collection!);
+    putStored(keyspace, to, { value: stored.value, collection }, stored.expiresAt, stored);
+    keyspace.event('copy_to', to);
+    return integerReply(1);
+  });
 }
 
 function expire(words: Command, keyspace: Keyspace, unit: TimeUnit, name: string): Uint8Array {
@@ -150,14 +170,14 @@ function expire(words: Command, keyspace: Keyspace, unit: TimeUnit, name: string
   if (stored === undefined || !allows(conditions, stored.expiresAt, expiresAt)) {
     return integerReply(0);
   }
-  keyspace.event(putUntil(keyspace, key, stored.value, expiresAt) ? 'expire' : 'del', key);
+  keyspace.event(putUntil(keyspace, key, stored, expiresAt) ? 'expire' : 'del', key);
   return integerReply(1);
 }
 
 function persist(words: Command, keyspace: Keyspace): Uint8Array {
   const stored = keyspace.get(words[1]!);
   if (stored?.expiresAt === undefined) return integerReply(0);
-  keyspace.set(words[1]!, stored.value);
+  putStored(keyspace, words[1]!, stored);
   keyspace.event('persist', words[1]!);
   return integerReply(1);
 }
@@ -172,10 +192,11 @@ function timeOf(words: Command, keyspace: Keyspace, unit: TimeUnit): Uint8Array 
   return integerReply(Math.round(time / unit.milliseconds));
 }
 
-function clear(words: Command, keyspace: Keyspace): Uint8Array {
+function clear(words: Command, keyspace: Keyspace, isAll: boolean): Uint8Array {
   const [, mode] = words;
   const isKnown = mode === undefined || isWord(mode, 'sync') || isWord(mode, 'async');
   if (words.length > 2 || !isKnown) return SYNTAX_ERROR;
-  keyspace.clear();
+  if (isAll && keyspace.clearAll !== undefined) keyspace.clearAll();
+  else keyspace.clear();
   return OK;
 }

@@ -4,6 +4,7 @@ import type { Keyspace, StoredString } from '../keyspace.js';
 import { NOT_A_FLOAT, NOT_AN_INTEGER } from '../protocol/errors.js';
 import { isInt64, parseInt64, parseSmallInteger } from '../protocol/integers.js';
 import { bulkReply, errorMessage, integerReply } from '../protocol/replies.js';
+import { findString } from './access.js';
 import { type KeyCommand, ONE_KEY, write } from './command.js';
 import { addDecimals } from './long-double.js';
 
@@ -42,14 +43,14 @@ function decrementBy(words: Command, keyspace: Keyspace): Uint8Array {
 
 /** Adds a small integer, without BigInt if the value is small too: BigInt is slow. */
 function add(key: Uint8Array, increment: number, keyspace: Keyspace): Uint8Array {
-  const stored = keyspace.get(key);
+  const stored = findString(keyspace, key);
   const value = stored === undefined ? 0 : parseSmallInteger(stored.value);
   if (Number.isNaN(value)) return addLarge(key, BigInt(increment), keyspace);
   return putSum(key, value + increment, stored, keyspace);
 }
 
 function addLarge(key: Uint8Array, increment: bigint, keyspace: Keyspace): Uint8Array {
-  const stored = keyspace.get(key);
+  const stored = findString(keyspace, key);
   const value = stored === undefined ? 0n : parseInt64(stored.value);
   if (value === undefined) return NOT_AN_INTEGER;
   const sum = value + increment;
@@ -71,7 +72,7 @@ function putSum(
 
 function addFloat(words: Command, keyspace: Keyspace): Uint8Array {
   const key = words[1]!;
-  const stored = keyspace.get(key);
+  const stored = findString(keyspace, key);
   keyspace.spend?.(FLOAT_WORK);
   const sum = addDecimals(stored === undefined ? '0' : latin1(stored.value), latin1(words[2]!));
   if (sum === undefined) return NOT_A_FLOAT;

@@ -3,19 +3,27 @@ import type { Command, Protocol, Step } from '../backend.js';
 import type { Keyspace } from '../keyspace.js';
 import { unknownCommand, wrongArity } from '../protocol/errors.js';
 import { arrayReply, MAX_REPLY_BYTES } from '../protocol/replies.js';
+import { Refusal } from './access.js';
 import { hasArity, type KeyCommand, NO_KEYS } from './command.js';
-import { GENERIC_COMMANDS } from './keys.js';
+import { useDatabase } from './databases.js';
+import { GENERIC_COMMANDS, MOVE_COMMANDS } from './keys.js';
 import { NUMBER_COMMANDS } from './numbers.js';
-import { LIST_COMMANDS } from './scan.js';
+import { LISTING_COMMANDS } from './scan.js';
 import { STRING_COMMANDS } from './strings.js';
 import { CommandTable } from './table.js';
 
-/** All commands that a backend runs. */
-export const KEY_COMMANDS: CommandTable<KeyCommand> = new CommandTable([
+/** The commands that the leader of any release can run. */
+const BASIC_COMMANDS = new CommandTable([
   ...STRING_COMMANDS,
   ...NUMBER_COMMANDS,
   ...GENERIC_COMMANDS,
-  ...LIST_COMMANDS,
+  ...LISTING_COMMANDS,
+]);
+
+/** All commands that a backend runs. */
+export const KEY_COMMANDS: CommandTable<KeyCommand> = new CommandTable([
+  ...BASIC_COMMANDS.rows,
+  ...MOVE_COMMANDS,
 ]);
 
 /**
@@ -26,6 +34,7 @@ export const KEY_COMMANDS: CommandTable<KeyCommand> = new CommandTable([
  */
 export function runStep(step: Step, keyspace: Keyspace, protocol: Protocol): Uint8Array {
   const { commands } = step;
+  useDatabase(keyspace, step.database ?? 0);
   if (!step.isTransaction) return runCommand(commands[0]!, keyspace, protocol);
   let size = 0;
   const replies = commands.map((command) => {
@@ -37,10 +46,22 @@ export function runStep(step: Step, keyspace: Keyspace, protocol: Protocol): Uin
   return arrayReply(replies);
 }
 
-function runCommand(command: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
+/** Runs one command of a step. @throws DleError of the keyspace */
+export function runCommand(command: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
   const found = KEY_COMMANDS.find(command[0]!);
   if (found === undefined) return unknownCommand(command);
-  return hasArity(found, command) ? found.run(command, keyspace, protocol) : wrongArity(found.name);
+  if (!hasArity(found, command)) return wrongArity(found.name);
+  try {
+    return found.run(command, keyspace, protocol);
+  } catch (thrown) {
+    if (thrown instanceof Refusal) return thrown.reply;
+    throw thrown;
+  }
+}
+
+/** Whether the step needs no more than strings in database 0. */
+export function isBasic({ commands, database = 0 }: Step): boolean {
+  return database === 0 && commands.every((words) => BASIC_COMMANDS.find(words[0]!) !== undefined);
 }
 
 /** Whether no command of the step can change anything. */

@@ -8,6 +8,7 @@ import { isWord } from '../protocol/words.js';
 import { type KeyCommand, NO_KEYS, read } from './command.js';
 import { globPrefix, matchesGlob } from './glob.js';
 import { checkPattern, KeyListing } from './key-listing.js';
+import { typeOf } from './keys.js';
 
 /** A step holds up all others, so a page of `SCAN` has at most so many keys. */
 const MAX_PAGE = 10_000;
@@ -26,7 +27,7 @@ const POSITION = 61;
 export const SCAN_START: Uint8Array = Buffer.from('0');
 
 /** Commands that list keys. */
-export const LIST_COMMANDS: readonly KeyCommand[] = [
+export const LISTING_COMMANDS: readonly KeyCommand[] = [
   read('keys', 2, NO_KEYS, listKeys),
   { ...read('scan', -2, NO_KEYS, scan), hasCursor: true },
   read('randomkey', 1, NO_KEYS, randomKey),
@@ -72,7 +73,7 @@ function scan(words: Command, keyspace: Keyspace): Uint8Array {
   const options = scanOptions(words);
   if (position[0] !== POSITION && !equalBytes(position, SCAN_START)) return INVALID_CURSOR;
   if (options instanceof Uint8Array) return options;
-  const { pattern, limit, isForStrings } = options;
+  const { pattern, limit, type } = options;
   checkPattern(pattern);
   const prefix = globPrefix(pattern);
   const after = position[0] === POSITION ? position.subarray(1) : EMPTY_BYTES;
@@ -81,7 +82,8 @@ function scan(words: Command, keyspace: Keyspace): Uint8Array {
   const found: Uint8Array[] = [];
   for (const key of existing(page, keyspace)) {
     keyspace.spend?.(pattern.length * key.length * MATCH_WORK);
-    if (isForStrings && matchesGlob(pattern, key)) found.push(bulkReply(key));
+    if (!matchesGlob(pattern, key)) continue;
+    if (type === undefined || isWord(type, typeOf(keyspace.get(key)))) found.push(bulkReply(key));
   }
   const next = page.length < limit ? SCAN_START : positionAt(successor(page.at(-1)!));
   return arrayReply([bulkReply(next), arrayReply(found)]);
@@ -90,13 +92,13 @@ function scan(words: Command, keyspace: Keyspace): Uint8Array {
 interface ScanOptions {
   readonly pattern: Uint8Array;
   readonly limit: number;
-  readonly isForStrings: boolean;
+  readonly type: Uint8Array | undefined;
 }
 
 function scanOptions(words: Command): ScanOptions | Uint8Array {
   let pattern: Uint8Array = EVERYTHING;
   let limit = DEFAULT_PAGE;
-  let isForStrings = true;
+  let type: Uint8Array | undefined;
   for (let at = 2; at < words.length; at += 2) {
     const value = words[at + 1];
     if (value === undefined) return SYNTAX_ERROR;
@@ -107,12 +109,12 @@ function scanOptions(words: Command): ScanOptions | Uint8Array {
     } else if (isWord(words[at]!, 'match')) {
       pattern = value;
     } else if (isWord(words[at]!, 'type')) {
-      isForStrings = isWord(value, 'string');
+      type = value;
     } else {
       return SYNTAX_ERROR;
     }
   }
-  return { pattern, limit: Math.min(limit, MAX_PAGE), isForStrings };
+  return { pattern, limit: Math.min(limit, MAX_PAGE), type };
 }
 
 /** Returns one of the first keys: the others would have to be counted. */

@@ -4,6 +4,7 @@ import type { Keyspace, StoredString } from '../keyspace.js';
 import { SYNTAX_ERROR } from '../protocol/errors.js';
 import { bulkReply, nullReply, OK } from '../protocol/replies.js';
 import { isWord } from '../protocol/words.js';
+import { findString } from './access.js';
 import { findUnit, positiveExpiryOf, putUntil, type TimeUnit } from './expiry.js';
 
 interface SetOptions {
@@ -30,7 +31,8 @@ export function set(words: Command, keyspace: Keyspace, protocol: Protocol): Uin
   const { unit, time } = options;
   const expiresAt = unit && positiveExpiryOf(time!, unit, keyspace.now, 'set');
   if (expiresAt instanceof Uint8Array) return expiresAt;
-  const old = keyspace.get(key);
+  const readsOld = options.returnsOld || options.expected !== undefined;
+  const old = readsOld ? findString(keyspace, key) : keyspace.get(key);
   const reply = options.returnsOld ? valueReply(old, protocol) : OK;
   if (!isAllowed(options, old)) return options.returnsOld ? reply : nullReply(protocol);
   if (expiresAt === undefined) {
@@ -39,7 +41,7 @@ export function set(words: Command, keyspace: Keyspace, protocol: Protocol): Uin
     keyspace.event('set', key);
     return reply;
   }
-  const remains = putUntil(keyspace, key, value, expiresAt);
+  const remains = putUntil(keyspace, key, { value }, expiresAt);
   keyspace.event('set', key);
   keyspace.event('expire', key);
   if (!remains) keyspace.event('expired', key);

@@ -12,6 +12,7 @@ import {
   OK,
 } from '../protocol/replies.js';
 import { isWord } from '../protocol/words.js';
+import { findString } from './access.js';
 import { appended } from './appended.js';
 import { ALL_KEYS, KEYS_AND_VALUES, type KeyCommand, ONE_KEY, read, write } from './command.js';
 import {
@@ -32,7 +33,7 @@ export const STRING_COMMANDS: readonly KeyCommand[] = [
   read('get', 2, ONE_KEY, get),
   read('mget', -2, ALL_KEYS, getAll),
   read('strlen', 2, ONE_KEY, (words, keyspace) =>
-    integerReply(keyspace.get(words[1]!)?.value.length ?? 0),
+    integerReply(findString(keyspace, words[1]!)?.value.length ?? 0),
   ),
   read('getrange', 4, ONE_KEY, getRange),
   read('substr', 4, ONE_KEY, getRange),
@@ -51,14 +52,15 @@ export const STRING_COMMANDS: readonly KeyCommand[] = [
 ];
 
 function get(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
-  return valueReply(keyspace.get(words[1]!), protocol);
+  return valueReply(findString(keyspace, words[1]!), protocol);
 }
 
 function getAll(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
   const replies: Uint8Array[] = [];
   let size = 0;
   for (let at = 1; at < words.length; at++) {
-    const reply = get([words[0]!, words[at]!], keyspace, protocol);
+    const stored = keyspace.get(words[at]!);
+    const reply = valueReply(stored?.collection === undefined ? stored : undefined, protocol);
     size += reply.length;
     if (size > MAX_REPLY_BYTES) return TOO_LARGE_REPLY;
     replies.push(reply);
@@ -70,8 +72,8 @@ function getRange(words: Command, keyspace: Keyspace): Uint8Array {
   const first = parseInteger(words[2]!);
   const last = parseInteger(words[3]!);
   if (Number.isNaN(first) || Number.isNaN(last)) return NOT_AN_INTEGER;
+  const value = findString(keyspace, words[1]!)?.value ?? EMPTY_BYTES;
   if (first < 0 && last < 0 && first > last) return EMPTY;
-  const value = keyspace.get(words[1]!)?.value ?? EMPTY_BYTES;
   const start = Math.max(0, first < 0 ? value.length + first : first);
   const end = Math.max(0, last < 0 ? value.length + last : last) + 1;
   return start < end ? bulkReply(value.subarray(start, end)) : EMPTY;
@@ -137,7 +139,7 @@ function deleteIf(words: Command, keyspace: Keyspace): Uint8Array {
     const isEqual = isWord(option, 'ifeq');
     if (expected === undefined || words.length > 4) return SYNTAX_ERROR;
     if (!isEqual && !isWord(option, 'ifne')) return SYNTAX_ERROR;
-    const stored = keyspace.get(key);
+    const stored = findString(keyspace, key);
     if (stored === undefined || equalBytes(stored.value, expected) !== isEqual) {
       return integerReply(0);
     }
@@ -153,7 +155,7 @@ function getAndExpire(words: Command, keyspace: Keyspace, protocol: Protocol): U
   const unit = option === undefined ? undefined : findUnit(option);
   const persists = option !== undefined && isWord(option, 'persist');
   if (words.length !== (unit === undefined ? (persists ? 3 : 2) : 4)) return SYNTAX_ERROR;
-  const stored = keyspace.get(key);
+  const stored = findString(keyspace, key);
   if (stored === undefined || option === undefined) return valueReply(stored, protocol);
   const reply = bulkReply(stored.value);
   if (unit === undefined) {
@@ -164,14 +166,14 @@ function getAndExpire(words: Command, keyspace: Keyspace, protocol: Protocol): U
   }
   const expiresAt = positiveExpiryOf(words[3]!, unit, keyspace.now, 'getex');
   if (typeof expiresAt !== 'number') return expiresAt;
-  keyspace.event(putUntil(keyspace, key, stored.value, expiresAt) ? 'expire' : 'del', key);
+  keyspace.event(putUntil(keyspace, key, stored, expiresAt) ? 'expire' : 'del', key);
   return reply;
 }
 
 function append(words: Command, keyspace: Keyspace): Uint8Array {
   const key = words[1]!;
   const added = words[2]!;
-  const stored = keyspace.get(key);
+  const stored = findString(keyspace, key);
   const old = stored?.value ?? EMPTY_BYTES;
   const length = old.length + added.length;
   if (length > MAX_VALUE_BYTES) return TOO_LONG;
@@ -186,7 +188,7 @@ function setRange(words: Command, keyspace: Keyspace): Uint8Array {
   const offset = parseInteger(words[2]!);
   if (Number.isNaN(offset)) return NOT_AN_INTEGER;
   if (offset < 0) return OUT_OF_RANGE;
-  const stored = keyspace.get(key);
+  const stored = findString(keyspace, key);
   const old = stored?.value ?? EMPTY_BYTES;
   if (patch.length === 0) return integerReply(old.length);
   const length = Math.max(old.length, offset + patch.length);

@@ -26,9 +26,14 @@ export function nullReply(protocol: Protocol): Uint8Array {
   return protocol === 2 ? NULL_BULK : NULL;
 }
 
+/** The reply for an absent array. */
+export function nullArrayReply(protocol: Protocol): Uint8Array {
+  return protocol === 2 ? NULL_ARRAY : NULL;
+}
+
 /** The reply of a transaction that was aborted because a watched key has changed. */
 export function abortedReply(protocol: Protocol): Uint8Array {
-  return protocol === 2 ? NULL_ARRAY : NULL;
+  return nullArrayReply(protocol);
 }
 
 export function integerReply(value: number | bigint): Uint8Array {

@@ -1,14 +1,15 @@
 import { concatBytes, DleError, StoredBytes } from '@dle/common';
-import type { Command, Step } from '../backend.js';
+import { type Command, DATABASES, type Step } from '../backend.js';
 import { copyBytes } from './copy-bytes.js';
 
 /**
  * Steps as bytes, to send them to another node. Each step is its number of commands, with the
- * highest bit set for a transaction. Each command is its number of words, each word its length and
- * its bytes. All numbers have 32 bits, little-endian.
+ * database in the bits 24 to 27, and the highest bit set for a transaction. Each command is its
+ * number of words, each word its length and its bytes. All numbers have 32 bits, little-endian.
  */
 const NUMBER_BYTES = 4;
 const TRANSACTION = 0x8000_0000;
+const DATABASE = 0x0100_0000;
 
 /** The watches stay behind: they belong to the node that has made them. */
 export function encodeSteps(steps: readonly Step[]): Uint8Array {
@@ -22,8 +23,9 @@ export function encodeSteps(steps: readonly Step[]): Uint8Array {
   }
   const bytes = Buffer.allocUnsafe(length);
   let offset = 0;
-  for (const { commands, isTransaction } of steps) {
-    offset = writeNumber(bytes, offset, commands.length + (isTransaction ? TRANSACTION : 0));
+  for (const { commands, isTransaction, database = 0 } of steps) {
+    const head = commands.length + database * DATABASE + (isTransaction ? TRANSACTION : 0);
+    offset = writeNumber(bytes, offset, head);
     for (const words of commands) {
       offset = writeNumber(bytes, offset, words.length);
       for (const word of words) {
@@ -70,9 +72,10 @@ export function decodeSteps(bytes: Uint8Array): Step[] {
   while (!reader.isAtEnd) {
     const head = reader.readNumber();
     const isTransaction = head >= TRANSACTION;
-    const commands = reader.readItems(isTransaction ? head - TRANSACTION : head, readCommand);
-    if (!isTransaction && commands.length !== 1) throw badSteps();
-    steps.push({ commands, isTransaction, watches: [] });
+    const commands = reader.readItems(head % DATABASE, readCommand);
+    const database = (head >>> 24) & 0x7f;
+    if ((!isTransaction && commands.length !== 1) || database >= DATABASES) throw badSteps();
+    steps.push({ commands, isTransaction, watches: [], database: database || undefined });
   }
   return steps;
 }

@@ -6,7 +6,7 @@ import { MemoryKeyspace, type MemoryWatch, type Now } from './memory-keyspace.js
 
 /** What a port does with the events of its backend. */
 export interface Listener {
-  changed(event: string, key: Uint8Array): void;
+  changed(event: string, key: Uint8Array, database?: number): void;
 }
 
 export interface MemoryBackendOptions {
@@ -14,6 +14,8 @@ export interface MemoryBackendOptions {
   readonly now?: Now;
   /** If set, clients need it. */
   readonly password?: string;
+  /** The size of the pages of collections. Tests use tiny ones to get deep trees. Default: 512. */
+  readonly pageBytes?: number;
 }
 
 /** A store in the memory of this process, with one node. */
@@ -27,9 +29,10 @@ export class MemoryBackend implements Backend {
   readonly #password: string | undefined;
   readonly #caller: Caller = {};
 
-  constructor({ now = timeOfDay, password }: MemoryBackendOptions = {}) {
+  constructor({ now = timeOfDay, password, pageBytes = 512 }: MemoryBackendOptions = {}) {
     this.#password = password;
-    this.#keyspace = new MemoryKeyspace(now, (name, key) => this.listener?.changed(name, key));
+    const changed: Listener['changed'] = (...change) => this.listener?.changed(...change);
+    this.#keyspace = new MemoryKeyspace(now, changed, pageBytes);
   }
 
   get anonymous(): Caller | undefined {
@@ -65,8 +68,12 @@ export class MemoryBackend implements Backend {
     }
   }
 
-  async watch(keys: readonly Uint8Array[]): Promise<MemoryWatch> {
-    return this.#keyspace.watch(keys);
+  async watch(
+    keys: readonly Uint8Array[],
+    _caller?: Caller,
+    database?: number,
+  ): Promise<MemoryWatch> {
+    return this.#keyspace.watch(keys, database);
   }
 
   async authenticate(_user: string, password: string): Promise<Caller> {

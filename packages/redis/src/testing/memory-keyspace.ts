@@ -1,52 +1,94 @@
-import { DleError, MAX_KEY_BYTES, MAX_VALUE_BYTES } from '@dle/common';
+import { DleError, MAX_KEY_BYTES, MAX_VALUE_BYTES, SeededRandom } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
 import type { Protocol, Step, Watch } from '../backend.js';
 import { runStep } from '../commands/run-step.js';
-import type { Keyspace, StoredString } from '../keyspace.js';
+import type { CollectionStore, Keyspace, StoredString } from '../keyspace.js';
+import { StepMessages } from '../protocol/messages.js';
+import { MemoryCollections, type StoredCollection } from './memory-collections.js';
 
 /** Returns Unix time in milliseconds. */
 export type Now = () => number;
-type OnEvent = (name: string, key: Uint8Array) => void;
+type OnEvent = (name: string, key: Uint8Array, database: number) => void;
+
+/** A step may do this much work: some seconds. */
+const MAX_WORK = 2 ** 31;
+
+interface Value {
+  readonly value: Uint8Array;
+  readonly expiresAt: number | undefined;
+  readonly stored?: StoredCollection;
+}
 
 /** Keys in the memory of this process. */
 export class MemoryKeyspace implements Keyspace {
   now = 0;
+  database = 0;
+  readonly collections: CollectionStore;
   readonly #now: Now;
   readonly #onEvent: OnEvent;
-  /** Keys have one character a byte, so that they sort like bytes. */
-  readonly #strings = new Map<string, StoredString>();
+  /** By `nameOf` the key. */
+  readonly #values = new Map<string, Value>();
+  readonly #collections: MemoryCollections;
+  readonly #scripts = new Map<string, Uint8Array>();
+  readonly #random = new SeededRandom(1);
   /** The keys that expire. */
   readonly #mortal = new Set<string>();
   #sorted: readonly string[] | undefined;
   readonly #watches = new Set<MemoryWatch>();
   /** What the present step has changed, to undo it. */
-  #changes: [key: string, before: StoredString | undefined][] = [];
+  #changes: [name: string, before: Value | undefined][] = [];
+  #messages: StepMessages | undefined;
+  #work = 0;
 
-  constructor(now: Now, onEvent: OnEvent) {
+  constructor(now: Now, onEvent: OnEvent, pageBytes: number) {
     this.#now = now;
     this.#onEvent = onEvent;
+    const collections = new MemoryCollections(pageBytes, (work) => this.spend(work));
+    this.#collections = collections;
+    this.collections = {
+      create: (type) => collections.create(type),
+      put: (key, collection, expiresAt) => {
+        const stored = collections.saved(collection);
+        this.#set(key, { value: collection.label, expiresAt, stored });
+      },
+      save: (key, collection) => {
+        const old = this.get(key);
+        this.collections.put(
+          key,
+          collection,
+          old?.collection === collection ? old.expiresAt : undefined,
+        );
+      },
+    };
   }
 
   get size(): number {
-    return this.#strings.size;
+    return this.#values.size;
   }
 
   /** Runs a step: as a whole or, if it throws, not at all. */
   run(step: Step, protocol: Protocol): Uint8Array {
     this.now = this.#now();
     this.#changes = [];
+    this.#work = 0;
     try {
-      return runStep(step, this, protocol);
+      const reply = runStep(step, this, protocol);
+      this.#collections.write(this.#changes.map(([name]) => this.#values.get(name)?.stored));
+      return this.#messages?.attachTo(reply) ?? reply;
     } catch (error) {
-      for (const [key, before] of this.#changes.reverse()) this.#put(key, before);
+      for (const [name, before] of this.#changes.reverse()) this.#put(name, before);
       throw error;
+    } finally {
+      this.#messages = undefined;
+      this.#collections.close();
     }
   }
 
-  watch(keys: readonly Uint8Array[]): MemoryWatch {
+  watch(keys: readonly Uint8Array[], database: number = 0, changed?: () => void): MemoryWatch {
     this.now = this.#now();
     this.#removeExpired();
-    const watch = new MemoryWatch(new Set(keys.map(latin1)), () => this.#watches.delete(watch));
+    const names = new Set(keys.map((key) => nameOf(database, key)));
+    const watch = new MemoryWatch(names, () => this.#watches.delete(watch), changed);
     this.#watches.add(watch);
     return watch;
   }
@@ -59,88 +101,143 @@ export class MemoryKeyspace implements Keyspace {
   }
 
   get(key: Uint8Array): StoredString | undefined {
-    const name = latin1(key);
-    const stored = this.#strings.get(name);
-    if (stored?.expiresAt === undefined || stored.expiresAt > this.now) return stored;
-    this.#expire(name);
-    return undefined;
+    const name = nameOf(this.database, key);
+    const found = this.#values.get(name);
+    if (found?.expiresAt !== undefined && found.expiresAt <= this.now) {
+      this.#expire(name);
+      return undefined;
+    }
+    return found?.stored ? { ...found, collection: this.#collections.open(found.stored) } : found;
   }
 
   set(key: Uint8Array, value: Uint8Array, expiresAt?: number): void {
-    if (key.length > MAX_KEY_BYTES) throw new DleError('DLE_KEY_TOO_LARGE', 'the key is too long');
     if (value.length > MAX_VALUE_BYTES) {
       throw new DleError('DLE_VALUE_TOO_LARGE', 'the value is too long');
     }
-    this.#change(latin1(key), { value: Buffer.from(value), expiresAt });
+    this.#set(key, { value: Buffer.from(value), expiresAt });
   }
 
   delete(key: Uint8Array): boolean {
     if (this.get(key) === undefined) return false;
-    this.#change(latin1(key), undefined);
+    this.#change(nameOf(this.database, key), undefined);
     return true;
   }
 
   keysFrom(prefix: Uint8Array, from: Uint8Array, limit: number): readonly Uint8Array[] {
     this.#removeExpired();
-    this.#sorted ??= [...this.#strings.keys()].sort();
-    const first = firstFrom(this.#sorted, latin1(from));
+    this.#sorted ??= [...this.#values.keys()].sort();
+    const first = firstFrom(this.#sorted, nameOf(this.database, from));
     const page = this.#sorted.slice(first, first + limit);
-    const begin = latin1(prefix);
-    return page.filter((key) => key.startsWith(begin)).map((key) => Buffer.from(key, 'latin1'));
+    const begin = nameOf(this.database, prefix);
+    return page.filter((name) => name.startsWith(begin)).map(keyIn);
   }
 
   count(): number {
     this.#removeExpired();
-    return this.#strings.size;
+    return this.#ownNames.length;
   }
 
   clear(): void {
-    for (const key of this.#strings.keys()) this.#change(key, undefined);
+    for (const name of this.#ownNames) this.#change(name, undefined);
+  }
+
+  clearAll(): void {
+    for (const name of this.#values.keys()) this.#change(name, undefined);
   }
 
   event(name: string, key: Uint8Array): void {
-    this.#onEvent(name, key);
+    this.#onEvent(name, key, this.database);
+  }
+
+  spend(work: number): void {
+    this.#work += work;
+    if (this.#work > MAX_WORK) throw new DleError('DLE_LIMIT', 'the call takes too long');
+  }
+
+  random(): number {
+    return this.#random.nextUint32() / 2 ** 32;
+  }
+
+  script(sha: string): Uint8Array | undefined {
+    return this.#scripts.get(sha);
+  }
+
+  putScript(sha: string, source: Uint8Array): boolean {
+    this.#scripts.set(sha, Buffer.from(source));
+    return true;
+  }
+
+  clearScripts(): void {
+    this.#scripts.clear();
+  }
+
+  publish(channel: Uint8Array, message: Uint8Array, isSharded: boolean): void {
+    this.#messages ??= new StepMessages();
+    this.#messages.add(channel, message, isSharded);
+  }
+
+  get #ownNames(): string[] {
+    return [...this.#values.keys()].filter((name) => name.charCodeAt(0) === this.database);
+  }
+
+  #set(key: Uint8Array, value: Value): void {
+    if (key.length > MAX_KEY_BYTES) throw new DleError('DLE_KEY_TOO_LARGE', 'the key is too long');
+    this.#change(nameOf(this.database, key), value);
   }
 
   #removeExpired(): void {
-    for (const key of this.#mortal) {
-      if (this.#strings.get(key)!.expiresAt! <= this.now) this.#expire(key);
+    for (const name of this.#mortal) {
+      if (this.#values.get(name)!.expiresAt! <= this.now) this.#expire(name);
     }
   }
 
-  #expire(key: string): void {
-    this.#change(key, undefined);
-    this.#onEvent('expired', Buffer.from(key, 'latin1'));
+  #expire(name: string): void {
+    this.#change(name, undefined);
+    this.#onEvent('expired', keyIn(name), name.charCodeAt(0));
   }
 
-  #change(key: string, next: StoredString | undefined): void {
-    this.#changes.push([key, this.#strings.get(key)]);
-    this.#put(key, next);
-    for (const watch of this.#watches) watch.notice(key);
+  #change(name: string, next: Value | undefined): void {
+    this.#changes.push([name, this.#values.get(name)]);
+    this.#put(name, next);
+    for (const watch of this.#watches) watch.notice(name);
   }
 
-  #put(key: string, next: StoredString | undefined): void {
-    const isNewKey = next !== undefined && !this.#strings.has(key);
+  #put(name: string, next: Value | undefined): void {
+    const isNewKey = next !== undefined && !this.#values.has(name);
     if (next === undefined || isNewKey) this.#sorted = undefined;
-    if (next === undefined) this.#strings.delete(key);
-    else this.#strings.set(key, next);
-    if (next?.expiresAt !== undefined) this.#mortal.add(key);
-    else if (this.#mortal.size > 0) this.#mortal.delete(key);
+    if (next === undefined) this.#values.delete(name);
+    else this.#values.set(name, next);
+    if (next?.expiresAt !== undefined) this.#mortal.add(name);
+    else if (this.#mortal.size > 0) this.#mortal.delete(name);
   }
+}
+
+/** The database, and then one character for each byte, so that names sort like bytes. */
+function nameOf(database: number, key: Uint8Array): string {
+  return String.fromCharCode(database) + latin1(key);
+}
+
+function keyIn(name: string): Uint8Array {
+  return Buffer.from(name.slice(1), 'latin1');
 }
 
 export class MemoryWatch implements Watch {
   hasChanged = false;
   readonly #keys: ReadonlySet<string>;
+  readonly #changed: (() => void) | undefined;
   readonly close: () => void;
 
-  constructor(keys: ReadonlySet<string>, close: () => void) {
+  /** `changed` is called in the middle of the step that changes a key. */
+  constructor(keys: ReadonlySet<string>, close: () => void, changed?: () => void) {
+    this.#changed = changed;
     this.#keys = keys;
     this.close = close;
   }
 
   notice(key: string): void {
-    if (this.#keys.has(key)) this.hasChanged = true;
+    if (!this.#keys.has(key)) return;
+    this.hasChanged = true;
+    this.#changed?.();
   }
 }
 

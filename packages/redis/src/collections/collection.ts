@@ -1,0 +1,139 @@
+import { damaged, Reader, Writer } from './encoding.js';
+import { type CollectionHost, Pages } from './pages.js';
+import { Tree } from './tree.js';
+
+/** The types, as `TYPE` names them. A head stores the position in this list. */
+export const COLLECTION_TYPES = ['hash', 'list', 'set', 'zset', 'stream'] as const;
+export type CollectionType = (typeof COLLECTION_TYPES)[number];
+
+/** Whether `items` and `index` have ranks. A type with one entry has no index. */
+const RANKS: Readonly<Record<CollectionType, readonly boolean[]>> = {
+  hash: [false],
+  list: [true],
+  set: [false],
+  zset: [true, false],
+  stream: [true, true],
+};
+
+/** The values of the keys themselves. Clients of dle see them in place of the members. */
+const LABELS: Readonly<Record<CollectionType, Uint8Array>> = {
+  hash: Buffer.from('(Redis hash)'),
+  list: Buffer.from('(Redis list)'),
+  set: Buffer.from('(Redis set)'),
+  zset: Buffer.from('(Redis sorted set)'),
+  stream: Buffer.from('(Redis stream)'),
+};
+
+const writer = new Writer();
+
+/** What a head says about its collection before the trees. */
+export interface HeadSummary {
+  readonly type: CollectionType;
+  /** No page has a higher number. */
+  readonly lastPage: number;
+  readonly pageCount: number;
+}
+
+/**
+ * A hash, list, set, sorted set or stream. A store keeps its head beside its key, and its pages
+ * under their numbers. One object serves the steps that are written together.
+ */
+export class Collection {
+  readonly type: CollectionType;
+  /** Hash and set: by field. List: by rank. Sorted set: by score and member. Stream: by id. */
+  readonly items: Tree;
+  readonly #index: Tree | undefined;
+  readonly #pages: Pages;
+  #facts = '';
+
+  private constructor(type: CollectionType, pages: Pages, reader?: Reader) {
+    const [hasRanks, hasIndexRanks] = RANKS[type];
+    this.type = type;
+    this.#pages = pages;
+    if (reader !== undefined) this.#facts = reader.string();
+    this.items = new Tree(pages, hasRanks!, reader);
+    this.#index = hasIndexRanks === undefined ? undefined : new Tree(pages, hasIndexRanks, reader);
+  }
+
+  static create(type: CollectionType, host: CollectionHost): Collection {
+    return new Collection(type, new Pages(host, 0, 0));
+  }
+
+  /** Bytes behind the end of the head are ignored. @throws DleError `DLE_CORRUPT` */
+  static open(head: Uint8Array, host: CollectionHost): Collection {
+    const reader = new Reader(head);
+    const { type, lastPage, pageCount } = readSummary(reader);
+    return new Collection(type, new Pages(host, lastPage, pageCount), reader);
+  }
+
+  /** @throws DleError `DLE_CORRUPT` */
+  static summaryOf(head: Uint8Array): HeadSummary {
+    return readSummary(new Reader(head));
+  }
+
+  /** The second tree. Sorted set: the scores by member. Stream: its consumer groups. */
+  get index(): Tree {
+    return this.#index!;
+  }
+
+  /** A few bytes in the head, for what a type knows beside its trees: the last id of a stream. */
+  get facts(): string {
+    return this.#facts;
+  }
+
+  set facts(facts: string) {
+    this.#pages.host.changing(facts.length);
+    this.#facts = facts;
+  }
+
+  /** The value of the key. */
+  get label(): Uint8Array {
+    return LABELS[this.type];
+  }
+
+  get pageCount(): number {
+    return this.#pages.count;
+  }
+
+  /** About the size of the head and the pages. */
+  get bytes(): number {
+    return this.head().length + this.#pages.count * this.#pages.host.pageBytes;
+  }
+
+  /** Whether a member was added or made longer. A full disk takes the other changes. */
+  get hasGrown(): boolean {
+    return this.#pages.hasGrown;
+  }
+
+  head(): Uint8Array {
+    writer.number(COLLECTION_TYPES.indexOf(this.type));
+    writer.number(this.#pages.last);
+    writer.number(this.#pages.count);
+    writer.string(this.#facts);
+    this.items.write(writer);
+    this.#index?.write(writer);
+    return writer.finish();
+  }
+
+  /** Calls `store` for each page that has changed, and with undefined for each freed one. */
+  writePages(store: (number: number, page: Uint8Array | undefined) => void): void {
+    this.#pages.write(writer, store);
+  }
+
+  /** Adds everything to `empty`, a new collection of the same type. */
+  copyTo(empty: Collection): void {
+    empty.facts = this.#facts;
+    for (const at = this.items.first(); at.isItem; at.next()) {
+      if (this.type === 'list') empty.items.insertAt(empty.items.size, at.value);
+      else empty.items.set(at.key, at.value);
+    }
+    if (this.#index === undefined) return;
+    for (const at = this.#index.first(); at.isItem; at.next()) empty.index.set(at.key, at.value);
+  }
+}
+
+function readSummary(reader: Reader): HeadSummary {
+  const type = COLLECTION_TYPES[reader.number()];
+  if (type === undefined) throw damaged('its type is unknown');
+  return { type, lastPage: reader.number(), pageCount: reader.number() };
+}

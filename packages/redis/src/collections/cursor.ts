@@ -1,0 +1,93 @@
+import type { Page } from './page.js';
+
+/** The work of visiting an item, without its bytes. See `Keyspace.spend`. */
+const ITEM_WORK = 150;
+
+/** What a cursor needs of its tree. */
+export interface Branches {
+  childOf(parent: Page, at: number): Page;
+  spend(work: number): void;
+}
+
+/**
+ * A place in a tree: an item, or the end on either side. A change of the tree invalidates it.
+ *
+ *     for (const at = tree.seek(from); at.isItem; at.next()) use(at.key, at.value);
+ */
+export class Cursor {
+  /** The path from the root to a leaf, and the slot in each of its pages. */
+  readonly pages: Page[] = [];
+  readonly slots: number[] = [];
+  readonly #branches: Branches;
+
+  constructor(branches: Branches) {
+    this.#branches = branches;
+  }
+
+  get leaf(): Page {
+    return this.pages[this.pages.length - 1]!;
+  }
+
+  get slot(): number {
+    return this.slots[this.slots.length - 1]!;
+  }
+
+  /** False in front of the first item, and behind the last one. */
+  get isItem(): boolean {
+    const { slot } = this;
+    return slot >= 0 && slot < this.leaf.length;
+  }
+
+  get key(): string {
+    return this.leaf.keys[this.slot]!;
+  }
+
+  get value(): string {
+    return this.leaf.values[this.slot]!;
+  }
+
+  /** The number of items in front of this place. Only in a tree with ranks. */
+  get rank(): number {
+    let rank = 0;
+    for (let depth = 0; depth < this.pages.length; depth++) {
+      rank += this.pages[depth]!.countBefore(this.slots[depth]!);
+    }
+    return rank;
+  }
+
+  next(): this {
+    return this.#move(1);
+  }
+
+  previous(): this {
+    return this.#move(-1);
+  }
+
+  /** Moves from behind the last item of a leaf to the first item of the next one. */
+  settle(): this {
+    if (this.slot === this.leaf.length) this.#enterLeaf(1);
+    return this;
+  }
+
+  #move(by: 1 | -1): this {
+    this.#branches.spend(ITEM_WORK + (this.isItem ? this.leaf.bytesAt(this.slot) : 0));
+    const slot = Math.max(-1, Math.min(this.slot + by, this.leaf.length));
+    this.slots[this.slots.length - 1] = slot;
+    if (!this.isItem) this.#enterLeaf(by);
+    return this;
+  }
+
+  /** Stays where it is if there is no further leaf on that side. */
+  #enterLeaf(by: 1 | -1): void {
+    const { pages, slots } = this;
+    let depth = pages.length - 2;
+    while (depth >= 0 && pages[depth]!.children[slots[depth]! + by] === undefined) depth--;
+    if (depth < 0) return;
+    slots[depth]! += by;
+    for (; depth < pages.length - 1; depth++) {
+      const child = this.#branches.childOf(pages[depth]!, slots[depth]!);
+      pages[depth + 1] = child;
+      slots[depth + 1] = by > 0 ? 0 : child.length - 1;
+    }
+  }
+}

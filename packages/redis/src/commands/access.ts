@@ -1,0 +1,93 @@
+import { DleError } from '@dle/common';
+import type { Collection, CollectionType } from '../collections/collection.js';
+import type { Keyspace, StoredString } from '../keyspace.js';
+import { errorMessage } from '../protocol/replies.js';
+
+/*
+ * How commands reach the value of a key. A command checks its arguments and the types of all its
+ * keys before it changes anything: an error reply undoes nothing.
+ */
+
+/** Thrown to end a command with an error reply. The other commands of its step go on. */
+export class Refusal {
+  readonly reply: Uint8Array;
+
+  constructor(reply: Uint8Array) {
+    this.reply = reply;
+  }
+}
+
+const WRONG_TYPE = new Refusal(
+  errorMessage('WRONGTYPE Operation against a key holding the wrong kind of value'),
+);
+
+/** @throws Refusal if the key is a collection */
+export function findString(keyspace: Keyspace, key: Uint8Array): StoredString | undefined {
+  const stored = keyspace.get(key);
+  if (stored?.collection !== undefined) throw WRONG_TYPE;
+  return stored;
+}
+
+/** Call `save` after changing it. @throws Refusal if the key has another type */
+export function findCollection(
+  keyspace: Keyspace,
+  key: Uint8Array,
+  type: CollectionType,
+): Collection | undefined {
+  const stored = keyspace.get(key);
+  if (stored !== undefined && stored.collection?.type !== type) throw WRONG_TYPE;
+  return stored?.collection;
+}
+
+/** Returns an empty collection. It belongs to no key until it is saved. */
+export function newCollection(keyspace: Keyspace, type: CollectionType): Collection {
+  if (keyspace.collections === undefined) throw unsupported('hashes, lists, sets or streams');
+  return keyspace.collections.create(type);
+}
+
+/** Returns the collection of a key, or a new one. @throws Refusal if the key has another type */
+export function openCollection(
+  keyspace: Keyspace,
+  key: Uint8Array,
+  type: CollectionType,
+): Collection {
+  return findCollection(keyspace, key, type) ?? newCollection(keyspace, type);
+}
+
+/**
+ * Stores a changed collection, and reports `event`. The collection of the key keeps its expiry.
+ * Another one replaces the value and the expiry. An empty one is deleted, unless it is a stream.
+ */
+export function save(
+  keyspace: Keyspace,
+  key: Uint8Array,
+  collection: Collection,
+  event?: string,
+): void {
+  const isEmpty = collection.items.size === 0 && collection.type !== 'stream';
+  if (!isEmpty) keyspace.collections!.save(key, collection);
+  if (event !== undefined) keyspace.event(event, key);
+  if (isEmpty && keyspace.delete(key)) keyspace.event('del', key);
+}
+
+/** Puts a key with the value of `stored`, whatever its type. The rest is as in `Keyspace.set`. */
+export function putStored(
+  keyspace: Keyspace,
+  key: Uint8Array,
+  { value, collection }: Pick<StoredString, 'value' | 'collection'>,
+  expiresAt?: number,
+  like?: StoredString,
+): void {
+  if (collection === undefined) keyspace.set(key, value, expiresAt, like);
+  else keyspace.collections!.put(key, collection, expiresAt, like);
+}
+
+/** Returns a number from 0 to below 1. */
+export function random(keyspace: Keyspace): number {
+  if (keyspace.random === undefined) throw unsupported('random numbers');
+  return keyspace.random();
+}
+
+export function unsupported(what: string): DleError {
+  return new DleError('DLE_UNSUPPORTED', `this store has no ${what}`);
+}

@@ -1,0 +1,39 @@
+import { type Command, DATABASES } from '../backend.js';
+import type { Keyspace } from '../keyspace.js';
+import { NOT_AN_INTEGER } from '../protocol/errors.js';
+import { parseInteger } from '../protocol/integers.js';
+import { errorMessage, OK } from '../protocol/replies.js';
+import { Refusal, unsupported } from './access.js';
+
+const NO_DATABASE = new Refusal(errorMessage('ERR DB index is out of range'));
+const NO_NUMBER = new Refusal(NOT_AN_INTEGER);
+
+/** @throws Refusal */
+export function databaseIn(word: Uint8Array): number {
+  const database = parseInteger(word);
+  if (Number.isNaN(database)) throw NO_NUMBER;
+  if (database < 0 || database >= DATABASES) throw NO_DATABASE;
+  return database;
+}
+
+export function useDatabase(keyspace: Keyspace, database: number): void {
+  if (keyspace.database !== undefined) keyspace.database = database;
+  else if (database !== 0) throw unsupported('further databases');
+}
+
+/** Runs `work` on the keys of another database. */
+export function inDatabase<T>(keyspace: Keyspace, database: number, work: () => T): T {
+  const own = keyspace.database ?? 0;
+  useDatabase(keyspace, database);
+  try {
+    return work();
+  } finally {
+    useDatabase(keyspace, own);
+  }
+}
+
+/** `SELECT` in a transaction or a script. It holds for the rest of the step. */
+export function select(words: Command, keyspace: Keyspace): Uint8Array {
+  useDatabase(keyspace, databaseIn(words[1]!));
+  return OK;
+}

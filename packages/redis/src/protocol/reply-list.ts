@@ -1,0 +1,48 @@
+import { DleError } from '@dle/common';
+import type { Protocol } from '../backend.js';
+import { MAX_REPLY_BYTES } from './replies.js';
+
+/* Members of collections are strings with one character for each byte. So are replies here. */
+
+/** Returns the encoding of a string of any bytes. */
+export function bulkText(member: string): string {
+  return `$${member.length}\r\n${member}\r\n`;
+}
+
+/** Returns an encoding as a reply. */
+export function replyOf(encoded: string): Uint8Array {
+  return Buffer.from(encoded, 'latin1');
+}
+
+/** Collects the items of a reply of any length. Its methods throw `DLE_LIMIT` if it is too long. */
+export class ReplyList {
+  count = 0;
+  #text = '';
+
+  /** Adds a string of any bytes. */
+  add(member: string): void {
+    this.addEncoded(bulkText(member));
+  }
+
+  /** Adds one item, such as a nested array. */
+  addEncoded(encoded: string): void {
+    this.count++;
+    this.#text += encoded;
+    if (this.#text.length <= MAX_REPLY_BYTES) return;
+    const message = `a reply can have at most ${MAX_REPLY_BYTES} bytes: ask for fewer members, or scan`;
+    throw new DleError('DLE_LIMIT', message);
+  }
+
+  array(): string {
+    return `*${this.count}\r\n${this.#text}`;
+  }
+
+  set(protocol: Protocol): string {
+    return protocol === 2 ? this.array() : `~${this.count}\r\n${this.#text}`;
+  }
+
+  /** The items are keys and values by turns. */
+  map(protocol: Protocol): string {
+    return protocol === 2 ? this.array() : `%${this.count / 2}\r\n${this.#text}`;
+  }
+}

@@ -1,0 +1,71 @@
+import { Collection, type CollectionType } from '../collections/collection.js';
+import type { CollectionHost } from '../collections/pages.js';
+
+/** The records of a collection. */
+export interface StoredCollection {
+  head: Uint8Array | undefined;
+  readonly pages: Map<number, Uint8Array>;
+}
+
+/**
+ * Keeps collections as records, as a store on disk does: each step decodes and encodes them. It
+ * also checks that no page is left behind.
+ */
+export class MemoryCollections {
+  readonly #pageBytes: number;
+  readonly #spend: (work: number) => void;
+  /** The collections of the present step. */
+  #open = new Map<StoredCollection, Collection>();
+  #records = new Map<Collection, StoredCollection>();
+
+  constructor(pageBytes: number, spend: (work: number) => void) {
+    this.#pageBytes = pageBytes;
+    this.#spend = spend;
+  }
+
+  create(type: CollectionType): Collection {
+    const stored = { head: undefined, pages: new Map() };
+    return this.#add(stored, Collection.create(type, this.#hostOf(stored)));
+  }
+
+  open(stored: StoredCollection): Collection {
+    const open = this.#open.get(stored);
+    return open ?? this.#add(stored, Collection.open(stored.head!, this.#hostOf(stored)));
+  }
+
+  saved(collection: Collection): StoredCollection {
+    return this.#records.get(collection)!;
+  }
+
+  /** Encodes the collections of the keys that the step has put. */
+  write(changed: readonly (StoredCollection | undefined)[]): void {
+    for (const stored of new Set(changed)) {
+      if (stored === undefined) continue;
+      const collection = this.open(stored);
+      stored.head = collection.head();
+      collection.writePages((number, page) => {
+        if (page === undefined) stored.pages.delete(number);
+        else stored.pages.set(number, page);
+      });
+      if (stored.pages.size !== collection.pageCount) throw new Error('a page was left behind');
+    }
+  }
+
+  /** Ends a step. */
+  close(): void {
+    if (this.#open.size === 0) return;
+    this.#open = new Map();
+    this.#records = new Map();
+  }
+
+  #add(stored: StoredCollection, collection: Collection): Collection {
+    this.#open.set(stored, collection);
+    this.#records.set(collection, stored);
+    return collection;
+  }
+
+  #hostOf({ pages }: StoredCollection): CollectionHost {
+    const page = (number: number): Uint8Array | undefined => pages.get(number);
+    return { pageBytes: this.#pageBytes, page, spend: this.#spend, changing: () => {} };
+  }
+}

@@ -1,0 +1,169 @@
+import { Dice, rounds } from '@dle/common/testing';
+import { expect, test } from 'vitest';
+import { Collection, type CollectionType } from '../src/collections/collection.js';
+import type { Tree } from '../src/collections/tree.js';
+
+/** A collection that is encoded and decoded between its steps. */
+class Stored {
+  readonly pages = new Map<number, Uint8Array>();
+  collection: Collection;
+  reads = 0;
+  readonly #host;
+
+  constructor(type: CollectionType, pageBytes: number) {
+    const page = (number: number) => {
+      this.reads++;
+      return this.pages.get(number);
+    };
+    this.#host = { pageBytes, page, spend: () => {}, changing: () => {} };
+    this.collection = Collection.create(type, this.#host);
+  }
+
+  get tree(): Tree {
+    return this.collection.items;
+  }
+
+  /** Returns the sizes of the records that were written, beginning with the head. */
+  commit(): number[] {
+    const head = this.collection.head();
+    const sizes = [head.length];
+    this.collection.writePages((number, page) => {
+      if (page === undefined) expect(this.pages.delete(number)).toBe(true);
+      else sizes.push(this.pages.set(number, page).get(number)!.length);
+    });
+    expect(this.pages.size).toBe(this.collection.pageCount);
+    this.collection = Collection.open(head, this.#host);
+    return sizes;
+  }
+}
+
+function itemsOf(tree: Tree): [string, string][] {
+  const items: [string, string][] = [];
+  for (const at = tree.first(); at.isItem; at.next()) items.push([at.key, at.value]);
+  const backwards: [string, string][] = [];
+  for (const at = tree.last(); at.isItem; at.previous()) backwards.push([at.key, at.value]);
+  expect(backwards.reverse()).toEqual(items);
+  expect(tree.size).toBe(items.length);
+  return items;
+}
+
+function randomValue(dice: Dice): string {
+  return `${dice.below(1_000)}\xff`.repeat(dice.chance(0.05) ? 40 : 1);
+}
+
+const SEEDS = Array.from({ length: rounds(12) }, (_, seed) => seed);
+
+test.each(SEEDS)('a tree with keys behaves like a sorted array (seed %i)', (seed) => {
+  const dice = new Dice(seed);
+  const stored = new Stored('zset', dice.pick([16, 64, 512]));
+  const model: [string, string][] = [];
+  let [low, high] = [5_000, 5_000];
+  for (let step = 0; step < 1_500; step++) {
+    const { tree } = stored;
+    const number = dice.pick([() => --low, () => ++high, () => dice.between(low, high)])();
+    const key = `${number}${'k'.repeat(number % 23 === 0 ? 90 : 0)}`;
+    const rank = model.filter(([other]) => other < key).length;
+    const old = model[rank]?.[0] === key ? model[rank]![1] : undefined;
+    expect([tree.get(key), tree.rankOf(key), tree.seek(key).key]).toEqual([
+      old,
+      rank,
+      model[rank]?.[0],
+    ]);
+    if (dice.chance(step < 900 ? 0.8 : 0.2)) {
+      const value = randomValue(dice);
+      expect(tree.set(key, value)).toBe(old);
+      model.splice(rank, old === undefined ? 0 : 1, [key, value]);
+    } else if (dice.chance(0.5)) {
+      expect(tree.delete(key)).toBe(old);
+      if (old !== undefined) model.splice(rank, 1);
+    } else {
+      const count = Math.min(dice.below(4), model.length);
+      const from = dice.pick([0, model.length - count, dice.below(model.length - count + 1)]);
+      tree.removeAt(from, count);
+      model.splice(from, count);
+    }
+    if (dice.chance(0.7)) stored.commit();
+    if (step % 150 === 0) expect(itemsOf(stored.tree)).toEqual(model);
+  }
+  expect(itemsOf(stored.tree)).toEqual(model);
+  stored.tree.removeAt(0, model.length);
+  stored.commit();
+  expect(stored.pages.size).toBe(0);
+});
+
+test.each(SEEDS)('a tree without keys behaves like an array (seed %i)', (seed) => {
+  const dice = new Dice(seed);
+  const stored = new Stored('list', dice.pick([16, 64, 512]));
+  const model: string[] = [];
+  for (let step = 0; step < 2_000; step++) {
+    const { tree } = stored;
+    const grows = model.length === 0 || dice.chance(step < 1_100 ? 0.75 : 0.2);
+    const last = model.length - (grows ? 0 : 1);
+    const rank = dice.pick([0, 0, last, last, dice.below(last + 1)]);
+    const value = randomValue(dice);
+    expect(tree.seekRank(rank).value).toBe(model[rank]);
+    if (grows) {
+      tree.insertAt(rank, value);
+      model.splice(rank, 0, value);
+    } else if (dice.chance(0.2)) {
+      tree.replace(tree.seekRank(rank), value);
+      model[rank] = value;
+    } else {
+      tree.removeAt(rank, 1);
+      model.splice(rank, 1);
+    }
+    if (dice.chance(0.7)) stored.commit();
+  }
+  expect(itemsOf(stored.tree).map(([, value]) => value)).toEqual(model);
+});
+
+test.each(SEEDS)('a scan misses no item that stays while others change (seed %i)', (seed) => {
+  const dice = new Dice(seed);
+  const stored = new Stored('set', 64);
+  const unseen = new Set(Array.from({ length: 200 }, () => `${dice.below(10_000)}`));
+  for (const key of unseen) stored.tree.set(key, dice.chance(0.1) ? 'x'.repeat(100) : '');
+  for (let leaf = 0, steps = 0; leaf !== 0 || steps === 0; steps++) {
+    const at = stored.tree.resume(leaf);
+    for (const first = at.leaf; at.isItem && at.leaf === first; at.next()) unseen.delete(at.key);
+    leaf = at.isItem ? at.leaf.number : 0;
+    for (let changes = 0; changes < 3; changes++) {
+      const key = `${dice.below(1_000)}+`;
+      if (stored.tree.delete(key) === undefined) stored.tree.set(key, randomValue(dice));
+    }
+    stored.commit();
+  }
+  expect([...unseen]).toEqual([]);
+});
+
+test('a push or pop writes one leaf and the head, and a lookup reads few pages', () => {
+  const stored = new Stored('list', 512);
+  for (let at = 0; at < 100_000; at++) stored.tree.insertAt(at, `${at}`.padEnd(20));
+  stored.commit();
+  expect(stored.pages.size).toBeLessThan((100_000 * 22) / 480);
+  let bytes = 0;
+  for (let at = 0; at < 1_000; at++) {
+    if (at % 2 === 0) stored.tree.insertAt(stored.tree.size, 'x'.repeat(20));
+    else stored.tree.removeAt(0, 1);
+    for (const size of stored.commit()) bytes += size;
+  }
+  expect(bytes / 1_000).toBeLessThan(400);
+  stored.reads = 0;
+  expect(stored.tree.seekRank(50_000).value).toBe('50500'.padEnd(20));
+  expect(stored.reads).toBeLessThanOrEqual(3);
+});
+
+test('a new item does not write a large neighbour again', () => {
+  const stored = new Stored('hash', 512);
+  for (const key of ['m', 'c', 'x', 'n', 'l', 'a']) {
+    stored.tree.set(key, key.repeat(key === 'n' ? 5 : 1_000));
+    expect(stored.commit().filter((size) => size > 1_000).length).toBeLessThanOrEqual(1);
+  }
+});
+
+test('a missing page is an error, and not an absent member', () => {
+  const stored = new Stored('set', 16);
+  for (let at = 0; at < 50; at++) stored.tree.set(`${at}`, '');
+  stored.commit();
+  stored.pages.clear();
+  expect(() => stored.tree.get('7')).toThrow(expect.objectContaining({ code: 'DLE_CORRUPT' }));
+});
