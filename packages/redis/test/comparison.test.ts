@@ -8,6 +8,7 @@ import {
   DIALOGUES,
   hasRedis,
   type MemoryServer,
+  MIXED_COMMANDS,
   type RedisServer,
   randomScenario,
   startMemoryServer,
@@ -38,6 +39,16 @@ describe.skipIf(!hasRedis())('the same commands as at redis-server (needs redis-
     for (const seed of seeds) {
       const difference = await compareServers(redis, actual, randomScenario(seed, COMMANDS));
       expect(difference, `DLE_REDIS_SEED=${seed}`).toBeUndefined();
+    }
+  });
+
+  test('so do random commands of all types on the same keys', async () => {
+    for (const seed of seeds.slice(0, rounds(5))) {
+      const scenario = randomScenario(seed, 2 * COMMANDS, MIXED_COMMANDS);
+      expect(
+        await compareServers(redis, actual, scenario),
+        `DLE_REDIS_SEED=${seed}`,
+      ).toBeUndefined();
     }
   });
 

@@ -1,23 +1,15 @@
 import { EMPTY_BYTES, equalBytes } from '@dle/common';
 import type { Command, Protocol } from '../backend.js';
 import type { Keyspace } from '../keyspace.js';
-import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../protocol/errors.js';
-import { parseInteger } from '../protocol/integers.js';
-import { arrayReply, bulkReply, errorMessage, nullReply } from '../protocol/replies.js';
+import { arrayReply, bulkReply, nullReply } from '../protocol/replies.js';
 import { isWord } from '../protocol/words.js';
 import { type KeyCommand, NO_KEYS, read } from './command.js';
-import { globPrefix, matchesGlob } from './glob.js';
-import { checkPattern, KeyListing } from './key-listing.js';
+import { globPrefix } from './glob.js';
+import { KeyListing } from './key-listing.js';
 import { typeOf } from './keys.js';
+import { INVALID_CURSOR, MATCH_WORK, MAX_PAGE, matches, scanOptionsIn } from './scan-options.js';
 
-/** A step holds up all others, so a page of `SCAN` has at most so many keys. */
-const MAX_PAGE = 10_000;
-const DEFAULT_PAGE = 10;
 const RANDOM_KEYS = 997;
-/** The work of one step of matching a pattern. */
-const MATCH_WORK = 4;
-const EVERYTHING = Buffer.from('*');
-const INVALID_CURSOR = errorMessage('ERR invalid cursor');
 
 /**
  * Backends get a position in place of the cursor: `0` for the beginning, or `=` and the next key to
@@ -70,51 +62,19 @@ function listKeys(words: Command, keyspace: Keyspace): Uint8Array {
 /** Replies with a position in place of the cursor, from which the port makes a cursor. */
 function scan(words: Command, keyspace: Keyspace): Uint8Array {
   const position = words[1]!;
-  const options = scanOptions(words);
-  if (position[0] !== POSITION && !equalBytes(position, SCAN_START)) return INVALID_CURSOR;
-  if (options instanceof Uint8Array) return options;
-  const { pattern, limit, type } = options;
-  checkPattern(pattern);
-  const prefix = globPrefix(pattern);
+  if (position[0] !== POSITION && !equalBytes(position, SCAN_START)) throw INVALID_CURSOR;
+  const { pattern, limit, type } = scanOptionsIn(words, 2);
+  const prefix = globPrefix(pattern ?? EMPTY_BYTES);
   const after = position[0] === POSITION ? position.subarray(1) : EMPTY_BYTES;
   const from = Buffer.compare(after, prefix) > 0 ? after : prefix;
   const page = keyspace.keysFrom(prefix, from, limit);
   const found: Uint8Array[] = [];
   for (const key of existing(page, keyspace)) {
-    keyspace.spend?.(pattern.length * key.length * MATCH_WORK);
-    if (!matchesGlob(pattern, key)) continue;
+    if (pattern !== undefined && !matches(pattern, key, keyspace)) continue;
     if (type === undefined || isWord(type, typeOf(keyspace.get(key)))) found.push(bulkReply(key));
   }
   const next = page.length < limit ? SCAN_START : positionAt(successor(page.at(-1)!));
   return arrayReply([bulkReply(next), arrayReply(found)]);
-}
-
-interface ScanOptions {
-  readonly pattern: Uint8Array;
-  readonly limit: number;
-  readonly type: Uint8Array | undefined;
-}
-
-function scanOptions(words: Command): ScanOptions | Uint8Array {
-  let pattern: Uint8Array = EVERYTHING;
-  let limit = DEFAULT_PAGE;
-  let type: Uint8Array | undefined;
-  for (let at = 2; at < words.length; at += 2) {
-    const value = words[at + 1];
-    if (value === undefined) return SYNTAX_ERROR;
-    if (isWord(words[at]!, 'count')) {
-      limit = parseInteger(value);
-      if (Number.isNaN(limit)) return NOT_AN_INTEGER;
-      if (limit < 1) return SYNTAX_ERROR;
-    } else if (isWord(words[at]!, 'match')) {
-      pattern = value;
-    } else if (isWord(words[at]!, 'type')) {
-      type = value;
-    } else {
-      return SYNTAX_ERROR;
-    }
-  }
-  return { pattern, limit: Math.min(limit, MAX_PAGE), type };
 }
 
 /** Returns one of the first keys: the others would have to be counted. */

@@ -2,6 +2,8 @@ import { equalBytes } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
 import type { Command, Endpoint } from '../backend.js';
 import { splitArray } from '../protocol/split-array.js';
+import { EventLog } from './event-log.js';
+import { FREE_REPLIES } from './free-replies.js';
 import type { Batch, Scenario } from './random-commands.js';
 import { RawClient } from './raw-client.js';
 
@@ -12,14 +14,6 @@ export interface Difference {
   readonly expected: string;
   readonly actual: string;
 }
-
-/** By how much times may differ, because one server is slower: a minute, in both units. */
-const TOLERANCES: Readonly<Record<string, number>> = {
-  ttl: 60,
-  expiretime: 60,
-  pttl: 60_000,
-  pexpiretime: 60_000,
-};
 
 /**
  * Does the same at two servers, and compares the replies byte for byte. Deletes all their keys
@@ -40,7 +34,7 @@ export async function compareServers(
   found = (await find(single)) ?? found;
   // Leave out what is not needed to see a difference, in smaller and smaller parts.
   for (let size = found.batches.length >> 1; size >= 1; size >>= 1) {
-    for (let start = 0; start < found.batches.length - 1; ) {
+    for (let start = 0; start < found.batches.length; ) {
       const smaller = await find(found.batches.toSpliced(start, size));
       if (smaller === undefined) start += size;
       else found = smaller;
@@ -65,13 +59,15 @@ interface Found {
 async function findDifference(
   expected: Endpoint,
   actual: Endpoint,
-  { protocol, connections, batches }: Scenario,
+  { protocol, connections, batches, comparesEvents }: Scenario,
 ): Promise<Found | undefined> {
   const pairs: Pair[] = [];
+  const logs: EventLog[] = [];
   try {
     for (let at = 0; at < connections; at++) pairs.push(await Pair.connect(expected, actual));
     await pairs[0]!.send([[Buffer.from('FLUSHALL')]]);
     for (const pair of pairs) await pair.send([[Buffer.from('HELLO'), Buffer.from(`${protocol}`)]]);
+    if (comparesEvents) logs.push(await EventLog.open(expected), await EventLog.open(actual));
     for (const [at, { connection, commands }] of batches.entries()) {
       const different = (await pairs[connection]!.send(commands)).find(
         ([command, left, right]) => !areEqual(command, left, right),
@@ -79,9 +75,12 @@ async function findDifference(
       if (different === undefined) continue;
       return { batches: batches.slice(0, at + 1), expected: different[1], actual: different[2] };
     }
-    return undefined;
+    if (!comparesEvents) return undefined;
+    const [left, right] = [await logs[0]!.read(), await logs[1]!.read()];
+    return equalBytes(left, right) ? undefined : { batches, expected: left, actual: right };
   } finally {
     for (const pair of pairs) pair.close();
+    for (const log of logs) await log.close();
   }
 }
 
@@ -138,25 +137,7 @@ function nameOf(command: Command): string {
 }
 
 function areEqual(command: Command, left: Uint8Array, right: Uint8Array): boolean {
-  if (equalBytes(left, right)) return true;
-  const name = nameOf(command);
-  // The number of a connection, and the version.
-  if (name === 'hello') return true;
-  const tolerance = TOLERANCES[name];
-  if (tolerance !== undefined) return Math.abs(numberOf(left) - numberOf(right)) <= tolerance;
-  return (name === 'keys' || name === 'scan') && sorted(left) === sorted(right);
-}
-
-/** Returns the integer of a reply, or NaN. Two negative ones mean that there is no time. */
-function numberOf(reply: Uint8Array): number {
-  const number = Number(latin1(reply).slice(1));
-  return number < 0 ? Number.NaN : number;
-}
-
-/** Keys come in any order. */
-function sorted(reply: Uint8Array): string {
-  const items = splitArray(reply);
-  return Array.isArray(items) ? JSON.stringify(items.map(sorted).sort()) : latin1(reply);
+  return equalBytes(left, right) || FREE_REPLIES[nameOf(command)]?.(left, right, command) === true;
 }
 
 function show(bytes: Uint8Array): string {

@@ -12,10 +12,13 @@ export interface Scenario {
   readonly protocol: Protocol;
   readonly connections: number;
   readonly batches: readonly Batch[];
+  /** Whether the key-space events must be equal too. */
+  readonly comparesEvents?: boolean;
 }
 
-type Words = readonly (string | Uint8Array)[];
-type MakeWords = (dice: Dice) => Words;
+export type Words = readonly (string | Uint8Array)[];
+/** Makers of commands, and how often each is used. */
+export type RandomCommands = readonly (readonly [weight: number, make: (dice: Dice) => Words])[];
 
 const KEYS = ['a', 'b', 'c', 'k:1', 'k:2', 'k*?[x]', 'ü\n\0'];
 const INTEGERS = [
@@ -37,20 +40,24 @@ const FLOATS = ['0.1', '0.2', '-1.5', '1e3', '1234.1', '.5', '3.', 'inf', '-1e-2
 const LONG = 'x'.repeat(300);
 
 /** Returns a scenario. The same seed always gives the same. */
-export function randomScenario(seed: number, commandCount: number): Scenario {
+export function randomScenario(
+  seed: number,
+  commandCount: number,
+  table: RandomCommands = STRING_COMMANDS,
+): Scenario {
   const dice = new Dice(seed);
   const connections = dice.chance(0.5) ? 1 : dice.between(2, 4);
   const batches: Batch[] = [];
   for (let count = 0; count < commandCount; ) {
-    const commands = Array.from({ length: dice.magnitude(16) }, () => randomCommand(dice));
+    const commands = Array.from({ length: dice.magnitude(16) }, () => randomCommand(dice, table));
     batches.push({ connection: dice.below(connections), commands });
     count += commands.length;
   }
   return { protocol: dice.pick([2, 3] as const), connections, batches };
 }
 
-function randomCommand(dice: Dice): Command {
-  const words = [...dice.weighted(COMMANDS)(dice)];
+function randomCommand(dice: Dice, table: RandomCommands): Command {
+  const words = [...dice.weighted(table)(dice)];
   if (dice.chance(0.02)) words.push(dice.pick(['x', '1', 'NX', '']));
   if (dice.chance(0.01)) words.pop();
   const [name, ...others] = words;
@@ -58,25 +65,25 @@ function randomCommand(dice: Dice): Command {
   return [called === '' ? 'GET' : called, ...others].map((word) => Buffer.from(word));
 }
 
-function key(dice: Dice): string {
+export function key(dice: Dice): string {
   return dice.pick(KEYS);
 }
 
-function keys(dice: Dice): string[] {
+export function keys(dice: Dice): string[] {
   return Array.from({ length: dice.between(1, 4) }, () => key(dice));
 }
 
-function integer(dice: Dice): string {
+export function integer(dice: Dice): string {
   if (dice.chance(0.5)) return `${dice.between(-20, 20)}`;
   return dice.chance(0.9) ? dice.pick(INTEGERS) : dice.pick(NO_INTEGERS);
 }
 
-function float(dice: Dice): string {
+export function float(dice: Dice): string {
   if (dice.chance(0.3)) return dice.pick(FLOATS);
   return `${(dice.between(-1_000_000, 1_000_000) / 10 ** dice.below(7)).toFixed(dice.below(8))}`;
 }
 
-function value(dice: Dice): string | Uint8Array {
+export function value(dice: Dice): string | Uint8Array {
   return dice.weighted<() => string | Uint8Array>([
     [4, () => integer(dice)],
     [2, () => float(dice)],
@@ -105,7 +112,7 @@ function expiry(dice: Dice): string[] {
   ]);
 }
 
-function some(dice: Dice, ...choices: readonly Words[]): Words {
+export function some(dice: Dice, ...choices: readonly Words[]): Words {
   return choices.filter(() => dice.chance(0.25)).flat();
 }
 
@@ -127,7 +134,25 @@ function expire(dice: Dice): Words {
   return [name!, key(dice), time!, ...some(dice, ['NX'], ['XX'], ['GT'], ['LT'], ['ZZ'])];
 }
 
-const COMMANDS: readonly (readonly [weight: number, make: MakeWords])[] = [
+/**
+ * What goes with the commands of a type, whose weights add up to about 100: keys of another type,
+ * expiry, moves and transactions.
+ */
+export const COMPANION_COMMANDS: RandomCommands = [
+  [0.5, (dice) => ['SET', key(dice), value(dice)]],
+  [0.5, (dice) => ['GET', key(dice)]],
+  [2, (dice) => ['DEL', key(dice)]],
+  [1, (dice) => ['TYPE', key(dice)]],
+  [1, (dice) => ['RENAME', key(dice), key(dice)]],
+  [1, (dice) => ['COPY', key(dice), key(dice), 'REPLACE']],
+  [2, (dice) => ['EXPIREAT', key(dice), '4000000000']],
+  [3, (dice) => ['EXPIRETIME', key(dice)]],
+  [1, () => ['MULTI']],
+  [3, () => ['EXEC']],
+];
+
+/** Commands on strings, and on keys of any type. */
+export const STRING_COMMANDS: RandomCommands = [
   [8, (dice) => ['GET', key(dice)]],
   [5, (dice) => ['SET', key(dice), value(dice)]],
   [8, (dice) => ['SET', key(dice), value(dice), ...setOptions(dice)]],
@@ -173,7 +198,38 @@ const COMMANDS: readonly (readonly [weight: number, make: MakeWords])[] = [
   [1, (dice) => [dice.pick(['FOO', 'GETX', 'S']), key(dice), value(dice)]],
 ];
 
-function pattern(dice: Dice): string {
+export function pattern(dice: Dice): string {
   const parts = ['*', '?', 'a', 'k', ':', '[a-k]', '[^a]', '[', ']', '\\', '1', '2', '-', '^', 'b'];
   return Array.from({ length: dice.between(1, 5) }, () => dice.pick(parts)).join('');
+}
+
+/** One of some hundred members: texts and integers, and a few that are empty, long or binary. */
+export function member(dice: Dice): string | Uint8Array {
+  if (dice.chance(0.1)) return value(dice);
+  const number = dice.magnitude(300);
+  return dice.chance(0.7) ? `k:${number}` : `${number - 20}`;
+}
+
+/** Calls `make` a few times, and now and then so often that a tree gets deep. */
+export function several(dice: Dice, make: () => Words): Words {
+  const length = dice.chance(0.2) ? dice.between(20, 150) : dice.between(1, 4);
+  return Array.from({ length }, make).flat();
+}
+
+/** The timeout of a blocking command: very short, or wrong. */
+export function timeout(dice: Dice): string {
+  return dice.chance(0.85) ? '0.002' : dice.pick(['-1', 'x', '', 'inf', '1e30', ' 1', 'nan']);
+}
+
+/** The cursor and options of `HSCAN` and its like, such that one reply has all members. */
+export function wholeScan(dice: Dice): Words {
+  const wrong = dice.pick([['COUNT', '0'], ['COUNT', 'x'], ['MATCH'], ['TYPE', 'set']]);
+  const match = some(dice, ['MATCH', dice.pick(['k:1*', '*2', '?', '[1-5]*', '*'])]);
+  return [
+    dice.chance(0.95) ? '0' : 'x',
+    'COUNT',
+    '9999',
+    ...match,
+    ...(dice.chance(0.1) ? wrong : []),
+  ];
 }

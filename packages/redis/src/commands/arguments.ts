@@ -1,0 +1,114 @@
+import { latin1 } from '@dle/common/internal';
+import type { Command } from '../backend.js';
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../protocol/errors.js';
+import { parseInteger } from '../protocol/integers.js';
+import { errorMessage } from '../protocol/replies.js';
+import { isWord } from '../protocol/words.js';
+import { Refusal } from './access.js';
+import type { KeyCommand, Wait } from './command.js';
+
+/* Arguments that the commands of several types share. The parsers throw a `Refusal`. */
+
+/** `message` has no code in front. */
+export function refusal(message: string): Refusal {
+  return new Refusal(errorMessage(`ERR ${message}`));
+}
+
+export const BAD_SYNTAX: Refusal = new Refusal(SYNTAX_ERROR);
+const BAD_INTEGER = new Refusal(NOT_AN_INTEGER);
+const BAD_COUNT = refusal('value is out of range, must be positive');
+const BAD_POP_COUNT = refusal('count should be greater than 0');
+const BAD_KEY_COUNT = refusal('numkeys should be greater than 0');
+const BAD_TIMEOUT = refusal('timeout is not a float or out of range');
+const NEGATIVE_TIMEOUT = refusal('timeout is negative');
+
+const SECONDS = /^[+-]?(?:(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?|inf|infinity)$/i;
+const MAX_SECONDS_BYTES = 5_119;
+
+/** Reads an integer of 64 bits, which is rounded beyond 2^53. */
+export function integerIn(word: Uint8Array, wrong: Refusal = BAD_INTEGER): number {
+  const integer = parseInteger(word);
+  if (Number.isNaN(integer)) throw wrong;
+  return integer;
+}
+
+/** Reads an integer that is at least `least`. */
+export function countIn(word: Uint8Array, least: number = 0, wrong: Refusal = BAD_COUNT): number {
+  const count = integerIn(word, wrong);
+  if (count < least) throw wrong;
+  return count;
+}
+
+/** Reads the number of keys that follow. */
+export function keyCountIn(word: Uint8Array): number {
+  return countIn(word, 1, BAD_KEY_COUNT);
+}
+
+/** Returns the position of `word` in `choices`, which are in lower case. */
+export function choiceIn(word: Uint8Array, choices: readonly string[]): number {
+  for (let at = 0; at < choices.length; at++) if (isWord(word, choices[at]!)) return at;
+  throw BAD_SYNTAX;
+}
+
+/** `count` items from the rank `first` on. */
+export interface RankRange {
+  readonly first: number;
+  readonly count: number;
+}
+
+/** Returns the items from `start` to `stop`, with both. Negative ranks count from the end. */
+export function rankRange(start: number, stop: number, size: number): RankRange {
+  const first = Math.min(start < 0 ? Math.max(size + start, 0) : start, size);
+  const last = Math.min(stop < 0 ? size + stop : stop, size - 1);
+  return { first, count: Math.max(last - first + 1, 0) };
+}
+
+/** Reads the seconds of a blocking command. Returns milliseconds, or `Infinity` for no limit. */
+export function timeoutIn(word: Uint8Array): number {
+  const text = word.length > MAX_SECONDS_BYTES ? '' : latin1(word);
+  if (!SECONDS.test(text)) throw BAD_TIMEOUT;
+  const timeoutMs = Math.ceil(Number(text) * 1_000);
+  // In Redis, more than 63 bits overflow to a negative number.
+  if (!(timeoutMs >= 0 && timeoutMs < 2 ** 63)) throw NEGATIVE_TIMEOUT;
+  return timeoutMs === 0 ? Number.POSITIVE_INFINITY : timeoutMs;
+}
+
+/** The arguments of `LMPOP` and `ZMPOP`. */
+export interface MultiPop {
+  readonly keys: readonly Uint8Array[];
+  /** The position in `sides`. */
+  readonly side: number;
+  readonly count: number;
+}
+
+/** Reads `numkeys key… side [COUNT count]`, from the word `start` on. */
+export function multiPopIn(words: Command, start: number, sides: readonly string[]): MultiPop {
+  const end = start + 1 + keyCountIn(words[start]!);
+  if (end >= words.length) throw BAD_SYNTAX;
+  const side = choiceIn(words[end]!, sides);
+  const hasCount = end + 2 < words.length && isWord(words[end + 1]!, 'count');
+  const count = hasCount ? countIn(words[end + 2]!, 1, BAD_POP_COUNT) : 1;
+  if (words.length > end + (hasCount ? 3 : 1)) throw BAD_SYNTAX;
+  return { keys: words.slice(start + 1, end), side, count };
+}
+
+/** Makes a command block. If `waitIn` refuses the words, `run` must refuse them too. */
+export function blocking(
+  command: KeyCommand,
+  waitIn: (words: Command) => Wait | undefined,
+): KeyCommand {
+  const waits = (words: Command): Wait | undefined => {
+    try {
+      return waitIn(words);
+    } catch (thrown) {
+      if (thrown instanceof Refusal) return undefined;
+      throw thrown;
+    }
+  };
+  return { ...command, flags: [...command.flags, 'blocking'], waits };
+}
+
+/** Reads `key… timeout`, as in `BLPOP`. */
+export function keysAndTimeoutIn(words: Command): Wait {
+  return { keys: words.slice(1, -1), timeoutMs: timeoutIn(words.at(-1)!) };
+}

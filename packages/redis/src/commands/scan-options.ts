@@ -1,0 +1,51 @@
+import type { Command } from '../backend.js';
+import type { Keyspace } from '../keyspace.js';
+import { isWord } from '../protocol/words.js';
+import type { Refusal } from './access.js';
+import { BAD_SYNTAX, integerIn, refusal } from './arguments.js';
+import { GlobMatch } from './glob.js';
+import { checkPattern } from './key-listing.js';
+
+/** A step holds up all others, so a page of a scan has about so many keys or members at most. */
+export const MAX_PAGE = 10_000;
+const DEFAULT_PAGE = 10;
+/** The work of one step of matching a pattern. */
+export const MATCH_WORK = 4;
+/** A match reports its work after so many attempts to let a star take more. */
+const RETRIES = 64;
+
+export const INVALID_CURSOR: Refusal = refusal('invalid cursor');
+
+export interface ScanOptions {
+  readonly pattern: Uint8Array | undefined;
+  readonly limit: number;
+  readonly type: Uint8Array | undefined;
+}
+
+/** Reads the options from the word `start` on. @throws Refusal, or DleError `DLE_LIMIT` */
+export function scanOptionsIn(words: Command, start: number): ScanOptions {
+  let pattern: Uint8Array | undefined;
+  let limit = DEFAULT_PAGE;
+  let type: Uint8Array | undefined;
+  for (let at = start; at < words.length; at += 2) {
+    const value = words[at + 1];
+    if (value === undefined) throw BAD_SYNTAX;
+    if (isWord(words[at]!, 'count')) limit = integerIn(value);
+    else if (isWord(words[at]!, 'match')) pattern = value;
+    else if (isWord(words[at]!, 'type')) type = value;
+    else throw BAD_SYNTAX;
+    if (limit < 1) throw BAD_SYNTAX;
+  }
+  if (pattern !== undefined) checkPattern(pattern);
+  return { pattern, limit: Math.min(limit, MAX_PAGE), type };
+}
+
+/** Matches within the time budget of the step: a member can have megabytes. */
+export function matches(pattern: Uint8Array, text: Uint8Array, keyspace: Keyspace): boolean {
+  const match = new GlobMatch();
+  for (;;) {
+    keyspace.spend?.(pattern.length * Math.min(text.length, RETRIES) * MATCH_WORK);
+    const isMatch = match.advance(pattern, text, RETRIES);
+    if (isMatch !== undefined) return isMatch;
+  }
+}

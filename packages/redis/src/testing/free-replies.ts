@@ -1,0 +1,90 @@
+import { latin1 } from '@dle/common/internal';
+import type { Command } from '../backend.js';
+import { replyEnd } from '../protocol/split-array.js';
+
+/** Whether two replies to the command are as good as equal, although their bytes differ. */
+type AreAlike = (left: Uint8Array, right: Uint8Array, command: Command) => boolean;
+
+/** The commands whose replies are free in their order or content, by name in lower case. */
+export const FREE_REPLIES: Readonly<Record<string, AreAlike>> = {
+  // The number of a connection, and the version.
+  hello: () => true,
+  // One server is slower, by up to a minute.
+  ttl: within(60),
+  expiretime: within(60),
+  pttl: within(60_000),
+  pexpiretime: within(60_000),
+  keys: same(inAnyOrder(1)),
+  scan: same(scanned(1)),
+
+  hgetall: same(inAnyOrder(2)),
+  hkeys: same(inAnyOrder(1)),
+  hvals: same(inAnyOrder(1)),
+  hscan: same(scanned(2)),
+  hrandfield: same(shapeOf),
+
+  smembers: same(inAnyOrder(1)),
+  sinter: same(inAnyOrder(1)),
+  sunion: same(inAnyOrder(1)),
+  sdiff: same(inAnyOrder(1)),
+  spop: same(inAnyOrder(1)),
+  sscan: same(scanned(1)),
+  srandmember: same(shapeOf),
+
+  zscan: same(scanned(2)),
+  zrandmember: same(shapeOf),
+};
+
+/** Returns what must be equal in two replies. */
+type Essence = (reply: Uint8Array) => string;
+
+function same(essenceOf: Essence): AreAlike {
+  return (left, right) => essenceOf(left) === essenceOf(right);
+}
+
+function within(tolerance: number): AreAlike {
+  return (left, right) => Math.abs(timeIn(left) - timeIn(right)) <= tolerance;
+}
+
+/** Returns the integer of a reply, or NaN. A negative one means that there is no time. */
+function timeIn(reply: Uint8Array): number {
+  const time = Number(latin1(reply).slice(1));
+  return time < 0 ? Number.NaN : time;
+}
+
+/** Groups of `size` items come in any order. */
+function inAnyOrder(size: number): Essence {
+  return (reply) => {
+    const [head, ...items] = partsOf(reply).map((part) => latin1(part));
+    const groups: string[] = [];
+    for (let at = 0; at < items.length; at += size)
+      groups.push(items.slice(at, at + size).join(''));
+    return head + groups.sort().join('');
+  };
+}
+
+/** A cursor, and groups of `size` items in any order. */
+function scanned(size: number): Essence {
+  return (reply) => partsOf(reply).map(inAnyOrder(size)).join('');
+}
+
+/** Members that are chosen at random: only their number and nesting must be equal. */
+function shapeOf(reply: Uint8Array): string {
+  const text = latin1(reply);
+  if (/^(?:\$\d|,)/.test(text)) return text[0]!;
+  const [head, ...items] = partsOf(reply);
+  return latin1(head!) + items.map(shapeOf).join('');
+}
+
+/** Returns the first line and the items of an array, a set or a map, or else the reply alone. */
+function partsOf(reply: Uint8Array): Uint8Array[] {
+  if (!'*~%'.includes(String.fromCharCode(reply[0]!))) return [reply];
+  let start = reply.indexOf(10) + 1;
+  const parts = [reply.subarray(0, start)];
+  while (start < reply.length) {
+    const end = replyEnd(reply, start);
+    parts.push(reply.subarray(start, end));
+    start = end;
+  }
+  return parts;
+}
