@@ -7,6 +7,8 @@ import { Refusal } from './access.js';
 import { hasArity, type KeyCommand, NO_KEYS } from './command.js';
 import { useDatabase } from './databases.js';
 import { GENERIC_COMMANDS, MOVE_COMMANDS } from './keys.js';
+import { ELEMENT_COMMANDS } from './lists/elements.js';
+import { END_COMMANDS } from './lists/ends.js';
 import { NUMBER_COMMANDS } from './numbers.js';
 import { LISTING_COMMANDS } from './scan.js';
 import { STRING_COMMANDS } from './strings.js';
@@ -24,6 +26,8 @@ const BASIC_COMMANDS = new CommandTable([
 export const KEY_COMMANDS: CommandTable<KeyCommand> = new CommandTable([
   ...BASIC_COMMANDS.rows,
   ...MOVE_COMMANDS,
+  ...ELEMENT_COMMANDS,
+  ...END_COMMANDS,
 ]);
 
 /**
