@@ -1,4 +1,4 @@
-import { Client } from '@dle/client';
+import type { Client } from '@dle/client';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { VirtualCluster } from '../support/virtual-cluster.js';
@@ -60,20 +60,17 @@ it('no write waits for an election if the node that restarted before the leader 
 it('a leader without a successor completes or refuses each write before it closes', async () => {
   const leader = await cluster.leader();
   await cluster.stopNode((leader % 3) + 1);
-  // The timers of this client never run, so it does not retry a refused write. A retry that meets
-  // the closing connection has an unknown outcome.
-  const endpoints = [cluster.addresses[leader - 1]!];
-  const { components } = world.process();
-  const clock = { ...components.clock, setTimer: () => () => {} };
-  const client = new Client({ ...components, clock }, { endpoints });
   const closed = new AbortController();
-  const write = async (key: string): Promise<never> => {
+  const write = async (client: Client, key: string): Promise<never> => {
     for (;;) await client.put(key, 'value', { signal: closed.signal });
   };
-  await client.put('key', 'value');
-  const effects = ['a', 'b', 'c', 'd'].map((key) => write(key).catch(({ effect }) => effect));
+  // So many clients retry that some of their requests meet the closing connections.
+  const clients = Array.from({ length: 20 }, () => cluster.clientOf(leader));
+  await Promise.all(clients.map((client) => client.put('key', 'value')));
+  const effects = clients.map((client, at) => write(client, `${at}`).catch(({ effect }) => effect));
   await cluster.stopNode(leader);
+  await world.sleep(MAX_WRITE_MS);
   closed.abort();
-  expect(await Promise.all(effects)).toEqual(['none', 'none', 'none', 'none']);
-  await client.close();
+  expect(await Promise.all(effects)).toEqual(clients.map(() => 'none'));
+  await Promise.all(clients.map((client) => client.close()));
 });

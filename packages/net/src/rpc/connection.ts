@@ -237,11 +237,12 @@ export class Connection {
 
   /**
    * Sends the queued frames and the `refusal`, if there is one, and closes the connection. This may
-   * take up to LINGER_MS. Does nothing if it is closed.
+   * take up to LINGER_MS. Does nothing if it is closed. `taken` tells the other side how many of
+   * its requests were read.
    */
-  close(reason: DleError, refusal: DleError | undefined): void {
+  close(reason: DleError, refusal: DleError | undefined, taken?: number): void {
     if (this.#closedReason !== undefined) return;
-    if (refusal !== undefined) this.#outbox.put(FrameKind.refusal, 0, refusalOf(refusal));
+    if (refusal !== undefined) this.#outbox.put(FrameKind.refusal, 0, refusalOf(refusal, taken));
     this.#outbox.end();
     this.#close(reason);
     // If a socket is closed with unread data, TCP resets the connection, and the other side loses

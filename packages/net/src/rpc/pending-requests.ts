@@ -18,6 +18,8 @@ interface Pending {
   readonly waiter: Waiter;
   /** The number of the frame in the outbox. */
   readonly frame: number;
+  /** The position among the requests of the connection, from 1. */
+  readonly position: number;
   /**
    * The request times out at `deadline`, or at most at `lastDeadline` if a long frame is being
    * received.
@@ -56,6 +58,7 @@ export class PendingRequests {
   #slots: (Pending | undefined)[] = new Array(FIRST_SLOTS).fill(undefined);
   #size = 0;
   #lastId = 0;
+  #lastPosition = 0;
   #cancelTimer: (() => void) | undefined;
   #timerAt = Number.POSITIVE_INFINITY;
 
@@ -97,7 +100,18 @@ export class PendingRequests {
     const abort = signal && this.#failOnAbort(id, signal);
     const slot = this.#slotOf(id);
     assert(this.#slots[slot] === undefined, 'the request has no slot');
-    this.#slots[slot] = { id, waiter, frame, deadline, lastDeadline, askedAt, signal, abort };
+    const position = ++this.#lastPosition;
+    this.#slots[slot] = {
+      id,
+      waiter,
+      frame,
+      position,
+      deadline,
+      lastDeadline,
+      askedAt,
+      signal,
+      abort,
+    };
     this.#size++;
     this.#watch(deadline);
   }
@@ -124,9 +138,10 @@ export class PendingRequests {
 
   /**
    * Fails all requests. The effect is `none` for frames after `handedOver`, which were not sent,
-   * and `unknown` for the others.
+   * and for requests after the first `taken`, which the other side has left unread. It is `unknown`
+   * for the others.
    */
-  failAll(reason: DleError, handedOver: number): void {
+  failAll(reason: DleError, handedOver: number, taken: number = Number.POSITIVE_INFINITY): void {
     this.#cancelTimer?.();
     this.#timerAt = Number.POSITIVE_INFINITY;
     const options = { cause: reason, retryable: true };
@@ -138,8 +153,9 @@ export class PendingRequests {
       ...options,
       effect: 'none',
     });
-    for (const { id, frame } of this.#all())
-      this.fail(id, frame > handedOver ? notSent : maybeSent);
+    for (const { id, frame, position } of this.#all()) {
+      this.fail(id, frame > handedOver || position > taken ? notSent : maybeSent);
+    }
   }
 
   #take(id: number): Pending | undefined {

@@ -13,7 +13,7 @@ import type { FrameParser } from '../wire/frame-parser.js';
 import { MAX_CLIENT_BODY_BYTES, MAX_MEMBER_BODY_BYTES } from '../wire/limits.js';
 import { ALWAYS_HELD_BYTES } from '../wire/shared-memory.js';
 import type { Answer, Control, Hello, RawParts, Reply, Waiter, Welcome } from '../wire/types.js';
-import { errorControl, errorFrom } from '../wire/wire-error.js';
+import { errorControl, errorFrom, takenBefore } from '../wire/wire-error.js';
 import type { Connection } from './connection.js';
 import { DeferredAnswer } from './deferred-answer.js';
 import { aborted, checkTimeout, PendingRequests } from './pending-requests.js';
@@ -180,8 +180,8 @@ export class Rpc {
    * responses arrive in any order.
    *
    * Rejects (never throws) with the error of the handler on the other side, or with
-   * - DLE_CONNECTION_LOST, retryable: effect `none` if the request was not sent, otherwise
-   *   `unknown`;
+   * - DLE_CONNECTION_LOST, retryable: effect `none` if the request was not sent, or if a
+   *   closing server has left it unread, otherwise `unknown`;
    * - DLE_OVERLOADED, retryable, effect `none`: too many bytes or requests are waiting on this
    *   connection;
    * - DLE_TIMEOUT, effect `unknown`;
@@ -400,7 +400,7 @@ export class Rpc {
     if (refusal === undefined) this.#logger.debug({ remote: this.remote }, reason.message);
     else this.#connection.logFault(reason.message, refusal);
     this.#silence?.end();
-    this.#pending.failAll(reason, this.#connection.handedOver);
+    this.#pending.failAll(reason, this.#connection.handedOver, takenBefore(refusal));
     this.#draining?.();
     this.#gone.resolve(reason);
     try {

@@ -67,9 +67,9 @@ export class IncomingConnection implements Served {
     );
   }
 
-  /** Closes the connection and sends the reason to the other side. */
+  /** Closes the connection, and tells the other side why, and which requests it may send again. */
   close(reason: DleError): void {
-    this.#connection.close(reason, reason);
+    this.#connection.close(reason, reason, this.rpc?.requestCount);
   }
 
   isAuthenticated(): Verdict | Promise<Verdict> {

@@ -128,7 +128,7 @@ export class TcpServer {
   /**
    * Stops listening, waits up to `closeTimeoutMs` for the answers to accepted requests, and closes
    * all connections. Resolves when the last one is closed. Requests that were not accepted fail on
-   * the other side with effect `unknown`.
+   * the other side with effect `none`, if the refusal reaches it.
    */
   close(): Promise<void> {
     this.#closing ??= this.#close();

@@ -22,14 +22,28 @@ export function errorFrom(value: unknown): DleError {
   });
 }
 
-/** Returns the control part of a refusal: the reason why this side closes the connection. */
-export function refusalOf(error: DleError): Control {
-  return { code: error.code, message: shorten(error.message) };
+/**
+ * Returns the control part of a refusal: the reason why this side closes the connection, and how
+ * many requests it has taken from it.
+ */
+export function refusalOf(error: DleError, taken?: number): Control {
+  return {
+    code: error.code,
+    message: shorten(error.message),
+    ...(taken !== undefined && { taken }),
+  };
 }
 
-/** Returns the error that a refusal contains. */
-export function refusalFrom(control: Control): DleError {
-  return new DleError(codeOf(control.code), messageOf(control.message), { retryable: true });
+/** Returns the error that a refusal contains. See `takenBefore`. */
+export function refusalFrom({ code, message, taken }: Control): DleError {
+  const isCount = typeof taken === 'number' && Number.isSafeInteger(taken) && taken >= 0;
+  const options = { retryable: true, ...(isCount && { details: { taken } }) };
+  return new DleError(codeOf(code), messageOf(message), options);
+}
+
+/** Returns how many requests the other side has taken before `refusal`, if it has said so. */
+export function takenBefore(refusal: DleError | undefined): number | undefined {
+  return refusal?.details?.taken as number | undefined;
 }
 
 function fieldsOf(value: unknown): Control {

@@ -59,7 +59,7 @@ describe('close', () => {
     const second = failure(rpc.request({ n: 2 }));
     answer();
     expect((await first).raw).toHaveLength(300_000);
-    expect(await second).toMatchObject({ code: 'DLE_CONNECTION_LOST', effect: 'unknown' });
+    expect(await second).toMatchObject({ code: 'DLE_CONNECTION_LOST', effect: 'none' });
     await closing;
     expect(served).toEqual([1]);
     expect(rpc.closedReason!.message).toContain('the server is closing');
@@ -81,6 +81,29 @@ describe('close', () => {
     clock.pass(1);
     await closing;
     expect(await asked).toMatchObject({ code: 'DLE_CONNECTION_LOST', effect: 'unknown' });
+  });
+
+  test('after close, the outcome is unknown for exactly the requests that were accepted', async () => {
+    const clock = new ManualClock();
+    const { rpc, server, peer } = await connectedPair({
+      clock,
+      closeTimeoutMs: 700,
+      handler: { request: () => new Promise(() => {}) },
+    });
+    // Messages, and requests that no longer wait, must not shift the count.
+    const abandoned = new AbortController();
+    const ask = (signal?: AbortSignal) => failure(rpc.request({}, undefined, signal && { signal }));
+    rpc.send({});
+    const accepted = [ask(abandoned.signal), ask()];
+    await until(() => peer.requestCount === 2);
+    const closing = server.close();
+    const unread = [ask(), ask(abandoned.signal), ask()];
+    abandoned.abort();
+    await until(() => rpc.bufferedBytes === 0 && clock.delays.includes(700));
+    clock.pass(700);
+    await closing;
+    const errors = await Promise.all([accepted[1]!, unread[0]!, unread[2]!]);
+    expect(errors.map(({ effect }) => effect)).toEqual(['unknown', 'none', 'none']);
   });
 
   test('close leaves no socket, listener or timer', async () => {
