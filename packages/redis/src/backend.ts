@@ -88,6 +88,10 @@ export interface Backend {
   readonly node: number;
   /** About how many keys there are, for `INFO`, which clients ask for whenever they connect. */
   readonly keyCount: number;
+  /** The same for one database. Default: all keys are in database 0. */
+  keyCountIn?(database: number): number;
+  /** @throws DleError if clients cannot select other databases than 0 at present */
+  requireDatabases?(): void;
   /** How many of them expire, and their average remaining time. */
   readonly expiring?: { readonly keys: number; readonly averageTtlMs: number };
   /** How many connections all clients of this node may have, and how much memory. */

@@ -79,7 +79,7 @@ test.each([
   ['many receivers', many(50, (at) => `[n${at}]*`), 'PUBLISH news x', ':50'],
   ['PUBSUB CHANNELS', [], `PUBSUB CHANNELS ${LONG_GLOB}`, LONG_CHANNEL],
   ['PUBSUB NUMPAT', many(5_000, (at) => `p${at}`), 'PUBSUB NUMPAT', ':5000'],
-  ['CONFIG GET', [], `CONFIG GET${' *x'.repeat(50)} data*`, 'databases 1'],
+  ['CONFIG GET', [], `CONFIG GET${' *x'.repeat(50)} data*`, 'databases 16'],
 ])('long work goes on in later turns: %s', async (name, patterns, command, reply) => {
   const { turns, subscriber, other } = await start();
   if (name === 'PUBSUB CHANNELS') await send(subscriber, `SUBSCRIBE ${LONG_CHANNEL}`);

@@ -156,7 +156,7 @@ test('a client that has not given its password can do nothing else', async () =>
 test('after a wrong SELECT, no command reaches another database than the client thinks', async () => {
   const client = await open(await start());
   const error = '-ERR DB index is out of range';
-  expect(await send(client, 'SELECT 2', 'SET a 1', 'PING', 'SELECT 0', 'GET a')).toEqual([
+  expect(await send(client, 'SELECT 16', 'SET a 1', 'PING', 'SELECT 0', 'GET a')).toEqual([
     error,
     error,
     '+PONG',
@@ -166,12 +166,12 @@ test('after a wrong SELECT, no command reaches another database than the client 
 });
 
 test.each([
-  ['SELECT 1', 'MULTI', 'FLUSHDB', 'EXEC'],
-  ['MULTI', 'SELECT 1', 'FLUSHDB', 'EXEC'],
-  ['MULTI', 'SELECT 0', 'SELECT 1', 'SET a 2', 'EXEC', 'SET a 3'],
-  ['SELECT 1', 'MULTI', 'DEL a', 'SELECT 0', 'EXEC'],
-  ['SELECT 1', 'MULTI', 'SELECT 0', 'DISCARD', 'FLUSHDB'],
-])('a transaction in another database leaves database 0 alone: %s, %s, %s', async (...lines) => {
+  ['SELECT 16', 'MULTI', 'FLUSHDB', 'EXEC'],
+  ['MULTI', 'SELECT 16', 'FLUSHDB', 'EXEC'],
+  ['MULTI', 'SELECT 0', 'SELECT 16', 'SET a 2', 'EXEC', 'SET a 3'],
+  ['SELECT 16', 'MULTI', 'DEL a', 'SELECT 0', 'EXEC'],
+  ['SELECT 16', 'MULTI', 'SELECT 0', 'DISCARD', 'FLUSHDB'],
+])('a transaction in a wrong database leaves database 0 alone: %s, %s, %s', async (...lines) => {
   const server = await start();
   const [owner, other] = [await open(server), await open(server)];
   await send(owner, 'SET a 1');
@@ -181,7 +181,7 @@ test.each([
 
 test('a transaction can return to database 0', async () => {
   const client = await open(await start());
-  const replies = await send(client, 'SELECT 1', 'MULTI', 'SELECT 0', 'SET a 1', 'EXEC', 'GET a');
+  const replies = await send(client, 'SELECT 16', 'MULTI', 'SELECT 0', 'SET a 1', 'EXEC', 'GET a');
   expect(replies.slice(-2)).toEqual(['*2 +OK +OK', '$1 1']);
 });
 

@@ -1,10 +1,12 @@
 import { type Clock, DleError, isDleError, type Random } from '@dle/common';
 import type { SessionCall } from '@dle/protocol';
 import { errorReply, type RunOptions, type Step } from '@dle/redis';
+import { isBasic } from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';
 import { type Commands, onlyReads } from '../api/redis-commands.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import type { StepsCall, StepsResult } from '../coordination/redis-steps.js';
+import { upgradeNotFinished } from '../shared/errors.js';
 import { levelOf, REDIS_LEVEL } from '../shared/level.js';
 import { NodeSession } from './node-session.js';
 import { type RedisWrite, WriteGroups } from './write-groups.js';
@@ -74,6 +76,12 @@ export class CommandRunner {
     return consensus.replica.counts.expiring(consensus.coordinator.ownTime().now);
   }
 
+  /** Whether the cluster may have nodes that know only strings in database 0. */
+  get isOutdated(): boolean {
+    const configuration = this.#components.consensus()?.raft.core.configuration?.configuration;
+    return configuration !== undefined && levelOf(configuration) < REDIS_LEVEL;
+  }
+
   run(steps: readonly Step[], { protocol, caller }: RunOptions, done: Done): void {
     const sent = { steps, protocol, caller: caller as Caller, done };
     if (onlyReads(sent)) this.#send(runOf(sent, false));
@@ -98,7 +106,7 @@ export class CommandRunner {
 
   #send(run: Run): void {
     try {
-      this.#components.commands.run(run, (error, result) => {
+      this.#components.commands.run(this.isOutdated ? basicPartOf(run) : run, (error, result) => {
         if (error === undefined) this.#succeed(run, result!);
         else this.#fail(run, error);
       });
@@ -193,6 +201,13 @@ function runOf(
     done,
     parts,
   };
+}
+
+/** Returns the first steps, as far as any leader can run them. @throws DleError if there are none */
+function basicPartOf(call: StepsCall): StepsCall {
+  const end = call.steps.findIndex((step) => !isBasic(step));
+  if (end === 0) throw upgradeNotFinished();
+  return end < 0 ? call : { ...call, steps: call.steps.slice(0, end) };
 }
 
 function isPassing({ retryable, effect }: DleError): boolean {

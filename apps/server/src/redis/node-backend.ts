@@ -6,7 +6,7 @@ import type { Commands } from '../api/redis-commands.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { waitForReadIndex } from '../consensus/read-index.js';
 import type { Peer } from '../peers/peer.js';
-import { unavailable } from '../shared/errors.js';
+import { unavailable, upgradeNotFinished } from '../shared/errors.js';
 import { EVENT_FLAGS_KEY } from '../state/system-keys.js';
 import {
   CommandRunner,
@@ -138,6 +138,10 @@ export class NodeBackend implements Backend {
 
   get keyCount(): number {
     return this.#runner.keyCount;
+  }
+
+  requireDatabases(): void {
+    if (this.#runner.isOutdated) throw upgradeNotFinished();
   }
 
   get expiring(): CommandRunner['expiring'] {

@@ -4,6 +4,7 @@ import { NOT_AN_INTEGER } from '../protocol/errors.js';
 import { parseInteger } from '../protocol/integers.js';
 import { errorMessage, OK } from '../protocol/replies.js';
 import { Refusal, unsupported } from './access.js';
+import { type KeyCommand, NO_KEYS, read } from './command.js';
 
 const NO_DATABASE = new Refusal(errorMessage('ERR DB index is out of range'));
 const NO_NUMBER = new Refusal(NOT_AN_INTEGER);
@@ -37,3 +38,6 @@ export function select(words: Command, keyspace: Keyspace): Uint8Array {
   useDatabase(keyspace, databaseIn(words[1]!));
   return OK;
 }
+
+/** Outside a transaction, the port answers `SELECT` itself. */
+export const SELECT_COMMAND: KeyCommand = read('select', 2, NO_KEYS, select);

@@ -5,7 +5,7 @@ import { unknownCommand, wrongArity } from '../protocol/errors.js';
 import { arrayReply, MAX_REPLY_BYTES } from '../protocol/replies.js';
 import { Refusal } from './access.js';
 import { hasArity, type KeyCommand, NO_KEYS } from './command.js';
-import { useDatabase } from './databases.js';
+import { SELECT_COMMAND, useDatabase } from './databases.js';
 import { GENERIC_COMMANDS, MOVE_COMMANDS } from './keys.js';
 import { ELEMENT_COMMANDS } from './lists/elements.js';
 import { END_COMMANDS } from './lists/ends.js';
@@ -25,6 +25,7 @@ const BASIC_COMMANDS = new CommandTable([
 /** All commands that a backend runs. */
 export const KEY_COMMANDS: CommandTable<KeyCommand> = new CommandTable([
   ...BASIC_COMMANDS.rows,
+  SELECT_COMMAND,
   ...MOVE_COMMANDS,
   ...ELEMENT_COMMANDS,
   ...END_COMMANDS,

@@ -15,7 +15,7 @@ import { isWord } from '../protocol/words.js';
 import type { Answer } from './answers.js';
 import { type Client, stepOf } from './client.js';
 import { COMMANDS } from './commands.js';
-import { NO_DATABASE, select } from './greeting.js';
+import { refusalOfDatabase } from './database-commands.js';
 import { refusalOfLong } from './long-commands.js';
 import {
   type AnyCommand,
@@ -40,6 +40,8 @@ const SUBSCRIBER_COMMANDS = new Set([
   'unsubscribe',
   'psubscribe',
   'punsubscribe',
+  'ssubscribe',
+  'sunsubscribe',
   'ping',
   'quit',
   'reset',
@@ -84,31 +86,38 @@ export function answer(words: Command, client: Client): Answer {
   }
   if (!isKeyCommand(command)) return command.run(words, client);
   client.kind = command.isWrite ? 'write' : 'read';
-  if (client.hasWrongDatabase) return NO_DATABASE;
-  return command.hasCursor ? () => scan(words, client) : stepOf(words);
+  if (client.databaseRefusal !== undefined) return client.databaseRefusal;
+  return command.hasCursor ? () => scan(words, client) : stepOf(words, client.database);
 }
 
 function queue(command: AnyCommand, words: Command, client: Client): Uint8Array {
   const transaction = client.transaction!;
   const isForBackend = isKeyCommand(command);
-  // A queued `SELECT` runs after the commands on keys, which is too late to keep them from running.
   const database = command.name === 'select' ? parseInteger(words[1]!) : Number.NaN;
-  if (database === 0) transaction.hasSelected = true;
-  else if (!Number.isNaN(database)) return refuse(client, select(words, client));
-  if (isForBackend && client.hasWrongDatabase && !transaction.hasSelected) {
-    return refuse(client, NO_DATABASE);
+  const selects = Number.isNaN(database) ? undefined : database;
+  if (selects !== undefined) {
+    // In Redis, the commands after a wrong `SELECT` would run in the database before it.
+    const refusal = refusalOfDatabase(selects, client);
+    if (refusal !== undefined) client.databaseRefusal = refusal;
+    if (refusal !== undefined) return refuse(client, refusal);
+    transaction.hasSelected = true;
+  }
+  if (isForBackend && client.databaseRefusal !== undefined && !transaction.hasSelected) {
+    return refuse(client, client.databaseRefusal);
   }
   const reply = transaction.add({
     words,
     hasCursor: isForBackend && command.hasCursor,
     answer: isForBackend ? undefined : () => command.run(words, client),
+    selects,
   });
   const refusal = reply === QUEUED && !transaction.isBroken ? client.link.refusalOf(0) : undefined;
   return refusal === undefined ? reply : refuse(client, refusal);
 }
 
 async function scan(words: Command, client: Client): Promise<Uint8Array> {
-  return withCursor(await client.runOne(stepOf(await withPosition(words, client))), client);
+  const step = stepOf(await withPosition(words, client), client.database);
+  return withCursor(await client.runOne(step), client);
 }
 
 /** A transaction with a refused command does not run. */

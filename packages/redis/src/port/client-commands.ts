@@ -70,8 +70,8 @@ function describe(client: Client): string {
   const { id, name, addresses, channels, patterns, transaction, protocol } = client;
   const flags = client.subscriptionCount > 0 ? 'P' : 'N';
   return (
-    `id=${id} addr=${addresses.remote} laddr=${addresses.local} name=${name} flags=${flags} db=0 ` +
-    `sub=${channels.size} psub=${patterns.size} multi=${transaction?.commands.length ?? -1} ` +
+    `id=${id} addr=${addresses.remote} laddr=${addresses.local} name=${name} flags=${flags} db=${client.database} ` +
+    `sub=${channels.size} psub=${patterns.size} ssub=${client.shardChannels.size} multi=${transaction?.commands.length ?? -1} ` +
     `resp=${protocol} ${NOT_MEASURED}`
   );
 }

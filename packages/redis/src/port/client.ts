@@ -1,7 +1,9 @@
 import { EMPTY_BYTES } from '@dle/common';
 import type { Backend, Caller, Command, Protocol, Step, Watch } from '../backend.js';
+import { hasMessages } from '../protocol/messages.js';
 import type { CommandKind, ConnectionMemory, PortHost } from './host.js';
 import { Names } from './names.js';
+import { publishAttached } from './publishing.js';
 import type { ScanCursors } from './scan-cursors.js';
 import type { Subscriber, Subscriptions } from './subscriptions.js';
 import type { TransactionQueue } from './transaction-queue.js';
@@ -12,6 +14,8 @@ export interface PortState {
   readonly clients: Map<number, Client>;
   readonly subscriptions: Subscriptions;
   readonly cursors: ScanCursors;
+  /** What clients have set for the encodings of Redis. */
+  readonly encodings: Map<string, string>;
 }
 
 /** The addresses of a connection, as `CLIENT LIST` shows them. */
@@ -41,8 +45,9 @@ export class Client implements Subscriber {
   /** Undefined until the client has given its password. */
   caller: Caller | undefined;
   transaction: TransactionQueue | undefined;
-  /** Whether the client has asked for another database than 0, and may not know that it has none. */
-  hasWrongDatabase = false;
+  database = 0;
+  /** The error of the last `SELECT`. Some clients ignore it, so commands on keys get it as well. */
+  databaseRefusal: Uint8Array | undefined;
   /** Whether a `WATCH` has failed. Some clients do not look at its reply. */
   hasLostWatch = false;
   /** Whether the connection ends after the present replies. */
@@ -55,6 +60,7 @@ export class Client implements Subscriber {
   reservedBytes = 0;
   readonly channels: Names = new Names();
   readonly patterns: Names = new Names();
+  readonly shardChannels: Names = new Names();
   readonly watchedKeys: Names = new Names();
 
   readonly port: PortState;
@@ -75,11 +81,11 @@ export class Client implements Subscriber {
   }
 
   get subscriptionCount(): number {
-    return this.channels.size + this.patterns.size;
+    return this.channels.size + this.patterns.size + this.shardChannels.size;
   }
 
   get subscriptionBytes(): number {
-    return this.channels.bytes + this.patterns.bytes;
+    return this.channels.bytes + this.patterns.bytes + this.shardChannels.bytes;
   }
 
   /** The memory that the client holds, without the bytes that it has sent or has to receive. */
@@ -119,7 +125,7 @@ export class Client implements Subscriber {
   /** Ends some subscriptions without a reply. Returns whether others are left. */
   unsubscribeSome(): boolean {
     let left = NAMES_AT_ONCE;
-    for (const kind of ['channels', 'patterns'] as const) {
+    for (const kind of ['channels', 'patterns', 'shardChannels'] as const) {
       for (const name of this[kind]) {
         if (left-- === 0) return true;
         this.port.subscriptions[kind].delete(name, this);
@@ -140,7 +146,8 @@ export class Client implements Subscriber {
     this.unsubscribeAll();
     this.protocol = 2;
     this.name = '';
-    this.hasWrongDatabase = false;
+    this.database = 0;
+    this.databaseRefusal = undefined;
     this.caller = this.port.backend.anonymous;
   }
 
@@ -151,7 +158,8 @@ export class Client implements Subscriber {
       for (let at = 0; at < replies.length; at++) {
         for (const watch of steps[at]!.watches) watch.close();
       }
-      done(replies);
+      if (replies.some(hasMessages)) void publishAttached(this.port, replies).then(done);
+      else done(replies);
     });
   }
 
@@ -174,6 +182,6 @@ export class Client implements Subscriber {
 
 const NO_WATCHES: readonly Watch[] = [];
 
-export function stepOf(words: Command): Step {
-  return { commands: [words], isTransaction: false, watches: NO_WATCHES };
+export function stepOf(words: Command, database: number): Step {
+  return { commands: [words], isTransaction: false, watches: NO_WATCHES, database };
 }

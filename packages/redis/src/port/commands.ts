@@ -1,4 +1,5 @@
 import type { Command, Protocol } from '../backend.js';
+import { SELECT_COMMAND } from '../commands/databases.js';
 import { KEY_COMMANDS } from '../commands/run-step.js';
 import { CommandTable } from '../commands/table.js';
 import {
@@ -13,6 +14,7 @@ import {
 } from '../protocol/replies.js';
 import { CLIENT_COMMAND } from './client-commands.js';
 import { CONFIG_COMMAND } from './config.js';
+import { DATABASE_COMMANDS } from './database-commands.js';
 import { GREETING_COMMANDS } from './greeting.js';
 import { type AnyCommand, type PortCommand, portCommand } from './port-command.js';
 import { PUBSUB_COMMANDS } from './pubsub.js';
@@ -32,6 +34,7 @@ const COMMAND_COMMAND: PortCommand = {
 
 const PORT_COMMANDS: readonly PortCommand[] = [
   ...GREETING_COMMANDS,
+  ...DATABASE_COMMANDS,
   ...TRANSACTION_COMMANDS,
   ...PUBSUB_COMMANDS,
   ...SERVER_COMMANDS,
@@ -43,7 +46,7 @@ const PORT_COMMANDS: readonly PortCommand[] = [
 
 /** All commands that clients can use. */
 export const COMMANDS: CommandTable<AnyCommand> = new CommandTable<AnyCommand>([
-  ...KEY_COMMANDS.rows,
+  ...KEY_COMMANDS.rows.filter((row) => row !== SELECT_COMMAND),
   ...PORT_COMMANDS,
 ]);
 

@@ -1,18 +1,33 @@
 import { MAX_VALUE_BYTES } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
-import type { Backend, Command } from '../backend.js';
+import { type Command, DATABASES } from '../backend.js';
 import { matchesGlob } from '../commands/glob.js';
 import { CommandTable } from '../commands/table.js';
 import { SYNTAX_ERROR } from '../protocol/errors.js';
+import { parseInteger } from '../protocol/integers.js';
 import { errorMessage, mapReply, OK, textReply } from '../protocol/replies.js';
 import { type Answer, Task, type TaskWork } from './answers.js';
-import type { Client } from './client.js';
+import type { Client, PortState } from './client.js';
 import { normalizeFlags } from './event-flags.js';
 import { type PortCommand, portCommand } from './port-command.js';
 import { refuseLong } from './subscriptions.js';
 
 const EVENTS = 'notify-keyspace-events';
+const NO_INTEGER = "argument couldn't be parsed into an integer";
 const UNKNOWN_FLAG = "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.";
+
+/** Redis has these settings for its encodings. Tools set them, and here they change nothing. */
+const ENCODINGS: Readonly<Record<string, string>> = {
+  'hash-max-listpack-entries': '128',
+  'hash-max-listpack-value': '64',
+  'list-compress-depth': '0',
+  'list-max-listpack-size': '-2',
+  'set-max-intset-entries': '512',
+  'stream-node-max-bytes': '4096',
+  'stream-node-max-entries': '100',
+  'zset-max-listpack-entries': '128',
+  'zset-max-listpack-value': '64',
+};
 
 /** `CONFIG` and what follows it. */
 export const CONFIG_COMMAND: PortCommand = {
@@ -25,11 +40,19 @@ export const CONFIG_COMMAND: PortCommand = {
 };
 
 /** What tools ask for, in the words of Redis. */
-function settingsOf({ eventFlags, limits }: Backend): Readonly<Record<string, string>> {
+function settingsOf({ backend, encodings }: PortState): Readonly<Record<string, string>> {
+  const { eventFlags, limits } = backend;
+  const ofEncodings = Object.entries(ENCODINGS).flatMap(([name, first]) =>
+    [name, name.replace('listpack', 'ziplist')].map((alias) => [
+      alias,
+      encodings.get(name) ?? first,
+    ]),
+  );
   return {
+    ...Object.fromEntries(ofEncodings),
     appendfsync: 'always',
     appendonly: 'yes',
-    databases: '1',
+    databases: `${DATABASES}`,
     ...(limits && { maxclients: `${limits.clients}` }),
     maxmemory: '0',
     ...(limits && { 'maxmemory-clients': `${limits.clientBytes}` }),
@@ -47,7 +70,7 @@ function getSettings(words: Command, client: Client): Answer {
 }
 
 function* listSettings(patterns: Command, client: Client): TaskWork {
-  const all = Object.entries(settingsOf(client.port.backend));
+  const all = Object.entries(settingsOf(client.port));
   const names = all.map(([name]) => Buffer.from(name));
   const found = new Set<number>();
   for (const word of patterns) {
@@ -61,16 +84,21 @@ function* listSettings(patterns: Command, client: Client): TaskWork {
 
 function changeSettings(words: Command, client: Client): Answer {
   if (words.length % 2 !== 0) return SYNTAX_ERROR;
-  const { backend } = client.port;
-  const settings = settingsOf(backend);
+  const { backend, encodings } = client.port;
+  const settings = settingsOf(client.port);
+  const changed = new Map<string, string>();
   let flags: string | undefined;
   for (let at = 2; at < words.length; at += 2) {
     const name = latin1(words[at]!).toLowerCase();
-    if (settings[name] === undefined) {
+    if (!Object.hasOwn(settings, name)) {
       return errorMessage(`ERR Unknown option or number of arguments for CONFIG SET - '${name}'`);
     }
     const value = latin1(words[at + 1]!);
-    if (name === EVENTS) {
+    const encoding = name.replace('ziplist', 'listpack');
+    if (Object.hasOwn(ENCODINGS, encoding)) {
+      if (Number.isNaN(parseInteger(words[at + 1]!))) return failed(name, NO_INTEGER);
+      changed.set(encoding, value);
+    } else if (name === EVENTS) {
       const normalized = normalizeFlags(value);
       if (normalized === undefined) return failed(name, UNKNOWN_FLAG);
       flags = normalized;
@@ -79,6 +107,7 @@ function changeSettings(words: Command, client: Client): Answer {
     }
   }
   return async () => {
+    for (const [name, value] of changed) encodings.set(name, value);
     if (flags === undefined) return OK;
     // Another node may have changed them a moment ago.
     await backend.catchUp?.();

@@ -5,7 +5,23 @@ const ORDER = `A${ALL}nKEm`;
 /** Flags may repeat. Reading megabytes of them would hold up the node. */
 const MAX_FLAGS = 256;
 
-const STRING_EVENTS = new Set(['set', 'incrby', 'incrbyfloat', 'append', 'setrange']);
+/** The names of events by their flag. Others, such as `del`, have the flag `g`. */
+const EVENTS = {
+  $: 'set incrby incrbyfloat append setrange setbit',
+  l: 'lpush rpush lpop rpop linsert lset lrem ltrim sortstore',
+  s: 'sadd srem spop sinterstore sunionstore sdiffstore',
+  h: 'hset hdel hincrby hincrbyfloat',
+  z: `zadd zincr zrem zremrangebyscore zremrangebyrank zremrangebylex zpopmin zpopmax zunionstore
+    zinterstore zdiffstore zrangestore`,
+  t: `xadd xtrim xdel xsetid xgroup-create xgroup-setid xgroup-destroy xgroup-createconsumer
+    xgroup-delconsumer`,
+  x: 'expired',
+};
+const FLAG_OF_EVENT = new Map(
+  Object.entries(EVENTS).flatMap(([flag, names]) =>
+    names.split(/\s+/).map((name) => [name, flag] as const),
+  ),
+);
 
 /** Returns flags of `notify-keyspace-events` as Redis does, or undefined if they are invalid. */
 export function normalizeFlags(text: string): string | undefined {
@@ -22,6 +38,5 @@ export function normalizeFlags(text: string): string | undefined {
 
 /** Whether the flags ask for an event. */
 export function includesEvent(flags: string, event: string): boolean {
-  const kind = STRING_EVENTS.has(event) ? '$' : event === 'expired' ? 'x' : 'g';
-  return flags.includes('A') || flags.includes(kind);
+  return flags.includes('A') || flags.includes(FLAG_OF_EVENT.get(event) ?? 'g');
 }

@@ -1,7 +1,7 @@
 import { DleError } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
 import type { Command, Protocol } from '../backend.js';
-import { errorReply, NOT_AN_INTEGER } from '../protocol/errors.js';
+import { errorReply } from '../protocol/errors.js';
 import { parseInteger } from '../protocol/integers.js';
 import {
   bulkReply,
@@ -40,14 +40,12 @@ const BAD_NAME = errorMessage(
 /** `CLIENT LIST` shows the names of all clients in one reply. */
 const MAX_NAME_BYTES = 1_024;
 const LONG_NAME = errorMessage(`ERR Client names have at most ${MAX_NAME_BYTES} characters.`);
-export const NO_DATABASE: Uint8Array = errorMessage('ERR DB index is out of range');
 const DEFAULT_USER = 'default';
 
 /** How connections begin and end. */
 export const GREETING_COMMANDS: readonly PortCommand[] = [
   portCommand('hello', -1, hello, NO_AUTH, NOT_IN_TRANSACTION),
   portCommand('auth', -2, authenticate, NO_AUTH, NOT_IN_TRANSACTION),
-  portCommand('select', 2, select),
   portCommand('echo', 2, (words) => bulkReply(words[1]!)),
   portCommand('quit', -1, leave, NO_AUTH),
   portCommand('reset', 1, (_words, client) => new Task(reset(client)), NO_AUTH),
@@ -147,13 +145,6 @@ function rename(client: Client, name: Uint8Array): Uint8Array | undefined {
 
 export function setName(words: Command, client: Client): Uint8Array {
   return rename(client, words[2]!) ?? OK;
-}
-
-export function select(words: Command, client: Client): Uint8Array {
-  const database = parseInteger(words[1]!);
-  if (Number.isNaN(database)) return NOT_AN_INTEGER;
-  client.hasWrongDatabase = database !== 0;
-  return database === 0 ? OK : NO_DATABASE;
 }
 
 function leave(_words: Command, client: Client): Answer {

@@ -8,9 +8,12 @@ const MAX_WORDS = 1_000;
 /** The commands that may have more. */
 const LONGER: Readonly<Record<string, number>> = {
   'pubsub|numsub': 10_000,
+  'pubsub|shardnumsub': 10_000,
   watch: Number.POSITIVE_INFINITY,
   subscribe: Number.POSITIVE_INFINITY,
   psubscribe: Number.POSITIVE_INFINITY,
+  ssubscribe: Number.POSITIVE_INFINITY,
+  sunsubscribe: Number.POSITIVE_INFINITY,
   unsubscribe: Number.POSITIVE_INFINITY,
   punsubscribe: Number.POSITIVE_INFINITY,
 };
@@ -28,7 +31,7 @@ export function refusalOfLong(
   if (words.length > most) {
     return errorMessage(`ERR '${name}' takes at most ${most} arguments: send several commands`);
   }
-  if (name !== 'subscribe' && name !== 'psubscribe') return undefined;
+  if (name !== 'subscribe' && name !== 'psubscribe' && name !== 'ssubscribe') return undefined;
   const bytes = words.reduce((sum, { length }) => sum + length + NAME_OVERHEAD, 0);
   const refusal = client.link.refusalOf(bytes);
   // It takes several turns to add them, and other clients must not get their memory meanwhile.

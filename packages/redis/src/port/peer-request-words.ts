@@ -4,8 +4,11 @@ import type { Backend, Command } from '../backend.js';
 /** What the ports of a cluster ask each other. Numbers are decimal text. */
 export type PeerRequestName =
   | 'publish'
+  | 'spublish'
   | 'subscribers'
+  | 'shardSubscribers'
   | 'channels'
+  | 'shardChannels'
   | 'patterns'
   | 'position'
   | 'cursor'

@@ -12,16 +12,21 @@ export function answerRequest(
   run: (work: Work<Command>) => Command | Promise<Command>,
 ): Command | Promise<Command> {
   const words = request.slice(1);
-  const { channels, masters } = subscriptions;
+  const { masters } = subscriptions;
   const name = latin1(request[0]!) as PeerRequestName;
   switch (name) {
-    case 'publish': {
-      const count = subscriptions.relay(words[0]!, words[1]!);
+    case 'publish':
+    case 'spublish': {
+      const count = subscriptions.relay(words[0]!, words[1]!, name === 'spublish');
       return typeof count === 'number' ? [numberWord(count)] : count.then((n) => [numberWord(n)]);
     }
     case 'subscribers':
+    case 'shardSubscribers': {
+      const channels = subscriptions[name === 'subscribers' ? 'channels' : 'shardChannels'];
       return words.map((word) => numberWord(channels.of(latin1(word))?.since.size ?? 0));
+    }
     case 'channels':
+    case 'shardChannels':
     case 'patterns':
       // Older releases do not say that they can unpack.
       if (words.length === 0) return Array.from(subscriptions[name].all, ({ bytes }) => bytes);

@@ -20,6 +20,7 @@ import { unpackTopics } from './packed-topics.js';
 import { bytesOf, numberIn, peerRequest } from './peer-request-words.js';
 import { askAll } from './peer-requests.js';
 import { NOT_IN_TRANSACTION, type PortCommand, portCommand } from './port-command.js';
+import { publishEverywhere } from './publishing.js';
 import { hasEvents, type Kind, MAX_BYTES, refuseLong } from './subscriptions.js';
 import { matchInSlices } from './work.js';
 
@@ -33,12 +34,22 @@ export const PUBSUB_COMMANDS: readonly PortCommand[] = [
   portCommand('psubscribe', -2, subscribeTo('patterns', 'psubscribe'), NOT_IN_TRANSACTION),
   portCommand('unsubscribe', -1, unsubscribeFrom('channels', 'unsubscribe'), NOT_IN_TRANSACTION),
   portCommand('punsubscribe', -1, unsubscribeFrom('patterns', 'punsubscribe'), NOT_IN_TRANSACTION),
-  portCommand('publish', 3, publish),
+  portCommand('ssubscribe', -2, subscribeTo('shardChannels', 'ssubscribe'), NOT_IN_TRANSACTION),
+  portCommand(
+    'sunsubscribe',
+    -1,
+    unsubscribeFrom('shardChannels', 'sunsubscribe'),
+    NOT_IN_TRANSACTION,
+  ),
+  portCommand('publish', 3, (words, client) => publish(words, client, false)),
+  portCommand('spublish', 3, (words, client) => publish(words, client, true)),
   {
-    ...portCommand('pubsub', -2, listChannels),
+    ...portCommand('pubsub', -2, listOf('channels')),
     subcommands: new CommandTable([
-      portCommand('channels', -2, listChannels),
-      portCommand('numsub', -2, countSubscribers),
+      portCommand('channels', -2, listOf('channels')),
+      portCommand('numsub', -2, countOf('subscribers')),
+      portCommand('shardchannels', -2, listOf('shardChannels')),
+      portCommand('shardnumsub', -2, countOf('shardSubscribers')),
       portCommand('numpat', 2, countPatterns),
     ]),
   },
@@ -73,7 +84,7 @@ function subscribeTo(kind: Kind, name: string): PortCommand['run'] {
       const topic = latin1(word);
       client[kind].add(topic);
       subscriptions.add(kind, topic, client);
-      return subscriptionReply(name, bulkReply(word), client);
+      return subscriptionReply(name, kind, bulkReply(word), client);
     });
   }
   return (words, client) => {
@@ -85,14 +96,14 @@ function subscribeTo(kind: Kind, name: string): PortCommand['run'] {
 function unsubscribeFrom(kind: Kind, name: string): PortCommand['run'] {
   function* unsubscribe(words: Command, client: Client): TaskWork {
     if (words.length === 1 && client[kind].size === 0) {
-      return subscriptionReply(name, nullReply(client.protocol), client);
+      return subscriptionReply(name, kind, nullReply(client.protocol), client);
     }
     const topics = words.length > 1 ? words.slice(1) : client[kind];
     return yield* confirmEach<Uint8Array | string>(client, topics, (word) => {
       const topic = typeof word === 'string' ? word : latin1(word);
       client[kind].delete(topic);
       client.port.subscriptions[kind].delete(topic, client);
-      return subscriptionReply(name, bulkReply(bytesOf(topic)), client);
+      return subscriptionReply(name, kind, bulkReply(bytesOf(topic)), client);
     });
   }
   return (words, client) => new Task(unsubscribe(words, client));
@@ -116,20 +127,25 @@ function* confirmEach<T>(
   return joinReplies(replies);
 }
 
-function subscriptionReply(name: string, topic: Uint8Array, client: Client): Uint8Array {
-  const count = integerReply(client.subscriptionCount);
+function subscriptionReply(
+  name: string,
+  kind: Kind,
+  topic: Uint8Array,
+  client: Client,
+): Uint8Array {
+  const sharded = client.shardChannels.size;
+  const count = integerReply(
+    kind === 'shardChannels' ? sharded : client.subscriptionCount - sharded,
+  );
   return pushReply([textReply(name), topic, count], client.protocol);
 }
 
-function publish(words: Command, client: Client): Answer {
-  const [, channel, message] = words;
-  if (channel!.length > MAX_BYTES.channels) return refuseLong('channels', [channel!])!;
-  return new Message(async () => {
-    const { backend, subscriptions } = client.port;
-    const own = subscriptions.publish(channel!, message!);
-    const others = await backend.ask(peerRequest('publish', [channel!, message!]));
-    return integerReply(others.reduce((sum, [count]) => sum + numberIn(count), await own));
-  });
+function publish(words: Command, { port }: Client, isSharded: boolean): Answer {
+  const [channel, message] = [words[1]!, words[2]!];
+  if (channel.length > MAX_BYTES.channels) return refuseLong('channels', [channel])!;
+  return new Message(async () =>
+    integerReply(await publishEverywhere(port, { channel, message, isSharded })),
+  );
 }
 
 /** Replies with the channels or patterns of all nodes that match `pattern`, each once. */
@@ -154,20 +170,22 @@ function* listTopics(
   return reply(found);
 }
 
-function listChannels(words: Command, client: Client): Answer {
-  const pattern = words[2] ?? EVERYTHING;
-  const refusal = refuseLong('patterns', [pattern]);
-  return refusal ?? new Task(listTopics(client, 'channels', pattern, arrayReply));
+function listOf(kind: Kind): PortCommand['run'] {
+  return (words, client) => {
+    const pattern = words[2] ?? EVERYTHING;
+    const refusal = refuseLong('patterns', [pattern]);
+    return refusal ?? new Task(listTopics(client, kind, pattern, arrayReply));
+  };
 }
 
 function countPatterns(_words: Command, client: Client): Answer {
   return new Task(listTopics(client, 'patterns', EVERYTHING, (all) => integerReply(all.length)));
 }
 
-function countSubscribers(words: Command, client: Client): Answer {
-  const channels = words.slice(2);
-  return async () => {
-    const all = await askAll(client.port, peerRequest('subscribers', channels));
+function countOf(request: 'subscribers' | 'shardSubscribers'): PortCommand['run'] {
+  return (words, client) => async () => {
+    const channels = words.slice(2);
+    const all = await askAll(client.port, peerRequest(request, channels));
     const counts = channels.map((_, at) =>
       all.reduce((sum, answer) => sum + numberIn(answer[at]), 0),
     );

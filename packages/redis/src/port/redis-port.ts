@@ -2,6 +2,7 @@ import type { Socket } from 'node:net';
 import { type Clock, DleError, type Random, systemClock, systemRandom } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
 import type { Backend, Command, KeyChange } from '../backend.js';
+import { isWord } from '../protocol/words.js';
 import { Client, type PortState } from './client.js';
 import { Connection } from './connection.js';
 import { NO_HOST, type PortHost } from './host.js';
@@ -35,6 +36,7 @@ export class RedisPort {
       clients: new Map(),
       subscriptions: new Subscriptions(backend, new Turns(clock, turns), overflow),
       cursors: new ScanCursors(backend.node, random),
+      encodings: new Map(),
     };
   }
 
@@ -58,8 +60,8 @@ export class RedisPort {
   }
 
   /** Passes on a key-space event of any node to the subscribers of this port. */
-  changed(event: string, key: Uint8Array): void {
-    if (this.hasSubscribers) void this.report([{ name: event, key, revision: Infinity }]);
+  changed(event: string, key: Uint8Array, database?: number): void {
+    if (this.hasSubscribers) void this.report([{ name: event, key, database, revision: Infinity }]);
   }
 
   /** Passes on key-space events in order. Resolves when they are sent: wait for it before the next. */
@@ -87,7 +89,8 @@ export class RedisPort {
   answer(request: Command): Command {
     const answer = answerRequest(request, this.#state, finish);
     if (!(answer instanceof Promise)) return answer;
-    const topic = this.#state.subscriptions.channels.of(latin1(request[1]!));
+    const kind = isWord(request[0]!, 'spublish') ? 'shardChannels' : 'channels';
+    const topic = this.#state.subscriptions[kind].of(latin1(request[1]!));
     return [numberWord(topic?.since.size ?? 0)];
   }
 

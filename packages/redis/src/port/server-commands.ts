@@ -1,6 +1,6 @@
 import { timeOfDay } from '@dle/common';
 import { VERSION as DLE_VERSION, latin1 } from '@dle/common/internal';
-import type { Backend, Command } from '../backend.js';
+import { type Backend, type Command, DATABASES } from '../backend.js';
 import { CommandTable } from '../commands/table.js';
 import { SYNTAX_ERROR } from '../protocol/errors.js';
 import {
@@ -99,6 +99,7 @@ function describe(isAsked: (section: string) => boolean, client: Client): Uint8A
       evicted_keys: 0,
       pubsub_channels: subscriptions.channels.count,
       pubsub_patterns: subscriptions.patterns.count,
+      pubsubshard_channels: subscriptions.shardChannels.count,
     },
     Replication: { role: MASTER, connected_slaves: 0 },
     Cluster: { cluster_enabled: 0 },
@@ -113,8 +114,17 @@ function describe(isAsked: (section: string) => boolean, client: Client): Uint8A
   return verbatimReply(text.join('\r\n'), client.protocol);
 }
 
-function keyspaceOf({ keyCount, expiring }: Backend): Readonly<Record<string, string>> {
-  if (keyCount === 0) return {};
-  const averageTtl = Math.round(expiring?.averageTtlMs ?? 0);
-  return { db0: `keys=${keyCount},expires=${expiring?.keys ?? 0},avg_ttl=${averageTtl}` };
+/** The backend counts expiring keys for all databases together. They fill the first ones. */
+function keyspaceOf(backend: Backend): Readonly<Record<string, string>> {
+  const lines: Record<string, string> = {};
+  const { keys: expiring = 0, averageTtlMs = 0 } = backend.expiring ?? {};
+  let left = expiring;
+  for (let database = 0; database < DATABASES; database++) {
+    const keys = backend.keyCountIn?.(database) ?? (database === 0 ? backend.keyCount : 0);
+    const expires = Math.min(keys, left);
+    const averageTtl = expires > 0 ? Math.round(averageTtlMs) : 0;
+    if (keys > 0) lines[`db${database}`] = `keys=${keys},expires=${expires},avg_ttl=${averageTtl}`;
+    left -= expires;
+  }
+  return lines;
 }

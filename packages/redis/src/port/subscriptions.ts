@@ -1,5 +1,5 @@
 import { latin1 } from '@dle/common/internal';
-import type { Backend, KeyChange, Protocol } from '../backend.js';
+import { type Backend, DATABASES, type KeyChange, type Protocol } from '../backend.js';
 import { GlobMatch, globPrefix } from '../commands/glob.js';
 import { bulkReply, errorMessage, pushReply, textReply } from '../protocol/replies.js';
 import { includesEvent } from './event-flags.js';
@@ -7,10 +7,15 @@ import { Masters } from './masters.js';
 import { bytesOf } from './peer-request-words.js';
 import { matchInSlices, STEPS_PER_SLICE, type Turns, type Work, WorkQueue } from './work.js';
 
-export type Kind = 'channels' | 'patterns';
+/** Shard channels are channels with names of their own, which no pattern matches. */
+export type Kind = 'channels' | 'patterns' | 'shardChannels';
 
 /** Later messages wait while a pattern is matched, which can take the product of these lengths. */
-export const MAX_BYTES: Readonly<Record<Kind, number>> = { channels: 65_536, patterns: 8_192 };
+export const MAX_BYTES: Readonly<Record<Kind, number>> = {
+  channels: 65_536,
+  patterns: 8_192,
+  shardChannels: 65_536,
+};
 /** How many bytes of messages of other nodes may wait, and what each counts beyond its content. */
 const MAX_BACKLOG_BYTES = 64 * 1024 * 1024;
 const MESSAGE_OVERHEAD = 1024;
@@ -19,8 +24,10 @@ const SEND_STEPS = 4_000;
 
 const MESSAGE = textReply('message');
 const PATTERN_MESSAGE = textReply('pmessage');
-const KEYSPACE = Buffer.from('__keyspace@0__:');
-const KEYEVENT = Buffer.from('__keyevent@0__:');
+const SHARD_MESSAGE = textReply('smessage');
+/** How the channels of events begin, by database. */
+const KEYSPACE = Array.from({ length: DATABASES }, (_, at) => Buffer.from(`__keyspace@${at}__:`));
+const KEYEVENT = Array.from({ length: DATABASES }, (_, at) => Buffer.from(`__keyevent@${at}__:`));
 
 /** A receiver of messages. */
 export interface Subscriber {
@@ -79,6 +86,7 @@ interface Delivery {
 export class Subscriptions {
   readonly channels: Topics = new Topics();
   readonly patterns: Topics = new Topics();
+  readonly shardChannels: Topics = new Topics();
   /** The subscribers of key-space events, each with the revision after which it gets them. */
   readonly eventsAfter: WeakMap<Subscriber, number> = new WeakMap();
   /** What publishes `+switch-master`. */
@@ -101,7 +109,7 @@ export class Subscriptions {
   }
 
   get isEmpty(): boolean {
-    return this.channels.count === 0 && this.patterns.count === 0;
+    return this.channels.count === 0 && this.patterns.count === 0 && this.shardChannels.count === 0;
   }
 
   add(kind: Kind, name: string, subscriber: Subscriber): void {
@@ -109,14 +117,18 @@ export class Subscriptions {
   }
 
   /** Returns how many subscriptions the message has reached. Messages keep their order. */
-  publish(channel: Uint8Array, message: Uint8Array): number | Promise<number> {
+  publish(
+    channel: Uint8Array,
+    message: Uint8Array,
+    isSharded: boolean = false,
+  ): number | Promise<number> {
     if (this.isEmpty) return 0;
     const delivery = { channel, message, last: this.#lastNumber, change: undefined };
-    return this.#messages.run(this.#deliver(delivery));
+    return this.#messages.run(isSharded ? this.#deliverSharded(delivery) : this.#deliver(delivery));
   }
 
   /** Publishes a message of another node. Its sender may not wait, so the backlog has a limit. */
-  relay(channel: Uint8Array, message: Uint8Array): number | Promise<number> {
+  relay(channel: Uint8Array, message: Uint8Array, isSharded: boolean): number | Promise<number> {
     if (this.isEmpty) return 0;
     const bytes = channel.length + message.length + MESSAGE_OVERHEAD;
     if (this.#backlogBytes + bytes > MAX_BACKLOG_BYTES) {
@@ -124,7 +136,7 @@ export class Subscriptions {
       return 0;
     }
     // The words are views of a buffer of the network, which may be used again.
-    const count = this.publish(Buffer.from(channel), Buffer.from(message));
+    const count = this.publish(Buffer.from(channel), Buffer.from(message), isSharded);
     if (typeof count === 'number') return count;
     this.#backlogBytes += bytes;
     return count.finally(() => {
@@ -142,15 +154,20 @@ export class Subscriptions {
       if (!includesEvent(flags, change.name)) continue;
       const name = Buffer.from(change.name);
       if (flags.includes('K')) {
-        const channel = Buffer.concat([KEYSPACE, change.key]);
+        const channel = Buffer.concat([KEYSPACE[change.database ?? 0]!, change.key]);
         yield* this.#deliver({ channel, message: name, last, change });
       }
       if (flags.includes('E')) {
-        const channel = Buffer.concat([KEYEVENT, name]);
+        const channel = Buffer.concat([KEYEVENT[change.database ?? 0]!, name]);
         yield* this.#deliver({ channel, message: change.key, last, change });
       }
       yield;
     }
+  }
+
+  *#deliverSharded(delivery: Delivery): Work<number> {
+    const topic = this.shardChannels.of(latin1(delivery.channel));
+    return topic === undefined ? 0 : yield* this.#send(topic, [SHARD_MESSAGE], delivery);
   }
 
   *#deliver(delivery: Delivery): Work<number> {
@@ -205,17 +222,19 @@ export class Subscriptions {
 
 /** Whether a subscription may get key-space events. */
 export function hasEvents(kind: Kind, topic: Uint8Array): boolean {
+  if (kind === 'shardChannels') return false;
   const prefix = kind === 'patterns' ? globPrefix(topic) : topic;
-  if (prefix.length === topic.length && topic.length < KEYSPACE.length) return false;
+  if (prefix.length === topic.length && topic.length < KEYSPACE[0]!.length) return false;
   const begins = (start: Uint8Array): boolean =>
     start.every((byte, at) => at >= prefix.length || prefix[at] === byte);
-  return begins(KEYSPACE) || begins(KEYEVENT);
+  return KEYSPACE.some(begins) || KEYEVENT.some(begins);
 }
 
 /** Returns an error reply if one of the channels or patterns is too long. */
 export function refuseLong(kind: Kind, topics: readonly Uint8Array[]): Uint8Array | undefined {
   if (topics.every(({ length }) => length <= MAX_BYTES[kind])) return undefined;
+  const names = kind === 'patterns' ? kind : 'channels';
   return errorMessage(
-    `ERR DLE_LIMIT ${kind} have at most ${MAX_BYTES[kind]} bytes; use a shorter one`,
+    `ERR DLE_LIMIT ${names} have at most ${MAX_BYTES[kind]} bytes; use a shorter one`,
   );
 }

@@ -17,12 +17,14 @@ export interface Queued {
   readonly hasCursor: boolean;
   /** Answers a command that the port does not leave to the backend. */
   readonly answer: (() => Answer) | undefined;
+  /** The database of a `SELECT`. */
+  readonly selects: number | undefined;
 }
 
 /** The commands since `MULTI`. */
 export class TransactionQueue {
   readonly commands: Queued[] = [];
-  /** Whether `SELECT 0` is queued. */
+  /** Whether a `SELECT` is queued. */
   hasSelected = false;
   #isBroken = false;
   #size = 0;

@@ -67,20 +67,26 @@ function* watchAll(words: Command, client: Client): TaskWork {
   const hadLostWatch = client.hasLostWatch;
   // It stays so if anything fails.
   client.hasLostWatch = true;
-  const { watchedKeys } = client;
+  const { watchedKeys, database } = client;
+  // No byte has this code.
+  const mark = database === 0 ? '' : String.fromCharCode(256 + database);
   for (let at = 1; at < words.length; at += KEYS_AT_ONCE) {
     const part = words.slice(at, at + KEYS_AT_ONCE);
-    const names = [...new Set(part.map(latin1))].filter((name) => !watchedKeys.has(name));
+    const names = [...new Set(part.map((key) => mark + latin1(key)))].filter(
+      (name) => !watchedKeys.has(name),
+    );
     const length = names.reduce((sum, name) => sum + name.length, 0);
     const isTooMany = watchedKeys.size + names.length > MAX_WATCHED_KEYS;
     if (isTooMany || watchedKeys.length + length > MAX_WATCHED_BYTES) return TOO_MANY_KEYS;
     const refusal = client.link.refusalOf(length + names.length * NAME_OVERHEAD);
     if (refusal !== undefined) return refusal;
     // Copies, because a word keeps all bytes in memory that have arrived with it.
-    const keys = names.map((name) => new Uint8Array(Buffer.from(name, 'latin1')));
+    const keys = names.map(
+      (name) => new Uint8Array(Buffer.from(name.slice(mark.length), 'latin1')),
+    );
     if (keys.length === 0) yield;
     else {
-      const watching = client.port.backend.watch(keys, client.caller!);
+      const watching = client.port.backend.watch(keys, client.caller!, database);
       yield* waitFor(watching.then((watch) => client.addWatch(watch, names)));
     }
   }
@@ -106,7 +112,8 @@ function execute(_words: Command, client: Client): Answer {
   const queued = transaction.commands;
   const isSimple = queued.every(({ answer, hasCursor }) => answer === undefined && !hasCursor);
   if (isSimple) {
-    return { commands: queued.map(({ words }) => words), isTransaction: true, watches };
+    const commands = queued.map(({ words }) => words);
+    return { commands, isTransaction: true, watches, database: client.database };
   }
   return new Task(executeMixed(queued, watches, client));
 }
@@ -118,18 +125,27 @@ function* executeMixed(
   client: Client,
 ): TaskWork {
   const commands: Command[] = [];
-  for (const { words, answer, hasCursor } of queued) {
+  const { database } = client;
+  // The backend gets only a `SELECT` that changes the database: older releases know none.
+  const switches = new Set<Queued>();
+  let selected = database;
+  for (const one of queued) {
+    const { words, answer, hasCursor, selects = selected } = one;
+    if (selects !== selected) switches.add(one);
     if (hasCursor) commands.push(yield* waitFor(withPosition(words, client)));
-    else if (answer === undefined) commands.push(words);
+    else if (answer === undefined || selects !== selected) commands.push(words);
+    selected = selects;
   }
-  const reply = yield* waitFor(client.runOne({ commands, isTransaction: true, watches }));
+  const reply = yield* waitFor(client.runOne({ commands, isTransaction: true, watches, database }));
   const replies = splitArray(reply);
   if (replies instanceof Uint8Array) return reply;
   // The commands of the port run after the others.
   const all: Uint8Array[] = [];
   let size = reply.length;
   let next = 0;
-  for (const { answer, hasCursor } of queued) {
+  for (const one of queued) {
+    const { answer, hasCursor, selects } = one;
+    if (switches.has(one)) next++;
     if (answer === undefined) {
       const reply = replies[next++]!;
       all.push(hasCursor ? withCursor(reply, client) : reply);
@@ -137,7 +153,7 @@ function* executeMixed(
       continue;
     }
     const fits = size < MAX_REPLY_BYTES && client.link.refusalOf(0) === undefined;
-    const own = fits ? yield* workOf(answer()) : NOT_RUN;
+    const own = fits || selects !== undefined ? yield* workOf(answer()) : NOT_RUN;
     all.push(own);
     size += own.length;
     client.runningBytes += own.length + WORD_MEMORY;

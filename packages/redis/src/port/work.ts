@@ -53,6 +53,11 @@ export class Turns {
     });
   }
 
+  /** Resolves in a later turn, if there is a budget. */
+  next(): Promise<void> {
+    return new Promise((resolve) => (this.#budget ? this.#budget.postpone(resolve) : resolve()));
+  }
+
   get #hasTime(): boolean {
     return this.#budget?.hasTime(this.#clock.now()) ?? true;
   }

@@ -42,11 +42,15 @@ export class StepMessages {
   }
 }
 
+export function hasMessages(reply: Uint8Array): boolean {
+  return reply[0] === MARK;
+}
+
 /** Takes the reply of a step apart. Returns undefined if it has no messages. */
 export function detachMessages(
   bytes: Uint8Array,
 ): { readonly messages: readonly StepMessage[]; readonly reply: Uint8Array } | undefined {
-  if (bytes[0] !== MARK) return undefined;
+  if (!hasMessages(bytes)) return undefined;
   const end = HEADER_BYTES + new DataView(bytes.buffer, bytes.byteOffset).getUint32(1, true);
   const words = decodeWords(bytes.subarray(HEADER_BYTES, end));
   const messages: StepMessage[] = [];

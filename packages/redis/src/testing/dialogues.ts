@@ -13,10 +13,24 @@ export const DIALOGUES: Readonly<Record<string, string>> = {
     CONFIG SET notify-keyspace-events Q|CONFIG SET notify-keyspace-events nKm$g|
     CONFIG GET notify-keyspace-events|CONFIG SET notify-keyspace-events ""|HELLO 3|
     CONFIG GET save`,
+  'settings for encodings': `CONFIG SET hash-max-ziplist-value 7 list-max-listpack-size -1|
+    CONFIG GET hash-max-listpack-value|CONFIG GET list-max-ziplist-size|
+    CONFIG SET list-compress-depth x|CONFIG GET set-max-intset-entries|CONFIG GET databases|
+    CONFIG SET hash-max-ziplist-value 64 list-max-listpack-size -2|CONFIG SET constructor 1`,
   greeting: `AUTH x|AUTH default x|AUTH foo bar|AUTH a b c|HELLO a|HELLO 4|HELLO 2 FOO|
     HELLO 2 AUTH a|HELLO 2 SETNAME|HELLO 3 AUTH default x SETNAME me|CLIENT GETNAME|HELLO|RESET|
     CLIENT GETNAME|HELLO`,
   databases: 'SELECT 99|SELECT a|SELECT -1|SELECT 0|GET no-such-key|SELECT',
+  'keys in databases': `FLUSHALL|SET a 0|SELECT 1|GET a|SET a 1|SET b 1|KEYS b*|SCAN 0 MATCH b|
+    DBSIZE|SELECT 15|DBSIZE|RANDOMKEY|SELECT 1|MOVE b 15|COPY a c DB 15|FLUSHDB|SELECT 15|
+    MGET a b c|RESET|GET a|FLUSHALL|SELECT 15|DBSIZE`,
+  'databases in transactions': `MULTI|SET a 0|SELECT 2|SET a 2|SELECT 2|SELECT x|PING|SCAN 0|EXEC|
+    GET a|MULTI|SELECT 0|DISCARD|GET a|WATCH a|SELECT 0|SET a 1|MULTI|GET a|EXEC|WATCH a|SELECT 2|
+    WATCH a|SET a 3|MULTI|SELECT 0|EXEC|GET a|MULTI|INCR a|EXEC|FLUSHALL`,
+  'shard channels': `SPUBLISH a b|SUNSUBSCRIBE|SUBSCRIBE c|SSUBSCRIBE a b|SSUBSCRIBE a|GET a|
+    UNSUBSCRIBE|PING|SUNSUBSCRIBE b|RESET|HELLO 3|SSUBSCRIBE a|PSUBSCRIBE *|SPUBLISH a hi|PING|
+    PUBLISH a ho|PUBSUB SHARDCHANNELS|PUBSUB SHARDCHANNELS b*|PUBSUB CHANNELS|
+    PUBSUB SHARDNUMSUB a b|PUBSUB NUMSUB a|SUNSUBSCRIBE|PUNSUBSCRIBE`,
   'wrong transactions': `MULTI|WATCH a|MULTI|PING|CLIENT FOO|EXEC|EXEC|DISCARD|MULTI|GET|EXEC|
     MULTI|EXEC 1|EXEC|MULTI|DISCARD|UNWATCH`,
   'mixed transactions': `MULTI|PING|ECHO a|SET a 1|CLIENT GETNAME|GET a|SCAN 0 MATCH a|PUBLISH a b|
@@ -63,7 +77,7 @@ const CHANGES = `SET a 1|SET a 1 EX 100|INCR a|DECRBY a 3|APPEND a 1|SETRANGE a 
     GETEX d EX 100|GETEX d PERSIST|GETEX d PXAT 1|MSET x 1 y 2|MSETNX z 1|GETSET z 1|SETEX z 100 1|
     SETNX zz 1|SETNX zz 1|EXPIRE zz -1|DEL x y no-such-key|SET q 1 KEEPTTL|SETRANGE q 0 ""|
     APPEND q ""|RENAMENX q r|RENAME r r|GETSET r 3|MULTI|INCR r|UNLINK r|EXEC|SET r 1|
-    SET e 1 PXAT 1|GET e|FLUSHALL`;
+    SET e 1 PXAT 1|GET e|SELECT 12|SET m 1|MOVE m 3|SELECT 0|FLUSHALL`;
 
 /** Returns the key-space events of some commands, as a subscriber gets them. Deletes all keys. */
 export async function collectEvents(endpoint: Endpoint): Promise<string[]> {

@@ -43,6 +43,10 @@ export class MemoryBackend implements Backend {
     return this.#keyspace.size;
   }
 
+  keyCountIn(database: number): number {
+    return this.#keyspace.sizeOf(database);
+  }
+
   run(
     steps: readonly Step[],
     options: RunOptions,

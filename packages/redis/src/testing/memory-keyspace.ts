@@ -66,6 +66,10 @@ export class MemoryKeyspace implements Keyspace {
     return this.#values.size;
   }
 
+  sizeOf(database: number): number {
+    return this.#namesIn(database).length;
+  }
+
   /** Runs a step: as a whole or, if it throws, not at all. */
   run(step: Step, protocol: Protocol): Uint8Array {
     this.now = this.#now();
@@ -134,11 +138,11 @@ export class MemoryKeyspace implements Keyspace {
 
   count(): number {
     this.#removeExpired();
-    return this.#ownNames.length;
+    return this.sizeOf(this.database);
   }
 
   clear(): void {
-    for (const name of this.#ownNames) this.#change(name, undefined);
+    for (const name of this.#namesIn(this.database)) this.#change(name, undefined);
   }
 
   clearAll(): void {
@@ -176,8 +180,8 @@ export class MemoryKeyspace implements Keyspace {
     this.#messages.add(channel, message, isSharded);
   }
 
-  get #ownNames(): string[] {
-    return [...this.#values.keys()].filter((name) => name.charCodeAt(0) === this.database);
+  #namesIn(database: number): string[] {
+    return [...this.#values.keys()].filter((name) => name.charCodeAt(0) === database);
   }
 
   #set(key: Uint8Array, value: Value): void {
