@@ -165,5 +165,5 @@ test('a missing page is an error, and not an absent member', () => {
   for (let at = 0; at < 50; at++) stored.tree.set(`${at}`, '');
   stored.commit();
   stored.pages.clear();
-  expect(() => stored.tree.get('7')).toThrow(expect.objectContaining({ code: 'DLE_CORRUPT' }));
+  expect(() => stored.tree.get('7')).toThrow(expect.objectContaining({ code: 'DLE_INTERNAL' }));
 });

@@ -9,6 +9,7 @@ import type { Consensus } from '../consensus/raft-runner.js';
 import { waitForReadIndex } from '../consensus/read-index.js';
 import { membershipOf } from '../membership/membership.js';
 import type { UndoablePage } from '../replica/range-cursors.js';
+import type { RangeQuery } from '../replica/range-reader.js';
 import type { Replica } from '../replica/replica.js';
 import { unavailable } from '../shared/errors.js';
 import { levelOf } from '../shared/level.js';
@@ -44,12 +45,18 @@ export class PagedReads {
   }
 
   /** Returns the first page. The range ends soon after `rpc` has closed. */
-  async open(request: RangeRequest, rpc: Holder, caller: Caller): Promise<UndoablePage> {
+  async open(
+    request: RangeRequest,
+    rpc: Holder,
+    caller: Caller,
+    database: number = 0,
+  ): Promise<UndoablePage> {
     const { level } = request;
     const { leaderTime } = this.#components;
     const consensus = this.#components.consensus();
     const { raft, coordinator } = consensus;
-    const read = (expiredAt?: Moment) => this.#readRange(request, rpc, caller, expiredAt);
+    const read = (expiredAt?: Moment) =>
+      this.#readRange(request, rpc, caller, { expiredAt, database });
     if (level === 'stale') {
       return read(leaderTime.mayHaveExpired(consensus) ? coordinator.ownTime().now : undefined);
     }
@@ -111,13 +118,13 @@ export class PagedReads {
     request: RangeRequest,
     rpc: Holder,
     caller: Caller,
-    expiredAt: Moment | undefined,
+    query: Pick<RangeQuery, 'expiredAt' | 'database'>,
   ): Promise<UndoablePage> {
     const { configuration } = this.#components.consensus().raft.core;
     const { ranges, state } = this.#components.replica();
     const authorize = (): void => caller.authorize(state, request);
     authorize();
     const range = pagedRangeOf(request, levelOf(configuration?.configuration));
-    return ranges.first({ ...range, authorize, expiredAt }, request.maxBytes, rpc);
+    return ranges.first({ ...range, ...query, authorize }, request.maxBytes, rpc);
   }
 }

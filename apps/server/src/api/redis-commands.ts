@@ -1,4 +1,4 @@
-import { concatBytes, DleError } from '@dle/common';
+import { concatBytes, DleError, type Random } from '@dle/common';
 import { type Answer, DeferredAnswer } from '@dle/net';
 import {
   type CommandsRequest,
@@ -34,6 +34,7 @@ import { unavailable } from '../shared/errors.js';
 import { REDIS_LEVEL } from '../shared/level.js';
 import type { Settle } from '../state/batch.js';
 import { isUnreadable } from '../state/latest-state.js';
+import { databaseKey } from '../state/system-keys.js';
 import {
   type ForwardedRequests,
   isLeaderOutdated,
@@ -45,6 +46,7 @@ import { RedisListings, type RedisListingsComponents } from './redis-listings.js
 export interface CommandsComponents extends RedisListingsComponents {
   readonly forwardedRequests: ForwardedRequests;
   readonly leaderTime: LeaderTime;
+  readonly random: Random;
   readonly electionTimeoutMs: number;
   readonly toClientError: (thrown: unknown) => DleError;
   /** @throws DleError `DLE_UNAVAILABLE`, `DLE_MEMBER_REMOVED` */
@@ -108,16 +110,22 @@ export class Commands {
   }
 
   /** Notes the revisions of keys, so that a later step can see whether they have changed. */
-  async watch(keys: readonly Uint8Array[], caller: Caller): Promise<KeyWatch> {
+  async watch(
+    keys: readonly Uint8Array[],
+    caller: Caller,
+    database: number = 0,
+  ): Promise<KeyWatch> {
     const consensus = this.#consensus();
     const { raft, replica } = consensus;
     await waitForReadIndex(raft, raft.isLeader ? 'linearizable' : 'follower');
     await new Promise<void>((resolve) => this.#components.responder.inTurn(resolve));
     return this.#readKeys(consensus, caller, (keyspace, permissions) => {
       const seenAt = replica.store.appliedIndex;
+      keyspace.hasDatabases = true;
       const watched = keys.map((key) => {
         permissions?.requireKey('read', key);
-        return new WatchedKey(key, keyspace.stored(key)?.index ?? 0, seenAt);
+        const stored = databaseKey(database, key);
+        return new WatchedKey(stored, keyspace.stored(stored)?.index ?? 0, seenAt);
       });
       return new KeyWatch(watched);
     });
@@ -168,7 +176,7 @@ export class Commands {
   }
 
   #list({ steps, caller }: StepsCall, settle: SettleSteps): void {
-    this.#listings.run(listingOf(steps[0]!), caller).then(
+    this.#listings.run(listingOf(steps[0]!), caller, steps[0]!.database ?? 0).then(
       (reply) => settle(undefined, { replies: [reply] }),
       (thrown: unknown) => {
         const error = DleError.from(thrown);
@@ -195,7 +203,7 @@ export class Commands {
       try {
         // Steps that only read change nothing, so the same keyspace serves a second beginning.
         result = this.#readKeys(consensus, call.caller, (keys, permissions) =>
-          runSteps(call, () => new RedisKeyspace(keys, permissions)),
+          runSteps(call, () => new RedisKeyspace(keys, permissions, this.#components.random)),
         );
       } catch (thrown) {
         fail(thrown);

@@ -4,6 +4,7 @@ import type { RangeRequest } from '@dle/protocol';
 import { type KeyListing, MAX_REPLY_BYTES } from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';
 import type { Replica } from '../replica/replica.js';
+import { keyInDatabase } from '../state/system-keys.js';
 import type { PagedReads } from './paged-reads.js';
 import type { Responder } from './responder.js';
 
@@ -32,9 +33,9 @@ export class RedisListings {
   }
 
   /** Rejects as a range does, and with `DLE_LIMIT` if the reply is too large. */
-  async run(listing: KeyListing, caller: Caller): Promise<Uint8Array> {
+  async run(listing: KeyListing, caller: Caller, database: number): Promise<Uint8Array> {
     const { pagedReads, replica } = this.#components;
-    let page = await pagedReads.open(requestFor(listing.prefix), HOLDER, caller);
+    let page = await pagedReads.open(requestFor(listing.prefix), HOLDER, caller, database);
     const { ranges } = replica();
     this.#running.add(listing);
     try {
@@ -59,7 +60,7 @@ export class RedisListings {
             resolve();
             return;
           }
-          steps += listing.add(entries.subarray(reader.keyStart, reader.valueStart));
+          steps += listing.add(keyInDatabase(entries.subarray(reader.keyStart, reader.valueStart)));
         }
         responder.inTurn(addSome);
       };

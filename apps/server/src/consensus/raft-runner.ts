@@ -137,7 +137,7 @@ export class RaftRunner {
     const watches = new Watches({ ...parts, random });
     const awaitChange = watches.awaitChange.bind(watches);
     const coordinator = new Coordinator(
-      { ...parts, raft, counts, electionTimeoutMs, failed: failedToRead, awaitChange },
+      { ...parts, random, raft, counts, electionTimeoutMs, failed: failedToRead, awaitChange },
       drift,
     );
     const changes = new MemberChanges(

@@ -1,4 +1,4 @@
-import { DleError } from '@dle/common';
+import { DleError, type Random } from '@dle/common';
 import {
   type DelRequest,
   type EventFlagsRequest,
@@ -48,6 +48,7 @@ import { Jobs } from './jobs.js';
 import { Keyspace, type KeyspaceComponents, type KeyspaceOf, type KnownTime } from './keyspace.js';
 import { Lifetimes } from './lifetimes.js';
 import { Locks } from './locks.js';
+import { PageSweeper } from './page-sweeper.js';
 import {
   type SettleSteps,
   type StepsCall,
@@ -65,6 +66,7 @@ const REVIEW_MS = 500;
 const COMMIT_TIMEOUT_MS = 5_000;
 
 export interface CoordinatorComponents extends WorkComponents {
+  readonly random: Random;
   readonly counts: KeyCounts;
   readonly polls: LongPolls;
   readonly raft: RaftNode<LogProposal>;
@@ -90,6 +92,7 @@ export class Coordinator {
   readonly #writeParts: StepsWriteComponents;
   readonly #locks: Locks;
   readonly #expiry: Expiry;
+  readonly #sweeper: PageSweeper;
   readonly #scheduler: JobScheduler;
   readonly #evaluator: Evaluator;
   readonly #waiting: WaitingTransactions;
@@ -124,7 +127,8 @@ export class Coordinator {
     const time = (): KnownTime => this.#timeNow(false);
     const keyspaceOf: KeyspaceOf = (state) => new Keyspace(this.#keyspaceParts, state, time);
     const parts = { clock, sessions, lifetimes, keyspaceOf, push, failed };
-    this.#writeParts = parts;
+    this.#writeParts = { ...parts, random: components.random };
+    this.#sweeper = new PageSweeper({ store, counts, push });
     this.#locks = new Locks({ ...parts, polls });
     const appliedKeys = (): Keyspace => this.appliedKeys(this.#timeNow(true));
     this.#scheduler = new JobScheduler({ clock, store, counts, keyspaceOf, appliedKeys, push });
@@ -366,6 +370,7 @@ export class Coordinator {
     const failed = (thrown: unknown): void => this.#failed(thrown, signal);
     if (!this.#isEndingSessions) this.#endSessions(overdue, signal).catch(failed);
     this.#expiry.review(signal).catch(failed);
+    this.#sweeper.review(signal).catch(failed);
     this.#scheduler.review(signal).catch(failed);
   }
 

@@ -319,11 +319,13 @@ export class Evaluator {
     const first = firstKeyIn(batch.state, keys, { gte: from, lt: prefixEnd(from) });
     if (first === undefined) return undefined;
     const entry = this.#get(first, evaluation);
+    const { collection } = keys.stored(first)!;
     const key = Buffer.concat([to, first.subarray(from.length)]);
     refuseRepeat(keys, first);
     keys.deleteListed(first);
     refuseRepeat(keys, key);
-    keys.put(key, entry.value!);
+    if (collection === undefined) keys.put(key, entry.value!);
+    else keys.putCollection(key, collection);
     return { ...entry, key };
   }
 

@@ -1,6 +1,6 @@
 import { isDleError } from '@dle/common';
 import type { LogStore } from '@dle/storage';
-import { type Batch, EntryDraft, type Write } from '../state/batch.js';
+import { type Batch, EntryDraft, evaluated, type Write } from '../state/batch.js';
 import {
   CLOCK_NAMES,
   type ClockName,
@@ -140,12 +140,7 @@ export class Expiry {
 
   /** Resolves when the write is applied. */
   #write(evaluate: (batch: Batch) => void): Promise<void> {
-    return new Promise((resolve, reject) => {
-      this.#components.push({
-        evaluate,
-        settle: (error) => (error === undefined ? resolve() : reject(error)),
-      });
-    });
+    return evaluated(this.#components.push, evaluate);
   }
 
   /** Returns how many of the deadlines it has dealt with. */

@@ -1,4 +1,4 @@
-import { compareBytes, type DleError } from '@dle/common';
+import { compareBytes, type DleError, equalBytes } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
 import {
   checkKeyLength,
@@ -7,6 +7,7 @@ import {
   type KeyBounds,
   MAX_CALL_KEYS,
 } from '@dle/protocol';
+import type { Collection, CollectionType } from '@dle/redis';
 import type { StoredValue } from '@dle/storage';
 import { unavailable } from '../shared/errors.js';
 import { KEY_WORK, LIST_WORK, Work, type WorkComponents } from '../shared/work.js';
@@ -14,15 +15,19 @@ import { type Batch, EntryDraft, tooManyChanges } from '../state/batch.js';
 import { addEvents, type KeyEvent } from '../state/key-events.js';
 import { isWithin, type LatestState, successor } from '../state/latest-state.js';
 import {
-  clientKeysIn,
+  collectionIn,
+  databaseOf,
   decodeLifetime,
   isDue,
   isSystemKey,
   type Moment,
   refuseSystemKey,
+  type StoredCollection,
   type StoredLifetime,
 } from '../state/system-keys.js';
+import { Collections, dropPages } from './collections.js';
 import { checkOwnedKey, type Lifetimes, lifetimeOf, lifetimeRecord } from './lifetimes.js';
+import { StoredScripts } from './stored-scripts.js';
 
 /** Maximum number of expired keys that one entry deletes. Millions may expire in the same second. */
 export const MAX_EXPIRED_PER_ENTRY = 500;
@@ -39,9 +44,10 @@ export interface KeyState {
   keysInOrder(range: KeyBounds, limit: number): Uint8Array[];
   /** Whether a key from `keysInOrder` is being deleted. */
   isDeleted(key: Uint8Array): boolean;
-  /** Number of keys of clients. @throws DleError `DLE_UNAVAILABLE` */
-  readonly keyCount: number;
-  /** False if no key has a time to live or an owner. */
+  /** Number of keys in a Redis database. @throws DleError `DLE_UNAVAILABLE` */
+  keyCount(database: number): number;
+  readonly scriptCount: number;
+  /** False if no key has a time to live, an owner or members. */
   readonly mayHaveLifetimes: boolean;
 }
 
@@ -61,6 +67,8 @@ export interface KeyEntry {
   /** 0 for a value that is not in the log yet. */
   readonly index: number;
   readonly lifetime: StoredLifetime | undefined;
+  /** Set if the key is a Redis collection. `value` is then its label. */
+  readonly collection: Collection | undefined;
 }
 
 interface Put extends KeyEntry {
@@ -68,6 +76,8 @@ interface Put extends KeyEntry {
   readonly checksum: number | undefined;
   /** Whether the key is known to exist in the state. */
   readonly isStored: boolean;
+  /** The stored lifetime record of the key, once it is read. Null if there is none. */
+  record: StoredValue | null | undefined;
 }
 
 /** A put, or a delete without a value. */
@@ -87,6 +97,7 @@ export type KeyspaceOf = (state: LatestState) => Keyspace;
  * - Keys of the cluster are absent, and cannot be written.
  * - An expired key is absent. Its delete is an entry of its own, before that of the request.
  * - A put replaces the lifetime of the key: its deadline, or its owner.
+ * - A Redis collection is replaced, deleted and expired as a whole, with its pages.
  * - The changes are one entry, with limits for its size and for the time to make it.
  */
 export class Keyspace {
@@ -97,6 +108,10 @@ export class Keyspace {
   version = 0;
   /** Whether the request has asked for the number of keys. */
   hasCounted = false;
+  /** Whether the request may use the keys from `databaseKey`. */
+  hasDatabases = false;
+  /** The limit for the changed keys. */
+  maxKeys: number = MAX_CALL_KEYS;
   readonly #lifetimes: Lifetimes;
   readonly #state: KeyState;
   #time: KnownTime | (() => KnownTime);
@@ -105,6 +120,10 @@ export class Keyspace {
   #large: Map<string, StoredValue> | undefined;
   /** Keys that were taken as expired, although the time is not settled. */
   #expired: Map<string, Uint8Array> | undefined;
+  /** The stored collections that the request has read, with their lifetime records. */
+  #opened: Map<string, KeyEntry & { readonly record: StoredValue }> | undefined;
+  #collections: Collections | undefined;
+  #scripts: StoredScripts | undefined;
   #lastKey: Uint8Array | undefined;
   #lastText = '';
 
@@ -130,6 +149,11 @@ export class Keyspace {
     return this.#expired !== undefined;
   }
 
+  get scripts(): StoredScripts {
+    this.#scripts ??= new StoredScripts(this.#state);
+    return this.#scripts;
+  }
+
   /** Number of changed keys. */
   get changed(): number {
     return this.#changes?.size ?? 0;
@@ -141,7 +165,7 @@ export class Keyspace {
 
   /** Reads a key as it was before the changes of this request. */
   stored(key: Uint8Array): KeyEntry | undefined {
-    return isSystemKey(key) ? undefined : this.#stored(key, this.#record(key));
+    return this.#isHidden(key) ? undefined : this.#stored(key, this.#record(key));
   }
 
   /** Reads a key with the changes of this request. The index may be 0. */
@@ -151,21 +175,21 @@ export class Keyspace {
       this.work.spend(KEY_WORK + (change.value?.length ?? 0));
       return change.value === undefined ? undefined : change;
     }
-    if (isSystemKey(key)) return undefined;
+    if (this.#isHidden(key)) return undefined;
+    const opened = this.#opened?.get(this.#latin1(key));
+    if (opened !== undefined) return opened;
     const record = this.#record(key);
     if (record !== undefined || this.#large !== undefined) return this.#stored(key, record);
     const value = this.#state.view(key);
     this.work.spend(KEY_WORK + (value?.length ?? 0));
     if (value === undefined) return undefined;
     if (value.length > LARGE_BYTES) this.#large = new Map();
-    return { value, index: 0, lifetime: undefined };
+    return { value, index: 0, lifetime: undefined, collection: undefined };
   }
 
   /** Whether the stored key has expired. Reads its value only if its deadline is over. */
-  isExpired(key: Uint8Array): boolean {
-    const record = this.#record(key);
-    if (record === undefined || !isDue(decodeLifetime(record.value), this.time.latest))
-      return false;
+  isExpired(key: Uint8Array, record: StoredValue | undefined = this.#record(key)): boolean {
+    if (record === undefined || !this.#isDue(decodeLifetime(record.value))) return false;
     const found = this.#state.read(key);
     this.work.spend(KEY_WORK + (found?.value.length ?? 0));
     return found !== undefined && this.#live(key, found, record) === undefined;
@@ -207,10 +231,10 @@ export class Keyspace {
     return this.#lifetimes.remainingMs(lifetime, this.time.now);
   }
 
-  /** Returns the first `limit` keys of a range in order. `exists` tells which of them count. */
-  list(range: KeyBounds, limit: number): Uint8Array[] {
+  /** Returns the first `limit` keys of ranges that are in order. `exists` tells which count. */
+  list(ranges: readonly KeyBounds[], limit: number): Uint8Array[] {
     let keys: Uint8Array[] = [];
-    for (const part of clientKeysIn(range)) {
+    for (const part of ranges) {
       if (keys.length < limit)
         keys = keys.concat(this.#state.keysInOrder(part, limit - keys.length));
     }
@@ -219,7 +243,8 @@ export class Keyspace {
     const listed = new Set(keys.map(latin1));
     this.work.spend(this.#changes.size * KEY_WORK);
     for (const [text, { key, value }] of this.#changes) {
-      if (value !== undefined && !listed.has(text) && isWithin(range, key)) keys.push(key);
+      if (value === undefined || listed.has(text)) continue;
+      if (ranges.some((range) => isWithin(range, key))) keys.push(key);
     }
     return keys.sort(compareBytes).slice(0, limit);
   }
@@ -243,16 +268,19 @@ export class Keyspace {
     }
   }
 
-  /** Returns the number of keys. It includes expired keys that are not deleted yet. */
-  count(): number {
-    let { keyCount } = this.#state;
+  /** Returns the number of keys in a Redis database, with expired ones that are not deleted yet. */
+  count(database: number): number {
+    let keyCount = this.#state.keyCount(database);
     this.hasCounted = true;
     for (const { key, value } of this.#changes?.values() ?? []) {
       this.work.spend(KEY_WORK);
+      if (databaseOf(key) !== database) continue;
       if (this.#state.view(key) !== undefined) keyCount--;
       if (value !== undefined) keyCount++;
     }
-    for (const text of this.#expired?.keys() ?? []) if (!this.#changes?.has(text)) keyCount--;
+    for (const [text, key] of this.#expired ?? []) {
+      if (databaseOf(key) === database && !this.#changes?.has(text)) keyCount--;
+    }
     return keyCount;
   }
 
@@ -263,12 +291,17 @@ export class Keyspace {
    * @throws DleError `DLE_KEY_TOO_LARGE`, `DLE_VALUE_TOO_LARGE`, `DLE_INVALID_ARGUMENT`, `DLE_LIMIT`
    */
   put(key: Uint8Array, value: Uint8Array, lifetime?: StoredLifetime, checksum?: number): void {
-    checkKeyLength(key.length);
-    checkValueLength(value.length);
-    refuseSystemKey(key);
-    if (lifetime !== undefined) checkOwnedKey(key);
-    this.work.spend(KEY_WORK + value.length);
-    this.#change({ key, value, index: 0, lifetime, checksum, isStored: false });
+    this.#put(key, value, lifetime, checksum, undefined);
+  }
+
+  /** Returns a collection that belongs to no key yet. */
+  createCollection(type: CollectionType): Collection {
+    return this.#openCollections.create(type);
+  }
+
+  /** Does the same as `put`. A collection can be under one key only. */
+  putCollection(key: Uint8Array, collection: Collection, lifetime?: StoredLifetime): void {
+    this.#put(key, collection.label, lifetime, undefined, collection);
   }
 
   /** Returns whether the key existed. @throws DleError `DLE_LIMIT` */
@@ -285,6 +318,12 @@ export class Keyspace {
     return true;
   }
 
+  /** To be called for each change of `scripts`. */
+  noteChange(bytes: number): void {
+    this.bytes += bytes;
+    this.version++;
+  }
+
   forgetChanges(): void {
     this.#changes = undefined;
     this.bytes = 0;
@@ -293,12 +332,17 @@ export class Keyspace {
   /** Adds the entries that delete the expired keys which the request has met, if there are any. */
   deleteExpired(batch: Batch): boolean {
     if (this.#changes !== undefined && this.#state.mayHaveLifetimes) {
-      for (const { key } of this.#changes.values()) this.isExpired(key);
+      for (const [text, change] of this.#changes) {
+        const opened = this.#opened?.get(text);
+        change.record = opened?.record ?? this.#record(change.key) ?? null;
+        if (opened === undefined && change.record) this.isExpired(change.key, change.record);
+      }
     }
     if (this.#expired === undefined) return false;
     const keys = [...this.#expired.values()];
     this.#expired = undefined;
     this.#large = undefined;
+    for (const change of this.#changes?.values() ?? []) change.record = undefined;
     for (let at = 0; at < keys.length; at += MAX_EXPIRED_PER_ENTRY) {
       const draft = new EntryDraft();
       deleteExpired(this.#lifetimes, batch, draft, keys.slice(at, at + MAX_EXPIRED_PER_ENTRY));
@@ -314,18 +358,73 @@ export class Keyspace {
    * @throws DleError `DLE_LIMIT`, `DLE_UNAVAILABLE`
    */
   write(batch: Batch, draft: EntryDraft, events?: readonly KeyEvent[]): void {
+    this.#scripts?.write(draft);
     if (this.#changes === undefined) return;
-    const { state } = batch;
-    for (const { key, value, lifetime, checksum, isStored } of this.#changes.values()) {
-      if (value !== undefined) draft.put(key, value, checksum);
-      else if (isStored || state.has(key)) draft.delete(key);
+    draft.maxKeys = this.maxKeys;
+    let replaced: StoredCollection[] | undefined;
+    for (const change of this.#changes.values()) {
+      const { key, value, lifetime, checksum, isStored, collection } = change;
+      const record = change.record === null ? undefined : (change.record ?? this.#record(key));
+      const before = record && collectionIn(record.value);
+      const after = collection && this.#collections!.write(batch, draft, collection);
+      const isSame = before !== undefined && after !== undefined && equalBytes(before.id, after.id);
+      if (isSame && !collection!.hasGrown) draft.putFreeing(key, value!);
+      else if (value !== undefined) draft.put(key, value, checksum);
+      else if (isStored || batch.state.has(key)) draft.delete(key);
       // The request has put the key and deleted it again.
-      else state.noteDelete(key, batch.index);
-      const record = this.#record(key);
-      if (record === undefined && lifetime === undefined) continue;
-      this.#lifetimes.replace(draft, key, record && decodeLifetime(record.value), lifetime);
+      else batch.state.noteDelete(key, batch.index);
+      if (record === undefined && lifetime === undefined && after === undefined) continue;
+      this.#lifetimes.replace(draft, key, record, lifetime, after);
+      if (before === undefined || isSame) continue;
+      replaced ??= [];
+      replaced.push(before);
+    }
+    for (const stored of replaced ?? []) {
+      if (this.#collections?.isWritten(stored) !== true) dropPages(batch, draft, stored);
     }
     if (events !== undefined) addEvents(batch, draft, events);
+  }
+
+  get #openCollections(): Collections {
+    this.#collections ??= new Collections({
+      view: (key) => this.#state.view(key),
+      spend: (work) => this.work.spend(work),
+      changing: (bytes) => this.noteChange(bytes),
+    });
+    return this.#collections;
+  }
+
+  #isHidden(key: Uint8Array): boolean {
+    return isSystemKey(key) && !(this.hasDatabases && databaseOf(key) !== undefined);
+  }
+
+  /** Needs the time only for a deadline. */
+  #isDue(lifetime: StoredLifetime | undefined): boolean {
+    return lifetime !== undefined && isDue(lifetime, this.time.latest);
+  }
+
+  #put(
+    key: Uint8Array,
+    value: Uint8Array,
+    lifetime: StoredLifetime | undefined,
+    checksum: number | undefined,
+    collection: Collection | undefined,
+  ): void {
+    checkKeyLength(key.length);
+    checkValueLength(value.length);
+    if (this.#isHidden(key)) refuseSystemKey(key);
+    if (lifetime !== undefined || collection !== undefined) checkOwnedKey(key);
+    this.work.spend(KEY_WORK + value.length);
+    this.#change({
+      key,
+      value,
+      index: 0,
+      lifetime,
+      collection,
+      checksum,
+      isStored: false,
+      record: undefined,
+    });
   }
 
   #remove(key: Uint8Array): void {
@@ -335,17 +434,18 @@ export class Keyspace {
       value: undefined,
       index: 0,
       lifetime: undefined,
+      collection: undefined,
       checksum: undefined,
       isStored,
+      record: undefined,
     });
   }
 
   #change(change: Change): void {
     this.#changes ??= new Map();
     this.#changes.set(this.#latin1(change.key), change);
-    this.bytes += change.key.length + (change.value?.length ?? 0);
-    this.version++;
-    if (this.#changes.size > MAX_CALL_KEYS) throw tooManyChanges();
+    this.noteChange(change.key.length + (change.value?.length ?? 0));
+    if (this.#changes.size > this.maxKeys) throw tooManyChanges(this.maxKeys);
   }
 
   /** A command usually names one key several times. */
@@ -376,11 +476,18 @@ export class Keyspace {
 
   #live(key: Uint8Array, found: StoredValue, record?: StoredValue): KeyEntry | undefined {
     const lifetime = lifetimeOf(found, record);
-    if (lifetime !== undefined && isDue(lifetime, this.time.latest)) {
+    if (this.#isDue(lifetime)) {
       if (!this.time.isSettled) this.#noteExpired(key);
       return undefined;
     }
-    return { value: found.value, index: found.index, lifetime };
+    const { value, index } = found;
+    const stored = record?.index === index ? collectionIn(record.value) : undefined;
+    if (stored === undefined) return { value, index, lifetime, collection: undefined };
+    const collection = this.#openCollections.open(stored);
+    const entry = { value, index, lifetime, collection, record: record! };
+    this.#opened ??= new Map();
+    this.#opened.set(this.#latin1(key), entry);
+    return entry;
   }
 
   #noteExpired(key: Uint8Array): void {
@@ -403,7 +510,9 @@ export function deleteExpired(
   const events: KeyEvent[] = [];
   for (const key of keys) {
     const record = lifetimeRecord(batch.state, key)!;
-    lifetimes.replace(draft, key, decodeLifetime(record.value), undefined);
+    lifetimes.replace(draft, key, record, undefined);
+    const collection = collectionIn(record.value);
+    if (collection !== undefined) dropPages(batch, draft, collection);
     // A later plain put has replaced the value and does not expire.
     const isSame = batch.state.read(key)?.index === record.index;
     if (!isSame) continue;

@@ -7,10 +7,12 @@ import {
   type Deadline,
   deadlineKey,
   decodeLifetime,
+  encodeCollection,
   encodeLifetime,
   lifetimeKey,
   type Moment,
   ownedKey,
+  type StoredCollection,
   type StoredLifetime,
 } from '../state/system-keys.js';
 import type { ClusterClock } from './cluster-clock.js';
@@ -63,17 +65,22 @@ export class Lifetimes {
 
   /**
    * Adds the lifetime `after` to the entry that puts or deletes `key`, and removes the stored one.
+   * `collection`: what the entry makes of the key, if it is a Redis collection.
    *
    * @throws DleError `DLE_LIMIT`, `DLE_UNAVAILABLE`
    */
   replace(
     draft: EntryDraft,
     key: Uint8Array,
-    before: StoredLifetime | undefined,
+    record: StoredValue | undefined,
     after: StoredLifetime | undefined,
+    collection?: StoredCollection,
   ): void {
-    if (after !== undefined) draft.put(lifetimeKey(key), encodeLifetime(after));
-    else if (before !== undefined) draft.delete(lifetimeKey(key));
+    const recordKey = lifetimeKey(key);
+    if (collection !== undefined) draft.putFreeing(recordKey, encodeCollection(after, collection));
+    else if (after !== undefined) draft.put(recordKey, encodeLifetime(after));
+    else if (record !== undefined) draft.delete(recordKey);
+    const before = record && decodeLifetime(record.value);
     if (before !== undefined && after !== undefined && isEqual(before, after)) return;
     if (before !== undefined) this.#deleteIndexRecord(draft, key, before);
     if (after !== undefined) this.#addIndexRecord(draft, key, after);
@@ -123,7 +130,7 @@ export function lifetimeOf(
 /** @throws DleError `DLE_LIMIT` */
 export function checkOwnedKey(key: Uint8Array): void {
   if (key.length <= MAX_OWNED_KEY_BYTES) return;
-  const message = `a key with a time to live or a session can have at most ${MAX_OWNED_KEY_BYTES} bytes`;
+  const message = `a key with a time to live, a session or members can have at most ${MAX_OWNED_KEY_BYTES} bytes`;
   throw new DleError('DLE_LIMIT', message);
 }
 

@@ -1,9 +1,25 @@
-import { EMPTY_BYTES, prefixEnd, timeOfDay } from '@dle/common';
-import { MAX_CALL_BYTES, MAX_CALL_KEYS } from '@dle/protocol';
-import type { Keyspace as CommandKeyspace, StoredString } from '@dle/redis';
+import { compareBytes, EMPTY_BYTES, prefixEnd, type Random, timeOfDay } from '@dle/common';
+import { type KeyBounds, MAX_CALL_BYTES, MAX_CALL_KEYS } from '@dle/protocol';
+import {
+  type Collection,
+  type CollectionStore,
+  type CollectionType,
+  type Keyspace as CommandKeyspace,
+  type Protocol,
+  runStep,
+  type Step,
+  StepMessages,
+  type StoredString,
+} from '@dle/redis';
 import type { Permissions } from '../access/permissions.js';
 import type { KeyEvent } from '../state/key-events.js';
-import type { StoredLifetime } from '../state/system-keys.js';
+import {
+  DATABASE_KEYS,
+  databaseKey,
+  databaseRanges,
+  keyInDatabase,
+  type StoredLifetime,
+} from '../state/system-keys.js';
 import type { Keyspace } from './keyspace.js';
 
 /**
@@ -15,22 +31,31 @@ const TOLERANCE_MS = 2_000;
 /** One entry of `clear` deletes keys of this size. With its lifetime, each is in three records. */
 const MAX_CLEARED_BYTES = MAX_CALL_BYTES / 4;
 
+const ALL_KEYS: KeyBounds = { gte: EMPTY_BYTES, lt: undefined };
+
 interface LivingString extends StoredString {
   readonly lifetime: StoredLifetime | undefined;
 }
 
 /** Shows a `Keyspace` to the commands of `@dle/redis`, as far as the role of the caller allows. */
-export class RedisKeyspace implements CommandKeyspace {
+export class RedisKeyspace implements CommandKeyspace, CollectionStore {
   readonly keys: Keyspace;
+  /** They name stored keys. */
   readonly events: KeyEvent[] = [];
-  /** Where `clear` begins. It is set to the next key if one entry cannot delete them all. */
+  database = 0;
+  /** The stored key at which `clear` begins. Set to the next one if one entry cannot delete all. */
   clearsFrom: Uint8Array | undefined;
   readonly #permissions: Permissions | undefined;
+  readonly #random: Random;
   #now: number | undefined;
+  #messages: StepMessages | undefined;
 
-  constructor(keys: Keyspace, permissions: Permissions | undefined) {
+  /** A role has the same permissions in all databases. */
+  constructor(keys: Keyspace, permissions: Permissions | undefined, random: Random) {
     this.keys = keys;
     this.#permissions = permissions;
+    this.#random = random;
+    keys.hasDatabases = true;
   }
 
   get now(): number {
@@ -38,50 +63,127 @@ export class RedisKeyspace implements CommandKeyspace {
     return this.#now;
   }
 
+  get collections(): CollectionStore {
+    return this;
+  }
+
+  /** Runs a step, and returns its reply with the messages that it has published. */
+  run(step: Step, protocol: Protocol): Uint8Array {
+    this.#messages = undefined;
+    const reply = runStep(step, this, protocol);
+    return (this.#messages as StepMessages | undefined)?.attachTo(reply) ?? reply;
+  }
+
   get(key: Uint8Array): LivingString | undefined {
-    this.#permissions?.requireKey('read', key);
-    const entry = this.keys.get(key);
+    const entry = this.keys.get(this.#storedKey('read', key));
     if (entry === undefined) return undefined;
-    const { value, lifetime } = entry;
+    const { value, lifetime, collection } = entry;
     const ttlMs = this.keys.ttlMs(entry);
-    if (ttlMs === undefined) return { value, lifetime, ttlMs, expiresAt: undefined };
+    if (ttlMs === undefined) return { value, collection, lifetime, ttlMs, expiresAt: undefined };
     const asked = lifetime !== undefined && 'due' in lifetime ? lifetime.expiresAt : undefined;
     const isOnTime = asked !== undefined && Math.abs(asked - this.now - ttlMs) <= TOLERANCE_MS;
-    return { value, lifetime, ttlMs, expiresAt: isOnTime ? asked : this.now + ttlMs };
+    return { value, collection, lifetime, ttlMs, expiresAt: isOnTime ? asked : this.now + ttlMs };
   }
 
   set(key: Uint8Array, value: Uint8Array, expiresAt?: number, like?: StoredString): void {
-    this.#permissions?.requireKey('write', key);
-    const { keys } = this;
-    if (like !== undefined) keys.put(key, value, (like as LivingString).lifetime);
-    else if (expiresAt === undefined) keys.put(key, value);
-    else keys.put(key, value, keys.exactlyAfter(expiresAt - this.now, expiresAt));
+    this.keys.put(this.#storedKey('write', key), value, this.#lifetime(expiresAt, like));
+  }
+
+  create(type: CollectionType): Collection {
+    return this.keys.createCollection(type);
+  }
+
+  put(key: Uint8Array, collection: Collection, expiresAt?: number, like?: StoredString): void {
+    const stored = this.#storedKey('write', key);
+    this.keys.putCollection(stored, collection, this.#lifetime(expiresAt, like));
+  }
+
+  save(key: Uint8Array, collection: Collection): void {
+    const stored = this.#storedKey('write', key);
+    const old = this.keys.get(stored);
+    const lifetime = old?.collection === collection ? old.lifetime : undefined;
+    this.keys.putCollection(stored, collection, lifetime);
   }
 
   delete(key: Uint8Array): boolean {
-    this.#permissions?.requireKey('write', key);
-    return this.keys.delete(key);
+    return this.keys.delete(this.#storedKey('write', key));
   }
 
   keysFrom(prefix: Uint8Array, from: Uint8Array, limit: number): readonly Uint8Array[] {
     const range = { gte: from, lt: prefixEnd(prefix) };
     this.#permissions?.requireRange('read', range);
-    return this.keys.list(range, limit);
+    return this.keys.list(databaseRanges(this.database, range), limit).map(keyInDatabase);
   }
 
   exists(listed: Uint8Array): boolean {
-    return this.keys.exists(listed);
+    return this.keys.exists(databaseKey(this.database, listed));
   }
 
   count(): number {
-    this.#permissions?.requireRange('read', { gte: EMPTY_BYTES, lt: undefined });
-    return this.keys.count();
+    this.#permissions?.requireRange('read', ALL_KEYS);
+    return this.keys.count(this.database);
   }
 
   clear(): void {
-    this.#permissions?.requireRange('write', { gte: EMPTY_BYTES, lt: undefined });
-    const range = { gte: this.clearsFrom ?? EMPTY_BYTES, lt: undefined };
-    const listed = this.keys.list(range, MAX_CALL_KEYS + 1);
+    this.#clear(databaseRanges(this.database, ALL_KEYS));
+  }
+
+  clearAll(): void {
+    this.#clear(databaseRanges(0, ALL_KEYS).toSpliced(1, 0, DATABASE_KEYS));
+  }
+
+  event(name: string, key: Uint8Array): void {
+    this.events.push({ name, key: databaseKey(this.database, key) });
+  }
+
+  spend(work: number): void {
+    this.keys.work.spend(work);
+  }
+
+  random(): number {
+    return this.#random.nextUint32() / 2 ** 32;
+  }
+
+  script(sha: string): Uint8Array | undefined {
+    return this.keys.scripts.get(sha);
+  }
+
+  /** Every role may add scripts. What a script does is checked as the commands of its caller. */
+  putScript(sha: string, source: Uint8Array): boolean {
+    if (!this.keys.scripts.put(sha, source)) return false;
+    this.keys.noteChange(source.length);
+    return true;
+  }
+
+  clearScripts(): void {
+    this.#permissions?.requireRange('write', ALL_KEYS);
+    this.keys.scripts.clear();
+    this.keys.noteChange(0);
+  }
+
+  publish(channel: Uint8Array, message: Uint8Array, isSharded: boolean): void {
+    this.#messages ??= new StepMessages();
+    this.#messages.add(channel, message, isSharded);
+  }
+
+  #storedKey(access: 'read' | 'write', key: Uint8Array): Uint8Array {
+    this.#permissions?.requireKey(access, key);
+    return databaseKey(this.database, key);
+  }
+
+  #lifetime(expiresAt: number | undefined, like?: StoredString): StoredLifetime | undefined {
+    if (like !== undefined) return (like as LivingString).lifetime;
+    if (expiresAt === undefined) return undefined;
+    return this.keys.exactlyAfter(expiresAt - this.now, expiresAt);
+  }
+
+  #clear(ranges: readonly KeyBounds[]): void {
+    this.#permissions?.requireRange('write', ALL_KEYS);
+    const from = this.clearsFrom ?? EMPTY_BYTES;
+    const rest = ranges
+      .filter(({ lt }) => lt === undefined || compareBytes(from, lt) < 0)
+      .map(({ gte, lt }) => ({ gte: compareBytes(from, gte) > 0 ? from : gte, lt }));
+    const listed = this.keys.list(rest, MAX_CALL_KEYS + 1);
     let [count, bytes] = [0, 0];
     while (count < Math.min(listed.length, MAX_CALL_KEYS) && bytes < MAX_CLEARED_BYTES) {
       const key = listed[count++]!;
@@ -89,13 +191,5 @@ export class RedisKeyspace implements CommandKeyspace {
       bytes += key.length;
     }
     this.clearsFrom = listed[count];
-  }
-
-  event(name: string, key: Uint8Array): void {
-    this.events.push({ name, key });
-  }
-
-  spend(work: number): void {
-    this.keys.work.spend(work);
   }
 }

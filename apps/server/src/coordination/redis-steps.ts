@@ -1,4 +1,4 @@
-import { DleError, MAX_VALUE_BYTES } from '@dle/common';
+import { DleError, MAX_VALUE_BYTES, type Random } from '@dle/common';
 import { MAX_CALL_KEYS, type SessionCall } from '@dle/protocol';
 import {
   abortedReply,
@@ -6,7 +6,6 @@ import {
   isReadOnly,
   MAX_RUN_BYTES,
   type Protocol,
-  runStep,
   type Step,
 } from '@dle/redis';
 import type { Caller } from '../access/access.js';
@@ -89,7 +88,7 @@ export function runSteps(
     let reply: Uint8Array;
     try {
       const isAborted = state !== undefined && hasChanged(step, state, keys);
-      reply = isAborted ? abortedReply(protocol) : runStep(step, keyspace, protocol);
+      reply = isAborted ? abortedReply(protocol) : keyspace.run(step, protocol);
       if (keyspace.clearsFrom !== undefined) {
         if (at > 0 || step.isTransaction) throw tooManyKeys();
         return { replies, rest: keyspace.clearsFrom, keyspace, changing };
@@ -127,6 +126,7 @@ function refused(error: DleError): Run {
 
 export interface StepsWriteComponents {
   readonly sessions: Sessions;
+  readonly random: Random;
   readonly keyspaceOf: KeyspaceOf;
   /** Evaluates the write, after those that wait already. */
   readonly push: (write: Write) => void;
@@ -173,9 +173,9 @@ export class StepsWrite implements Write {
   }
 
   #run(batch: Batch, slot: Slot | undefined, permissions: Permissions | undefined): void {
-    const { keyspaceOf, sessions } = this.#components;
+    const { keyspaceOf, sessions, random } = this.#components;
     const { state } = batch;
-    const begin = (): RedisKeyspace => new RedisKeyspace(keyspaceOf(state), permissions);
+    const begin = (): RedisKeyspace => new RedisKeyspace(keyspaceOf(state), permissions, random);
     let run = runSteps(this.#call, begin, state);
     let draft = new EntryDraft();
     try {

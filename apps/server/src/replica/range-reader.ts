@@ -1,7 +1,7 @@
 import { type PackedPage, PackedReader } from '@dle/common/internal';
 import type { KeyBounds } from '@dle/protocol';
 import type { LogStore, StoredKey, StoreIterator } from '@dle/storage';
-import { clientKeysIn, type Moment } from '../state/system-keys.js';
+import { databaseRanges, type Moment } from '../state/system-keys.js';
 import { ExpiredKeys } from './expired-keys.js';
 
 export interface RangeQuery {
@@ -12,6 +12,8 @@ export interface RangeQuery {
   readonly limit: number;
   /** Whether the store contains records of the cluster itself, which are left out. */
   readonly hasSystemKeys: boolean;
+  /** The Redis database of the range. The entries have stored keys. Default: 0. */
+  readonly database?: number;
   /** Keys that have expired by this time are left out. Undefined if the store has none. */
   readonly expiredAt?: Moment | undefined;
 }
@@ -40,8 +42,8 @@ export class RangeReader {
   readonly #expired: ExpiredKeys | undefined;
 
   constructor(store: LogStore, query: RangeQuery) {
-    const { range, reverse, keysOnly, limit, hasSystemKeys, expiredAt } = query;
-    const parts = hasSystemKeys ? clientKeysIn(range) : [range];
+    const { range, reverse, keysOnly, limit, hasSystemKeys, expiredAt, database = 0 } = query;
+    const parts = hasSystemKeys ? databaseRanges(database, range) : [range];
     if (reverse) parts.reverse();
     this.#parts = parts.map((part) => {
       const options = { ...part, reverse };

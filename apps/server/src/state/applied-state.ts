@@ -12,8 +12,12 @@ export class AppliedState {
     this.#counts = counts;
   }
 
-  get keyCount(): number {
-    return this.#counts.keyCount;
+  keyCount(database: number): number {
+    return this.#counts.keyCount(database);
+  }
+
+  get scriptCount(): number {
+    return this.#counts.scripts;
   }
 
   get mayHaveLifetimes(): boolean {

@@ -1,12 +1,14 @@
-import { DleError } from '@dle/common';
+import { DleError, MAX_VALUE_BYTES } from '@dle/common';
 import type { Answer } from '@dle/net';
 import { MAX_CALL_BYTES, MAX_CALL_KEYS } from '@dle/protocol';
 import type { LogProposal } from '@dle/raft';
-import { type EntryBatchBuilder, recordBytes } from '@dle/storage/internal';
+import { type EntryBatchBuilder, MAX_ENTRY_RECORDS, recordBytes } from '@dle/storage/internal';
 import type { LatestState } from './latest-state.js';
 import { isSystemKey } from './system-keys.js';
 
 const NONE: readonly never[] = [];
+/** The records of one call. The outcome in its slot needs one more. */
+const MAX_CALL_RECORDS = MAX_ENTRY_RECORDS - 1;
 
 /** Called once, with the answer to the client or with an error. */
 export interface Settle {
@@ -30,6 +32,16 @@ export interface Write {
   settle(error: DleError | undefined): void;
 }
 
+/** Resolves when a write of the leader itself is applied. */
+export function evaluated(
+  push: (write: Write) => void,
+  evaluate: Write['evaluate'],
+): Promise<void> {
+  return new Promise((resolve, reject) => {
+    push({ evaluate, settle: (error) => (error === undefined ? resolve() : reject(error)) });
+  });
+}
+
 /** Entries that do not depend on the state. */
 export interface PreparedEntries extends LogProposal {
   /** Adds the entries to `state`. The first one has the index `firstIndex`. */
@@ -50,6 +62,8 @@ export class EntryDraft {
   readonly owned = { keys: 0, bytes: 0 };
   /** Whether the entry contains the time of the cluster. */
   isStamped = false;
+  /** The limit for the keys of clients. */
+  maxKeys: number = MAX_CALL_KEYS;
   readonly #records: DraftRecord[] = [];
   #isBounded: boolean;
   #accepted: (() => void)[] | undefined;
@@ -79,7 +93,11 @@ export class EntryDraft {
     return this.#bytes;
   }
 
-  /** Whether the entry only deletes keys. */
+  get records(): number {
+    return this.#records.length;
+  }
+
+  /** Whether the entry only deletes keys, or members of collections. */
   get givesBack(): boolean {
     return this.#givesBack;
   }
@@ -100,6 +118,11 @@ export class EntryDraft {
   put(key: Uint8Array, value: Uint8Array, checksum?: number): void {
     this.#givesBack = false;
     this.#add({ key, value, checksum });
+  }
+
+  /** Does the same as `put` for a record that a delete has to write. A full disk takes it. */
+  putFreeing(key: Uint8Array, value: Uint8Array): void {
+    this.#add({ key, value, checksum: undefined });
   }
 
   /** To be called once for each key. @throws DleError `DLE_LIMIT` */
@@ -128,13 +151,17 @@ export class EntryDraft {
   #add(record: DraftRecord): void {
     this.#bytes += recordBytes(record.key.length, record.value?.length ?? 0);
     if (!isSystemKey(record.key)) this.#clientKeys++;
-    if (this.#isBounded) this.#checkSize();
+    if (this.#isBounded) this.#checkSize(record);
     this.#records.push(record);
   }
 
-  #checkSize(): void {
-    if (this.#bytes <= MAX_CALL_BYTES && this.#clientKeys <= MAX_CALL_KEYS) return;
-    throw tooManyChanges();
+  #checkSize({ value }: DraftRecord): void {
+    if (this.#bytes > MAX_CALL_BYTES || this.#clientKeys > this.maxKeys) {
+      throw tooManyChanges(this.maxKeys);
+    }
+    if (this.#records.length < MAX_CALL_RECORDS && (value?.length ?? 0) <= MAX_VALUE_BYTES) return;
+    const message = `one call can write at most ${MAX_CALL_RECORDS} records of ${MAX_VALUE_BYTES} bytes: change fewer members at once`;
+    throw new DleError('DLE_LIMIT', message);
   }
 }
 
@@ -224,7 +251,7 @@ export class Batch implements LogProposal {
   }
 }
 
-export function tooManyChanges(): DleError {
-  const message = `one call can change at most ${MAX_CALL_KEYS} keys and ${MAX_CALL_BYTES} bytes`;
+export function tooManyChanges(maxKeys: number): DleError {
+  const message = `one call can change at most ${maxKeys} keys and ${MAX_CALL_BYTES} bytes`;
   return new DleError('DLE_LIMIT', message);
 }

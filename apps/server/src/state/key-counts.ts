@@ -9,8 +9,9 @@ import {
   type ClockName,
   deadlineIn,
   isDeadlineKey,
-  isLifetimeKey,
   isSystemKey,
+  KINDS,
+  kindOf,
   type Moment,
   SYSTEM_KEYS,
 } from './system-keys.js';
@@ -26,14 +27,15 @@ const RETRY_MS = 5_000;
 /** Numbers of records of the cluster. */
 class Tally {
   all = 0;
-  lifetimes = 0;
+  /** By `kindOf` the key. */
+  readonly kinds = new Float64Array(256);
   readonly deadlines: Record<ClockName, number> = { slow: 0, real: 0 };
   /** The sums of their times. */
   readonly dues: Record<ClockName, number> = { slow: 0, real: 0 };
 
   add(key: Uint8Array, by: 1 | -1): void {
     this.all += by;
-    if (isLifetimeKey(key)) this.lifetimes += by;
+    this.kinds[kindOf(key)]! += by;
     if (!isDeadlineKey(key)) return;
     const { clock, due } = deadlineIn(key);
     this.deadlines[clock] += by;
@@ -69,10 +71,25 @@ export class KeyCounts {
     return this.#store.stats().keys - this.#tally.all;
   }
 
+  /** Does the same for a Redis database. */
+  keysIn(database: number): number {
+    return database === 0 ? this.keys : this.#tally.kinds[database]!;
+  }
+
   /** The same, exactly. @throws DleError `DLE_UNAVAILABLE` */
-  get keyCount(): number {
-    if (this.#isComplete) return this.keys;
+  keyCount(database: number): number {
+    if (this.#isComplete) return this.keysIn(database);
     throw stillCounting();
+  }
+
+  /** Number of Lua scripts. */
+  get scripts(): number {
+    return this.#tally.kinds[KINDS.script]!;
+  }
+
+  /** Number of deleted collections that still have pages. */
+  get dropped(): number {
+    return this.#tally.kinds[KINDS.dropped]!;
   }
 
   get isComplete(): boolean {
@@ -87,7 +104,7 @@ export class KeyCounts {
 
   /** Whether a key may have a time to live or an owner. */
   get mayHaveLifetimes(): boolean {
-    return this.#tally.lifetimes > 0 || !this.#isComplete;
+    return this.#tally.kinds[KINDS.lifetime]! > 0 || !this.#isComplete;
   }
 
   /** Whether a key may have a time to live. */

@@ -7,7 +7,7 @@ import { unavailable } from '../shared/errors.js';
 import { FirstKeys } from './first-keys.js';
 import { PendingWrites } from './pending-writes.js';
 import { RecentDeletes } from './recent-deletes.js';
-import { isLifetimeKey, isSystemKey } from './system-keys.js';
+import { databaseOf, isLifetimeKey, isSystemKey } from './system-keys.js';
 
 /** The leader evaluates no writes while more bytes of its log than this are not applied. */
 const MAX_TAIL_BYTES: number = 64 * 1024 * 1024;
@@ -18,7 +18,8 @@ const LISTED_AT_ONCE = 1_024;
 
 /** What is known about the applied state without reading it. */
 export interface AppliedCounts {
-  readonly keyCount: number;
+  keyCount(database: number): number;
+  readonly scripts: number;
   readonly mayHaveLifetimes: boolean;
 }
 
@@ -113,11 +114,16 @@ export class LatestState {
     return this.#counts.mayHaveLifetimes || this.#lifetimeIndex > this.#store.appliedIndex;
   }
 
-  /** Number of keys of clients. @throws DleError `DLE_UNAVAILABLE` */
-  get keyCount(): number {
-    let count = this.#counts.keyCount;
+  /** Number of applied Lua scripts. */
+  get scriptCount(): number {
+    return this.#counts.scripts;
+  }
+
+  /** Number of keys in a Redis database. @throws DleError `DLE_UNAVAILABLE` */
+  keyCount(database: number): number {
+    let count = this.#counts.keyCount(database);
     for (const { key, value } of this.#pending.values()) {
-      if (isSystemKey(key)) continue;
+      if (databaseOf(key) !== database) continue;
       const [before, after] = [this.#store.has(key), value !== undefined];
       if (before !== after) count += after ? 1 : -1;
     }

@@ -7,8 +7,9 @@ import {
   toBytes,
   writeUint64,
 } from '@dle/common';
-import { pooledBytes } from '@dle/common/internal';
+import { latin1, pooledBytes } from '@dle/common/internal';
 import { type KeyBounds, SESSION_ID_BYTES } from '@dle/protocol';
+import { DATABASES } from '@dle/redis';
 
 /*
  * The cluster stores its own records under keys with this prefix. It is not valid UTF-8, so text
@@ -64,7 +65,15 @@ const LOCK: Uint8Array = tag('l');
 const ROLE: Uint8Array = tag('g');
 const TOKEN: Uint8Array = tag('k');
 const LOGOUTS: Uint8Array = tag('u');
+const PAGE: Uint8Array = tag('p');
+const DROPPED_COLLECTION: Uint8Array = tag('z');
+const SCRIPT: Uint8Array = tag('y');
+/** The keys of the Redis databases 1 to 15 have their number in place of a letter. */
+const DATABASE_TAGS = Array.from({ length: DATABASES }, (_, at) => tag(String.fromCharCode(at)));
 const TAG_BYTES = SESSION.length;
+const ID_BYTES = 8;
+/** A lifetime record with a collection is longer than all others. */
+const MIN_COLLECTION_BYTES = 18;
 const SLOT_NUMBER = new Uint8Array(2);
 
 /** The newest stamp of the cluster clock, in milliseconds. */
@@ -91,6 +100,94 @@ export const SESSIONS: KeyBounds = prefixRange(SESSION);
 export const SLOTS: KeyBounds = prefixRange(SLOT);
 /** Keys that say which key belongs to which session, ordered by session. */
 export const OWNED_KEYS: KeyBounds = prefixRange(OWNED);
+
+/** Keys of the deleted collections that still have pages. */
+export const DROPPED: KeyBounds & { readonly lt: Uint8Array } = prefixRange(DROPPED_COLLECTION);
+export const SCRIPTS: KeyBounds = prefixRange(SCRIPT);
+/** The keys of all Redis databases but 0. */
+export const DATABASE_KEYS: KeyBounds = {
+  gte: DATABASE_TAGS[1]!,
+  lt: prefixEnd(DATABASE_TAGS.at(-1)!),
+};
+
+/** Returns the byte that says what a record of the cluster is. */
+export function kindOf(key: Uint8Array): number {
+  return key[TAG_BYTES - 1] ?? 0;
+}
+
+export const KINDS: Readonly<Record<'lifetime' | 'script' | 'dropped', number>> = {
+  lifetime: kindOf(LIFETIME),
+  script: kindOf(SCRIPT),
+  dropped: kindOf(DROPPED_COLLECTION),
+};
+
+/**
+ * Returns the key under which a Redis database stores `key`. Database 0 has the keys of all other
+ * clients. A key of the cluster becomes one that is absent and cannot be written.
+ */
+export function databaseKey(database: number, key: Uint8Array): Uint8Array {
+  if (database !== 0) return joinKey(DATABASE_TAGS[database]!, key);
+  return isSystemKey(key) ? NOOP_KEY : key;
+}
+
+/** Returns the Redis database of a stored key. Undefined for other records of the cluster. */
+export function databaseOf(stored: Uint8Array): number | undefined {
+  if (!isSystemKey(stored)) return 0;
+  const kind = kindOf(stored);
+  return kind > 0 && kind < DATABASES ? kind : undefined;
+}
+
+/** Returns the key in a key from `databaseKey`. */
+export function keyInDatabase(stored: Uint8Array): Uint8Array {
+  return isSystemKey(stored) ? stored.subarray(TAG_BYTES) : stored;
+}
+
+/** Returns the parts of the store that hold a range of a Redis database. */
+export function databaseRanges(database: number, range: KeyBounds): KeyBounds[] {
+  if (database === 0) return clientKeysIn(range);
+  const lt = range.lt ? databaseKey(database, range.lt) : prefixEnd(DATABASE_TAGS[database]!);
+  return [{ gte: databaseKey(database, range.gte), lt }];
+}
+
+/** Returns the id of the collection that the entry `index` writes after `place` others. */
+export function collectionId(index: number, place: number): Uint8Array {
+  const id = Buffer.allocUnsafe(ID_BYTES);
+  id.writeUIntBE(index, 0, 6);
+  id.writeUInt16BE(place, 6);
+  return id;
+}
+
+/** The number follows the id with seven bits in each byte, the lowest first. */
+export function pageKey(id: Uint8Array, number: number): Uint8Array {
+  let digits = 1;
+  while (number >= 128 ** digits) digits++;
+  const key = pooledBytes(TAG_BYTES + ID_BYTES + digits);
+  key.set(PAGE);
+  key.set(id, TAG_BYTES);
+  for (let at = TAG_BYTES + ID_BYTES, rest = number; at < key.length; at++) {
+    key[at] = rest % 128;
+    rest = Math.floor(rest / 128);
+  }
+  return key;
+}
+
+export function droppedKey(id: Uint8Array): Uint8Array {
+  return joinKey(DROPPED_COLLECTION, id);
+}
+
+/** Returns the keys of the pages for a key from `droppedKey`. */
+export function pagesOfDropped(key: Uint8Array): { gte: Uint8Array; lt: Uint8Array } {
+  return prefixRange(joinKey(PAGE, key.subarray(TAG_BYTES)));
+}
+
+/** `sha`: the SHA-1 of the script, in hexadecimal digits. */
+export function scriptKey(sha: string): Uint8Array {
+  return joinKey(SCRIPT, Buffer.from(sha, 'latin1'));
+}
+
+export function scriptIn(key: Uint8Array): string {
+  return latin1(key.subarray(TAG_BYTES));
+}
 
 export function sessionKey(session: Uint8Array): Uint8Array {
   return joinKey(SESSION, session);
@@ -232,8 +329,8 @@ export interface Deadline {
 /** A key lives until a deadline, or as long as `session`. */
 export type StoredLifetime = Deadline | { readonly session: Uint8Array };
 
-export function isDue(lifetime: StoredLifetime, now: Moment): boolean {
-  return 'due' in lifetime && lifetime.due <= now[lifetime.clock];
+export function isDue(lifetime: StoredLifetime | undefined, now: Moment): boolean {
+  return lifetime !== undefined && 'due' in lifetime && lifetime.due <= now[lifetime.clock];
 }
 
 /** The lengths tell the kinds apart. A deadline of the real hand ends with the byte 1. */
@@ -249,11 +346,46 @@ export function encodeLifetime(lifetime: StoredLifetime): Uint8Array {
   return value;
 }
 
-export function decodeLifetime(value: Uint8Array): StoredLifetime {
+/** Undefined for the record of a collection that does not expire. */
+export function decodeLifetime(value: Uint8Array): StoredLifetime | undefined {
+  if (value.length >= MIN_COLLECTION_BYTES) {
+    const length = value[0]!;
+    return length === 0 ? undefined : decodeLifetime(value.subarray(1, 1 + length));
+  }
   if (value.length === SESSION_ID_BYTES) return { session: value };
   const view = new DataView(value.buffer, value.byteOffset, value.length);
   const expiresAt = value.length === 8 ? undefined : readUint64(view, 8);
   return { clock: value.length === 17 ? 'real' : 'slow', due: readUint64(view, 0), expiresAt };
+}
+
+/** The part of a lifetime record that makes its key a Redis collection. */
+export interface StoredCollection {
+  readonly id: Uint8Array;
+  /** See `Collection.head`. */
+  readonly head: Uint8Array;
+}
+
+/** The length of the lifetime, the lifetime, the id, the head, and zeros up to the least length. */
+export function encodeCollection(
+  lifetime: StoredLifetime | undefined,
+  { id, head }: StoredCollection,
+): Uint8Array {
+  const own = lifetime && encodeLifetime(lifetime);
+  const start = 1 + (own?.length ?? 0);
+  const end = start + ID_BYTES + head.length;
+  const value = pooledBytes(Math.max(end, MIN_COLLECTION_BYTES));
+  value[0] = start - 1;
+  if (own !== undefined) value.set(own, 1);
+  value.set(id, start);
+  value.set(head, start + ID_BYTES);
+  return value;
+}
+
+/** Returns the collection in a lifetime record, if it has one. */
+export function collectionIn(value: Uint8Array): StoredCollection | undefined {
+  if (value.length < MIN_COLLECTION_BYTES) return undefined;
+  const start = 1 + value[0]!;
+  return { id: value.subarray(start, start + ID_BYTES), head: value.subarray(start + ID_BYTES) };
 }
 
 export interface StoredLock {
@@ -302,6 +434,6 @@ function joinKey(tagBytes: Uint8Array, first: Uint8Array, second?: Uint8Array): 
   return key;
 }
 
-function prefixRange(prefix: Uint8Array): KeyBounds {
-  return { gte: prefix, lt: prefixEnd(prefix) };
+function prefixRange(prefix: Uint8Array): { gte: Uint8Array; lt: Uint8Array } {
+  return { gte: prefix, lt: prefixEnd(prefix)! };
 }

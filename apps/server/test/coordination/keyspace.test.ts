@@ -254,7 +254,7 @@ it('the counts of keys equal a scan, whatever has written them', async () => {
     );
     const expiring = lifetimes.filter((found) => found && found.value.length !== 12).length;
     for (const counts of [node.counts, late]) {
-      expect(counts.keyCount).toBe(keys.length);
+      expect(counts.keyCount(0)).toBe(keys.length);
       expect(counts.expiring(node.coordinator.clock.now()).keys).toBe(expiring);
     }
     spy.mockRestore();

@@ -59,14 +59,14 @@ export class Collection {
     return new Collection(type, new Pages(host, 0, 0));
   }
 
-  /** Bytes behind the end of the head are ignored. @throws DleError `DLE_CORRUPT` */
+  /** Bytes behind the end of the head are ignored. @throws DleError `DLE_INTERNAL` */
   static open(head: Uint8Array, host: CollectionHost): Collection {
     const reader = new Reader(head);
     const { type, lastPage, pageCount } = readSummary(reader);
     return new Collection(type, new Pages(host, lastPage, pageCount), reader);
   }
 
-  /** @throws DleError `DLE_CORRUPT` */
+  /** @throws DleError `DLE_INTERNAL` */
   static summaryOf(head: Uint8Array): HeadSummary {
     return readSummary(new Reader(head));
   }

@@ -53,7 +53,7 @@ export class Writer {
   }
 }
 
-/** Its methods throw `DLE_CORRUPT` at the end of the record. */
+/** Its methods throw `DLE_INTERNAL` at the end of the record. */
 export class Reader {
   readonly #bytes: Uint8Array;
   /** Made for the first string. The others are slices of it. */
@@ -85,7 +85,8 @@ export class Reader {
   }
 }
 
+/** Not `DLE_CORRUPT`: the checksums were right, so a repair would copy the same records. */
 export function damaged(reason: string): DleError {
   const message = `a Redis collection is damaged (${reason}): delete its key, or restore a backup`;
-  return new DleError('DLE_CORRUPT', message);
+  return new DleError('DLE_INTERNAL', message);
 }

@@ -39,7 +39,7 @@ export class Pages {
     this.#lastStored = last;
   }
 
-  /** @throws DleError `DLE_CORRUPT`: a missing page must not look like missing members */
+  /** @throws DleError `DLE_INTERNAL`: a missing page must not look like missing members */
   get(number: number): Page {
     const page = this.find(number);
     if (page === undefined) throw damaged(`page ${number} is missing`);

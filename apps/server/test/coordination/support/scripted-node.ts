@@ -361,6 +361,7 @@ export class ScriptedNode {
     const parts = {
       clock,
       turns,
+      random: new SeededRandom(1),
       polls: this.#polls,
       raft,
       store,
