@@ -24,6 +24,7 @@ import {
 } from '../coordination/redis-encoding.js';
 import { RedisKeyspace } from '../coordination/redis-keyspace.js';
 import {
+  type Run,
   runSteps,
   type SettleSteps,
   type StepsCall,
@@ -198,8 +199,13 @@ export class Commands {
       this.#components.toClientError(error);
       this.#write(consensus, call, settle);
     };
+    const succeed = (run: Run): void => {
+      // Only the leader can ask the others to wait for it.
+      if (run.mayBeLong === true) this.#write(consensus, call, settle);
+      else settle(undefined, run);
+    };
     const attempt = (): void => {
-      let result: StepsResult | Promise<StepsResult>;
+      let result: Run | Promise<Run>;
       try {
         // Steps that only read change nothing, so the same keyspace serves a second beginning.
         result = this.#readKeys(consensus, call.caller, (keys, permissions) =>
@@ -209,8 +215,8 @@ export class Commands {
         fail(thrown);
         return;
       }
-      if (result instanceof Promise) result.then((late) => settle(undefined, late), fail);
-      else settle(undefined, result);
+      if (result instanceof Promise) result.then(succeed, fail);
+      else succeed(result);
     };
     raft.read(
       (error) => {

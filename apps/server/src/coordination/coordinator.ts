@@ -48,6 +48,7 @@ import { Jobs } from './jobs.js';
 import { Keyspace, type KeyspaceComponents, type KeyspaceOf, type KnownTime } from './keyspace.js';
 import { Lifetimes } from './lifetimes.js';
 import { Locks } from './locks.js';
+import { LongSteps } from './long-steps.js';
 import { PageSweeper } from './page-sweeper.js';
 import {
   type SettleSteps,
@@ -127,7 +128,9 @@ export class Coordinator {
     const time = (): KnownTime => this.#timeNow(false);
     const keyspaceOf: KeyspaceOf = (state) => new Keyspace(this.#keyspaceParts, state, time);
     const parts = { clock, sessions, lifetimes, keyspaceOf, push, failed };
-    this.#writeParts = { ...parts, random: components.random };
+    const pushFirst = this.#writes.pushFirst.bind(this.#writes);
+    const longSteps = new LongSteps(components);
+    this.#writeParts = { ...parts, random: components.random, pushFirst, longSteps };
     this.#sweeper = new PageSweeper({ store, counts, push });
     this.#locks = new Locks({ ...parts, polls });
     const appliedKeys = (): Keyspace => this.appliedKeys(this.#timeNow(true));

@@ -8,11 +8,13 @@ import {
   type Protocol,
   type Step,
 } from '@dle/redis';
+import { isBasic } from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';
 import type { Permissions } from '../access/permissions.js';
 import { type Batch, EntryDraft, type Write } from '../state/batch.js';
 import { isUnreadable, type LatestState } from '../state/latest-state.js';
 import type { Keyspace, KeyspaceOf } from './keyspace.js';
+import type { LongSteps, LongTurn } from './long-steps.js';
 import { joinReplies, readReplies } from './redis-encoding.js';
 import { RedisKeyspace } from './redis-keyspace.js';
 import { watchedBy } from './redis-watches.js';
@@ -22,6 +24,8 @@ import { keepBytes, type Slot, slotOf } from './slots.js';
 /** An entry gets no further step when it changes so many bytes or keys. */
 const MAX_ENTRY_BYTES: number = 1024 * 1024;
 const MAX_ENTRY_KEYS = MAX_CALL_KEYS / 2;
+/** A long step may change so many keys. With their lifetimes, they nearly fill an entry. */
+const MAX_LONG_KEYS = 30_000;
 /** No further write joins replies of this size, because the slot would have to store them. */
 const MAX_EARLIER_REPLY_BYTES: number = 1024 * 1024;
 /** The replies in a slot are the value of a record. */
@@ -55,11 +59,13 @@ export interface StepsResult {
 export type SettleSteps = (error: DleError | undefined, result?: StepsResult) => void;
 
 /** Steps that have run on a keyspace. */
-interface Run extends StepsResult {
+export interface Run extends StepsResult {
   /** Undefined if none of its changes may take effect. */
   readonly keyspace: RedisKeyspace | undefined;
   /** The number of steps up to the last one that has changed something. */
   readonly changing: number;
+  /** Whether the first step has passed a limit, and may succeed as a long step. */
+  readonly mayBeLong?: boolean;
 }
 
 /**
@@ -96,11 +102,13 @@ export function runSteps(
     } catch (thrown) {
       const error = DleError.from(thrown);
       const isPassing = error.retryable || isUnreadable(error);
-      const isUndone = isPassing || keys.version !== version || keyspace.clearsFrom !== undefined;
+      const mayBeLong = error.code === 'DLE_LIMIT' && !isBasic(step);
+      const isChanged = keys.version !== version || keyspace.clearsFrom !== undefined;
+      const isUndone = isPassing || mayBeLong || isChanged;
       // The step begins the next run, where it has the limits of an entry to itself.
       if (isUndone && at > 0) return runSteps({ ...call, steps: steps.slice(0, at) }, begin, state);
       if (isPassing) throw error;
-      if (isUndone) return refused(error);
+      if (isUndone) return { ...refused(error), mayBeLong };
       reply = errorReply(error);
     }
     bytes += reply.length;
@@ -130,14 +138,21 @@ export interface StepsWriteComponents {
   readonly keyspaceOf: KeyspaceOf;
   /** Evaluates the write, after those that wait already. */
   readonly push: (write: Write) => void;
+  readonly pushFirst: (write: Write) => void;
+  readonly longSteps: LongSteps;
 }
 
-/** Runs the first steps of a call at the leader. They become one entry, with their replies. */
+/**
+ * Runs the first steps of a call at the leader. They become one entry, with their replies. A
+ * script or a command on collections that passes a limit runs once more, alone, as a long step.
+ */
 export class StepsWrite implements Write {
   readonly #components: StepsWriteComponents;
   readonly #settle: SettleSteps;
   #call: StepsCall;
+  /** Undefined after an evaluation if the step has to run as a long one. */
   #result: StepsResult | undefined;
+  #turn: LongTurn | undefined;
 
   constructor(call: StepsCall, components: StepsWriteComponents, settle: SettleSteps) {
     this.#call = call;
@@ -161,6 +176,12 @@ export class StepsWrite implements Write {
 
   settle(error: DleError | undefined): void {
     const { steps, call } = this.#call;
+    this.#turn?.end();
+    this.#turn = undefined;
+    if (error === undefined && this.#result === undefined) {
+      this.#runAsLong();
+      return;
+    }
     const isDiskFull = error?.code === 'DLE_DISK_FULL' && error.effect === 'none';
     // The node of a call with a slot sends it again without one.
     if (!isDiskFull || call !== undefined) this.#settle(error, this.#result);
@@ -175,8 +196,17 @@ export class StepsWrite implements Write {
   #run(batch: Batch, slot: Slot | undefined, permissions: Permissions | undefined): void {
     const { keyspaceOf, sessions, random } = this.#components;
     const { state } = batch;
-    const begin = (): RedisKeyspace => new RedisKeyspace(keyspaceOf(state), permissions, random);
+    const begin = (): RedisKeyspace => {
+      const keys = keyspaceOf(state);
+      if (this.#turn !== undefined) {
+        keys.work.allow(this.#turn.remainingMs());
+        keys.maxKeys = MAX_LONG_KEYS;
+      }
+      return new RedisKeyspace(keys, permissions, random);
+    };
     let run = runSteps(this.#call, begin, state);
+    this.#result = undefined;
+    if (run.mayBeLong === true && this.#turn === undefined) return;
     let draft = new EntryDraft();
     try {
       run.keyspace?.keys.deleteExpired(batch);
@@ -198,6 +228,17 @@ export class StepsWrite implements Write {
     }
     if (!draft.isEmpty) batch.add(draft);
     this.#result = { replies: run.replies, rest: run.rest };
+  }
+
+  #runAsLong(): void {
+    this.#keepFirstStep();
+    this.#components.longSteps.request((turn) => {
+      if (!(turn instanceof DleError)) {
+        this.#turn = turn;
+        this.#components.pushFirst(this);
+      } else if (turn.retryable || this.#call.isRetry) this.#settle(turn);
+      else this.#settle(undefined, refused(turn));
+    });
   }
 
   #keepFirstStep(): void {

@@ -1,22 +1,24 @@
 import type { EntryDraft } from '../state/batch.js';
+import type { LatestState } from '../state/latest-state.js';
 import { SCRIPTS, scriptIn, scriptKey } from '../state/system-keys.js';
-import type { KeyState } from './keyspace.js';
 
 /** The cluster stores about so many scripts: those of entries that are not applied do not count. */
-export const MAX_SCRIPTS = 4_096;
-export const MAX_SCRIPT_BYTES: number = 1024 * 1024;
+const MAX_SCRIPTS = 4_096;
+const MAX_SCRIPT_BYTES: number = 1024 * 1024;
 /** More than a cluster can have. */
 const LISTED_AT_MOST = 8 * MAX_SCRIPTS;
 
+type State = Pick<LatestState, 'view' | 'keysInOrder' | 'scriptCount'>;
+
 /** The sources of Lua scripts, as one request sees and changes them. They are records. */
 export class StoredScripts {
-  readonly #state: KeyState;
+  readonly #state: State;
   /** By SHA-1. */
   readonly #added = new Map<string, Uint8Array>();
   /** The keys of all stored scripts, if the request deletes them. */
   #cleared: Uint8Array[] | undefined;
 
-  constructor(state: KeyState) {
+  constructor(state: State) {
     this.#state = state;
   }
 

@@ -35,6 +35,8 @@ export class Work {
   /** `spend` reads the clock when this much work is done. */
   #stepLooksAt = FREE_WORK;
   #stepEndsAt: number | undefined;
+  /** The time of a step for which the leader has announced a pause. */
+  #longMs: number | undefined;
   /** `isTurnOver` reads the clock when this much work is done. */
   #turnLooksAt = LOOK_WORK;
   #sliceEndsAt: number | undefined;
@@ -45,7 +47,13 @@ export class Work {
 
   beginStep(): void {
     this.#stepLooksAt = this.#done + FREE_WORK;
-    this.#stepEndsAt = undefined;
+    if (this.#longMs === undefined) this.#stepEndsAt = undefined;
+  }
+
+  /** Gives the steps `ms` from now on. See `LongSteps`. */
+  allow(ms: number): void {
+    this.#longMs = ms;
+    this.#stepEndsAt = this.#components.clock.now() + ms;
   }
 
   /** @throws DleError `DLE_LIMIT` if the step takes too long */
@@ -56,7 +64,8 @@ export class Work {
     const { clock, electionTimeoutMs } = this.#components;
     const [now, maxMs] = [clock.now(), electionTimeoutMs * STEP_SHARE];
     this.#stepEndsAt ??= now + maxMs;
-    if (now > this.#stepEndsAt) throw tooLong(maxMs);
+    if (now <= this.#stepEndsAt) return;
+    throw this.#longMs === undefined ? tooLong(maxMs) : stopped(this.#longMs);
   }
 
   /** Whether the next step has to wait for the next turn. */
@@ -75,5 +84,12 @@ function tooLong(maxMs: number): DleError {
   const message =
     `the call takes more than ${maxMs} ms without yielding, a fifth of electionTimeoutMs, and has ` +
     `changed nothing: split it into calls of at most ${MAX_CALL_KEYS} keys and 12 MiB`;
+  return new DleError('DLE_LIMIT', message);
+}
+
+function stopped(ms: number): DleError {
+  const message =
+    `the call takes more than ${Math.round(ms)} ms without yielding, and has changed nothing: ` +
+    'split it, or raise --election-timeout-ms, of which it may take three';
   return new DleError('DLE_LIMIT', message);
 }

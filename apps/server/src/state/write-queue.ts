@@ -69,6 +69,12 @@ export class WriteQueue {
     this.schedule();
   }
 
+  /** Does the same as `push`, in front of the waiting writes. */
+  pushFirst(write: Write): void {
+    if (this.#isEvaluating || this.isEmpty) this.push(write);
+    else this.#queue.unshift(write);
+  }
+
   /** Evaluates the queue at the end of this turn of the event loop. */
   schedule(): void {
     if (this.#isScheduled || this.isEmpty) return;

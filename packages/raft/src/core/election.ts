@@ -13,6 +13,8 @@ import type {
 
 /** Election timeouts are drawn from [T, 2T). */
 const MAX_TIMEOUTS = 2;
+/** A follower waits for a pausing leader during at most this many election timeouts. */
+const MAX_PAUSE_TIMEOUTS = 10;
 
 /**
  * Starts elections, and grants and counts votes (paper section 5.2, pre-vote of dissertation 9.6).
@@ -25,6 +27,8 @@ export class Election {
   /** This node withholds its vote until this time. */
   #withheldUntil = Number.NEGATIVE_INFINITY;
   #deadline = 0;
+  /** The deadline after a pause that the leader has announced. Later entries do not shorten it. */
+  #pausedUntil = Number.NEGATIVE_INFINITY;
 
   constructor(
     state: CoreState,
@@ -45,12 +49,12 @@ export class Election {
   }
 
   get deadline(): number {
-    return this.#deadline;
+    return Math.max(this.#deadline, this.#pausedUntil);
   }
 
   /** Starts a pre-vote if the election timeout has passed. */
   tick(): void {
-    if (this.#state.now >= this.#deadline) this.startPreVote();
+    if (this.#state.now >= this.deadline) this.startPreVote();
   }
 
   /** Draws a new timeout from [T, 2T), so that nodes rarely campaign at the same time. */
@@ -71,6 +75,13 @@ export class Election {
     const { electionTimeoutMs, failoverSpreadPercent = 100 } = options;
     const spreadMs = (electionTimeoutMs * failoverSpreadPercent) / 100;
     this.#deadline = this.#withheldUntil + randomBelow(random, spreadMs);
+  }
+
+  /** To be called for each heartbeat, after `heardFromLeader`. It ends an earlier pause. */
+  leaderPauses(pauseMs: number): void {
+    const mostMs = MAX_PAUSE_TIMEOUTS * this.#state.options.electionTimeoutMs;
+    this.#pausedUntil =
+      pauseMs === 0 ? Number.NEGATIVE_INFINITY : this.#deadline + Math.min(pauseMs, mostMs);
   }
 
   /**

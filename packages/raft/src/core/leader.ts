@@ -13,6 +13,7 @@ import type {
   AppendResponse,
   ChangeRefusal,
   Configuration,
+  Heartbeat,
   HeartbeatResponse,
   MembershipChange,
   NodeId,
@@ -52,6 +53,8 @@ export class Leader {
   /** The commit index at the last check, and the time since when it has not changed. */
   #stalledCommit = 0;
   #stalledSince = 0;
+  /** The end of the last announced pause. Members do not count as silent before it. */
+  #pausedUntil = Number.NEGATIVE_INFINITY;
   #mustStepDown = false;
 
   /**
@@ -183,6 +186,12 @@ export class Leader {
     return this.#transfer.begin(target);
   }
 
+  /** Tells the followers that this node may be silent for `pauseMs` from now on. */
+  pause(pauseMs: number): void {
+    this.#pausedUntil = this.#state.now + pauseMs;
+    this.#sendHeartbeats();
+  }
+
   /** Steps down, and asks the most up-to-date voter to campaign. */
   resign(): void {
     this.#transfer.transferNow();
@@ -214,7 +223,7 @@ export class Leader {
     this.#transfer.expire();
     if (now < this.#nextHeartbeat) return;
     const contact = this.#peers.reachedByQuorum((peer) => peer.lastHeard, now);
-    if (contact + options.electionTimeoutMs <= now) {
+    if (Math.max(contact, this.#pausedUntil) + options.electionTimeoutMs <= now) {
       this.#mustStepDown = true;
       return;
     }
@@ -369,16 +378,18 @@ export class Leader {
 
   #sendHeartbeats(): void {
     this.#lease.beginRound();
-    const { id: from, term, commit, round } = this.#state;
+    const { id: from, term, commit, round, now } = this.#state;
+    const pauseMs = Math.ceil(this.#pausedUntil - now);
     for (const peer of this.#peers) {
-      this.#state.send({
+      const heartbeat: Heartbeat = {
         type: 'heartbeat',
         from,
         to: peer.id,
         term,
         commit: Math.min(peer.match, commit),
         round,
-      });
+      };
+      this.#state.send(pauseMs > 0 ? { ...heartbeat, pauseMs } : heartbeat);
     }
   }
 }

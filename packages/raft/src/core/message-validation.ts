@@ -64,6 +64,7 @@ export function isValidMessage(message: Message, entries: EntryBatch | undefined
   if (!isWholeNumber(term) || term < lowestTerm || term >= MAX_TERM) return false;
   const fields = message as unknown as Readonly<Record<string, unknown>>;
   for (const name of FIELDS[type].numbers) if (!isWholeNumber(fields[name])) return false;
+  if (type === 'heartbeat' && !isWholeNumber(message.pauseMs ?? 0)) return false;
   return type === 'appendRequest' ? hasValidEntries(message, entries) : entries === undefined;
 }
 

@@ -80,6 +80,8 @@ export interface Heartbeat extends MessageBase {
    */
   readonly commit: number;
   readonly round: number;
+  /** The leader may be silent for so many milliseconds. The election timeout begins after that. */
+  readonly pauseMs?: number;
 }
 
 export interface HeartbeatResponse extends MessageBase {

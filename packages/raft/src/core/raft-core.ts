@@ -247,6 +247,9 @@ export class RaftCore {
       case 'purge':
         this.#purge(event.index);
         break;
+      case 'pause':
+        this.#leader?.pause(event.pauseMs);
+        break;
       case 'resign':
         this.#leader?.resign();
         break;
@@ -340,6 +343,7 @@ export class RaftCore {
         break;
       case 'heartbeat':
         if (!this.#heardFromLeader(message.from)) break;
+        this.#election.leaderPauses(message.pauseMs ?? 0);
         this.#follower.onHeartbeat(message);
         this.#followerReads.onHeartbeat();
         break;

@@ -115,6 +115,11 @@ export type Event =
       readonly id: number;
       readonly level?: ReadLevel;
     }
+  /**
+   * The leader may handle no event for `pauseMs`, and asks its followers to wait. 0 ends the pause.
+   * Only timeouts change, so this cannot affect safety.
+   */
+  | { readonly type: 'pause'; readonly now: number; readonly pauseMs: number }
   /** All effects up to this `write` number are flushed. */
   | { readonly type: 'flushed'; readonly now: number; readonly write: number }
   /** The disk has become full, or has free space again. */

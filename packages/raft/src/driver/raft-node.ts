@@ -267,6 +267,15 @@ export class RaftNode<P extends Proposal> {
     this.#calls.proposals.close();
   }
 
+  /**
+   * For a leader that is about to block its event loop: the followers start no election for
+   * `pauseMs`, at most ten election timeouts. A majority knows it when a later `read` has settled.
+   * A failover meanwhile takes that much longer, so end the pause with 0.
+   */
+  announcePause(pauseMs: number): void {
+    this.#runner.runSoon(() => this.#runner.step({ type: 'pause', now: this.#now, pauseMs }));
+  }
+
   /** Starts an election now, unless a leader is alive. */
   campaign(): void {
     this.#runner.runSoon(() => this.#runner.step({ type: 'campaign', now: this.#now }));

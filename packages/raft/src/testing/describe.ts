@@ -88,6 +88,8 @@ export function describeEvent(event: Event): string {
     case 'diskSpace':
     case 'room':
       return event.isFull ? 'has a full disk' : 'has free disk space again';
+    case 'pause':
+      return `pause for ${event.pauseMs} ms`;
     case 'resign':
       return 'is told to resign';
     case 'transfer':
