@@ -8,6 +8,9 @@ import type { Pages } from './pages.js';
 const MAX_ITEM_BYTES: number = MAX_VALUE_BYTES - 1024;
 /** The work of finding a place, without reading pages. See `Keyspace.spend`. */
 const SEEK_WORK = 400;
+/** The usual and the highest number of attempts to pick an item of a tree without ranks. */
+const PICKS = 3;
+const MAX_PICKS = 64;
 
 /** Whether a change is in the first leaf (-1), the last one (1), or between them. */
 type Side = -1 | 0 | 1;
@@ -93,12 +96,19 @@ export class Tree {
   }
 
   /**
-   * Returns some item. Without ranks, items on pages with few others are chosen more often.
-   * `random` returns a number from 0 to below 1.
+   * Returns a random item. `random` returns a number from 0 to below 1.
+   *
+   * Without ranks, a random path favours the items below small pages. So a path is rejected in
+   * proportion to its chance, which leaves all but the least likely items with the same chance.
    */
   pick(random: () => number): Cursor {
     if (this.#hasRanks) return this.seekRank(Math.floor(random() * this.size));
-    return this.#descend((page) => Math.floor(random() * page.length));
+    for (let attempt = 1; ; attempt++) {
+      const at = this.#descend((page) => Math.floor(random() * page.length));
+      if (at.pages.length === 1 || attempt === MAX_PICKS) return at;
+      const odds = at.pages.reduce((product, { length }) => product * length, 1);
+      if (random() * PICKS * this.size < odds) return at;
+    }
   }
 
   /**

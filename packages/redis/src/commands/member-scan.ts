@@ -10,6 +10,8 @@ import { INVALID_CURSOR, matches, scanOptionsIn } from './scan-options.js';
 const CURSOR = /^[+-]?\d{0,20}$/;
 /** Redis returns a collection of up to so many members at once, and applications rely on it. */
 const WHOLE_MEMBERS = 128;
+/** A reply ends with the leaf that takes it above so many bytes, whatever the count. */
+const MAX_BYTES = 1024 * 1024;
 const NOTHING = replyOf('*2\r\n$1\r\n0\r\n*0\r\n');
 
 /**
@@ -33,7 +35,9 @@ export function scanMembers(
   const reply = new ReplyList();
   const at = tree.resume(cursor);
   let left = tree.size <= WHOLE_MEMBERS ? tree.size : limit;
-  for (; at.isItem && (left > 0 || at.slot > 0); at.next(), left--) {
+  for (let bytes = 0; at.isItem; at.next(), left--) {
+    if (at.slot === 0 && (left <= 0 || bytes > MAX_BYTES)) break;
+    bytes += at.key.length + at.value.length;
     const member = memberOf(at.key);
     if (pattern === undefined || matches(pattern, Buffer.from(member, 'latin1'), keyspace)) {
       add(reply, member, at.value);

@@ -8,12 +8,12 @@ import { findString } from './access.js';
 import { type KeyCommand, ONE_KEY, write } from './command.js';
 import { addDecimals } from './long-double.js';
 
-const OVERFLOW = errorMessage('ERR increment or decrement would overflow');
+export const OVERFLOW: Uint8Array = errorMessage('ERR increment or decrement would overflow');
 const DECREMENT_OVERFLOW = errorMessage('ERR decrement would overflow');
-const NO_NUMBER = errorMessage('ERR increment would produce NaN or Infinity');
+export const NO_NUMBER: Uint8Array = errorMessage('ERR increment would produce NaN or Infinity');
 
 /** Numbers with large exponents take up to a millisecond. */
-const FLOAT_WORK = 1024 * 1024;
+export const FLOAT_WORK: number = 1024 * 1024;
 
 const MIN_INT64 = -(2n ** 63n);
 

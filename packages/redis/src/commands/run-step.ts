@@ -6,11 +6,15 @@ import { arrayReply, MAX_REPLY_BYTES } from '../protocol/replies.js';
 import { Refusal } from './access.js';
 import { hasArity, type KeyCommand, NO_KEYS } from './command.js';
 import { SELECT_COMMAND, useDatabase } from './databases.js';
+import { FIELD_COMMANDS } from './hashes/fields.js';
+import { HASH_LISTING_COMMANDS } from './hashes/listing.js';
 import { GENERIC_COMMANDS, MOVE_COMMANDS } from './keys.js';
 import { ELEMENT_COMMANDS } from './lists/elements.js';
 import { END_COMMANDS } from './lists/ends.js';
 import { NUMBER_COMMANDS } from './numbers.js';
 import { LISTING_COMMANDS } from './scan.js';
+import { SET_ALGEBRA_COMMANDS } from './sets/algebra.js';
+import { SET_MEMBER_COMMANDS } from './sets/members.js';
 import { STRING_COMMANDS } from './strings.js';
 import { CommandTable } from './table.js';
 
@@ -27,6 +31,10 @@ export const KEY_COMMANDS: CommandTable<KeyCommand> = new CommandTable([
   ...BASIC_COMMANDS.rows,
   SELECT_COMMAND,
   ...MOVE_COMMANDS,
+  ...FIELD_COMMANDS,
+  ...HASH_LISTING_COMMANDS,
+  ...SET_MEMBER_COMMANDS,
+  ...SET_ALGEBRA_COMMANDS,
   ...ELEMENT_COMMANDS,
   ...END_COMMANDS,
 ]);

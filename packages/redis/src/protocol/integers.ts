@@ -34,9 +34,12 @@ export function parseSmallInteger(text: Uint8Array): number {
 
 /** Reads an integer of 64 bits, as Redis writes it. Returns undefined for anything else. */
 export function parseInt64(text: Uint8Array): bigint | undefined {
-  if (text.length > MAX_LENGTH) return undefined;
-  const digits = latin1(text);
-  if (!/^(?:0|-?[1-9][0-9]*)$/.test(digits)) return undefined;
+  return text.length > MAX_LENGTH ? undefined : int64Of(latin1(text));
+}
+
+/** The same as `parseInt64`, for a string. */
+export function int64Of(digits: string): bigint | undefined {
+  if (digits.length > MAX_LENGTH || !/^(?:0|-?[1-9][0-9]*)$/.test(digits)) return undefined;
   const value = BigInt(digits);
   return isInt64(value) ? value : undefined;
 }

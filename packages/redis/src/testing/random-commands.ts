@@ -59,7 +59,8 @@ export function randomScenario(
 function randomCommand(dice: Dice, table: RandomCommands): Command {
   const words = [...dice.weighted(table)(dice)];
   if (dice.chance(0.02)) words.push(dice.pick(['x', '1', 'NX', '']));
-  if (dice.chance(0.01)) words.pop();
+  // Without its count, `SPOP` would take different members at two servers.
+  if (dice.chance(0.01) && words[0] !== 'SPOP') words.pop();
   const [name, ...others] = words;
   const called = dice.chance(0.2) ? String(name).toLowerCase() : String(name);
   return [called === '' ? 'GET' : called, ...others].map((word) => Buffer.from(word));
@@ -232,4 +233,10 @@ export function wholeScan(dice: Dice): Words {
     ...match,
     ...(dice.chance(0.1) ? wrong : []),
   ];
+}
+
+/** The count of `SRANDMEMBER` and its like. A huge negative one would ask for a huge reply. */
+export function pickCount(dice: Dice): string {
+  if (dice.chance(0.1)) return dice.pick(['x', '', '9223372036854775807', '-9223372036854775808']);
+  return `${dice.pick([1, -1]) * (dice.magnitude(200) - 1)}`;
 }

@@ -1,0 +1,111 @@
+import { latin1 } from '@dle/common/internal';
+import type { Command, Protocol } from '../../backend.js';
+import type { Keyspace } from '../../keyspace.js';
+import { NOT_A_FLOAT, NOT_AN_INTEGER, wrongArity } from '../../protocol/errors.js';
+import { int64Of, isInt64, parseInt64 } from '../../protocol/integers.js';
+import { errorMessage, integerReply, nullReply, OK } from '../../protocol/replies.js';
+import { bulkText, ReplyList, replyOf } from '../../protocol/reply-list.js';
+import { findCollection, openCollection, save } from '../access.js';
+import { type KeyCommand, ONE_KEY, read, write } from '../command.js';
+import { addDecimals } from '../long-double.js';
+import { FLOAT_WORK, NO_NUMBER, OVERFLOW } from '../numbers.js';
+
+const NO_INTEGER_VALUE = errorMessage('ERR hash value is not an integer');
+const NO_FLOAT_VALUE = errorMessage('ERR hash value is not a float');
+const INFINITE_INCREMENT = errorMessage('ERR value is NaN or Infinity');
+
+/** Commands on the fields of a hash that they name. */
+export const FIELD_COMMANDS: readonly KeyCommand[] = [
+  read('hget', 3, ONE_KEY, (words, keyspace, protocol) => {
+    const value = findValue(words, keyspace);
+    return value === undefined ? nullReply(protocol) : replyOf(bulkText(value));
+  }),
+  read('hexists', 3, ONE_KEY, (words, keyspace) =>
+    integerReply(findValue(words, keyspace) === undefined ? 0 : 1),
+  ),
+  read('hstrlen', 3, ONE_KEY, (words, keyspace) =>
+    integerReply(findValue(words, keyspace)?.length ?? 0),
+  ),
+  read('hmget', -3, ONE_KEY, getFields),
+  write('hset', -4, ONE_KEY, (words, keyspace) =>
+    words.length % 2 === 1 ? wrongArity('hset') : integerReply(setFields(words, keyspace)),
+  ),
+  write('hmset', -4, ONE_KEY, (words, keyspace) => {
+    if (words.length % 2 === 1) return wrongArity('hmset');
+    setFields(words, keyspace);
+    return OK;
+  }),
+  write('hsetnx', 4, ONE_KEY, (words, keyspace) =>
+    integerReply(findValue(words, keyspace) === undefined ? setFields(words, keyspace) : 0),
+  ),
+  write('hdel', -3, ONE_KEY, deleteFields),
+  write('hincrby', 4, ONE_KEY, addInteger),
+  write('hincrbyfloat', 4, ONE_KEY, addFloat),
+];
+
+function findValue(words: Command, keyspace: Keyspace): string | undefined {
+  return findCollection(keyspace, words[1]!, 'hash')?.items.get(latin1(words[2]!));
+}
+
+function getFields(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
+  const hash = findCollection(keyspace, words[1]!, 'hash');
+  const absent = latin1(nullReply(protocol));
+  const reply = new ReplyList();
+  for (let at = 2; at < words.length; at++) {
+    const value = hash?.items.get(latin1(words[at]!));
+    reply.addEncoded(value === undefined ? absent : bulkText(value));
+  }
+  return replyOf(reply.array());
+}
+
+/** Returns the number of new fields. */
+function setFields(words: Command, keyspace: Keyspace): number {
+  const hash = openCollection(keyspace, words[1]!, 'hash');
+  const { items } = hash;
+  const before = items.size;
+  for (let at = 2; at < words.length; at += 2)
+    items.set(latin1(words[at]!), latin1(words[at + 1]!));
+  save(keyspace, words[1]!, hash, 'hset');
+  return items.size - before;
+}
+
+function deleteFields(words: Command, keyspace: Keyspace): Uint8Array {
+  const hash = findCollection(keyspace, words[1]!, 'hash');
+  if (hash === undefined) return integerReply(0);
+  const { items } = hash;
+  const before = items.size;
+  for (let at = 2; at < words.length; at++) items.delete(latin1(words[at]!));
+  if (items.size < before) save(keyspace, words[1]!, hash, 'hdel');
+  return integerReply(before - items.size);
+}
+
+function addInteger(words: Command, keyspace: Keyspace): Uint8Array {
+  const increment = parseInt64(words[3]!);
+  if (increment === undefined) return NOT_AN_INTEGER;
+  const hash = openCollection(keyspace, words[1]!, 'hash');
+  const field = latin1(words[2]!);
+  const value = int64Of(hash.items.get(field) ?? '0');
+  if (value === undefined) return NO_INTEGER_VALUE;
+  const sum = value + increment;
+  if (!isInt64(sum)) return OVERFLOW;
+  hash.items.set(field, `${sum}`);
+  save(keyspace, words[1]!, hash, 'hincrby');
+  return integerReply(sum);
+}
+
+function addFloat(words: Command, keyspace: Keyspace): Uint8Array {
+  keyspace.spend?.(2 * FLOAT_WORK);
+  const increment = latin1(words[3]!);
+  const alone = addDecimals('0', increment);
+  if (alone === undefined) return NOT_A_FLOAT;
+  if (alone === 'infinite') return INFINITE_INCREMENT;
+  const hash = openCollection(keyspace, words[1]!, 'hash');
+  const field = latin1(words[2]!);
+  const value = hash.items.get(field);
+  const sum = value === undefined ? alone : addDecimals(value, increment);
+  if (sum === undefined) return NO_FLOAT_VALUE;
+  if (sum === 'infinite') return NO_NUMBER;
+  hash.items.set(field, sum);
+  save(keyspace, words[1]!, hash, 'hincrbyfloat');
+  return replyOf(bulkText(sum));
+}

@@ -1,0 +1,65 @@
+import type { Command, Protocol } from '../../backend.js';
+import type { Keyspace } from '../../keyspace.js';
+import { EMPTY_ARRAY, integerReply, nullReply } from '../../protocol/replies.js';
+import { bulkText, ReplyList, replyOf } from '../../protocol/reply-list.js';
+import { isWord } from '../../protocol/words.js';
+import { findCollection, random } from '../access.js';
+import { BAD_SYNTAX, refusal } from '../arguments.js';
+import { type KeyCommand, ONE_KEY, read } from '../command.js';
+import { scanMembers } from '../member-scan.js';
+import { randomCountIn, visitRandom } from '../random-members.js';
+
+const TOO_MANY_PAIRS = refusal('value is out of range');
+
+type Add = (reply: ReplyList, field: string, value: string) => void;
+
+const addField: Add = (reply, field) => reply.add(field);
+const addValue: Add = (reply, _field, value) => reply.add(value);
+const addPair: Add = (reply, field, value) =>
+  reply.addEncoded(`*2\r\n${bulkText(field)}${bulkText(value)}`);
+const addBoth: Add = (reply, field, value) => {
+  reply.add(field);
+  reply.add(value);
+};
+
+/** Commands that count or list the fields of a hash. */
+export const HASH_LISTING_COMMANDS: readonly KeyCommand[] = [
+  read('hlen', 2, ONE_KEY, (words, keyspace) =>
+    integerReply(findCollection(keyspace, words[1]!, 'hash')?.items.size ?? 0),
+  ),
+  read('hkeys', 2, ONE_KEY, (words, keyspace) => replyOf(list(words, keyspace, addField).array())),
+  read('hvals', 2, ONE_KEY, (words, keyspace) => replyOf(list(words, keyspace, addValue).array())),
+  read('hgetall', 2, ONE_KEY, (words, keyspace, protocol) =>
+    replyOf(list(words, keyspace, addBoth).map(protocol)),
+  ),
+  read('hscan', -3, ONE_KEY, (words, keyspace) => scanMembers(words, keyspace, 'hash', addBoth)),
+  read('hrandfield', -2, ONE_KEY, (words, keyspace, protocol) =>
+    (words.length === 2 ? randomField : randomFields)(words, keyspace, protocol),
+  ),
+];
+
+function list(words: Command, keyspace: Keyspace, add: Add): ReplyList {
+  const hash = findCollection(keyspace, words[1]!, 'hash');
+  const reply = new ReplyList();
+  for (const at = hash?.items.first(); at?.isItem; at.next()) add(reply, at.key, at.value);
+  return reply;
+}
+
+function randomField(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
+  const at = findCollection(keyspace, words[1]!, 'hash')?.items.pick(() => random(keyspace));
+  return at === undefined ? nullReply(protocol) : replyOf(bulkText(at.key));
+}
+
+function randomFields(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
+  const count = randomCountIn(words[2]!);
+  const withValues = words.length > 3;
+  if (words.length > 4 || (withValues && !isWord(words[3]!, 'withvalues'))) throw BAD_SYNTAX;
+  if (withValues && Math.abs(count) >= 2 ** 62) throw TOO_MANY_PAIRS;
+  const hash = findCollection(keyspace, words[1]!, 'hash');
+  if (hash === undefined) return EMPTY_ARRAY;
+  const addWithValue = protocol === 2 ? addBoth : addPair;
+  const add = withValues ? addWithValue : addField;
+  const reply = new ReplyList();
+  visitRandom(hash.items, count, keyspace, (field, value) => add(reply, field, value));
+  return replyOf(reply.array());
+}

@@ -1,0 +1,39 @@
+import { latin1 } from '@dle/common/internal';
+
+/*
+ * The keys of the tree of a set. Redis returns a small set of integers in numeric order, and
+ * applications rely on it, so the keys of integers sort like their numbers:
+ *
+ *     an integer                       0, 64 + its length, its digits
+ *     a negative integer               0, 64 - its length, 9 minus each digit
+ *     a member that begins with a 0    0, 255, the member
+ *     any other member                 the member
+ */
+
+const MARK = '\0';
+const ESCAPE = '\0\xff';
+const ZERO_LENGTH = 64;
+const INTEGER = /^(?:0|-?[1-9]\d{0,18})$/;
+
+export function keyOf(word: Uint8Array): string {
+  const member = latin1(word);
+  if (!INTEGER.test(member)) return member.startsWith(MARK) ? ESCAPE + member : member;
+  if (!member.startsWith('-'))
+    return MARK + String.fromCharCode(ZERO_LENGTH + member.length) + member;
+  return MARK + String.fromCharCode(ZERO_LENGTH - member.length) + complement(member.slice(1));
+}
+
+export function memberOf(key: string): string {
+  if (!key.startsWith(MARK)) return key;
+  return key.charCodeAt(1) > ZERO_LENGTH ? key.slice(2) : `-${complement(key.slice(2))}`;
+}
+
+export function isIntegerKey(key: string): boolean {
+  return key.startsWith(MARK) && !key.startsWith(ESCAPE);
+}
+
+function complement(digits: string): string {
+  let result = '';
+  for (const digit of digits) result += 9 - Number(digit);
+  return result;
+}
