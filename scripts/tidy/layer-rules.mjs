@@ -69,7 +69,7 @@ const ROWS = {
     ['sessions'],
     ['kv'],
     ['watch', 'admin'],
-    ['queue'],
+    ['queue', 'replicate'],
     ['cli'],
   ],
   'packages/redis': [['protocol', 'collections'], ['commands'], ['port']],

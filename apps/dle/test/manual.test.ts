@@ -25,6 +25,7 @@ const PAGES = [
   'docs/client.md',
   'docs/coordination.md',
   'docs/jobs.md',
+  'docs/replicate.md',
   'docs/store.md',
   'docs/commands.md',
   'docs/errors.md',

@@ -58,9 +58,16 @@ import {
 } from './kv/writes.js';
 import { Queue, type QueueOptions } from './queue/queue.js';
 import { Queues } from './queue/queues.js';
+import type { StateMachine } from './replicate/machine.js';
+import {
+  type CopyComponents,
+  MachineCopy,
+  type ReplicateOptions,
+} from './replicate/machine-copy.js';
 import { type Lock, type LockOptions, Locks } from './sessions/locks.js';
 import type { Session } from './sessions/session.js';
 import { type SessionOptions, Sessions } from './sessions/sessions.js';
+import { closedError } from './sessions/shared-session.js';
 import { StateEvents, type StateListener } from './sessions/state-events.js';
 import { Transactions } from './sessions/transactions.js';
 import {
@@ -111,6 +118,7 @@ export class Client implements AsyncDisposable {
   readonly #watches: Watches;
   readonly #liveMaps: LiveMaps;
   readonly #queues: Queues;
+  readonly #copies: CopyComponents['copies'] = new Set();
   readonly #membership: Membership;
   readonly #states: StateEvents;
   #closing: Promise<void> | undefined;
@@ -408,6 +416,22 @@ export class Client implements AsyncDisposable {
   }
 
   /**
+   * Makes `machine` a copy of the replicated state machine `name`: all copies apply the same
+   * commands in the same order. Resolves when the copy has caught up.
+   *
+   * @throws DleError `DLE_COPY_STOPPED`
+   */
+  replicate<Command, Result>(
+    name: string,
+    machine: StateMachine<Command, Result>,
+    options?: ReplicateOptions<Command>,
+  ): Promise<MachineCopy<Command, Result>> {
+    if (this.#closing !== undefined) return Promise.reject(closedError(true, undefined));
+    const components = { client: this, calls: this.#calls, copies: this.#copies };
+    return MachineCopy.open(components, name, machine, options);
+  }
+
+  /**
    * Opens a session. The session ends if the cluster hears nothing from this client for `ttlMs`, 30
    * seconds by default.
    */
@@ -537,8 +561,8 @@ export class Client implements AsyncDisposable {
   }
 
   /**
-   * Closes all workers, sessions and connections. Calls in progress reject, the loops of watches
-   * end, and the client accepts no more calls. Idempotent.
+   * Closes all copies, workers, sessions and connections. Calls in progress reject, the loops of
+   * watches end, and the client accepts no more calls. Idempotent.
    */
   close(): Promise<void> {
     this.#closing ??= this.#close();
@@ -555,6 +579,7 @@ export class Client implements AsyncDisposable {
     const { components } = this.#calls;
     this.#puts.flush();
     this.#gets.flush();
+    if (this.#copies.size > 0) await Promise.all([...this.#copies].map((copy) => copy.close()));
     if (this.#queues.workers.size > 0) await this.#queues.close();
     if (this.#sessions.isInUse) await this.#sessions.close();
     const closed = components.pool.close();

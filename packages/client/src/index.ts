@@ -48,6 +48,14 @@ export type { JobHandler, JobRun } from './queue/attempt.js';
 export { NoRetryError, RetryAfterError } from './queue/job-errors.js';
 export type { AddOptions, JobOptions, Queue, QueuedJob, QueueOptions } from './queue/queue.js';
 export type { Worker, WorkOptions } from './queue/worker.js';
+export type {
+  CommandContext,
+  RestoreContext,
+  SnapshotContext,
+  SnapshotData,
+  StateMachine,
+} from './replicate/machine.js';
+export type { MachineCopy, ReplicateOptions } from './replicate/machine-copy.js';
 export { Lock, type LockOptions } from './sessions/locks.js';
 export { Session } from './sessions/session.js';
 export type { SessionOptions } from './sessions/sessions.js';

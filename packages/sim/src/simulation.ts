@@ -17,6 +17,7 @@ import {
   isServing,
   isSettled,
   isWhole,
+  mayLoseData,
   membersOf,
   settledConfiguration,
 } from './cluster/at-rest.js';
@@ -139,12 +140,6 @@ export async function simulate(
   }
 }
 
-/** Whether the other members have all important data of `machine`. */
-function canDoWithout(cluster: SimCluster, { id }: Machine): boolean {
-  const { voters = [], learners = [] } = settledConfiguration(cluster) ?? {};
-  return learners.includes(id) || (voters.length >= 3 && voters.includes(id));
-}
-
 class Simulation {
   readonly #seed: number;
   readonly #runHistory: RunHistory;
@@ -217,11 +212,7 @@ class Simulation {
     const cluster = this.#cluster;
     const { time } = cluster;
     const operator = new Operator(cluster, this.#plan.operator, OPERATOR_HOST);
-    const mayWipe = (machine: Machine): boolean =>
-      operator.isSure &&
-      cluster.wiped.size === 0 &&
-      (cluster.damaged.size === 0 || isWhole(cluster)) &&
-      canDoWithout(cluster, machine);
+    const mayWipe = (machine: Machine): boolean => operator.isSure && mayLoseData(cluster, machine);
     const { prefix = Number.POSITIVE_INFINITY, without = new Set() } = this.#options;
     const components = { cluster, clientHosts: [...workload.hosts, OPERATOR_HOST], mayWipe };
     this.#nemesis = new Nemesis(components, this.#plan, { without });

@@ -10,6 +10,11 @@ export class ExpectedCluster {
   #cluster: string | undefined;
   #address = '';
 
+  /** Undefined until the client has reached a node of a cluster. */
+  get id(): string | undefined {
+    return this.#cluster;
+  }
+
   /** Address of the first node. */
   get address(): string {
     return this.#address;

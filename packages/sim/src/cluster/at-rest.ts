@@ -50,6 +50,16 @@ export function isWhole(cluster: Machines): boolean {
   });
 }
 
+/** Whether the other members have all important data of `machine`. */
+export function mayLoseData(
+  cluster: Machines & Readonly<Record<'wiped' | 'damaged', ReadonlySet<Machine>>>,
+  { id }: Machine,
+): boolean {
+  if (cluster.wiped.size > 0 || (cluster.damaged.size > 0 && !isWhole(cluster))) return false;
+  const { voters = [], learners = [] } = settledConfiguration(cluster) ?? {};
+  return learners.includes(id) || (voters.length >= 3 && voters.includes(id));
+}
+
 /** Returns the configuration, or undefined during a change. */
 export function settledConfiguration({ machines }: Machines): Configuration | undefined {
   const leader = leadingCore(machines);

@@ -1,0 +1,210 @@
+// @module-tag long
+
+/** Runs the examples of docs/replicate.md that need several processes, and kills these. */
+
+import { type ChildProcess, execFile, fork } from 'node:child_process';
+import { once } from 'node:events';
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { rounds } from '@dle/common/testing';
+import { Certificates, createClusterOfLevel, freePorts, ProcessCluster } from '@dle/server/testing';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { Client, createNode, type NodeOptions } from '../src/index.js';
+
+vi.setConfig({ testTimeout: 240_000 });
+
+const REPOSITORY = fileURLToPath(new URL('../../..', import.meta.url));
+const SQLITE = join(REPOSITORY, '.cache/sqlite/node_modules/better-sqlite3');
+const hasSqlite = existsSync(join(SQLITE, 'build/Release/better_sqlite3.node'));
+const PATIENCE = { timeout: 90_000, interval: 50 };
+
+/** Returns a folder in which dle is installed, with the files that the manual shows. */
+function newFolder(): string {
+  const folder = mkdtempSync(join(tmpdir(), 'dle-replicate-'));
+  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  mkdirSync(join(folder, 'node_modules'));
+  symlinkSync(join(REPOSITORY, 'apps/dle'), join(folder, 'node_modules/dle'));
+  symlinkSync(SQLITE, join(folder, 'node_modules/better-sqlite3'));
+  const page = readFileSync(join(REPOSITORY, 'docs/replicate.md'), 'utf8');
+  for (const [, name, source] of page.matchAll(/^```js\n\/\/ (\w+\.mjs)\n(.*?)^```/gms)) {
+    writeFileSync(join(folder, name!), source!);
+  }
+  return folder;
+}
+
+function run(folder: string, file: string, words: readonly unknown[]): ChildProcess {
+  const child = fork(file, words.map(String), { cwd: folder, execArgv: [] });
+  onTestFinished(() => kill(child));
+  return child;
+}
+
+async function kill(child: ChildProcess): Promise<void> {
+  if (child.kill('SIGKILL')) await once(child, 'exit');
+}
+
+it('three processes of one application are a service that outlives each of them', async () => {
+  const folder = newFolder();
+  const ports = await freePorts(6);
+  const peers = ports.slice(3).map((port) => `127.0.0.1:${port}`);
+  const start = (at: number) => run(folder, 'counter.mjs', [at + 1, ports[at], ...peers]);
+  const ask = async (at: number, method: string): Promise<string> =>
+    (await fetch(`http://127.0.0.1:${ports[at]}`, { method })).text();
+  const children = [0, 1, 2].map(start);
+  for (const at of [0, 1, 2]) await expect.poll(() => ask(at, 'GET'), PATIENCE).toBe('0\n');
+  for (const at of [0, 1, 2]) {
+    await kill(children[at]!);
+    const other = (at + 1) % 3;
+    await expect.poll(() => ask(other, 'GET'), PATIENCE).toBe(`${at}\n`);
+    // On a slow machine, the answer may be a timeout after the command has taken effect.
+    expect([`${at + 1}\n`, 'DLE_OUTCOME_UNKNOWN\n']).toContain(await ask(other, 'POST'));
+    children[at] = start(at);
+    await expect.poll(() => ask(at, 'GET'), PATIENCE).toBe(`${at + 1}\n`);
+  }
+});
+
+interface Report {
+  readonly booked?: [rowid: number, seat: string, guest: string];
+  readonly rows?: [rowid: number, seat: string, guest: string, time: number][];
+  readonly applies?: number;
+  readonly restores?: number;
+}
+
+it.runIf(hasSqlite)(
+  'SQLite files end equal while copies and leaders are killed (needs better-sqlite3)',
+  async () => {
+    const folder = newFolder();
+    copyFileSync(new URL('support/book-seats.mjs', import.meta.url), join(folder, 'book.mjs'));
+    const cluster = await ProcessCluster.create();
+    onTestFinished(() => cluster.destroy());
+    cluster.startAll();
+    await cluster.leader(PATIENCE.timeout);
+    const booked: NonNullable<Report['booked']>[] = [];
+    const start = (at: number): ChildProcess =>
+      run(folder, 'book.mjs', [`${at}.db`, cluster.endpoints]).on('message', (report: Report) => {
+        if (report.booked !== undefined) booked.push(report.booked);
+      });
+    const progress = (): Promise<void> => {
+      const { length } = booked;
+      return expect.poll(() => booked.length, PATIENCE).toBeGreaterThan(length + 200);
+    };
+    const ask = (child: ChildProcess, request: string): Promise<Report> =>
+      new Promise((resolve, reject) => {
+        child.on('message', (report: Report) => report.booked ?? resolve(report));
+        child.once('exit', (code) => reject(new Error(`a copy has ended with ${code}`)));
+        child.send(request);
+      });
+
+    const children = [0, 1, 2].map(start);
+    const client = cluster.client();
+    onTestFinished(() => client.close());
+    // After a kill, the next snapshot may have to wait for the lock of the killed copy.
+    await expect.poll(() => client.get('machine/bookings/head'), PATIENCE).toBeDefined();
+    for (let round = 0; round < 2 + rounds(0.4); round++) {
+      await progress();
+      const leader = cluster.server(await cluster.leader(PATIENCE.timeout));
+      await Promise.all([leader.stop('SIGKILL'), kill(children[round % 3]!)]);
+      leader.start();
+      await progress();
+      children[round % 3] = start(round % 3);
+    }
+    await Promise.all(children.map((child) => ask(child, 'stop')));
+    const late = start(3);
+    await ask(late, 'stop');
+    const reports = await Promise.all([...children, late].map((child) => ask(child, 'report')));
+    const rows = reports[0]!.rows!;
+    for (const report of reports) expect(report.rows).toEqual(rows);
+    expect(reports[3]!.restores).toBeGreaterThan(0);
+    expect(booked.map(([rowid]) => rows[rowid - 1]?.slice(0, 3))).toEqual(booked);
+    // Each guest is one command. Most have no seat, so only this shows a second apply.
+    expect(new Set(rows.map(([, , guest]) => guest)).size).toBe(rows.length);
+
+    await kill(late);
+    const again = run(folder, 'book.mjs', ['3.db', cluster.endpoints, 'idle']);
+    expect(await ask(again, 'report')).toEqual({ rows, applies: 0, restores: 0 });
+  },
+);
+
+/** Returns a counter that stores itself in `disk`. */
+function counterOn(disk: { total: number; applied?: string }) {
+  return {
+    apply: (amount: number) => (disk.total += amount),
+    snapshot: () => `${disk.total}`,
+    restore: (bytes: Uint8Array) => (disk.total = Number(bytes)),
+    applied: disk.applied,
+    transaction(applied: string, change: () => void): void {
+      change();
+      disk.applied = applied;
+    },
+    isFatal: () => true,
+  };
+}
+
+async function nodeWithClient(options: NodeOptions, tls?: { ca: Buffer }): Promise<Client> {
+  const node = await createNode(options);
+  const client = new Client({ endpoints: [node.address], tls, requestTimeoutMs: PATIENCE.timeout });
+  onTestFinished(async () => {
+    await client.close();
+    await node.close();
+  });
+  return client;
+}
+
+it('a machine continues after a restore or a load, over TLS, but not with its old file', async () => {
+  const folder = newFolder();
+  const [first, second, third] = await freePorts(3);
+  const dle = (...words: string[]) =>
+    promisify(execFile)(process.execPath, [join(REPOSITORY, 'apps/dle/bin/dle.js'), ...words], {
+      cwd: folder,
+    });
+  const at = (port: number | undefined) => ['--endpoints', `127.0.0.1:${port}`, '--timeout', '90s'];
+  const client = await nodeWithClient({ port: first!, dataDir: join(folder, 'first') });
+  const disk = { total: 0 };
+  const writer = await client.replicate('m', counterOn({ total: 0 }), { snapshotAfterBytes: 500 });
+  for (let count = 0; count < 30; count++) await writer.submit(1);
+  await writer.close();
+  const [, dump] = await Promise.all([dle('backup', 'b', ...at(first)), dle('dump', ...at(first))]);
+  await (await client.replicate('m', counterOn(disk))).submit(1_000);
+
+  writeFileSync(join(folder, 'dump.jsonl'), dump.stdout);
+  const loaded = await nodeWithClient({ port: second!, dataDir: join(folder, 'second') });
+  await dle('load', 'dump.jsonl', ...at(second));
+  await dle('restore', 'b', '--data-dir', 'third', '--advertise', `127.0.0.1:${third}`);
+  const files = new Certificates(folder);
+  files.authority();
+  files.make('node');
+  const [tlsCert, tlsKey, tlsCa] = ['node.crt', 'node.key', 'ca.crt'].map((one) => files.path(one));
+  const tls = { tls: 'required', tlsCert: tlsCert!, tlsKey: tlsKey!, tlsCa: tlsCa! } as const;
+  const restored = await nodeWithClient(
+    { port: third!, dataDir: join(folder, 'third'), ...tls },
+    { ca: readFileSync(tlsCa!) },
+  );
+  for (const other of [loaded, restored]) {
+    const refusal = { code: 'DLE_COPY_STOPPED', details: { reason: 'foreignState' } };
+    await expect(other.replicate('m', counterOn(disk))).rejects.toMatchObject(refusal);
+    expect(await (await other.replicate('m', counterOn({ total: 0 }))).submit(2)).toBe(32);
+    expect(await (await other.replicate('m', counterOn({ total: 0 }))).submit(3)).toBe(35);
+  }
+});
+
+it('a cluster of the first release refuses a machine until its upgrade is finished', async () => {
+  const dataDir = newFolder();
+  const [port] = await freePorts(1);
+  await createClusterOfLevel(1, dataDir, port!);
+  const client = await nodeWithClient({ port: port!, dataDir });
+  const counter = counterOn({ total: 0 });
+  await expect(client.replicate('m', counter)).rejects.toMatchObject({ code: 'DLE_UNSUPPORTED' });
+  await client.finishUpgrade();
+  expect(await (await client.replicate('m', counter)).submit(1)).toBe(1);
+});

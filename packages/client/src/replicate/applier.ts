@@ -1,0 +1,243 @@
+import {
+  bytesOf,
+  type Codec,
+  concatBytes,
+  DleError,
+  isBytes,
+  isDleError,
+  type StoredBytes,
+  storedView,
+} from '@dle/common';
+import { withResolvers } from '@dle/common/internal';
+import { stoppedError, tooOldError } from './copy-errors.js';
+import { type Group, type Head, isPlace, type Place, revisionOf, START } from './layout.js';
+import { type CommandContext, isLocalFailure, type StateMachine } from './machine.js';
+import { partsOf } from './snapshot-parts.js';
+
+export interface LoggedGroup extends Group {
+  readonly place: Place;
+}
+
+/** What `apply` has thrown as its answer. */
+export class Thrown {
+  readonly error: unknown;
+
+  constructor(error: unknown) {
+    this.error = error;
+  }
+}
+
+export interface ApplierComponents<Command> {
+  readonly machine: StateMachine<Command>;
+  readonly codec: Codec<Command>;
+  /**
+   * Called before a group is applied. For a group of this copy, it returns the function that takes
+   * the answers, each a result or a `Thrown`.
+   */
+  readonly claim: (group: Group) => ((answers: readonly unknown[]) => void) | undefined;
+}
+
+/** Machines that a copy uses or has changed. A second copy would apply their commands again. */
+const taken = new WeakSet<object>();
+
+/** Makes all calls of the application's machine, and knows which commands its state contains. */
+export class Applier<Command> {
+  readonly version: number;
+  readonly #components: ApplierComponents<Command>;
+  #place: Place = START;
+  #origin = '';
+  #isApplying = false;
+  #hasChanged = false;
+  #pause: Promise<void> | undefined;
+
+  /** @throws DleError `DLE_INVALID_ARGUMENT` */
+  constructor(components: ApplierComponents<Command>) {
+    if (taken.has(components.machine)) {
+      const message = 'replicate: another copy has used this machine: create a new one';
+      throw new DleError('DLE_INVALID_ARGUMENT', message);
+    }
+    taken.add(components.machine);
+    this.#components = components;
+    this.version = components.machine.version ?? 1;
+  }
+
+  /** The last command that the state contains. */
+  get place(): Place {
+    return this.#place;
+  }
+
+  /** Whether the caller runs inside `apply`. */
+  get isApplying(): boolean {
+    return this.#isApplying;
+  }
+
+  /** Pending while a snapshot reads the state, which must not change meanwhile. */
+  get pause(): Promise<void> | undefined {
+    return this.#pause;
+  }
+
+  /**
+   * Continues where a machine on disk has stopped. `origin` identifies the log: its revisions mean
+   * nothing in another one.
+   *
+   * @throws DleError `DLE_COPY_STOPPED`
+   */
+  begin(origin: string): void {
+    this.#origin = origin;
+    const { applied } = this.#components.machine;
+    if (!applied) return;
+    const place = applied.slice(origin.length + 1);
+    if (!applied.startsWith(`${origin}/`) || !isPlace(place)) {
+      const why =
+        'its stored state comes from another cluster or machine, or from before a restore: ' +
+        'move that state away, and start with an empty one';
+      throw stoppedError('foreignState', why);
+    }
+    this.#place = place;
+  }
+
+  /** Lets the application retry a failed start with the same machine, if that is safe. */
+  abandon(): void {
+    if (!this.#hasChanged) taken.delete(this.#components.machine);
+  }
+
+  /** Applies the groups in one transaction of the machine. @throws DleError `DLE_COPY_STOPPED` */
+  apply(groups: readonly LoggedGroup[]): void {
+    const receivers = groups.map(this.#components.claim);
+    // A copy that cannot read a group applies no part of it.
+    const commands = groups.map((group) => this.#decode(group));
+    let answers: unknown[][] = [];
+    this.#advance(groups.at(-1)!.place, () => {
+      answers = groups.map(({ place, now, version }, at) => {
+        const context = Object.freeze({ revision: revisionOf(place), now, version });
+        return commands[at]!.map((command) => this.#applyOne(command, context));
+      });
+    });
+    for (const [at, receive] of receivers.entries()) receive?.(answers[at]!);
+  }
+
+  /**
+   * Replaces the state. A machine on disk stores the new place last. After a crash before that, its
+   * old place makes it restore again.
+   *
+   * @throws DleError `DLE_COPY_STOPPED`, and the error of `chunks`, even if the machine ignores it
+   */
+  async restore(head: Head, chunks: AsyncIterable<StoredBytes>): Promise<void> {
+    const { machine } = this.#components;
+    if (head.version > this.version) throw tooOldError('the snapshot', head.version, this.version);
+    const context = { revision: revisionOf(head.place), version: head.version };
+    this.#hasChanged = true;
+    let interruption: unknown;
+    async function* read(): AsyncGenerator<StoredBytes> {
+      try {
+        for await (const chunk of chunks) yield chunk;
+      } catch (thrown) {
+        interruption = thrown;
+        throw thrown;
+      }
+    }
+    try {
+      if (machine.restoreChunks !== undefined) await machine.restoreChunks(read(), context);
+      else await machine.restore!(await joined(read()), context);
+    } catch (cause) {
+      interruption ??= stoppedError('restore', 'restore has failed', cause);
+    }
+    if (interruption !== undefined) throw interruption;
+    this.#advance(head.place, () => {});
+  }
+
+  /** Passes the parts of a snapshot to `store`. Returns the place of the snapshot. */
+  async snapshot(store: (part: Uint8Array) => Promise<void>): Promise<Place> {
+    const place = this.#place;
+    const { promise: pause, resolve } = withResolvers();
+    const resume = (): void => {
+      if (this.#pause === pause) this.#pause = undefined;
+      resolve();
+    };
+    this.#pause = pause;
+    try {
+      const data = await this.#components.machine.snapshot({ revision: revisionOf(place), resume });
+      const isWhole = typeof data === 'string' || isBytes(data);
+      if (!isWhole && !isIterable(data)) {
+        const message = 'snapshot must return bytes, a string, or an iterable or stream of them';
+        throw new DleError('DLE_INVALID_ARGUMENT', message);
+      }
+      // Bytes are copied, because they may be the state itself.
+      const chunks = isWhole ? [new Uint8Array(bytesOf(data, 'a snapshot'))] : data;
+      if (isWhole) resume();
+      for await (const part of partsOf(chunks, resume)) await store(part);
+      return place;
+    } finally {
+      resume();
+    }
+  }
+
+  #decode({ commands, version }: Group): Command[] {
+    if (version > this.version) throw tooOldError('a command', version, this.version);
+    const { codec } = this.#components;
+    try {
+      return commands.map((bytes) => codec.decode(bytes));
+    } catch (cause) {
+      throw stoppedError('decode', 'its codec cannot decode a command', cause);
+    }
+  }
+
+  /** Calls `change` in a transaction of the machine, and makes sure that it ran once, to its end. */
+  #advance(place: Place, change: () => void): void {
+    const { machine } = this.#components;
+    let calls = 0;
+    let failure: unknown;
+    const run = (): void => {
+      try {
+        if (++calls === 1) change();
+      } catch (thrown) {
+        failure = thrown;
+        throw thrown;
+      }
+    };
+    this.#isApplying = true;
+    this.#hasChanged = true;
+    try {
+      if (machine.transaction === undefined) run();
+      else if (isThenable(machine.transaction(`${this.#origin}/${place}`, run)) || calls !== 1) {
+        failure ??= stoppedError('apply', 'transaction must call run once, and return no promise');
+      }
+    } catch (cause) {
+      failure ??= cause;
+    } finally {
+      this.#isApplying = false;
+      // A late call of `run` applies nothing.
+      calls++;
+    }
+    if (isDleError(failure, 'DLE_COPY_STOPPED')) throw failure;
+    if (failure !== undefined) throw stoppedError('apply', 'its machine has failed', failure);
+    this.#place = place;
+  }
+
+  #applyOne(command: Command, context: CommandContext): unknown {
+    const { machine } = this.#components;
+    let result: unknown;
+    try {
+      result = machine.apply(command, context);
+    } catch (error) {
+      if (!isLocalFailure(error) && !machine.isFatal?.(error)) return new Thrown(error);
+      throw stoppedError('apply', `apply has failed at revision ${context.revision}`, error);
+    }
+    if (isThenable(result)) throw stoppedError('apply', 'apply has returned a promise');
+    return result;
+  }
+}
+
+async function joined(chunks: AsyncIterable<StoredBytes>): Promise<StoredBytes> {
+  const all: StoredBytes[] = [];
+  for await (const chunk of chunks) all.push(chunk);
+  return all.length === 1 ? all[0]! : storedView(concatBytes(all));
+}
+
+function isThenable(value: unknown): boolean {
+  return typeof (value as PromiseLike<unknown> | undefined)?.then === 'function';
+}
+
+function isIterable(value: unknown): boolean {
+  return Symbol.iterator in Object(value) || Symbol.asyncIterator in Object(value);
+}

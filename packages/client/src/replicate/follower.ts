@@ -1,0 +1,198 @@
+import { type Clock, DleError, isDleError } from '@dle/common';
+import { endOfTurn } from '@dle/common/internal';
+import type { CallOptions } from '../base/client-options.js';
+import { Notifier } from '../base/notifier.js';
+import { BACKOFFS, backOff, type RetryComponents, retry } from '../base/retry.js';
+import type { KvCalls } from '../kv-calls.js';
+import type { Change, WatchEvent } from '../watch/watch.js';
+import type { Applier, LoggedGroup } from './applier.js';
+import { changedKeysError } from './copy-errors.js';
+import { decodeGroup, type Head, type Place, parseHead, START } from './layout.js';
+import type { MachineLog } from './machine-log.js';
+import { chunksOf } from './snapshot-parts.js';
+
+/**
+ * How long a watch may lag behind a command that a call has seen, in milliseconds. Then its
+ * connection may be dead. The time doubles with each restart, so that a large command gets through.
+ */
+const PATIENCE_MS = 1_000;
+/** After applying for so long, the copy lets the event loop run, which a node may share. */
+const SLICE_MS = 10;
+/** A copy that catches up applies groups in one transaction until it has so many commands. */
+const TRANSACTION_COMMANDS = 250;
+
+export interface FollowerComponents {
+  readonly client: KvCalls;
+  readonly runtime: RetryComponents & { readonly clock: Clock };
+  readonly log: MachineLog;
+  readonly applier: Applier<unknown>;
+  /** Aborts when the copy ends. */
+  readonly signal: AbortSignal;
+  /** Receives unusual errors after which the follower retries. */
+  readonly report: (error: unknown) => void;
+}
+
+/** Brings the commands of the log to the applier: in order, each once, and without gaps. */
+export class Follower {
+  readonly #components: FollowerComponents;
+  readonly #progress: Notifier;
+  #head: Head | undefined;
+  #watch: AsyncGenerator<WatchEvent, void> | undefined;
+  /** When the copy has last made progress or restarted its watch. */
+  #movedAt = 0;
+  #patienceMs = PATIENCE_MS;
+  #busyMs = 0;
+
+  constructor(components: FollowerComponents) {
+    this.#components = components;
+    this.#progress = new Notifier(components.runtime.clock);
+  }
+
+  /** The size of the newest snapshot that this copy knows of. */
+  get snapshotBytes(): number {
+    return this.#head?.bytes ?? 0;
+  }
+
+  /** Catches up for the first time. Returns the revision after which to follow. */
+  start(limits: CallOptions): Promise<number> {
+    const { runtime, signal } = this.#components;
+    const canRetry = (error: unknown): boolean => isDleError(error, 'DLE_CURSOR_LOST');
+    return retry(runtime, { backoff: BACKOFFS.state, signal, canRetry }, () =>
+      this.#catchUp(limits),
+    );
+  }
+
+  /** Resolves when the copy has ended. Rejects with an error that must end it. */
+  async follow(start: number): Promise<void> {
+    const { client, runtime, log, signal, report } = this.#components;
+    const range = { gte: log.keys.head, lt: log.keys.logEnd };
+    let after: number | undefined = start;
+    for (let failures = 0; !signal.aborted; ) {
+      try {
+        if (failures > 0) await backOff(runtime, BACKOFFS.state, failures, signal);
+        after ??= await this.#catchUp({ signal });
+        this.#watch = client.watch(range, { after, signal });
+        for await (const { revision, changes } of this.#watch) {
+          await this.#apply(changes.flatMap((change) => this.#take(change) ?? []));
+          after = revision;
+          failures = 0;
+        }
+      } catch (thrown) {
+        if (signal.aborted) return;
+        if (isFinal(thrown)) throw thrown;
+        if (isDleError(thrown, 'DLE_HISTORY_GONE')) after = undefined;
+        else if (!isDleError(thrown, 'DLE_TIMEOUT', 'DLE_CURSOR_LOST')) report(thrown);
+        failures++;
+      }
+    }
+  }
+
+  /** Resolves when the state contains the command at `place`, or when `signal` aborts. */
+  async reach(place: Place, signal: AbortSignal): Promise<void> {
+    const { applier, runtime } = this.#components;
+    const { clock } = runtime;
+    const began = clock.now();
+    while (applier.place < place && !signal.aborted) {
+      const leftMs = Math.max(began, this.#movedAt) + this.#patienceMs - clock.now();
+      if (leftMs > 0) await this.#progress.wait(Math.ceil(leftMs), signal);
+      else this.#restartWatch();
+    }
+  }
+
+  #restartWatch(): void {
+    this.#movedAt = this.#components.runtime.clock.now();
+    this.#patienceMs *= 2;
+    void this.#watch?.return();
+  }
+
+  /** Reads the stored keys. Returns a revision up to which the state has all commands. */
+  async #catchUp(limits: CallOptions): Promise<number> {
+    const { log, applier } = this.#components;
+    let state = await log.state(limits);
+    for (;;) {
+      const { head, asOf } = state;
+      this.#head = head;
+      if (this.#needs(head)) {
+        await this.#restore(head, limits);
+        state = await log.state(limits);
+        continue;
+      }
+      const { groups, isLast } = await log.page(applier.place, limits);
+      // Revisions have gaps, so a deleted command does not show. The floor rises before a delete.
+      state = await log.state(limits);
+      if (this.#needs(state.head)) continue;
+      await this.#apply(groups);
+      if (isLast) return asOf;
+    }
+  }
+
+  /** Whether the copy is new, or the log may lack commands that it has not applied. */
+  #needs(head: Head | undefined): head is Head {
+    const { place } = this.#components.applier;
+    return head !== undefined && (place === START || place < head.floor);
+  }
+
+  async #restore(head: Head, limits: CallOptions): Promise<void> {
+    const { log, applier, signal } = this.#components;
+    async function* parts(): AsyncGenerator<Uint8Array> {
+      for (let number = 0; number < head.parts; number++) {
+        const part = await log.part(head, number, limits);
+        if (part !== undefined) yield part;
+        else if ((await log.state(limits)).head?.id === head.id) throw changedKeysError();
+        else throw new DleError('DLE_CURSOR_LOST', 'a newer snapshot has replaced this one');
+      }
+    }
+    while (applier.pause !== undefined) await applier.pause;
+    signal.throwIfAborted();
+    await applier.restore(head, chunksOf(parts(), head.bytes));
+    this.#moved();
+  }
+
+  /** Returns the group of a change that the watch reports, unless the state contains it. */
+  #take({ key, value, revision }: Change): LoggedGroup | undefined {
+    const { log, applier } = this.#components;
+    const name = String(key);
+    const isHead = name === log.keys.head;
+    if (isHead ? value === undefined : !name.startsWith(log.keys.log)) throw changedKeysError();
+    if (isHead) this.#head = parseHead(value);
+    if (isHead || value === undefined) return undefined;
+    const place = log.keys.placeIn(key);
+    // Only `append` writes such a key, and not `dle load`.
+    if (place !== log.placeAt(revision)) throw changedKeysError();
+    return place > applier.place ? { ...decodeGroup(value), place } : undefined;
+  }
+
+  async #apply(groups: readonly LoggedGroup[]): Promise<void> {
+    const { applier, runtime, signal } = this.#components;
+    const { clock } = runtime;
+    for (let from = 0, to = 0; from < groups.length; from = to) {
+      for (let commands = 0; to < groups.length && commands < TRANSACTION_COMMANDS; to++) {
+        commands += groups[to]!.commands.length;
+      }
+      while (applier.pause !== undefined) await applier.pause;
+      signal.throwIfAborted();
+      const began = clock.now();
+      applier.apply(groups.slice(from, to));
+      this.#moved();
+      this.#busyMs += this.#movedAt - began;
+      if (this.#busyMs < SLICE_MS) continue;
+      this.#busyMs = 0;
+      await endOfTurn(clock);
+    }
+  }
+
+  #moved(): void {
+    this.#movedAt = this.#components.runtime.clock.now();
+    this.#patienceMs = PATIENCE_MS;
+    this.#progress.notify();
+  }
+}
+
+/** Whether a retry cannot help. */
+function isFinal(error: unknown): boolean {
+  return (
+    !isDleError(error) ||
+    isDleError(error, 'DLE_COPY_STOPPED', 'DLE_CLOSED', 'DLE_FOREIGN_CLUSTER') ||
+    isDleError(error, 'DLE_FORBIDDEN', 'DLE_UNAUTHENTICATED')
+  );
+}

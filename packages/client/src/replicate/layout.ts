@@ -1,0 +1,178 @@
+/** The keys of a replicated machine and their values. docs/format.md describes them. */
+
+import {
+  bytesOf,
+  DleError,
+  readUint64,
+  type StoredBytes,
+  storedView,
+  writeUint64,
+} from '@dle/common';
+import { latin1 } from '@dle/common/internal';
+import { changedKeysError, stoppedError } from './copy-errors.js';
+
+/** The value of the key `id`. */
+export const FORMAT = '1';
+const MAX_NAME_BYTES = 256;
+const DIGITS = 16;
+
+/**
+ * A place in the log: the end of a log key, `BASE/REVISION`. Places compare as text. The base is 0
+ * until the keys are loaded from a dump. It then keeps new commands after the loaded ones, whose
+ * revisions come from another cluster.
+ */
+export type Place = string;
+
+/** The place before the first command. */
+export const START: Place = '';
+
+export function placeOf(base: number, revision: number): Place {
+  return `${padded(base)}/${padded(revision)}`;
+}
+
+export function baseOf(place: Place): number {
+  return Number(place.slice(0, DIGITS));
+}
+
+/** Returns the revision that the application sees. It rises with the place. */
+export function revisionOf(place: Place): number {
+  return baseOf(place) + Number(place.slice(DIGITS + 1));
+}
+
+export function isPlace(text: unknown): text is Place {
+  return typeof text === 'string' && /^(?:\d{16}\/\d{16})?$/.test(text);
+}
+
+function padded(number: number): string {
+  return String(number).padStart(DIGITS, '0');
+}
+
+export class MachineKeys {
+  readonly prefix: string;
+  readonly head: string;
+  readonly id: string;
+  readonly log: string;
+  /** Follows all keys of the log. */
+  readonly logEnd: string;
+  readonly parts: string;
+  readonly partsEnd: string;
+  readonly unsaved: string;
+  /** The name of the lock of the copy that writes a snapshot. */
+  readonly lock: string;
+  readonly #logBytes: number;
+
+  /** @throws DleError `DLE_INVALID_ARGUMENT` */
+  constructor(name: string) {
+    const isText = typeof name === 'string' && name !== '' && !name.includes('/');
+    if (!isText || bytesOf(name, 'name').length > MAX_NAME_BYTES) {
+      const message = `the name of a machine must be text of 1 to ${MAX_NAME_BYTES} bytes without a slash`;
+      throw new DleError('DLE_INVALID_ARGUMENT', message);
+    }
+    this.prefix = `machine/${name}/`;
+    this.head = `${this.prefix}head`;
+    this.id = `${this.prefix}id`;
+    this.log = `${this.prefix}log/`;
+    this.logEnd = `${this.prefix}log0`;
+    this.parts = `${this.prefix}part/`;
+    this.partsEnd = `${this.prefix}part0`;
+    this.unsaved = `${this.prefix}unsaved`;
+    this.lock = `${this.prefix}writer`;
+    this.#logBytes = bytesOf(this.log, 'name').length;
+  }
+
+  /** Returns the key to which `append` adds the revision. */
+  appendTo(base: number): string {
+    return `${this.log}${padded(base)}/`;
+  }
+
+  /** Returns the place of a key of the log. @throws DleError `DLE_COPY_STOPPED` */
+  placeIn(key: Uint8Array): Place {
+    const place = latin1(key.subarray(this.#logBytes));
+    if (isPlace(place) && place !== START) return place;
+    throw changedKeysError();
+  }
+
+  part(snapshot: string, number: number): string {
+    return `${this.parts}${snapshot}/${padded(number)}`;
+  }
+}
+
+/** Describes the newest complete snapshot. */
+export interface Head {
+  /** The name of its parts. */
+  readonly id: string;
+  /** The last command that it contains. */
+  readonly place: Place;
+  /** Commands before this place may be deleted. It is the place of the snapshot before. */
+  readonly floor: Place;
+  readonly parts: number;
+  readonly bytes: number;
+  readonly version: number;
+}
+
+/** @throws DleError `DLE_COPY_STOPPED` */
+export function parseHead(value: StoredBytes | undefined): Head | undefined {
+  if (value === undefined) return undefined;
+  try {
+    const head = JSON.parse(String(value)) as Head;
+    const hasNumbers = [head.parts, head.bytes, head.version].every(Number.isSafeInteger);
+    if (hasNumbers && isPlace(head.place) && isPlace(head.floor)) return head;
+  } catch (cause) {
+    throw stoppedError('keys', 'the head of its machine is not JSON', cause);
+  }
+  throw changedKeysError();
+}
+
+/** The commands that one copy has sent in one transaction. */
+export interface Group {
+  /** A random number that identifies the copy. */
+  readonly sender: number;
+  /** Counts the groups of the sender. */
+  readonly number: number;
+  readonly now: number;
+  readonly version: number;
+  readonly commands: readonly Uint8Array[];
+}
+
+const HEADER_BYTES = 28;
+/** A length precedes each command, and each chunk of a snapshot. */
+export const LENGTH_BYTES = 4;
+
+export function encodeGroup({ sender, number, now, version, commands }: Group): Uint8Array {
+  let length = HEADER_BYTES;
+  for (const command of commands) length += LENGTH_BYTES + command.length;
+  const bytes = new Uint8Array(length);
+  const view = new DataView(bytes.buffer);
+  writeUint64(view, 0, sender);
+  writeUint64(view, 8, number);
+  writeUint64(view, 16, now);
+  view.setUint32(24, version, true);
+  let at = HEADER_BYTES;
+  for (const command of commands) {
+    view.setUint32(at, command.length, true);
+    bytes.set(command, at + LENGTH_BYTES);
+    at += LENGTH_BYTES + command.length;
+  }
+  return bytes;
+}
+
+/** @throws DleError `DLE_COPY_STOPPED` */
+export function decodeGroup(value: Uint8Array): Group {
+  const bytes = storedView(value);
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  const commands: Uint8Array[] = [];
+  let at = HEADER_BYTES;
+  while (at + LENGTH_BYTES <= bytes.length) {
+    const start = at + LENGTH_BYTES;
+    at = start + view.getUint32(at, true);
+    commands.push(bytes.subarray(start, at));
+  }
+  if (at !== bytes.length) throw changedKeysError();
+  return {
+    sender: readUint64(view, 0),
+    number: readUint64(view, 8),
+    now: readUint64(view, 16),
+    version: view.getUint32(24, true),
+    commands,
+  };
+}

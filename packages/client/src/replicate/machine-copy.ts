@@ -1,0 +1,311 @@
+import {
+  bytesOf,
+  type Codec,
+  checkOptions,
+  DleError,
+  type OptionNames,
+  pooledCopy,
+} from '@dle/common';
+import { offAbort, onAbort, sleep, TypedRecords, withResolvers } from '@dle/common/internal';
+import { CALL_OPTIONS, type CallLimits, type CallOptions } from '../base/client-options.js';
+import { callListener } from '../base/listener-call.js';
+import type { KvCalls } from '../kv-calls.js';
+import { msgpack } from '../msgpack.js';
+import { closedError } from '../sessions/shared-session.js';
+import type { Calls } from '../transport/calls.js';
+import { Applier } from './applier.js';
+import { lateError, messageOf } from './copy-errors.js';
+import { Follower } from './follower.js';
+import { MachineKeys, revisionOf } from './layout.js';
+import { checkMachine, isVersion, type StateMachine } from './machine.js';
+import { MachineLog } from './machine-log.js';
+import { Sender } from './sender.js';
+import { SnapshotWriter } from './snapshot-writer.js';
+
+/** `timeoutMs` applies to each request of the start, and `signal` ends only the start. */
+export interface ReplicateOptions<Command = unknown> extends CallOptions {
+  /** Converts the commands. Default: `msgpack()`. */
+  readonly codec?: Codec<Command>;
+  /**
+   * A snapshot is due after so many bytes of commands, or as many as the last snapshot has if that
+   * is more. Default: 4 MiB.
+   */
+  readonly snapshotAfterBytes?: number;
+  /** The version of the commands that this copy submits. Default: the version of the machine. */
+  readonly submitVersion?: number;
+  /**
+   * Receives errors after which the copy continues, such as a failed snapshot. Default: a warning
+   * of the process.
+   */
+  readonly onError?: (error: unknown) => unknown;
+}
+
+const OPTIONS: OptionNames<ReplicateOptions> = {
+  codec: true,
+  snapshotAfterBytes: true,
+  submitVersion: true,
+  onError: true,
+  ...CALL_OPTIONS,
+};
+
+const SNAPSHOT_AFTER_BYTES: number = 4 * 1024 * 1024;
+const MAX_COMMAND_BYTES: number = 4 * 1024 * 1024;
+/**
+ * How long `close` waits for a snapshot, in milliseconds. Without this, the log of an application
+ * whose processes each submit a few commands and end would grow without bounds.
+ */
+const CLOSE_MS = 5_000;
+
+export interface CopyComponents {
+  readonly client: KvCalls;
+  readonly calls: Calls;
+  /** The copies of the client that have not ended. */
+  readonly copies: Set<{ close(): Promise<void> }>;
+}
+
+interface Parts {
+  readonly log: MachineLog;
+  readonly follower: Follower;
+  readonly sender: Sender;
+  readonly snapshots: SnapshotWriter;
+}
+
+/** One copy of a replicated state machine. It keeps the process running until it is closed. */
+export class MachineCopy<Command = unknown, Result = unknown> implements AsyncDisposable {
+  /**
+   * Resolves when the copy is closed. Rejects with the error that has stopped it. If the
+   * application does not handle that, the process ends, and so serves no outdated state.
+   */
+  readonly closed: Promise<void>;
+  readonly #components: CopyComponents;
+  readonly #keys: MachineKeys;
+  readonly #codec: Codec<Command>;
+  readonly #applier: Applier<unknown>;
+  readonly #intervalBytes: number;
+  readonly #submitVersion: number;
+  readonly #report: (error: unknown) => void;
+  readonly #closed = withResolvers();
+  readonly #ending = new AbortController();
+  /** Set before the application gets the copy. */
+  #parts: Parts | undefined;
+  /** Resolves when the copy reads the log no more. */
+  #running: Promise<unknown> | undefined;
+  /** Why the copy takes no more calls. */
+  #refusal: DleError | undefined;
+  #closing: Promise<void> | undefined;
+
+  /** Resolves when the copy has caught up. @internal */
+  static async open<Command, Result>(
+    components: CopyComponents,
+    name: string,
+    machine: StateMachine<Command, Result>,
+    options: ReplicateOptions<Command> | undefined,
+  ): Promise<MachineCopy<Command, Result>> {
+    checkOptions(options as ReplicateOptions, OPTIONS, 'replicate');
+    const { timeoutMs, signal } = components.calls.limits(options);
+    const copy = new MachineCopy(components, name, machine, options ?? {});
+    const abort = (): void => copy.#end(closedError(false, signal));
+    components.copies.add(copy);
+    onAbort(signal, abort);
+    if (signal?.aborted === true) abort();
+    try {
+      const starting = copy.#start(timeoutMs);
+      copy.#running = starting.catch(() => {});
+      await starting;
+      return copy;
+    } catch (thrown) {
+      copy.#end(DleError.from(thrown));
+      components.copies.delete(copy);
+      copy.#applier.abandon();
+      throw copy.#ending.signal.reason;
+    } finally {
+      offAbort(signal, abort);
+    }
+  }
+
+  private constructor(
+    components: CopyComponents,
+    name: string,
+    machine: StateMachine<Command, Result>,
+    options: ReplicateOptions<Command>,
+  ) {
+    this.#keys = new MachineKeys(name);
+    checkMachine(machine);
+    const { version = 1 } = machine;
+    const warn = (error: unknown): void =>
+      process.emitWarning(`machine "${name}" continues after an error: ${messageOf(error)}`);
+    const { codec = msgpack<Command>(), snapshotAfterBytes = SNAPSHOT_AFTER_BYTES } = options;
+    const { submitVersion = version, onError = warn } = options;
+    if (!(Number.isSafeInteger(snapshotAfterBytes) && snapshotAfterBytes > 0)) {
+      throw invalid('replicate: snapshotAfterBytes must be a whole number from 1');
+    }
+    if (!isVersion(submitVersion, version)) {
+      throw invalid(`replicate: submitVersion must be from 1 to the machine's version, ${version}`);
+    }
+    if (typeof onError !== 'function') throw invalid('replicate: onError must be a function');
+    this.closed = this.#closed.promise;
+    this.#components = components;
+    this.#codec = new TypedRecords('', codec, 'replicate').codec;
+    this.#intervalBytes = snapshotAfterBytes;
+    this.#submitVersion = submitVersion;
+    this.#report = (error) => void callListener('handler of errors', onError, error);
+    const claim: Sender['claim'] = (group) => this.#parts!.sender.claim(group);
+    this.#applier = new Applier<unknown>({ machine, codec, claim });
+  }
+
+  /** The revision of the last command that the state contains, or 0. */
+  get revision(): number {
+    return revisionOf(this.#applier.place);
+  }
+
+  /**
+   * Has all copies apply `command`, once. Resolves with what `apply` returns in this copy, or
+   * rejects with what it throws. The commands of one copy are applied in the order of the calls.
+   *
+   * @throws DleError `DLE_RESULT_LOST`: the command has taken effect; `DLE_OUTCOME_UNKNOWN`: it may
+   *   have, or may later; `DLE_VALUE_TOO_LARGE`, `DLE_COPY_STOPPED`
+   */
+  submit(command: Command, options?: CallOptions): Promise<Result> {
+    // Thrown, so that it is the answer of the command that is being applied.
+    if (this.#applier.isApplying) throw invalid('apply must not submit: every copy would do so');
+    try {
+      const limits = this.#check(options, 'submit');
+      return this.#parts!.sender.submit(this.#encode(command), limits) as Promise<Result>;
+    } catch (thrown) {
+      return Promise.reject(thrown);
+    }
+  }
+
+  /** Resolves when the state has all commands that had taken effect before this call. */
+  async sync(options?: CallOptions): Promise<void> {
+    return this.#sync(this.#check(options, 'sync'));
+  }
+
+  /**
+   * Ends the copy. It waits up to five seconds for commands that are sent and for a snapshot that
+   * this copy writes. When it resolves, the machine is called no more. Idempotent.
+   */
+  close(): Promise<void> {
+    this.#closing ??= this.#close();
+    return this.#closing;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close();
+  }
+
+  async #start(timeoutMs: number): Promise<void> {
+    const { client, calls } = this.#components;
+    const runtime = calls.components;
+    const { clock, random, pool } = runtime;
+    const { signal } = this.#ending;
+    const [applier, report] = [this.#applier, this.#report];
+    const log = await MachineLog.open(client, this.#keys, { timeoutMs, signal });
+    applier.begin(`${pool.expectedCluster.id}/${log.id}`);
+    const shared = { client, clock, random, log, applier, signal, report };
+    const follower = new Follower({ ...shared, runtime });
+    const sync = (): Promise<void> => this.#sync(calls.limits(undefined));
+    const snapshots = new SnapshotWriter({ ...shared, sync }, this.#intervalBytes);
+    const sender = new Sender({
+      ...shared,
+      version: this.#submitVersion,
+      reach: (place) => follower.reach(place, signal),
+      onAppended: (unsaved) => snapshots.consider(unsaved, follower.snapshotBytes),
+      onFailure: (error) => this.#fail(error),
+    });
+    this.#parts = { log, follower, sender, snapshots };
+    const after = await follower.start({ timeoutMs, signal });
+    signal.throwIfAborted();
+    this.#running = follower.follow(after).catch((thrown) => this.#fail(DleError.from(thrown)));
+  }
+
+  #check(options: CallOptions | undefined, name: string): CallLimits {
+    checkOptions(options, CALL_OPTIONS, name);
+    const limits = this.#components.calls.limits(options);
+    if (this.#refusal !== undefined) throw this.#refusal;
+    if (limits.signal?.aborted === true) throw closedError(false, limits.signal);
+    return limits;
+  }
+
+  /** Returns bytes of its own: the caller may change the command, and the codec reuse its memory. */
+  #encode(command: Command): Uint8Array {
+    let bytes: Uint8Array;
+    try {
+      bytes = bytesOf(this.#codec.encode(command), 'the encoded command');
+      if (bytes.length <= MAX_COMMAND_BYTES) {
+        const own = pooledCopy(bytes);
+        // In the log, a command that cannot be decoded would stop all copies.
+        this.#codec.decode(own);
+        return own;
+      }
+    } catch (cause) {
+      const message = `the codec cannot encode and decode the command: ${messageOf(cause)}`;
+      throw new DleError('DLE_INVALID_ARGUMENT', message, { cause });
+    }
+    const message = `a command has at most ${MAX_COMMAND_BYTES} bytes, not ${bytes.length}`;
+    throw new DleError('DLE_VALUE_TOO_LARGE', message);
+  }
+
+  async #sync({ timeoutMs, signal }: CallLimits): Promise<void> {
+    const { log, follower } = this.#parts!;
+    const { clock } = this.#components.calls.components;
+    const ending = this.#ending.signal;
+    const began = clock.now();
+    const stop = new AbortController();
+    const end = (): void => stop.abort(ending.reason);
+    const abort = (): void => stop.abort(closedError(false, signal));
+    const expire = (): void => stop.abort(lateError('the copy has not caught up', timeoutMs));
+    let cancelTimer: (() => void) | undefined;
+    ending.throwIfAborted();
+    onAbort(ending, end);
+    onAbort(signal, abort);
+    try {
+      const place = await log.end({ timeoutMs, signal: stop.signal });
+      cancelTimer = clock.setTimer(expire, Math.max(1, timeoutMs - (clock.now() - began)));
+      await follower.reach(place, stop.signal);
+      stop.signal.throwIfAborted();
+    } catch (thrown) {
+      throw stop.signal.aborted ? stop.signal.reason : thrown;
+    } finally {
+      cancelTimer?.();
+      offAbort(ending, end);
+      offAbort(signal, abort);
+    }
+  }
+
+  async #close(): Promise<void> {
+    const { copies, calls } = this.#components;
+    const { clock, keepAlive } = calls.components;
+    this.#refusal ??= new DleError('DLE_CLOSED', 'the copy is closed');
+    this.#parts?.sender.dropQueued(this.#refusal);
+    await keepAlive.hold(Promise.race([this.#idle(), sleep(clock, CLOSE_MS, this.#ending.signal)]));
+    this.#end(this.#refusal);
+    await this.#running;
+    await this.#parts?.snapshots.writing;
+    copies.delete(this);
+    this.#closed.resolve();
+  }
+
+  /** Resolves when the commands that were sent have their answers, and a snapshot is stored. */
+  async #idle(): Promise<void> {
+    await this.#parts?.sender.idle();
+    await this.#parts?.snapshots.writing;
+  }
+
+  #fail(error: DleError): void {
+    if (this.#ending.signal.aborted) return;
+    this.#end(error);
+    this.#closed.reject(error);
+    void this.close();
+  }
+
+  #end(error: DleError): void {
+    this.#refusal ??= error;
+    this.#parts?.sender.end(error);
+    this.#ending.abort(error);
+  }
+}
+
+function invalid(message: string): DleError {
+  return new DleError('DLE_INVALID_ARGUMENT', message);
+}
