@@ -1,8 +1,9 @@
-import { rounds } from '@dle/common/testing';
+import { Dice, rounds } from '@dle/common/testing';
 import type { Vfs } from '@dle/storage/internal';
 import { type MemVfs, overrideVfs, withFlush } from '@dle/storage/testing';
 import { describe, expect, it } from 'vitest';
 import { Coverage, type SimEvent } from '../src/checks/coverage.js';
+import { drawPlan } from '../src/plan.js';
 import { runSeed, runSeeds, type SeedReport } from '../src/seed-report.js';
 import { shrink } from '../src/shrink.js';
 import { simulate } from '../src/simulation.js';
@@ -11,8 +12,21 @@ const SEEDS = rounds(12);
 const LONG = { tags: 'long', timeout: 1_200_000 };
 /** Enough seeds for several occurrences of each fault. */
 const ENOUGH = 50;
-/** The first seeds with the faults `splitVoters` and `flipBits`. */
+/** Seeds that are likely to meet the faults `splitVoters` and `flipBits`. */
 const SEEDS_WITH_RARER_FAULTS = [71, 115];
+/** The limit for further seeds in search of one fault. */
+const MAX_FURTHER_SEEDS = 60;
+
+/**
+ * Returns further seeds whose plans have the fault `event`. Whether a run completes that fault
+ * changes with each change of the product, so a fixed seed would not do.
+ */
+function seedsWith(event: SimEvent): number[] {
+  const isPlanned = (seed: number): boolean =>
+    drawPlan(new Dice(seed, 0), new Dice(seed, 1)).faults.some((one) => `fault: ${one}` === event);
+  const further = Array.from({ length: 2_000 }, (_, at) => SEEDS + 1 + at);
+  return further.filter(isPlanned).slice(0, MAX_FURTHER_SEEDS);
+}
 
 /** Whether any selection of so few seeds should meet the event. */
 function isCommon(event: SimEvent): boolean {
@@ -57,9 +71,16 @@ describe('a simulated cluster', () => {
     };
     await runSeeds(1, SEEDS, {}, note);
     for (const seed of SEEDS_WITH_RARER_FAULTS) note(await runSeed(seed, {}));
+    const wanted = SEEDS >= ENOUGH ? [...coverage.counts.keys()].filter(isCommon) : [];
+    const isMissing = (event: SimEvent): boolean => coverage.counts.get(event) === 0;
+    for (const event of wanted.filter(isMissing)) {
+      for (const seed of seedsWith(event)) {
+        if (!isMissing(event)) break;
+        note(await runSeed(seed, {}));
+      }
+    }
     expect(failures).toEqual([]);
-    const never = [...coverage.counts].filter(([, times]) => times === 0).map(([event]) => event);
-    if (SEEDS >= ENOUGH) expect(never.filter(isCommon)).toEqual([]);
+    expect(wanted.filter(isMissing)).toEqual([]);
   });
 
   it('has the same history for the same seed, and a different one for another', LONG, async () => {
