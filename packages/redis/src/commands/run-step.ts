@@ -4,17 +4,20 @@ import type { Keyspace } from '../keyspace.js';
 import { unknownCommand, wrongArity } from '../protocol/errors.js';
 import { arrayReply, MAX_REPLY_BYTES } from '../protocol/replies.js';
 import { Refusal } from './access.js';
+import { BIT_COMMANDS } from './bits/commands.js';
 import { hasArity, type KeyCommand, NO_KEYS } from './command.js';
 import { SELECT_COMMAND, useDatabase } from './databases.js';
 import { FIELD_COMMANDS } from './hashes/fields.js';
 import { HASH_LISTING_COMMANDS } from './hashes/listing.js';
 import { GENERIC_COMMANDS, MOVE_COMMANDS } from './keys.js';
+import { LCS_COMMAND } from './lcs.js';
 import { ELEMENT_COMMANDS } from './lists/elements.js';
 import { END_COMMANDS } from './lists/ends.js';
 import { NUMBER_COMMANDS } from './numbers.js';
 import { LISTING_COMMANDS } from './scan.js';
 import { SET_ALGEBRA_COMMANDS } from './sets/algebra.js';
 import { SET_MEMBER_COMMANDS } from './sets/members.js';
+import { SORTED_SET_COMMANDS } from './sorted-sets/commands.js';
 import { STRING_COMMANDS } from './strings.js';
 import { CommandTable } from './table.js';
 
@@ -30,6 +33,9 @@ const BASIC_COMMANDS = new CommandTable([
 export const KEY_COMMANDS: CommandTable<KeyCommand> = new CommandTable([
   ...BASIC_COMMANDS.rows,
   SELECT_COMMAND,
+  ...BIT_COMMANDS,
+  LCS_COMMAND,
+  ...SORTED_SET_COMMANDS,
   ...MOVE_COMMANDS,
   ...FIELD_COMMANDS,
   ...HASH_LISTING_COMMANDS,

@@ -1,8 +1,9 @@
-/** Whether `word` is `name`, in any case. `name` consists of small letters. */
+/** Whether `word` is `name`, in any case. `name` is in lower case. */
 export function isWord(word: Uint8Array, name: string): boolean {
   if (word.length !== name.length) return false;
   for (let at = 0; at < name.length; at++) {
-    if ((word[at]! | 0x20) !== name.charCodeAt(at)) return false;
+    const code = name.charCodeAt(at);
+    if (word[at] !== code && (word[at]! | 0x20) !== code) return false;
   }
   return true;
 }

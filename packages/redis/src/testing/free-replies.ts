@@ -1,5 +1,6 @@
 import { latin1 } from '@dle/common/internal';
 import type { Command } from '../backend.js';
+import { bulkText, replyOf } from '../protocol/reply-list.js';
 import { replyEnd } from '../protocol/split-array.js';
 
 /** Whether two replies to the command are as good as equal, although their bytes differ. */
@@ -31,7 +32,7 @@ export const FREE_REPLIES: Readonly<Record<string, AreAlike>> = {
   sscan: same(scanned(1)),
   srandmember: same(shapeOf),
 
-  zscan: same(scanned(2)),
+  zscan: same((reply) => scanned(2)(withPlainNumbers(reply))),
   zrandmember: same(shapeOf),
 };
 
@@ -66,6 +67,12 @@ function inAnyOrder(size: number): Essence {
 /** A cursor, and groups of `size` items in any order. */
 function scanned(size: number): Essence {
   return (reply) => partsOf(reply).map(inAnyOrder(size)).join('');
+}
+
+/** Redis prints a score of 1e17 with an exponent, except in a scan of a small set. */
+function withPlainNumbers(reply: Uint8Array): Uint8Array {
+  const large = /\$\d+\r\n(-?(?:\d{18,19}|[\d.]+e\+1[78]))\r\n/g;
+  return replyOf(latin1(reply).replace(large, (_, number) => bulkText(`${Number(number)}`)));
 }
 
 /** Members that are chosen at random: only their number and nesting must be equal. */

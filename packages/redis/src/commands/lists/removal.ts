@@ -1,6 +1,6 @@
 import type { Collection } from '../../collections/collection.js';
 import type { Keyspace } from '../../keyspace.js';
-import { newCollection, putStored, save } from '../access.js';
+import { newCollection, save, saveRest } from '../access.js';
 import type { RankRange } from '../arguments.js';
 
 /** Freeing so many pages in the step itself is cheap. */
@@ -33,9 +33,5 @@ export function removeRanges(
     }
     rank += count;
   }
-  if (rest.items.size > 0) {
-    const old = keyspace.get(key)!;
-    putStored(keyspace, key, { value: rest.label, collection: rest }, old.expiresAt, old);
-  }
-  save(keyspace, key, rest, event);
+  saveRest(keyspace, key, rest, event);
 }

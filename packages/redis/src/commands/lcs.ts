@@ -1,0 +1,106 @@
+import { EMPTY_BYTES } from '@dle/common';
+import type { Command, Protocol } from '../backend.js';
+import type { Keyspace } from '../keyspace.js';
+import { arrayReply, bulkReply, integerReply, mapReply, textReply } from '../protocol/replies.js';
+import { isWord } from '../protocol/words.js';
+import { BAD_SYNTAX, integerIn, refusal } from './arguments.js';
+import { type KeyCommand, read, TWO_KEYS } from './command.js';
+
+const NO_STRINGS = refusal('The specified keys must contain string values');
+const LENGTH_AND_INDEXES = refusal('If you want both the length and indexes, please just use IDX.');
+const TOO_LARGE = refusal(
+  'Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len',
+);
+
+/** The limit of Redis for the product of the lengths. Here, a cell of the table is one bit. */
+const MAX_CELLS = 2 ** 27;
+/** See `Keyspace.spend`. */
+const CELL_WORK = 8;
+
+/** Bytes that follow each other in both strings, with their first positions. */
+interface Match {
+  inA: number;
+  inB: number;
+  length: number;
+}
+
+/** `LCS`: the longest common subsequence of two strings. */
+export const LCS_COMMAND: KeyCommand = read('lcs', -3, TWO_KEYS, run);
+
+function run(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
+  const a = stringAt(keyspace, words[1]!);
+  const b = stringAt(keyspace, words[2]!);
+  let wantsLength = false;
+  let wantsIndexes = false;
+  let withLengths = false;
+  let least = 0;
+  for (let at = 3; at < words.length; at++) {
+    const word = words[at]!;
+    if (isWord(word, 'len')) wantsLength = true;
+    else if (isWord(word, 'idx')) wantsIndexes = true;
+    else if (isWord(word, 'withmatchlen')) withLengths = true;
+    else if (isWord(word, 'minmatchlen') && at + 1 < words.length) least = integerIn(words[++at]!);
+    else throw BAD_SYNTAX;
+  }
+  if (wantsLength && wantsIndexes) throw LENGTH_AND_INDEXES;
+  if ((a.length + 1) * (b.length + 1) > MAX_CELLS) throw TOO_LARGE;
+  const matches = findMatches(a, b, keyspace);
+  const total = integerReply(matches.reduce((sum, { length }) => sum + length, 0));
+  if (wantsLength) return total;
+  if (!wantsIndexes) {
+    const parts = matches.reverse().map(({ inA, length }) => a.subarray(inA, inA + length));
+    return bulkReply(Buffer.concat(parts));
+  }
+  const shown = matches.filter(({ length }) => length >= least);
+  const list = arrayReply(shown.map((match) => matchReply(match, withLengths)));
+  return mapReply([textReply('matches'), list, textReply('len'), total], protocol);
+}
+
+function stringAt(keyspace: Keyspace, key: Uint8Array): Uint8Array {
+  const stored = keyspace.get(key);
+  if (stored?.collection !== undefined) throw NO_STRINGS;
+  return stored?.value ?? EMPTY_BYTES;
+}
+
+function matchReply({ inA, inB, length }: Match, withLength: boolean): Uint8Array {
+  const parts = [inA, inB].map((first) =>
+    arrayReply([integerReply(first), integerReply(first + length - 1)]),
+  );
+  return arrayReply(withLength ? [...parts, integerReply(length)] : parts);
+}
+
+/** Returns the matches from the last to the first. */
+function findMatches(a: Uint8Array, b: Uint8Array, keyspace: Keyspace): Match[] {
+  const skipsA = chooseSkips(a, b, keyspace);
+  const matches: Match[] = [];
+  for (let inA = a.length - 1, inB = b.length - 1; inA >= 0 && inB >= 0; ) {
+    const cell = inA * b.length + inB;
+    if (a[inA] === b[inB]) {
+      const last = matches.at(-1);
+      const joins = last?.inA === inA + 1 && last.inB === inB + 1;
+      const length = joins ? matches.pop()!.length + 1 : 1;
+      matches.push({ inA: inA--, inB: inB--, length });
+    } else if ((skipsA[cell >> 3]! >> (cell & 7)) & 1) inA--;
+    else inB--;
+  }
+  return matches;
+}
+
+/** Returns a bit for each pair of positions: whether to drop the byte of `a`, or that of `b`. */
+function chooseSkips(a: Uint8Array, b: Uint8Array, keyspace: Keyspace): Uint8Array {
+  const skipsA = new Uint8Array(Math.ceil((a.length * b.length) / 8));
+  // The longest subsequences of the part of `a` so far, by the length of the part of `b`.
+  const lengths = new Uint16Array(b.length + 1);
+  for (let inA = 0, cell = 0; inA < a.length; inA++) {
+    keyspace.spend?.((b.length + 1) * CELL_WORK);
+    let withoutBoth = 0;
+    for (let inB = 0; inB < b.length; inB++, cell++) {
+      const withoutA = lengths[inB + 1]!;
+      if (a[inA] === b[inB]) lengths[inB + 1] = withoutBoth + 1;
+      else if (withoutA > lengths[inB]!) skipsA[cell >> 3]! |= 1 << (cell & 7);
+      else lengths[inB + 1] = lengths[inB]!;
+      withoutBoth = withoutA;
+    }
+  }
+  return skipsA;
+}

@@ -1,0 +1,77 @@
+import { latin1 } from '@dle/common/internal';
+import type { Command, Protocol } from '../../backend.js';
+import type { Keyspace } from '../../keyspace.js';
+import { NOT_A_FLOAT, SYNTAX_ERROR } from '../../protocol/errors.js';
+import { errorMessage, integerReply, nullReply } from '../../protocol/replies.js';
+import { replyOf } from '../../protocol/reply-list.js';
+import { isWord } from '../../protocol/words.js';
+import { openCollection, save } from '../access.js';
+import { type KeyCommand, ONE_KEY, write } from '../command.js';
+import { putMember, scoreOf } from './members.js';
+import { parseScore, scoreText } from './scores.js';
+
+const NX_AND_XX = errorMessage('ERR XX and NX options at the same time are not compatible');
+const TWO_CONDITIONS = errorMessage(
+  'ERR GT, LT, and/or NX options at the same time are not compatible',
+);
+const MANY_INCREMENTS = errorMessage('ERR INCR option supports a single increment-element pair');
+const NO_NUMBER = errorMessage('ERR resulting score is not a number (NaN)');
+
+const FLAGS = ['nx', 'xx', 'gt', 'lt', 'ch', 'incr'] as const;
+type Flags = Record<(typeof FLAGS)[number], boolean>;
+
+export const ADD_COMMANDS: readonly KeyCommand[] = [
+  write('zadd', -4, ONE_KEY, (words, keyspace, protocol) => add(words, keyspace, protocol, false)),
+  write('zincrby', 4, ONE_KEY, (words, keyspace, protocol) => add(words, keyspace, protocol, true)),
+];
+
+function add(words: Command, keyspace: Keyspace, protocol: Protocol, incr: boolean): Uint8Array {
+  const flags: Flags = { nx: false, xx: false, gt: false, lt: false, ch: false, incr };
+  let first = 2;
+  while (first < words.length && readFlag(words[first]!, flags)) first++;
+  const conflict = findConflict(flags, words.length - first);
+  if (conflict !== undefined) return conflict;
+  const scores: number[] = [];
+  for (let at = first; at < words.length; at += 2) scores.push(parseScore(words[at]!));
+  if (scores.includes(Number.NaN)) return NOT_A_FLOAT;
+
+  const set = openCollection(keyspace, words[1]!, 'zset');
+  const oldSize = set.items.size;
+  let changed = 0;
+  let score = 0;
+  for (let pair = 0; pair < scores.length; pair++) {
+    const member = latin1(words[first + 2 * pair + 1]!);
+    const old = scoreOf(set, member);
+    score = flags.incr && old !== undefined ? old + scores[pair]! : scores[pair]!;
+    if (isRuledOut(flags, old, score)) {
+      if (flags.incr) return nullReply(protocol);
+    } else if (Number.isNaN(score)) return NO_NUMBER;
+    else if (score !== old) {
+      putMember(set, member, score);
+      changed++;
+    }
+  }
+  if (changed > 0) save(keyspace, words[1]!, set, flags.incr ? 'zincr' : 'zadd');
+  if (flags.incr) return replyOf(scoreText(score, protocol));
+  return integerReply(flags.ch ? changed : set.items.size - oldSize);
+}
+
+/** Returns whether the word is a flag. */
+function readFlag(word: Uint8Array, flags: Flags): boolean {
+  const flag = FLAGS.find((name) => isWord(word, name));
+  if (flag !== undefined) flags[flag] = true;
+  return flag !== undefined;
+}
+
+/** `count`: the number of words behind the flags. */
+function findConflict({ nx, xx, gt, lt, incr }: Flags, count: number): Uint8Array | undefined {
+  if (count === 0 || count % 2 === 1) return SYNTAX_ERROR;
+  if (nx && xx) return NX_AND_XX;
+  if ((gt && lt) || (nx && (gt || lt))) return TWO_CONDITIONS;
+  return incr && count > 2 ? MANY_INCREMENTS : undefined;
+}
+
+function isRuledOut({ nx, xx, gt, lt }: Flags, old: number | undefined, score: number): boolean {
+  if (old === undefined) return xx;
+  return nx || (gt && score <= old) || (lt && score >= old);
+}

@@ -1,0 +1,112 @@
+import type { Collection } from '../../collections/collection.js';
+import type { Keyspace } from '../../keyspace.js';
+import { integerReply } from '../../protocol/replies.js';
+import { newCollection, save } from '../access.js';
+
+/*
+ * How a sorted set uses its two trees. A key of `items` is an entry: the encoded score, followed by
+ * the member. `index` has the encoded score of each member. Encoded scores sort like the numbers.
+ */
+
+export const SCORE_BYTES = 8;
+
+/** The ranks from `start` to below `end`. It is empty if `end` is not greater than `start`. */
+export interface Span {
+  readonly start: number;
+  readonly end: number;
+}
+
+const bytes = new Uint8Array(SCORE_BYTES);
+const view = new DataView(bytes.buffer);
+
+/** -0 is encoded as 0. */
+export function encodeScore(score: number): string {
+  view.setFloat64(0, score + 0);
+  // A negative number with greater bits is less, and a set sign bit must sort first.
+  const flip = score < 0 ? 255 : 0;
+  return String.fromCharCode(
+    bytes[0]! ^ (flip | 128),
+    bytes[1]! ^ flip,
+    bytes[2]! ^ flip,
+    bytes[3]! ^ flip,
+    bytes[4]! ^ flip,
+    bytes[5]! ^ flip,
+    bytes[6]! ^ flip,
+    bytes[7]! ^ flip,
+  );
+}
+
+/** Returns the least key that is greater than all entries with this score. */
+export function keyBehindScore(score: number): string {
+  const encoded = encodeScore(score);
+  let last = SCORE_BYTES - 1;
+  while (encoded.charCodeAt(last) === 255) last--;
+  return encoded.slice(0, last) + String.fromCharCode(encoded.charCodeAt(last) + 1);
+}
+
+/** Returns the score of an entry, or of a value of the index. */
+export function scoreIn(entry: string): number {
+  const flip = entry.charCodeAt(0) < 128 ? 255 : 0;
+  bytes[0] = entry.charCodeAt(0) ^ (flip | 128);
+  for (let at = 1; at < SCORE_BYTES; at++) bytes[at] = entry.charCodeAt(at) ^ flip;
+  return view.getFloat64(0);
+}
+
+export function memberIn(entry: string): string {
+  return entry.slice(SCORE_BYTES);
+}
+
+export function scoreOf(set: Collection | undefined, member: string): number | undefined {
+  const encoded = set?.index.get(member);
+  return encoded === undefined ? undefined : scoreIn(encoded);
+}
+
+/** Adds a member, or changes its score. */
+export function putMember(set: Collection, member: string, score: number): void {
+  const encoded = encodeScore(score);
+  const old = set.index.set(member, encoded);
+  if (old !== undefined) set.items.delete(old + member);
+  set.items.set(encoded + member, '');
+}
+
+/** Returns whether it was a member. */
+export function removeMember(set: Collection, member: string): boolean {
+  const old = set.index.delete(member);
+  if (old !== undefined) set.items.delete(old + member);
+  return old !== undefined;
+}
+
+/** Calls `visit` with the entries of a span. It must not change the set. */
+export function visitSpan(
+  set: Collection,
+  { start, end }: Span,
+  isReversed: boolean,
+  visit: (entry: string) => void,
+): void {
+  if (end <= start) return;
+  const at = set.items.seekRank(isReversed ? end - 1 : start);
+  visit(at.key);
+  for (let left = end - start - 1; left > 0; left--) {
+    visit((isReversed ? at.previous() : at.next()).key);
+  }
+}
+
+/** Adds an entry whose member is not in the set. */
+export function addEntry(set: Collection, entry: string): void {
+  set.items.set(entry, '');
+  set.index.set(memberIn(entry), entry.slice(0, SCORE_BYTES));
+}
+
+/** Replaces the key with a new set, or deletes it if the set is empty. Replies with the size. */
+export function storeResult(
+  keyspace: Keyspace,
+  key: Uint8Array,
+  event: string,
+  fill: (result: Collection) => void,
+): Uint8Array {
+  const result = newCollection(keyspace, 'zset');
+  fill(result);
+  const { size } = result.items;
+  save(keyspace, key, result, size > 0 ? event : undefined);
+  return integerReply(size);
+}

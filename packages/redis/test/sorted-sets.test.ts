@@ -1,0 +1,131 @@
+import { latin1 } from '@dle/common/internal';
+import { Dice, rounds } from '@dle/common/testing';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { Page } from '../src/collections/page.js';
+import { parseScore, printScore } from '../src/commands/sorted-sets/scores.js';
+import { hasRedis, RawClient, startRedis } from '../src/testing/index.js';
+import { MemoryKeyspace } from '../src/testing/memory-keyspace.js';
+import { SORTED_SET_COMMANDS } from '../src/testing/random-sorted-sets.js';
+import { words } from './support.js';
+import { compareWithRedis } from './type-comparison.js';
+
+compareWithRedis('sorted sets', SORTED_SET_COMMANDS);
+
+test.skipIf(!hasRedis())(
+  'scores are read and printed as by Redis (needs redis-server)',
+  async () => {
+    const redis = await startRedis();
+    onTestFinished(redis.stop);
+    const client = await RawClient.connect(redis);
+    onTestFinished(() => client.close());
+    const dice = new Dice(1);
+    const digits = (radix: number): string =>
+      Array.from({ length: dice.magnitude(40) }, () => dice.below(radix).toString(radix)).join('');
+    const texts = Array.from({ length: rounds(500) }, () => [
+      `${dice.pick(['', '-', '+'])}${digits(10)}.${digits(10)}e${dice.between(-380, 330)}`,
+      `${digits(10)}e${dice.between(-30, 5)}`,
+      `0x${digits(16)}.${digits(16)}p${dice.between(-900, 1_100)}`,
+      // Often a tie at the 17th digit.
+      `${(2 ** 40 + dice.below(1e9)) / 2 ** dice.below(12)}`,
+    ]).flat();
+    texts.push('-0', '0e999', '0x0p9999', '0x1p-1074', '0x1p-1080', 'INFINITY', 'infinit', '1e5.');
+    const replies = await client.send(texts.map((text, at) => words(`ZINCRBY z${at} ${text} m`)));
+    const expected = replies.map((reply) => latin1(reply).split('\r\n')[1] || 'NaN');
+    const scores = texts.map((text) => parseScore(Buffer.from(text)));
+    expect(scores.map((score) => (Number.isNaN(score) ? 'NaN' : printScore(score)))).toEqual(
+      expected,
+    );
+  },
+);
+
+/** Returns a function that runs a command, on a set `z` whose member `m7` has the score 7. */
+function withMembers(size: number, scoreOf = (at: number) => at): (line: string) => string {
+  const keyspace = new MemoryKeyspace(
+    () => 0,
+    () => {},
+    512,
+  );
+  const run = (line: string): string =>
+    latin1(keyspace.run({ commands: [words(line)], isTransaction: false, watches: [] }, 2))
+      .replace(/[$*]\d+\r\n/g, '')
+      .replaceAll('\r\n', ' ')
+      .trim();
+  run(`ZADD z ${Array.from({ length: size }, (_, at) => `${scoreOf(at)} m${at}`).join(' ')}`);
+  return run;
+}
+
+test('a range by member is right if the members rise with their scores', () => {
+  const run = withMembers(10);
+  expect(run('ZRANGEBYLEX z (m2 [m5')).toBe('m3 m4 m5');
+});
+
+test('members may be longer than keys and pages', () => {
+  const run = withMembers(100);
+  const [first, second] = ['a', 'b'].map((end) => 'x'.repeat(100_000) + end);
+  expect(run(`ZADD z 50 ${second} 50 ${first}`)).toBe(':2');
+  expect(run('ZRANGE z 50 53')).toBe(`m50 ${first} ${second} m51`);
+  expect(run(`ZREM z ${first} ${second}`)).toBe(':2');
+});
+
+describe('a large sorted set', () => {
+  const SIZE = 30_000;
+
+  /** Expects the replies, and that no command reads more than `most` pages. */
+  function expectCheap(run: (line: string) => string, most: number, lines: string[][]): void {
+    const reads = vi.spyOn(Page, 'read');
+    onTestFinished(() => reads.mockRestore());
+    for (const [line, reply] of lines) {
+      reads.mockClear();
+      const actual = run(line!);
+      if (reply !== undefined) expect(actual, line).toBe(reply);
+      expect(reads.mock.calls.length, line).toBeLessThanOrEqual(most);
+    }
+  }
+
+  test('needs few pages for a member, an end, a count or an offset', () => {
+    expectCheap(withMembers(SIZE), 24, [
+      ['ZSCORE z m12345', '12345'],
+      ['ZREVRANK z m12345', ':17654'],
+      ['ZCOUNT z (10 25000', ':24990'],
+      ['ZRANGE z 20000 20001', 'm20000 m20001'],
+      ['ZRANGEBYSCORE z 5 +inf LIMIT 20000 2', 'm20005 m20006'],
+      ['ZREVRANGEBYSCORE z +inf -inf LIMIT 20000 1', 'm9999'],
+      ['ZRANDMEMBER z 3'],
+      ['ZINTERCARD 2 z z LIMIT 3', ':3'],
+      ['ZADD small 1 m777', ':1'],
+      ['ZINTER 2 z small WITHSCORES', 'm777 778'],
+      ['ZDIFF 2 small z', ''],
+      ['ZINCRBY z 9000 m100', '9100'],
+      ['ZADD z 15000.5 new', ':1'],
+      ['ZREM z m200', ':1'],
+      ['ZPOPMIN z', 'm0 0'],
+      ['BZPOPMAX z 0', 'z m29999 29999'],
+      ['ZREMRANGEBYSCORE z 500 502', ':3'],
+    ]);
+  });
+
+  test('needs few pages for a range by member', () => {
+    expectCheap(
+      withMembers(SIZE, () => 0),
+      24,
+      [
+        ['ZLEXCOUNT z [m1 (m2', ':11111'],
+        ['ZRANGEBYLEX z (m20000 + LIMIT 1 1', 'm20002'],
+      ],
+    );
+  });
+
+  test('is trimmed without reading what goes, and keeps its expiry', () => {
+    expectCheap(withMembers(SIZE), 24, [
+      ['EXPIRE z 100', ':1'],
+      ['ZREMRANGEBYRANK z 2 -3', `:${SIZE - 4}`],
+      ['ZRANGE z 0 -1', 'm0 m1 m29998 m29999'],
+      ['ZMSCORE z m1 m2', '1 $-1'],
+      ['TTL z', ':100'],
+    ]);
+    expectCheap(withMembers(5_000), 24, [
+      ['ZREMRANGEBYSCORE z -inf +inf', ':5000'],
+      ['EXISTS z', ':0'],
+    ]);
+  });
+});
