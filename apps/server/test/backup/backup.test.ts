@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { Client } from '@dle/client';
 import { isDleError, randomBelow, SeededRandom } from '@dle/common';
 import { rounds } from '@dle/common/testing';
+import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { hashOf } from '../../src/access/access.js';
 import { restoreBackup, verifyBackup } from '../../src/backup/restore.js';
@@ -15,6 +16,7 @@ import { logoutsKey } from '../../src/state/system-keys.js';
 import { freePorts } from '../../src/testing/index.js';
 
 const RECORDS = 3_000;
+const ELEMENTS = Array.from({ length: 500 }, (_, at) => `element ${at}`);
 
 let root: string;
 let node: DleNode;
@@ -24,14 +26,17 @@ let logouts: Uint8Array;
 
 beforeAll(async () => {
   root = mkdtempSync(join(tmpdir(), 'dle-backup-'));
-  const [port] = await freePorts(1);
-  node = await createNode({ port: port!, dataDir: join(root, 'data') });
+  const [port, redisPort] = await freePorts(2);
+  node = await createNode({ port: port!, redisPort: redisPort!, dataDir: join(root, 'data') });
   client = new Client(node.address);
   const value = Buffer.alloc(1_000, 'v');
   await Promise.all(
     Array.from({ length: RECORDS }, (_, at) => client.put(`key/${at}`, `${at} ${value}`)),
   );
   await client.put('short', 'lived', { ttlMs: 3_600_000 });
+  const redis = new Redis({ port: redisPort!, db: 2 });
+  await redis.rpush('list', ...ELEMENTS);
+  redis.disconnect();
   await client.access.createToken().then(({ token }) => {
     client = new Client({ endpoints: [node.address], token });
     logouts = logoutsKey(hashOf(token));
@@ -54,18 +59,18 @@ async function codeOf(call: Promise<unknown>): Promise<unknown> {
 
 async function restored(more: {
   keepsTokens: boolean;
-}): Promise<{ node: DleNode; client: Client }> {
+}): Promise<{ node: DleNode; client: Client; redisPort: number }> {
   const dataDir = mkdtempSync(join(root, 'restored-'));
-  const [port] = await freePorts(1);
+  const [port, redisPort] = (await freePorts(2)) as [number, number];
   const address = `127.0.0.1:${port}`;
   await restoreBackup(file, join(dataDir, 'node-5'), { id: 5, address, ...more });
-  const other = await createNode({ id: 5, port: port!, dataDir });
+  const other = await createNode({ id: 5, port, redisPort, dataDir });
   const reader = new Client(address);
   onTestFinished(async () => {
     await reader.close();
     await other.close();
   });
-  return { node: other, client: reader };
+  return { node: other, client: reader, redisPort };
 }
 
 describe('a backup', () => {
@@ -100,6 +105,14 @@ describe('a backup', () => {
     expect(other.status().cluster).not.toBe(before.cluster);
     expect((await reader.access.list()).tokens).toEqual([]);
     expect(await other.internals.store!.get(logouts)).toBeUndefined();
+  });
+
+  it('holds the collections of Redis clients', async () => {
+    const { redisPort } = await restored({ keepsTokens: false });
+    const redis = new Redis({ port: redisPort, db: 2 });
+    onTestFinished(() => redis.disconnect());
+    await redis.rpush('new', ...ELEMENTS.toReversed());
+    expect(await redis.lrange('list', 0, -1)).toEqual(ELEMENTS);
   });
 
   it('restores tokens on request', async () => {

@@ -14,6 +14,8 @@ interface ContactState {
   /** For a leader: its term, and when each voter last answered or became a voter. */
   leadsTerm: number;
   readonly answers: Map<NodeId, number>;
+  /** The end of the last pause that it has announced. */
+  pausedUntil: number;
 }
 
 /**
@@ -25,7 +27,7 @@ interface ContactState {
  * - While a leader serves reads by lease, a quorum withholds its votes, by the clocks of the
  *   voters.
  * - A node starts a term only after a quorum of pre-votes, or because the leader has asked for it.
- * - A leader is in contact with a quorum.
+ * - A leader is in contact with a quorum, except during a pause that it has announced.
  * - A leader asks a node to take over only if all entries are committed and the node has them.
  */
 export class ContactInvariants {
@@ -49,6 +51,7 @@ export class ContactInvariants {
   stepped(node: TestNode, event: Event, effects: readonly CoreEffect[]): string | undefined {
     const heard = this.#contactOf(node);
     if (node.leads) updateVoters(node, heard, event.now);
+    if (event.type === 'pause') heard.pausedUntil = event.now + event.pauseMs;
     // The vote must respect what the node had heard before this event.
     const problem = this.#voteProblem(node, heard, event, effects);
     if (event.type === 'message') recordMessage(node, heard, event.now, event.message);
@@ -72,6 +75,7 @@ export class ContactInvariants {
         preVotes: new Set(),
         leadsTerm: 0,
         answers: new Map(),
+        pausedUntil: Number.NEGATIVE_INFINITY,
       };
       this.#heard.set(id, heard);
     }
@@ -109,11 +113,15 @@ export class ContactInvariants {
   }
 
   /** A leader notices the loss of contact with the first heartbeat after an election timeout. */
-  #contactProblem(node: TestNode, { answers }: ContactState, event: Event): string | undefined {
+  #contactProblem(
+    node: TestNode,
+    { answers, pausedUntil }: ContactState,
+    event: Event,
+  ): string | undefined {
     if (event.type !== 'tick' || !node.leads) return undefined;
     const { electionTimeoutMs, heartbeatIntervalMs } = this.#options;
     const hasContact = isQuorum(node, (voter) => {
-      const since = answers.get(voter) ?? Number.NEGATIVE_INFINITY;
+      const since = Math.max(answers.get(voter) ?? Number.NEGATIVE_INFINITY, pausedUntil);
       return voter === node.id || event.now < since + electionTimeoutMs + heartbeatIntervalMs;
     });
     return hasContact ? undefined : `node ${node.id} leads without contact to a quorum`;

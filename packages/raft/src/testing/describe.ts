@@ -89,7 +89,7 @@ export function describeEvent(event: Event): string {
     case 'room':
       return event.isFull ? 'has a full disk' : 'has free disk space again';
     case 'pause':
-      return `pause for ${event.pauseMs} ms`;
+      return `announces a pause of ${event.pauseMs} ms`;
     case 'resign':
       return 'is told to resign';
     case 'transfer':

@@ -243,6 +243,10 @@ export class ManualCluster implements TestEnvironment {
     this.#act(id, (node) => node.step({ type: 'resign', now: this.#now }));
   }
 
+  announcePause(id: NodeId, pauseMs: number): void {
+    this.#act(id, (node) => node.step({ type: 'pause', now: this.#now, pauseMs }));
+  }
+
   setDiskFull(id: NodeId, isFull: boolean): void {
     this.#act(id, (node) => node.step({ type: 'diskSpace', now: this.#now, isFull }));
   }
