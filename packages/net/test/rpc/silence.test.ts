@@ -14,12 +14,18 @@ import {
 const never = () => new Promise<never>(() => {});
 
 test('a side with a slow handler does not count as silent', async () => {
+  const clock = new ManualClock();
   const silent: Rpc[] = [];
   const { rpc } = await connectedPair(
     { handler: { request: never } },
-    { handler: { silent: (one) => silent.push(one) } },
+    { clock, handler: { silent: (one) => silent.push(one) } },
   );
   const answer = failure(rpc.request({}, undefined, { timeoutMs: 1_500 }));
+  for (let check = 0; check < 6; check++) {
+    clock.pass(250);
+    // The pong ends the silence.
+    await until(() => rpc.silentMs === 0);
+  }
   expect(await answer).toMatchObject({ code: 'DLE_TIMEOUT' });
   expect(silent).toEqual([]);
 });

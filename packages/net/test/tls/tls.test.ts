@@ -119,14 +119,16 @@ test('one port accepts connections with and without TLS and reads their certific
 
 test('the error says why a client does not trust the server', async () => {
   const { port } = await startServer(new TlsSockets(localhost));
-  const why = async (ca: Buffer, host?: string): Promise<string> => {
-    const client = clientOf(port, new TlsSockets({ ca }), host);
-    return (await failure(client.connect({ timeoutMs: 1_000 }))).message;
+  const why = async (client: TcpClient): Promise<string> => {
+    // The first attempt has as long as it needs. Only the second call has a timeout.
+    client.connect().catch(() => {});
+    await until(() => client.lastError);
+    return (await failure(client.connect({ timeoutMs: 1 }))).message;
   };
-  expect(await why(other.ca)).toContain('its certificate is self-signed');
+  const sockets = new TlsSockets({ ca: other.ca });
+  expect(await why(clientOf(port, sockets))).toContain('its certificate is self-signed');
   const { port: another } = await startServer(new TlsSockets({ ...other, ca: localhost.ca }));
-  const client = clientOf(another, new TlsSockets({ ca: other.ca }), 'localhost');
-  expect((await failure(client.connect({ timeoutMs: 1_000 }))).message).toContain(
+  expect(await why(clientOf(another, sockets, 'localhost'))).toContain(
     'its certificate is for other, 127.0.0.1, and not for localhost',
   );
 });
