@@ -57,8 +57,12 @@ async function writtenBy(name: ReleaseName) {
   await Promise.all(keys.slice(0, 500).map((key) => put(key, `replaced ${key}`)));
   await Promise.all(keys.slice(400, 600).map(del));
   await put('large', 'x'.repeat(300_000));
-  // A log records that an entry is committed with the next one. These change nothing.
-  for (const key of keys.slice(-2)) await put(key, expected.get(key)!);
+  // A node records what it knows to be committed with its next entry. These change nothing. A
+  // follower that is behind would write them together with the entries above.
+  for (const key of keys.slice(-2)) {
+    await cluster.converged(START_TIMEOUT_MS);
+    await put(key, expected.get(key)!);
+  }
 
   await cluster.converged(START_TIMEOUT_MS);
   await cluster.server(3).stop('SIGKILL');
