@@ -47,7 +47,7 @@ export function words(line: string): Buffer[] {
 }
 
 /** Returns a reply without the ends of lines, and without the lengths of texts and arrays. */
-function plain(reply: Buffer): string {
+export function plain(reply: Buffer): string {
   return `${reply}`
     .split('\r\n')
     .filter((line) => !/^([$*]\d+)?$/.test(line))

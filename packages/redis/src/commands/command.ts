@@ -33,6 +33,8 @@ export interface KeyCommand extends CommandFacts {
    * block, or are wrong, so that `run` gives the reply.
    */
   readonly waits?: (words: Command) => Wait | undefined;
+  /** Returns the error for a wrong subcommand or its arity. It aborts a transaction. */
+  readonly checkSubcommand?: (words: Command) => Uint8Array | undefined;
 }
 
 /** What a blocking command waits for. */

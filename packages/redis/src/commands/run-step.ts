@@ -18,6 +18,7 @@ import { LISTING_COMMANDS } from './scan.js';
 import { SET_ALGEBRA_COMMANDS } from './sets/algebra.js';
 import { SET_MEMBER_COMMANDS } from './sets/members.js';
 import { SORTED_SET_COMMANDS } from './sorted-sets/commands.js';
+import { STREAM_COMMANDS } from './streams/commands.js';
 import { STRING_COMMANDS } from './strings.js';
 import { CommandTable } from './table.js';
 
@@ -41,6 +42,7 @@ export const KEY_COMMANDS: CommandTable<KeyCommand> = new CommandTable([
   ...HASH_LISTING_COMMANDS,
   ...SET_MEMBER_COMMANDS,
   ...SET_ALGEBRA_COMMANDS,
+  ...STREAM_COMMANDS,
   ...ELEMENT_COMMANDS,
   ...END_COMMANDS,
 ]);

@@ -58,6 +58,8 @@ export function answer(words: Command, client: Client): Answer {
   if (!hasArity(command, words)) {
     return command.name === 'exec' ? abort(client) : refuse(client, wrongArity(command.name));
   }
+  const wrong = isKeyCommand(command) ? command.checkSubcommand?.(words) : undefined;
+  if (wrong !== undefined) return refuse(client, wrong);
   let { name } = command;
   if (!isKeyCommand(command) && command.subcommands !== undefined && words.length > 1) {
     command = command.subcommands.find(words[1]!) ?? helpFor(command, words[1]!);

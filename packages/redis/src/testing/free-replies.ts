@@ -34,6 +34,9 @@ export const FREE_REPLIES: Readonly<Record<string, AreAlike>> = {
 
   zscan: same((reply) => scanned(2)(withPlainNumbers(reply))),
   zrandmember: same(shapeOf),
+
+  xpending: equalButForTimes,
+  xinfo: equalButForTimes,
 };
 
 /** Returns what must be equal in two replies. */
@@ -51,6 +54,20 @@ function within(tolerance: number): AreAlike {
 function timeIn(reply: Uint8Array): number {
   const time = Number(latin1(reply).slice(1));
   return time < 0 ? Number.NaN : time;
+}
+
+/** Times of streams may differ by a minute, and the sizes of their trees by any number. */
+function equalButForTimes(left: Uint8Array, right: Uint8Array): boolean {
+  const lines = latin1(left).split('\r\n');
+  const others = latin1(right).split('\r\n');
+  const isAlike = (line: string, at: number): boolean => {
+    const name = lines[at - 1] ?? '';
+    if (line === others[at] || name.startsWith('radix-tree-')) return true;
+    // The time of a pending entry is in front of its number of deliveries.
+    const isTime = name === 'idle' || name === 'seen-time' || lines[at + 1]?.[0] === ':';
+    return isTime && Math.abs(Number(line.slice(1)) - Number(others[at]!.slice(1))) <= 60_000;
+  };
+  return lines.length === others.length && lines.every(isAlike);
 }
 
 /** Groups of `size` items come in any order. */

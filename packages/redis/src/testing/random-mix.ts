@@ -3,6 +3,7 @@ import { type RandomCommands, STRING_COMMANDS } from './random-commands.js';
 import { HASH_COMMANDS } from './random-hashes.js';
 import { SET_COMMANDS } from './random-sets.js';
 import { SORTED_SET_COMMANDS } from './random-sorted-sets.js';
+import { MIXED_STREAM_COMMANDS } from './random-streams.js';
 
 /** The commands of all types, on the same keys. */
 export const MIXED_COMMANDS: RandomCommands = [
@@ -11,4 +12,6 @@ export const MIXED_COMMANDS: RandomCommands = [
   ...SORTED_SET_COMMANDS,
   ...SET_COMMANDS,
   ...HASH_COMMANDS,
+  ...MIXED_STREAM_COMMANDS,
+  // Each type has its own table.
 ];

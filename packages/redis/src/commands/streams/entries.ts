@@ -1,0 +1,36 @@
+import { latin1 } from '@dle/common/internal';
+import type { Command } from '../../backend.js';
+import { bulkText } from '../../protocol/reply-list.js';
+import { bulkId, type Id } from './ids.js';
+
+/* The value of an entry: its fields and values by turns, as the strings of `encoding.ts`. */
+
+/** Returns the value for the words from `first` on. */
+export function packFields(words: Command, first: number): string {
+  let packed = '';
+  for (let at = first; at < words.length; at++) packed += withLength(latin1(words[at]!));
+  return packed;
+}
+
+export function withLength(text: string): string {
+  let length = '';
+  let rest = text.length;
+  for (; rest >= 128; rest >>>= 7) length += String.fromCharCode(128 | (rest & 127));
+  return length + String.fromCharCode(rest) + text;
+}
+
+/** Returns an entry as replies show it. */
+export function entryText(id: Id, packed: string): string {
+  let fields = '';
+  let count = 0;
+  for (let at = 0; at < packed.length; count++) {
+    let length = 0;
+    for (let shift = 0, byte = 128; byte >= 128; shift += 7) {
+      byte = packed.charCodeAt(at++);
+      length |= (byte & 127) << shift;
+    }
+    fields += bulkText(packed.slice(at, at + length));
+    at += length;
+  }
+  return `*2\r\n${bulkId(id)}*${count}\r\n${fields}`;
+}

@@ -1,0 +1,188 @@
+import type { Command, Protocol } from '../../backend.js';
+import type { Keyspace } from '../../keyspace.js';
+import { NO_SUCH_KEY, SYNTAX_ERROR, wrongArity } from '../../protocol/errors.js';
+import {
+  EMPTY_ARRAY,
+  errorMessage,
+  integerReply,
+  nullArrayReply,
+  nullReply,
+  OK,
+} from '../../protocol/replies.js';
+import { replyOf } from '../../protocol/reply-list.js';
+import { isWord } from '../../protocol/words.js';
+import { findCollection } from '../access.js';
+import { integerIn } from '../arguments.js';
+import { type KeyCommand, ONE_KEY, read, write } from '../command.js';
+import { packFields } from './entries.js';
+import {
+  bulkId,
+  endIn,
+  type Id,
+  idAt,
+  idIn,
+  isSign,
+  MAX_ID,
+  MIN_ID,
+  nextId,
+  PART_BYTES,
+  startIn,
+} from './ids.js';
+import { Stream } from './stream.js';
+import { Trim } from './trim.js';
+import { counterOf } from './words.js';
+
+const DASH = 45;
+const STAR = 42;
+
+const ZERO_ID = errorMessage('ERR The ID specified in XADD must be greater than 0-0');
+const OLD_ID = errorMessage(
+  'ERR The ID specified in XADD is equal or smaller than the target stream top item',
+);
+const NO_ID_LEFT = errorMessage(
+  'ERR The stream has exhausted the last possible ID, unable to add more items',
+);
+const NEGATIVE_ADDED = errorMessage('ERR entries_added must be positive');
+const BELOW_DELETED = errorMessage(
+  'ERR The ID specified in XSETID is smaller than the provided max_deleted_entry_id',
+);
+const BELOW_TOP = errorMessage(
+  'ERR The ID specified in XSETID is smaller than the target stream top item',
+);
+const BELOW_LENGTH = errorMessage(
+  'ERR The entries_added specified in XSETID is smaller than the target stream length',
+);
+
+/** The commands that add, read and remove entries. */
+export const ENTRY_COMMANDS: readonly KeyCommand[] = [
+  write('xadd', -5, ONE_KEY, add),
+  write('xtrim', -4, ONE_KEY, trimStream),
+  write('xdel', -3, ONE_KEY, deleteEntries),
+  write('xsetid', -3, ONE_KEY, setLastId),
+  read('xlen', 2, ONE_KEY, (words, keyspace) =>
+    integerReply(findCollection(keyspace, words[1]!, 'stream')?.items.size ?? 0),
+  ),
+  read('xrange', -4, ONE_KEY, (words, keyspace, protocol) =>
+    range(words, keyspace, protocol, false),
+  ),
+  read('xrevrange', -4, ONE_KEY, (words, keyspace, protocol) =>
+    range(words, keyspace, protocol, true),
+  ),
+];
+
+function add(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
+  const trim = new Trim();
+  let creates = true;
+  let at = 2;
+  while (at < words.length) {
+    const length = trim.read(words, at);
+    if (length === 0 && !isWord(words[at]!, 'nomkstream')) break;
+    if (length === 0) creates = false;
+    at += length || 1;
+  }
+  const word = words[at];
+  const given = word === undefined || isSign(word, '*') ? undefined : word;
+  // `5-*` asks for the next id of that millisecond.
+  const isOpen = given?.at(-1) === STAR && given.indexOf(DASH) === given.length - 2;
+  const wanted = given && idIn(isOpen ? given.subarray(0, -2) : given);
+  trim.check(false);
+  const fields = words.length - at - 1;
+  if (fields < 2 || fields % 2 === 1) return wrongArity('xadd');
+  if (wanted === MIN_ID && !isOpen) return ZERO_ID;
+
+  const found = Stream.find(keyspace, words[1]!);
+  if (found === undefined && !creates) return nullReply(protocol);
+  const lastId = found?.lastId ?? MIN_ID;
+  if (lastId === MAX_ID) return NO_ID_LEFT;
+  let id = wanted ?? idAt(keyspace.now);
+  if (id <= lastId) {
+    // Ids rise, also under a leader whose clock is behind that of the one before.
+    id = nextId(lastId)!;
+    if (wanted !== undefined && !(isOpen && haveSameTime(id, wanted))) return OLD_ID;
+  }
+  const stream = found ?? Stream.create(keyspace, words[1]!);
+  stream.entries.set(id, packFields(words, at + 1));
+  stream.lastId = id;
+  stream.entriesAdded = counterOf(stream.entriesAdded + 1);
+  const removed = trim.apply(stream);
+  stream.save('xadd');
+  if (removed > 0) keyspace.event('xtrim', stream.key);
+  return replyOf(bulkId(id));
+}
+
+function haveSameTime(left: Id, right: Id): boolean {
+  return left.startsWith(right.slice(0, PART_BYTES));
+}
+
+function trimStream(words: Command, keyspace: Keyspace): Uint8Array {
+  const trim = new Trim();
+  for (let at = 2; at < words.length; ) {
+    const length = trim.read(words, at);
+    if (length === 0) return SYNTAX_ERROR;
+    at += length;
+  }
+  trim.check(true);
+  const stream = Stream.find(keyspace, words[1]!);
+  const removed = stream === undefined ? 0 : trim.apply(stream);
+  if (removed > 0) stream!.save('xtrim');
+  return integerReply(removed);
+}
+
+function deleteEntries(words: Command, keyspace: Keyspace): Uint8Array {
+  const stream = Stream.find(keyspace, words[1]!);
+  if (stream === undefined) return integerReply(0);
+  let count = 0;
+  for (const id of words.slice(2).map((word) => idIn(word))) {
+    if (stream.entries.delete(id) === undefined) continue;
+    if (id > stream.maxDeletedId) stream.maxDeletedId = id;
+    count++;
+  }
+  if (count > 0) stream.save('xdel');
+  return integerReply(count);
+}
+
+function setLastId(words: Command, keyspace: Keyspace): Uint8Array {
+  const id = idIn(words[2]!);
+  let entriesAdded: number | undefined;
+  let maxDeletedId = MIN_ID;
+  for (let at = 3; at < words.length; at += 2) {
+    const value = words[at + 1];
+    if (value !== undefined && isWord(words[at]!, 'entriesadded')) {
+      entriesAdded = counterOf(integerIn(value));
+      if (entriesAdded < 0) return NEGATIVE_ADDED;
+    } else if (value !== undefined && isWord(words[at]!, 'maxdeletedid')) {
+      maxDeletedId = idIn(value);
+      if (id < maxDeletedId) return BELOW_DELETED;
+    } else return SYNTAX_ERROR;
+  }
+  const stream = Stream.find(keyspace, words[1]!);
+  if (stream === undefined) return NO_SUCH_KEY;
+  if (id < stream.topId) return BELOW_TOP;
+  if (entriesAdded !== undefined && entriesAdded < stream.entries.size) return BELOW_LENGTH;
+  stream.lastId = id;
+  stream.entriesAdded = entriesAdded ?? stream.entriesAdded;
+  if (maxDeletedId !== MIN_ID) stream.maxDeletedId = maxDeletedId;
+  stream.save('xsetid');
+  return OK;
+}
+
+function range(
+  words: Command,
+  keyspace: Keyspace,
+  protocol: Protocol,
+  isReverse: boolean,
+): Uint8Array {
+  const start = startIn(words[isReverse ? 3 : 2]!);
+  const end = endIn(words[isReverse ? 2 : 3]!);
+  let count = Number.POSITIVE_INFINITY;
+  for (let at = 4; at < words.length; at += 2) {
+    if (!isWord(words[at]!, 'count') || at + 1 === words.length) return SYNTAX_ERROR;
+    count = integerIn(words[at + 1]!);
+  }
+  const stream = Stream.find(keyspace, words[1]!);
+  if (stream === undefined) return EMPTY_ARRAY;
+  if (count <= 0) return nullArrayReply(protocol);
+  return replyOf(
+    isReverse ? stream.reverseRange(start, end, count) : stream.range(start, end, count),
+  );
+}

@@ -1,0 +1,203 @@
+import { latin1 } from '@dle/common/internal';
+import type { Tree } from '../../collections/tree.js';
+import { withLength } from './entries.js';
+import { ID_BYTES, type Id, MIN_ID } from './ids.js';
+import { type Stream, UNKNOWN } from './stream.js';
+import { counterOf } from './words.js';
+
+/*
+ * The index of a stream has four kinds of items. A name in front of another part has its length.
+ * Numbers are decimal digits, and times are Unix milliseconds.
+ *
+ *     key                          value
+ *     g, group                     last delivered id, entries read
+ *     c, group, consumer           when it was last seen
+ *     p, group, id                 time of delivery, space, deliveries, space, consumer
+ *     o, group, consumer, id       nothing: the pending entries of one consumer
+ */
+const GROUPS = 'g';
+/** Greater than any byte. */
+const BEHIND_ALL = '\u0100';
+
+/** An entry that was delivered and not acknowledged. */
+export interface Pending {
+  readonly id: Id;
+  readonly consumer: string;
+  readonly deliveredAt: number;
+  readonly deliveries: number;
+}
+
+/** A consumer group during one command. After a change, the caller saves the stream. */
+export class Group {
+  readonly stream: Stream;
+  readonly name: string;
+  readonly #index: Tree;
+  /** The name as a part of a key. */
+  readonly #part: string;
+  #lastId: Id = MIN_ID;
+  #entriesRead: number = UNKNOWN;
+
+  /** A new group exists after `moveTo`. */
+  constructor(stream: Stream, name: string, value?: string) {
+    this.stream = stream;
+    this.name = name;
+    this.#index = stream.collection.index;
+    this.#part = withLength(name);
+    if (value === undefined) return;
+    this.#lastId = value.slice(0, ID_BYTES);
+    this.#entriesRead = Number(value.slice(ID_BYTES));
+  }
+
+  static find(stream: Stream | undefined, word: Uint8Array): Group | undefined {
+    const name = latin1(word);
+    const value = stream?.collection.index.get(GROUPS + name);
+    return value === undefined ? undefined : new Group(stream!, name, value);
+  }
+
+  static *allOf(stream: Stream): Generator<Group> {
+    for (const [name, value] of itemsUnder(stream.collection.index, GROUPS)) {
+      yield new Group(stream, name, value);
+    }
+  }
+
+  static countOf(stream: Stream): number {
+    return countUnder(stream.collection.index, GROUPS);
+  }
+
+  /** The id of the last entry that was delivered. */
+  get lastId(): Id {
+    return this.#lastId;
+  }
+
+  /** May be `UNKNOWN`. */
+  get entriesRead(): number {
+    return this.#entriesRead;
+  }
+
+  /** The number of entries that wait for delivery. Undefined if gaps hide it. */
+  get lag(): number | undefined {
+    const { stream } = this;
+    if (stream.entriesAdded === 0) return 0;
+    const isCounted = this.#entriesRead !== UNKNOWN && !stream.hasGapFrom(this.#lastId);
+    const read = isCounted ? this.#entriesRead : stream.addedUpTo(this.#lastId);
+    return read === UNKNOWN ? undefined : stream.entriesAdded - read;
+  }
+
+  moveTo(lastId: Id, entriesRead: number): void {
+    this.#lastId = lastId;
+    this.#entriesRead = counterOf(entriesRead);
+    this.#index.set(GROUPS + this.name, lastId + this.#entriesRead);
+  }
+
+  destroy(): void {
+    for (const kind of 'cpo') removeUnder(this.#index, kind + this.#part);
+    this.#index.delete(GROUPS + this.name);
+  }
+
+  get consumerCount(): number {
+    return countUnder(this.#index, `c${this.#part}`);
+  }
+
+  *consumers(): Generator<readonly [name: string, seenAt: number]> {
+    for (const [name, time] of itemsUnder(this.#index, `c${this.#part}`)) {
+      yield [name, Number(time)];
+    }
+  }
+
+  hasConsumer(consumer: string): boolean {
+    return this.#index.get(`c${this.#part}${consumer}`) !== undefined;
+  }
+
+  /** Notes that the consumer is active, and creates it if it is new. */
+  see(consumer: string): void {
+    const { keyspace, key } = this.stream;
+    const old = this.#index.set(`c${this.#part}${consumer}`, `${keyspace.now}`);
+    if (old === undefined) keyspace.event('xgroup-createconsumer', key);
+  }
+
+  /** Returns the number of its pending entries, which are dropped. */
+  deleteConsumer(consumer: string): number {
+    const owned = this.#ownedBy(consumer);
+    const ids = Array.from(itemsUnder(this.#index, owned), ([id]) => id);
+    for (const id of ids) this.#index.delete(`p${this.#part}${id}`);
+    removeUnder(this.#index, owned);
+    this.#index.delete(`c${this.#part}${consumer}`);
+    return ids.length;
+  }
+
+  /** Counts the pending entries of the group, or of one consumer. */
+  pendingCount(consumer?: string): number {
+    const prefix = consumer === undefined ? `p${this.#part}` : this.#ownedBy(consumer);
+    return countUnder(this.#index, prefix);
+  }
+
+  pending(id: Id): Pending | undefined {
+    const value = this.#index.get(`p${this.#part}${id}`);
+    return value === undefined ? undefined : pendingOf(id, value);
+  }
+
+  /** Lists the pending entries of the group, or of one consumer. A change ends the listing. */
+  *pendingFrom(start: Id, consumer?: string): Generator<Pending, void> {
+    const prefix = consumer === undefined ? `p${this.#part}` : this.#ownedBy(consumer);
+    for (const [id, value] of itemsUnder(this.#index, prefix, start)) {
+      yield consumer === undefined ? pendingOf(id, value) : this.pending(id)!;
+    }
+  }
+
+  /** The group must have a pending entry. */
+  get lastPendingId(): Id {
+    const behind = this.#index.seek(`p${this.#part}${BEHIND_ALL}`);
+    return behind.previous().key.slice(-ID_BYTES);
+  }
+
+  /** Makes an entry pending for a consumer, and takes it from any other. */
+  assign({ id, consumer, deliveredAt, deliveries }: Pending): void {
+    const value = `${deliveredAt} ${counterOf(deliveries)} ${consumer}`;
+    const old = this.#index.set(`p${this.#part}${id}`, value);
+    const owner = old === undefined ? undefined : pendingOf(id, old).consumer;
+    if (owner === consumer) return;
+    if (owner !== undefined) this.#index.delete(this.#ownedBy(owner) + id);
+    this.#index.set(this.#ownedBy(consumer) + id, '');
+  }
+
+  /** Returns whether the entry was pending. */
+  acknowledge(id: Id): boolean {
+    const old = this.#index.delete(`p${this.#part}${id}`);
+    if (old !== undefined) this.#index.delete(this.#ownedBy(pendingOf(id, old).consumer) + id);
+    return old !== undefined;
+  }
+
+  #ownedBy(consumer: string): string {
+    return `o${this.#part}${withLength(consumer)}`;
+  }
+}
+
+function pendingOf(id: Id, value: string): Pending {
+  const first = value.indexOf(' ');
+  const second = value.indexOf(' ', first + 1);
+  return {
+    id,
+    consumer: value.slice(second + 1),
+    deliveredAt: Number(value.slice(0, first)),
+    deliveries: Number(value.slice(first + 1, second)),
+  };
+}
+
+/** Lists the items whose keys begin with `prefix`, with the rest of their keys. */
+function* itemsUnder(
+  index: Tree,
+  prefix: string,
+  start = '',
+): Generator<readonly [rest: string, value: string]> {
+  for (const at = index.seek(prefix + start); at.isItem && at.key.startsWith(prefix); at.next()) {
+    yield [at.key.slice(prefix.length), at.value];
+  }
+}
+
+function countUnder(index: Tree, prefix: string): number {
+  return index.rankOf(prefix + BEHIND_ALL) - index.rankOf(prefix);
+}
+
+function removeUnder(index: Tree, prefix: string): void {
+  index.removeAt(index.rankOf(prefix), countUnder(index, prefix));
+}

@@ -1,0 +1,186 @@
+import { latin1 } from '@dle/common/internal';
+import type { Command, Protocol } from '../../backend.js';
+import type { Keyspace } from '../../keyspace.js';
+import { SYNTAX_ERROR } from '../../protocol/errors.js';
+import { integerReply } from '../../protocol/replies.js';
+import { bulkText, ReplyList, replyOf } from '../../protocol/reply-list.js';
+import { isWord } from '../../protocol/words.js';
+import { integerIn, refusal } from '../arguments.js';
+import { type KeyCommand, ONE_KEY, read, write } from '../command.js';
+import { entryText } from './entries.js';
+import { Group, type Pending } from './group.js';
+import { bulkId, endIn, type Id, idIn, MIN_ID, parseId, startIn } from './ids.js';
+import { Stream } from './stream.js';
+import { arrayText, integerText, noGroup, nullArrayText, nullText, shown } from './words.js';
+
+/** `XAUTOCLAIM` looks at this many pending entries for each one that it may claim. */
+const LOOKS_PER_CLAIM = 10;
+const BAD_COUNT = refusal('COUNT must be > 0');
+const BAD_CLAIM_TIME = refusal('Invalid min-idle-time argument for XCLAIM');
+const BAD_AUTOCLAIM_TIME = refusal('Invalid min-idle-time argument for XAUTOCLAIM');
+
+/** The commands on entries that were delivered and not acknowledged. */
+export const PENDING_COMMANDS: readonly KeyCommand[] = [
+  write('xack', -4, ONE_KEY, acknowledge),
+  read('xpending', -3, ONE_KEY, listPending),
+  write('xclaim', -6, ONE_KEY, claim),
+  write('xautoclaim', -6, ONE_KEY, claimIdle),
+];
+
+function groupOf(words: Command, keyspace: Keyspace): Group {
+  const group = Group.find(Stream.find(keyspace, words[1]!), words[2]!);
+  if (group !== undefined) return group;
+  throw noGroup(`No such key '${shown(words[1]!)}' or consumer group '${shown(words[2]!)}'`);
+}
+
+/** A delivery can be in the future, if the clock of an earlier leader was ahead. */
+function idleMs({ deliveredAt }: Pending, keyspace: Keyspace): number {
+  return Math.max(0, keyspace.now - deliveredAt);
+}
+
+function acknowledge(words: Command, keyspace: Keyspace): Uint8Array {
+  const group = Group.find(Stream.find(keyspace, words[1]!), words[2]!);
+  if (group === undefined) return integerReply(0);
+  let count = 0;
+  for (const id of words.slice(3).map((word) => idIn(word))) if (group.acknowledge(id)) count++;
+  if (count > 0) group.stream.save();
+  return integerReply(count);
+}
+
+function listPending(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
+  if (words.length === 3) return replyOf(summaryOf(groupOf(words, keyspace), protocol));
+  if (words.length < 6 || words.length > 9) return SYNTAX_ERROR;
+  const hasIdle = isWord(words[3]!, 'idle');
+  const minIdleMs = hasIdle ? integerIn(words[4]!) : 0;
+  if (hasIdle && words.length < 8) return SYNTAX_ERROR;
+  const [from, to, most, owner] = words.slice(hasIdle ? 5 : 3);
+  const count = integerIn(most!);
+  const start = startIn(from!);
+  const end = endIn(to!);
+  const list = new ReplyList();
+  for (const pending of groupOf(words, keyspace).pendingFrom(start, owner && latin1(owner))) {
+    const { id, consumer, deliveries } = pending;
+    if (list.count >= count || id > end) break;
+    const idle = idleMs(pending, keyspace);
+    if (idle < minIdleMs) continue;
+    list.addEncoded(
+      arrayText(bulkId(id), bulkText(consumer), integerText(idle), integerText(deliveries)),
+    );
+  }
+  return replyOf(list.array());
+}
+
+function summaryOf(group: Group, protocol: Protocol): string {
+  const [first] = group.pendingFrom(MIN_ID);
+  if (first === undefined) {
+    const none = nullText(protocol);
+    return arrayText(integerText(0), none, none, nullArrayText(protocol));
+  }
+  const owners = new ReplyList();
+  for (const [consumer] of group.consumers()) {
+    const count = group.pendingCount(consumer);
+    if (count > 0) owners.addEncoded(arrayText(bulkText(consumer), bulkText(`${count}`)));
+  }
+  const total = integerText(group.pendingCount());
+  return arrayText(total, bulkId(first.id), bulkId(group.lastPendingId), owners.array());
+}
+
+/** One command that moves pending entries to a consumer. */
+class Claim {
+  readonly claimed = new ReplyList();
+  /** The ids of pending entries that the stream no longer has. */
+  readonly dropped = new ReplyList();
+  minIdleMs = 0;
+  deliveredAt: number;
+  /** If negative, a claim counts as a delivery, unless it asks only for ids. */
+  deliveries = -1;
+  isForced = false;
+  isOnlyIds = false;
+  readonly #consumer: string;
+
+  constructor(words: Command, keyspace: Keyspace) {
+    this.#consumer = latin1(words[3]!);
+    this.deliveredAt = keyspace.now;
+  }
+
+  get changes(): number {
+    return this.claimed.count + this.dropped.count;
+  }
+
+  take(group: Group, id: Id, pending: Pending | undefined): void {
+    const { entries, keyspace } = group.stream;
+    const fields = entries.get(id);
+    if (fields === undefined) {
+      if (group.acknowledge(id)) this.dropped.addEncoded(bulkId(id));
+      return;
+    }
+    if (pending === undefined ? !this.isForced : idleMs(pending, keyspace) < this.minIdleMs) return;
+    const consumer = this.#consumer;
+    if (this.claimed.count === 0) group.see(consumer);
+    const counted = (pending?.deliveries ?? 1) + (this.isOnlyIds ? 0 : 1);
+    const deliveries = this.deliveries < 0 ? counted : this.deliveries;
+    group.assign({ id, consumer, deliveredAt: this.deliveredAt, deliveries });
+    this.claimed.addEncoded(this.isOnlyIds ? bulkId(id) : entryText(id, fields));
+  }
+}
+
+function claim(words: Command, keyspace: Keyspace): Uint8Array {
+  const group = groupOf(words, keyspace);
+  const { now } = keyspace;
+  const claiming = new Claim(words, keyspace);
+  claiming.minIdleMs = integerIn(words[4]!, BAD_CLAIM_TIME);
+  const ids: Id[] = [];
+  let at = 5;
+  for (; at < words.length; at++) {
+    const id = parseId(words[at]!);
+    if (id === undefined) break;
+    ids.push(id);
+  }
+  let lastId = MIN_ID;
+  let time = now;
+  const number = (name: string): number =>
+    integerIn(words[++at]!, refusal(`Invalid ${name} option argument for XCLAIM`));
+  for (; at < words.length; at++) {
+    const word = words[at]!;
+    const hasValue = at + 1 < words.length;
+    if (isWord(word, 'force')) claiming.isForced = true;
+    else if (isWord(word, 'justid')) claiming.isOnlyIds = true;
+    else if (hasValue && isWord(word, 'idle')) time = now - number('IDLE');
+    else if (hasValue && isWord(word, 'time')) time = number('TIME');
+    else if (hasValue && isWord(word, 'retrycount')) claiming.deliveries = number('RETRYCOUNT');
+    else if (hasValue && isWord(word, 'lastid')) lastId = idIn(words[++at]!);
+    else throw refusal(`Unrecognized XCLAIM option '${shown(word)}'`);
+  }
+  if (time >= 0 && time < now) claiming.deliveredAt = time;
+
+  const moves = lastId > group.lastId;
+  if (moves) group.moveTo(lastId, group.entriesRead);
+  for (const id of ids) claiming.take(group, id, group.pending(id));
+  if (moves || claiming.changes > 0) group.stream.save();
+  return replyOf(claiming.claimed.array());
+}
+
+function claimIdle(words: Command, keyspace: Keyspace): Uint8Array {
+  const claiming = new Claim(words, keyspace);
+  claiming.minIdleMs = integerIn(words[4]!, BAD_AUTOCLAIM_TIME);
+  const start = startIn(words[5]!);
+  let count = 100;
+  for (let at = 6; at < words.length; at++) {
+    if (isWord(words[at]!, 'justid')) claiming.isOnlyIds = true;
+    else if (isWord(words[at]!, 'count') && at + 1 < words.length) {
+      count = integerIn(words[++at]!, BAD_COUNT);
+      if (count < 1 || count >= 2 ** 59) throw BAD_COUNT;
+    } else return SYNTAX_ERROR;
+  }
+  const group = groupOf(words, keyspace);
+  let [next] = group.pendingFrom(start);
+  for (let looks = count * LOOKS_PER_CLAIM; looks > 0 && claiming.changes < count; looks--) {
+    if (next === undefined) break;
+    const [pending, following] = group.pendingFrom(next.id);
+    claiming.take(group, next.id, pending);
+    next = following;
+  }
+  if (claiming.changes > 0) group.stream.save();
+  const { claimed, dropped } = claiming;
+  return replyOf(arrayText(bulkId(next?.id ?? MIN_ID), claimed.array(), dropped.array()));
+}

@@ -1,0 +1,157 @@
+import { latin1 } from '@dle/common/internal';
+import type { Command, Protocol } from '../../backend.js';
+import type { Keyspace } from '../../keyspace.js';
+import { nullArrayReply } from '../../protocol/replies.js';
+import { bulkText, ReplyList, replyOf } from '../../protocol/reply-list.js';
+import { blocking, refusal } from '../arguments.js';
+import { type KeyCommand, NO_KEYS, read, type Wait, write } from '../command.js';
+import { entryText } from './entries.js';
+import { Group, type Pending } from './group.js';
+import { bulkId, type Id, idIn, isSign, MAX_ID, nextId } from './ids.js';
+import { readWordsOf } from './read-words.js';
+import { Stream, UNKNOWN } from './stream.js';
+import { arrayText, noGroup, nullArrayText, shown } from './words.js';
+
+/** Each delivery is a write. Without this bound, a long backlog would never fit one command. */
+const DEFAULT_DELIVERIES = 10_000;
+
+const ONLY_FOR_GROUPS = refusal(
+  'The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.',
+);
+const NOT_FOR_GROUPS = refusal(
+  'The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this ' +
+    'consumer by specifying a proper ID, or use the > ID to get new messages. The $ ID would just ' +
+    'return an empty result set.',
+);
+
+const LAST_ENTRY = ['+', '-', 'COUNT', '1'].map((word) => Buffer.from(word));
+const XREVRANGE = Buffer.from('XREVRANGE');
+const FROM_THE_START = Buffer.from('0');
+
+export const READ_COMMANDS: readonly KeyCommand[] = [
+  blocking(read('xread', -4, NO_KEYS, readStreams), (words) => waitOf(words, false)),
+  blocking(write('xreadgroup', -7, NO_KEYS, readAsMember), (words) => waitOf(words, true)),
+];
+
+function readStreams(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
+  const { keys, ids, count = Number.POSITIVE_INFINITY } = readWordsOf(words, false);
+  const reads = keys.map((key, at) => {
+    const stream = Stream.find(keyspace, key);
+    if (isSign(ids[at]!, '>')) throw ONLY_FOR_GROUPS;
+    return { stream, after: isSign(ids[at]!, '$') ? MAX_ID : idIn(ids[at]!) };
+  });
+  const found = new ReplyList();
+  for (const { stream, after } of reads) {
+    if (stream === undefined || !stream.hasEntryAfter(after)) continue;
+    addStream(found, stream, stream.range(nextId(after)!, MAX_ID, count), protocol);
+  }
+  return streamsReply(found, protocol);
+}
+
+function readAsMember(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
+  const { keys, ids, count = DEFAULT_DELIVERIES, member, needsAck } = readWordsOf(words, true);
+  const [name, reader] = member!;
+  const afters = keys.map((key, at) => {
+    if (Group.find(Stream.find(keyspace, key), name) === undefined) {
+      const missing = `No such key '${shown(key)}' or consumer group '${shown(name)}'`;
+      throw noGroup(`${missing} in XREADGROUP with GROUP option`);
+    }
+    if (isSign(ids[at]!, '$')) throw NOT_FOR_GROUPS;
+    return isSign(ids[at]!, '>') ? MAX_ID : idIn(ids[at]!);
+  });
+  const consumer = latin1(reader);
+  const found = new ReplyList();
+  for (const [at, after] of afters.entries()) {
+    // Found anew, because a key may be named twice.
+    const stream = Stream.find(keyspace, keys[at]!)!;
+    const group = Group.find(stream, name)!;
+    if (after === MAX_ID && !stream.hasEntryAfter(group.lastId)) continue;
+    const entries =
+      after === MAX_ID
+        ? deliver(group, needsAck ? consumer : undefined, count)
+        : redeliver(group, consumer, after, count, protocol);
+    if (entries.count > 0 || !group.hasConsumer(consumer)) {
+      group.see(consumer);
+      stream.save();
+    }
+    addStream(found, stream, entries.array(), protocol);
+  }
+  return streamsReply(found, protocol);
+}
+
+/** Returns the next entries of the group. With a consumer, they become pending. */
+function deliver(group: Group, consumer: string | undefined, count: number): ReplyList {
+  const { stream } = group;
+  const deliveredAt = stream.keyspace.now;
+  const list = new ReplyList();
+  let { lastId, entriesRead } = group;
+  for (const at = stream.entries.seek(nextId(lastId)!); at.isItem; at.next()) {
+    lastId = at.key;
+    if (entriesRead !== UNKNOWN && !stream.hasGapFrom(lastId)) entriesRead++;
+    else if (stream.entriesAdded > 0) entriesRead = stream.addedUpTo(lastId);
+    if (consumer !== undefined) group.assign({ id: lastId, consumer, deliveredAt, deliveries: 1 });
+    list.addEncoded(entryText(lastId, at.value));
+    if (list.count >= count) break;
+  }
+  group.moveTo(lastId, entriesRead);
+  return list;
+}
+
+/** Returns pending entries of the consumer. One that was deleted has no fields. */
+function redeliver(
+  group: Group,
+  consumer: string,
+  after: Id,
+  count: number,
+  protocol: Protocol,
+): ReplyList {
+  const { entries, keyspace } = group.stream;
+  const owned: Pending[] = [];
+  for (const pending of group.pendingFrom(nextId(after)!, consumer)) {
+    if (owned.push(pending) >= count) break;
+  }
+  const list = new ReplyList();
+  for (const { id, deliveries } of owned) {
+    const fields = entries.get(id);
+    if (fields === undefined) {
+      list.addEncoded(arrayText(bulkId(id), nullArrayText(protocol)));
+      continue;
+    }
+    group.assign({ id, consumer, deliveredAt: keyspace.now, deliveries: deliveries + 1 });
+    list.addEncoded(entryText(id, fields));
+  }
+  return list;
+}
+
+function addStream(found: ReplyList, { key }: Stream, entries: string, protocol: Protocol): void {
+  found.addEncoded(`${protocol === 2 ? '*2\r\n' : ''}${bulkText(latin1(key))}${entries}`);
+}
+
+function streamsReply(found: ReplyList, protocol: Protocol): Uint8Array {
+  if (found.count === 0) return nullArrayReply(protocol);
+  // RESP3 has a map, in which each item is a key with its value.
+  return replyOf(protocol === 2 ? found.array() : `%${found.array().slice(1)}`);
+}
+
+function waitOf(words: Command, isGroup: boolean): Wait | undefined {
+  const { keys, ids, timeoutMs } = readWordsOf(words, isGroup);
+  if (timeoutMs === undefined) return undefined;
+  // Also for groups: one entry serves a consumer of each group.
+  const wait = { keys, timeoutMs, wakesAll: true };
+  const open = isGroup ? [] : [...ids.keys()].filter((at) => isSign(ids[at]!, '$'));
+  if (open.length === 0) return wait;
+  const commands = open.map((at) => [XREVRANGE, keys[at]!, ...LAST_ENTRY]);
+  const pinned = (replies: readonly Uint8Array[]): Command => {
+    const fixed = [...words];
+    const first = words.length - ids.length;
+    for (const [nth, at] of open.entries()) fixed[first + at] = lastIdIn(replies[nth]!);
+    return fixed;
+  };
+  return { ...wait, pin: { commands, words: pinned } };
+}
+
+/** Returns the id of the one entry in a reply. If there is none, every later entry is new. */
+function lastIdIn(reply: Uint8Array): Uint8Array {
+  const id = /^\*1\r\n\*2\r\n\$\d+\r\n([\d-]+)/.exec(latin1(reply.subarray(0, 64)))?.[1];
+  return id === undefined ? FROM_THE_START : Buffer.from(id);
+}

@@ -1,0 +1,110 @@
+import type { Collection } from '../../collections/collection.js';
+import type { Tree } from '../../collections/tree.js';
+import type { Keyspace } from '../../keyspace.js';
+import { ReplyList } from '../../protocol/reply-list.js';
+import { findCollection, newCollection, save } from '../access.js';
+import { entryText } from './entries.js';
+import { ID_BYTES, type Id, MIN_ID } from './ids.js';
+
+/** A count of entries that cannot be known, because entries were deleted. */
+export const UNKNOWN = -1;
+
+/**
+ * The stream of a key during one command. The facts of its collection are the last id, the highest
+ * deleted id, and the number of entries that were ever added, in decimal digits.
+ */
+export class Stream {
+  readonly keyspace: Keyspace;
+  readonly key: Uint8Array;
+  collection: Collection;
+  /** New ids are greater, also if its entry is gone. */
+  lastId: Id = MIN_ID;
+  /** Only `XDEL` counts: a trim leaves no gap. */
+  maxDeletedId: Id = MIN_ID;
+  entriesAdded = 0;
+
+  private constructor(keyspace: Keyspace, key: Uint8Array, collection: Collection) {
+    this.keyspace = keyspace;
+    this.key = key;
+    this.collection = collection;
+    const { facts } = collection;
+    if (facts === '') return;
+    this.lastId = facts.slice(0, ID_BYTES);
+    this.maxDeletedId = facts.slice(ID_BYTES, 2 * ID_BYTES);
+    this.entriesAdded = Number(facts.slice(2 * ID_BYTES));
+  }
+
+  /** @throws Refusal if the key has another type */
+  static find(keyspace: Keyspace, key: Uint8Array): Stream | undefined {
+    const collection = findCollection(keyspace, key, 'stream');
+    return collection && new Stream(keyspace, key, collection);
+  }
+
+  static create(keyspace: Keyspace, key: Uint8Array): Stream {
+    return new Stream(keyspace, key, newCollection(keyspace, 'stream'));
+  }
+
+  get entries(): Tree {
+    return this.collection.items;
+  }
+
+  /** `MIN_ID` if there is no entry. */
+  get firstId(): Id {
+    return this.entries.size === 0 ? MIN_ID : this.entries.first().key;
+  }
+
+  /** The id of the last entry that exists, or `MIN_ID`. */
+  get topId(): Id {
+    return this.entries.size === 0 ? MIN_ID : this.entries.last().key;
+  }
+
+  hasEntryAfter(id: Id): boolean {
+    return this.lastId > id && this.topId > id;
+  }
+
+  save(event?: string): void {
+    this.collection.facts = this.lastId + this.maxDeletedId + this.entriesAdded;
+    save(this.keyspace, this.key, this.collection, event);
+  }
+
+  /** Returns the encoded array of the first `count` entries from `start` to `end`. */
+  range(start: Id, end: Id, count: number): string {
+    const list = new ReplyList();
+    for (const at = this.entries.seek(start); at.isItem && at.key <= end; at.next()) {
+      list.addEncoded(entryText(at.key, at.value));
+      if (list.count >= count) break;
+    }
+    return list.array();
+  }
+
+  /** The same from `end` down to `start`. */
+  reverseRange(start: Id, end: Id, count: number): string {
+    const list = new ReplyList();
+    const at = this.entries.seek(end);
+    if (!at.isItem || at.key > end) at.previous();
+    for (; at.isItem && at.key >= start; at.previous()) {
+      list.addEncoded(entryText(at.key, at.value));
+      if (list.count >= count) break;
+    }
+    return list.array();
+  }
+
+  /** Whether `XDEL` has left a gap between the entries, at `id` or behind it. */
+  hasGapFrom(id: Id): boolean {
+    const deleted = this.maxDeletedId;
+    if (deleted === MIN_ID || deleted < id) return false;
+    return this.entries.size > 0 && this.firstId <= deleted;
+  }
+
+  /** Returns how many entries were ever added up to `id`, or `UNKNOWN` where Redis cannot tell. */
+  addedUpTo(id: Id): number {
+    const { entriesAdded, lastId, maxDeletedId } = this;
+    const { size } = this.entries;
+    if (entriesAdded === 0) return 0;
+    if (id > lastId) return UNKNOWN;
+    if (id === lastId || size === 0) return entriesAdded;
+    const { firstId } = this;
+    if (maxDeletedId >= firstId || id > firstId) return UNKNOWN;
+    return entriesAdded - size + (id === firstId ? 1 : 0);
+  }
+}

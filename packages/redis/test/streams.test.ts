@@ -1,0 +1,194 @@
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { Page } from '../src/collections/page.js';
+import { KEY_COMMANDS } from '../src/commands/run-step.js';
+import { MemoryKeyspace } from '../src/testing/memory-keyspace.js';
+import { STREAM_COMMANDS } from '../src/testing/random-streams.js';
+import { plain, words } from './support.js';
+import { compareWithRedis } from './type-comparison.js';
+
+compareWithRedis('streams', STREAM_COMMANDS);
+
+const MAX = '18446744073709551615';
+
+/** A store with a clock that the test sets. */
+class Store {
+  now = 1_000;
+  readonly keyspace = new MemoryKeyspace(
+    () => this.now,
+    () => {},
+    512,
+  );
+
+  /** Runs the lines in one step. */
+  raw(...lines: string[]): Buffer {
+    const step = { commands: lines.map(words), isTransaction: lines.length > 1, watches: [] };
+    return Buffer.from(this.keyspace.run(step, 2));
+  }
+
+  run(...lines: string[]): string {
+    return plain(this.raw(...lines));
+  }
+
+  /** Adds the entries 1-0, 2-0 and so on to the stream `s`. */
+  fill(count: number, value = 'v'): this {
+    for (let done = 0; done < count; done += 1_000) {
+      const length = Math.min(1_000, count - done);
+      this.raw(...Array.from({ length }, (_, at) => `XADD s ${done + at + 1} f ${value}`));
+    }
+    return this;
+  }
+
+  get length(): number {
+    return Number(this.run('XLEN s').slice(1));
+  }
+}
+
+/** Returns a function that runs a line, and returns the number of pages that it has read. */
+function pageCounter(store: Store): (line: string) => number {
+  const read = vi.spyOn(Page, 'read');
+  onTestFinished(() => read.mockRestore());
+  return (line) => {
+    read.mockClear();
+    expect(store.run(line), line).not.toMatch(/^-/);
+    return read.mock.calls.length;
+  };
+}
+
+describe('ids', () => {
+  test('follow the clock, and rise when the clock of a new leader is behind', () => {
+    const store = new Store();
+    const add = (now: number): string => {
+      store.now = now;
+      return store.run('XADD s * f v');
+    };
+    const time = 1_800_000_000_000;
+    expect([time, time, time - 5_000, time + 1].map(add)).toEqual([
+      `${time}-0`,
+      `${time}-1`,
+      `${time}-2`,
+      `${time + 1}-0`,
+    ]);
+  });
+
+  test('carry over into the next millisecond, and end at 64 bits', () => {
+    const store = new Store();
+    store.run(`XADD s 9007199254740992-${MAX} f v`);
+    expect(store.run('XADD s 9007199254740992-* f v')).toMatch(/equal or smaller/);
+    expect(store.run('XADD s * f v')).toBe('9007199254740993-0');
+    expect(store.run(`XADD s ${MAX}-${MAX} f v`)).toBe(`${MAX}-${MAX}`);
+    expect(store.run('XADD s * f v')).toMatch(/exhausted/);
+  });
+
+  test('are not used again after the stream was emptied', () => {
+    const store = new Store();
+    store.run('XADD s 5000-7 f v');
+    expect(store.run('XDEL s 5000-7', 'TYPE s', 'XADD s * f v')).toBe(':1 +stream 5000-8');
+  });
+});
+
+describe('a trim with ~', () => {
+  test.for([
+    [0, 0],
+    [3, 3],
+    [20, 24],
+    [555, 654],
+  ])('keeps from %i to %i entries', ([least, most]) => {
+    const store = new Store().fill(least!);
+    const lengths = Array.from({ length: 250 }, () => {
+      store.run(`XADD s MAXLEN ~ ${least} * f v`);
+      return store.length;
+    });
+    expect([Math.min(...lengths), Math.max(...lengths)]).toEqual([least, most]);
+  });
+
+  test('removes no entry from MINID on, and no more than its LIMIT', () => {
+    const store = new Store().fill(1_000);
+    expect(store.run('XTRIM s MINID ~ 251 LIMIT 30')).toBe(':30');
+    expect(store.run('XTRIM s MINID ~ 251')).toBe(':200');
+    expect(store.run('XRANGE s - + COUNT 1')).toBe('231-0 f v');
+  });
+
+  test('ends after 10,000 entries or some megabytes', () => {
+    const store = new Store().fill(21_000);
+    expect(store.run('XTRIM s MAXLEN ~ 0')).toBe(':10000');
+    expect(store.run('XTRIM s MAXLEN ~ 0 LIMIT 0')).toBe(':11000');
+    expect(new Store().fill(10, 'x'.repeat(2 ** 20)).run('XTRIM s MAXLEN ~ 0')).toBe(':4');
+  });
+});
+
+test('a trim of most entries reads only the rest, and keeps groups and expiry', () => {
+  const store = new Store().fill(5_000);
+  store.run('XGROUP CREATE s g 4000', 'XREADGROUP GROUP g ann COUNT 2 STREAMS s >', 'EXPIRE s 9');
+  expect(pageCounter(store)('XTRIM s MAXLEN 2')).toBeLessThan(10);
+  expect(store.run('XRANGE s - +', 'TTL s')).toBe('4999-0 f v 5000-0 f v :9');
+  expect(store.run('XPENDING s g')).toBe(':2 4001-0 4002-0 ann 2');
+  expect(store.run('XADD s * f v')).toBe('5000-1');
+});
+
+test('commands on one entry read a few pages of a long stream', () => {
+  const store = new Store().fill(22_000);
+  store.run('XGROUP CREATE s g 0');
+  store.run('XREADGROUP GROUP g ann STREAMS s >');
+  // Without COUNT, one command delivers no more.
+  expect(store.run('XPENDING s g')).toBe(':10000 1-0 10000-0 ann 10000');
+  const pagesOf = pageCounter(store);
+  const lines = [
+    'XADD s MAXLEN 22000 * f v',
+    'XADD s MINID ~ 50 * f v',
+    'XRANGE s 7000 + COUNT 1',
+    'XREVRANGE s 7000 - COUNT 1',
+    'XREAD STREAMS s 22000',
+    'XDEL s 15000',
+    'XREADGROUP GROUP g bob COUNT 1 STREAMS s >',
+    'XREADGROUP GROUP g bob STREAMS s 0',
+    'XACK s g 5000',
+    'XCLAIM s g bob 0 6000',
+    'XAUTOCLAIM s g bob 0 7000 COUNT 1',
+    'XPENDING s g',
+    'XPENDING s g - + 10 bob',
+    'XINFO STREAM s FULL',
+    'XINFO GROUPS s',
+    'XINFO CONSUMERS s g',
+    'XGROUP DELCONSUMER s g bob',
+  ];
+  // The trees have more than 2,000 pages.
+  for (const line of lines) expect(pagesOf(line), line).toBeLessThan(40);
+});
+
+test('a command that finds nothing to do writes nothing', () => {
+  const store = new Store().fill(1);
+  store.run('XGROUP CREATE s g 0', 'XREADGROUP GROUP g ann STREAMS s >');
+  store.now += 10;
+  const watch = store.keyspace.watch(words('s'));
+  store.run(
+    'XREADGROUP GROUP g ann BLOCK 0 STREAMS s >',
+    'XREADGROUP GROUP g ann STREAMS s 1',
+    'XAUTOCLAIM s g bob 11 0',
+    'XCLAIM s g bob 11 1',
+    'XACK s g 2',
+    'XDEL s 2',
+    'XTRIM s MAXLEN 1',
+    'XGROUP CREATECONSUMER s g ann',
+  );
+  expect(watch.hasChanged).toBe(false);
+  expect(store.run('XAUTOCLAIM s g bob 10 0')).toBe('0-0 1-0 f v');
+  expect(watch.hasChanged).toBe(true);
+});
+
+test('no entry is idle for a negative time when the clock of a new leader is behind', () => {
+  const store = new Store().fill(1);
+  store.run('XGROUP CREATE s g 0', 'XREADGROUP GROUP g ann STREAMS s >');
+  store.now -= 500;
+  expect(store.run('XPENDING s g - + 1')).toBe('1-0 ann :0 :1');
+  expect(store.run('XINFO CONSUMERS s g')).toBe('name ann pending :1 idle :0');
+  expect(store.run('XCLAIM s g bob 0 1 JUSTID')).toBe('1-0');
+});
+
+test('a blocking read waits behind the entries that were there when it began', () => {
+  const store = new Store().fill(3);
+  const command = words('XREAD BLOCK 0 STREAMS s absent s $ $ 1');
+  const { pin, timeoutMs } = KEY_COMMANDS.find(command[0]!)!.waits!(command)!;
+  const pinned = pin!.words(pin!.commands.map((one) => store.raw(one.join(' '))));
+  expect(pinned.join(' ')).toBe('XREAD BLOCK 0 STREAMS s absent s 3-0 0 1');
+  expect(timeoutMs).toBe(Number.POSITIVE_INFINITY);
+});
