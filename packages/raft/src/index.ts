@@ -47,6 +47,7 @@ export type {
 export { DEFAULT_RAFT_CONFIG, type RaftConfig, validateRaftConfig } from './driver/raft-config.js';
 export { RaftNode } from './driver/raft-node.js';
 export type { Settle } from './driver/waiting-calls.js';
+export { CommandMachine, type CommandMachineOptions, commandProposal } from './log/commands.js';
 export { encodeBaseState } from './log/configuration-codec.js';
 export {
   HardState,

@@ -1,0 +1,87 @@
+/** Entries that hold the bytes of an application, for a state machine of its own. */
+
+import { bytesOf, DleError, equalBytes, MAX_VALUE_BYTES, toBytes } from '@dle/common';
+import type { LogStore } from '@dle/storage';
+import { RecordKind, recordBytes } from '@dle/storage/internal';
+import type { StateMachine } from '../driver/ports.js';
+import type { LogProposal } from './raft-log.js';
+
+/** Each command is a put of this key, so compaction drops the commands that the log has purged. */
+const KEY = toBytes('command');
+
+/**
+ * Returns the proposal of one command for `RaftNode.propose`. It copies the bytes. A string is
+ * encoded as UTF-8.
+ *
+ * @throws DleError `DLE_VALUE_TOO_LARGE`: more than 8 MiB; `DLE_INVALID_ARGUMENT`
+ */
+export function commandProposal(command: Uint8Array | string): LogProposal {
+  const given = bytesOf(command, 'command');
+  if (given.length > MAX_VALUE_BYTES) {
+    const message = `a command has at most ${MAX_VALUE_BYTES} bytes, not ${given.length}`;
+    throw new DleError('DLE_VALUE_TOO_LARGE', message);
+  }
+  const value = new Uint8Array(given);
+  return {
+    bytes: recordBytes(KEY.length, value.length),
+    write: (builder) => builder.put(KEY, value),
+  };
+}
+
+export interface CommandMachineOptions {
+  /**
+   * Gets each committed command once, in order, with the index of its entry. The bytes are its
+   * own. It is synchronous and deterministic. If it throws, the node stops.
+   */
+  readonly apply: (command: Uint8Array, index: number) => void;
+  /** For a state on disk: the index of the last command that it contains. Default 0. */
+  readonly appliedIndex?: number;
+}
+
+/** The state machine for the entries of `commandProposal`. `store` is that of the `RaftLog`. */
+export class CommandMachine implements StateMachine {
+  readonly #store: LogStore;
+  readonly #apply: CommandMachineOptions['apply'];
+  /** The commands up to this index are skipped. */
+  readonly #storedIndex: number;
+  #appliedIndex: number;
+
+  /** @throws DleError `DLE_INVALID_ARGUMENT` */
+  constructor(store: LogStore, { apply, appliedIndex = 0 }: CommandMachineOptions) {
+    const { firstIndex, commit } = store.log;
+    if (typeof apply !== 'function') {
+      throw new DleError('DLE_INVALID_ARGUMENT', 'new CommandMachine: apply must be a function');
+    }
+    if (!Number.isSafeInteger(appliedIndex) || appliedIndex < firstIndex - 1) {
+      const message =
+        `new CommandMachine: the log begins at index ${firstIndex}, so appliedIndex must be a ` +
+        `whole number from ${firstIndex - 1}: restore a snapshot of the state`;
+      throw new DleError('DLE_INVALID_ARGUMENT', message);
+    }
+    this.#store = store;
+    this.#apply = apply;
+    this.#storedIndex = appliedIndex;
+    // A crash can lose the newest commit index, and the driver must not be told of a higher one.
+    this.#appliedIndex = Math.min(appliedIndex, commit);
+  }
+
+  get appliedIndex(): number {
+    return this.#appliedIndex;
+  }
+
+  apply(index: number): void {
+    const store = this.#store;
+    const from = Math.max(this.#appliedIndex, this.#storedIndex) + 1;
+    if (from <= index) {
+      store.log.entries.visit(from, index, (batch, first, last) => {
+        batch.slice(first, last).forEachRecord(({ kind, key, value, index: at }) => {
+          if (kind === RecordKind.put && equalBytes(key, KEY))
+            this.#apply(new Uint8Array(value), at);
+        });
+      });
+    }
+    // The store can purge only entries that it has applied.
+    if (index > store.appliedIndex) store.apply(index);
+    this.#appliedIndex = index;
+  }
+}

@@ -1,0 +1,86 @@
+import { systemClock as clock, SeededRandom, toText } from '@dle/common';
+import { LogStore } from '@dle/storage';
+import { MemVfs } from '@dle/storage/testing';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { CommandMachine, commandProposal, RaftLog } from '../../src/index.js';
+import { stateMachineComplianceSuite } from '../../src/testing/index.js';
+
+/** They have the indexes from 3 on, after a configuration and an empty entry. */
+const COMMANDS = ['a', '', 'ü', 'a', 'x'.repeat(5_000), 'b'];
+const LAST_INDEX = 2 + COMMANDS.length;
+
+/** Returns a function that opens a store with these commands, and closes the one before. */
+async function stored(commit: number = LAST_INDEX): Promise<() => Promise<LogStore>> {
+  const random = new SeededRandom(1);
+  const vfs = new MemVfs({ random, clock });
+  const open = () => LogStore.open('/node', { replicated: true }, { vfs, clock, random });
+  let store = await open();
+  onTestFinished(() => store.close());
+  const log = new RaftLog(store);
+  await log.bootstrap({ voters: [1] });
+  log.saveVote(2, 1, false);
+  log.appendNoop(2, 2);
+  const proposals = COMMANDS.map(commandProposal);
+  log.appendProposed(proposals, 3, 2);
+  expect(proposals.map((_, at) => store.log.bytesAt(3 + at))).toEqual(
+    proposals.map(({ bytes }) => bytes),
+  );
+  await store.log.whenFlushed(store.log.accepted);
+  log.setCommit(commit);
+  return async () => {
+    await store.close();
+    store = await open();
+    return store;
+  };
+}
+
+function collecting(store: LogStore, seen: string[], appliedIndex: number = 0): CommandMachine {
+  const apply = (command: Uint8Array, index: number) => seen.push(`${index} ${toText(command)}`);
+  return new CommandMachine(store, { apply, appliedIndex });
+}
+
+describe('a machine for commands whose state is on disk', () => {
+  stateMachineComplianceSuite(it, async () => {
+    const open = await stored();
+    const seen: string[] = [];
+    let machine = collecting(await open(), seen);
+    return {
+      get stateMachine() {
+        return machine;
+      },
+      lastIndex: LAST_INDEX,
+      neutral: [1, 2],
+      state: () => [...seen],
+      restart: async () => {
+        machine = collecting(await open(), seen, machine.appliedIndex);
+      },
+      dispose: async () => {},
+    };
+  });
+});
+
+it('a state in memory gets all commands again after a restart', async () => {
+  const open = await stored();
+  collecting(await open(), []).apply(LAST_INDEX);
+  const seen: string[] = [];
+  collecting(await open(), seen).apply(LAST_INDEX);
+  expect(seen).toEqual(COMMANDS.map((command, at) => `${3 + at} ${command}`));
+});
+
+it('a state on disk gets no command twice if the log has lost its newest commit index', async () => {
+  const store = await (await stored(3))();
+  const seen: string[] = [];
+  const machine = collecting(store, seen, 7);
+  expect(machine.appliedIndex).toBe(3);
+  store.log.setCommit(LAST_INDEX);
+  for (const index of [5, LAST_INDEX]) machine.apply(index);
+  expect(seen).toEqual(['8 b']);
+});
+
+it('refuses a state that is older than the log, and a command above 8 MiB', async () => {
+  const store = await (await stored())();
+  collecting(store, []).apply(LAST_INDEX);
+  await store.setFloor(new RaftLog(store).floorOf({ index: 4, term: 2, configuration: undefined }));
+  expect(() => collecting(store, [], 3)).toThrow('the log begins at index 5');
+  expect(() => commandProposal(new Uint8Array(8 * 1024 * 1024 + 1))).toThrow('at most 8388608');
+});
