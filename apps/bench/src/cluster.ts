@@ -10,6 +10,7 @@ import { describeMachine } from './machine.js';
 import type { Plot } from './plots.js';
 import { Probe } from './probe.js';
 import { RECORD_BYTES } from './raw-disk.js';
+import { measureReplicate, REPLICATE_NOTE } from './replicate.js';
 import type { Report } from './report.js';
 import { byCallers, ofLimit, type Row, rowBars, rowTable } from './rows.js';
 import { Steps } from './steps.js';
@@ -36,6 +37,7 @@ const notes = (rounds: number): string[] => [
   `Medians of ${rounds} alternating rounds of cluster and limit; ± is half of the difference of best and worst.`,
   'Client, nodes and probe share the processors of this machine.',
   ...COORDINATION_NOTES,
+  REPLICATE_NOTE,
 ];
 
 export interface ClusterOptions extends RoundOptions {
@@ -97,6 +99,11 @@ export async function measureCluster(
       const coordination = new CoordinationBench(components, parts);
       await steps.run('conditions and ranges', async () => {
         more.push(...(await coordination.rows()));
+      });
+      await steps.run('replicated commands', async () => {
+        const measured = await measureReplicate(client, comparer, work);
+        more.push(...measured.rows);
+        targets.push(...measured.targets);
       });
       await steps.run('watches', async () => targets.push(await coordination.delivery()));
       await steps.run('locks', async () => targets.push(await coordination.handOver()));
@@ -166,7 +173,7 @@ function plotsOf(basic: readonly Row[], more: readonly Row[]): Plot[] {
     ...byCallers('linearizable gets', of('get'), limit),
     ...more.map((row) => {
       const operation = row.operation.replace('  the same', 'put ifRevision');
-      const plain = row.inFlight === 1 ? undefined : 'limit: a plain put of dle';
+      const plain = operation.startsWith('range') ? undefined : 'limit: a plain put of dle';
       return rowBars({ ...row, operation }, plain);
     }),
   ];

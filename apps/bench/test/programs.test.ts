@@ -53,6 +53,8 @@ describe('the benchmark programs', () => {
       row('  the same, exactlyOnce', 256),
       row('increment of one key', 256),
       row('range of 1,000', 1),
+      row('replicate submit', 1),
+      row('replicate submit', 256),
     ];
     expect(rows).toEqual([...points('put'), ...points('get'), ...coordination]);
     expect(readdirSync(directory)).toEqual(['out.json']);
