@@ -10,6 +10,14 @@ export interface ReleaseRequest {
   readonly cursor: string;
 }
 
+/** The data of Redis clients that a dump does not contain. */
+export interface Omitted {
+  /** Number of hashes, lists, sets, sorted sets and streams in database 0. */
+  readonly collections: number;
+  /** Number of keys in the databases 1 to 15. */
+  readonly otherKeys: number;
+}
+
 export interface DumpPage {
   /** Requests the next page. Undefined after the last page. */
   readonly cursor?: string | undefined;
@@ -19,6 +27,8 @@ export interface DumpPage {
   readonly index: number;
   /** `PairsWriter` encodes the pairs, and `readPairs` decodes them. */
   readonly pairs: Uint8Array;
+  /** Only on the last page. */
+  readonly omitted?: Omitted | undefined;
 }
 
 export function dumpRequest(
@@ -34,8 +44,12 @@ export function releaseRequest(cursor: string): Envelope {
 }
 
 export function dumpResult(page: DumpPage): Envelope {
-  const { cursor, count, index, pairs } = page;
-  return { control: { cursor, count, index }, raw: [pairs] };
+  const { cursor, count, index, pairs, omitted } = page;
+  const isWhole = omitted === undefined || omitted.collections + omitted.otherKeys === 0;
+  return {
+    control: { cursor, count, index, omitted: isWhole ? undefined : omitted },
+    raw: [pairs],
+  };
 }
 
 /** The answer to `release`. */
@@ -48,7 +62,12 @@ export function parseDumpPage(control: unknown, raw: Uint8Array): DumpPage {
   const fields = new FieldReader(control, badAnswer);
   const count = fields.integer('count');
   checkPairs(raw, count);
+  const omitted = fields.has('omitted') ? fields.map('omitted') : undefined;
   return {
+    omitted: omitted && {
+      collections: omitted.integer('collections'),
+      otherKeys: omitted.integer('otherKeys'),
+    },
     cursor: fields.optionalText('cursor', MAX_CURSOR_LENGTH),
     count,
     index: fields.integer('index'),

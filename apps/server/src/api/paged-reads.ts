@@ -4,6 +4,7 @@ import { endOfTurn } from '@dle/common/internal';
 import type { Answer, Rpc } from '@dle/net';
 import type { BackupRequest, RangeRequest, ReleaseRequest } from '@dle/protocol';
 import { backupResult, emptyResult } from '@dle/protocol';
+import { DATABASES } from '@dle/redis';
 import type { Caller } from '../access/access.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { waitForReadIndex } from '../consensus/read-index.js';
@@ -41,7 +42,7 @@ export class PagedReads {
   }
 
   async first(request: RangeRequest, rpc: Rpc, caller: Caller): Promise<Answer> {
-    return pageAnswer(request, await this.open(request, rpc, caller));
+    return pageAnswer(request, await this.open(request, rpc, caller), this.#otherKeys);
   }
 
   /** Returns the first page. The range ends soon after `rpc` has closed. */
@@ -86,7 +87,7 @@ export class PagedReads {
   async next(request: RangeRequest, cursor: string, rpc: Rpc): Promise<Answer> {
     try {
       const { ranges } = this.#components.replica();
-      return pageAnswer(request, await ranges.next(cursor, request.maxBytes, rpc));
+      return pageAnswer(request, await ranges.next(cursor, request.maxBytes, rpc), this.#otherKeys);
     } catch (thrown) {
       const error = DleError.from(thrown);
       if (error.code === 'DLE_CURSOR_LOST') throw error;
@@ -114,6 +115,15 @@ export class PagedReads {
     return emptyResult();
   }
 
+  readonly #otherKeys = (): number => {
+    const { counts } = this.#components.replica();
+    // Below this cluster version, such keys belong to clients, and the dump has them.
+    if (!this.#components.consensus().coordinator.isEnabled) return 0;
+    let keys = 0;
+    for (let database = 1; database < DATABASES; database++) keys += counts.keysIn(database);
+    return keys;
+  };
+
   #readRange(
     request: RangeRequest,
     rpc: Holder,
@@ -121,10 +131,12 @@ export class PagedReads {
     query: Pick<RangeQuery, 'expiredAt' | 'database'>,
   ): Promise<UndoablePage> {
     const { configuration } = this.#components.consensus().raft.core;
-    const { ranges, state } = this.#components.replica();
+    const { ranges, state, counts } = this.#components.replica();
     const authorize = (): void => caller.authorize(state, request);
     authorize();
     const range = pagedRangeOf(request, levelOf(configuration?.configuration));
-    return ranges.first({ ...range, ...query, authorize }, request.maxBytes, rpc);
+    const omitsCollections =
+      request.op === 'dump' && range.hasSystemKeys && counts.mayHaveLifetimes;
+    return ranges.first({ ...range, ...query, omitsCollections, authorize }, request.maxBytes, rpc);
   }
 }

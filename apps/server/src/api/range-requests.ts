@@ -16,9 +16,11 @@ export function pagedRangeOf(request: RangeRequest, level: number): PagedRange {
   return { range, reverse, keysOnly, limit, hasSystemKeys: level >= COORDINATION_LEVEL, maxMs };
 }
 
+/** `otherKeys`: the number of keys in the Redis databases 1 to 15. */
 export function pageAnswer(
   { op, maxBytes }: RangeRequest,
-  { entries, undo, ...page }: UndoablePage,
+  { entries, undo, collections, ...page }: UndoablePage,
+  otherKeys: () => number,
 ): Answer {
   if (op === 'range') return { ...rangeResult(page, entries), undo };
   const pairs = new PairsWriter(maxBytes);
@@ -29,7 +31,8 @@ export function pageAnswer(
       pairs.add(key, bytes.subarray(reader.valueStart, reader.end));
     }
   }
-  return { ...dumpResult({ ...page, count: pairs.count, pairs: pairs.bytes }), undo };
+  const omitted = page.cursor === undefined ? { collections, otherKeys: otherKeys() } : undefined;
+  return { ...dumpResult({ ...page, count: pairs.count, pairs: pairs.bytes, omitted }), undo };
 }
 
 /** Tells the client to start again. `clientError` is the mapped form of `error`. */

@@ -41,6 +41,8 @@ export interface ReadPage {
   /** Log index of the state that all pages of the range show. */
   readonly index: number;
   readonly entries: ReadEntries['entries'];
+  /** How many Redis collections were left out so far. */
+  readonly collections: number;
 }
 
 export interface UndoablePage extends ReadPage {
@@ -100,7 +102,7 @@ export class RangeCursors {
       if (caller.closedReason !== undefined) throw caller.closedReason;
       reader = new RangeReader(this.#store, range);
       const { entries, hasMore } = await reader.next(maxBytes);
-      const read = { index: reader.index, entries };
+      const read = { index: reader.index, entries, collections: reader.collections };
       if (!hasMore) {
         reader.close();
         return { ...read, undo: () => {} };
@@ -185,7 +187,7 @@ export class RangeCursors {
       const { entries, hasMore } = await reader.next(maxBytes);
       if (!hasMore) this.#close(id);
       const following = hasMore ? { cursor: `${id}.${cursor.page}` } : {};
-      return { index: reader.index, entries, ...following };
+      return { index: reader.index, entries, collections: reader.collections, ...following };
     } catch (thrown) {
       // A range cannot continue after a damaged record.
       this.#close(id);

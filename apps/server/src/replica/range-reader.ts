@@ -1,10 +1,10 @@
 import { type PackedPage, PackedReader } from '@dle/common/internal';
 import type { KeyBounds } from '@dle/protocol';
 import type { LogStore, StoredKey, StoreIterator } from '@dle/storage';
-import { databaseRanges, type Moment } from '../state/system-keys.js';
-import { ExpiredKeys } from './expired-keys.js';
+import { databaseRanges } from '../state/system-keys.js';
+import { type Omissions, OmittedKeys } from './omitted-keys.js';
 
-export interface RangeQuery {
+export interface RangeQuery extends Omissions {
   readonly range: KeyBounds;
   readonly reverse: boolean;
   readonly keysOnly: boolean;
@@ -14,8 +14,6 @@ export interface RangeQuery {
   readonly hasSystemKeys: boolean;
   /** The Redis database of the range. The entries have stored keys. Default: 0. */
   readonly database?: number;
-  /** Keys that have expired by this time are left out. Undefined if the store has none. */
-  readonly expiredAt?: Moment | undefined;
 }
 
 export interface ReadEntries {
@@ -39,7 +37,9 @@ export class RangeReader {
   #limit: number;
   /** Entries that were read and not returned yet. */
   #read: PackedPage[] = [];
-  readonly #expired: ExpiredKeys | undefined;
+  readonly #omitted: OmittedKeys | undefined;
+  /** Whether a page may be empty. Otherwise it waits for entries behind all omitted keys. */
+  readonly #mayBeEmpty: boolean;
 
   constructor(store: LogStore, query: RangeQuery) {
     const { range, reverse, keysOnly, limit, hasSystemKeys, expiredAt, database = 0 } = query;
@@ -51,7 +51,13 @@ export class RangeReader {
     });
     this.index = store.appliedIndex;
     this.#limit = limit;
-    this.#expired = expiredAt && new ExpiredKeys(store, expiredAt);
+    this.#mayBeEmpty = query.omitsCollections === true;
+    if (expiredAt !== undefined || this.#mayBeEmpty) this.#omitted = new OmittedKeys(store, query);
+  }
+
+  /** How many collections were left out so far. */
+  get collections(): number {
+    return this.#omitted?.collections ?? 0;
   }
 
   /** Returns the next entries, up to `maxBytes` in total, or a single larger entry. */
@@ -61,7 +67,7 @@ export class RangeReader {
     while (this.#limit > 0) {
       if (this.#read.length === 0) await this.#readMore(remainingBytes);
       const [page] = this.#read;
-      if (page === undefined) return { entries, hasMore: false };
+      if (page === undefined) return { entries, hasMore: this.#parts.length > 0 };
       if (page.bytes.length > remainingBytes) {
         const { fitting, rest } = split(page, remainingBytes, entries.length === 0);
         if (fitting.count > 0) entries.push(fitting.bytes);
@@ -84,16 +90,16 @@ export class RangeReader {
 
   close(): void {
     for (const part of this.#parts) void part.close();
-    this.#expired?.close();
+    this.#omitted?.close();
   }
 
-  /** Reads about `maxBytes` of entries into `#read`, which stays empty at the end of the range. */
+  /** Reads about `maxBytes` of entries into `#read`. At the end, no part is left. */
   async #readMore(maxBytes: number): Promise<void> {
     for (let part = this.#parts[0]; part !== undefined; part = this.#parts[0]) {
       const maxEntries = Math.min(this.#limit, MAX_ENTRIES_PER_READ);
       const { pages } = await part.nextPacked(maxEntries, Math.max(maxBytes, 1));
-      this.#read = this.#expired === undefined ? [...pages] : await this.#expired.without(pages);
-      if (this.#read.length > 0) return;
+      this.#read = this.#omitted === undefined ? [...pages] : await this.#omitted.without(pages);
+      if (this.#read.length > 0 || (pages.length > 0 && this.#mayBeEmpty)) return;
       if (pages.length > 0) continue;
       void part.close();
       this.#parts.shift();

@@ -1,6 +1,6 @@
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import type { Redis } from 'ioredis';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { kindOf, SYSTEM_KEYS } from '../../src/state/system-keys.js';
 import type { VirtualCluster } from '../support/virtual-cluster.js';
 import { startRedisCluster } from './redis-cluster.js';
@@ -134,6 +134,21 @@ describe('clients of dle', () => {
     });
     await expect(client.increment('list')).rejects.toMatchObject({ code: 'DLE_INVALID_ARGUMENT' });
     expect(await redis.lrange('list', 0, -1)).toEqual(['a', 'b']);
+  });
+
+  it('get a dump without collections, which says what it leaves out', async () => {
+    const { cluster, redis } = await startRedisCluster(1);
+    const large = 'x'.repeat(700_000);
+    const strings = { a: large, 'list/5 forged': '(Redis list)', m: large, z: large };
+    await redis.mset(strings);
+    const pipeline = redis.pipeline();
+    for (let at = 0; at < 20; at++) pipeline.rpush(`list/${at}`, 'a').sadd(`set/${at}`, 'a');
+    await pipeline.select(4).set('other', 1).exec();
+    const onOmitted = vi.fn();
+    const keys: string[] = [];
+    for await (const { key } of cluster.client.dump({ onOmitted })) keys.push(String(key));
+    expect(keys).toEqual(Object.keys(strings));
+    expect(onOmitted.mock.calls).toEqual([[{ collections: 40, otherKeys: 1 }]]);
   });
 
   it('cannot forge a collection, or reach another database', async () => {

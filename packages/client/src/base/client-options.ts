@@ -37,6 +37,11 @@ export interface ReadOptions extends CallOptions {
 export interface DumpOptions extends ReadOptions {
   /** Address (`host:port`) of the node to ask. Default: any node. */
   readonly endpoint?: string;
+  /** Called at the end if the cluster has data of Redis clients that only a backup contains. */
+  readonly onOmitted?: (omitted: {
+    readonly collections: number;
+    readonly otherKeys: number;
+  }) => void;
 }
 
 const CLIENT_OPTIONS: OptionNames<ClientOptions> = {
@@ -47,7 +52,11 @@ const CLIENT_OPTIONS: OptionNames<ClientOptions> = {
 };
 export const CALL_OPTIONS: OptionNames<CallOptions> = { timeoutMs: true, signal: true };
 export const READ_OPTIONS: OptionNames<ReadOptions> = { level: true, ...CALL_OPTIONS };
-export const DUMP_OPTIONS: OptionNames<DumpOptions> = { endpoint: true, ...READ_OPTIONS };
+export const DUMP_OPTIONS: OptionNames<DumpOptions> = {
+  endpoint: true,
+  onOmitted: true,
+  ...READ_OPTIONS,
+};
 
 const TLS_OPTIONS: OptionNames<TlsMaterial> = { cert: true, key: true, ca: true };
 

@@ -83,7 +83,10 @@ export async function* readDump(
   options: DumpOptions | undefined,
 ): AsyncGenerator<Pair, void, undefined> {
   checkOptions(options, DUMP_OPTIONS, 'dump');
-  const { level = 'linearizable', endpoint } = options ?? {};
+  const { level = 'linearizable', endpoint, onOmitted } = options ?? {};
+  if (onOmitted !== undefined && typeof onOmitted !== 'function') {
+    throw new DleError('DLE_INVALID_ARGUMENT', 'onOmitted must be a function');
+  }
   const { pool } = calls.components;
   const timeoutMs = calls.timeout(options);
   const signal = checkSignal(options?.signal);
@@ -97,10 +100,11 @@ export async function* readDump(
       request: (cursor) => dumpRequest(PAGE_BYTES, level, cursor),
       parse: ({ control, raw }) => parseDumpPage(control, raw),
     });
-    for await (const { count, pairs } of pages) {
+    for await (const { count, pairs, omitted } of pages) {
       for (const { key, value } of readPairs(pairs)) {
         yield { key: pooledCopy(key), value: count === 1 ? storedView(value) : copyBytes(value) };
       }
+      if (omitted !== undefined) onOmitted?.(omitted);
     }
   } finally {
     await acquired?.release();

@@ -1,4 +1,5 @@
 import { type DumpFlags, dumpFlags, dumpRecords } from '@dle/cli-kit';
+import type { Omitted } from '@dle/protocol';
 import type { Argv, CommandModule } from 'yargs';
 import { type ClusterArguments, withClient } from '../cluster-options.js';
 import { interruptible } from '../interruption.js';
@@ -65,7 +66,14 @@ export const dumpCommand: CommandModule<ClusterArguments, DumpArguments> = {
     interruptible(({ stop: signal }) => {
       const level = readLevelOf(options);
       return withClient(options, (client) =>
-        dumpRecords(client.dump({ level, signal }), options, FORMAT),
+        dumpRecords(client.dump({ level, signal, onOmitted }), options, FORMAT),
       );
     }),
 };
+
+function onOmitted({ collections, otherKeys }: Omitted): void {
+  process.stderr.write(
+    `dle: the dump leaves out data of Redis clients (hashes, lists, sets, sorted sets and streams: ${collections}; ` +
+      `keys in the databases 1 to 15: ${otherKeys}). 'dle backup' saves everything\n`,
+  );
+}
