@@ -59,6 +59,26 @@ test('a range by member is right if the members rise with their scores', () => {
   expect(run('ZRANGEBYLEX z (m2 [m5')).toBe('m3 m4 m5');
 });
 
+test('timestamps and large ids are found by the text that stored them', () => {
+  const run = withMembers(1);
+  for (const [score, printed] of [
+    ['1467787123456', '1467787123456'],
+    ['1318516439.85713124', '1318516439.8571312'],
+    ['20190509102112650', '20190509102112648'],
+    ['107241582127494388', '1.0724158212749438e+17'],
+  ]) {
+    run(`ZADD z ${score} job`);
+    expect(run(`ZRANGEBYSCORE z ${score} ${score} WITHSCORES`)).toBe(`job ${printed}`);
+    expect(run(`ZCOUNT z (${printed} +inf`)).toBe(':0');
+  }
+});
+
+test('-0 is the same score as 0', () => {
+  const run = withMembers(1);
+  expect(run('ZADD z CH -0 m0 -0 n')).toBe(':1');
+  expect(run('ZRANGEBYSCORE z 0 -0 WITHSCORES')).toBe('m0 0 n 0');
+});
+
 test('members may be longer than keys and pages', () => {
   const run = withMembers(100);
   const [first, second] = ['a', 'b'].map((end) => 'x'.repeat(100_000) + end);
