@@ -302,6 +302,12 @@ importers:
         specifier: 8.3.8
         version: 8.3.8(@types/node@20.19.43)(esbuild@0.28.2)(jiti@2.7.0)(terser@5.51.4)(yaml@2.9.1)
 
+  packages/lua:
+    dependencies:
+      '@dle/common':
+        specifier: workspace:*
+        version: link:../common
+
   packages/net:
     dependencies:
       '@dle/common':
@@ -373,6 +379,9 @@ importers:
       '@dle/common':
         specifier: workspace:*
         version: link:../common
+      '@dle/lua':
+        specifier: workspace:*
+        version: link:../lua
     devDependencies:
       fast-check:
         specifier: 4.10.2

@@ -38,7 +38,7 @@ const CHECKED_WITH = [
 const INSTALL_SCRIPTS = ['preinstall', 'install', 'postinstall'];
 
 /** Packages without a command, and what they must not install. */
-const LIBRARIES = ['@dle/common', '@dle/net', '@dle/protocol', '@dle/redis'];
+const LIBRARIES = ['@dle/common', '@dle/net', '@dle/protocol', '@dle/lua', '@dle/redis'];
 const ONLY_FOR_COMMANDS = ['yargs', 'csv-parse'];
 
 /** A command failed. The message is its output. */

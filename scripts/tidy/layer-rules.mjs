@@ -20,7 +20,8 @@ const ALLOWED_IMPORTS = {
   '@dle/virtual': ['@dle/common', '@dle/net', '@dle/raft'],
   '@dle/protocol': ['@dle/common', '@dle/net'],
   '@dle/client': ['@dle/common', '@dle/cli-kit', '@dle/net', '@dle/protocol'],
-  '@dle/redis': ['@dle/common'],
+  '@dle/lua': ['@dle/common'],
+  '@dle/redis': ['@dle/common', '@dle/lua'],
   // Only the built page, as one of its files.
   '@dle/console': ['@dle/playground'],
   '@dle/server': [
@@ -72,6 +73,7 @@ const ROWS = {
     ['queue', 'replicate'],
     ['cli'],
   ],
+  'packages/lua': [['runtime'], ['syntax', 'library'], ['compiler']],
   'packages/redis': [['protocol', 'collections'], ['commands'], ['port']],
   'apps/server': [
     ['shared', 'metrics', 'security'],

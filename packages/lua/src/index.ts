@@ -1,0 +1,16 @@
+export { stringOf } from './library/base.js';
+export { type Limits, Lua, type LuaOptions } from './lua.js';
+export { allocate, type Spend, work } from './runtime/budget.js';
+export { call, protectedCall } from './runtime/call.js';
+export { formatNumber, toInteger, toNumber, toText } from './runtime/numbers.js';
+export { fail, LuaError } from './runtime/stack.js';
+export {
+  first,
+  LuaFunction,
+  LuaTable,
+  type Native,
+  NO_VALUES,
+  type Results,
+  type Value,
+  type Values,
+} from './runtime/values.js';
