@@ -17,7 +17,7 @@ const SYMBOL = /\.\.\.?|[=<>~]=|./sy;
 const REST_OF_LINE = /[^\r\n]*/y;
 const EQUAL_SIGNS = /=*/y;
 const PLAIN_TEXT = /[^\\\r\n'"]*/y;
-const PLAIN_LONG_TEXT = /[^[\]\r\n]*/y;
+const PLAIN_LONG_TEXT = /[^\]\r\n]*/y;
 /** The memory of a token in the tree and as compiled code. */
 const TOKEN_BYTES = 200;
 
@@ -156,12 +156,9 @@ export class Lexer {
         continue;
       }
       const signs = this.#bracket();
-      if (signs === level && this.#source[this.#at] === found) {
-        if (found === ']') {
-          this.#at++;
-          return text;
-        }
-        if (level === '') this.failNear('nesting of [[...]] is deprecated', '[');
+      if (signs === level && this.#source[this.#at] === ']') {
+        this.#at++;
+        return text;
       }
       text += found + signs;
     }

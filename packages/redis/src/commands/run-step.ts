@@ -15,6 +15,7 @@ import { ELEMENT_COMMANDS } from './lists/elements.js';
 import { END_COMMANDS } from './lists/ends.js';
 import { NUMBER_COMMANDS } from './numbers.js';
 import { LISTING_COMMANDS } from './scan.js';
+import { scriptCommands } from './scripts.js';
 import { SET_ALGEBRA_COMMANDS } from './sets/algebra.js';
 import { SET_MEMBER_COMMANDS } from './sets/members.js';
 import { SORTED_SET_COMMANDS } from './sorted-sets/commands.js';
@@ -37,6 +38,7 @@ export const KEY_COMMANDS: CommandTable<KeyCommand> = new CommandTable([
   ...BIT_COMMANDS,
   LCS_COMMAND,
   ...SORTED_SET_COMMANDS,
+  ...scriptCommands(() => KEY_COMMANDS),
   ...MOVE_COMMANDS,
   ...FIELD_COMMANDS,
   ...HASH_LISTING_COMMANDS,

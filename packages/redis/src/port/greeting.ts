@@ -3,6 +3,7 @@ import { latin1 } from '@dle/common/internal';
 import type { Command, Protocol } from '../backend.js';
 import { errorReply } from '../protocol/errors.js';
 import { parseInteger } from '../protocol/integers.js';
+import { VERSION } from '../protocol/redis-version.js';
 import {
   bulkReply,
   EMPTY_ARRAY,
@@ -17,7 +18,6 @@ import { isWord } from '../protocol/words.js';
 import { type Answer, Task, type TaskWork } from './answers.js';
 import type { Client } from './client.js';
 import { NO_AUTH, NOT_IN_TRANSACTION, type PortCommand, portCommand } from './port-command.js';
-import { VERSION } from './redis-version.js';
 
 const RESET = statusReply('RESET');
 const NO_PROTOCOL = errorMessage('NOPROTO unsupported protocol version');

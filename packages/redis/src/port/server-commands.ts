@@ -3,6 +3,7 @@ import { VERSION as DLE_VERSION, latin1 } from '@dle/common/internal';
 import { type Backend, type Command, DATABASES } from '../backend.js';
 import { CommandTable } from '../commands/table.js';
 import { SYNTAX_ERROR } from '../protocol/errors.js';
+import { VERSION } from '../protocol/redis-version.js';
 import {
   arrayReply,
   EMPTY_ARRAY,
@@ -15,7 +16,6 @@ import {
 import type { Later } from './answers.js';
 import type { Client } from './client.js';
 import { type PortCommand, portCommand } from './port-command.js';
-import { VERSION } from './redis-version.js';
 
 const NO_CLUSTER = errorMessage('ERR This instance has cluster support disabled');
 const MASTER = 'master';

@@ -8,5 +8,6 @@ export {
 } from './memory-server.js';
 export { type Batch, randomScenario, type Scenario } from './random-commands.js';
 export { MIXED_COMMANDS } from './random-mix.js';
+export { randomScripts } from './random-scripts.js';
 export { encodeCommand, RawClient } from './raw-client.js';
 export { hasRedis, type RedisServer, startRedis } from './redis-server.js';

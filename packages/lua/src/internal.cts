@@ -1,0 +1,9 @@
+/**
+ * Loads the engine on the first call, without waiting. This file is CommonJS because bundlers
+ * follow `require`, and do not follow `createRequire`.
+ */
+function loadLua(): typeof import('./index.js') {
+  return require('./index.js');
+}
+
+export = loadLua;

@@ -1,0 +1,144 @@
+import { describe, expect, test } from 'vitest';
+import type { Spend } from '../src/index.js';
+import { run } from './support.js';
+
+class Stop extends Error {}
+
+function limit(maxWork: number, maxBytes: number): Spend {
+  let [done, allocated] = [0, 0];
+  return (work, bytes) => {
+    done += work;
+    allocated += bytes;
+    if (done > maxWork || allocated > maxBytes) throw new Stop();
+  };
+}
+
+describe('the budget', () => {
+  const long = 'local s = ("a"):rep(1e5) ';
+
+  test.each([
+    'while true do end',
+    'repeat until false',
+    'for i = 1, 1, 0 do end',
+    'for _ in math.abs, 1 do end',
+    'local function f() return f() end f()',
+    'while true do pcall(function() while true do end end) end',
+    'xpcall(error, function() while true do end end)',
+    'load(function() return " " end)',
+    'local s = ("a"):rep(40) s:find(("a*"):rep(40) .. "b")',
+    `${long} s:find(".-b")`,
+    `${long} s:find("%bab")`,
+    `${long} s:find(("a"):rep(5e4) .. "b", 1, true)`,
+    `${long} local t = ("a"):rep(1e5) for i = 1, 1e3 do local _ = s == t end`,
+    'table.insert({}, -2 ^ 31 + 1, 1)',
+    'local t = {} for i = 1, 2e4 do t[i] = -i end table.sort(t)',
+    'local t = {} for i = 1, 60 do t = {t, t} end cjson.encode(t)',
+    'local t = {} for i = 1, 9 do t[i] = t end cmsgpack.pack(t)',
+    'loadstring(("do end "):rep(1e5))',
+  ])('stops the work of %s', (source) => {
+    expect(() => run(source, limit(5e6, Infinity))).toThrow(Stop);
+    expect(run('return pcall(error, "next")')).toBe('false, next');
+  });
+
+  test.each([
+    'local s = "a" while true do s = s .. s end',
+    'pcall(string.rep, "abc", 2 ^ 30)',
+    'local t = {} for i = 1, 1e9 do t[i] = i end',
+    'local t = {} for i = 1, 1e9 do t[-i] = i end',
+    'local t while true do t = {t} end',
+    'local f while true do local g = f f = function() return g end end',
+    'local function f(...) return f(1, ...) end f()',
+    `${long} s:gsub(".", s)`,
+    `${long} table.concat({s:byte(1, 999)}, s)`,
+    `${long} local t = {} for i = 1, 999 do t[i] = s .. i end for i = 1, 999 do t[i]:byte() end`,
+  ])('stops the memory of %s', (source) => {
+    expect(() => run(source, limit(Infinity, 2e6))).toThrow(Stop);
+  });
+
+  test('counts a string that grows piece by piece once', () => {
+    const source = 'local s = "" for i = 1, 1e4 do s = s .. "0123456789" end return s:sub(-1), #s';
+    expect(run(source, limit(5e6, 2e6))).toBe('9, 100000');
+  });
+});
+
+describe('deep nesting is an error of Lua', () => {
+  const recursions = [
+    'local function f() return 1 + f() end f()',
+    'local function f(...) local t = {k = {f(...)}} end f()',
+    'local function f() for _ in pairs({1}) do for _ in f do end end end f()',
+    `local function f() return f()${' + 1'.repeat(400)} end f()`,
+    'local function f() assert(pcall(f)) end f()',
+    'local function f() ("a"):gsub(".", f) end f()',
+    'local function f() table.sort({1, 2}, f) end f()',
+    'local t = setmetatable({}, {__index = function(t, k) return t[k] end}) return t.x',
+    'local t = setmetatable({}, {__lt = function(a, b) return a < b end}) return t < t',
+    'return tostring(setmetatable({}, {__tostring = tostring}))',
+    'cmsgpack.unpack(("\\145"):rep(1e5))',
+    'cjson.decode_max_depth(1e6) cjson.decode(("["):rep(1e5))',
+    'local t = {} t[1] = t cjson.encode_max_depth(1e6) cjson.encode(t)',
+  ];
+  test.each(recursions)('%s', (source) => {
+    expect(run(source)).toMatch(/stack overflow$/);
+  });
+
+  test('also if the parser or a pattern begins at the deepest call', () => {
+    const source = `
+      local sources = {"return " .. ("{f("):rep(300), "return a" .. (":b()"):rep(600)}
+      local function f()
+        local isDeeper, found = pcall(f)
+        if isDeeper then return found end
+        found = select(2, loadstring(sources[1])) .. select(2, loadstring(sources[2])) ..
+          select(2, pcall(string.find, ("a"):rep(300), ("a?"):rep(300)))
+        assert(not found:find("overflow"))
+        return found
+      end
+      return f()`;
+    expect(run(source)).toMatch(/too many syntax levels.*too many syntax levels.*too complex/);
+  });
+
+  test.each([
+    `return ${'('.repeat(300)}1${')'.repeat(300)}`,
+    `${'do '.repeat(300)}${'end '.repeat(300)}`,
+    `return 1${' + 1'.repeat(20_000)}`,
+    `return a${'.b()'.repeat(20_000)}`,
+  ])('source %#', (source) => {
+    expect(run(source)).toBe('error: test:1: chunk has too many syntax levels');
+  });
+
+  test('but ordinary recursion works', () => {
+    const source = 'local function f(n) if n == 0 then return 0 end return 1 + f(n - 1) end';
+    expect(run(`${source} return f(600)`)).toBe('600');
+  });
+});
+
+describe('scripts are kept apart', () => {
+  test.each([
+    'x = 1',
+    'type = nil',
+    '_G._G.x = 1',
+    'string.rep = nil',
+    'getmetatable("").__index = nil',
+    'rawset(math, "pi", 3)',
+    'setmetatable(cjson, {})',
+    'table.insert(bit, 1)',
+    'setmetatable({}, {__newindex = table}).x = 1',
+    'loadstring("x = 1")()',
+  ])('%s is refused', (source) => {
+    expect(run(source)).toMatch(/Attempt to modify a readonly table$/);
+  });
+
+  test('settings, random numbers and addresses begin anew', () => {
+    const look = 'return cjson.encode(1 / 3), math.random(), tostring(string), gcinfo()';
+    const before = run(look);
+    const change = 'cjson.encode_number_precision(2) math.randomseed(9) tostring({})';
+    expect(run(`${change} return cjson.encode(1 / 3)`)).toBe('0.33');
+    expect(run(look)).toBe(before);
+  });
+
+  test.each(['__proto__', 'constructor', 'length', 'array'])('%s is an ordinary key', (key) => {
+    const source = `
+      local t = cjson.decode('{"${key}": 1}')
+      return t.${key}, ({}).${key}, ("").${key}, string.${key}, ${key}, cjson.encode(t)`;
+    expect(run(source)).toBe(`1, nil, nil, nil, nil, {"${key}":1}`);
+  });
+});

@@ -1,0 +1,123 @@
+import { equalBytes } from '@dle/common';
+import { VERSION as DLE_VERSION, latin1 } from '@dle/common/internal';
+import type { Command, Protocol } from '../backend.js';
+import type { Keyspace } from '../keyspace.js';
+import { wrongArity } from '../protocol/errors.js';
+import { VERSION } from '../protocol/redis-version.js';
+import {
+  arrayReply,
+  bulkReply,
+  errorMessage,
+  integerReply,
+  statusReply,
+  textReply,
+  verbatimReply,
+} from '../protocol/replies.js';
+import { contentOf, splitArray } from '../protocol/split-array.js';
+import { BoundedCache } from '../scripts/bounded-cache.js';
+import type { ScriptHost } from '../scripts/redis-library.js';
+import { sha1 } from '../scripts/sha1.js';
+import { Refusal, unsupported } from './access.js';
+import { hasArity, type KeyCommand, NO_KEYS, read, write } from './command.js';
+import { SCAN_START } from './scan.js';
+import { CommandTable } from './table.js';
+
+/** The flag of the commands on keys that a script must not call. */
+export const NOT_IN_SCRIPT = 'noscript';
+
+const UNKNOWN = errorMessage('ERR Unknown Redis command called from script');
+const WRONG_ARITY = errorMessage('ERR Wrong number of args calling Redis command from script');
+const NOT_ALLOWED = errorMessage('ERR This Redis command is not allowed from script');
+const READ_ONLY = errorMessage('ERR Write commands are not allowed from read-only scripts.');
+const PONG = statusReply('PONG');
+const INFO =
+  `# Server\r\nredis_version:${VERSION}\r\ndle_version:${DLE_VERSION}\r\nredis_mode:standalone\r\n` +
+  '\r\n# Replication\r\nrole:master\r\n\r\n# Cluster\r\ncluster_enabled:0\r\n';
+/** Commands of the port that need a connection. */
+const CONNECTION_COMMANDS =
+  'auth client config discard exec function hello multi psubscribe punsubscribe quit reset role ' +
+  'ssubscribe subscribe sunsubscribe unsubscribe unwatch watch';
+
+/** A script runs at the leader, away from the port of its client, so these stand in for the port. */
+const PORT_COMMANDS = new CommandTable<KeyCommand>([
+  read('ping', -1, NO_KEYS, ping),
+  read('echo', 2, NO_KEYS, (words) => bulkReply(words[1]!)),
+  read('time', 1, NO_KEYS, time),
+  read('info', -1, NO_KEYS, (_words, _keyspace, protocol) => verbatimReply(INFO, protocol)),
+  write('publish', 3, NO_KEYS, (words, keyspace) => publish(words, keyspace, false)),
+  write('spublish', 3, NO_KEYS, (words, keyspace) => publish(words, keyspace, true)),
+  ...CONNECTION_COMMANDS.split(' ').map((name) => read(name, -1, NO_KEYS, () => NOT_ALLOWED)),
+]);
+
+/** The positions behind the cursors that scripts have got at this node. */
+const positions = new BoundedCache<Uint8Array>(4 * 1024 * 1024);
+/** So many hexadecimal digits make a number that Lua shows without an exponent. */
+const CURSOR_DIGITS = 11;
+
+/** Runs the commands of one run of a script on the keyspace of its step. */
+export class ScriptCalls implements ScriptHost {
+  protocol: Protocol = 2;
+  readonly #commands: CommandTable<KeyCommand>;
+  readonly #keyspace: Keyspace;
+  readonly #mayWrite: boolean;
+
+  constructor(commands: CommandTable<KeyCommand>, keyspace: Keyspace, mayWrite: boolean) {
+    this.#commands = commands;
+    this.#keyspace = keyspace;
+    this.#mayWrite = mayWrite;
+  }
+
+  call(words: Command): Uint8Array {
+    const command = this.#find(words);
+    if (command === undefined) return UNKNOWN;
+    if (!hasArity(command, words)) return WRONG_ARITY;
+    if (command.flags.includes(NOT_IN_SCRIPT)) return NOT_ALLOWED;
+    if (command.isWrite && !this.#mayWrite) return READ_ONLY;
+    try {
+      if (command.hasCursor) return this.#scan(command, words);
+      return command.run(words, this.#keyspace, this.protocol);
+    } catch (thrown) {
+      if (thrown instanceof Refusal) return thrown.reply;
+      throw thrown;
+    }
+  }
+
+  allows(words: Command): boolean | undefined {
+    return this.#find(words) && true;
+  }
+
+  #find(words: Command): KeyCommand | undefined {
+    return PORT_COMMANDS.find(words[0]!) ?? this.#commands.find(words[0]!);
+  }
+
+  /** Scripts know cursors as numbers, and commands as positions. */
+  #scan(command: KeyCommand, words: Command): Uint8Array {
+    const cursor = latin1(words[1]!);
+    const from = cursor === '0' ? SCAN_START : (positions.get(cursor) ?? new Uint8Array(0));
+    const reply = command.run(words.with(1, from), this.#keyspace, this.protocol);
+    const parts = splitArray(reply);
+    if (parts instanceof Uint8Array) return reply;
+    const position = contentOf(parts[0]!);
+    if (equalBytes(position, SCAN_START)) return reply;
+    const next = `${Number.parseInt(sha1(position).slice(0, CURSOR_DIGITS), 16) + 1}`;
+    positions.set(next, new Uint8Array(position), 256 + position.length);
+    return arrayReply([textReply(next), parts[1]!]);
+  }
+}
+
+function ping(words: Command): Uint8Array {
+  if (words.length > 2) return wrongArity('ping');
+  return words.length === 1 ? PONG : bulkReply(words[1]!);
+}
+
+function time(_words: Command, { now }: Keyspace): Uint8Array {
+  const parts = [Math.floor(now / 1_000), Math.floor((now % 1_000) * 1_000)];
+  return arrayReply(parts.map((part) => textReply(`${part}`)));
+}
+
+/** The message leaves after the commit, so the script cannot learn how many clients get it. */
+function publish(words: Command, keyspace: Keyspace, isSharded: boolean): Uint8Array {
+  if (keyspace.publish === undefined) throw unsupported('messages from scripts');
+  keyspace.publish(words[1]!, words[2]!, isSharded);
+  return integerReply(0);
+}

@@ -1,0 +1,131 @@
+import type { LuaOptions, LuaTable, Native, Results, Value, Values } from '@dle/lua';
+import type { Command, Protocol } from '../backend.js';
+import { VERSION } from '../protocol/redis-version.js';
+import { engine } from './engine.js';
+import { untilZero, wordsFromLua } from './from-lua.js';
+import { sha1, sha1Work } from './sha1.js';
+import { errorTable, replyToLua, tableWith } from './to-lua.js';
+
+/** What a running script can reach. */
+export interface ScriptHost {
+  /** The protocol of the replies that the script gets. */
+  protocol: Protocol;
+  /** Runs a command, and returns its reply. @throws DleError, which ends the step */
+  call(words: Command): Uint8Array;
+  /** Whether the script may run the command. Undefined if there is no such command. */
+  allows(words: Command): boolean | undefined;
+}
+
+/** The work of a command, beside what it reports itself. */
+const CALL_WORK = 500;
+const ERROR_REPLY = 45;
+const WRONG_ARGUMENTS = 'ERR wrong number or type of arguments';
+const NO_WORDS = 'ERR Please specify at least one argument for this redis lib call';
+const WRONG_WORDS = 'ERR Lua redis lib command arguments must be strings or integers';
+
+/** The globals that Redis adds to Lua. `host` returns that of the running script. */
+export function redisGlobals(host: () => ScriptHost): LuaOptions {
+  const { LuaTable, fail, toText } = engine();
+  return {
+    globals: { redis: LuaTable.of({ ...functionsOf(host), ...constants() }), pcall },
+    inputs: ['KEYS', 'ARGV'],
+    missingGlobal: (args) => {
+      const name = toText(args[1]) ?? fail('the name of a global must be a string or number');
+      return fail(`Script attempted to access nonexistent global variable '${untilZero(name)}'`);
+    },
+  };
+}
+
+/** Unlike that of Lua, it returns the message of an error of a command, and not its table. */
+function pcall(args: Values): Results {
+  const { LuaTable, protectedCall, toText } = engine();
+  const outcome = protectedCall(args[0], args.slice(1));
+  const error = outcome[1];
+  if (outcome[0] === true || !(error instanceof LuaTable)) return outcome;
+  return toText(error.get('err')) === undefined ? outcome : [false, error.get('err')];
+}
+
+function raise(error: string | Value): never {
+  throw new (engine().LuaError)(typeof error === 'string' ? errorTable(error) : error);
+}
+
+function callCommand(host: ScriptHost, args: Values, raisesErrors: boolean): Value {
+  const words = args.length === 0 ? undefined : wordsFromLua(args);
+  if (words === undefined) {
+    const error = errorTable(args.length === 0 ? NO_WORDS : WRONG_WORDS);
+    return raisesErrors ? raise(error) : error;
+  }
+  engine().work(CALL_WORK);
+  const reply = host.call(words);
+  const value = replyToLua(reply);
+  return raisesErrors && reply[0] === ERROR_REPLY ? raise(value) : value;
+}
+
+function fromText(make: (text: string) => LuaTable): Native {
+  return (args) =>
+    args.length === 1 && typeof args[0] === 'string' ? make(args[0]) : errorTable(WRONG_ARGUMENTS);
+}
+
+function functionsOf(host: () => ScriptHost): Record<string, Native> {
+  const { NO_VALUES, allocate, toNumber, toText, work } = engine();
+  const integerOf = (value: Value) => Math.trunc(toNumber(value) ?? 0);
+  return {
+    call: (args) => callCommand(host(), args, true),
+    pcall: (args) => callCommand(host(), args, false),
+    error_reply: fromText((text) => errorTable(untilZero(text).replace(/^-/, ''))),
+    status_reply: fromText((text) => tableWith('ok', text)),
+    sha1hex: (args) => {
+      if (args.length !== 1) raise('ERR wrong number of arguments');
+      const text = toText(args[0]) ?? '';
+      allocate(64 + text.length);
+      work(sha1Work(text.length));
+      return sha1(Buffer.from(text, 'latin1'));
+    },
+    setresp: (args) => {
+      if (args.length !== 1) raise('ERR redis.setresp() requires one argument.');
+      const protocol = integerOf(args[0]);
+      if (protocol !== 2 && protocol !== 3) raise('ERR RESP version must be 2 or 3.');
+      host().protocol = protocol;
+      return NO_VALUES;
+    },
+    acl_check_cmd: (args) => {
+      const words =
+        args.length === 0 ? raise(NO_WORDS) : (wordsFromLua(args) ?? raise(WRONG_WORDS));
+      return host().allows(words) ?? raise('ERR Invalid command passed to redis.acl_check_cmd()');
+    },
+    // The log of a node is for its operator: the text is dropped.
+    log: (args) => {
+      if (args.length < 2) raise('ERR redis.log() requires two arguments or more.');
+      if (toNumber(args[0]) === undefined)
+        raise('ERR First argument must be a number (log level).');
+      const level = integerOf(args[0]);
+      return level >= 0 && level <= 3 ? NO_VALUES : raise('ERR Invalid debug level.');
+    },
+    // All effects of a script are replicated, whatever it asks for.
+    replicate_commands: () => true,
+    set_repl: (args) => {
+      if (args.length !== 1) raise('ERR redis.set_repl() requires two arguments.');
+      if ((integerOf(args[0]) & ~3) === 0) return NO_VALUES;
+      raise('ERR Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.');
+    },
+    // As in Redis when no debugger is attached.
+    breakpoint: () => false,
+    debug: () => NO_VALUES,
+  };
+}
+
+function constants(): Record<string, Value> {
+  return {
+    LOG_DEBUG: 0,
+    LOG_VERBOSE: 1,
+    LOG_NOTICE: 2,
+    LOG_WARNING: 3,
+    REPL_NONE: 0,
+    REPL_AOF: 1,
+    REPL_SLAVE: 2,
+    REPL_REPLICA: 2,
+    REPL_ALL: 3,
+    REDIS_VERSION: VERSION,
+    REDIS_VERSION_NUM: VERSION.split('.').reduce((number, part) => number * 256 + +part, 0),
+  };
+}

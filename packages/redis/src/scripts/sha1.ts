@@ -1,0 +1,11 @@
+import { createHash } from 'node:crypto';
+
+/** The work of hashing `length` bytes. */
+export function sha1Work(length: number): number {
+  return 2_000 + length * 2;
+}
+
+/** Returns the name of a script: its SHA-1 in lower-case hexadecimal digits. */
+export function sha1(bytes: Uint8Array): string {
+  return createHash('sha1').update(bytes).digest('hex');
+}
