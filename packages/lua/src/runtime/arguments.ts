@@ -12,7 +12,7 @@ export function badArgument(at: number, problem: string): never {
   fail(`bad argument #${at} to ${name} (${problem})`);
 }
 
-export function badType(args: Values, at: number, expected: string): never {
+function badType(args: Values, at: number, expected: string): never {
   badArgument(
     at,
     `${expected} expected, got ${at < args.length ? typeName(args[at]) : 'no value'}`,

@@ -41,7 +41,7 @@ function bytesOf(text: string): Uint8Array {
 }
 
 /** What Redis keeps of a message: the text before a zero byte, on one line. */
-export function oneLine(text: string): string {
+function oneLine(text: string): string {
   return untilZero(text).replace(/[\r\n]/g, ' ');
 }
 
