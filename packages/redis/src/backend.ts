@@ -15,6 +15,8 @@ export interface Step {
   readonly watches: readonly Watch[];
   /** The database in which the step begins. Default: 0. */
   readonly database?: number | undefined;
+  /** Set for the attempts of a blocking command after the first. */
+  readonly isWoken?: boolean | undefined;
 }
 
 /** Notes whether keys change after `WATCH`. */
@@ -28,6 +30,8 @@ export type Caller = object;
 export interface RunOptions {
   readonly protocol: Protocol;
   readonly caller: Caller;
+  /** Once this is true, steps that have not taken effect should fail instead of being retried. */
+  readonly isGone?: (() => boolean) | undefined;
 }
 
 /** A node whose Redis port clients can use. */
@@ -64,6 +68,11 @@ export interface Backend {
   /** Watches keys from now on. Later steps of the caller see a state that is at least as new. */
   watch(keys: readonly Uint8Array[], caller: Caller, database?: number): Promise<Watch>;
   /**
+   * Calls `changed` after each change of `key` that a later `run` could miss, and whenever the
+   * backend is in doubt. `mayExist` is false after a delete. Blocking commands need this method.
+   */
+  observe?(key: Uint8Array, database: number, changed: (mayExist: boolean) => void): Watch;
+  /**
    * Sends a request of this port to the ports of the other nodes, or to that of `node` alone.
    * Resolves with what `RedisPort.answer` returns there. Nodes that do not answer are left out.
    */
@@ -79,6 +88,8 @@ export interface Backend {
   authenticate(user: string, password: string): Promise<Caller>;
   /** Whether the password of the caller is still valid, and allows it to read `key`. */
   mayRead(caller: Caller, key?: Uint8Array): boolean;
+  /** @throws DleError if the caller may not end the connections and waits of other clients */
+  requireAdmin?(caller: Caller): void;
   /** The caller of a connection without a password. Undefined if a password is needed. */
   readonly anonymous: Caller | undefined;
   /**
@@ -88,12 +99,12 @@ export interface Backend {
   readonly node: number;
   /** About how many keys there are, for `INFO`, which clients ask for whenever they connect. */
   readonly keyCount: number;
-  /** The same for one database. Default: all keys are in database 0. */
-  keyCountIn?(database: number): number;
   /** @throws DleError if clients cannot select other databases than 0 at present */
   requireDatabases?(): void;
   /** How many of them expire, and their average remaining time. */
   readonly expiring?: { readonly keys: number; readonly averageTtlMs: number };
+  /** Both for one database. Default: all keys are in database 0. */
+  countsIn?(database: number): Pick<Backend, 'keyCount' | 'expiring'>;
   /** How many connections all clients of this node may have, and how much memory. */
   readonly limits?: { readonly clients: number; readonly clientBytes: number };
   /** The flags of `notify-keyspace-events`, which all nodes share. */

@@ -208,13 +208,21 @@ test('lost events end the connections of those who have missed them', async () =
 
 test('INFO counts keys that expire and subscriptions, and names the limit for clients', async () => {
   const { connect } = await startPort({
-    expiring: { keys: 1, averageTtlMs: 1_499.6 },
+    countsIn: (database) => ({
+      keyCount: database % 9 === 0 ? 2 : 0,
+      expiring: { keys: 1, averageTtlMs: 1_499.6 + database },
+    }),
     limits: { clients: 7, clientBytes: 9 },
   });
   await send(await connect(), 'SUBSCRIBE a', 'SUBSCRIBE b', 'PSUBSCRIBE c*');
   const [, info] = await send(await connect(), 'MSET a 1 b 2', 'INFO');
   const facts = ['db0:keys=2,expires=1,avg_ttl=1500', 'pubsub_channels:2', 'pubsub_patterns:1'];
   expect(info!.split(' ')).toEqual(
-    expect.arrayContaining([...facts, 'maxclients:7', `dle_version:${VERSION}`]),
+    expect.arrayContaining([
+      ...facts,
+      'db9:keys=2,expires=1,avg_ttl=1509',
+      'maxclients:7',
+      `dle_version:${VERSION}`,
+    ]),
   );
 });

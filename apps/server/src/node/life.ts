@@ -41,6 +41,7 @@ export type StateName = LifeState['name'];
 
 /** What a node does when it stops, in this order. */
 export const CLOSING_STEPS = [
+  'endBlockingCommands',
   'handOverLeadership',
   'endWaitingRequests',
   'finishWritesIfAlone',

@@ -155,6 +155,7 @@ export class DleNode {
     this.#server = server;
     const isStopping = unavailable('this node is stopping; ask another node');
     this.#closingSteps = {
+      endBlockingCommands: () => this.#redis?.endWaits(),
       handOverLeadership: () =>
         state.consensus && transferBeforeStop(components.clock, state.consensus),
       endWaitingRequests: () => {

@@ -6,7 +6,7 @@ import type { Caller } from '../access/access.js';
 import { type Commands, onlyReads } from '../api/redis-commands.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import type { StepsCall, StepsResult } from '../coordination/redis-steps.js';
-import { upgradeNotFinished } from '../shared/errors.js';
+import { unavailable, upgradeNotFinished } from '../shared/errors.js';
 import { levelOf, REDIS_LEVEL } from '../shared/level.js';
 import { NodeSession } from './node-session.js';
 import { type RedisWrite, WriteGroups } from './write-groups.js';
@@ -43,6 +43,7 @@ interface Run extends StepsCall {
   /** The error of an attempt that may have taken effect. */
   doubt: DleError | undefined;
   readonly done: Done;
+  readonly isGone: RedisWrite['isGone'];
   /** The writes of a group. */
   readonly parts: readonly RedisWrite[] | undefined;
 }
@@ -65,25 +66,14 @@ export class CommandRunner {
     );
   }
 
-  get keyCount(): number {
-    return this.#components.consensus()?.replica.figures.keys ?? 0;
-  }
-
-  /** The number of keys with a time to live, and the mean of their remaining times. */
-  get expiring(): { readonly keys: number; readonly averageTtlMs: number } {
-    const consensus = this.#components.consensus();
-    if (consensus === undefined) return { keys: 0, averageTtlMs: 0 };
-    return consensus.replica.counts.expiring(consensus.coordinator.ownTime().now);
-  }
-
   /** Whether the cluster may have nodes that know only strings in database 0. */
   get isOutdated(): boolean {
     const configuration = this.#components.consensus()?.raft.core.configuration?.configuration;
     return configuration !== undefined && levelOf(configuration) < REDIS_LEVEL;
   }
 
-  run(steps: readonly Step[], { protocol, caller }: RunOptions, done: Done): void {
-    const sent = { steps, protocol, caller: caller as Caller, done };
+  run(steps: readonly Step[], { protocol, caller, isGone }: RunOptions, done: Done): void {
+    const sent = { steps, protocol, caller: caller as Caller, isGone, done };
     if (onlyReads(sent)) this.#send(runOf(sent, false));
     else this.#groups.add(sent);
   }
@@ -105,6 +95,11 @@ export class CommandRunner {
   }
 
   #send(run: Run): void {
+    // Only a retry tells what a step of unknown outcome has popped.
+    if (run.doubt === undefined && run.isGone?.()) {
+      this.#giveUp(run, unavailable('the client has left'));
+      return;
+    }
     try {
       this.#components.commands.run(this.isOutdated ? basicPartOf(run) : run, (error, result) => {
         if (error === undefined) this.#succeed(run, result!);
@@ -183,7 +178,7 @@ export class CommandRunner {
 }
 
 function runOf(
-  { steps, protocol, caller, done }: RedisWrite,
+  { steps, protocol, caller, isGone, done }: RedisWrite,
   wantsSlot: boolean,
   parts?: readonly RedisWrite[],
 ): Run {
@@ -199,6 +194,7 @@ function runOf(
     ledAt: 0,
     doubt: undefined,
     done,
+    isGone,
     parts,
   };
 }

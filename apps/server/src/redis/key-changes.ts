@@ -1,16 +1,13 @@
-import { type Clock, EMPTY_BYTES, equalBytes, type Logger } from '@dle/common';
+import { type Clock, equalBytes, type Logger } from '@dle/common';
 import type { KeyChange, RedisPort } from '@dle/redis';
 import { RecordKind } from '@dle/storage/internal';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { readEvents } from '../state/key-events.js';
-import { EVENT_FLAGS_KEY, EVENTS_KEY, isSystemKey } from '../state/system-keys.js';
+import { databaseOf, EVENT_FLAGS_KEY, EVENTS_KEY, keyInDatabase } from '../state/system-keys.js';
+import { endOfRead, type Log } from './log-reads.js';
 
 /** Interval at which this node looks whether clients have asked for events, in milliseconds. */
 const REVIEW_MS = 100;
-/** So many bytes of entries are read at once, or else one entry. This takes a few milliseconds. */
-const READ_BYTES = 128 * 1024;
-
-type Log = Consensus['replica']['store']['log'];
 
 export interface KeyChangesComponents {
   readonly clock: Clock;
@@ -27,7 +24,6 @@ export class KeyChanges {
   readonly #components: KeyChangesComponents;
   /** Changes up to this revision are reported. Undefined until the node has a store. */
   #position: number | undefined;
-  #isWaiting = false;
   #isReporting = false;
   #isClosed = false;
   #cancelTimer: () => void = () => {};
@@ -48,12 +44,14 @@ export class KeyChanges {
     this.#cancelTimer();
   }
 
+  readonly #applied = (): void => this.#review();
+
   #review(): void {
     this.#cancelTimer();
     if (this.#isClosed) return;
     this.#cancelTimer = this.#components.clock.setTimer(() => this.#review(), REVIEW_MS);
     const serving = this.#serving;
-    if (serving === undefined || this.#isWaiting || this.#isReporting) return;
+    if (serving === undefined || this.#isReporting) return;
     const { store } = serving.replica;
     const flags = store.getEntry(EVENT_FLAGS_KEY);
     if (flags === undefined || flags.value.length === 0 || !this.#components.port.hasSubscribers) {
@@ -65,11 +63,7 @@ export class KeyChanges {
       void this.#report(store.log, this.#position + 1, store.appliedIndex);
       return;
     }
-    this.#isWaiting = true;
-    serving.watches.awaitChange({ gte: EMPTY_BYTES, lt: undefined }, () => {
-      this.#isWaiting = false;
-      this.#review();
-    });
+    serving.watches.awaitEntries(this.#applied);
   }
 
   /** Undefined while the node has no open store. */
@@ -100,13 +94,6 @@ export class KeyChanges {
   }
 }
 
-function endOfRead(log: Log, from: number, last: number): number {
-  const bytes = log.bytesFrom(from);
-  let to = last;
-  while (to > from && bytes - log.bytesFrom(to + 1) > READ_BYTES) to = from + ((to - from) >>> 1);
-  return to;
-}
-
 /** Returns the changes of the entries `from` to `to`. */
 function changesIn({ entries }: Log, from: number, to: number): readonly KeyChange[] {
   const changes: KeyChange[] = [];
@@ -122,12 +109,16 @@ function changesIn({ entries }: Log, from: number, to: number): readonly KeyChan
         named = revision;
         changes.length = entry.start;
         for (const event of readEvents(value.slice())) {
-          changes.push({ name: event.name, key: event.key, revision });
+          changes.push(changeOf(event.name, event.key, revision));
         }
-      } else if (!isSystemKey(key)) {
-        changes.push({ name: kind === RecordKind.put ? 'set' : 'del', key: key.slice(), revision });
+      } else if (databaseOf(key) !== undefined) {
+        changes.push(changeOf(kind === RecordKind.put ? 'set' : 'del', key.slice(), revision));
       }
     });
   });
   return changes;
+}
+
+function changeOf(name: string, stored: Uint8Array, revision: number): KeyChange {
+  return { name, key: keyInDatabase(stored), database: databaseOf(stored), revision };
 }

@@ -1,4 +1,4 @@
-import { type Clock, DleError } from '@dle/common';
+import { type Clock, DleError, type Logger } from '@dle/common';
 import { type Address, type Admission, parseAddress } from '@dle/net';
 import type { Backend, Command, Endpoint, Watch } from '@dle/redis';
 import type { Access, Caller, ReadableState } from '../access/access.js';
@@ -7,13 +7,14 @@ import type { Consensus } from '../consensus/raft-runner.js';
 import { waitForReadIndex } from '../consensus/read-index.js';
 import type { Peer } from '../peers/peer.js';
 import { unavailable, upgradeNotFinished } from '../shared/errors.js';
-import { EVENT_FLAGS_KEY } from '../state/system-keys.js';
+import { databaseKey, EVENT_FLAGS_KEY } from '../state/system-keys.js';
 import {
   CommandRunner,
   type CommandRunnerComponents,
   RETRY_MS,
   WAIT_TIMEOUTS,
 } from './command-runner.js';
+import { ObservedKeys } from './observed-keys.js';
 import { PeerQuestions } from './peer-questions.js';
 
 /** A node without a leader is cut off after so many election timeouts. An election takes fewer. */
@@ -24,6 +25,7 @@ const MIN_WAIT_MS = 1_500;
 
 export interface NodeBackendComponents extends CommandRunnerComponents {
   readonly clock: Clock;
+  readonly logger: Logger;
   readonly access: Access;
   readonly admission: Admission;
   readonly commands: Commands;
@@ -48,6 +50,7 @@ export class NodeBackend implements Backend {
   readonly #options: NodeBackendOptions;
   readonly #waitMs: number;
   readonly #runner: CommandRunner;
+  readonly #observed: ObservedKeys;
   readonly #questions: PeerQuestions;
   /** When this node last had a leader, in monotonic milliseconds. */
   #ledAt: number;
@@ -57,6 +60,7 @@ export class NodeBackend implements Backend {
     this.#options = options;
     this.#waitMs = Math.max(MIN_WAIT_MS, ANSWER_TIMEOUTS * options.electionTimeoutMs);
     this.#runner = new CommandRunner(components);
+    this.#observed = new ObservedKeys({ ...components, turns: components.admission.turns });
     this.#questions = new PeerQuestions(() => components.consensus()?.transport, this.#waitMs);
     this.node = options.id;
     this.#ledAt = components.clock.now();
@@ -79,8 +83,22 @@ export class NodeBackend implements Backend {
     this.#runner.run(...call);
   }
 
-  watch(keys: readonly Uint8Array[], caller: object): Promise<Watch> {
-    return this.#withLeader(() => this.#components.commands.watch(keys, caller as Caller));
+  watch(keys: readonly Uint8Array[], caller: object, database: number = 0): Promise<Watch> {
+    return this.#withLeader(() =>
+      this.#components.commands.watch(keys, caller as Caller, database),
+    );
+  }
+
+  observe(key: Uint8Array, database: number, changed: (mayExist: boolean) => void): Watch {
+    return this.#observed.observe(databaseKey(database, key), changed);
+  }
+
+  requireAdmin(caller: object): void {
+    const { access, state } = this.#components;
+    if (!access.isOn) return;
+    const applied = state();
+    if (applied === undefined) throw unavailable('the node is opening its data; try again');
+    (caller as Caller).check(applied, (permissions) => permissions.require('admin'));
   }
 
   mayRead(caller: object, key?: Uint8Array): boolean {
@@ -137,15 +155,21 @@ export class NodeBackend implements Backend {
   }
 
   get keyCount(): number {
-    return this.#runner.keyCount;
+    return this.#components.consensus()?.replica.figures.keys ?? 0;
+  }
+
+  countsIn(database: number): Pick<Backend, 'keyCount' | 'expiring'> {
+    const consensus = this.#components.consensus();
+    if (consensus === undefined) return { keyCount: 0 };
+    const { counts } = consensus.replica;
+    return {
+      keyCount: database === 0 ? this.keyCount : counts.keysIn(database),
+      expiring: counts.expiring(consensus.coordinator.ownTime().now, database),
+    };
   }
 
   requireDatabases(): void {
     if (this.#runner.isOutdated) throw upgradeNotFinished();
-  }
-
-  get expiring(): CommandRunner['expiring'] {
-    return this.#runner.expiring;
   }
 
   get limits(): NonNullable<Backend['limits']> {

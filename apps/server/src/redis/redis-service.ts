@@ -1,8 +1,12 @@
+import type { Clock } from '@dle/common';
 import { type Address, formatAddress, type Listening, parseAddress } from '@dle/net';
 import { RedisPort } from '@dle/redis';
 import { KeyChanges } from './key-changes.js';
 import { NodeBackend, type NodeBackendComponents } from './node-backend.js';
 import { listenForRedis, type RedisListenerComponents } from './redis-listener.js';
+
+/** A node that stops waits so long for the attempts of blocking commands, in milliseconds. */
+const LAST_ATTEMPTS_MS = 2_000;
 
 export interface RedisServiceOptions {
   readonly id: number;
@@ -24,6 +28,7 @@ export class RedisService {
   readonly #listening: Listening;
   readonly #port: RedisPort;
   readonly #changes: KeyChanges;
+  readonly #clock: Clock;
   #cancelTimer: () => void = () => {};
 
   /** @throws DleError `DLE_ADDRESS_IN_USE`, `DLE_INVALID_ARGUMENT` */
@@ -41,6 +46,7 @@ export class RedisService {
     const { clock, commands, logger, admission } = components;
     const { id, advertised, redisAdvertise, electionTimeoutMs } = options;
     this.port = listening.port;
+    this.#clock = clock;
     this.#listening = listening;
     const own =
       redisAdvertise === undefined
@@ -55,9 +61,18 @@ export class RedisService {
     const review = (): void => {
       this.#cancelTimer = clock.setTimer(review, electionTimeoutMs);
       if (backend.isCutOff) port.hangUp();
+      port.reviewWaits();
       port.reviewNodes().catch((err) => logger.error({ err }, 'cannot review the other nodes'));
     };
     review();
+  }
+
+  /** Call it while the node can still write: an element that is being popped must not be lost. */
+  endWaits(): Promise<void> {
+    return new Promise((resolve) => {
+      const cancel = this.#clock.setTimer(resolve, LAST_ATTEMPTS_MS);
+      void this.#port.endWaits().then(cancel).then(resolve);
+    });
   }
 
   async close(): Promise<void> {

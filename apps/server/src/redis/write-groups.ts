@@ -2,6 +2,7 @@ import { type Clock, equalBytes } from '@dle/common';
 import type { Protocol, Step } from '@dle/redis';
 import { visitKeys } from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';
+import { hashOf } from './key-hash.js';
 
 /** A group gets no further write when it has so many steps or bytes. */
 const MAX_STEPS = 256;
@@ -14,6 +15,8 @@ export interface RedisWrite {
   readonly steps: readonly Step[];
   readonly protocol: Protocol;
   readonly caller: Caller;
+  /** See `RunOptions`. A group has none. */
+  readonly isGone?: (() => boolean) | undefined;
   readonly done: (replies: readonly Uint8Array[]) => void;
 }
 
@@ -78,7 +81,7 @@ export class WriteGroups {
   }
 
   readonly #claim = (key: Uint8Array): boolean => {
-    const place = hashOf(key) & (PLACES - 1);
+    const place = hashOf(key, 0, key.length) & (PLACES - 1);
     const owner = this.#owners[place]!;
     this.#owners[place] = this.#write;
     return owner < this.#firstWrite || owner === this.#write;
@@ -110,11 +113,4 @@ function isAlike(one: RedisWrite, other: RedisWrite): boolean {
   const [hash, otherHash] = [one.caller.hash, other.caller.hash];
   const isSameToken = hash === otherHash || (hash && otherHash && equalBytes(hash, otherHash));
   return one.protocol === other.protocol && isSameToken === true;
-}
-
-/** FNV-1a. */
-function hashOf(key: Uint8Array): number {
-  let hash = 0x811c_9dc5 | 0;
-  for (let at = 0, end = key.length; at < end; at++) hash = Math.imul(hash ^ key[at]!, 0x0100_0193);
-  return hash ^ (hash >>> 16);
 }

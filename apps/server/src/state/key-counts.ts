@@ -1,12 +1,14 @@
 import { type Clock, DleError, prefixEnd, toBytes } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
 import { QUEUES } from '@dle/protocol';
+import { DATABASES } from '@dle/redis';
 import type { LogStore } from '@dle/storage';
 import { RecordKind, type RecordView } from '@dle/storage/internal';
 import { unavailable } from '../shared/errors.js';
 import { isQueueKey, QueueIndex } from './queue-index.js';
 import {
   type ClockName,
+  databaseOf,
   deadlineIn,
   isDeadlineKey,
   isSystemKey,
@@ -29,17 +31,22 @@ class Tally {
   all = 0;
   /** By `kindOf` the key. */
   readonly kinds = new Float64Array(256);
-  readonly deadlines: Record<ClockName, number> = { slow: 0, real: 0 };
-  /** The sums of their times. */
-  readonly dues: Record<ClockName, number> = { slow: 0, real: 0 };
+  deadlines = 0;
+  /** By Redis database: the numbers of deadlines, and the sums of their times. */
+  readonly expiring: Record<'deadlines' | 'dues', Record<ClockName, number>>[] = Array.from(
+    { length: DATABASES },
+    () => ({ deadlines: { slow: 0, real: 0 }, dues: { slow: 0, real: 0 } }),
+  );
 
   add(key: Uint8Array, by: 1 | -1): void {
     this.all += by;
     this.kinds[kindOf(key)]! += by;
     if (!isDeadlineKey(key)) return;
-    const { clock, due } = deadlineIn(key);
-    this.deadlines[clock] += by;
-    this.dues[clock] += by * due;
+    const { clock, due, key: stored } = deadlineIn(key);
+    const { deadlines, dues } = this.expiring[databaseOf(stored) ?? 0]!;
+    this.deadlines += by;
+    deadlines[clock] += by;
+    dues[clock] += by * due;
   }
 }
 
@@ -109,13 +116,15 @@ export class KeyCounts {
 
   /** Whether a key may have a time to live. */
   get mayHaveDeadlines(): boolean {
-    const { slow, real } = this.#tally.deadlines;
-    return slow + real > 0 || !this.#isComplete;
+    return this.#tally.deadlines > 0 || !this.#isComplete;
   }
 
   /** Returns the number of keys with a time to live, and the mean of their remaining times. */
-  expiring(now: Moment): { readonly keys: number; readonly averageTtlMs: number } {
-    const { deadlines, dues } = this.#tally;
+  expiring(
+    now: Moment,
+    database: number = 0,
+  ): { readonly keys: number; readonly averageTtlMs: number } {
+    const { deadlines, dues } = this.#tally.expiring[database]!;
     const keys = deadlines.slow + deadlines.real;
     if (keys <= 0) return { keys: 0, averageTtlMs: 0 };
     const totalMs = dues.slow + dues.real - deadlines.slow * now.slow - deadlines.real * now.real;

@@ -56,6 +56,7 @@ export class Watches {
   };
   /** The polls of `awaitChange`, which must not take the place of watches. */
   readonly #changes: PollKind<Poll> = { ...this.#watches, name: 'changes' };
+  readonly #entryListeners = new Set<() => void>();
   /** Whether a round of scans is scheduled or running. */
   #isScanning = false;
   /** The result of `#outdatedRevision`, until more entries are applied. */
@@ -99,6 +100,11 @@ export class Watches {
     }
   }
 
+  /** Calls `applied` once, soon after the next entries are applied, however often it was added. */
+  awaitEntries(applied: () => void): void {
+    this.#entryListeners.add(applied);
+  }
+
   #poll(
     kind: PollKind<Poll>,
     { range, after, waitMs }: Query,
@@ -129,6 +135,9 @@ export class Watches {
   applied(): void {
     this.#outdated = undefined;
     if (this.size > 0) this.#schedule();
+    if (this.#entryListeners.size === 0) return;
+    for (const listener of this.#entryListeners) this.#components.clock.defer(listener);
+    this.#entryListeners.clear();
   }
 
   #schedule(): void {

@@ -106,6 +106,7 @@ describe('a node of a cluster', () => {
     const start = ['opening', 'opened', 'forming', 'starting', 'following', 'leading'];
     expect(states).toEqual([...start, ...CLOSING_STEPS]);
     expect(seen).toEqual([
+      ['endBlockingCommands', 'runs', false],
       ['handOverLeadership', 'runs', false],
       ['endWaitingRequests', 'runs', false],
       ['finishWritesIfAlone', 'runs', false],

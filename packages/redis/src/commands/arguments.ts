@@ -109,6 +109,6 @@ export function blocking(
 }
 
 /** Reads `key… timeout`, as in `BLPOP`. */
-export function keysAndTimeoutIn(words: Command): Wait {
+export function keysAndTimeoutIn(words: Command): Pick<Wait, 'keys' | 'timeoutMs'> {
   return { keys: words.slice(1, -1), timeoutMs: timeoutIn(words.at(-1)!) };
 }

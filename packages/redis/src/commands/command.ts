@@ -1,4 +1,5 @@
 import type { Command, Protocol } from '../backend.js';
+import type { CollectionType } from '../collections/collection.js';
 import type { Keyspace } from '../keyspace.js';
 
 /** Where the keys of a command are among its words: first, last (-1: the end) and distance. */
@@ -39,11 +40,20 @@ export interface KeyCommand extends CommandFacts {
 
 /** What a blocking command waits for. */
 export interface Wait {
+  /** Some of the words themselves, not copies. */
   readonly keys: readonly Uint8Array[];
+  /** While the command waits, a key of another type counts as absent. */
+  readonly type: CollectionType;
   /** `Infinity` for no limit. */
   readonly timeoutMs: number;
   /** Whether a change serves all waiting commands, and not only the first. */
   readonly wakesAll?: boolean;
+  /** Commands with different groups do not compete: a change serves the first of each group. */
+  readonly group?: Uint8Array;
+  /** The reply that ends the wait when one of the keys is deleted. */
+  readonly whenGone?: Uint8Array;
+  /** Returns the command that puts back what was popped. `reply`: the items of the reply. */
+  readonly giveBack?: (reply: readonly Uint8Array[]) => Command;
   /**
    * For words whose meaning must be fixed when the command begins, such as the id `$`: commands
    * that only read, and a function from their replies to the words to wait with.

@@ -22,6 +22,7 @@ import { SORTED_SET_COMMANDS } from './sorted-sets/commands.js';
 import { STREAM_COMMANDS } from './streams/commands.js';
 import { STRING_COMMANDS } from './strings.js';
 import { CommandTable } from './table.js';
+import { wordsWhenWoken } from './woken.js';
 
 /** The commands that the leader of any release can run. */
 const BASIC_COMMANDS = new CommandTable([
@@ -58,6 +59,7 @@ export const KEY_COMMANDS: CommandTable<KeyCommand> = new CommandTable([
 export function runStep(step: Step, keyspace: Keyspace, protocol: Protocol): Uint8Array {
   const { commands } = step;
   useDatabase(keyspace, step.database ?? 0);
+  if (step.isWoken) return runWoken(commands[0]!, keyspace, protocol);
   if (!step.isTransaction) return runCommand(commands[0]!, keyspace, protocol);
   let size = 0;
   const replies = commands.map((command) => {
@@ -67,6 +69,13 @@ export function runStep(step: Step, keyspace: Keyspace, protocol: Protocol): Uin
     throw new DleError('DLE_LIMIT', 'the reply would be too large: ask for fewer keys');
   });
   return arrayReply(replies);
+}
+
+function runWoken(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
+  const found = KEY_COMMANDS.find(words[0]!);
+  const wait = found && hasArity(found, words) ? found.waits?.(words) : undefined;
+  const next = wait === undefined ? words : wordsWhenWoken(words, wait, keyspace, protocol);
+  return next instanceof Uint8Array ? next : runCommand(next, keyspace, protocol);
 }
 
 /** Runs one command of a step. @throws DleError of the keyspace */

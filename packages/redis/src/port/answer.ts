@@ -13,6 +13,7 @@ import { errorMessage, QUEUED } from '../protocol/replies.js';
 import { Dropped } from '../protocol/request-parser.js';
 import { isWord } from '../protocol/words.js';
 import type { Answer } from './answers.js';
+import { block } from './blocking.js';
 import { type Client, stepOf } from './client.js';
 import { COMMANDS } from './commands.js';
 import { refusalOfDatabase } from './database-commands.js';
@@ -89,6 +90,8 @@ export function answer(words: Command, client: Client): Answer {
   if (!isKeyCommand(command)) return command.run(words, client);
   client.kind = command.isWrite ? 'write' : 'read';
   if (client.databaseRefusal !== undefined) return client.databaseRefusal;
+  const wait = command.waits?.(words);
+  if (wait !== undefined) return block(words, wait, client);
   return command.hasCursor ? () => scan(words, client) : stepOf(words, client.database);
 }
 

@@ -1,16 +1,38 @@
 import { latin1 } from '@dle/common/internal';
 import type { Command } from '../backend.js';
 import { CommandTable } from '../commands/table.js';
-import { SYNTAX_ERROR } from '../protocol/errors.js';
-import { integerReply, nullReply, OK, textReply, verbatimReply } from '../protocol/replies.js';
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../protocol/errors.js';
+import { parseInteger } from '../protocol/integers.js';
+import {
+  errorMessage,
+  integerReply,
+  nullReply,
+  OK,
+  textReply,
+  verbatimReply,
+} from '../protocol/replies.js';
 import { isWord } from '../protocol/words.js';
-import { type Answer, Task, type TaskWork } from './answers.js';
-import { type Client, NAMES_AT_ONCE } from './client.js';
+import type { Answer } from './answers.js';
+import type { Client } from './client.js';
+import { describeClient } from './client-list.js';
 import { setName } from './greeting.js';
+import {
+  bytesOf,
+  numberIn,
+  numberWord,
+  type PeerRequestName,
+  peerRequest,
+} from './peer-request-words.js';
+import { askAll } from './peer-requests.js';
 import { type PortCommand, portCommand } from './port-command.js';
 
-/** Some libraries fail without these facts. */
-const NOT_MEASURED = 'age=0 idle=0 qbuf=0 qbuf-free=0 argv-mem=0 obl=0 oll=0 omem=0 tot-mem=0';
+const TYPES = ['normal', 'pubsub', 'master', 'replica', 'slave'];
+const NO_SUCH_CLIENT = errorMessage('ERR No such client');
+const BAD_ID = errorMessage('ERR client-id should be greater than 0');
+const BAD_REASON = errorMessage('ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR');
+const NO_USERS = errorMessage('ERR there are no users: revoke the token, or kill by ID or ADDR');
+/** Longer values of a filter match no client. */
+const MAX_VALUE_BYTES = 128;
 
 const SUBCOMMANDS = new CommandTable([
   portCommand('id', 2, (_words, client) => integerReply(client.id)),
@@ -22,9 +44,11 @@ const SUBCOMMANDS = new CommandTable([
   portCommand('no-evict', 3, acceptSwitch),
   portCommand('no-touch', 3, acceptSwitch),
   portCommand('info', 2, (_words, client) =>
-    verbatimReply(`${describe(client)}\n`, client.protocol),
+    verbatimReply(describeClient(client), client.protocol),
   ),
   portCommand('list', -2, list),
+  portCommand('kill', -3, kill),
+  portCommand('unblock', -3, unblock),
 ]);
 
 /** `CLIENT` and what follows it. */
@@ -39,39 +63,65 @@ function acceptSwitch(words: Command): Uint8Array {
 }
 
 function list(words: Command, client: Client): Answer {
-  const [filter, ...values] = words.slice(2).map((word) => latin1(word).toLowerCase());
-  const isByType = filter === 'type' && values.length === 1;
-  const isById = filter === 'id' && values.length > 0;
-  if (filter !== undefined && !isByType && !isById) return SYNTAX_ERROR;
-  const wanted = new Set(values);
-  const isWanted = (one: Client): boolean => {
-    if (isByType) return wanted.has(one.subscriptionCount > 0 ? 'pubsub' : 'normal');
-    return !isById || wanted.has(`${one.id}`);
+  const [name, ...values] = textsOf(words);
+  const isByType = name === 'type' && values.length === 1;
+  const isById = name === 'id' && values.length > 0;
+  if (name !== undefined && !isByType && !isById) return SYNTAX_ERROR;
+  const filter = values.flatMap((value) => [name!, value]).map(bytesOf);
+  return async () => {
+    const parts = (await askAll(client.port, peerRequest('clients', filter))).flat();
+    const bytes = parts.reduce((sum, { length }) => sum + length, 0);
+    return (
+      client.link.refusalOf(bytes) ?? verbatimReply(parts.map(latin1).join(''), client.protocol)
+    );
   };
-  return new Task(describeAll(isWanted, client));
 }
 
-function* describeAll(isWanted: (one: Client) => boolean, client: Client): TaskWork {
-  const all = [...client.port.clients.values()];
-  const parts: string[] = [];
-  for (let at = 0; at < all.length; at += NAMES_AT_ONCE) {
-    const wanted = all.slice(at, at + NAMES_AT_ONCE).filter(isWanted);
-    const part = wanted.map((one) => `${describe(one)}\n`).join('');
-    const refusal = client.link.refusalOf(part.length);
-    if (refusal !== undefined) return refusal;
-    client.runningBytes += part.length;
-    parts.push(part);
-    yield;
+function kill(words: Command, client: Client): Answer {
+  const texts = textsOf(words);
+  const isByAddress = texts.length === 1;
+  const options = isByAddress ? ['addr', texts[0]!, 'skipme', 'no'] : texts;
+  if (options.length % 2 !== 0) return SYNTAX_ERROR;
+  const filter = new Map([['except', `${client.id}`]]);
+  for (let at = 0; at < options.length; at += 2) {
+    const [name, value] = [options[at]!, options[at + 1]!];
+    if (name === 'user') return NO_USERS;
+    if (name === 'id' && !(parseInteger(bytesOf(value)) > 0)) return BAD_ID;
+    if (name === 'type' && !TYPES.includes(value)) {
+      return errorMessage(`ERR Unknown client type '${value}'`);
+    }
+    if (['id', 'type', 'addr', 'laddr'].includes(name)) filter.set(name, value);
+    else if (name !== 'skipme' || (value !== 'yes' && value !== 'no')) return SYNTAX_ERROR;
+    else filter.set('except', value === 'yes' ? `${client.id}` : '');
   }
-  return verbatimReply(parts.join(''), client.protocol);
+  return async () => {
+    const request = [`${client.id}`, ...[...filter].flat()].map(bytesOf);
+    const count = await countEverywhere(client, 'kill', request);
+    return isByAddress ? (count > 0 ? OK : NO_SUCH_CLIENT) : integerReply(count);
+  };
 }
 
-function describe(client: Client): string {
-  const { id, name, addresses, channels, patterns, transaction, protocol } = client;
-  const flags = client.subscriptionCount > 0 ? 'P' : 'N';
-  return (
-    `id=${id} addr=${addresses.remote} laddr=${addresses.local} name=${name} flags=${flags} db=${client.database} ` +
-    `sub=${channels.size} psub=${patterns.size} ssub=${client.shardChannels.size} multi=${transaction?.commands.length ?? -1} ` +
-    `resp=${protocol} ${NOT_MEASURED}`
-  );
+function unblock(words: Command, client: Client): Answer {
+  const [, reason = 'timeout', ...more] = textsOf(words);
+  if (more.length > 0) return SYNTAX_ERROR;
+  if (reason !== 'timeout' && reason !== 'error') return BAD_REASON;
+  if (Number.isNaN(parseInteger(words[2]!))) return NOT_AN_INTEGER;
+  const request = [words[2]!, numberWord(Number(reason === 'error'))];
+  return async () => integerReply(await countEverywhere(client, 'unblock', request));
+}
+
+/** Lets all ports act on their clients, and adds up how many they have found. */
+async function countEverywhere(
+  client: Client,
+  name: PeerRequestName,
+  words: Command,
+): Promise<number> {
+  client.port.backend.requireAdmin?.(client.caller!);
+  const answers = await askAll(client.port, peerRequest(name, words));
+  return answers.reduce((sum, [count]) => sum + numberIn(count), 0);
+}
+
+/** Returns the arguments in lower case. */
+function textsOf(words: Command): string[] {
+  return words.slice(2).map((word) => latin1(word.subarray(0, MAX_VALUE_BYTES)).toLowerCase());
 }

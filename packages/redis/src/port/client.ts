@@ -1,4 +1,4 @@
-import { EMPTY_BYTES } from '@dle/common';
+import { type Clock, EMPTY_BYTES } from '@dle/common';
 import type { Backend, Caller, Command, Protocol, Step, Watch } from '../backend.js';
 import { hasMessages } from '../protocol/messages.js';
 import type { CommandKind, ConnectionMemory, PortHost } from './host.js';
@@ -7,10 +7,13 @@ import { publishAttached } from './publishing.js';
 import type { ScanCursors } from './scan-cursors.js';
 import type { Subscriber, Subscriptions } from './subscriptions.js';
 import type { TransactionQueue } from './transaction-queue.js';
+import type { Waiter, Waiters } from './waiters.js';
 
 /** What the connections of a port share. */
 export interface PortState {
   readonly backend: Backend;
+  readonly clock: Clock;
+  readonly waiters: Waiters;
   readonly clients: Map<number, Client>;
   readonly subscriptions: Subscriptions;
   readonly cursors: ScanCursors;
@@ -29,6 +32,14 @@ export interface Link {
   readonly host: PortHost;
   readonly memory: ConnectionMemory;
   readonly isOpen: boolean;
+  /** Whether the client has closed the connection, or its own side of it. */
+  readonly isGone: boolean;
+  /** Called when a blocking command begins to wait. */
+  beginWait(): void;
+  /** Called whenever it goes on. The time before does not count in the metrics. */
+  endWait(): void;
+  /** Closes the connection at once. */
+  close(): void;
   /** Sends what the client has not asked for. */
   push(message: Uint8Array): void;
   /** Returns an error reply if there is no memory for `bytes` more. */
@@ -45,6 +56,8 @@ export class Client implements Subscriber {
   /** Undefined until the client has given its password. */
   caller: Caller | undefined;
   transaction: TransactionQueue | undefined;
+  /** The blocking command that is running. */
+  waiter: Waiter | undefined;
   database = 0;
   /** The error of the last `SELECT`. Some clients ignore it, so commands on keys get it as well. */
   databaseRefusal: Uint8Array | undefined;
@@ -152,9 +165,13 @@ export class Client implements Subscriber {
   }
 
   /** Runs steps, closes their watches, and calls `done` with the replies. Some may be left. */
-  run(steps: readonly Step[], done: (replies: readonly Uint8Array[]) => void): void {
+  run(
+    steps: readonly Step[],
+    done: (replies: readonly Uint8Array[]) => void,
+    isGone?: () => boolean,
+  ): void {
     const { protocol, caller } = this;
-    this.port.backend.run(steps, { protocol, caller: caller! }, (replies) => {
+    this.port.backend.run(steps, { protocol, caller: caller!, isGone }, (replies) => {
       for (let at = 0; at < replies.length; at++) {
         for (const watch of steps[at]!.watches) watch.close();
       }

@@ -1,4 +1,4 @@
-import { DleError } from '@dle/common';
+import { DleError, EMPTY_BYTES } from '@dle/common';
 import type { Command, Step } from '../backend.js';
 import { isReadOnly } from '../commands/run-step.js';
 import { errorReply } from '../protocol/errors.js';
@@ -27,6 +27,12 @@ import type { TransactionQueue } from './transaction-queue.js';
 const MAX_WAITING_BYTES = 1024 * 1024;
 /** The same while they wait for their turn. */
 const MAX_POSTPONED_BYTES = 16 * 1024;
+/** The same behind a blocked command, which then fails: a paused socket hides that it has closed. */
+const MAX_BLOCKED_BYTES = 16 * 1024 * 1024;
+const TOO_MUCH_BEHIND = errorMessage(
+  'ERR DLE_LIMIT the wait has ended, because too many commands are queued behind it: ' +
+    'use a separate connection for blocking commands',
+);
 /** With so many unsent bytes, no further commands run. */
 const MAX_UNSENT_BYTES = 1024 * 1024;
 /**
@@ -109,12 +115,14 @@ export class Connection implements HostedConnection, Link {
     });
     socket.on('end', () => {
       this.#hasEnded = true;
+      this.client.waiter?.interrupt(EMPTY_BYTES);
       this.#advance();
     });
     // What follows a lost connection is the same as after its end: `close`.
     socket.on('error', () => {});
     socket.on('close', () => {
       this.#isClosed = true;
+      this.client.waiter?.interrupt(EMPTY_BYTES);
       this.#advance();
     });
   }
@@ -130,6 +138,22 @@ export class Connection implements HostedConnection, Link {
 
   get isOpen(): boolean {
     return this.#socket.writable;
+  }
+
+  get isGone(): boolean {
+    return this.#hasEnded || this.#isClosed || !this.#socket.writable;
+  }
+
+  beginWait(): void {
+    this.#regulate();
+  }
+
+  endWait(): void {
+    this.#tally.restart();
+  }
+
+  close(): void {
+    this.#socket.destroy();
   }
 
   fail(reason: DleError): void {
@@ -168,6 +192,7 @@ export class Connection implements HostedConnection, Link {
   /** Ends the connection when the commands that are running have their replies. */
   hangUp(): void {
     this.client.isLeaving = true;
+    this.client.waiter?.interrupt(EMPTY_BYTES);
     if (!this.#isBusy && this.#work === undefined) this.#socket.end();
   }
 
@@ -238,7 +263,12 @@ export class Connection implements HostedConnection, Link {
     const parser = this.#parser;
     const hasRoom = this.#hasRoom(0, false);
     let reads = true;
-    if (this.#isPostponed) reads = parser.waitingBytes <= MAX_POSTPONED_BYTES;
+    const { waiter } = this.client;
+    if (waiter?.isBlocked) {
+      // A shortage of memory alone ends no wait.
+      reads = parser.waitingBytes <= (hasRoom ? MAX_BLOCKED_BYTES : ALWAYS_ALLOWED_BYTES);
+      if (!reads) waiter.interrupt(TOO_MUCH_BEHIND);
+    } else if (this.#isPostponed) reads = parser.waitingBytes <= MAX_POSTPONED_BYTES;
     else if (this.#isBusy) reads = hasRoom && parser.waitingBytes <= MAX_WAITING_BYTES;
     else if (this.#isFull) reads = hasRoom && this.client.caller !== undefined;
     // The bytes are the beginning of a large command. To wait for memory could take forever.

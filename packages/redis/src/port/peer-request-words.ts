@@ -12,6 +12,9 @@ export type PeerRequestName =
   | 'patterns'
   | 'position'
   | 'cursor'
+  | 'clients'
+  | 'kill'
+  | 'unblock'
   | 'masters'
   | 'switched';
 

@@ -1,6 +1,7 @@
 import { latin1 } from '@dle/common/internal';
 import type { Command } from '../backend.js';
 import type { PortState } from './client.js';
+import { killClients, listClients, unblockClient } from './client-list.js';
 import { packTopics } from './packed-topics.js';
 import { numberIn, numberWord, type PeerRequestName } from './peer-request-words.js';
 import type { Work } from './work.js';
@@ -8,7 +9,7 @@ import type { Work } from './work.js';
 /** Answers a request. `run` says whether long work may continue in later turns. */
 export function answerRequest(
   request: Command,
-  { subscriptions, cursors }: PortState,
+  { subscriptions, cursors, clients }: PortState,
   run: (work: Work<Command>) => Command | Promise<Command>,
 ): Command | Promise<Command> {
   const words = request.slice(1);
@@ -38,6 +39,14 @@ export function answerRequest(
     case 'cursor':
       cursors.addCopy(numberIn(words[0]), words[1]!);
       return [];
+    case 'clients':
+      return run(listClients(clients, words));
+    case 'kill':
+      return run(killClients(clients, numberIn(words[0]), words.slice(1)));
+    case 'unblock': {
+      const wasBlocked = unblockClient(clients.get(numberIn(words[0])), numberIn(words[1]) === 1);
+      return [numberWord(Number(wasBlocked))];
+    }
     case 'masters':
       masters.hear(words);
       return masters.report();

@@ -9,16 +9,20 @@ import { NO_HOST, type PortHost } from './host.js';
 import { numberWord } from './peer-request-words.js';
 import { answerInTurns, answerRequest } from './peer-requests.js';
 import type { PortSocket } from './port-socket.js';
-import { ScanCursors } from './scan-cursors.js';
+import { firstNumberOf, ScanCursors } from './scan-cursors.js';
 import { Subscriptions } from './subscriptions.js';
+import { Waiters } from './waiters.js';
 import { finish, type TimeBudget, Turns } from './work.js';
+
+/** `reviewWaits` looks at so many connections. */
+const REVIEWED_AT_ONCE = 500;
 
 export interface RedisPortOptions {
   /** Default: random numbers of the operating system. */
   readonly random?: Random;
   /** Long work, such as a message to many subscribers, pauses when this is used up. Default: never. */
   readonly turns?: TimeBudget;
-  /** The clock of `turns`. Default: that of the system. */
+  /** The clock of `turns`, and of the timeouts of blocking commands. Default: that of the system. */
   readonly clock?: Clock;
 }
 
@@ -26,13 +30,19 @@ export interface RedisPortOptions {
 export class RedisPort {
   readonly #state: PortState;
   readonly #connections = new Map<PortSocket, Connection>();
-  #lastId = 0;
+  #lastId: number;
+  /** The connections that `reviewWaits` has not reached in its present round. */
+  #unreviewed: Iterator<Connection> = this.#connections.values();
 
   constructor(backend: Backend, options: RedisPortOptions = {}) {
     const { random = systemRandom, clock = systemClock, turns } = options;
+    // Clients of different nodes have different ids.
+    this.#lastId = firstNumberOf(backend.node);
     const overflow = (): void => this.#drop(() => true, 'too many messages wait for delivery');
     this.#state = {
       backend,
+      clock,
+      waiters: new Waiters(backend),
       clients: new Map(),
       subscriptions: new Subscriptions(backend, new Turns(clock, turns), overflow),
       cursors: new ScanCursors(backend.node, random),
@@ -108,6 +118,37 @@ export class RedisPort {
    */
   hangUp(): void {
     for (const connection of this.#connections.values()) connection.hangUp();
+  }
+
+  /**
+   * Ends the waits of clients that have lost their permission. Call it about twice a second: each
+   * call looks at some hundred connections.
+   */
+  reviewWaits(): void {
+    if (this.#state.waiters.blockedCount === 0) return;
+    for (let left = REVIEWED_AT_ONCE; left > 0; left--) {
+      const { done, value } = this.#unreviewed.next();
+      if (done) {
+        this.#unreviewed = this.#connections.values();
+        return;
+      }
+      const { waiter } = value.client;
+      // The attempt gets the error.
+      if (waiter?.isBlocked && !value.client.mayRead(waiter.wait.keys[0])) waiter.wake();
+    }
+  }
+
+  /**
+   * Ends the connections with blocking commands, from now on. Resolves when the attempts in flight
+   * have their replies. Call it before the backend stops.
+   */
+  async endWaits(): Promise<void> {
+    this.#state.waiters.isClosed = true;
+    const waiting = [...this.#connections.values()].filter(({ client }) => client.waiter);
+    for (const connection of waiting) connection.hangUp();
+    await this.#state.waiters.whenEmpty();
+    // The last replies are written in a later turn.
+    await this.#state.subscriptions.turns.next();
   }
 
   /** Closes all connections. */

@@ -76,3 +76,8 @@ export class ScanCursors {
 export function nodeOf(cursor: number): number {
   return Math.floor(cursor / NUMBERS);
 }
+
+/** Returns the lowest of the numbers that belong to a node. */
+export function firstNumberOf(node: number): number {
+  return (node % NODES) * NUMBERS;
+}

@@ -84,7 +84,7 @@ function describe(isAsked: (section: string) => boolean, client: Client): Uint8A
     },
     Clients: {
       ...(backend.limits && { maxclients: backend.limits.clients }),
-      blocked_clients: 0,
+      blocked_clients: client.port.waiters.blockedCount,
       connected_clients: clients.size,
     },
     Memory: {
@@ -114,17 +114,14 @@ function describe(isAsked: (section: string) => boolean, client: Client): Uint8A
   return verbatimReply(text.join('\r\n'), client.protocol);
 }
 
-/** The backend counts expiring keys for all databases together. They fill the first ones. */
 function keyspaceOf(backend: Backend): Readonly<Record<string, string>> {
   const lines: Record<string, string> = {};
-  const { keys: expiring = 0, averageTtlMs = 0 } = backend.expiring ?? {};
-  let left = expiring;
-  for (let database = 0; database < DATABASES; database++) {
-    const keys = backend.keyCountIn?.(database) ?? (database === 0 ? backend.keyCount : 0);
-    const expires = Math.min(keys, left);
-    const averageTtl = expires > 0 ? Math.round(averageTtlMs) : 0;
-    if (keys > 0) lines[`db${database}`] = `keys=${keys},expires=${expires},avg_ttl=${averageTtl}`;
-    left -= expires;
+  for (let database = 0; database < (backend.countsIn ? DATABASES : 1); database++) {
+    const { keyCount, expiring } = backend.countsIn?.(database) ?? backend;
+    if (keyCount === 0) continue;
+    const averageTtl = Math.round(expiring?.averageTtlMs ?? 0);
+    lines[`db${database}`] =
+      `keys=${keyCount},expires=${expiring?.keys ?? 0},avg_ttl=${averageTtl}`;
   }
   return lines;
 }

@@ -27,6 +27,11 @@ export class Tally {
     this.#beganAt = now;
   }
 
+  /** The time so far was no work of the node. */
+  restart(): void {
+    this.#beganAt = this.#host.now();
+  }
+
   note(kind: CommandKind): void {
     this.#kinds[this.#end++] = kind;
   }

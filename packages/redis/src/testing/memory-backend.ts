@@ -1,5 +1,5 @@
 import { DleError, timeOfDay } from '@dle/common';
-import type { Backend, Caller, Command, Endpoint, RunOptions, Step } from '../backend.js';
+import type { Backend, Caller, Command, Endpoint, RunOptions, Step, Watch } from '../backend.js';
 import { errorReply } from '../protocol/errors.js';
 import { abortedReply, MAX_RUN_BYTES } from '../protocol/replies.js';
 import { MemoryKeyspace, type MemoryWatch, type Now } from './memory-keyspace.js';
@@ -43,8 +43,8 @@ export class MemoryBackend implements Backend {
     return this.#keyspace.size;
   }
 
-  keyCountIn(database: number): number {
-    return this.#keyspace.sizeOf(database);
+  countsIn(database: number): { readonly keyCount: number } {
+    return { keyCount: this.#keyspace.sizeOf(database) };
   }
 
   run(
@@ -78,6 +78,10 @@ export class MemoryBackend implements Backend {
     database?: number,
   ): Promise<MemoryWatch> {
     return this.#keyspace.watch(keys, database);
+  }
+
+  observe(key: Uint8Array, database: number, changed: (mayExist: boolean) => void): Watch {
+    return this.#keyspace.watch([key], database, () => changed(true));
   }
 
   async authenticate(_user: string, password: string): Promise<Caller> {

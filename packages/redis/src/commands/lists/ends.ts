@@ -5,6 +5,7 @@ import type { Keyspace } from '../../keyspace.js';
 import { wrongArity } from '../../protocol/errors.js';
 import { integerReply, nullArrayReply, nullReply } from '../../protocol/replies.js';
 import { bulkText, ReplyList, replyOf } from '../../protocol/reply-list.js';
+import { contentOf, splitArray } from '../../protocol/split-array.js';
 import { findCollection, openCollection, save } from '../access.js';
 import {
   blocking,
@@ -35,8 +36,12 @@ export const END_COMMANDS: readonly KeyCommand[] = [
   write('rpushx', -3, ONE_KEY, push(RIGHT, findCollection)),
   write('lpop', -2, ONE_KEY, pop(LEFT)),
   write('rpop', -2, ONE_KEY, pop(RIGHT)),
-  blocking(write('blpop', -3, [1, -2, 1], popFirst(LEFT)), keysAndTimeoutIn),
-  blocking(write('brpop', -3, [1, -2, 1], popFirst(RIGHT)), keysAndTimeoutIn),
+  blocking(write('blpop', -3, [1, -2, 1], popFirst(LEFT)), (words) =>
+    waitToPop(keysAndTimeoutIn(words), LEFT),
+  ),
+  blocking(write('brpop', -3, [1, -2, 1], popFirst(RIGHT)), (words) =>
+    waitToPop(keysAndTimeoutIn(words), RIGHT),
+  ),
   write('lmpop', -4, NO_KEYS, (words, keyspace, protocol) =>
     popSeveral(multiPopIn(words, 1, SIDES), keyspace, protocol),
   ),
@@ -44,7 +49,10 @@ export const END_COMMANDS: readonly KeyCommand[] = [
     write('blmpop', -5, NO_KEYS, (words, keyspace, protocol) =>
       popSeveral(blockingMultiPopIn(words), keyspace, protocol),
     ),
-    blockingMultiPopIn,
+    (words) => {
+      const pop = blockingMultiPopIn(words);
+      return waitToPop(pop, pop.side);
+    },
   ),
   write('lmove', 5, TWO_KEYS, move),
   write('rpoplpush', 3, TWO_KEYS, move),
@@ -157,10 +165,18 @@ function move(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Arra
   return replyOf(bulkText(element));
 }
 
+function waitToPop({ keys, timeoutMs }: Pick<Wait, 'keys' | 'timeoutMs'>, side: number): Wait {
+  const giveBack: Wait['giveBack'] = ([key, popped]) => {
+    const elements = [splitArray(popped!)].flat().reverse();
+    return [Buffer.from(PUSHES[side]!), ...[key!, ...elements].map(contentOf)];
+  };
+  return { keys, type: 'list', timeoutMs, giveBack };
+}
+
 function blockingMove(name: string, arity: number): KeyCommand {
   const waitIn = (words: Command): Wait => {
     sidesIn(words);
-    return { keys: [words[1]!], timeoutMs: timeoutIn(words.at(-1)!) };
+    return { keys: [words[1]!], type: 'list', timeoutMs: timeoutIn(words.at(-1)!) };
   };
   const run: Run = (words, keyspace, protocol) => {
     waitIn(words);

@@ -5,6 +5,7 @@ import type { Keyspace } from '../../keyspace.js';
 import { SYNTAX_ERROR } from '../../protocol/errors.js';
 import { EMPTY_ARRAY, nullArrayReply } from '../../protocol/replies.js';
 import { bulkText, replyOf } from '../../protocol/reply-list.js';
+import { contentOf, splitArray } from '../../protocol/split-array.js';
 import { findCollection } from '../access.js';
 import {
   blocking,
@@ -14,12 +15,22 @@ import {
   multiPopIn,
   timeoutIn,
 } from '../arguments.js';
-import { type KeyCommand, type KeyPositions, NO_KEYS, ONE_KEY, write } from '../command.js';
+import {
+  type KeyCommand,
+  type KeyPositions,
+  NO_KEYS,
+  ONE_KEY,
+  type Wait,
+  write,
+} from '../command.js';
 import { visitSpan } from './members.js';
 import { removeSpan } from './remove.js';
 import { layoutOf, ScoredList } from './scored-list.js';
 
 const SIDES = ['min', 'max'];
+const ZADD = Buffer.from('zadd');
+const NX = Buffer.from('nx');
+const COMMA = 44;
 const KEYS_AND_TIMEOUT: KeyPositions = [1, -2, 1];
 
 export const POP_COMMANDS: readonly KeyCommand[] = [
@@ -34,7 +45,7 @@ export const POP_COMMANDS: readonly KeyCommand[] = [
     write('bzmpop', -5, NO_KEYS, (words, keyspace, protocol) =>
       popFirst(timedPopIn(words), keyspace, protocol),
     ),
-    timedPopIn,
+    (words) => waitToPop(timedPopIn(words)),
   ),
 ];
 
@@ -62,7 +73,22 @@ function waiting(name: string, isMax: boolean): KeyCommand {
     }
     return nullArrayReply(protocol);
   });
-  return blocking(command, keysAndTimeoutIn);
+  return blocking(command, (words) => waitToPop(keysAndTimeoutIn(words)));
+}
+
+function waitToPop({ keys, timeoutMs }: Pick<Wait, 'keys' | 'timeoutMs'>): Wait {
+  return { keys, type: 'zset', timeoutMs, giveBack };
+}
+
+/** A member that was added again meanwhile keeps its new score. */
+function giveBack([key, ...popped]: readonly Uint8Array[]): Command {
+  const itemsOf = (reply: Uint8Array): Uint8Array[] => splitArray(reply) as Uint8Array[];
+  const pairs = popped.length === 2 ? [popped] : itemsOf(popped[0]!).map(itemsOf);
+  const scored = pairs.flatMap(([member, score]) => [
+    score![0] === COMMA ? score!.subarray(1, -2) : contentOf(score!),
+    contentOf(member!),
+  ]);
+  return [ZADD, contentOf(key!), NX, ...scored];
 }
 
 function timedPopIn(words: Command): MultiPop & { readonly timeoutMs: number } {

@@ -1,7 +1,7 @@
 import { latin1 } from '@dle/common/internal';
 import type { Command, Protocol } from '../../backend.js';
 import type { Keyspace } from '../../keyspace.js';
-import { nullArrayReply } from '../../protocol/replies.js';
+import { errorMessage, nullArrayReply } from '../../protocol/replies.js';
 import { bulkText, ReplyList, replyOf } from '../../protocol/reply-list.js';
 import { blocking, refusal } from '../arguments.js';
 import { type KeyCommand, NO_KEYS, read, type Wait, write } from '../command.js';
@@ -26,6 +26,7 @@ const NOT_FOR_GROUPS = refusal(
 
 const LAST_ENTRY = ['+', '-', 'COUNT', '1'].map((word) => Buffer.from(word));
 const XREVRANGE = Buffer.from('XREVRANGE');
+const STREAM_GONE = errorMessage('UNBLOCKED the stream key no longer exists');
 const FROM_THE_START = Buffer.from('0');
 
 export const READ_COMMANDS: readonly KeyCommand[] = [
@@ -134,11 +135,12 @@ function streamsReply(found: ReplyList, protocol: Protocol): Uint8Array {
 }
 
 function waitOf(words: Command, isGroup: boolean): Wait | undefined {
-  const { keys, ids, timeoutMs } = readWordsOf(words, isGroup);
+  const { keys, ids, timeoutMs, member } = readWordsOf(words, isGroup);
   if (timeoutMs === undefined) return undefined;
-  // Also for groups: one entry serves a consumer of each group.
-  const wait = { keys, timeoutMs, wakesAll: true };
-  const open = isGroup ? [] : [...ids.keys()].filter((at) => isSign(ids[at]!, '$'));
+  const type = 'stream';
+  if (isGroup) return { keys, type, timeoutMs, group: member![0], whenGone: STREAM_GONE };
+  const wait: Wait = { keys, type, timeoutMs, wakesAll: true };
+  const open = [...ids.keys()].filter((at) => isSign(ids[at]!, '$'));
   if (open.length === 0) return wait;
   const commands = open.map((at) => [XREVRANGE, keys[at]!, ...LAST_ENTRY]);
   const pinned = (replies: readonly Uint8Array[]): Command => {

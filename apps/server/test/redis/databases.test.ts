@@ -1,0 +1,107 @@
+import { onVirtualTime, world } from '@dle/virtual/testing';
+import { expect, it, vi } from 'vitest';
+import { REDIS_LEVEL } from '../../src/shared/level.js';
+import { startRedisCluster } from './redis-cluster.js';
+
+onVirtualTime();
+
+it('each database has its own keys, watches, events and line in INFO', async () => {
+  const { cluster, connect, redis } = await startRedisCluster(2);
+  const [other, subscriber] = [connect(2), connect(2)];
+  await redis.config('SET', 'notify-keyspace-events', 'KA');
+  const heard: string[] = [];
+  subscriber.on('pmessage', (_pattern, channel, event) => heard.push(`${channel} ${event}`));
+  await subscriber.psubscribe('__keyspace@11__:*');
+  await other.select(11);
+  await other.set('k', 'eleven', 'EX', 2);
+  await other.watch('k');
+  await redis.set('k', 'zero');
+  expect(await other.multi().rpush('list', 'a').exec()).toEqual([[null, 1]]);
+  await other.watch('k');
+  await redis.multi().select(11).append('k', '!').select(0).exec();
+  expect(await other.multi().get('k').exec()).toBeNull();
+  expect([await other.keys('*'), await other.scan(0)]).toEqual([
+    ['k', 'list'],
+    ['0', ['k', 'list']],
+  ]);
+  expect(`${await cluster.client.get('k')}`).toBe('zero');
+  expect(await other.info('keyspace')).toMatch(/db0:keys=1,expires=0,.*\r\ndb11:keys=2,expires=1,/);
+  await world.sleep(2_500);
+  const events = ['k set', 'k expire', 'list rpush', 'k append', 'k expired'];
+  expect(heard).toEqual(events.map((event) => `__keyspace@11__:${event}`));
+  await expect(other.swapdb(0, 11)).rejects.toThrow('SWAPDB is not supported');
+});
+
+it('a role has the same keys in each database', async () => {
+  const adminToken = 'the-token-of-an-administrator';
+  const { cluster, connect, redis } = await startRedisCluster(1, { adminToken });
+  await using admin = cluster.newClient({ token: adminToken });
+  await admin.access.setRole('own', { read: ['own/'], write: ['own/'] });
+  const { token } = await admin.access.createToken({ role: 'own' });
+  const [limited, subscriber] = [connect(1, token), connect(1, token)];
+  await redis.config('SET', 'notify-keyspace-events', 'KA');
+  const heard: string[] = [];
+  subscriber.on('pmessage', (_pattern, channel) => heard.push(channel));
+  await subscriber.psubscribe('*');
+  await Promise.all([redis.select(3), limited.select(3), redis.set('secret', 'x')]);
+  for (const [name, ...words] of [
+    'GET secret',
+    'WATCH secret',
+    'KEYS *',
+    'SCAN 0',
+    'FLUSHDB',
+    'MOVE secret 0',
+  ].map((line) => line.split(' '))) {
+    await expect(limited.call(name!, ...words), name).rejects.toThrow('NOPERM');
+  }
+  await limited.set('own/a', 1);
+  expect(await limited.keys('own/*')).toEqual(['own/a']);
+  await world.until('the event', () => heard.length > 0);
+  expect(heard).toEqual(['__keyspace@3__:own/a']);
+});
+
+it('a cluster with older nodes refuses other types and databases, and names the upgrade', async () => {
+  const { cluster, connect } = await startRedisCluster(2);
+  const { core } = cluster.node(2).internals.consensus!.raft;
+  const entry = core.configuration!;
+  const members = { ...(entry.configuration.members as object), level: REDIS_LEVEL - 1 };
+  const older = { ...entry, configuration: { ...entry.configuration, members } };
+  vi.spyOn(core, 'configuration', 'get').mockReturnValue(older);
+  const run = vi.spyOn(cluster.node(1).internals.consensus!.coordinator, 'run');
+  const redis = connect(2);
+  const pipeline = redis.pipeline().incr('n').rpush('q', 'a').incr('n').llen('q').blpop('q', 0);
+  const replies = await pipeline.select(1).incr('n').select(0).get('n').exec();
+  const refused = expect.stringMatching(/^ERR DLE_UNSUPPORTED .* upgrade/);
+  expect(replies!.map(([error, reply]) => error?.message ?? reply)).toEqual([
+    1,
+    refused,
+    2,
+    refused,
+    refused,
+    refused,
+    refused,
+    'OK',
+    '2',
+  ]);
+  expect(await redis.multi().select(0).incr('n').exec()).toEqual([
+    [null, 'OK'],
+    [null, 3],
+  ]);
+  await expect(redis.multi().incr('n').rpush('q', 'a').exec()).rejects.toThrow('upgrade');
+  const sent = run.mock.calls.flatMap(([{ steps }]) => steps.flatMap(({ commands }) => commands));
+  const names = sent.map(([name]) => `${Buffer.from(name!)}`);
+  expect(names.filter((name) => name !== 'get')).toEqual(['incr', 'incr', 'incr']);
+});
+
+it('a message to a shard channel reaches the subscribers of all nodes', async () => {
+  const { connect, redis } = await startRedisCluster(2);
+  const subscriber = connect(2);
+  const heard: string[] = [];
+  subscriber.on('smessage', (channel, message) => heard.push(`${channel} ${message}`));
+  await subscriber.ssubscribe('news');
+  expect([await redis.publish('news', 'a'), await redis.spublish('news', 'b')]).toEqual([0, 1]);
+  expect(await redis.call('PUBSUB', 'SHARDCHANNELS')).toEqual(['news']);
+  expect(await redis.call('PUBSUB', 'SHARDNUMSUB', 'news')).toEqual(['news', 1]);
+  await world.until('the message', () => heard.length > 0);
+  expect(heard).toEqual(['news b']);
+});

@@ -1,0 +1,166 @@
+import { DleError, EMPTY_BYTES } from '@dle/common';
+import { latin1 } from '@dle/common/internal';
+import type { Command, Step } from '../backend.js';
+import type { Wait } from '../commands/command.js';
+import { errorMessage, nullArrayReply } from '../protocol/replies.js';
+import { splitArray } from '../protocol/split-array.js';
+import type { Answer } from './answers.js';
+import { type Client, stepOf } from './client.js';
+import { NAME_OVERHEAD } from './names.js';
+import { Waiter } from './waiters.js';
+
+/** All keys of a command are noted in one turn of the event loop. */
+const MAX_KEYS = 10_000;
+const TOO_MANY_KEYS = errorMessage(`ERR DLE_LIMIT a command can wait for ${MAX_KEYS} keys at most`);
+const NOT_SUPPORTED = errorMessage('ERR DLE_UNSUPPORTED this store has no blocking commands');
+/** The backoff after an attempt that the cluster could not serve, in milliseconds. */
+const BACKOFF_MS = 250;
+/** Timers cannot be longer than about 24 days. */
+const MAX_TIMER_MS = 2 ** 30;
+
+const NULL = /^(\*-1|\$-1|_)\r/;
+const MINUS = 45;
+
+/** Answers a blocking command outside a transaction. */
+export function block(words: Command, wait: Wait, client: Client): Answer {
+  if (client.port.backend.observe === undefined) return NOT_SUPPORTED;
+  if (wait.keys.length > MAX_KEYS) return TOO_MANY_KEYS;
+  return () => {
+    const overhead = NAME_OVERHEAD + (wait.group?.length ?? 0);
+    const bytes = wait.keys.reduce((sum, { length }) => sum + 2 * (length + overhead), 0);
+    const refusal = client.link.refusalOf(bytes);
+    if (refusal !== undefined) return refusal;
+    client.runningBytes += bytes;
+    return new BlockingCall(wait, client).run(words);
+  };
+}
+
+/**
+ * Attempts a command until it has a result. The backend keeps nothing about a wait, so a new leader
+ * needs nothing. The call does not depend on the turns of its connection: a client that reads no
+ * replies must not hold up the waiters behind it.
+ */
+class BlockingCall {
+  readonly #client: Client;
+  readonly #waiter: Waiter;
+  #cancelTimeout: (() => void) | undefined;
+  /** Whether the waiter was woken, and no attempt has found since that there is nothing. */
+  #owesWake = false;
+
+  constructor(wait: Wait, client: Client) {
+    this.#client = client;
+    this.#waiter = new Waiter(wait);
+  }
+
+  async run(words: Command): Promise<Uint8Array> {
+    const client = this.#client;
+    const waiter = this.#waiter;
+    const { waiters, clock } = client.port;
+    if (waiters.isClosed) client.isLeaving = true;
+    if (client.isLeaving || client.link.isGone) return this.#leave();
+    client.waiter = waiter;
+    try {
+      this.#endAt(clock.now() + waiter.wait.timeoutMs);
+      waiters.add(waiter, client.database);
+      const reply = await this.#attemptUntilEnd(words);
+      if (!client.link.isGone) return reply;
+      if (reply !== waiter.end) await this.#giveBack(reply);
+      return this.#leave();
+    } finally {
+      client.waiter = undefined;
+      this.#cancelTimeout?.();
+      waiters.remove(waiter, this.#owesWake || waiter.isWoken);
+    }
+  }
+
+  async #attemptUntilEnd(sent: Command): Promise<Uint8Array> {
+    const { link, port, database } = this.#client;
+    const waiter = this.#waiter;
+    const words = waiter.wait.pin === undefined ? sent : await this.#pin(waiter.wait.pin);
+    if (words instanceof Uint8Array) return words;
+    const first = await this.#attempt(stepOf(words, database));
+    if (!isNull(first)) return first;
+    port.waiters.block(waiter);
+    link.beginWait();
+    const step = { ...stepOf(words, database), isWoken: true };
+    for (;;) {
+      await waiter.next();
+      if (!link.host.hasTime(link.host.now())) await this.#nextTurn();
+      link.endWait();
+      if (waiter.end !== undefined) return waiter.end;
+      [waiter.isWoken, this.#owesWake] = [false, true];
+      const reply = await this.#attempt(step);
+      if (isNull(reply)) this.#owesWake = false;
+      else if (isPassing(reply)) port.clock.setTimer(() => waiter.wake(), BACKOFF_MS);
+      else return reply;
+    }
+  }
+
+  /** Returns the words to wait with, or an error reply. */
+  async #pin({ commands, words }: NonNullable<Wait['pin']>): Promise<Command | Uint8Array> {
+    const { database } = this.#client;
+    const step = { commands, isTransaction: true, watches: [], database };
+    const replies = splitArray(await this.#attempt(step));
+    return replies instanceof Uint8Array ? replies : words(replies);
+  }
+
+  async #attempt(
+    step: Step,
+    isGone = (): boolean => this.#client.link.isGone,
+  ): Promise<Uint8Array> {
+    for (;;) {
+      const [reply] = await new Promise<readonly Uint8Array[]>((resolve) =>
+        this.#client.run([step], resolve, isGone),
+      );
+      if (reply !== undefined) return reply;
+      await this.#nextTurn();
+    }
+  }
+
+  /** Puts back what an attempt has taken for a client that left while the attempt was in flight. */
+  async #giveBack(taken: Uint8Array): Promise<void> {
+    const { link, port, database, addresses } = this.#client;
+    const { giveBack } = this.#waiter.wait;
+    if (giveBack === undefined || taken[0] === MINUS) return;
+    const step = stepOf(giveBack(splitArray(taken) as Uint8Array[]), database);
+    let reply = await this.#attempt(step, () => false);
+    while (isPassing(reply) && !port.waiters.isClosed) {
+      await new Promise<void>((resolve) => port.clock.setTimer(resolve, BACKOFF_MS));
+      reply = await this.#attempt(step, () => false);
+    }
+    if (reply[0] !== MINUS) return;
+    const error = latin1(reply.subarray(1, -2));
+    const message = `it left during a blocking pop, whose elements could not be put back: ${error}`;
+    link.host.logClosed(addresses.remote, new DleError('DLE_CONNECTION_LOST', message));
+  }
+
+  /** The commands behind this one must not run, because it gets no reply. */
+  #leave(): Uint8Array {
+    this.#client.isLeaving = true;
+    return EMPTY_BYTES;
+  }
+
+  #endAt(deadline: number): void {
+    if (deadline === Number.POSITIVE_INFINITY) return;
+    const { port, protocol } = this.#client;
+    const leftMs = deadline - port.clock.now();
+    if (leftMs <= 0) this.#waiter.interrupt(nullArrayReply(protocol));
+    else {
+      const delayMs = Math.ceil(Math.min(leftMs, MAX_TIMER_MS));
+      this.#cancelTimeout = port.clock.setTimer(() => this.#endAt(deadline), delayMs);
+    }
+  }
+
+  #nextTurn(): Promise<void> {
+    return new Promise((resolve) => this.#client.link.host.postpone(resolve));
+  }
+}
+
+function isNull(reply: Uint8Array): boolean {
+  return reply.length <= 5 && NULL.test(latin1(reply));
+}
+
+/** Whether the step has had no effect, and may succeed later. */
+function isPassing(reply: Uint8Array): boolean {
+  return reply[0] === MINUS && latin1(reply.subarray(1, 9)) === 'LOADING ';
+}

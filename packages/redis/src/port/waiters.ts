@@ -1,0 +1,118 @@
+import { latin1 } from '@dle/common/internal';
+import type { Backend, Watch } from '../backend.js';
+import type { Wait } from '../commands/command.js';
+
+/** The waiters that compete for one key, in the order of their arrival. */
+interface Line {
+  readonly name: string;
+  readonly waiters: Set<Waiter>;
+  readonly watch: Watch;
+}
+
+/** A blocking command, from before its first attempt to its reply. */
+export class Waiter {
+  readonly wait: Wait;
+  /** Whether an attempt has found nothing. */
+  isBlocked = false;
+  /** Whether a key has changed since the last attempt began. */
+  isWoken = false;
+  /** The reply with which the wait ends, unless an attempt in flight succeeds. */
+  end: Uint8Array | undefined;
+  #resume: (() => void) | undefined;
+
+  constructor(wait: Wait) {
+    this.wait = wait;
+  }
+
+  wake(): void {
+    this.isWoken = true;
+    this.#resume?.();
+  }
+
+  interrupt(reply: Uint8Array): void {
+    this.end ??= reply;
+    this.#resume?.();
+  }
+
+  /** Resolves when the waiter is woken or interrupted. */
+  next(): Promise<void> {
+    return new Promise((resolve) => {
+      if (this.isWoken || this.end !== undefined) resolve();
+      else this.#resume = resolve;
+    });
+  }
+}
+
+/**
+ * The blocking commands of a port, by their keys. A change wakes the first waiter of a key, and a
+ * waiter that leaves passes that on. So a push causes about as many attempts as it has elements.
+ */
+export class Waiters {
+  /** The number of waiters that an attempt has left without a result. */
+  blockedCount = 0;
+  /** Set when the node stops. No command begins to wait then. */
+  isClosed = false;
+  readonly #backend: Backend;
+  readonly #lines = new Map<string, Line>();
+  readonly #linesOf = new Map<Waiter, readonly Line[]>();
+  #emptied: (() => void) | undefined;
+
+  constructor(backend: Backend) {
+    this.#backend = backend;
+  }
+
+  /** Call it before the first attempt. A change between that and the wait is then not missed. */
+  add(waiter: Waiter, database: number): void {
+    const lines = waiter.wait.keys.map((key) => this.#lineFor(key, database, waiter.wait));
+    for (const { waiters } of lines) waiters.add(waiter);
+    this.#linesOf.set(waiter, lines);
+  }
+
+  block(waiter: Waiter): void {
+    waiter.isBlocked = true;
+    this.blockedCount++;
+  }
+
+  /** `passesOn`: the keys may have something for the next waiters. */
+  remove(waiter: Waiter, passesOn: boolean): void {
+    if (waiter.isBlocked) this.blockedCount--;
+    for (const { name, waiters, watch } of this.#linesOf.get(waiter) ?? []) {
+      if (!waiters.delete(waiter)) continue;
+      if (waiters.size === 0) {
+        watch.close();
+        this.#lines.delete(name);
+      } else if (passesOn && !waiter.wait.wakesAll) wake(waiters);
+    }
+    this.#linesOf.delete(waiter);
+    if (this.#linesOf.size === 0) this.#emptied?.();
+  }
+
+  whenEmpty(): Promise<void> {
+    return new Promise((resolve) => {
+      if (this.#linesOf.size === 0) resolve();
+      else this.#emptied = resolve;
+    });
+  }
+
+  #lineFor(key: Uint8Array, database: number, wait: Wait): Line {
+    const group = wait.group === undefined ? '' : `${wait.group.length} ${latin1(wait.group)}`;
+    const name = `${database} ${wait.type} ${group}:${latin1(key)}`;
+    let line = this.#lines.get(name);
+    if (line === undefined) {
+      const waiters = new Set<Waiter>();
+      const watch = this.#backend.observe!(key, database, (mayExist) => {
+        if (mayExist || wait.whenGone !== undefined) wake(waiters);
+      });
+      line = { name, waiters, watch };
+      this.#lines.set(name, line);
+    }
+    return line;
+  }
+}
+
+function wake(waiters: ReadonlySet<Waiter>): void {
+  for (const waiter of waiters) {
+    waiter.wake();
+    if (!waiter.wait.wakesAll) return;
+  }
+}
