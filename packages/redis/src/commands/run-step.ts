@@ -14,10 +14,12 @@ import { LCS_COMMAND } from './lcs.js';
 import { ELEMENT_COMMANDS } from './lists/elements.js';
 import { END_COMMANDS } from './lists/ends.js';
 import { NUMBER_COMMANDS } from './numbers.js';
+import { OBJECT_COMMAND } from './object.js';
 import { LISTING_COMMANDS } from './scan.js';
 import { scriptCommands } from './scripts.js';
 import { SET_ALGEBRA_COMMANDS } from './sets/algebra.js';
 import { SET_MEMBER_COMMANDS } from './sets/members.js';
+import { SORT_COMMANDS } from './sort.js';
 import { SORTED_SET_COMMANDS } from './sorted-sets/commands.js';
 import { STREAM_COMMANDS } from './streams/commands.js';
 import { STRING_COMMANDS } from './strings.js';
@@ -41,6 +43,8 @@ export const KEY_COMMANDS: CommandTable<KeyCommand> = new CommandTable([
   ...SORTED_SET_COMMANDS,
   ...scriptCommands(() => KEY_COMMANDS),
   ...MOVE_COMMANDS,
+  ...SORT_COMMANDS,
+  OBJECT_COMMAND,
   ...FIELD_COMMANDS,
   ...HASH_LISTING_COMMANDS,
   ...SET_MEMBER_COMMANDS,

@@ -86,7 +86,8 @@ function randomKey(_words: Command, keyspace: Keyspace, protocol: Protocol): Uin
     if (page.length < RANDOM_KEYS) break;
     from = successor(page.at(-1)!);
   }
-  // Steps are spread over the milliseconds, so their last digits are as good as chance here.
-  const key = keys[keyspace.now % keys.length];
+  // Without random numbers, the last digits of the time are as good as chance for single commands.
+  const chance = keyspace.random ? Math.floor(keyspace.random() * keys.length) : keyspace.now;
+  const key = keys[chance % keys.length];
   return key === undefined ? nullReply(protocol) : bulkReply(key);
 }

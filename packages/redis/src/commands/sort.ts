@@ -1,0 +1,189 @@
+import { MAX_KEY_BYTES } from '@dle/common';
+import { latin1 } from '@dle/common/internal';
+import type { Command, Protocol } from '../backend.js';
+import type { Collection } from '../collections/collection.js';
+import type { Keyspace } from '../keyspace.js';
+import { integerReply, nullReply } from '../protocol/replies.js';
+import { bulkText, ReplyList, replyOf } from '../protocol/reply-list.js';
+import { isWord } from '../protocol/words.js';
+import { findCollection, newCollection, save } from './access.js';
+import { BAD_SYNTAX, integerIn, refusal } from './arguments.js';
+import { type KeyCommand, NO_KEYS, read, write } from './command.js';
+import { memberOf } from './sets/member-keys.js';
+import { memberIn } from './sorted-sets/members.js';
+import { parseScoreBound } from './sorted-sets/scores.js';
+
+/** The work of a comparison, and of a number or a lookup, without their bytes. */
+const COMPARISON_WORK = 50;
+const ELEMENT_WORK = 400;
+const NO_NUMBER = refusal("One or more scores can't be converted into double");
+
+/** Patterns can name any key. */
+export const SORT_COMMANDS: readonly KeyCommand[] = [
+  write('sort', -2, NO_KEYS, (words, keyspace, protocol) => sort(words, keyspace, protocol, true)),
+  read('sort_ro', -2, NO_KEYS, (words, keyspace, protocol) =>
+    sort(words, keyspace, protocol, false),
+  ),
+];
+
+/** Returns the value that a pattern names for an element. */
+type Lookup = (element: string) => string | undefined;
+
+const ITSELF: Lookup = (element) => element;
+
+interface SortOptions {
+  isDescending: boolean;
+  isAlpha: boolean;
+  /** False after a `BY` without a star. */
+  sorts: boolean;
+  by: Lookup;
+  readonly gets: Lookup[];
+  offset: number;
+  /** Negative for all. */
+  count: number;
+  target: Uint8Array | undefined;
+}
+
+function sort(
+  words: Command,
+  keyspace: Keyspace,
+  protocol: Protocol,
+  mayStore: boolean,
+): Uint8Array {
+  const options = optionsIn(words, keyspace, mayStore);
+  const type = keyspace.get(words[1]!)?.collection?.type;
+  const source = findCollection(
+    keyspace,
+    words[1]!,
+    type === 'set' || type === 'zset' ? type : 'list',
+  );
+  const elements = source === undefined ? [] : select(source, options);
+  const { target } = options;
+  const gets = options.gets.length > 0 ? options.gets : [ITSELF];
+  const visitValues = (visit: (value: string | undefined) => void): void => {
+    for (const element of elements) {
+      keyspace.spend?.(gets.length * (ELEMENT_WORK + element.length));
+      for (const get of gets) visit(get(element));
+    }
+  };
+  if (target === undefined) {
+    const absent = latin1(nullReply(protocol));
+    const reply = new ReplyList();
+    visitValues((value) => reply.addEncoded(value === undefined ? absent : bulkText(value)));
+    return replyOf(reply.array());
+  }
+  const list = newCollection(keyspace, 'list');
+  visitValues((value) => list.items.insertAt(list.items.size, value ?? ''));
+  save(keyspace, target, list, list.items.size > 0 ? 'sortstore' : undefined);
+  return integerReply(list.items.size);
+}
+
+function optionsIn(words: Command, keyspace: Keyspace, mayStore: boolean): SortOptions {
+  const options: SortOptions = {
+    isDescending: false,
+    isAlpha: false,
+    sorts: true,
+    by: ITSELF,
+    gets: [],
+    offset: 0,
+    count: -1,
+    target: undefined,
+  };
+  for (let at = 2; at < words.length; at++) {
+    const word = words[at]!;
+    const left = words.length - at - 1;
+    if (isWord(word, 'asc')) options.isDescending = false;
+    else if (isWord(word, 'desc')) options.isDescending = true;
+    else if (isWord(word, 'alpha')) options.isAlpha = true;
+    else if (left === 0) throw BAD_SYNTAX;
+    else if (isWord(word, 'get')) options.gets.push(lookupOf(latin1(words[++at]!), keyspace));
+    else if (isWord(word, 'store') && mayStore) options.target = words[++at]!;
+    else if (isWord(word, 'by')) {
+      const pattern = latin1(words[++at]!);
+      options.sorts &&= pattern.includes('*');
+      options.by = lookupOf(pattern, keyspace);
+    } else if (isWord(word, 'limit') && left >= 2) {
+      options.offset = Math.max(integerIn(words[++at]!), 0);
+      options.count = integerIn(words[++at]!);
+    } else throw BAD_SYNTAX;
+  }
+  return options;
+}
+
+/** The element replaces the first star. `key->field` names a field of a hash, and `#` the element. */
+function lookupOf(pattern: string, keyspace: Keyspace): Lookup {
+  if (pattern === '#') return ITSELF;
+  const star = pattern.indexOf('*');
+  if (star < 0) return () => undefined;
+  const arrow = pattern.indexOf('->', star);
+  const field = arrow < 0 ? '' : pattern.slice(arrow + 2);
+  const prefix = pattern.slice(0, star);
+  const suffix = pattern.slice(star + 1, field === '' ? undefined : arrow);
+  return (element) => {
+    const key = prefix + element + suffix;
+    if (key.length > MAX_KEY_BYTES) return undefined;
+    const stored = keyspace.get(Buffer.from(key, 'latin1'));
+    if (stored === undefined) return undefined;
+    const { value, collection } = stored;
+    if (field !== '') return collection?.type === 'hash' ? collection.items.get(field) : undefined;
+    keyspace.spend?.(value.length);
+    return collection === undefined ? latin1(value) : undefined;
+  };
+}
+
+/** Returns the elements within the limit, in their final order. */
+function select(source: Collection, options: SortOptions): string[] {
+  const { type, items } = source;
+  const { sorts, offset, isDescending, target } = options;
+  const count = options.count < 0 ? items.size : options.count;
+  if (!sorts && type !== 'set') return elementsOf(source, offset, count, isDescending);
+  if (!sorts && target === undefined) return elementsOf(source, offset, count, false);
+  // A set has no order of its own, so Redis stores it in alphabetical order.
+  const order = sorts ? options : { isAlpha: true, by: ITSELF, isDescending };
+  return sorted(source, order).slice(offset, offset + count);
+}
+
+function elementsOf(
+  { type, items }: Collection,
+  offset: number,
+  count: number,
+  isReversed: boolean,
+): string[] {
+  const elements: string[] = [];
+  if (offset >= items.size) return elements;
+  const hasRanks = type !== 'set';
+  const at = hasRanks
+    ? items.seekRank(isReversed ? items.size - 1 - offset : offset)
+    : items.first();
+  if (!hasRanks) for (let left = offset; left > 0; left--) at.next();
+  for (; at.isItem && elements.length < count; isReversed ? at.previous() : at.next()) {
+    elements.push(type === 'list' ? at.value : (hasRanks ? memberIn : memberOf)(at.key));
+  }
+  return elements;
+}
+
+function sorted(
+  source: Collection,
+  { isAlpha, by, isDescending }: Pick<SortOptions, 'isAlpha' | 'by' | 'isDescending'>,
+): string[] {
+  const { items } = source;
+  // Elements sort by number, and then by text. With `ALPHA`, those without a value come first.
+  const rows = elementsOf(source, 0, items.size, false).map((element) => {
+    items.spend(ELEMENT_WORK);
+    const value = by(element);
+    if (isAlpha) return { element, number: value === undefined ? 0 : 1, text: value ?? '' };
+    const number = parseScoreBound(Buffer.from(value ?? '', 'latin1'));
+    if (Number.isNaN(number)) throw NO_NUMBER;
+    return { element, number, text: element };
+  });
+  const sign = isDescending ? -1 : 1;
+  rows.sort((a, b) => {
+    items.spend(COMPARISON_WORK + Math.min(a.text.length, b.text.length));
+    return sign * (compare(a.number, b.number) || compare(a.text, b.text));
+  });
+  return rows.map(({ element }) => element);
+}
+
+function compare<T extends number | string>(a: T, b: T): number {
+  return a < b ? -1 : Number(a > b);
+}
