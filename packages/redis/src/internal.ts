@@ -1,5 +1,5 @@
 /** Tools for the other packages of this repository. They may change in any release. */
 export { isListing, type KeyListing, listingOf } from './commands/key-listing.js';
-export { isBasic, visitKeys } from './commands/run-step.js';
+export { isBasic, isOnMembers, visitKeys } from './commands/run-step.js';
 export { copyBytes } from './protocol/copy-bytes.js';
 export { MAX_REPLY_BYTES } from './protocol/replies.js';

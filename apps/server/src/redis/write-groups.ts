@@ -1,6 +1,6 @@
 import { type Clock, equalBytes } from '@dle/common';
 import type { Protocol, Step } from '@dle/redis';
-import { visitKeys } from '@dle/redis/internal';
+import { isOnMembers, visitKeys } from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';
 import { hashOf } from './key-hash.js';
 
@@ -23,7 +23,8 @@ export interface RedisWrite {
 /**
  * Joins the writes that several connections send in one turn of the event loop. They then share a
  * slot, a request to the leader and an entry. Writes to the same key are not joined, because an
- * entry has only the last value of a key, and watches must see each.
+ * entry has only the last value of a key, and watches must see each. Commands on members are
+ * joined all the same: the value of a collection stays its label.
  */
 export class WriteGroups {
   readonly #clock: Clock;
@@ -33,6 +34,9 @@ export class WriteGroups {
   #bytes = 0;
   /** The number of the last write that has named a key, by the hash of the key. */
   readonly #owners = new Float64Array(PLACES);
+  /** The same for the writes that may change a value, and not only members. */
+  readonly #valueOwners = new Float64Array(PLACES);
+  #isOnMembers = false;
   /** The numbers of the newest write, and of the first one in the group. */
   #write = 0;
   #firstWrite = 0;
@@ -73,6 +77,7 @@ export class WriteGroups {
     if (this.#parts.length === 0) this.#firstWrite = this.#write;
     let bytes = 0;
     for (const step of steps) {
+      this.#isOnMembers = isOnMembers(step);
       if (!visitKeys(step, this.#claim)) return Number.POSITIVE_INFINITY;
       const words = step.commands[0]!;
       for (let at = 1; at < words.length; at++) bytes += words[at]!.length;
@@ -82,8 +87,9 @@ export class WriteGroups {
 
   readonly #claim = (key: Uint8Array): boolean => {
     const place = hashOf(key, 0, key.length) & (PLACES - 1);
-    const owner = this.#owners[place]!;
+    const owner = (this.#isOnMembers ? this.#valueOwners : this.#owners)[place]!;
     this.#owners[place] = this.#write;
+    if (!this.#isOnMembers) this.#valueOwners[place] = this.#write;
     return owner < this.#firstWrite || owner === this.#write;
   };
 

@@ -121,6 +121,18 @@ it('a refused step changes no collection, and those around it take effect once',
   expect(await redis.lrange('list', 0, -1)).toEqual([...elements(50), 'before', 'after']);
 });
 
+it('pushes of many connections to one list share an entry', async () => {
+  const { cluster, connect } = await startRedisCluster(1);
+  const connections = Array.from({ length: 20 }, () => connect(1));
+  for (const redis of connections) await redis.rpush('list', 'first');
+  const { revision } = await cluster.client.entry('list');
+  // The commands then arrive in one turn of the event loop.
+  cluster.processOf(1).pause(5);
+  const lengths = await Promise.all(connections.map((redis) => redis.rpush('list', 'next')));
+  expect(lengths.toSorted()).toEqual(connections.map((_, at) => 21 + at));
+  expect((await cluster.client.entry('list')).revision).toBeLessThan(revision + 4);
+});
+
 describe('clients of dle', () => {
   it('see a collection as what it is, and each of its changes', async () => {
     const { cluster, redis } = await startRedisCluster(1);

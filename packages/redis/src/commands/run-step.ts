@@ -34,17 +34,9 @@ const BASIC_COMMANDS = new CommandTable([
   ...LISTING_COMMANDS,
 ]);
 
-/** All commands that a backend runs. */
-export const KEY_COMMANDS: CommandTable<KeyCommand> = new CommandTable([
-  ...BASIC_COMMANDS.rows,
-  SELECT_COMMAND,
-  ...BIT_COMMANDS,
-  LCS_COMMAND,
+/** The commands on the members of collections. */
+const MEMBER_COMMANDS = new CommandTable([
   ...SORTED_SET_COMMANDS,
-  ...scriptCommands(() => KEY_COMMANDS),
-  ...MOVE_COMMANDS,
-  ...SORT_COMMANDS,
-  OBJECT_COMMAND,
   ...FIELD_COMMANDS,
   ...HASH_LISTING_COMMANDS,
   ...SET_MEMBER_COMMANDS,
@@ -52,6 +44,19 @@ export const KEY_COMMANDS: CommandTable<KeyCommand> = new CommandTable([
   ...STREAM_COMMANDS,
   ...ELEMENT_COMMANDS,
   ...END_COMMANDS,
+]);
+
+/** All commands that a backend runs. */
+export const KEY_COMMANDS: CommandTable<KeyCommand> = new CommandTable([
+  ...BASIC_COMMANDS.rows,
+  SELECT_COMMAND,
+  ...BIT_COMMANDS,
+  LCS_COMMAND,
+  ...MEMBER_COMMANDS.rows,
+  ...MOVE_COMMANDS,
+  ...SORT_COMMANDS,
+  OBJECT_COMMAND,
+  ...scriptCommands(() => KEY_COMMANDS),
 ]);
 
 /**
@@ -98,6 +103,11 @@ export function runCommand(command: Command, keyspace: Keyspace, protocol: Proto
 /** Whether the step needs no more than strings in database 0. */
 export function isBasic({ commands, database = 0 }: Step): boolean {
   return database === 0 && commands.every((words) => BASIC_COMMANDS.find(words[0]!) !== undefined);
+}
+
+/** Whether the step is a single command on the members of collections. */
+export function isOnMembers({ commands, isTransaction }: Step): boolean {
+  return !isTransaction && MEMBER_COMMANDS.find(commands[0]![0]!) !== undefined;
 }
 
 /** Whether no command of the step can change anything. */
