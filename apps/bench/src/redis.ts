@@ -8,11 +8,12 @@ import type { BenchComponents } from './in-turns.js';
 import { breathe } from './interruption.js';
 import { describeMachine, type Machine } from './machine.js';
 import type { Plot } from './plots.js';
+import { type Figures, runJobs } from './redis-jobs.js';
 import type { Report } from './report.js';
 import { Steps } from './steps.js';
 import { median } from './summary.js';
 import { type Column, count, milliseconds, tableOf } from './table.js';
-import { type Target, target } from './targets.js';
+import { atLeast, type Target, target } from './targets.js';
 
 /** Fewer operations are a trial of the benchmark itself, with one round. */
 const MIN_OPERATIONS = 5_000;
@@ -22,13 +23,6 @@ const VALUE_BYTES = 100;
 /** Each write of Redis is flushed before its reply, as in dle. */
 const DURABLE = ['--appendonly', 'yes', '--appendfsync', 'always'];
 const NO_REWRITE = ['--auto-aof-rewrite-percentage', '0'];
-
-/** What `redis-benchmark` has measured. */
-interface Figures {
-  readonly operationsPerSecond: number;
-  readonly medianMs: number;
-  readonly p99Ms: number;
-}
 
 interface Row {
   readonly command: string;
@@ -40,20 +34,51 @@ interface Row {
 }
 
 interface Workload {
-  readonly command: 'SET' | 'GET' | 'INCR';
+  readonly command: string;
   readonly pipeline: number;
-  /** The throughput of three nodes relative to that of Redis. */
-  readonly goal?: number;
+  /** What `redis-benchmark` sends, if it is not its own test with the name `command`. */
+  readonly words?: readonly string[];
+  /** The throughput of one node and of three, relative to that of Redis. */
+  readonly goals?: { readonly oneNode?: number; readonly threeNodes: number };
 }
+
+const JOBS = 'BullMQ jobs';
+const VALUE = 'v'.repeat(20);
+const TEN_CALLS = `for at = 1, 5 do
+  redis.call('HINCRBY', KEYS[1], at, 1)
+  redis.call('HGET', KEYS[1], at)
+end`;
+const OF_TYPES = { oneNode: 0.4, threeNodes: 0.25 };
 
 const WORKLOADS: readonly Workload[] = [
   { command: 'SET', pipeline: 1 },
   { command: 'INCR', pipeline: 1 },
   { command: 'GET', pipeline: 1 },
-  { command: 'SET', pipeline: 16, goal: 0.4 },
-  { command: 'INCR', pipeline: 16, goal: 0.4 },
-  { command: 'GET', pipeline: 16, goal: 0.25 },
+  { command: 'SET', pipeline: 16, goals: { threeNodes: 0.4 } },
+  { command: 'INCR', pipeline: 16, goals: { threeNodes: 0.4 } },
+  { command: 'GET', pipeline: 16, goals: { threeNodes: 0.25 } },
+  { command: 'HSET', pipeline: 1, words: ['HSET', 'hash', '__rand_int__', VALUE], goals: OF_TYPES },
+  { command: 'LPUSH', pipeline: 1, words: ['LPUSH', 'list', VALUE], goals: OF_TYPES },
+  { command: 'XADD', pipeline: 1, words: ['XADD', 'stream', '*', 'field', VALUE], goals: OF_TYPES },
+  {
+    command: 'ZADD',
+    pipeline: 1,
+    words: ['ZADD', 'sorted', '__rand_int__', 'member:__rand_int__'],
+    goals: { oneNode: 0.3, threeNodes: 0.2 },
+  },
+  {
+    command: 'script of ten calls',
+    pipeline: 1,
+    words: ['EVAL', TEN_CALLS, '1', 'counts:__rand_int__'],
+    goals: OF_TYPES,
+  },
+  { command: JOBS, pipeline: 1, goals: { oneNode: 0.5, threeNodes: 0.35 } },
 ];
+
+const SUBJECTS = [
+  ['one node', 'oneNode'],
+  ['three nodes', 'threeNodes'],
+] as const;
 
 const subjectColumns = (name: string, key: 'redis' | 'oneNode' | 'threeNodes'): Column<Row>[] => [
   { heading: name, cell: (row) => count(row[key].operationsPerSecond) },
@@ -65,12 +90,13 @@ const COLUMNS: readonly Column<Row>[] = [
   { heading: 'command', cell: ({ command }) => command, isText: true },
   { heading: 'pipeline', cell: ({ pipeline }) => count(pipeline) },
   ...subjectColumns('redis ops/s', 'redis'),
-  ...subjectColumns('one node', 'oneNode'),
-  ...subjectColumns('three nodes', 'threeNodes'),
+  ...SUBJECTS.flatMap(([subject, key]) => subjectColumns(subject, key)),
 ];
 
 const NOTES = [
   `redis-benchmark with ${CONNECTIONS} connections, ${KEYS.toLocaleString('en-US')} random keys and values of ${VALUE_BYTES} bytes.`,
+  'HSET, LPUSH, XADD and ZADD change one key, with members of 20 bytes. The script changes one of the random keys.',
+  `BullMQ: ${CONNECTIONS} jobs at a time are added, run by one worker and removed. Times are from the add to the end of a job.`,
   'redis: one redis-server that flushes each write before its reply, as dle does. It has no replica.',
   'three nodes: the clients use the port of the leader. All nodes share the processors of this machine.',
   'What limits dle, from a profile: without a pipeline, each command is one read and one write of a socket in Node.',
@@ -118,10 +144,11 @@ export async function measureRedis(
 
 async function measure(
   { signal }: BenchComponents,
-  { command, pipeline }: Workload,
+  workload: Workload,
   { operations, rounds: counted }: RedisOptions,
   ports: readonly number[],
 ): Promise<Row> {
+  const { command, pipeline } = workload;
   const rounds: Figures[][] = ports.map(() => []);
   // redis-benchmark counts whole milliseconds, and prints no rate for a shorter round.
   const least = 10 * CONNECTIONS * pipeline;
@@ -131,7 +158,10 @@ async function measure(
   for (let round = isTrial ? 1 : 0; round <= (isTrial ? 1 : counted); round++) {
     for (const [at, port] of ports.entries()) {
       await breathe(signal);
-      const figures = await benchmark(port, command, pipeline, requests);
+      const figures =
+        command === JOBS
+          ? await runJobs(port, Math.ceil(requests / 10), CONNECTIONS)
+          : await benchmark(port, workload, requests);
       if (round > 0) rounds[at]!.push(figures);
     }
   }
@@ -141,17 +171,17 @@ async function measure(
 
 async function benchmark(
   port: number,
-  command: string,
-  pipeline: number,
+  { command, pipeline, words: sent }: Workload,
   requests: number,
 ): Promise<Figures> {
   const flags = { p: port, c: CONNECTIONS, r: KEYS, d: VALUE_BYTES, n: requests, P: pipeline };
   const words = Object.entries(flags).flatMap(([flag, value]) => [`-${flag}`, `${value}`]);
-  const all = [...words, '-t', command.toLowerCase(), '--csv'];
+  const all = [...words, '--csv', ...(sent ?? ['-t', command.toLowerCase()])];
   const { stdout } = await promisify(execFile)('redis-benchmark', all);
-  const line = stdout.split('\n').find((one) => one.startsWith(`"${command}"`));
-  const values = line?.split(',').map((cell) => Number(cell.replaceAll('"', ''))) ?? [];
-  const [, operationsPerSecond, , , medianMs, , p99Ms] = values;
+  // The last row ends with seven figures. Its first cell is the command, which can have commas.
+  const cells = stdout.split(',').slice(-7);
+  const values = cells.map((cell) => Number(cell.replaceAll('"', '')));
+  const [operationsPerSecond, , , medianMs, , p99Ms] = values;
   if (!operationsPerSecond || medianMs === undefined || p99Ms === undefined) {
     throw new Error(`redis-benchmark has printed no figures: ${stdout}`);
   }
@@ -167,12 +197,18 @@ function medianOf(rounds: readonly Figures[]): Figures {
 }
 
 function reportOf(machine: Machine, rows: readonly Row[]): Report {
-  const targets = rows.flatMap(({ command, pipeline, redis, threeNodes }): Target[] => {
-    const { goal } = WORKLOADS.find((one) => one.command === command && one.pipeline === pipeline)!;
-    if (goal === undefined) return [];
-    const what = `${command}, pipelines of ${pipeline}, three nodes, relative to redis`;
-    const ratio = threeNodes.operationsPerSecond / redis.operationsPerSecond;
-    return [target(what, undefined, { relation: '≥', value: goal, unit: '×' }, ratio)];
+  const targets = rows.flatMap((row): Target[] => {
+    const { command, pipeline, redis } = row;
+    const { goals } = WORKLOADS.find(
+      (one) => one.command === command && one.pipeline === pipeline,
+    )!;
+    const name = pipeline === 1 ? command : `${command}, pipelines of ${pipeline}`;
+    return SUBJECTS.flatMap(([subject, key]) => {
+      const goal = goals?.[key];
+      if (goal === undefined) return [];
+      const ratio = row[key].operationsPerSecond / redis.operationsPerSecond;
+      return target(`${name}, ${subject}, relative to redis`, undefined, atLeast(goal, '×'), ratio);
+    });
   });
   const title = 'dle bench redis: the port for Redis clients, compared to redis-server';
   const tables = [tableOf('rows', COLUMNS, rows)];

@@ -117,8 +117,8 @@ describe('the benchmark programs', () => {
       expect({ exitCode, stderr }).toEqual({ exitCode: 0, stderr: '' });
       expect(stdout).toContain('three nodes');
       const { rows, targets } = json();
-      expect(rows).toHaveLength(6);
-      expect(targets).toHaveLength(3);
+      expect(rows).toHaveLength(12);
+      expect(targets).toHaveLength(15);
       expect(readdirSync(directory)).toEqual(['out.json']);
     },
   );
