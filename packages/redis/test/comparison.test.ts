@@ -26,7 +26,8 @@ describe.skipIf(!hasRedis())('the same commands as at redis-server (needs redis-
   let memory: MemoryServer;
   let actual: Endpoint;
   beforeAll(async () => {
-    redis = await startRedis();
+    // It ends the wait of a blocking command at its next tick.
+    redis = await startRedis(['--hz', '200']);
     memory = await startMemoryServer();
     actual = memory.backend.own;
   });

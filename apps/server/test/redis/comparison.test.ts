@@ -11,6 +11,7 @@ import {
   converse,
   DIALOGUES,
   hasRedis,
+  MIXED_COMMANDS,
   type RedisServer,
   randomScenario,
   startRedis,
@@ -33,7 +34,8 @@ describe.skipIf(!hasRedis())('a cluster answers as redis-server (needs redis-ser
   const dataDir = mkdtempSync(join(tmpdir(), 'dle-redis-'));
 
   beforeAll(async () => {
-    redis = await startRedis();
+    // It ends the wait of a blocking command at its next tick.
+    redis = await startRedis(['--hz', '200']);
     const [first, second, redisPort] = (await freePorts(3)) as [number, number, number];
     const peers = [first, second].map((port) => `127.0.0.1:${port}`);
     const common = { peers, dataDir, electionTimeoutMs: STEADY_ELECTION_MS };
@@ -57,6 +59,14 @@ describe.skipIf(!hasRedis())('a cluster answers as redis-server (needs redis-ser
   test('random commands get the same replies', async () => {
     for (const seed of seeds) {
       const difference = await compareServers(redis, actual, randomScenario(seed, COMMANDS));
+      expect(difference, `DLE_REDIS_SEED=${seed}`).toBeUndefined();
+    }
+  });
+
+  test('so do random commands of all types on the same keys', async () => {
+    for (const seed of seeds) {
+      const scenario = randomScenario(seed, COMMANDS, MIXED_COMMANDS);
+      const difference = await compareServers(redis, actual, scenario);
       expect(difference, `DLE_REDIS_SEED=${seed}`).toBeUndefined();
     }
   });

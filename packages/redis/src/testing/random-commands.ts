@@ -186,7 +186,13 @@ export const STRING_COMMANDS: RandomCommands = [
   [3, (dice) => ['SCAN', '0', 'COUNT', '1000', ...some(dice, ['MATCH', pattern(dice)])]],
   [
     1,
-    (dice) => ['SCAN', '0', ...some(dice, ['COUNT', '0'], ['COUNT', 'x'], ['MATCH'], ['FOO', '1'])],
+    (dice) => [
+      'SCAN',
+      '0',
+      'COUNT',
+      '1000',
+      ...some(dice, ['COUNT', '0'], ['COUNT', 'x'], ['MATCH'], ['FOO', '1']),
+    ],
   ],
   [3, () => ['MULTI']],
   [4, () => ['EXEC']],
