@@ -2,6 +2,8 @@ import { runProgram } from '@dle/cli-kit';
 import { run } from '@dle/client/cli';
 import { backupCommand } from './backup/backup-command.js';
 import { restoreCommand } from './backup/restore-command.js';
+import { importRedisCommand } from './import-redis/command.js';
 import { upCommand } from './up/command.js';
 
-await runProgram('dle', (words) => run(words, [backupCommand, restoreCommand, upCommand]));
+const commands = [backupCommand, restoreCommand, importRedisCommand, upCommand];
+await runProgram('dle', (words) => run(words, commands));

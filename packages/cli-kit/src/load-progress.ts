@@ -4,6 +4,8 @@ export interface Snapshot {
   readonly bytes: number;
   /** Undefined if the size is unknown, for example of a pipe. */
   readonly totalBytes: number | undefined;
+  /** For a source that knows the number of its records, and not their size. */
+  readonly totalRecords?: number;
 }
 
 /** On a terminal, one line is rewritten at this interval, in milliseconds. */
@@ -33,12 +35,13 @@ export function showProgress(snapshot: () => Snapshot): () => void {
 
 /** Returns a text such as `12000 records, 1.5 MB, 41 %, 9800 records/s`. */
 export function describeProgress(
-  { records, bytes, totalBytes }: Snapshot,
+  { records, bytes, totalBytes, totalRecords }: Snapshot,
   elapsedMs: number,
 ): string {
   const parts = [`${records} records`, describeBytes(bytes)];
   // An empty file has no percentage.
-  if (totalBytes) parts.push(`${Math.min(100, Math.floor((bytes / totalBytes) * 100))} %`);
+  const [done, total] = totalRecords === undefined ? [bytes, totalBytes] : [records, totalRecords];
+  if (total) parts.push(`${Math.min(100, Math.floor((done / total) * 100))} %`);
   parts.push(`${Math.round(records / Math.max(elapsedMs / 1_000, 0.001))} records/s`);
   return parts.join(', ');
 }

@@ -34,12 +34,8 @@ export function nextId(id: Id): Id | undefined {
   return neighbour(id, 1, 255, MIN_ID);
 }
 
-export function idText(id: Id): string {
-  return `${numberAt(id, 0)}-${numberAt(id, PART_BYTES)}`;
-}
-
 export function bulkId(id: Id): string {
-  return bulkText(idText(id));
+  return bulkText(`${numberAt(id, 0)}-${numberAt(id, PART_BYTES)}`);
 }
 
 /** Reads `5-1`, or `5` for `5-0`. Returns undefined for anything else. */

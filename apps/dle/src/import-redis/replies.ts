@@ -1,0 +1,97 @@
+import { MAX_VALUE_BYTES } from '@dle/common';
+
+/** A line that is longer is no reply of Redis. */
+const MAX_LINE_BYTES = 64 * 1024;
+const LF = 10;
+
+/** An error reply, or another reason for which a key cannot be copied. */
+export class Refused extends Error {
+  override readonly name: string = 'Refused';
+}
+
+export const TOO_LARGE: Refused = new Refused('a value or member has more than 8 MiB');
+
+/** Strings have one character for each byte. An array that contains an error is that error. */
+export type Reply = string | number | null | Refused | readonly Reply[];
+
+/** Returns the reply, of which the caller knows the form. @throws Refused */
+export function accepted<T extends Reply>(reply: Reply | undefined): T {
+  if (reply instanceof Refused) throw reply;
+  return reply as T;
+}
+
+/** Reads RESP2 as it arrives. It drops strings that dle cannot store, so they take no memory. */
+export class ReplyReader {
+  #chunks: Buffer[] = [];
+  #length = 0;
+  /** The number of bytes that the next item needs. */
+  #needed = 1;
+  #dropping = 0;
+  /** The arrays that are not complete, the outermost first. */
+  readonly #open: { readonly items: Reply[]; readonly length: number }[] = [];
+  #error: Refused | undefined;
+
+  /** Returns the replies that are now complete, or undefined for another protocol. */
+  read(chunk: Buffer): Reply[] | undefined {
+    const replies: Reply[] = [];
+    this.#chunks.push(chunk);
+    this.#length += chunk.length;
+    if (this.#length < this.#needed) return replies;
+    const bytes = Buffer.concat(this.#chunks);
+    let at = 0;
+    for (;;) {
+      const dropped = Math.min(this.#dropping, bytes.length - at);
+      this.#dropping -= dropped;
+      at += dropped;
+      const end = this.#readItem(bytes, at, replies);
+      if (end === undefined) return undefined;
+      if (end === at) break;
+      at = end;
+    }
+    this.#chunks = [bytes.subarray(at)];
+    this.#length = bytes.length - at;
+    return replies;
+  }
+
+  /** Returns the position behind the item, or `start` if more bytes are needed. */
+  #readItem(bytes: Buffer, start: number, replies: Reply[]): number | undefined {
+    this.#needed = 1;
+    if (start === bytes.length) return start;
+    const kind = String.fromCharCode(bytes[start]!);
+    if (!'$*:+-'.includes(kind)) return undefined;
+    const next = bytes.indexOf(LF, start) + 1;
+    if (next === 0) return bytes.length - start > MAX_LINE_BYTES ? undefined : start;
+    const line = bytes.toString('latin1', start + 1, next - 2);
+    const number = Number(line);
+    if (kind === '+') this.#add(line, replies);
+    else if (kind === '-') this.#add(new Refused(line), replies);
+    else if (!Number.isInteger(number)) return undefined;
+    else if (kind === ':') this.#add(number, replies);
+    else if (number < 0) this.#add(null, replies);
+    else if (kind === '*' && number === 0) this.#add([], replies);
+    else if (kind === '*') this.#open.push({ items: [], length: number });
+    else if (number > MAX_VALUE_BYTES) {
+      this.#dropping = number + 2;
+      this.#add(TOO_LARGE, replies);
+    } else if (next + number + 2 > bytes.length) {
+      this.#needed = next + number + 2 - start;
+      return start;
+    } else {
+      this.#add(bytes.toString('latin1', next, next + number), replies);
+      return next + number + 2;
+    }
+    return next;
+  }
+
+  #add(item: Reply, replies: Reply[]): void {
+    if (item instanceof Refused) this.#error ??= item;
+    let complete = item;
+    for (let array = this.#open.at(-1); array !== undefined; array = this.#open.at(-1)) {
+      if (array.items.push(complete) < array.length) return;
+      complete = array.items;
+      this.#open.pop();
+    }
+    replies.push(this.#error ?? complete);
+    this.#error = undefined;
+  }
+}

@@ -1,0 +1,195 @@
+import { MAX_VALUE_BYTES } from '@dle/common';
+import type { Connection, Words } from './connection.js';
+import { accepted, Refused, type Reply, TOO_LARGE } from './replies.js';
+import type { Report } from './report.js';
+import { readStream } from './source-stream.js';
+import { PART_BYTES, partsOf, type Take, type Write } from './writes.js';
+
+/** One reply has about so many keys or members. */
+const PAGE = 1_000;
+/** A collection up to this length, and up to `PART_BYTES`, is read with one command. */
+const WHOLE_MEMBERS = 10_000;
+/** The size of a member, if the source has no `MEMORY USAGE`. */
+const ASSUMED_BYTES = 1_024;
+
+const CHANGED = new Refused('changed while it was read in parts: stop its writers, and run again');
+
+/** The commands of a type. */
+interface Type {
+  readonly length: string;
+  /** The name, and the words behind the key. */
+  readonly whole?: Words;
+  readonly scan?: string;
+  readonly add: string;
+  /** Returns the members in a reply, each as the words that `add` takes. */
+  readonly members: (words: Words) => readonly Words[];
+}
+
+const singles: Type['members'] = (words) => words.map((word) => [word]);
+const pairs: Type['members'] = (words) =>
+  Array.from({ length: words.length / 2 }, (_, at) => words.slice(2 * at, 2 * at + 2));
+
+const STRING: Type = { length: 'STRLEN', whole: ['GET'], add: 'SET', members: singles };
+const STREAM: Type = { length: 'XLEN', add: 'XADD', members: singles };
+const TYPES: ReadonlyMap<Reply, Type> = new Map<Reply, Type>([
+  ['string', STRING],
+  ['stream', STREAM],
+  ['hash', { length: 'HLEN', whole: ['HGETALL'], scan: 'HSCAN', add: 'HSET', members: pairs }],
+  ['set', { length: 'SCARD', whole: ['SMEMBERS'], scan: 'SSCAN', add: 'SADD', members: singles }],
+  ['list', { length: 'LLEN', whole: ['LRANGE', '0', '-1'], add: 'RPUSH', members: singles }],
+  [
+    'zset',
+    {
+      length: 'ZCARD',
+      whole: ['ZRANGE', '0', '-1', 'WITHSCORES'],
+      scan: 'ZSCAN',
+      add: 'ZADD',
+      members: (words) => pairs(words).map((pair) => pair.toReversed()),
+    },
+  ],
+]);
+
+/** A key that dle can take, before its value is read. */
+export interface Found {
+  readonly key: string;
+  readonly type: Type;
+  readonly length: number;
+  readonly bytes: number;
+  /** Whether one command reads it. */
+  readonly isSmall: boolean;
+}
+
+/**
+ * When a key expires, on the monotonic clock of this process, so that the clocks of the two servers
+ * may differ. `Infinity` for never, and in the past for a key that is gone.
+ */
+export type Deadline = number;
+
+export interface Value {
+  readonly key: string;
+  readonly writes: readonly Write[];
+  readonly deadline: Deadline;
+}
+
+/** Reads the keys of the selected database of a Redis. Keys that it leaves out go to the report. */
+export class Source {
+  readonly #server: Connection;
+  readonly #report: Report;
+
+  constructor(server: Connection, report: Report) {
+    this.#server = server;
+    this.#report = report;
+  }
+
+  async *pages(): AsyncGenerator<Words> {
+    let cursor = '0';
+    do {
+      const page = await this.#server.require<[string, Words]>([
+        'SCAN',
+        cursor,
+        'COUNT',
+        `${PAGE}`,
+      ]);
+      cursor = page[0];
+      yield page[1];
+    } while (cursor !== '0');
+  }
+
+  async measure(keys: Words): Promise<Found[]> {
+    const names = await this.#server.send(keys.map((key) => ['TYPE', key]));
+    const typed = keys.flatMap((key, at) => {
+      const name = names[at]!;
+      const type = TYPES.get(name);
+      if (type !== undefined) return [{ key, type }];
+      if (name === 'none') this.#report.add(key, 'gone');
+      else if (name instanceof Refused) this.#report.add(key, name);
+      else this.#report.add(key, new Refused(`the type ${name} belongs to a module`));
+      return [];
+    });
+    const sizes = await this.#server.send(
+      typed.flatMap(({ key, type }) => {
+        const usage = ['MEMORY', 'USAGE', key, 'SAMPLES', `${WHOLE_MEMBERS}`];
+        return type === STRING ? [[type.length, key]] : [[type.length, key], usage];
+      }),
+    );
+    let next = 0;
+    return typed.flatMap(({ key, type }) => {
+      const length = sizes[next++] as number | Refused;
+      const usage = type === STRING ? length : sizes[next++];
+      if (length instanceof Refused || (type === STRING && length > MAX_VALUE_BYTES)) {
+        this.#report.add(key, length instanceof Refused ? length : TOO_LARGE);
+        return [];
+      }
+      const bytes = typeof usage === 'number' ? usage : length * ASSUMED_BYTES;
+      const fits = type !== STREAM && length <= WHOLE_MEMBERS && bytes <= PART_BYTES;
+      return [{ key, type, length, bytes, isSmall: type === STRING || fits }];
+    });
+  }
+
+  async readSmall(found: readonly Found[]): Promise<Value[]> {
+    const replies = await this.#server.send(
+      found.flatMap(({ key, type }) => [type.whole!.toSpliced(1, 0, key), ['PTTL', key]]),
+    );
+    return found.flatMap(({ key, type }, at) => {
+      const value = replies[2 * at] as string | Words | null | Refused;
+      const ttlMs = replies[2 * at + 1] as number | Refused;
+      if (value instanceof Refused || ttlMs instanceof Refused) {
+        this.#report.add(key, value instanceof Refused ? value : (ttlMs as Refused));
+        return [];
+      }
+      const writes = writesOf(type, typeof value === 'string' ? [value] : (value ?? []));
+      return [{ key, writes, deadline: deadlineOf(writes.length === 0 ? -2 : ttlMs) }];
+    });
+  }
+
+  /** @throws Refused, also if the key has changed meanwhile: its parts might not fit together */
+  async readInParts(found: Found, take: Take): Promise<Deadline> {
+    const { key } = found;
+    await this.#server.call(['WATCH', key]);
+    let refused: Refused | undefined;
+    try {
+      await this.#readParts(found, take);
+    } catch (thrown) {
+      if (!(thrown instanceof Refused)) throw thrown;
+      refused = thrown;
+    }
+    const [ttlMs, , unchanged] = await this.#server.send([['PTTL', key], ['MULTI'], ['EXEC']]);
+    if (ttlMs !== -2 && refused !== undefined) throw refused;
+    if (ttlMs !== -2 && accepted(unchanged) === null) throw CHANGED;
+    return deadlineOf(accepted(ttlMs));
+  }
+
+  async #readParts({ key, type, length, bytes }: Found, take: Take): Promise<void> {
+    const server = this.#server;
+    const count = Math.min(PAGE, Math.ceil((PART_BYTES * length) / bytes) || PAGE);
+    if (type === STREAM) return await readStream(server, key, count, take);
+    if (type.scan === undefined) {
+      for (let first = 0; ; first += count) {
+        const words = await server.call<Words>(['LRANGE', key, `${first}`, `${first + count - 1}`]);
+        await take(writesOf(type, words));
+        if (words.length < count) return;
+      }
+    }
+    let cursor = '0';
+    do {
+      const page = await server.call<[string, Words]>([
+        type.scan,
+        key,
+        cursor,
+        'COUNT',
+        `${count}`,
+      ]);
+      cursor = page[0];
+      await take(writesOf(type, page[1]));
+    } while (cursor !== '0');
+  }
+}
+
+function writesOf({ add, members }: Type, words: Words): Write[] {
+  return partsOf(members(words), (member) => member).map((part) => [add, ...part.flat()]);
+}
+
+/** `PTTL` replies -1 for a key that does not expire, and -2 for one that is gone. */
+function deadlineOf(ttlMs: number): Deadline {
+  return ttlMs === -1 ? Number.POSITIVE_INFINITY : performance.now() + ttlMs;
+}

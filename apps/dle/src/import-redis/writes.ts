@@ -1,0 +1,36 @@
+/** A command that adds to a value, without the key. Its name may have two words. */
+export type Write = readonly [name: string, ...words: string[]];
+
+/** Takes the next writes of a value. */
+export type Take = (writes: readonly Write[]) => Promise<void>;
+
+/** A command or transaction ends at one of these sizes, so that it does not hold up the leader. */
+const PART_WORDS = 500;
+export const PART_BYTES: number = 1024 * 1024;
+
+export function bytesOf(words: readonly string[]): number {
+  return words.reduce((sum, word) => sum + word.length, 0);
+}
+
+/** Cuts a list into parts. An item that is too large for one is a part of its own. */
+export function partsOf<T>(
+  items: readonly T[],
+  wordsOf: (item: T) => readonly string[],
+): readonly T[][] {
+  const parts: T[][] = [];
+  let count = 0;
+  let bytes = 0;
+  for (const item of items) {
+    const words = wordsOf(item);
+    const size = bytesOf(words);
+    count += words.length;
+    bytes += size;
+    if (parts.length === 0 || count > PART_WORDS || bytes > PART_BYTES) {
+      parts.push([]);
+      count = words.length;
+      bytes = size;
+    }
+    parts.at(-1)!.push(item);
+  }
+  return parts;
+}

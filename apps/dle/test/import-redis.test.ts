@@ -1,0 +1,285 @@
+// @module-tag long
+
+import { execFile } from 'node:child_process';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { hasRedis } from '@dle/redis/testing';
+import { Certificates, freePorts } from '@dle/server/testing';
+import { describe, expect, test } from 'vitest';
+import { parseAddress } from '../src/import-redis/address.js';
+import { type ImportOptions, importRedis } from '../src/import-redis/import.js';
+import { Report } from '../src/import-redis/report.js';
+import {
+  interrupting,
+  type Line,
+  startSource,
+  startTarget,
+  type TestServer,
+  temporaryFolder,
+} from './support/import-servers.js';
+
+const DLE = fileURLToPath(new URL('../bin/dle.js', import.meta.url));
+const BINARY = '\0\xff\r\n \xc3';
+const MAX_ID = '18446744073709551615-18446744073709551615';
+const NO_KEYS = ['*0\r\n'];
+
+/** Runs the import in this process. */
+async function copy(from: string, to: string, more: Partial<ImportOptions> = {}): Promise<Report> {
+  const report = new Report();
+  const { signal } = new AbortController();
+  const servers = { source: parseAddress('source', from), target: parseAddress('target', to) };
+  const usual = { replaces: false, timeoutMs: 30_000, stop: signal, abort: signal };
+  await importRedis({ ...servers, ...usual, ...more }, report);
+  return report;
+}
+
+function dle(
+  words: readonly string[],
+  variables: Readonly<Record<string, string>> = {},
+): Promise<{ code: unknown; out: string; err: string }> {
+  const options = { env: { ...process.env, ...variables } };
+  return new Promise((resolve) => {
+    const line = [DLE, 'import-redis', '--quiet', ...words];
+    execFile(process.execPath, line, options, (error, out, err) =>
+      resolve({ code: error?.code ?? 0, out, err }),
+    );
+  });
+}
+
+function repeated(count: number, make: (at: number) => string[]): string[] {
+  return Array.from({ length: count }, (_, at) => make(at)).flat();
+}
+
+/** A list that is too long for one read. */
+const LONG_LIST = ['RPUSH', 'list', ...repeated(10_500, (at) => [`${at}`])];
+
+/** Expects the same replies. Their lines may come in any order, if `isSorted` is false. */
+async function expectSame(
+  source: TestServer,
+  target: TestServer,
+  lines: readonly Line[],
+  isSorted = true,
+): Promise<void> {
+  const [expected, actual] = [await source.send(...lines), await target.send(...lines)];
+  for (const [at, line] of lines.entries()) {
+    const [left, right] = [expected[at]!, actual[at]!].map((reply) =>
+      isSorted ? reply : reply.split('\r\n').sort().join(),
+    );
+    expect(expected[at], `${line}`).not.toMatch(/^-/);
+    expect(right === left, `${line}: ${right!.slice(0, 500)}`).toBe(true);
+  }
+}
+
+describe.skipIf(!hasRedis())('dle import-redis (needs redis-server)', () => {
+  test('copies all types and databases, with binary keys and expiry', async () => {
+    const [source, target] = [await startSource(), await startTarget()];
+    await source.send(
+      ['MSET', BINARY, BINARY, 'empty', '', ...repeated(2_500, (at) => [`k${at}`, `${at}`])],
+      ['SET', 'large', 'x'.repeat(8 * 2 ** 20)],
+      ['HSET', 'hash', BINARY, '', 'b', BINARY],
+      ['HSET', 'wide', ...repeated(10_500, (at) => [`f${at}`, `v${at}`])],
+      ['HSET', 'heavy', ...repeated(5, (at) => [`f${at}`, `${at}`.repeat(4 * 2 ** 20)])],
+      ['SADD', 'set', ...repeated(10_500, (at) => [`m${at}`])],
+      ['ZADD', 'ranks', ...repeated(10_500, (at) => [`${at / 7}`, `m${at}`])],
+      'ZADD scores -inf a inf b 0.1 c 1e-300 d 9007199254740993 e',
+      LONG_LIST,
+      ['RPUSH', 'short', ...repeated(700, () => ['same', ''])],
+      ...['k1', 'hash', 'list'].map((key) => `EXPIRE ${key} 5000`),
+      'PEXPIREAT k2 9000000000000000000',
+      'SELECT 15',
+      'SADD k1 other',
+      'SELECT 0',
+    );
+    const report = await copy(source.url, target.url);
+    expect(report.summary()).toBe('2512 keys copied\n');
+    await expectSame(source, target, [
+      ['MGET', BINARY, 'empty', 'large', 'k0', 'k2499'],
+      ['HMGET', 'hash', BINARY, 'b'],
+      'HMGET heavy f0 f4',
+      'HMGET wide f0 f777 f10499',
+      ...['ranks', 'scores'].map((key) => `ZRANGE ${key} 0 -1 WITHSCORES`),
+      ...['list', 'short'].map((key) => `LRANGE ${key} 0 -1`),
+      ...['k0', 'wide', 'short', 'scores'].map((key) => `TTL ${key}`),
+    ]);
+    for (const ttl of await target.send('TTL k1', 'TTL hash', 'TTL list')) {
+      expect(ttl).toMatch(/^:(49\d\d|5000)\r/);
+    }
+    const unordered = ['KEYS *', 'HGETALL wide', 'SMEMBERS set', 'SELECT 15', 'SMEMBERS k1'];
+    await expectSame(source, target, unordered, false);
+  });
+
+  test('copies streams with their counters, groups, consumers and pending entries', async () => {
+    const [source, target] = [await startSource(), await startTarget()];
+    await source.send(
+      ...Array.from({ length: 2_200 }, (_, at) => ['XADD', 's', `${at + 1}-7`, 'f', BINARY]),
+      ...['early', 'late'].map((group) => `XGROUP CREATE s ${group} 0`),
+      'XGROUP CREATE s idle $',
+      'XGROUP CREATECONSUMER s idle waits',
+      'XREADGROUP GROUP late ann COUNT 1100 STREAMS s >',
+      'XREADGROUP GROUP late bob COUNT 5 STREAMS s >',
+      'XREADGROUP GROUP early cy COUNT 3 STREAMS s >',
+      'XCLAIM s late bob 0 500-7 IDLE 7000000 RETRYCOUNT 9',
+      'XACK s late 400-7',
+      // Pending entries outlive these two.
+      'XDEL s 600-7 2200-7',
+      'XTRIM s MINID 3',
+      'XADD emptied MAXLEN 0 77-1 f v',
+      'XGROUP CREATE new g $ MKSTREAM',
+      `XADD full ${MAX_ID} f v`,
+    );
+    expect((await copy(source.url, target.url)).summary()).toBe('4 keys copied\n');
+    await expectSame(source, target, ['XRANGE s - +', 'XPENDING s late', 'XPENDING s early']);
+    const withoutTimes = (reply: string): string =>
+      reply.replace(/:\d{13}\r/g, 'time').replace(/(radix-tree-\w+)\r\n:\d+/g, '$1');
+    const lines = ['s', 'emptied', 'new', 'full'].map((key) => `XINFO STREAM ${key} FULL COUNT 0`);
+    expect((await target.send(...lines)).map(withoutTimes)).toEqual(
+      (await source.send(...lines)).map(withoutTimes),
+    );
+    expect(await target.send('XPENDING s late IDLE 6000000 - + 9')).toEqual([
+      expect.stringMatching(/^\*1\r\n.*500-7.*bob\r\n:7\d{6}\r\n:9\r\n$/s),
+    ]);
+  });
+
+  test('keeps the keys of dle, unless it is told to replace them', async () => {
+    const [source, target] = [await startSource(), await startTarget()];
+    await source.send('SET a new', 'RPUSH b new', LONG_LIST, 'RPUSH c 1 2');
+    await target.send('SADD a old', 'SET b old EX 5000', 'SET own 1');
+    expect(await copy(source.url, target.url)).toMatchObject({ copied: 2, kept: 2 });
+    expect(await target.send('TYPE a', 'GET b')).toEqual(['+set\r\n', '$3\r\nold\r\n']);
+    expect(await copy(source.url, target.url)).toMatchObject({ kept: 4, isComplete: true });
+    expect(await copy(source.url, target.url, { replaces: true })).toMatchObject({ copied: 4 });
+    await expectSame(source, target, ['GET a', 'LRANGE b 0 -1', 'TTL b', 'LLEN c', 'LLEN list']);
+    expect(await target.send('DBSIZE')).toEqual([':5\r\n']);
+  });
+
+  test('keeps a key that is written to dle during the import', async () => {
+    const [source, target] = [await startSource(), await startTarget()];
+    await source.send('SET a old', 'RPUSH b old', LONG_LIST);
+    const url = await interrupting(source, 'TYPE', 1, () => target.send('MSET a 1 b 2 list 3'));
+    expect(await copy(url, target.url)).toMatchObject({ copied: 0, kept: 3 });
+    expect(await target.send('MGET a b list', 'DBSIZE')).toEqual([
+      '*3\r\n$1\r\n1\r\n$1\r\n2\r\n$1\r\n3\r\n',
+      ':3\r\n',
+    ]);
+  });
+
+  test('leaves out a key that changes while it is read, and one that is gone', async () => {
+    const [source, target] = [await startSource(), await startTarget()];
+    await source.send(LONG_LIST);
+    const popping = await interrupting(source, 'LRANGE', 2, () => source.send('LPOP list'));
+    expect((await copy(popping, target.url)).summary()).toMatch(/1 key NOT copied: changed while/);
+    const deleting = await interrupting(source, 'LRANGE', 2, () => source.send('DEL list'));
+    expect(await copy(deleting, target.url)).toMatchObject({ gone: 1, isComplete: true });
+    await source.send('SET a 1', 'HSET b f v');
+    const expiring = await interrupting(source, 'PTTL', 1, () => source.send('DEL a b'));
+    expect(await copy(expiring, target.url)).toMatchObject({ gone: 2, isComplete: true });
+    expect(await target.send('KEYS *')).toEqual(NO_KEYS);
+  });
+
+  test('leaves no half key when it is interrupted, and the next run completes it', async () => {
+    const [source, target] = [await startSource(), await startTarget()];
+    await source.send(LONG_LIST);
+    const stopping = new AbortController();
+    const slow = await interrupting(source, 'LRANGE', 2, async () => stopping.abort('stopped'));
+    await expect(copy(slow, target.url, { stop: stopping.signal })).rejects.toBe('stopped');
+    expect(await target.send('KEYS *')).toEqual(NO_KEYS);
+
+    const draftName = async (): Promise<string> =>
+      /list:importing-\w+/.exec((await target.send('KEYS *'))[0]!)![0];
+    const deleting = async (): Promise<unknown> => target.send(['DEL', await draftName()]);
+    const robbed = await copy(await interrupting(source, 'LRANGE', 2, deleting), target.url);
+    expect(robbed.summary()).toMatch(/1 key NOT copied: its unfinished copy/);
+
+    const cut = await interrupting(target, 'RENAME', 1, async () => 'cut');
+    await expect(copy(source.url, cut)).rejects.toMatchObject({ code: 'DLE_CONNECTION_LOST' });
+    expect(await target.send('EXISTS list', ['TTL', await draftName()])).toEqual([
+      ':0\r\n',
+      expect.stringMatching(/^:(5\d\d|600)\r/),
+    ]);
+    await copy(source.url, target.url);
+    await expectSame(source, target, ['LRANGE list 0 -1', 'TTL list']);
+  });
+
+  test('says what it could not take, copies the rest, and exits with 1', async () => {
+    const [source, target] = [await startSource('--databases', '32'), await startTarget()];
+    const tooLarge = 'x'.repeat(8 * 2 ** 20 + 1);
+    await source.send(
+      ['MSET', 'fine', '1', 'k'.repeat(4_096), '1', 'k'.repeat(4_097), '1', BINARY, tooLarge],
+      ['RPUSH', 'members', 'small', tooLarge],
+      'PFADD visitors a',
+      'GEOADD places 13 52 berlin',
+      'SELECT 20',
+      'SET far away',
+    );
+    const { code, out } = await dle([source.url, target.url]);
+    expect(code).toBe(1);
+    expect(out).toMatch(/^4 keys copied\n1 key of HyperLogLog copied as strings/);
+    expect(out).toMatch(/1 key NOT copied: dle has no database 20/);
+    expect(out).toMatch(/1 key NOT copied: the key has more than 4096 bytes\n {2}"k{100}…" in/);
+    expect(out).toContain('2 keys NOT copied: a value or member has more than 8 MiB');
+    expect(out).toContain('  "\\x00\\xff\\x0d\\x0a \\xc3" in database 0');
+    expect(out).toContain('that dle does not have: GEOADD, PFADD');
+    expect(await target.send('DBSIZE')).toEqual([':4\r\n']);
+
+    expect(await dle([`${source.url}/20`, `${target.url}/3`])).toMatchObject({
+      code: 0,
+      out: expect.stringMatching(/^1 key copied\n7 keys in other databases/),
+    });
+    expect(await target.send('SELECT 3', 'GET far')).toEqual(['+OK\r\n', '$4\r\naway\r\n']);
+  });
+
+  test('refuses a cluster, the same server twice, swapped URLs and a silent source', async () => {
+    const [source, target] = [await startSource(), await startTarget()];
+    const [bus] = await freePorts(1);
+    const member = await startSource('--cluster-enabled', 'yes', '--cluster-port', `${bus}`);
+    await expect(copy(member.url, target.url)).rejects.toThrow(/is in cluster mode/);
+    await expect(copy(target.url, target.url)).rejects.toThrow(/is dle itself/);
+    await expect(copy(target.url, source.url)).rejects.toThrow(/is dle itself/);
+    await expect(copy(source.url, source.url)).rejects.toThrow(/target .* is not dle/);
+    const silent = await interrupting(source, 'INFO', 1, () => new Promise(() => {}));
+    await expect(copy(silent, target.url, { timeoutMs: 50 })).rejects.toThrow(/no reply in 50 ms/);
+  });
+
+  test('needs only the rights to read, and names the keys that its user may not read', async () => {
+    const [source, target] = [await startSource(), await startTarget()];
+    const rights = '+@read +@connection +@transaction +info -memory';
+    await source.send(
+      LONG_LIST,
+      'XADD log 1 f v',
+      'SET secret 1',
+      `ACL SETUSER ann on >p@ss#1 ~l* ${rights}`,
+      'ACL SETUSER default >other',
+    );
+    const as = (login: string): string => source.url.replace('//', `//${login}@`);
+    for (const url of [source.url, as('ann:wrong')]) {
+      await expect(copy(url, target.url)).rejects.toMatchObject({ code: 'DLE_UNAUTHENTICATED' });
+    }
+    expect((await copy(as('ann:p@ss%231'), target.url)).summary()).toMatch(
+      /^2 keys copied\n1 key NOT copied: .* no access\n {2}"secret" in database 0\n$/,
+    );
+  });
+
+  test('speaks TLS with both, and takes the secrets from variables (needs openssl)', async () => {
+    const folder = temporaryFolder();
+    const certificates = new Certificates(folder);
+    certificates.authority();
+    certificates.make('both');
+    const [ca, cert, key] = ['ca.crt', 'both.crt', 'both.key'].map((name) => join(folder, name));
+    const [port] = await freePorts(1);
+    const files = ['--tls-ca-cert-file', ca!, '--tls-cert-file', cert!, '--tls-key-file', key!];
+    const source = await startSource('--tls-port', `${port}`, ...files, '--requirepass', 'sesame');
+    const token = 't'.repeat(40);
+    const tls = { tls: 'required', tlsCa: ca, tlsCert: cert, tlsKey: key } as const;
+    const target = await startTarget({ ...tls, adminToken: token });
+    await source.send('AUTH sesame', 'HSET h f v');
+    const urls = [`rediss://127.0.0.1:${port}`, `rediss://127.0.0.1:${target.port}`] as const;
+    await expect(copy(...urls)).rejects.toThrow(/the source .*certificate/);
+    const flags = ['--source-ca', ca!, '--source-cert', cert!, '--source-key', key!];
+    const secrets = { DLE_SOURCE_PASSWORD: 'sesame', DLE_TOKEN: token };
+    expect(await dle([...urls, ...flags, '--tls-ca', ca!], secrets)).toEqual({
+      code: 0,
+      out: '1 key copied\n',
+      err: '',
+    });
+  });
+});

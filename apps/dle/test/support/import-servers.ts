@@ -1,0 +1,89 @@
+import { once } from 'node:events';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { type AddressInfo, connect, createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { Endpoint } from '@dle/redis';
+import { RawClient, startRedis } from '@dle/redis/testing';
+import { createNode, type NodeOptions } from '@dle/server';
+import { freePorts } from '@dle/server/testing';
+import { onTestFinished } from 'vitest';
+
+const HOST = '127.0.0.1';
+
+/** A command: words with spaces between them, or a list. Each character is one byte. */
+export type Line = string | readonly string[];
+
+/** A server of the Redis protocol, until the end of the test. */
+export interface TestServer extends Endpoint {
+  readonly url: string;
+  /** Returns the encoded replies. */
+  send(...lines: readonly Line[]): Promise<string[]>;
+}
+
+export function temporaryFolder(): string {
+  const folder = mkdtempSync(join(tmpdir(), 'dle-import-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  return folder;
+}
+
+export async function startSource(...settings: string[]): Promise<TestServer> {
+  const redis = await startRedis(settings);
+  onTestFinished(redis.stop);
+  return serverAt(redis.port);
+}
+
+export async function startTarget(options: Partial<NodeOptions> = {}): Promise<TestServer> {
+  const [port, redisPort] = (await freePorts(2)) as [number, number];
+  const node = await createNode({ port, redisPort, dataDir: temporaryFolder(), ...options });
+  onTestFinished(() => node.close());
+  return serverAt(redisPort);
+}
+
+function serverAt(port: number): TestServer {
+  let client: Promise<RawClient> | undefined;
+  onTestFinished(async () => (await client)?.close());
+  const send = async (...lines: readonly Line[]): Promise<string[]> => {
+    client ??= RawClient.connect({ host: HOST, port });
+    const commands = lines.map((line) =>
+      (typeof line === 'string' ? line.split(' ') : line).map((word) =>
+        Buffer.from(word, 'latin1'),
+      ),
+    );
+    return (await (await client).send(commands)).map((reply) => reply.toString('latin1'));
+  };
+  return { host: HOST, port, url: `redis://${HOST}:${port}`, send };
+}
+
+/**
+ * Returns the URL of a proxy. It holds back the `nth` request that contains `text` until `act` is
+ * done. If that returns `cut`, it closes the connection instead.
+ */
+export async function interrupting(
+  server: Endpoint,
+  text: string,
+  nth: number,
+  act: () => Promise<unknown>,
+): Promise<string> {
+  let seen = 0;
+  const proxy = createServer((client) => {
+    const behind = connect(server);
+    const close = (): void => {
+      client.destroy();
+      behind.destroy();
+    };
+    for (const socket of [client, behind]) socket.on('error', close).on('close', close);
+    behind.pipe(client);
+    client.on('data', async (chunk: Buffer) => {
+      if (chunk.includes(text) && ++seen === nth) {
+        client.pause();
+        if ((await act()) === 'cut') return close();
+        client.resume();
+      }
+      behind.write(chunk);
+    });
+  });
+  await once(proxy.listen(0, HOST), 'listening');
+  onTestFinished(() => void proxy.close());
+  return `redis://${HOST}:${(proxy.address() as AddressInfo).port}`;
+}
