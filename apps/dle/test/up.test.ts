@@ -10,6 +10,7 @@ import { join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
+import { Client } from '@dle/client';
 import { freePorts } from '@dle/server/testing';
 import { expect, it, onTestFinished } from 'vitest';
 import { lastLine } from '../src/up/nodes.js';
@@ -193,8 +194,11 @@ it(
     const added = start(SERVER, ...words);
     onTestFinished(() => void added.kill());
     const ended = result(added);
+    // The leader waits only two seconds for a new node.
+    await using newcomer = new Client(at(3));
+    await newcomer.status(at(3), { timeoutMs: TIMEOUT_MS });
     const replaced = await dle('member', 'replace', '2', `4@${at(3)}`, '--endpoints', at(0));
-    expect(replaced).toMatchObject({ code: 0 });
+    expect(replaced).toMatchObject({ code: 0, error: '' });
     // The old node may not know that it was replaced. It is not started beside the others.
     const old = (await runningNodes(dataDir)).find(({ name }) => name === 'node 2')!;
     await end(old, 'SIGKILL');
