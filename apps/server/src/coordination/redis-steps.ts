@@ -90,7 +90,8 @@ export function runSteps(
     const at = replies.length;
     if (at > 0 && isFull(keys, bytes)) break;
     if (call.call !== undefined && bytes > MAX_EARLIER_REPLY_BYTES && !isReadOnly(step)) break;
-    keys.work.beginStep();
+    const hasSecondAttempt = !isBasic(step);
+    keys.work.beginStep(hasSecondAttempt);
     let reply: Uint8Array;
     try {
       const isAborted = state !== undefined && hasChanged(step, state, keys);
@@ -102,7 +103,7 @@ export function runSteps(
     } catch (thrown) {
       const error = DleError.from(thrown);
       const isPassing = error.retryable || isUnreadable(error);
-      const mayBeLong = error.code === 'DLE_LIMIT' && !isBasic(step);
+      const mayBeLong = error.code === 'DLE_LIMIT' && hasSecondAttempt;
       const isChanged = keys.version !== version || keyspace.clearsFrom !== undefined;
       const isUndone = isPassing || mayBeLong || isChanged;
       // The step begins the next run, where it has the limits of an entry to itself.

@@ -11,6 +11,8 @@ export const LIST_WORK: number = 64 * KEY_WORK;
 
 /** A step is never refused for so much work: the largest reply, and as many keys as a call has. */
 const FREE_WORK = 64 * 1024 * 1024;
+/** The same for a step that gets a second attempt as a long one. Its work is harder to estimate. */
+const FREE_WORK_BEFORE_LONG = 2 * 1024 * 1024;
 /** The clock is read once in so much work. */
 const LOOK_WORK = 64 * KEY_WORK;
 /** After its free work, a step may go on for this part of the election timeout. */
@@ -45,8 +47,8 @@ export class Work {
     this.#components = components;
   }
 
-  beginStep(): void {
-    this.#stepLooksAt = this.#done + FREE_WORK;
+  beginStep(mayBeLong: boolean = false): void {
+    this.#stepLooksAt = this.#done + (mayBeLong ? FREE_WORK_BEFORE_LONG : FREE_WORK);
     if (this.#longMs === undefined) this.#stepEndsAt = undefined;
   }
 

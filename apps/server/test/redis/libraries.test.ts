@@ -48,7 +48,7 @@ async function killLeader(): Promise<void> {
   await cluster.server(id).stop('SIGKILL');
   await cluster.leader(PATIENCE_MS);
   cluster.server(id).start();
-  await eventually('the killed node', () => cluster.isReady(id));
+  await eventually('the killed node', async () => (await cluster.status(id))?.leader || undefined);
 }
 
 /** Runs `work` again and again. The returned function ends that, and rejects if it has failed. */

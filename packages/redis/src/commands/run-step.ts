@@ -102,7 +102,8 @@ export function runCommand(command: Command, keyspace: Keyspace, protocol: Proto
 
 /** Whether the step needs no more than strings in database 0. */
 export function isBasic({ commands, database = 0 }: Step): boolean {
-  return database === 0 && commands.every((words) => BASIC_COMMANDS.find(words[0]!) !== undefined);
+  for (const words of commands) if (BASIC_COMMANDS.find(words[0]!) === undefined) return false;
+  return database === 0;
 }
 
 /** Whether the step is a single command on the members of collections. */
