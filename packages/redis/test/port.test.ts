@@ -279,6 +279,16 @@ test('tools find what they look for in INFO, CLIENT and HELP', async () => {
   expect(help).toContain('+SETNAME');
 });
 
+test('the exporter for Prometheus finds the totals of the port', async () => {
+  const server = await start();
+  await send(await open(server), 'SET a x', 'INCR a', 'PING');
+  const client = await open(server);
+  expect((await send(client, 'INFO stats'))[0]).toContain(
+    'total_connections_received:2 total_commands_processed:3 total_error_replies:1 ',
+  );
+  expect(`${await client.send([words('LATENCY LATEST')])}`).toBe('*0\r\n');
+});
+
 test('a transaction with too large a reply changes nothing', async () => {
   const client = await open(await start());
   await client.send([[...words('SET big'), Buffer.alloc(8 * 1024 * 1024)]]);

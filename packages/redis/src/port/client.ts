@@ -6,6 +6,7 @@ import { Names } from './names.js';
 import { publishAttached } from './publishing.js';
 import type { ScanCursors } from './scan-cursors.js';
 import type { Subscriber, Subscriptions } from './subscriptions.js';
+import type { Totals } from './tally.js';
 import type { TransactionQueue } from './transaction-queue.js';
 import type { Waiter, Waiters } from './waiters.js';
 
@@ -19,6 +20,7 @@ export interface PortState {
   readonly cursors: ScanCursors;
   /** What clients have set for the encodings of Redis. */
   readonly encodings: Map<string, string>;
+  readonly totals: Totals;
 }
 
 /** The addresses of a connection, as `CLIENT LIST` shows them. */

@@ -100,7 +100,7 @@ export class Connection implements HostedConnection, Link {
     this.host = host;
     this.client = clientOf(this);
     this.memory = host.open(this);
-    this.#tally = new Tally(host);
+    this.#tally = new Tally(host, this.client.port.totals);
     const taken = (): void => {
       this.memory.hasMoved = true;
       if (this.#hasUnsent) this.#advance();

@@ -47,6 +47,7 @@ export class RedisPort {
       subscriptions: new Subscriptions(backend, new Turns(clock, turns), overflow),
       cursors: new ScanCursors(backend.node, random),
       encodings: new Map(),
+      totals: { connections: 0, commands: 0, errors: 0 },
     };
   }
 
@@ -176,6 +177,7 @@ function serve(state: PortState, id: number, ...[socket, host = NO_HOST]: Arriva
     local: `${localAddress}:${localPort}`,
   };
   const connection = new Connection(socket, host, (link) => new Client(state, id, addresses, link));
+  state.totals.connections++;
   state.clients.set(id, connection.client);
   socket.on('close', () => state.clients.delete(id));
   return connection;

@@ -28,7 +28,7 @@ export const SERVER_COMMANDS: readonly PortCommand[] = [
   portCommand('cluster', -2, () => NO_CLUSTER),
   portCommand('readonly', 1, () => NO_CLUSTER),
   portCommand('readwrite', 1, () => NO_CLUSTER),
-  // Tools show these beside the keys. There are no modules, and no slow commands are kept.
+  // Tools show these beside the keys. There are no modules, and nothing slow is recorded.
   {
     ...portCommand('module', -2, () => SYNTAX_ERROR),
     subcommands: new CommandTable([portCommand('list', 2, () => EMPTY_ARRAY)]),
@@ -40,6 +40,10 @@ export const SERVER_COMMANDS: readonly PortCommand[] = [
       portCommand('len', 2, () => integerReply(0)),
       portCommand('reset', 2, () => OK),
     ]),
+  },
+  {
+    ...portCommand('latency', -2, () => SYNTAX_ERROR),
+    subcommands: new CommandTable([portCommand('latest', 2, () => EMPTY_ARRAY)]),
   },
   {
     ...portCommand('function', -2, () => SYNTAX_ERROR),
@@ -69,7 +73,7 @@ function info(words: Command, client: Client): Later {
 }
 
 function describe(isAsked: (section: string) => boolean, client: Client): Uint8Array {
-  const { backend, clients, subscriptions } = client.port;
+  const { backend, clients, subscriptions, totals } = client.port;
   const memory = process.memoryUsage.rss();
   const sections: Readonly<Record<string, Readonly<Record<string, string | number>>>> = {
     Server: {
@@ -96,6 +100,9 @@ function describe(isAsked: (section: string) => boolean, client: Client): Uint8A
     },
     Persistence: { loading: 0 },
     Stats: {
+      total_connections_received: totals.connections,
+      total_commands_processed: totals.commands,
+      total_error_replies: totals.errors,
       evicted_keys: 0,
       pubsub_channels: subscriptions.channels.count,
       pubsub_patterns: subscriptions.patterns.count,

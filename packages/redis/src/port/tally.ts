@@ -6,17 +6,26 @@ const MINUS = 45;
 const UNAVAILABLE = /^-(LOADING|OOM|ERR DLE_(CORRUPT|IO|STORAGE_POISONED|INTERNAL)) /;
 const UNKNOWN = '-ERR DLE_OUTCOME_UNKNOWN ';
 
+/** What a port has served since it started. */
+export interface Totals {
+  connections: number;
+  commands: number;
+  errors: number;
+}
+
 /** Counts the commands of a connection. Those that are answered together share one measurement. */
 export class Tally {
   readonly #host: PortHost;
+  readonly #totals: Totals;
   /** The commands from `#first` to `#end` are not answered yet. */
   readonly #kinds: CommandKind[] = [];
   #first = 0;
   #end = 0;
   #beganAt = 0;
 
-  constructor(host: PortHost) {
+  constructor(host: PortHost, totals: Totals) {
     this.#host = host;
+    this.#totals = totals;
   }
 
   /** Call this before the commands of a run are noted. */
@@ -50,6 +59,8 @@ export class Tally {
       else if (kind === 'write') writes++;
       else others++;
     }
+    this.#totals.commands += replies.length;
+    this.#totals.errors += replies.length - reads - writes - others;
     if (reads > 0) host.count('read', 'ok', reads, ms);
     if (writes > 0) host.count('write', 'ok', writes, ms);
     if (others > 0) host.count('other', 'ok', others, ms);
