@@ -85,10 +85,11 @@ test('a trim that leaves little of a list touches only the rest, and keeps the e
   expect(store.run('PEXPIRETIME list')).toBe('5000');
 });
 
-test('the time budget ends a huge number of picks from a small collection', () => {
+test('a huge number of picks ends with the time budget, or is refused at once', () => {
   const store = new Store().fill('SADD set', 2);
   store.keyspace.budget = 1_000_000;
-  expect(() => store.run('SRANDMEMBER set -9223372036854775807')).toThrow('out of time');
+  expect(() => store.run('SRANDMEMBER set -9223372036854775807')).toThrow(/at most \d+ random/);
+  expect(() => store.run('SRANDMEMBER set -8000000')).toThrow('out of time');
 });
 
 test('a set returns integers in numeric order', () => {

@@ -1,6 +1,8 @@
+import { DleError } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
 import type { Tree } from '../collections/tree.js';
 import type { Keyspace } from '../keyspace.js';
+import { MAX_REPLY_BYTES } from '../protocol/replies.js';
 import { random } from './access.js';
 import { integerIn, refusal } from './arguments.js';
 
@@ -8,6 +10,8 @@ import { integerIn, refusal } from './arguments.js';
 const PICK_COST = 32;
 /** The work of choosing an item that was read already. See `Keyspace.spend`. */
 const CHOICE_WORK = 150;
+/** More members do not fit into a reply: an empty one takes six bytes. */
+const MAX_PICKS = MAX_REPLY_BYTES / 6;
 const MIN_INT64 = '-9223372036854775808';
 const NO_MAGNITUDE = refusal(
   'value is out of range, value must between -9223372036854775807 and 9223372036854775807',
@@ -25,8 +29,13 @@ export function randomCountIn(word: Uint8Array): number {
 /**
  * Visits `count` different items, or all if there are no more. With a negative count, it visits
  * exactly so many, and may choose an item again. The tree must not change meanwhile.
+ *
+ * @throws DleError `DLE_LIMIT`
  */
 export function visitRandom(tree: Tree, count: number, keyspace: Keyspace, visit: Visit): void {
+  if (-count > MAX_PICKS) {
+    throw new DleError('DLE_LIMIT', `a reply can have at most ${MAX_PICKS} random members`);
+  }
   const next = (): number => random(keyspace);
   if (Math.abs(count) * PICK_COST >= tree.size) {
     visitAmongAll(tree, count, next, visit);
