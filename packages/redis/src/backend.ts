@@ -105,6 +105,8 @@ export interface Backend {
   readonly expiring?: { readonly keys: number; readonly averageTtlMs: number };
   /** Both for one database. Default: all keys are in database 0. */
   countsIn?(database: number): Pick<Backend, 'keyCount' | 'expiring'>;
+  /** How many nodes beside the leader have each acknowledged write, at least. Default: 0. */
+  readonly replicas?: number;
   /** How many connections all clients of this node may have, and how much memory. */
   readonly limits?: { readonly clients: number; readonly clientBytes: number };
   /** The flags of `notify-keyspace-events`, which all nodes share. */

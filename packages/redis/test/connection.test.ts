@@ -2,7 +2,7 @@ import { EventEmitter } from 'node:events';
 import { DleError } from '@dle/common';
 import { turns } from '@dle/common/testing';
 import { describe, expect, test } from 'vitest';
-import { type PortHost, type PortSocket, RedisPort } from '../src/index.js';
+import { type HostedConnection, type PortHost, type PortSocket, RedisPort } from '../src/index.js';
 import { MemoryBackend, type MemoryBackendOptions } from '../src/testing/memory-backend.js';
 import { encodeCommand } from '../src/testing/raw-client.js';
 
@@ -97,12 +97,14 @@ function start({
   const port = new RedisPort(backend);
   const seen = { usedBytes: 0, authFailures: 0, counts: {} as Record<string, number> };
   const postponed: (() => void)[] = [];
+  const hosted: HostedConnection[] = [];
   let left = checks;
   const host: PortHost = {
     now: () => 0,
     hasTime: () => left-- > 0,
     postpone: (work) => void postponed.push(work),
-    open: () => {
+    open: (connection) => {
+      hosted.push(connection);
       const memory = {
         bytes: 0,
         hasMoved: true,
@@ -144,7 +146,7 @@ function start({
     await settle();
     return wire.received;
   };
-  return { backend, seen, open, settle, ask };
+  return { backend, seen, hosted, open, settle, ask };
 }
 
 function command(...words: readonly string[]): Buffer {
@@ -252,6 +254,7 @@ describe('memory', () => {
     ['watched keys', command('WATCH', ...names(3_000)), MIB],
     ['subscriptions', command('SUBSCRIBE', ...names(3_000)), MIB],
     ['a name', command('CLIENT', 'SETNAME', 'x'.repeat(1_000)), 1_000],
+    ['the keys of a blocked command', command('BLPOP', ...names(2_000), '0'), 1_500_000],
   ])('%s counts until the connection closes', async (_, bytes, least) => {
     const { open, ask, seen, settle } = start();
     const wire = open();
@@ -261,6 +264,32 @@ describe('memory', () => {
     wire.destroy();
     await settle();
     expect(seen.usedBytes).toBe(0);
+  });
+
+  test('without memory, a wait for many keys is refused, and a small one works', async () => {
+    const { open, ask } = start({ maxBytes: 512 * KIB });
+    const wire = open();
+    expect(await ask(wire, command('BLPOP', ...names(2_000), '0'))).toBe('-LOADING no memory\r\n');
+    expect(await ask(wire, 'BLPOP q 0\n')).toBe('');
+    await ask(open(), 'RPUSH q a\n');
+    expect(wire.received).toBe('*2\r\n$1\r\nq\r\n$1\r\na\r\n');
+  });
+
+  test('a blocked client does not count as stuck, whatever it has sent', async () => {
+    const { open, ask, hosted } = start();
+    await ask(open(), `BLPOP q 0\n${command('SET', 'a', large)}`);
+    await ask(open(), command('SET', 'a', large).subarray(0, -9));
+    expect(hosted.map(({ isWaiting }) => isWaiting)).toEqual([false, true]);
+  });
+
+  test('a waiter that reads no replies does not hold up those behind it', async () => {
+    const { open, ask } = start();
+    const [slow, next, other] = [open(), open(), open()];
+    await ask(slow, 'HELLO 3\nSUBSCRIBE news\nBLPOP q 0\n');
+    await ask(next, 'BLPOP q 0\n');
+    slow.setReading(false);
+    await ask(other, `${command('PUBLISH', 'news', 'x'.repeat(2 * MIB))}RPUSH q a b\n`);
+    expect(next.received).toBe('*2\r\n$1\r\nq\r\n$1\r\nb\r\n');
   });
 
   test('a connection that has finished its work uses none', async () => {

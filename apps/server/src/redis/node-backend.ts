@@ -172,6 +172,11 @@ export class NodeBackend implements Backend {
     if (this.#runner.isOutdated) throw upgradeNotFinished();
   }
 
+  get replicas(): number {
+    const configuration = this.#components.consensus()?.raft.core.configuration?.configuration;
+    return Math.floor((configuration?.voters.length ?? 0) / 2);
+  }
+
   get limits(): NonNullable<Backend['limits']> {
     const { maxConnections, memory } = this.#components.admission;
     return { clients: maxConnections, clientBytes: memory.maxBytes };

@@ -213,7 +213,7 @@ it('roles hold for waits, and a revoked token ends them', async () => {
   const worker = connect(2, token);
   await worker.select(5);
   await expect(worker.blpop('jobs/a', 'secret', 0)).rejects.toThrow('NOPERM');
-  await expect(worker.client('KILL', 'TYPE', 'normal')).rejects.toThrow('NOPERM');
+  await expect(worker.call('CLIENT', 'KILL', 'TYPE', 'normal')).rejects.toThrow('NOPERM');
   await expect(worker.client('UNBLOCK', 1)).rejects.toThrow('NOPERM');
   const pop = outcomeOf(worker.blpop('jobs/a', 0));
   await untilBlocked(connect(2, adminToken), 1);

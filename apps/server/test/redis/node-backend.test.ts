@@ -15,7 +15,11 @@ onVirtualTime();
 function startBackend(electionTimeoutMs: number) {
   const clock = new ManualClock();
   const raft = { core: { leader: 2 }, read: () => {} };
-  const components = { clock, consensus: () => ({ raft }) } as unknown as NodeBackendComponents;
+  const components = {
+    admission: {},
+    clock,
+    consensus: () => ({ raft }),
+  } as unknown as NodeBackendComponents;
   const own = { host: '127.0.0.1', port: 1 };
   const options = { id: 1, own, electionTimeoutMs, caughtUp: () => {} };
   return { clock, raft, backend: new NodeBackend(components, options) };

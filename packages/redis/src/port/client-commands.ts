@@ -12,9 +12,9 @@ import {
   verbatimReply,
 } from '../protocol/replies.js';
 import { isWord } from '../protocol/words.js';
-import type { Answer } from './answers.js';
+import { type Answer, Task, type TaskWork, waitFor } from './answers.js';
 import type { Client } from './client.js';
-import { describeClient } from './client-list.js';
+import { describeClient, listClients } from './client-list.js';
 import { setName } from './greeting.js';
 import {
   bytesOf,
@@ -24,13 +24,15 @@ import {
   peerRequest,
 } from './peer-request-words.js';
 import { askAll } from './peer-requests.js';
-import { type PortCommand, portCommand } from './port-command.js';
+import { NOT_IN_TRANSACTION, type PortCommand, portCommand } from './port-command.js';
 
 const TYPES = ['normal', 'pubsub', 'master', 'replica', 'slave'];
 const NO_SUCH_CLIENT = errorMessage('ERR No such client');
 const BAD_ID = errorMessage('ERR client-id should be greater than 0');
 const BAD_REASON = errorMessage('ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR');
 const NO_USERS = errorMessage('ERR there are no users: revoke the token, or kill by ID or ADDR');
+/** The usual length of a line of `CLIENT LIST`, without the name. */
+const LINE_BYTES = 200;
 /** Longer values of a filter match no client. */
 const MAX_VALUE_BYTES = 128;
 
@@ -47,6 +49,7 @@ const SUBCOMMANDS = new CommandTable([
     verbatimReply(describeClient(client), client.protocol),
   ),
   portCommand('list', -2, list),
+  portCommand('reply', 3, setReplyMode, NOT_IN_TRANSACTION),
   portCommand('kill', -3, kill),
   portCommand('unblock', -3, unblock),
 ]);
@@ -62,19 +65,41 @@ function acceptSwitch(words: Command): Uint8Array {
   return isWord(words[2]!, 'on') || isWord(words[2]!, 'off') ? OK : SYNTAX_ERROR;
 }
 
+function setReplyMode(words: Command, client: Client): Answer {
+  const [mode] = textsOf(words);
+  if (mode !== 'on' && mode !== 'off' && mode !== 'skip') return SYNTAX_ERROR;
+  return () => {
+    if (mode !== 'skip') client.replyMode = mode;
+    else if (client.replyMode !== 'off') client.replyMode = 'willSkip';
+    return OK;
+  };
+}
+
 function list(words: Command, client: Client): Answer {
   const [name, ...values] = textsOf(words);
   const isByType = name === 'type' && values.length === 1;
   const isById = name === 'id' && values.length > 0;
   if (name !== undefined && !isByType && !isById) return SYNTAX_ERROR;
   const filter = values.flatMap((value) => [name!, value]).map(bytesOf);
-  return async () => {
-    const parts = (await askAll(client.port, peerRequest('clients', filter))).flat();
-    const bytes = parts.reduce((sum, { length }) => sum + length, 0);
-    return (
-      client.link.refusalOf(bytes) ?? verbatimReply(parts.map(latin1).join(''), client.protocol)
-    );
-  };
+  return new Task(listAll(filter, isById, client));
+}
+
+function* listAll(filter: Command, isById: boolean, client: Client): TaskWork {
+  const { clients, backend } = client.port;
+  const expected = isById ? 0 : sizeOfList(client);
+  const refusal = client.link.refusalOf(expected);
+  if (refusal !== undefined) return refusal;
+  client.runningBytes += expected;
+  const own = yield* listClients(clients, filter);
+  const others = yield* waitFor(backend.ask(peerRequest('clients', filter)));
+  return verbatimReply([own, ...others].flat().map(latin1).join(''), client.protocol);
+}
+
+/** Estimates the bytes of the list of all clients, from those of this node. */
+function sizeOfList({ port }: Client): number {
+  let bytes = 0;
+  for (const { name } of port.clients.values()) bytes += LINE_BYTES + name.length;
+  return bytes * (1 + port.backend.endpoints().others.length);
 }
 
 function kill(words: Command, client: Client): Answer {

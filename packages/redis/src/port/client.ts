@@ -60,6 +60,8 @@ export class Client implements Subscriber {
   transaction: TransactionQueue | undefined;
   /** The blocking command that is running. */
   waiter: Waiter | undefined;
+  /** Set by `CLIENT REPLY`. The reply of that command itself makes `willSkip` become `skip`. */
+  replyMode: 'on' | 'off' | 'willSkip' | 'skip' = 'on';
   database = 0;
   /** The error of the last `SELECT`. Some clients ignore it, so commands on keys get it as well. */
   databaseRefusal: Uint8Array | undefined;
@@ -119,6 +121,14 @@ export class Client implements Subscriber {
     return error;
   }
 
+  /** Returns those of the next replies that the client wants to get. */
+  wanted(replies: readonly Uint8Array[]): readonly Uint8Array[] {
+    const mode = this.replyMode;
+    if (mode === 'on' || replies.length === 0) return replies;
+    if (mode !== 'off') this.replyMode = mode === 'skip' ? 'on' : 'skip';
+    return mode === 'skip' ? replies.slice(1) : [];
+  }
+
   addWatch(watch: Watch, keys: readonly string[]): void {
     for (const key of keys) this.watchedKeys.add(key);
     this.#watches.push(watch);
@@ -161,6 +171,7 @@ export class Client implements Subscriber {
     this.unsubscribeAll();
     this.protocol = 2;
     this.name = '';
+    this.replyMode = 'on';
     this.database = 0;
     this.databaseRefusal = undefined;
     this.caller = this.port.backend.anonymous;

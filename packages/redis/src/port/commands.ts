@@ -13,6 +13,7 @@ import {
   textReply,
 } from '../protocol/replies.js';
 import { CLIENT_COMMAND } from './client-commands.js';
+import { keysReply } from './command-keys.js';
 import { CONFIG_COMMAND } from './config.js';
 import { DATABASE_COMMANDS } from './database-commands.js';
 import { GREETING_COMMANDS } from './greeting.js';
@@ -28,6 +29,7 @@ const COMMAND_COMMAND: PortCommand = {
   subcommands: new CommandTable([
     portCommand('count', 2, () => integerReply(COMMANDS.rows.length)),
     portCommand('info', -2, describe),
+    portCommand('getkeys', -3, (words) => keysReply(COMMANDS.find(words[2]!), words.slice(2))),
     portCommand('docs', -2, (_words, client) => mapReply([], client.protocol)),
   ]),
 };

@@ -451,7 +451,7 @@ export class Connection implements HostedConnection, Link {
     const socket = this.#socket;
     if (!socket.writable) return;
     this.memory.hasMoved = true;
-    this.#output.writeAll(replies);
+    this.#output.writeAll(this.client.wanted(replies));
     // Anything that the client still sends is discarded.
     if (this.client.isLeaving) socket.end(() => socket.destroy());
   }

@@ -96,7 +96,7 @@ function subscribeTo(kind: Kind, name: string): PortCommand['run'] {
 function unsubscribeFrom(kind: Kind, name: string): PortCommand['run'] {
   function* unsubscribe(words: Command, client: Client): TaskWork {
     if (words.length === 1 && client[kind].size === 0) {
-      return subscriptionReply(name, kind, nullReply(client.protocol), client);
+      return confirm(subscriptionReply(name, kind, nullReply(client.protocol), client), client);
     }
     const topics = words.length > 1 ? words.slice(1) : client[kind];
     return yield* confirmEach<Uint8Array | string>(client, topics, (word) => {
@@ -124,7 +124,14 @@ function* confirmEach<T>(
     }
     replies.push(change(topic));
   }
-  return joinReplies(replies);
+  return confirm(joinReplies(replies), client);
+}
+
+/** Confirmations are sent like messages, also after `CLIENT REPLY OFF`. */
+function confirm(confirmations: Uint8Array, client: Client): Uint8Array {
+  if (client.replyMode === 'on') return confirmations;
+  client.push(confirmations);
+  return EMPTY_BYTES;
 }
 
 function subscriptionReply(

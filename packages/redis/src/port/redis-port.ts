@@ -141,19 +141,22 @@ export class RedisPort {
 
   /**
    * Ends the connections with blocking commands, from now on. Resolves when the attempts in flight
-   * have their replies. Call it before the backend stops.
+   * have sent their replies. Call it before the backend stops.
    */
   async endWaits(): Promise<void> {
     this.#state.waiters.isClosed = true;
-    const waiting = [...this.#connections.values()].filter(({ client }) => client.waiter);
-    for (const connection of waiting) connection.hangUp();
-    await this.#state.waiters.whenEmpty();
-    // The last replies are written in a later turn.
-    await this.#state.subscriptions.turns.next();
+    const closed = [...this.#connections]
+      .filter(([, { client }]) => client.waiter !== undefined)
+      .map(([socket, connection]) => {
+        connection.hangUp();
+        return new Promise<void>((resolve) => socket.on('close', resolve));
+      });
+    await Promise.all([...closed, this.#state.waiters.whenEmpty()]);
   }
 
   /** Closes all connections. */
   close(): void {
+    this.#state.waiters.isClosed = true;
     for (const socket of this.#connections.keys()) socket.destroy();
   }
 

@@ -2,7 +2,8 @@ import { timeOfDay } from '@dle/common';
 import { VERSION as DLE_VERSION, latin1 } from '@dle/common/internal';
 import { type Backend, type Command, DATABASES } from '../backend.js';
 import { CommandTable } from '../commands/table.js';
-import { SYNTAX_ERROR } from '../protocol/errors.js';
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../protocol/errors.js';
+import { parseInteger } from '../protocol/integers.js';
 import { VERSION } from '../protocol/redis-version.js';
 import {
   arrayReply,
@@ -18,11 +19,14 @@ import type { Client } from './client.js';
 import { type PortCommand, portCommand } from './port-command.js';
 
 const NO_CLUSTER = errorMessage('ERR This instance has cluster support disabled');
+const BAD_TIMEOUT = errorMessage('ERR timeout is not an integer or out of range');
+const NEGATIVE_TIMEOUT = errorMessage('ERR timeout is negative');
 const MASTER = 'master';
 
 /** What clients ask about the server and its cluster. */
 export const SERVER_COMMANDS: readonly PortCommand[] = [
   portCommand('info', -1, info),
+  portCommand('wait', 3, waitForReplicas),
   portCommand('time', 1, time),
   portCommand('role', 1, () => arrayReply([textReply(MASTER), integerReply(0), EMPTY_ARRAY])),
   portCommand('cluster', -2, () => NO_CLUSTER),
@@ -52,6 +56,14 @@ export const SERVER_COMMANDS: readonly PortCommand[] = [
   },
 ];
 
+/** A write has its reply only when a majority has it, so there is nothing to wait for. */
+function waitForReplicas(words: Command, { port }: Client): Uint8Array {
+  const timeoutMs = parseInteger(words[2]!);
+  if (Number.isNaN(parseInteger(words[1]!))) return NOT_AN_INTEGER;
+  if (Number.isNaN(timeoutMs)) return BAD_TIMEOUT;
+  return timeoutMs < 0 ? NEGATIVE_TIMEOUT : integerReply(port.backend.replicas ?? 0);
+}
+
 function time(): Uint8Array {
   const now = timeOfDay();
   const seconds = Math.floor(now / 1_000);
@@ -75,6 +87,7 @@ function info(words: Command, client: Client): Later {
 function describe(isAsked: (section: string) => boolean, client: Client): Uint8Array {
   const { backend, clients, subscriptions, totals } = client.port;
   const memory = process.memoryUsage.rss();
+  const cpu = process.cpuUsage();
   const sections: Readonly<Record<string, Readonly<Record<string, string | number>>>> = {
     Server: {
       redis_version: VERSION,
@@ -109,6 +122,10 @@ function describe(isAsked: (section: string) => boolean, client: Client): Uint8A
       pubsubshard_channels: subscriptions.shardChannels.count,
     },
     Replication: { role: MASTER, connected_slaves: 0 },
+    CPU: {
+      used_cpu_sys: (cpu.system / 1e6).toFixed(6),
+      used_cpu_user: (cpu.user / 1e6).toFixed(6),
+    },
     Cluster: { cluster_enabled: 0 },
     Keyspace: keyspaceOf(backend),
   };

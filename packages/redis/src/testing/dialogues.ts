@@ -8,6 +8,18 @@ import { RawClient } from './raw-client.js';
 export const DIALOGUES: Readonly<Record<string, string>> = {
   client: `CLIENT FOO|CLIENT|CLIENT GETNAME a|CLIENT GETNAME|CLIENT SETNAME "a b"|
     CLIENT SETNAME ab|CLIENT GETNAME|CLIENT NO-EVICT on|CLIENT NO-EVICT foo`,
+  'no replies': `CLIENT REPLY x|CLIENT REPLY SKIP|SET a 1|GET a|CLIENT REPLY SKIP|CLIENT REPLY SKIP|
+    INCR a|INCR a|CLIENT REPLY OFF|INCR a|FOO|CLIENT REPLY SKIP|INCR a|INCR a|SUBSCRIBE c|
+    UNSUBSCRIBE|UNSUBSCRIBE|CLIENT REPLY ON|GETDEL a|CLIENT REPLY OFF|RESET|PING`,
+  'other clients': `CLIENT KILL a b|CLIENT KILL ID 0|CLIENT KILL ID 1 SKIPME|CLIENT KILL TYPE x|
+    CLIENT KILL 127.0.0.1:1|CLIENT KILL ID 999999|CLIENT KILL TYPE master SKIPME maybe|
+    CLIENT UNBLOCK x|CLIENT UNBLOCK 999999|CLIENT UNBLOCK 1 x|WAIT x 0|WAIT 0 x|WAIT 0 -1`,
+  'keys of commands': `FOO a|PING a|GET a b|GET a|MSET a 1 b 2|BLPOP a b 0|EVAL x 2 a b c|EVAL x 0|
+    LMPOP 3 a LEFT|BZMPOP 0 2 a b MIN|ZUNIONSTORE c 2 a b|SORT a BY store STORE b|XINFO STREAM a|
+    XREADGROUP GROUP streams c STREAMS a b > >|XREAD COUNT 1 a|LMOVE a b LEFT LEFT`.replace(
+    /(^|\|)\s*/g,
+    '$1COMMAND GETKEYS ',
+  ),
   settings: `CONFIG|CONFIG GET|CONFIG SET a|CONFIG SET foo bar|CONFIG SET databases 3|
     CONFIG SET notify-keyspace-events KEA|CONFIG GET notify-keyspace-events|CONFIG GET no-such|
     CONFIG SET notify-keyspace-events Q|CONFIG SET notify-keyspace-events nKm$g|

@@ -1,0 +1,67 @@
+import type { Command } from '../backend.js';
+import { type CommandFacts, hasArity, NO_KEYS } from '../commands/command.js';
+import { parseInteger } from '../protocol/integers.js';
+import { arrayReply, bulkReply, errorMessage } from '../protocol/replies.js';
+import { isWord } from '../protocol/words.js';
+
+const NO_COMMAND = errorMessage('ERR Invalid command specified');
+const NONE = errorMessage('ERR The command has no key arguments');
+const WRONG_COUNT = errorMessage('ERR Invalid number of arguments specified for command');
+const WRONG_ARGUMENTS = errorMessage('ERR Invalid arguments specified for command');
+
+/** Returns the keys, or undefined if the words are wrong. */
+type Finder = (words: Command) => Command | undefined;
+
+/** The commands whose keys have no fixed positions. */
+const FINDERS = new Map<string, Finder>(
+  (
+    [
+      ['lmpop zmpop sintercard zintercard zunion zinter zdiff', (words) => counted(words, 1)],
+      ['blmpop bzmpop eval evalsha eval_ro evalsha_ro', (words) => counted(words, 2)],
+      ['zunionstore zinterstore zdiffstore', stored],
+      ['xread xreadgroup', streams],
+      ['sort sort_ro', sorted],
+    ] satisfies [string, Finder][]
+  ).flatMap(([names, find]) => names.split(' ').map((name) => [name, find] as const)),
+);
+
+/** Answers `COMMAND GETKEYS`. */
+export function keysReply(command: CommandFacts | undefined, words: Command): Uint8Array {
+  if (command === undefined) return NO_COMMAND;
+  const find = FINDERS.get(command.name);
+  if (find === undefined && command.keys === NO_KEYS) return NONE;
+  if (!hasArity(command, words)) return WRONG_COUNT;
+  const [first, last, step] = command.keys;
+  const end = last < 0 ? words.length + last : last;
+  const isKey = (_: unknown, at: number): boolean =>
+    at >= first && at <= end && (at - first) % step === 0;
+  const keys = find === undefined ? words.filter(isKey) : find(words);
+  return keys === undefined ? WRONG_ARGUMENTS : arrayReply(keys.map(bulkReply));
+}
+
+/** The word at `at` is the number of keys that follow it. */
+function counted(words: Command, at: number): Command | undefined {
+  const end = at + 1 + parseInteger(words[at]!);
+  return end > at && end <= words.length ? words.slice(at + 1, end) : undefined;
+}
+
+function stored(words: Command): Command | undefined {
+  const sources = counted(words, 2);
+  return sources && [words[1]!, ...sources];
+}
+
+function streams(words: Command): Command | undefined {
+  const from = isWord(words[1]!, 'group') ? 4 : 1;
+  const start = 1 + words.findIndex((word, at) => at >= from && isWord(word, 'streams'));
+  const count = (words.length - start) / 2;
+  return start > 0 && count >= 1 ? words.slice(start, start + count) : undefined;
+}
+
+function sorted(words: Command): Command {
+  const keys = [words[1]!];
+  for (let at = 2; at + 1 < words.length; at++) {
+    if (isWord(words[at]!, 'store')) keys[1] = words[++at]!;
+    else if (isWord(words[at]!, 'by') || isWord(words[at]!, 'get')) at++;
+  }
+  return keys;
+}
