@@ -205,7 +205,7 @@ export const STRING_COMMANDS: RandomCommands = [
   [1, (dice) => [dice.pick(['FOO', 'GETX', 'S']), key(dice), value(dice)]],
 ];
 
-export function pattern(dice: Dice): string {
+function pattern(dice: Dice): string {
   const parts = ['*', '?', 'a', 'k', ':', '[a-k]', '[^a]', '[', ']', '\\', '1', '2', '-', '^', 'b'];
   return Array.from({ length: dice.between(1, 5) }, () => dice.pick(parts)).join('');
 }
