@@ -75,9 +75,7 @@ function checkCosts(size: number): void {
 }
 
 test('commands on a few members touch a few pages', () => checkCosts(12_000));
-test('they do at a million members too', { tags: 'long', timeout: 300_000 }, () =>
-  checkCosts(1_000_000),
-);
+test('they do at a million members too', { tags: 'long' }, () => checkCosts(1_000_000));
 
 test('a trim that leaves little of a list touches only the rest, and keeps the expiry', () => {
   const store = new Store().fill('RPUSH list', 12_000);
