@@ -19,7 +19,7 @@ import { importRedis } from './import.js';
 import { Report } from './report.js';
 import { DATABASES, type Move } from './survey.js';
 
-const DEFAULT_TIMEOUT_MS = 60_000;
+const DEFAULT_TIMEOUT_MS = 20_000;
 /** A longer timer of Node fires at once. */
 const MAX_TIMEOUT_MS = 2 ** 31 - 1;
 
@@ -52,7 +52,7 @@ export const importRedisCommand: FurtherCommand = {
         'source-cert': { ...FILE, describe: 'File with a client certificate for the Redis' },
         'source-key': { ...FILE, describe: 'File with the key of that certificate' },
       })
-      .describe('timeout', 'How long to wait for a reply [default: 60s]')
+      .describe('timeout', 'How long to wait for a reply [default: 20s]')
       .hide('endpoints')
       .example([
         ['$0 import-redis redis://old redis://node-1', 'copy all databases'],

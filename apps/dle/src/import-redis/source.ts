@@ -19,6 +19,7 @@ interface Type {
   readonly length: string;
   /** The name, and the words behind the key. */
   readonly whole?: Words;
+  /** Without it, parts are read by rank. dle adds members fastest in that order. */
   readonly scan?: string;
   readonly add: string;
   /** Returns the members in a reply, each as the words that `add` takes. */
@@ -42,7 +43,6 @@ const TYPES: ReadonlyMap<Reply, Type> = new Map<Reply, Type>([
     {
       length: 'ZCARD',
       whole: ['ZRANGE', '0', '-1', 'WITHSCORES'],
-      scan: 'ZSCAN',
       add: 'ZADD',
       members: (words) => pairs(words).map((pair) => pair.toReversed()),
     },
@@ -165,9 +165,10 @@ export class Source {
     if (type === STREAM) return await readStream(server, key, count, take);
     if (type.scan === undefined) {
       for (let first = 0; ; first += count) {
-        const words = await server.call<Words>(['LRANGE', key, `${first}`, `${first + count - 1}`]);
+        const range = type.whole!.toSpliced(1, 2, key, `${first}`, `${first + count - 1}`);
+        const words = await server.call<Words>(range);
+        if (words.length === 0) return;
         await take(writesOf(type, words));
-        if (words.length < count) return;
       }
     }
     let cursor = '0';
