@@ -79,7 +79,9 @@ it('an element is put back if its client leaves while the leader is lost with th
   expect(await redis.lrange('q', 0, -1)).toEqual(['a', 'b']);
 });
 
-it('a command that waits for a leader does not run after its client has left', async () => {
+it('a command that waits for a leader does not run after its client has left', {
+  tags: 'long',
+}, async () => {
   const { cluster, connect } = await startRedisCluster(3);
   const [leaving, redis] = [connect(2), connect(2)];
   await leaving.rpush('q', 'a');
@@ -94,7 +96,9 @@ it('a command that waits for a leader does not run after its client has left', a
   expect([await redis.llen('q'), await redis.llen('taken')]).toEqual([1, 0]);
 });
 
-it('a wait outlasts a time without a leader, and ends when its node is cut off', async () => {
+it('a wait outlasts a time without a leader, and ends when its node is cut off', {
+  tags: 'long',
+}, async () => {
   const { cluster, connect } = await startRedisCluster(3);
   const [waiter, redis] = [connect(3), connect(3)];
   const pop = waiter.blpop('q', 0);
@@ -135,23 +139,27 @@ it('a waiter gets an element that reaches its node in a snapshot', { tags: 'long
   expect(cluster.node(3).internals.consensus!.replica).not.toBe(replica);
 });
 
-it.each([1, 2])('node %d stops only after it has sent what it has popped', async (id) => {
-  const { cluster, connect } = await startRedisCluster(3);
-  const pops = [connect(id), connect(id)].map((waiter) => outcomeOf(waiter.blpop('q', 0)));
-  await untilBlocked(connect(id), 2);
-  const stopped = new Promise<void>((resolve) =>
-    afterNextPop(cluster, (reply) => {
-      resolve(cluster.stopNode(id));
-      void world.sleep(300).then(reply);
-    }),
-  );
-  const redis = connect(3);
-  await redis.rpush('q', 'a', 'b');
-  await stopped;
-  const outcomes = (await Promise.all(pops)).map(String).sort();
-  expect(outcomes).toEqual(['Connection is closed.', 'q,a']);
-  expect(await redis.lrange('q', 0, -1)).toEqual(['b']);
-});
+it.each([1, 2])(
+  'node %d stops only after it has sent what it has popped',
+  { tags: 'long' },
+  async (id) => {
+    const { cluster, connect } = await startRedisCluster(3);
+    const pops = [connect(id), connect(id)].map((waiter) => outcomeOf(waiter.blpop('q', 0)));
+    await untilBlocked(connect(id), 2);
+    const stopped = new Promise<void>((resolve) =>
+      afterNextPop(cluster, (reply) => {
+        resolve(cluster.stopNode(id));
+        void world.sleep(300).then(reply);
+      }),
+    );
+    const redis = connect(3);
+    await redis.rpush('q', 'a', 'b');
+    await stopped;
+    const outcomes = (await Promise.all(pops)).map(String).sort();
+    expect(outcomes).toEqual(['Connection is closed.', 'q,a']);
+    expect(await redis.lrange('q', 0, -1)).toEqual(['b']);
+  },
+);
 
 it('idle waiters cause no attempts, and a push causes few', { tags: 'long' }, async () => {
   const { cluster, connect, redis } = await startRedisCluster(2);

@@ -34,7 +34,7 @@ export function inDatabase<T>(keyspace: Keyspace, database: number, work: () => 
 }
 
 /** `SELECT` in a transaction or a script. It holds for the rest of the step. */
-export function select(words: Command, keyspace: Keyspace): Uint8Array {
+function select(words: Command, keyspace: Keyspace): Uint8Array {
   useDatabase(keyspace, databaseIn(words[1]!));
   return OK;
 }
