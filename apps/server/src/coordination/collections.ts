@@ -72,6 +72,11 @@ export class Collections {
   }
 }
 
+/** Whether `collection` frees space if it replaces `stored`, as after a trim that has copied the rest. */
+export function isSmaller(collection: Collection, stored: StoredCollection): boolean {
+  return collection.pageCount < Collection.summaryOf(stored.head).pageCount;
+}
+
 /** Adds what frees the pages of a collection whose head the entry deletes. */
 export function dropPages(batch: Batch, draft: EntryDraft, { id, head }: StoredCollection): void {
   const { lastPage, pageCount } = Collection.summaryOf(head);

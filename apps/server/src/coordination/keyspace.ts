@@ -25,7 +25,7 @@ import {
   type StoredCollection,
   type StoredLifetime,
 } from '../state/system-keys.js';
-import { Collections, dropPages } from './collections.js';
+import { Collections, dropPages, isSmaller } from './collections.js';
 import { checkOwnedKey, type Lifetimes, lifetimeOf, lifetimeRecord } from './lifetimes.js';
 import { StoredScripts } from './stored-scripts.js';
 
@@ -368,7 +368,10 @@ export class Keyspace {
       const before = record && collectionIn(record.value);
       const after = collection && this.#collections!.write(batch, draft, collection);
       const isSame = before !== undefined && after !== undefined && equalBytes(before.id, after.id);
-      if (isSame && !collection!.hasGrown) draft.putFreeing(key, value!);
+      const shrinks = isSame
+        ? !collection!.hasGrown
+        : before && collection && isSmaller(collection, before);
+      if (shrinks) draft.putFreeing(key, value!);
       else if (value !== undefined) draft.put(key, value, checksum);
       else if (isStored || batch.state.has(key)) draft.delete(key);
       // The request has put the key and deleted it again.

@@ -200,7 +200,7 @@ it('a role limits collections by their keys', async () => {
 it('on full disks, pops and deletes work, and pushes are refused', async () => {
   const { cluster, connect } = await startRedisCluster(3);
   const redis = connect(2);
-  await redis.rpush('list', ...elements(1_000));
+  await redis.rpush('list', ...elements(5_000));
   await redis.expire('list', 1_000);
   await redis.config('SET', 'notify-keyspace-events', 'KEA');
   for (const { vfs } of cluster.disks) vfs.capacityBytes = vfs.usedBytes;
@@ -213,6 +213,8 @@ it('on full disks, pops and deletes work, and pushes are refused', async () => {
   );
   await expect(redis.rpush('list', value)).rejects.toThrow('OOM');
   for (let at = 0; at < 20; at++) expect(await redis.lpop('list')).toBe(element(at));
+  await redis.ltrim('list', 0, 9);
+  expect(await redis.lrange('list', 0, -1)).toEqual(elements(30).slice(20));
   expect(await redis.del('list')).toBe(1);
   await noRecordsAt(cluster, 2);
 });

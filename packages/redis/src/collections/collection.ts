@@ -3,7 +3,7 @@ import { type CollectionHost, Pages } from './pages.js';
 import { Tree } from './tree.js';
 
 /** The types, as `TYPE` names them. A head stores the position in this list. */
-export const COLLECTION_TYPES = ['hash', 'list', 'set', 'zset', 'stream'] as const;
+const COLLECTION_TYPES = ['hash', 'list', 'set', 'zset', 'stream'] as const;
 export type CollectionType = (typeof COLLECTION_TYPES)[number];
 
 /** Whether `items` and `index` have ranks. A type with one entry has no index. */
