@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { BUILD_VERSION } from '@dle/common/internal';
+import { freePorts } from '@dle/server/testing';
 import { nativeStatus } from '@dle/storage';
 import { build as esbuild } from 'esbuild';
 import { rolldown } from 'rolldown';
@@ -17,10 +18,12 @@ import webpack from 'webpack';
 const DIST = fileURLToPath(new URL('../dist', import.meta.url));
 const PROGRAM = `
 import { Client } from '${DIST}/client.js';
+import { once } from 'node:events';
+import { connect } from 'node:net';
 import { createNode } from '${DIST}/server.js';
 import { LogStore, nativeStatus } from '${DIST}/storage.js';
 
-async function main(directory) {
+async function main(directory, redisPort) {
   const store = await LogStore.open(directory + '/store', { segmentSize: 65536 });
   const keys = Array.from({ length: 2_000 }, (_, index) => 'key ' + (index % 10));
   await Promise.all(keys.map((key) => store.put(key, 'x'.repeat(100))));
@@ -30,18 +33,22 @@ async function main(directory) {
 
   const log = [];
   const logger = { debug() {}, info: (_, message) => log.push(message), warn() {}, error() {} };
-  const node = await createNode({ port: 0, dataDir: directory }, { logger });
+  const node = await createNode({ port: 0, redisPort, dataDir: directory }, { logger });
   const { address, version } = node.status();
   const client = new Client({ endpoints: [address] });
   await client.put('greeting', 'hello');
   const greeting = new TextDecoder().decode(await client.get('greeting'));
   await client.close();
+  const socket = connect(redisPort, '127.0.0.1');
+  socket.write('EVAL "return 6 * 7" 0\\r\\n');
+  const script = String(await once(socket, 'data')).trim();
+  socket.destroy();
   await node.close();
   const logs = log.some((message) => message.startsWith('listening on'));
-  console.log(JSON.stringify({ count, version, greeting, logs, native: nativeStatus() }));
+  console.log(JSON.stringify({ count, version, greeting, script, logs, native: nativeStatus() }));
 }
 
-main(process.argv[2]);
+main(process.argv[2], Number(process.argv[3]));
 `;
 
 const place = mkdtempSync(join(tmpdir(), 'dle-bundle-'));
@@ -103,11 +110,12 @@ async function runRolldown(file: string, format: 'esm' | 'cjs'): Promise<string>
   return file;
 }
 
-function run(program: string): object {
+async function run(program: string): Promise<object> {
+  const [port] = await freePorts(1);
   const data = mkdtempSync(join(place, 'data-'));
   // Remove NODE_PATH, so that the program cannot find any package.
   const options = { encoding: 'utf8', env: {}, cwd: data } as const;
-  const { stdout, stderr } = spawnSync(process.execPath, [program, data], options);
+  const { stdout, stderr } = spawnSync(process.execPath, [program, data, `${port}`], options);
   expect(stderr).toBe('');
   return JSON.parse(stdout);
 }
@@ -120,10 +128,11 @@ it.each(Object.entries(BUNDLERS))('a bundle of %s works', async (name, bundle) =
   mkdirSync(folder);
   const program = await bundle(folder);
   if (isBuilt) copyFileSync(addon, join(folder, 'dle-storage.node'));
-  expect(run(program)).toMatchObject({
+  expect(await run(program)).toMatchObject({
     count: 10,
     version: BUILD_VERSION,
     greeting: 'hello',
+    script: ':42',
     logs: true,
     native: { loaded: isBuilt, path: join(folder, 'dle-storage.node') },
   });
@@ -133,5 +142,5 @@ it('the bundle names the file to copy for the native addon', async () => {
   const folder = join(place, 'alone');
   const bundle = BUNDLERS['esbuild, in CommonJS']!;
   const reason = expect.stringMatching(`; copy .*/dle-storage.node to ${folder}$`);
-  expect(run(await bundle(folder))).toMatchObject({ native: { loaded: false, reason } });
+  expect(await run(await bundle(folder))).toMatchObject({ native: { loaded: false, reason } });
 });

@@ -14,6 +14,7 @@ import {
   MIXED_COMMANDS,
   type RedisServer,
   randomScenario,
+  randomScripts,
   startRedis,
 } from '@dle/redis/testing';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -67,6 +68,13 @@ describe.skipIf(!hasRedis())('a cluster answers as redis-server (needs redis-ser
     for (const seed of seeds) {
       const scenario = randomScenario(seed, COMMANDS, MIXED_COMMANDS);
       const difference = await compareServers(redis, actual, scenario);
+      expect(difference, `DLE_REDIS_SEED=${seed}`).toBeUndefined();
+    }
+  });
+
+  test('so do random scripts', async () => {
+    for (const seed of seeds) {
+      const difference = await compareServers(redis, actual, randomScripts(seed, 60));
       expect(difference, `DLE_REDIS_SEED=${seed}`).toBeUndefined();
     }
   });

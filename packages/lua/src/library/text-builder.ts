@@ -1,4 +1,4 @@
-import { allocate } from '../runtime/budget.js';
+import { allocate, work } from '../runtime/budget.js';
 import { MAX_STRING } from '../runtime/operations.js';
 import { fail } from '../runtime/stack.js';
 
@@ -14,6 +14,8 @@ export class TextBuilder {
   #length = 0;
 
   add(piece: string): void {
+    if (piece === '') return;
+    work(40);
     allocate(16 + piece.length);
     this.#length += piece.length;
     if (this.#length > MAX_STRING) fail('string length overflow');

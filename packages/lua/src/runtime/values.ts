@@ -67,6 +67,8 @@ export class LuaFunction {
 
 /** Up to this length, searching `entries` is faster than a map. */
 const SEARCHED_ENTRIES = 16;
+/** A larger map does not fit the caches of the processor. */
+const CACHED_ENTRIES = 20_000;
 const NO_ENTRIES: Value[] = [];
 
 /** Its methods are raw: they ignore the metatable and `isReadOnly`. */
@@ -170,7 +172,7 @@ export class LuaTable {
   #find(key: Value): number {
     if (typeof key === 'string') scan(key);
     if (this.#positions !== undefined) {
-      work(20);
+      work(this.entries.length > CACHED_ENTRIES ? 200 : 20);
       return this.#positions.get(key) ?? -1;
     }
     const { entries } = this;

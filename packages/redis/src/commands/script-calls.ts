@@ -35,7 +35,7 @@ const INFO =
   '\r\n# Replication\r\nrole:master\r\n\r\n# Cluster\r\ncluster_enabled:0\r\n';
 /** Commands of the port that need a connection. */
 const CONNECTION_COMMANDS =
-  'auth client config discard exec function hello multi psubscribe punsubscribe quit reset role ' +
+  'auth client cluster config discard exec function hello multi psubscribe punsubscribe quit reset role ' +
   'ssubscribe subscribe sunsubscribe unsubscribe unwatch watch';
 
 /** A script runs at the leader, away from the port of its client, so these stand in for the port. */

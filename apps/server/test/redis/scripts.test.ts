@@ -1,0 +1,101 @@
+import { createHash } from 'node:crypto';
+import { DleError } from '@dle/common';
+import { onVirtualTime, world } from '@dle/virtual/testing';
+import { expect, it, vi } from 'vitest';
+import { startBusyRedisCluster, startRedisCluster } from './redis-cluster.js';
+
+onVirtualTime();
+
+const shaOf = (source: string) => createHash('sha1').update(source).digest('hex');
+const COUNT = "return redis.call('incr', KEYS[1])";
+
+it('no node and no new leader says NOSCRIPT, until SCRIPT FLUSH', async () => {
+  const { cluster, redis, connect } = await startRedisCluster(3);
+  const loaded = "return redis.call('get', KEYS[1])";
+  expect(await redis.script('LOAD', loaded)).toBe(shaOf(loaded));
+  expect(await redis.eval(COUNT, 1, 'n')).toBe(1);
+  cluster.killNode(1);
+  await cluster.leader();
+  const clients = [connect(2), connect(3)];
+  for (const [at, client] of clients.entries()) {
+    expect(await client.evalsha(shaOf(COUNT), 1, 'n')).toBe(2 + at);
+    expect(await client.evalsha_ro(shaOf(loaded), 1, 'n')).toBe(`${2 + at}`);
+  }
+  await clients[0]!.script('FLUSH');
+  for (const client of clients) {
+    await expect(client.evalsha(shaOf(COUNT), 1, 'n')).rejects.toThrow('NOSCRIPT');
+    await expect(client.evalsha_ro(shaOf(loaded), 1, 'n')).rejects.toThrow('NOSCRIPT');
+  }
+});
+
+it('the writes of a script are one entry, and a script that only reads makes none', async () => {
+  const { cluster, redis } = await startRedisCluster(1);
+  await redis.eval("redis.call('set', 'a', 1) redis.call('rpush', 'b', 1) return 1", 0);
+  const [a, b] = await Promise.all(['a', 'b'].map((key) => cluster.client.entry(key)));
+  expect(a!.revision).toBe(b!.revision);
+  const reading = "return redis.call('lrange', 'b', 0, -1)";
+  await redis.script('LOAD', reading);
+  const { applied } = cluster.node(1).status();
+  expect(await redis.eval(reading, 0)).toEqual(['1']);
+  expect(await redis.evalsha(shaOf(reading), 0)).toEqual(['1']);
+  expect(await redis.eval_ro('return 5', 0)).toBe(5);
+  expect(cluster.node(1).status().applied).toBe(applied);
+});
+
+it('a script whose answer is lost counts once, and publishes once', async () => {
+  const { cluster, connect } = await startRedisCluster(2);
+  const [redis, subscriber] = [connect(2), connect(1)];
+  const heard: string[] = [];
+  subscriber.on('message', (_channel, message) => heard.push(message));
+  await subscriber.subscribe('counts');
+  const { coordinator } = cluster.node(1).internals.consensus!;
+  const run = coordinator.run.bind(coordinator);
+  const lost = new DleError('DLE_OUTCOME_UNKNOWN', 'the answer is lost', { effect: 'unknown' });
+  let attempts = 0;
+  vi.spyOn(coordinator, 'run').mockImplementation((call, settle) => {
+    run(call, attempts++ < 2 ? () => settle(lost) : settle);
+  });
+  const source = "local n = redis.call('incr', 'n') redis.call('publish', 'counts', n) return n";
+  expect(await redis.eval(source, 0)).toBe(1);
+  expect(attempts).toBe(3);
+  expect(await redis.eval(source, 0)).toBe(2);
+  await world.until('the second message', () => heard.includes('2'));
+  expect(heard).toEqual(['1', '2']);
+});
+
+it('a script reaches no key outside the role of its caller, and then changes nothing', async () => {
+  const adminToken = 'a'.repeat(32);
+  const { cluster, redis, connect } = await startRedisCluster(2, { adminToken });
+  await using admin = cluster.newClient({ token: adminToken });
+  await admin.access.setRole('app', { read: ['public/', 'own/'], write: ['own/'] });
+  const app = connect(2, (await admin.access.createToken({ role: 'app' })).token);
+  await redis.mset('public/a', 'open', 'secret', 'hidden');
+  expect(await app.eval("return redis.call('get', 'public/a')", 0)).toBe('open');
+  for (const call of ["'get', 'secret'", "'set', 'public/a', 1", "'keys', '*'", "'flushall'"]) {
+    const source = `redis.call('set', 'own/a', 1) return {pcall(redis.pcall, ${call})}`;
+    await expect(app.eval(source, 0)).rejects.toThrow('NOPERM');
+  }
+  await expect(app.eval_ro("return redis.call('get', 'secret')", 0)).rejects.toThrow('NOPERM');
+  await expect(app.script('FLUSH')).rejects.toThrow('NOPERM');
+  expect(await redis.mget('own/a', 'public/a')).toEqual([null, 'open']);
+});
+
+it.each([
+  ['a loop', 'while true do end'],
+  ['a loop around pcall', 'while true do pcall(function() while true do end end) end'],
+  ['a pattern', "string.find(('a'):rep(50), ('a*'):rep(50) .. 'b')"],
+  ['memory', "pcall(string.rep, 'x', 2 ^ 30)"],
+])('a script that runs away in %s changes nothing', { tags: 'long' }, async (_name, source) => {
+  const { redis } = await startBusyRedisCluster(1);
+  const replies = await redis
+    .pipeline()
+    .incr('n')
+    .eval(`redis.call('set', 'n', 100) ${source}`, 0)
+    .incr('n')
+    .exec();
+  expect(replies!.map(([error, reply]) => error?.message ?? reply)).toEqual([
+    1,
+    expect.stringMatching(/^ERR DLE_LIMIT .*has changed nothing/),
+    2,
+  ]);
+});
