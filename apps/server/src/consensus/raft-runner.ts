@@ -64,6 +64,7 @@ export interface RaftRunnerOptions {
   readonly electionTimeoutMs: number;
   readonly heartbeatIntervalMs: number;
   readonly core?: CoreTuning | undefined;
+  readonly maxStepKeys?: number | undefined;
   /** Called with each new state, and when the term or the leader has changed. */
   readonly entered: (state: MemberState) => void;
   /** Called when the store could not be read for a request. */
@@ -129,11 +130,11 @@ export class RaftRunner {
         maxProposalBytes: MAX_PROPOSAL_BYTES,
       },
     );
-    const { failedToRead } = this.#options;
+    const { failedToRead, maxStepKeys } = this.#options;
     const drift = core?.maxClockDriftPercent ?? DEFAULT_RAFT_CONFIG.maxClockDriftPercent;
     const { store, counts } = replica;
     const polls = new LongPolls({ clock, turns, hasLeader: () => raft.core.leader !== 0 });
-    const parts = { clock, turns, store, polls };
+    const parts = { clock, turns, store, polls, maxStepKeys };
     const watches = new Watches({ ...parts, random });
     const awaitChange = watches.awaitChange.bind(watches);
     const coordinator = new Coordinator(

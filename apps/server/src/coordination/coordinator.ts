@@ -72,6 +72,8 @@ export interface CoordinatorComponents extends WorkComponents {
   readonly polls: LongPolls;
   readonly raft: RaftNode<LogProposal>;
   readonly store: LogStore;
+  /** See `StepsWriteComponents`. */
+  readonly maxStepKeys?: number | undefined;
   /** Called when the store could not be read. */
   readonly failed: (error: DleError) => void;
   /** Calls `changed` once, after the next change in `range` or earlier. */
@@ -130,7 +132,8 @@ export class Coordinator {
     const parts = { clock, sessions, lifetimes, keyspaceOf, push, failed };
     const pushFirst = this.#writes.pushFirst.bind(this.#writes);
     const longSteps = new LongSteps(components);
-    this.#writeParts = { ...parts, random: components.random, pushFirst, longSteps };
+    const { random, maxStepKeys } = components;
+    this.#writeParts = { ...parts, random, pushFirst, longSteps, maxStepKeys };
     this.#sweeper = new PageSweeper({ store, counts, push });
     this.#locks = new Locks({ ...parts, polls });
     const appliedKeys = (): Keyspace => this.appliedKeys(this.#timeNow(true));

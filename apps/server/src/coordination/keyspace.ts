@@ -1,5 +1,5 @@
-import { compareBytes, type DleError, equalBytes } from '@dle/common';
-import { latin1 } from '@dle/common/internal';
+import { type Clock, compareBytes, type DleError, equalBytes } from '@dle/common';
+import { latin1, timeOfDayOn } from '@dle/common/internal';
 import {
   checkKeyLength,
   checkValueLength,
@@ -112,6 +112,7 @@ export class Keyspace {
   hasDatabases = false;
   /** The limit for the changed keys. */
   maxKeys: number = MAX_CALL_KEYS;
+  readonly #clock: Clock;
   readonly #lifetimes: Lifetimes;
   readonly #state: KeyState;
   #time: KnownTime | (() => KnownTime);
@@ -133,6 +134,7 @@ export class Keyspace {
     state: KeyState,
     time: KnownTime | (() => KnownTime),
   ) {
+    this.#clock = components.clock;
     this.#lifetimes = components.lifetimes;
     this.#state = state;
     this.#time = time;
@@ -142,6 +144,11 @@ export class Keyspace {
   get time(): KnownTime {
     if (typeof this.#time === 'function') this.#time = this.#time();
     return this.#time;
+  }
+
+  /** That of the leader, as far as this node knows it. */
+  get timeOfDay(): number {
+    return this.time.now.day ?? timeOfDayOn(this.#clock);
   }
 
   /** Whether the request has taken a key as expired that only the leader can declare so. */

@@ -1,4 +1,4 @@
-import { compareBytes, EMPTY_BYTES, prefixEnd, type Random, timeOfDay } from '@dle/common';
+import { compareBytes, EMPTY_BYTES, prefixEnd, type Random } from '@dle/common';
 import { type KeyBounds, MAX_CALL_BYTES, MAX_CALL_KEYS } from '@dle/protocol';
 import {
   type Collection,
@@ -59,7 +59,7 @@ export class RedisKeyspace implements CommandKeyspace, CollectionStore {
   }
 
   get now(): number {
-    this.#now ??= this.keys.time.now.day ?? timeOfDay();
+    this.#now ??= this.keys.timeOfDay;
     return this.#now;
   }
 

@@ -141,6 +141,8 @@ export interface StepsWriteComponents {
   readonly push: (write: Write) => void;
   readonly pushFirst: (write: Write) => void;
   readonly longSteps: LongSteps;
+  /** The limit for the keys that a step changes, unless it is a long one. */
+  readonly maxStepKeys?: number | undefined;
 }
 
 /**
@@ -195,14 +197,12 @@ export class StepsWrite implements Write {
   }
 
   #run(batch: Batch, slot: Slot | undefined, permissions: Permissions | undefined): void {
-    const { keyspaceOf, sessions, random } = this.#components;
+    const { keyspaceOf, sessions, random, maxStepKeys = MAX_CALL_KEYS } = this.#components;
     const { state } = batch;
     const begin = (): RedisKeyspace => {
       const keys = keyspaceOf(state);
-      if (this.#turn !== undefined) {
-        keys.work.allow(this.#turn.remainingMs());
-        keys.maxKeys = MAX_LONG_KEYS;
-      }
+      if (this.#turn !== undefined) keys.work.allow(this.#turn.remainingMs());
+      keys.maxKeys = this.#turn === undefined ? maxStepKeys : MAX_LONG_KEYS;
       return new RedisKeyspace(keys, permissions, random);
     };
     let run = runSteps(this.#call, begin, state);

@@ -123,6 +123,7 @@ export class ClusterMember {
           maxLogBytes: Math.max(DEFAULT_RAFT_CONFIG.maxLogBytes, 4 * logRetentionBytes),
           ...tuning?.core,
         },
+        maxStepKeys: tuning?.maxStepKeys,
         entered: (state) => this.#entered(state),
         reconfigured: () => this.#updateConfiguration(),
         // Deferred, because a repair can stop Raft, which is in the middle of a step.

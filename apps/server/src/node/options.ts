@@ -125,6 +125,8 @@ export interface NodeComponents {
     readonly store?: Omit<LogStoreOptions, 'segmentSize' | 'replicated'>;
     readonly core?: CoreTuning;
     readonly snapshotChunkBytes?: number;
+    /** A Redis step that changes more keys has to run as a long step. */
+    readonly maxStepKeys?: number;
   };
 }
 
