@@ -13,6 +13,7 @@ const HELP = `Simulates whole clusters and their clients with faults, and checks
   --seed S         run only this seed
   --trace          print the events of the run
   --hash           print the hash of the history of each seed
+  --redis          run Redis clients with every seed, and not with one in six
   --events N       events of the phase with faults, for each node (1500)
   --prefix N       end that phase after N events of all nodes
   --without LIST   skip the faults with these numbers, for example 1,3-7
@@ -41,6 +42,7 @@ async function main(): Promise<void> {
       seed: { type: 'string' },
       trace: { type: 'boolean', default: false },
       hash: { type: 'boolean', default: false },
+      redis: { type: 'boolean', default: false },
       events: { type: 'string' },
       prefix: { type: 'string' },
       without: { type: 'string', default: '' },
@@ -55,7 +57,8 @@ async function main(): Promise<void> {
   const events = values.events === undefined ? undefined : wholeNumber('--events', values.events);
   const prefix = values.prefix === undefined ? undefined : wholeNumber('--prefix', values.prefix);
   const trace = values.trace ? print : undefined;
-  const options = { events, prefix, without: new Set(parseList(values.without)) };
+  const { redis } = values;
+  const options = { events, redis, prefix, without: new Set(parseList(values.without)) };
   // The result of a seed must not depend on the addon. This must come before any import that loads
   // it.
   process.env.DLE_NATIVE = '0';
@@ -82,7 +85,7 @@ async function main(): Promise<void> {
       interrupted.abort();
     });
     const { signal } = interrupted;
-    await runOnAllCores({ first, count, jobs, untilFailure, signal }, { events }, done);
+    await runOnAllCores({ first, count, jobs, untilFailure, signal }, { events, redis }, done);
     clearInterval(progress);
   } else done(await runSeed(first, { ...options, trace }));
   const seconds = (performance.now() - started) / 1_000;

@@ -43,7 +43,27 @@ export interface Plan {
   readonly workload: WorkloadPlan;
   readonly operator: OperatorPlan;
   readonly coordination: CoordinationPlan;
+  /** Only in runs with Redis clients. */
+  readonly redis?: RedisPlan;
 }
+
+export interface RedisPlan {
+  /** Clients that each have keys of one type to themselves. */
+  readonly owners: readonly OwnedType[];
+  /** For each queue, how its consumers take from it. */
+  readonly queues: readonly Take[];
+  /** Number of consumers of each queue. */
+  readonly consumers: number;
+  /** Number of clients that run scripts. */
+  readonly tellers: number;
+  readonly maxMemberBytes: number;
+  readonly maxRestMs: number;
+  /** Seed for the random numbers of these clients. */
+  readonly seed: number;
+}
+
+export type OwnedType = 'hash' | 'list' | 'zset';
+export type Take = 'BLPOP' | 'BLMOVE' | 'XREADGROUP';
 
 export interface WorkloadPlan {
   /** Number of clients that follow the leader. */

@@ -19,7 +19,7 @@ export interface ManySeeds {
 /** Runs many seeds on several threads. Calls `done` for each result, in any order. */
 export async function runOnAllCores(
   { first, count, jobs, untilFailure, signal }: ManySeeds,
-  options: Pick<SimulationOptions, 'events'>,
+  options: Pick<SimulationOptions, 'events' | 'redis'>,
   done: (report: SeedReport) => void,
 ): Promise<void> {
   let next = first;

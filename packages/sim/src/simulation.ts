@@ -26,11 +26,15 @@ import { SimCluster } from './cluster/sim-cluster.js';
 import { Nemesis } from './faults/nemesis.js';
 import { OneFault } from './faults/one-fault.js';
 import { drawPlan, type Plan } from './plan.js';
+import { pageProblems } from './redis/page-problems.js';
+import { hasRedisClients, withRedisClients } from './redis/redis-plan.js';
 
 const OPERATOR_HOST = 509;
 /** Events with faults for each node, and the largest number of nodes that count. */
 const EVENTS = 1_500;
 const MOST_NODES = 5;
+/** Collections need more events to grow. */
+const EVENTS_WITH_REDIS = 3_000;
 /**
  * Longest time until an undisturbed cluster is at rest. It includes timeouts of broken connections.
  */
@@ -42,14 +46,18 @@ const TIMEOUTS_TO_TAKE_OVER = 30;
 const MS_TO_FIND_ANOTHER = 10_000;
 /** Longest time until every client operation has ended. */
 const CLIENTS_END_MS = 30_000;
+/** Redis clients empty their queues and read all their keys at the end. */
+const REDIS_CLIENTS_END_MS = 120_000;
 const CLOSE_MS = 30_000;
 const VERIFY_MS = 60_000;
 /** Interval between checks of the whole cluster, which take a while. */
 const LOOK_EVERY_MS = 5;
 
 export interface SimulationOptions {
-  /** Events with faults for each node. Default 1,500. */
+  /** Events with faults for each node. Default 1,500, and 3,000 with Redis clients. */
   readonly events?: number | undefined;
+  /** Gives the run Redis clients, whatever its seed is. */
+  readonly redis?: boolean | undefined;
   /** Ends the phase with faults after this number of events. The history before does not change. */
   readonly prefix?: number | undefined;
   /** Numbers of faults to skip. The others stay the same. */
@@ -80,8 +88,9 @@ export interface SimulationResult {
 
 /** Returns the command that runs a seed again with a trace. */
 export function commandFor(seed: number, options: SimulationOptions): string {
-  const { events, prefix, without } = options;
+  const { events, redis, prefix, without } = options;
   const words = ['pnpm sim', '--seed', seed];
+  if (redis === true) words.push('--redis');
   if (events !== undefined) words.push('--events', events);
   if (prefix !== undefined) words.push('--prefix', prefix);
   if (without !== undefined && without.size > 0) {
@@ -157,7 +166,9 @@ class Simulation {
     this.#seed = seed;
     this.#runHistory = runHistory;
     const dice = new Dice(seed, 0);
-    this.#plan = drawPlan(dice, new Dice(seed, 1));
+    const plan = drawPlan(dice, new Dice(seed, 1));
+    const hasRedis = options.redis === true || hasRedisClients(seed);
+    this.#plan = hasRedis ? withRedisClients(plan, new Dice(seed, 2)) : plan;
     this.#options = options;
     const { wrapDisk = (vfs: MemVfs) => vfs } = options;
     const components = { dice, runHistory, coverage: this.#coverage, wrapDisk };
@@ -185,7 +196,8 @@ class Simulation {
     workload.becomeUndisturbed();
     await this.#within(CLIENTS_END_MS, 'finish its faults', () => !workload.isDisturbed);
     workload.stop();
-    await this.#within(CLIENTS_END_MS, 'end its operations', () => workload.working === 0);
+    const endMs = this.#plan.redis ? REDIS_CLIENTS_END_MS : CLIENTS_END_MS;
+    await this.#within(endMs, 'end its operations', () => workload.working === 0);
     await this.#eventually(
       () => `release ${JSON.stringify(workload.leftovers)}`,
       () => workload.leftovers.length === 0,
@@ -216,7 +228,7 @@ class Simulation {
     const { prefix = Number.POSITIVE_INFINITY, without = new Set() } = this.#options;
     const components = { cluster, clientHosts: [...workload.hosts, OPERATOR_HOST], mayWipe };
     this.#nemesis = new Nemesis(components, this.#plan, { without });
-    const perNode = this.#options.events ?? EVENTS;
+    const perNode = this.#options.events ?? (this.#plan.redis ? EVENTS_WITH_REDIS : EVENTS);
     const end = Math.min(
       time.events + perNode * Math.min(cluster.machines.length, MOST_NODES),
       prefix,
@@ -394,6 +406,7 @@ class Simulation {
 
   #audit(said: readonly string[]): void {
     const contents = new Map<number, Map<string, Uint8Array>>();
+    const ofPages: string[] = [];
     for (const machine of membersOf(this.#cluster)) {
       const { id, name, node } = machine;
       if (this.#cluster.removed.has(machine)) {
@@ -403,10 +416,12 @@ class Simulation {
       this.#cluster.invariants.compare(machine, store);
       const content = [...contentOf(store)].filter(([key]) => isOfPlainClients(key));
       contents.set(id, new Map(content));
+      if (this.#plan.redis) ofPages.push(...pageProblems(name, store, this.#coverage));
     }
     const { ledger } = this.#cluster.invariants;
     const problems = [
       ...said,
+      ...ofPages,
       ...writeProblems(this.#history.operations, ledger),
       ...audit(this.#history, contents),
     ];

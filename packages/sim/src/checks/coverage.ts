@@ -97,6 +97,17 @@ const EVENTS = [
   'client: sleep',
   'client: cutOff',
   'client: abandon',
+  'redis: command answered',
+  'redis: command refused',
+  'redis: command refused by a full disk',
+  'redis: command of unknown outcome',
+  'redis: collection compared',
+  'redis: element delivered',
+  'redis: element lost with its reply',
+  'redis: script run',
+  'redis: long step run',
+  'redis: tree of three levels',
+  'redis: pages swept',
 ] as const;
 
 export type SimEvent = (typeof EVENTS)[number];

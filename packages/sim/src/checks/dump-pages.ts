@@ -42,7 +42,9 @@ export class DumpPages {
     }
     if (index !== this.#index) return `the index changed from ${this.#index} to ${index}`;
     if (pairs.length > maxBytes && count > 1) return `${pairs.length} bytes in a page`;
-    if (count === 0 && cursor !== undefined) return 'an empty page before the last one';
+    if (count === 0 && cursor !== undefined && !this.#mayOmitKeys()) {
+      return 'an empty page before the last one';
+    }
     return this.#compare(pairs) ?? (cursor === undefined ? this.#missing() : undefined);
   }
 
@@ -62,11 +64,21 @@ export class DumpPages {
     return undefined;
   }
 
+  /** A page is empty if the node has read only collections and expired keys for it. */
+  #mayOmitKeys(): boolean {
+    return this.#ledger.writes.some(
+      ({ key, index, isCollection }) =>
+        index <= this.#index! && (isCollection || this.#mayHaveExpired(key)),
+    );
+  }
+
+  #mayHaveExpired(key: string): boolean {
+    return this.#rules.isStale && this.#ledger.hasDeadline(key, this.#index!);
+  }
+
   #missing(): string | undefined {
-    const mayHaveExpired = (key: string): boolean =>
-      this.#rules.isStale && this.#ledger.hasDeadline(key, this.#index!);
     const missing = [...this.#state.keys()].filter(
-      (key) => !this.#found.has(key) && !mayHaveExpired(key),
+      (key) => !this.#found.has(key) && !this.#mayHaveExpired(key),
     );
     return missing.length === 0 ? undefined : `missing: ${missing.join(', ')} at ${this.#index}`;
   }

@@ -3,7 +3,7 @@ import { SESSION_ID_BYTES } from '@dle/protocol';
 import { nameOfPayload } from '@dle/server/testing';
 import { RecordKind } from '@dle/storage/internal';
 import type { Store } from './state.js';
-import { isSystemKey, systemKey } from './system-records.js';
+import { isOfRedis, isSystemKey, partsOf, systemKey } from './system-records.js';
 
 /** The effect of an entry on a key of clients. */
 export interface Write {
@@ -11,6 +11,8 @@ export interface Write {
   readonly key: string;
   /** The name of the value. Undefined for a delete. */
   readonly value: string | undefined;
+  /** Whether the value is the label of a Redis collection. */
+  readonly isCollection: boolean;
 }
 
 export interface LedgerRecord {
@@ -87,12 +89,12 @@ export class Ledger {
     this.#index = commit;
   }
 
-  /** Returns the keys of clients after the entry at `index`. */
+  /** Returns the keys of clients after the entry at `index`, without Redis collections. */
   stateAt(index: number): Pairs {
     const pairs = new Map<string, string>();
     for (const write of this.#writes) {
       if (write.index > index) break;
-      if (write.value === undefined) pairs.delete(write.key);
+      if (write.value === undefined || write.isCollection) pairs.delete(write.key);
       else pairs.set(write.key, write.value);
     }
     return pairs;
@@ -102,8 +104,8 @@ export class Ledger {
   hasDeadline(key: string, index: number): boolean {
     const written = this.#writes.findLast((write) => write.key === key && write.index <= index);
     const { records = [] } = this.#entries.find((entry) => entry.index === written?.index) ?? {};
-    const lifetime = records.find((record) => record.key === systemKey('lifetime', key))?.value;
-    return lifetime !== undefined && lifetime.length !== SESSION_ID_BYTES;
+    const length = lifetimeIn(records, key)?.lifetime.length ?? 0;
+    return length > 0 && length !== SESSION_ID_BYTES;
   }
 
   /** Whether `key` had a time to live after some entry from `least` on. */
@@ -130,7 +132,17 @@ export class Ledger {
       if (value === undefined) this.#keys.delete(key);
       else this.#keys.add(key);
       if (isSystemKey(key)) continue;
-      this.#writes.push({ index, key, value: value && nameOfPayload(value) });
+      const isCollection = isOfRedis(key) && !!lifetimeIn(entry.records, key)?.idAndHead;
+      this.#writes.push({ index, key, value: value && nameOfPayload(value), isCollection });
     }
   }
+}
+
+/** Returns the lifetime record that an entry has written with `key`. */
+function lifetimeIn(
+  records: readonly LedgerRecord[],
+  key: string,
+): ReturnType<typeof partsOf> | undefined {
+  const value = records.find((record) => record.key === systemKey('lifetime', key))?.value;
+  return value && partsOf(value);
 }

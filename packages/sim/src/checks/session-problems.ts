@@ -1,6 +1,6 @@
 import { reliesOn, type SessionTenure } from '../clients/tenures.js';
 import type { Ledger } from './ledger.js';
-import { isSystemKey, nameIn, systemKey } from './system-records.js';
+import { isOfRedis, isSystemKey, nameIn, systemKey } from './system-records.js';
 
 /** Checks that no session ends while its client relies on it, unless the client was paused. */
 export function sessionProblems(ledger: Ledger, sessions: readonly SessionTenure[]): string[] {
@@ -38,13 +38,15 @@ export function slotProblems(ledger: Ledger): string[] {
 
 /** Size of a session id in bytes. */
 const SESSION_ID_BYTES = 12;
+const LASTING = ['clock', 'page', 'script', 'events'] as const;
 
 /**
- * Returns the locks, deadlines and session keys that still exist after all clients have ended.
+ * Returns the locks, deadlines, session keys and deleted collections that still exist after all
+ * clients have ended.
  * `areSessionsOver` says that even the sessions of abandoned clients must have expired.
  */
 export function leftovers(keys: ReadonlySet<string>, areSessionsOver: boolean): string[] {
-  const system = [...keys].filter((key) => isSystemKey(key) && nameIn('clock', key) === undefined);
+  const system = [...keys].filter((key) => isSystemKey(key) && !isLasting(key));
   if (areSessionsOver) return system;
   const sessions = new Set<string>();
   for (const key of system) {
@@ -63,4 +65,10 @@ export function leftovers(keys: ReadonlySet<string>, areSessionsOver: boolean): 
     if (kept.has(key) || nameIn('session', key) !== undefined) return false;
     return !isLive(nameIn('slot', key) ?? '');
   });
+}
+
+/** Whether the record may outlive all clients. `pageProblems` looks at heads and pages. */
+function isLasting(key: string): boolean {
+  if (isOfRedis(nameIn('lifetime', key) ?? key)) return true;
+  return LASTING.some((kind) => nameIn(kind, key) !== undefined);
 }

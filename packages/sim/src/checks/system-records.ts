@@ -10,6 +10,10 @@ const LETTERS = {
   deadline: 'd',
   lock: 'l',
   clock: 'c',
+  page: 'p',
+  dropped: 'z',
+  script: 'y',
+  events: 'e',
 } as const;
 
 export type SystemRecord = keyof typeof LETTERS;
@@ -27,4 +31,23 @@ export function systemKey(kind: SystemRecord, name: string): string {
 export function nameIn(kind: SystemRecord, key: string): string | undefined {
   const mark = PREFIX + LETTERS[kind];
   return key.startsWith(mark) ? key.slice(mark.length) : undefined;
+}
+
+/** Prefix of the keys that only the Redis clients change. */
+export const OF_REDIS = 'r/';
+/** The keys of the Redis databases from 1 on have their number in place of a letter. */
+const DATABASES = 16;
+/** A lifetime record with a collection is longer than all others. */
+const MIN_COLLECTION_BYTES = 18;
+
+/** Whether a stored key is one of the Redis clients, in any database. */
+export function isOfRedis(key: string): boolean {
+  return isSystemKey(key) ? key.charCodeAt(PREFIX.length) < DATABASES : key.startsWith(OF_REDIS);
+}
+
+/** Returns the parts of a lifetime record. Only a Redis collection has an id and a head. */
+export function partsOf(record: Uint8Array): { lifetime: Uint8Array; idAndHead?: Uint8Array } {
+  if (record.length < MIN_COLLECTION_BYTES) return { lifetime: record };
+  const end = 1 + record[0]!;
+  return { lifetime: record.subarray(1, end), idAndHead: record.subarray(end) };
 }

@@ -1,14 +1,14 @@
 import type { Operation } from '@dle/server/testing';
 import type { Ledger, Write } from './ledger.js';
 import { COORDINATED } from './replay.js';
-import { isSystemKey } from './system-records.js';
+import { isOfRedis, isSystemKey } from './system-records.js';
 
 /** Most examples in the report of a broken cluster. */
 const MOST_PROOFS = 5;
 
 /** Whether only plain puts and deletes write `key`, so that the history contains all of them. */
 export function isOfPlainClients(key: string): boolean {
-  return !isSystemKey(key) && !key.startsWith(COORDINATED);
+  return !isSystemKey(key) && !key.startsWith(COORDINATED) && !isOfRedis(key);
 }
 
 /**

@@ -13,6 +13,7 @@ import type { Life } from '@dle/virtual';
 import type { SimEvent } from '../checks/coverage.js';
 import type { SimCluster } from '../cluster/sim-cluster.js';
 import type { Plan, WorkloadPlan } from '../plan.js';
+import { RedisClients } from '../redis/redis-clients.js';
 import { EXPECTED_CODES } from './call-log.js';
 import { Coordination } from './coordination.js';
 import { Reader } from './reader.js';
@@ -73,6 +74,7 @@ export class Workload {
   readonly #probe: StaleReadProbe;
   readonly #reader: Reader;
   readonly #coordination: Coordination;
+  readonly #redis: RedisClients | undefined;
   /** For each client that follows the leader, when its last successful operation began. */
   readonly #served: number[] = [];
   #maxRestMs: number;
@@ -80,7 +82,11 @@ export class Workload {
   #stopped = false;
   #working = 0;
 
-  constructor(cluster: SimCluster, history: History, { workload: plan, coordination }: Plan) {
+  constructor(
+    cluster: SimCluster,
+    history: History,
+    { workload: plan, coordination, redis }: Plan,
+  ) {
     this.#cluster = cluster;
     this.#history = history;
     this.#plan = plan;
@@ -91,8 +97,9 @@ export class Workload {
     this.#probe = new StaleReadProbe(cluster, history, PROBE_HOST);
     this.#reader = new Reader(cluster, history, READER_HOST, 2 * plan.maxValueBytes);
     this.#coordination = new Coordination(cluster, coordination);
+    this.#redis = redis && new RedisClients(cluster, redis);
     const own = Array.from({ length: count }, (_, at) => FIRST_HOST + at);
-    this.hosts = [...own, ...this.#coordination.hosts];
+    this.hosts = [...own, ...this.#coordination.hosts, ...(this.#redis?.hosts ?? [])];
   }
 
   /** Wrong answers. */
@@ -102,6 +109,7 @@ export class Workload {
       ...this.#probe.problems,
       ...this.#reader.problems,
       ...this.#coordination.problems,
+      ...(this.#redis?.problems ?? []),
     ];
   }
 
@@ -121,8 +129,8 @@ export class Workload {
 
   /** Number of clients that have not ended. */
   get working(): number {
-    const others = [this.#probe, this.#reader, this.#coordination];
-    return this.#working + others.filter(({ isWorking }) => isWorking).length;
+    const others = [this.#probe, this.#reader, this.#coordination, this.#redis];
+    return this.#working + others.filter((other) => other?.isWorking).length;
   }
 
   /** Whether each client that follows the leader has had a successful operation since then. */
@@ -140,6 +148,7 @@ export class Workload {
     const mostBytes = Math.ceil((bytesPerMs * this.#maxRestMs) / (followers + pinned));
     this.#maxValueBytes = Math.min(maxValueBytes, mostBytes);
     this.#coordination.calmDown();
+    this.#redis?.calmDown();
   }
 
   /** Starts no new operations. */
@@ -148,6 +157,7 @@ export class Workload {
     void this.#probe.stop();
     this.#reader.stop();
     this.#coordination.stop();
+    this.#redis?.stop();
   }
 
   #begin(at: number, host: number): void {

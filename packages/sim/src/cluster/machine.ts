@@ -12,6 +12,7 @@ import type { Plan } from '../plan.js';
 import { Device } from './device.js';
 
 const PORT = 9_001;
+export const REDIS_PORT = 6_379;
 /** Largest value of a process clock at its start, in milliseconds. */
 const MAX_START_MS = 1_000_000;
 
@@ -106,7 +107,7 @@ export class Machine {
 
   start(): void {
     const { network, dice, wrapDisk, born } = this.#components;
-    const { options, tuning } = this.#plan;
+    const { options, tuning, redis } = this.#plan;
     if (this.vfs.down) this.vfs.restart();
     network.powerOn(this.id);
     const life = this.#begin();
@@ -125,6 +126,7 @@ export class Machine {
         host: addressOf(this.id),
         insecure: true,
         port: PORT,
+        ...(redis && { redisPort: REDIS_PORT }),
         peers: this.#peers,
         join: this.isSpare,
         dataDir: '/data',

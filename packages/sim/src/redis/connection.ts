@@ -1,0 +1,102 @@
+import { latin1 } from '@dle/common/internal';
+import type { Socket } from '@dle/net';
+import { addressOf, type Life } from '@dle/virtual';
+import { type Machine, REDIS_PORT } from '../cluster/machine.js';
+import type { SimCluster } from '../cluster/sim-cluster.js';
+
+export type Words = readonly (string | number)[];
+export type Reply = string | number | null | { readonly error: string } | readonly Reply[];
+
+/** A client that waits sends an empty line so often, in election timeouts. */
+const KEEP_ALIVE_TIMEOUTS = 5;
+
+/** A connection to the Redis port of one node, for one command at a time. */
+export class Connection {
+  readonly machine: Machine;
+  readonly #cluster: SimCluster;
+  readonly #life: Life;
+  readonly #socket: Socket;
+  #received = '';
+  #settle: (reply: Reply | undefined) => void = () => {};
+
+  constructor(cluster: SimCluster, life: Life, host: number, machine: Machine) {
+    this.machine = machine;
+    this.#cluster = cluster;
+    this.#life = life;
+    const sockets = cluster.network.socketsOf(life, host);
+    this.#socket = sockets.connect({ host: addressOf(machine.id), port: REDIS_PORT });
+    this.#socket.on('data', (bytes) => this.#receive(latin1(bytes)));
+    this.#socket.on('end', () => this.close());
+    this.#socket.on('error', () => this.close());
+  }
+
+  get isClosed(): boolean {
+    return this.#socket.destroyed;
+  }
+
+  /** Resolves with undefined if the connection ends first. A timeout closes it. */
+  send(words: Words, timeoutMs: number): Promise<Reply | undefined> {
+    const parts = words.map((word) => `$${`${word}`.length}\r\n${word}\r\n`);
+    this.#socket.write(Buffer.from(`*${words.length}\r\n${parts.join('')}`, 'latin1'));
+    const { clock } = this.#life;
+    let cancel: () => void;
+    // As a keep-alive of TCP, the line finds out that the other end is gone.
+    const keepAlive = (): void => {
+      cancel = clock.setTimer(() => {
+        this.#socket.write(Buffer.from('\r\n'));
+        keepAlive();
+      }, this.#cluster.timeouts(KEEP_ALIVE_TIMEOUTS));
+    };
+    if (timeoutMs === Number.POSITIVE_INFINITY) keepAlive();
+    else cancel = clock.setTimer(() => this.close(), timeoutMs);
+    return new Promise((resolve) => {
+      this.#settle = (reply) => {
+        cancel();
+        resolve(reply);
+      };
+    });
+  }
+
+  close(): void {
+    this.#socket.destroy();
+    this.#settle(undefined);
+  }
+
+  #receive(text: string): void {
+    this.#received += text;
+    const parsed = parse(this.#received, 0);
+    if (parsed === undefined) return;
+    this.#received = this.#received.slice(parsed.end);
+    this.#settle(parsed.reply);
+  }
+}
+
+/** Reads a reply of RESP 2. Undefined if it is not complete. */
+function parse(text: string, start: number): { reply: Reply; end: number } | undefined {
+  const lineEnd = text.indexOf('\r\n', start);
+  if (lineEnd < 0) return undefined;
+  const [kind, line] = [text[start], text.slice(start + 1, lineEnd)];
+  const number = Number(line);
+  let end = lineEnd + 2;
+  if (kind === '+') return { reply: line, end };
+  if (kind === '-') return { reply: { error: line }, end };
+  if (kind === ':') return { reply: number, end };
+  if (number < 0) return { reply: null, end };
+  if (kind === '$') {
+    if (text.length < end + number + 2) return undefined;
+    return { reply: text.slice(end, end + number), end: end + number + 2 };
+  }
+  const reply: Reply[] = [];
+  while (reply.length < number) {
+    const item = parse(text, end);
+    if (item === undefined) return undefined;
+    reply.push(item.reply);
+    end = item.end;
+  }
+  return { reply, end };
+}
+
+/** Returns the message of an error reply. */
+export function errorIn(reply: Reply): string | undefined {
+  return typeof reply === 'object' && reply !== null && 'error' in reply ? reply.error : undefined;
+}

@@ -1,0 +1,153 @@
+import { isDeepStrictEqual } from 'node:util';
+import { OF_REDIS } from '../checks/system-records.js';
+import type { OwnedType } from '../plan.js';
+import { brief, Caller, type Outcome, type RedisRun } from './caller.js';
+import { errorIn, type Reply } from './connection.js';
+import {
+  type Command,
+  drawKeyCommand,
+  drawMemberCommand,
+  type Keys,
+  overwrite,
+  readAll,
+  remove,
+} from './owned-commands.js';
+
+/** Each command of unknown outcome multiplies the states. After so many, the owner takes new keys. */
+const MOST_UNKNOWN = 3;
+
+interface State {
+  readonly keys: Keys;
+  /** The commands of unknown outcome that have not taken effect. */
+  readonly pending: readonly Command[];
+}
+
+/** All states that two keys of one client can have, after the replies so far. */
+export class KeyModel {
+  readonly names: readonly [string, string];
+  /** Number of commands of unknown outcome. */
+  unknown = 0;
+  #states: readonly State[] = [{ keys: {}, pending: [] }];
+
+  constructor(prefix: string) {
+    this.names = [`${prefix}a`, `${prefix}b`];
+  }
+
+  get likely(): Keys {
+    return this.#states[0]!.keys;
+  }
+
+  /** Returns a problem if no state explains the reply. */
+  note(command: Command, outcome: Outcome): string | undefined {
+    if (outcome.kind !== 'done') {
+      if (outcome.kind === 'refused' || command.isRead) return undefined;
+      this.unknown++;
+      this.#states = this.#states.map((one) => ({ ...one, pending: [...one.pending, command] }));
+      return undefined;
+    }
+    const error = errorIn(outcome.reply)?.split(' ', 1)[0];
+    const reply: Reply = error === undefined ? outcome.reply : { error };
+    const states = this.#reachable().flatMap(({ keys, pending }) => {
+      const [expected, after] = command.run(keys);
+      return isDeepStrictEqual(expected, reply) ? [{ keys: after, pending }] : [];
+    });
+    if (states.length > 0) {
+      this.#states = states;
+      return undefined;
+    }
+    const [expected] = command.run(this.likely);
+    return `${brief(command.words)} got ${brief(outcome.reply)}, and not ${brief(expected)}`;
+  }
+
+  /** Adds the states after pending commands and expiries, in any order. */
+  #reachable(): State[] {
+    const states: State[] = [];
+    const visit = (state: State): void => {
+      if (states.some((known) => this.#isSame(known, state))) return;
+      states.push(state);
+      const { keys, pending } = state;
+      for (const late of pending) {
+        visit({ keys: late.run(keys)[1], pending: pending.filter((one) => one !== late) });
+      }
+      for (const name of this.names) {
+        if (keys[name]?.expires) visit({ keys: { ...keys, [name]: undefined }, pending });
+      }
+    };
+    for (const state of this.#states) visit(state);
+    return states;
+  }
+
+  #isSame(one: State, other: State): boolean {
+    return (
+      one.pending.length === other.pending.length &&
+      one.pending.every((command, at) => command === other.pending[at]) &&
+      this.names.every((name) => isDeepStrictEqual(one.keys[name], other.keys[name]))
+    );
+  }
+}
+
+/** A client that has its collections to itself, and compares each reply with a model. */
+export class Owner {
+  readonly #run: RedisRun;
+  readonly #type: OwnedType;
+  readonly #database: number;
+  readonly #caller: Caller;
+  readonly #models: KeyModel[] = [];
+  #hasFailed = false;
+
+  constructor(run: RedisRun, type: OwnedType, number: number) {
+    this.#run = run;
+    this.#type = type;
+    this.#database = run.dice.pick([0, 0, 1, 15]);
+    this.#caller = new Caller(run, `${type}${number}`, this.#database);
+  }
+
+  async work(): Promise<void> {
+    while (!this.#run.isCalm && !this.#hasFailed) {
+      const model = new KeyModel(`${OF_REDIS}${this.#caller.name}/${this.#models.length}`);
+      this.#models.push(model);
+      while (!this.#run.isCalm && !this.#hasFailed && model.unknown < MOST_UNKNOWN) {
+        await this.#step(model);
+        await this.#caller.rest();
+      }
+    }
+  }
+
+  async audit(): Promise<void> {
+    for (const model of this.#hasFailed ? [] : this.#models) {
+      for (const key of model.names) {
+        const command = readAll(this.#type, key);
+        const reply = await this.#caller.insist(command.words);
+        this.#note(model, command, { kind: 'done', reply });
+        this.#run.cluster.coverage.count('redis: collection compared');
+      }
+    }
+    this.#caller.close();
+  }
+
+  async #step(model: KeyModel): Promise<void> {
+    const caller = this.#caller;
+    const { dice } = caller;
+    const [key, other] = dice.chance(0.5) ? model.names : model.names.toReversed();
+    const command = this.#draw(model, key!, other!);
+    if (this.#database === 0 && dice.chance(0.05)) {
+      this.#note(model, overwrite(key!), await caller.put(key!, 'text'));
+    } else this.#note(model, command, await caller.call(command.words));
+  }
+
+  #draw(model: KeyModel, key: string, other: string): Command {
+    const { dice } = this.#caller;
+    const value = model.likely[key];
+    if (value !== undefined && value.items === undefined && dice.chance(0.7)) return remove(key);
+    if (dice.chance(0.1)) return readAll(this.#type, key);
+    if (dice.chance(value === undefined ? 0.05 : 0.4)) return drawKeyCommand(dice, key, other);
+    return drawMemberCommand(this.#caller, this.#type, key, value?.items ?? []);
+  }
+
+  #note(model: KeyModel, command: Command, outcome: Outcome): void {
+    const problem = model.note(command, outcome);
+    if (problem === undefined) return;
+    this.#hasFailed = true;
+    this.#caller.complain(problem);
+  }
+}

@@ -1,0 +1,104 @@
+import { latin1 } from '@dle/common/internal';
+import type { Coverage } from '../checks/coverage.js';
+import { contentOf, type Store } from '../checks/state.js';
+import { nameIn, partsOf, systemKey } from '../checks/system-records.js';
+
+const ID_BYTES = 8;
+/** The types from this number on have two trees: sorted sets and streams. */
+const FIRST_WITH_TWO_TREES = 3;
+
+/**
+ * Checks the Redis collections in the store of the node `name`: each head belongs to a key, its
+ * trees reach each of its pages once, and there are no other pages. It reads the records as
+ * docs/format.md describes them, and shares no code with the product.
+ */
+export function pageProblems(name: string, store: Store, coverage: Coverage): string[] {
+  const content = contentOf(store);
+  const pages = new Map([...content].filter(([key]) => nameIn('page', key) !== undefined));
+  const indexOf = (key: string): number | undefined =>
+    store.getEntry(Buffer.from(key, 'latin1'))?.index;
+  const problems: string[] = [];
+  for (const [record, value] of content) {
+    const key = nameIn('lifetime', record);
+    const idAndHead = key === undefined ? undefined : partsOf(value).idAndHead;
+    if (idAndHead === undefined) continue;
+    const walk = new Walk(idAndHead, pages);
+    if (indexOf(key!) !== indexOf(record)) walk.problems.push('its head has outlived it');
+    if (walk.levels >= 3) coverage.count('redis: tree of three levels');
+    problems.push(...walk.problems.map((problem) => `${name}: ${JSON.stringify(key)}: ${problem}`));
+  }
+  if (pages.size > 0) problems.push(`${name}: ${pages.size} pages belong to no collection`);
+  return problems;
+}
+
+/** Follows the trees of one head, and takes the pages that it reaches out of `pages`. */
+class Walk {
+  readonly problems: string[] = [];
+  /** Those of the deepest tree, with its root. */
+  levels = 0;
+  readonly #id: string;
+  readonly #pages: Map<string, Uint8Array>;
+
+  constructor(idAndHead: Uint8Array, pages: Map<string, Uint8Array>) {
+    this.#id = latin1(idAndHead.subarray(0, ID_BYTES));
+    this.#pages = pages;
+    const { size } = pages;
+    const head = new Fields(idAndHead.subarray(ID_BYTES));
+    const [type, _lastPage, pageCount] = [head.number(), head.number(), head.number()];
+    head.skipString();
+    for (let trees = type < FIRST_WITH_TWO_TREES ? 1 : 2; trees > 0; trees--) {
+      const items = head.number();
+      for (let edges = 2 * head.number(); edges > 0; edges--) head.number();
+      const found = this.#countItems(head, 1);
+      if (found !== items) this.problems.push(`a tree has ${found} items, and says ${items}`);
+    }
+    const reached = size - pages.size;
+    if (reached !== pageCount) this.problems.push(`it has ${reached} pages, and says ${pageCount}`);
+  }
+
+  #countItems(page: Fields, level: number): number {
+    this.levels = Math.max(this.levels, level);
+    const first = page.number();
+    let items = 0;
+    for (let left = first >> 1; left > 0; left--) {
+      page.skipString();
+      if (first % 2 === 0) {
+        page.skipString();
+        items++;
+        continue;
+      }
+      const [number, _count] = [page.number(), page.number()];
+      const key = systemKey('page', this.#id + digitsOf(number));
+      const child = this.#pages.get(key);
+      this.#pages.delete(key);
+      if (child === undefined) this.problems.push(`page ${number} is missing, or in use twice`);
+      else items += this.#countItems(new Fields(child), level + 1);
+    }
+    return items;
+  }
+}
+
+/** Reads the numbers and strings of a head or a page. */
+class Fields {
+  readonly #bytes: Uint8Array;
+  #at = 0;
+
+  constructor(bytes: Uint8Array) {
+    this.#bytes = bytes;
+  }
+
+  number(): number {
+    const byte = this.#bytes[this.#at++];
+    if (byte === undefined) throw new Error('a record of a collection is too short');
+    return byte < 128 ? byte : byte - 128 + 128 * this.number();
+  }
+
+  skipString(): void {
+    const length = this.number();
+    this.#at += length;
+  }
+}
+
+function digitsOf(number: number): string {
+  return String.fromCharCode(number % 128) + (number < 128 ? '' : digitsOf(number >> 7));
+}

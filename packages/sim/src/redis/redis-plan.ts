@@ -1,0 +1,42 @@
+import type { Dice } from '@dle/common/testing';
+import type { Fault, OwnedType, Plan, Take } from '../plan.js';
+
+/** A script that changes more keys runs as a long step. In production, it needs over 10,000. */
+export const MAX_STEP_KEYS = 8;
+
+const OWNED_TYPES: readonly OwnedType[] = ['hash', 'list', 'zset'];
+const TAKES: readonly Take[] = ['BLPOP', 'BLMOVE', 'XREADGROUP'];
+
+/** One seed in six has Redis clients, because these runs take longer. */
+export function hasRedisClients(seed: number): boolean {
+  return seed % 6 === 0;
+}
+
+/** Adds Redis clients to a plan. They take the place of most other clients. */
+export function withRedisClients(plan: Plan, dice: Dice): Plan {
+  const { options, tuning, network, workload, coordination } = plan;
+  const more: readonly Fault[] = dice.pick([[], ['changeLeaders'], ['fillDisk', 'fillDisk']]);
+  return {
+    ...plan,
+    tuning: { ...tuning, maxStepKeys: MAX_STEP_KEYS },
+    // The Redis protocol has no frames to shuffle, and no checksums.
+    network: { ...network, doubled: 0, overtaken: 0 },
+    faults: [...plan.faults.map((fault) => (fault === 'damagePackets' ? 'break' : fault)), ...more],
+    workload: { ...workload, followers: 1, pinned: 0, maxRestMs: options.electionTimeoutMs },
+    coordination: {
+      ...coordination,
+      clients: Math.max(0, coordination.clients - 2),
+      // The sessions of nodes live for minutes.
+      outlivesSessions: false,
+    },
+    redis: {
+      owners: Array.from({ length: dice.between(1, 3) }, () => dice.pick(OWNED_TYPES)),
+      queues: dice.pick([['BLPOP'], [dice.pick(TAKES)], TAKES]),
+      consumers: dice.between(1, 4),
+      tellers: dice.between(0, 2),
+      maxMemberBytes: dice.pick([150, 600, 1_000]),
+      maxRestMs: Math.ceil(options.electionTimeoutMs * dice.pick([0.05, 0.2, 0.5])),
+      seed: dice.random.nextUint32(),
+    },
+  };
+}
