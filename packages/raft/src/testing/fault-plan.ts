@@ -37,6 +37,7 @@ export type Fault =
   | 'failLog'
   | 'wipe'
   | 'pause'
+  | 'announcePause'
   | 'campaign'
   | 'transfer'
   | 'split'
@@ -60,6 +61,7 @@ const FAULTS: readonly Fault[] = [
   'wipe',
   'pause',
   'pause',
+  'announcePause',
   'campaign',
   'transfer',
   'split',

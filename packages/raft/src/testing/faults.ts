@@ -50,6 +50,9 @@ export class Faults {
       case 'pause':
         this.#cluster.pause(node, this.#dice.between(1, 4 * this.#plan.options.electionTimeoutMs));
         break;
+      case 'announcePause':
+        this.#announcePause();
+        break;
       case 'campaign':
         this.#cluster.campaign(node);
         break;
@@ -159,6 +162,25 @@ export class Faults {
         if (candidate.core.role === 'follower') this.#cluster.campaign(candidate);
       });
     }
+  }
+
+  /** The leader announces a pause, keeps it or overstays it, and ends it. */
+  #announcePause(): void {
+    const cluster = this.#cluster;
+    const isAwake = (node: TestNode): boolean => node.leads && !cluster.isPaused(node);
+    const leader = cluster.nodes.find(isAwake);
+    if (leader === undefined) return;
+    const { electionTimeoutMs } = this.#plan.options;
+    const pauseMs = this.#dice.between(1, 4 * electionTimeoutMs);
+    const beginsMs = this.#dice.between(1, electionTimeoutMs);
+    const silentMs = this.#dice.between(1, 2 * pauseMs);
+    cluster.announcePause(leader, pauseMs);
+    cluster.schedule(beginsMs, () => {
+      if (!this.#isOver && isAwake(leader)) cluster.pause(leader, silentMs);
+    });
+    cluster.schedule(beginsMs + silentMs + 1, () => {
+      if (isAwake(leader)) cluster.announcePause(leader, 0);
+    });
   }
 
   /**

@@ -172,6 +172,11 @@ export class SimCluster implements TestEnvironment {
     this.#pausedUntil.set(node, this.#now + forMs);
   }
 
+  /** A leader tells its followers that it may be silent for `pauseMs`. 0 ends that. */
+  announcePause(node: TestNode, pauseMs: number): void {
+    node.step({ type: 'pause', now: this.#clock(node), pauseMs });
+  }
+
   campaign(node: TestNode): void {
     node.step({ type: 'campaign', now: this.#clock(node) });
   }
