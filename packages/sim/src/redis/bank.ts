@@ -57,6 +57,8 @@ export class Bank {
 
   async audit(): Promise<void> {
     const first = this.#tellers[0]!;
+    // Without faults, the leader must find a turn for a long step.
+    while (!(await this.#move(first, true)));
     while (!(await this.#compare(first)));
     for (const teller of this.#tellers) teller.close();
   }
@@ -64,24 +66,26 @@ export class Bank {
   async #serve(teller: Caller): Promise<void> {
     while (!this.#run.isCalm) {
       if (teller.dice.chance(0.25)) await this.#compare(teller);
-      else await this.#move(teller);
+      else await this.#move(teller, teller.dice.chance(TO_ALL));
       await teller.rest(2);
     }
   }
 
-  async #move(teller: Caller): Promise<void> {
+  /** Returns whether the transfer is acknowledged. */
+  async #move(teller: Caller, isToAll: boolean): Promise<boolean> {
     const { dice } = teller;
     const { coverage } = this.#run.cluster;
     const [id, from, amount] = [teller.newMember(1), dice.pick(ACCOUNTS), dice.between(1, 999)];
-    const to = dice.chance(TO_ALL) ? ACCOUNTS : [dice.pick(ACCOUNTS)];
+    const to = isToAll ? ACCOUNTS : [dice.pick(ACCOUNTS)];
     const transfer: Transfer = { from, to, amount, outcome: { kind: 'unknown' } };
     this.#transfers.set(id, transfer);
     const keys: Words = [to.length + 2, JOURNAL, from, ...to];
     const outcome = await teller.call(['EVALSHA', this.#transfer, ...keys, id, amount]);
     transfer.outcome = outcome;
-    if (outcome.kind !== 'done') return;
+    if (outcome.kind !== 'done') return false;
     if (typeof outcome.reply !== 'number') teller.complain(`${id} got ${brief(outcome.reply)}`);
-    coverage.count(to === ACCOUNTS ? 'redis: long step run' : 'redis: script run');
+    coverage.count(isToAll ? 'redis: long step run' : 'redis: script run');
+    return true;
   }
 
   /** Returns whether it has got a statement. */
