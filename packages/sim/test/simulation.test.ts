@@ -55,10 +55,14 @@ const COMMON: readonly SimEvent[] = [
   'lock granted',
   'watch event',
   'live map read',
+  'redis: command answered',
+  'redis: command of unknown outcome',
+  'redis: collection compared',
+  'redis: element delivered',
 ];
 
 describe('a simulated cluster', () => {
-  it.each([1, 2, 3, 4])('violates no invariant with seed %i', async (seed) => {
+  it.each([1, 2, 3, 4, 6])('violates no invariant with seed %i', async (seed) => {
     expect((await runSeed(seed, {})).failure?.message).toBeUndefined();
   });
 
