@@ -6,7 +6,7 @@ import type { Reply, Words } from './connection.js';
 /** A member with its value or score, in the order of the type. A list has no values. */
 type Item = readonly [member: string, value: string];
 
-export interface Value {
+interface Value {
   /** Undefined for a string. */
   readonly items: readonly Item[] | undefined;
   readonly expires: boolean;
