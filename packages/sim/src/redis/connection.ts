@@ -1,13 +1,12 @@
 import { latin1 } from '@dle/common/internal';
-import type { Socket } from '@dle/net';
-import { addressOf, type Life } from '@dle/virtual';
+import { addressOf, type Life, type VirtualSocket } from '@dle/virtual';
 import { type Machine, REDIS_PORT } from '../cluster/machine.js';
 import type { SimCluster } from '../cluster/sim-cluster.js';
 
 export type Words = readonly (string | number)[];
 export type Reply = string | number | null | { readonly error: string } | readonly Reply[];
 
-/** A client that waits sends an empty line so often, in election timeouts. */
+/** A client that waits finds out after so long that the other end is gone, in election timeouts. */
 const KEEP_ALIVE_TIMEOUTS = 5;
 
 /** A connection to the Redis port of one node, for one command at a time. */
@@ -15,7 +14,7 @@ export class Connection {
   readonly machine: Machine;
   readonly #cluster: SimCluster;
   readonly #life: Life;
-  readonly #socket: Socket;
+  readonly #socket: VirtualSocket;
   #received = '';
   #settle: (reply: Reply | undefined) => void = () => {};
 
@@ -24,8 +23,11 @@ export class Connection {
     this.#cluster = cluster;
     this.#life = life;
     const sockets = cluster.network.socketsOf(life, host);
-    this.#socket = sockets.connect({ host: addressOf(machine.id), port: REDIS_PORT });
-    this.#socket.on('data', (bytes) => this.#receive(latin1(bytes)));
+    this.#socket = sockets.connect({
+      host: addressOf(machine.id),
+      port: REDIS_PORT,
+    }) as VirtualSocket;
+    this.#socket.on('data', (bytes: Uint8Array) => this.#receive(latin1(bytes)));
     this.#socket.on('end', () => this.close());
     this.#socket.on('error', () => this.close());
   }
@@ -40,11 +42,10 @@ export class Connection {
     this.#socket.write(Buffer.from(`*${words.length}\r\n${parts.join('')}`, 'latin1'));
     const { clock } = this.#life;
     let cancel: () => void;
-    // As a keep-alive of TCP, the line finds out that the other end is gone.
     const keepAlive = (): void => {
       cancel = clock.setTimer(() => {
-        this.#socket.write(Buffer.from('\r\n'));
-        keepAlive();
+        if (this.#socket.hasLostPeer) this.close();
+        else keepAlive();
       }, this.#cluster.timeouts(KEEP_ALIVE_TIMEOUTS));
     };
     if (timeoutMs === Number.POSITIVE_INFINITY) keepAlive();

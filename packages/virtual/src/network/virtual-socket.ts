@@ -69,6 +69,11 @@ export class VirtualSocket extends EventEmitter implements Socket {
     return this.destroyed || this.life.gone;
   }
 
+  /** Whether the other end is gone. A keep-alive of TCP would find that out. */
+  get hasLostPeer(): boolean {
+    return this.#peer?.dead === true;
+  }
+
   get unreadBytes(): number {
     return this.#inboxBytes;
   }
