@@ -64,17 +64,25 @@ export class Caller {
     return `${this.name}.${++this.#members}`.padEnd(this.dice.between(1, maxBytes), PADDING);
   }
 
-  async call(
-    words: Words,
+  call(words: Words, timeoutMs?: number): Promise<Outcome> {
+    return this.send([words], timeoutMs);
+  }
+
+  /** Sends one command, or a transaction. */
+  async send(
+    commands: readonly Words[],
     timeoutMs: number = this.#run.isCalm ? CALM_TIMEOUT_MS : TIMEOUT_MS,
   ): Promise<Outcome> {
     const { cluster } = this.#run;
     const connection = await this.#connect();
-    const reply = await connection?.send(words, timeoutMs);
+    const reply = await connection?.send(commands, timeoutMs);
     const outcome: Outcome = connection === undefined ? { kind: 'refused' } : this.#judge(reply);
     if (connection !== undefined) {
       const result = reply === undefined ? 'no reply' : brief(reply);
-      cluster.say(`${this.name} at ${connection.machine.id}`, `${brief(words)}: ${result}`);
+      cluster.say(
+        `${this.name} at ${connection.machine.id}`,
+        `${commands.map(brief).join(' ')}: ${result}`,
+      );
     }
     if (outcome.kind === 'done') return outcome;
     this.close();
@@ -136,7 +144,7 @@ export class Caller {
     const machine = this.dice.pick(members.length > 0 ? members : cluster.machines);
     const connection = new Connection(cluster, this.#life, this.#host, machine);
     this.#connection = connection;
-    const reply = await connection.send(['SELECT', this.#database], TIMEOUT_MS);
+    const reply = await connection.send([['SELECT', this.#database]], TIMEOUT_MS);
     return reply === 'OK' && !connection.isClosed ? connection : undefined;
   }
 

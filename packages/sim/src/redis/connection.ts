@@ -9,13 +9,14 @@ export type Reply = string | number | null | { readonly error: string } | readon
 /** A client that waits finds out after so long that the other end is gone, in election timeouts. */
 const KEEP_ALIVE_TIMEOUTS = 5;
 
-/** A connection to the Redis port of one node, for one command at a time. */
+/** A connection to the Redis port of one node, for one request at a time. */
 export class Connection {
   readonly machine: Machine;
   readonly #cluster: SimCluster;
   readonly #life: Life;
   readonly #socket: VirtualSocket;
   #received = '';
+  #awaited = 0;
   #settle: (reply: Reply | undefined) => void = () => {};
 
   constructor(cluster: SimCluster, life: Life, host: number, machine: Machine) {
@@ -36,10 +37,13 @@ export class Connection {
     return this.#socket.destroyed;
   }
 
-  /** Resolves with undefined if the connection ends first. A timeout closes it. */
-  send(words: Words, timeoutMs: number): Promise<Reply | undefined> {
-    const parts = words.map((word) => `$${`${word}`.length}\r\n${word}\r\n`);
-    this.#socket.write(Buffer.from(`*${words.length}\r\n${parts.join('')}`, 'latin1'));
+  /**
+   * Resolves with the reply to the last command, or with undefined if the connection ends first.
+   * A timeout closes it.
+   */
+  send(commands: readonly Words[], timeoutMs: number): Promise<Reply | undefined> {
+    this.#socket.write(Buffer.from(commands.map(encode).join(''), 'latin1'));
+    this.#awaited = commands.length;
     const { clock } = this.#life;
     let cancel: () => void;
     const keepAlive = (): void => {
@@ -65,11 +69,16 @@ export class Connection {
 
   #receive(text: string): void {
     this.#received += text;
-    const parsed = parse(this.#received, 0);
-    if (parsed === undefined) return;
-    this.#received = this.#received.slice(parsed.end);
-    this.#settle(parsed.reply);
+    for (let parsed = parse(this.#received, 0); parsed; parsed = parse(this.#received, 0)) {
+      this.#received = this.#received.slice(parsed.end);
+      if (--this.#awaited === 0) this.#settle(parsed.reply);
+    }
   }
+}
+
+function encode(words: Words): string {
+  const parts = words.map((word) => `$${`${word}`.length}\r\n${word}\r\n`);
+  return `*${words.length}\r\n${parts.join('')}`;
 }
 
 /** Reads a reply of RESP 2. Undefined if it is not complete. */

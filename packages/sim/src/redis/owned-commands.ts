@@ -17,7 +17,8 @@ export type Keys = Readonly<Record<string, Value | undefined>>;
 
 /** A command, with what it does to a model of the keys. */
 export interface Command {
-  readonly words: Words;
+  /** One command, or those of a transaction. */
+  readonly sent: readonly Words[];
   readonly isRead?: boolean;
   /** Errors are given by their first word. */
   readonly run: (keys: Keys) => readonly [Reply, Keys];
@@ -69,11 +70,11 @@ export function drawKeyCommand(dice: Dice, key: string, other: string): Command 
     [key]: keys[key] && { ...keys[key], expires },
   });
   const copy: Command = {
-    words: ['COPY', key, other, 'REPLACE'],
+    sent: [['COPY', key, other, 'REPLACE']],
     run: (keys) => (keys[key] ? [1, { ...keys, [other]: keys[key] }] : [0, keys]),
   };
   const rename: Command = {
-    words: ['RENAME', key, other],
+    sent: [['RENAME', key, other]],
     run: (keys) =>
       keys[key]
         ? ['OK', { ...keys, [key]: undefined, [other]: keys[key] }]
@@ -87,18 +88,38 @@ export function drawKeyCommand(dice: Dice, key: string, other: string): Command 
     remove(key),
     remove(key),
     overwrite(key),
-    { words: ['PEXPIRE', key, ttlMs], run: (keys) => [keys[key] ? 1 : 0, expiring(keys, true)] },
-    { words: ['PERSIST', key], run: (keys) => [keys[key]?.expires ? 1 : 0, expiring(keys, false)] },
+    { sent: [['PEXPIRE', key, ttlMs]], run: (keys) => [keys[key] ? 1 : 0, expiring(keys, true)] },
+    {
+      sent: [['PERSIST', key]],
+      run: (keys) => [keys[key]?.expires ? 1 : 0, expiring(keys, false)],
+    },
   ]);
 }
 
+/** The changes of a transaction are one entry, in which a collection may move and end. */
+export function transaction(commands: readonly Command[]): Command {
+  const run: Command['run'] = (before) => {
+    let keys = before;
+    const replies = commands.map((command) => {
+      const [reply, after] = command.run(keys);
+      keys = after;
+      return reply;
+    });
+    return [replies, keys];
+  };
+  return { sent: [['MULTI'], ...commands.flatMap(({ sent }) => sent), ['EXEC']], run };
+}
+
 export function remove(key: string): Command {
-  return { words: ['DEL', key], run: (keys) => [keys[key] ? 1 : 0, { ...keys, [key]: undefined }] };
+  return {
+    sent: [['DEL', key]],
+    run: (keys) => [keys[key] ? 1 : 0, { ...keys, [key]: undefined }],
+  };
 }
 
 export function overwrite(key: string): Command {
   const text = { items: undefined, expires: false };
-  return { words: ['SET', key, 'text'], run: (keys) => ['OK', { ...keys, [key]: text }] };
+  return { sent: [['SET', key, 'text']], run: (keys) => ['OK', { ...keys, [key]: text }] };
 }
 
 interface Choices {
@@ -183,7 +204,7 @@ function write(words: Words, effect: Effect): Command {
     const [reply, after = items] = effect(items);
     return [reply, { ...keys, [key]: after.length === 0 ? undefined : { items: after, expires } }];
   };
-  return { words, run };
+  return { sent: [words], run };
 }
 
 function memberOf([member]: Item): string {

@@ -11,6 +11,7 @@ import {
   overwrite,
   readAll,
   remove,
+  transaction,
 } from './owned-commands.js';
 
 /** Each command of unknown outcome multiplies the states. After so many, the owner takes new keys. */
@@ -23,7 +24,7 @@ interface State {
 }
 
 /** All states that two keys of one client can have, after the replies so far. */
-export class KeyModel {
+class KeyModel {
   readonly names: readonly [string, string];
   /** Number of commands of unknown outcome. */
   unknown = 0;
@@ -45,8 +46,7 @@ export class KeyModel {
       this.#states = this.#states.map((one) => ({ ...one, pending: [...one.pending, command] }));
       return undefined;
     }
-    const error = errorIn(outcome.reply)?.split(' ', 1)[0];
-    const reply: Reply = error === undefined ? outcome.reply : { error };
+    const reply = withShortErrors(outcome.reply);
     const states = this.#reachable().flatMap(({ keys, pending }) => {
       const [expected, after] = command.run(keys);
       return isDeepStrictEqual(expected, reply) ? [{ keys: after, pending }] : [];
@@ -56,7 +56,7 @@ export class KeyModel {
       return undefined;
     }
     const [expected] = command.run(this.likely);
-    return `${brief(command.words)} got ${brief(outcome.reply)}, and not ${brief(expected)}`;
+    return `${brief(command.sent)} got ${brief(outcome.reply)}, and not ${brief(expected)}`;
   }
 
   /** Adds the states after pending commands and expiries, in any order. */
@@ -117,7 +117,7 @@ export class Owner {
     for (const model of this.#hasFailed ? [] : this.#models) {
       for (const key of model.names) {
         const command = readAll(this.#type, key);
-        const reply = await this.#caller.insist(command.words);
+        const reply = await this.#caller.insist(command.sent[0]!);
         this.#note(model, command, { kind: 'done', reply });
         this.#run.cluster.coverage.count('redis: collection compared');
       }
@@ -128,16 +128,25 @@ export class Owner {
   async #step(model: KeyModel): Promise<void> {
     const caller = this.#caller;
     const { dice } = caller;
-    const [key, other] = dice.chance(0.5) ? model.names : model.names.toReversed();
-    const command = this.#draw(model, key!, other!);
-    if (this.#database === 0 && dice.chance(0.05)) {
-      this.#note(model, overwrite(key!), await caller.put(key!, 'text'));
-    } else this.#note(model, command, await caller.call(command.words));
+    if (this.#database === 0 && dice.chance(0.08)) {
+      const key = dice.pick(model.names);
+      this.#note(model, overwrite(key), await caller.put(key, 'text'));
+      return;
+    }
+    let keys = model.likely;
+    const commands = Array.from({ length: dice.pick([1, 1, 2, 5]) }, () => {
+      const command = this.#draw(keys, model.names);
+      keys = command.run(keys)[1];
+      return command;
+    });
+    const command = commands.length === 1 ? commands[0]! : transaction(commands);
+    this.#note(model, command, await caller.send(command.sent));
   }
 
-  #draw(model: KeyModel, key: string, other: string): Command {
+  #draw(keys: Keys, [first, second]: KeyModel['names']): Command {
     const { dice } = this.#caller;
-    const value = model.likely[key];
+    const [key, other] = dice.chance(0.5) ? [first, second] : [second, first];
+    const value = keys[key];
     if (value !== undefined && value.items === undefined && dice.chance(0.7)) return remove(key);
     if (dice.chance(0.1)) return readAll(this.#type, key);
     if (dice.chance(value === undefined ? 0.05 : 0.4)) return drawKeyCommand(dice, key, other);
@@ -150,4 +159,11 @@ export class Owner {
     this.#hasFailed = true;
     this.#caller.complain(problem);
   }
+}
+
+/** Keeps only the first word of each error. */
+function withShortErrors(reply: Reply): Reply {
+  if (Array.isArray(reply)) return reply.map(withShortErrors);
+  const error = errorIn(reply)?.split(' ', 1)[0];
+  return error === undefined ? reply : { error };
 }
