@@ -175,6 +175,18 @@ describe('scans', () => {
     expect(pages.flat()).toEqual(Array.from({ length: 100 }, (_, at) => `${at * 10 + 7}`));
   });
 
+  test('HSCAN ignores COUNT only for a hash with few and short members, as Redis does', () => {
+    const pagesWith = (length: number): number[] => {
+      const store = new Store().fill('HSET hash', 72, (at) => [`${at}`.padEnd(length, '.'), 'v']);
+      const pages = pagesOfScan(store, (cursor) => `HSCAN hash ${cursor} COUNT 50`);
+      return pages.map((page) => page.length / 2);
+    };
+    expect(pagesWith(64)).toEqual([72]);
+    const [first, second] = pagesWith(65);
+    expect(first).toBeGreaterThanOrEqual(50);
+    expect(second).toBe(72 - first!);
+  });
+
   test('HSCAN divides a few huge values among several replies', () => {
     const store = new Store().fill('HSET hash', 4, (at) => [`f${at}`, 'x'.repeat(600_000)]);
     const pages = pagesOfScan(store, (cursor) => `HSCAN hash ${cursor} COUNT 1000`);

@@ -5,11 +5,10 @@ import type { Keyspace } from '../keyspace.js';
 import { bulkText, ReplyList, replyOf } from '../protocol/reply-list.js';
 import { findCollection } from './access.js';
 import { BAD_SYNTAX } from './arguments.js';
+import { fitsListpack } from './object.js';
 import { INVALID_CURSOR, matches, scanOptionsIn } from './scan-options.js';
 
 const CURSOR = /^[+-]?\d{0,20}$/;
-/** Redis returns a collection of up to so many members at once, and applications rely on it. */
-const WHOLE_MEMBERS = 128;
 /** A reply ends with the leaf that takes it above so many bytes, whatever the count. */
 const MAX_BYTES = 1024 * 1024;
 const NOTHING = replyOf('*2\r\n$1\r\n0\r\n*0\r\n');
@@ -34,7 +33,8 @@ export function scanMembers(
   const tree = type === 'zset' ? collection.index : collection.items;
   const reply = new ReplyList();
   const at = tree.resume(cursor);
-  let left = tree.size <= WHOLE_MEMBERS ? tree.size : limit;
+  // Redis returns a small collection at once, and applications rely on it.
+  let left = fitsListpack(tree) ? tree.size : limit;
   for (let bytes = 0; at.isItem; at.next(), left--) {
     if (at.slot === 0 && (left <= 0 || bytes > MAX_BYTES)) break;
     bytes += at.key.length + at.value.length;

@@ -88,7 +88,8 @@ function collectionEncoding(collection: Collection): string {
   }
 }
 
-function fitsListpack(tree: Tree): boolean {
+/** Whether Redis would store so few and so short members in one piece. */
+export function fitsListpack(tree: Tree): boolean {
   if (tree.size > LISTPACK_ITEMS) return false;
   for (const at = tree.first(); at.isItem; at.next()) {
     if (Math.max(at.key.length, at.value.length) > LISTPACK_BYTES) return false;
