@@ -24,6 +24,8 @@ const CHECK_MS = 200;
 
 /** Timeout of a forwarded request, in milliseconds. An election or a flush takes less. */
 const TIMEOUT_MS = 5_000;
+/** It is at least so many election timeouts. A long step waits and runs for less: see `LongSteps`. */
+const ELECTION_TIMEOUTS = 10;
 
 /** Requests that change nothing. The client can retry them if the answer is lost. */
 const READS: ReadonlySet<ClientRequest['op']> = new Set(['get', 'read', 'keepAlive', 'time']);
@@ -41,12 +43,14 @@ interface PendingRequest {
  */
 export class ForwardedRequests {
   readonly #clock: Clock;
+  readonly #timeoutMs: number;
   readonly #pending = new Set<PendingRequest>();
   readonly #remoteErrors = new WeakSet<DleError>();
   #isCheckScheduled = false;
 
-  constructor(components: { readonly clock: Clock }) {
+  constructor(components: { readonly clock: Clock; readonly electionTimeoutMs: number }) {
     this.#clock = components.clock;
+    this.#timeoutMs = Math.max(TIMEOUT_MS, ELECTION_TIMEOUTS * components.electionTimeoutMs);
   }
 
   /** Whether `error` is the result of a forwarded request, and not a failure of this node. */
@@ -76,7 +80,7 @@ export class ForwardedRequests {
     // Sent even if this node needs no token: while nodes restart with an administrator token, the
     // leader may need it already.
     const envelope = forwardRequest(request, knowsTokens ? caller.hash : undefined);
-    const timeoutMs = TIMEOUT_MS + waitMsOf(request);
+    const timeoutMs = this.#timeoutMs + waitMsOf(request);
     const isLeading = (): boolean => raft.core.leader === leader;
     return this.#send(rpc, envelope, isLeading, timeoutMs).then(
       ({ control, raw }) => ({ control: { [LEADER_HINT]: address, ...control }, raw }),

@@ -92,6 +92,6 @@ function tooLong(maxMs: number): DleError {
 function stopped(ms: number): DleError {
   const message =
     `the call takes more than ${Math.round(ms)} ms without yielding, and has changed nothing: ` +
-    'split it, or raise --election-timeout-ms, of which it may take three';
+    'split it, or raise electionTimeoutMs, of which it may take three';
   return new DleError('DLE_LIMIT', message);
 }

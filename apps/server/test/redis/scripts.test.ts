@@ -63,6 +63,17 @@ it('a script whose answer is lost counts once, and publishes once', async () => 
   expect(heard).toEqual(['1', '2']);
 });
 
+it('a follower waits for a long script as long as the election timeout lets it run', async () => {
+  const { cluster, connect } = await startRedisCluster(2, { electionTimeoutMs: 3_000 });
+  const { coordinator } = cluster.node(1).internals.consensus!;
+  const run = coordinator.run.bind(coordinator);
+  const attempts = vi.spyOn(coordinator, 'run').mockImplementation((call, settle) => {
+    void world.sleep(9_000).then(() => run(call, settle));
+  });
+  expect(await connect(2).eval(COUNT, 1, 'n')).toBe(1);
+  expect(attempts).toHaveBeenCalledOnce();
+});
+
 it('a script reaches no key outside the role of its caller, and then changes nothing', async () => {
   const adminToken = 'a'.repeat(32);
   const { cluster, redis, connect } = await startRedisCluster(2, { adminToken });
