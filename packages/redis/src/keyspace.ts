@@ -74,8 +74,11 @@ export interface Keyspace {
   random?(): number;
   /** Returns the source of a script. `sha`: its SHA-1 in lower-case hexadecimal digits. */
   script?(sha: string): Uint8Array | undefined;
-  /** Stores a script. Returns false if there are too many, or if it is too long. */
-  putScript?(sha: string, source: Uint8Array): boolean;
+  /**
+   * Stores a script. Returns false if there are too many, or if it is too long. `isLoaded`: by
+   * `SCRIPT LOAD`, which fails without room, and not by `EVAL`.
+   */
+  putScript?(sha: string, source: Uint8Array, isLoaded: boolean): boolean;
   /** @throws DleError */
   clearScripts?(): void;
   /** Publishes a message when the step has taken effect. See `StepMessages`. @throws DleError */

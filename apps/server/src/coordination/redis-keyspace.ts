@@ -149,8 +149,8 @@ export class RedisKeyspace implements CommandKeyspace, CollectionStore {
   }
 
   /** Every role may add scripts. What a script does is checked as the commands of its caller. */
-  putScript(sha: string, source: Uint8Array): boolean {
-    if (!this.keys.scripts.put(sha, source)) return false;
+  putScript(sha: string, source: Uint8Array, isLoaded: boolean): boolean {
+    if (!this.keys.scripts.put(sha, source, isLoaded)) return false;
     this.keys.noteChange(source.length);
     return true;
   }

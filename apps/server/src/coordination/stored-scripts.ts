@@ -3,10 +3,12 @@ import type { LatestState } from '../state/latest-state.js';
 import { SCRIPTS, scriptIn, scriptKey } from '../state/system-keys.js';
 
 /** The cluster stores about so many scripts: those of entries that are not applied do not count. */
-const MAX_SCRIPTS = 4_096;
+const MAX_SCRIPTS = 8_192;
+/** `EVAL` stores no more, because some applications make a new source for each call. */
+const MAX_UNLOADED_SCRIPTS = MAX_SCRIPTS / 2;
 const MAX_SCRIPT_BYTES: number = 1024 * 1024;
 /** More than a cluster can have. */
-const LISTED_AT_MOST = 8 * MAX_SCRIPTS;
+const LISTED_AT_MOST = 4 * MAX_SCRIPTS;
 
 type State = Pick<LatestState, 'view' | 'keysInOrder' | 'scriptCount'>;
 
@@ -28,9 +30,10 @@ export class StoredScripts {
   }
 
   /** Returns false if there is no room for the script. */
-  put(sha: string, source: Uint8Array): boolean {
+  put(sha: string, source: Uint8Array, isLoaded: boolean): boolean {
     const stored = this.#cleared === undefined ? this.#state.scriptCount : 0;
-    if (source.length > MAX_SCRIPT_BYTES || stored + this.#added.size >= MAX_SCRIPTS) return false;
+    const most = isLoaded ? MAX_SCRIPTS : MAX_UNLOADED_SCRIPTS;
+    if (source.length > MAX_SCRIPT_BYTES || stored + this.#added.size >= most) return false;
     this.#added.set(sha, source);
     return true;
   }

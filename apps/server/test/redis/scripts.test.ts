@@ -74,6 +74,17 @@ it('a follower waits for a long script as long as the election timeout lets it r
   expect(attempts).toHaveBeenCalledOnce();
 });
 
+it('an application that makes a new source for each EVAL leaves room for SCRIPT LOAD', async () => {
+  const { redis } = await startRedisCluster(1);
+  const pipeline = redis.pipeline();
+  for (let at = 0; at < 4_100; at++) pipeline.eval(`return ${at}`, 0);
+  await pipeline.exec();
+  expect(await redis.eval('return -1', 0)).toBe(-1);
+  expect(await redis.script('EXISTS', shaOf('return 0'), shaOf('return -1'))).toEqual([1, 0]);
+  expect(await redis.script('LOAD', COUNT)).toBe(shaOf(COUNT));
+  expect(await redis.evalsha(shaOf(COUNT), 1, 'n')).toBe(1);
+});
+
 it('a script reaches no key outside the role of its caller, and then changes nothing', async () => {
   const adminToken = 'a'.repeat(32);
   const { cluster, redis, connect } = await startRedisCluster(2, { adminToken });

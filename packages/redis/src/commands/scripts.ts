@@ -73,8 +73,10 @@ function stored(keyspace: Keyspace, sha: string): Uint8Array | undefined {
 }
 
 /** Returns whether the keyspace has the script now. */
-function store(keyspace: Keyspace, sha: string, source: Uint8Array): boolean {
-  return stored(keyspace, sha) !== undefined || keyspace.putScript?.(sha, source) === true;
+function store(keyspace: Keyspace, sha: string, source: Uint8Array, isLoaded: boolean): boolean {
+  return (
+    stored(keyspace, sha) !== undefined || keyspace.putScript?.(sha, source, isLoaded) === true
+  );
 }
 
 /** @throws Refusal if the source is wrong */
@@ -93,7 +95,7 @@ function compile(source: Uint8Array, keyspace: Keyspace, knownSha?: string): Scr
 function bySource(source: Uint8Array, keyspace: Keyspace, isReadOnly: boolean): Script {
   const script = compile(source, keyspace);
   const { sha } = script;
-  if (!isReadOnly) store(keyspace, sha, source);
+  if (!isReadOnly) store(keyspace, sha, source, false);
   else if (unstored.get(sha) === undefined && stored(keyspace, sha) === undefined) {
     unstored.set(sha, new Uint8Array(source), 256 + source.length);
   }
@@ -148,7 +150,7 @@ function flush(words: Command, keyspace: Keyspace): Uint8Array {
 
 function load(words: Command, keyspace: Keyspace): Uint8Array {
   const { sha } = compile(words[2]!, keyspace);
-  if (store(keyspace, sha, words[2]!)) return textReply(sha);
+  if (store(keyspace, sha, words[2]!, true)) return textReply(sha);
   const message =
     'the script is too long, or there are too many scripts: run it with EVAL, or SCRIPT FLUSH first';
   throw new DleError('DLE_LIMIT', message);
