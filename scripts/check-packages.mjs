@@ -1,8 +1,8 @@
 /**
  * Checks the public packages as users get them. Packs them, checks them with publint and
- * are-the-types-wrong, installs them in an empty folder, imports and type-checks them, and uses
- * them with and without the native addon. Does nothing if the packed files have not changed since
- * the last success.
+ * are-the-types-wrong, installs them in an empty folder, checks that each stands alone, imports and
+ * type-checks them, and uses them with and without the native addon. Does nothing if the packed
+ * files have not changed since the last success.
  */
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -20,6 +20,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { toolEnvironment } from './setup.mjs';
+import { tarballProblems } from './tarball-rules.mjs';
 import { REPOSITORY, readJson, workspacePackages } from './workspace.mjs';
 
 const PASSED_STAMP = join(REPOSITORY, 'node_modules/.cache/dle-packages-checked');
@@ -32,6 +33,9 @@ const CHECKED_WITH = [
   'scripts/check-packages.mjs',
   'scripts/package-dle.mjs',
   'scripts/smoke.mjs',
+  'scripts/tarball-rules.mjs',
+  'README.md',
+  'docs',
 ];
 
 /** Scripts that npm would run on the machine of a user. The packages must not have any. */
@@ -59,9 +63,10 @@ async function checkPackages(packages) {
     }
     const consumer = join(folder, 'consumer');
     await install(packages, tarballs, consumer);
-    packages.forEach(({ manifest }) => {
-      refuseInstallScripts(join(consumer, 'node_modules', manifest.name));
-    });
+    const installed = packages.map(({ manifest }) => join(consumer, 'node_modules', manifest.name));
+    installed.forEach(refuseInstallScripts);
+    const problems = installed.flatMap(tarballProblems);
+    if (problems.length > 0) throw new CommandFailed(problems.join('\n'));
     await importEverything(packages, consumer);
     await run('npx', ['--no', 'dle', '--', '--version'], consumer);
     await run('npx', ['--no', 'dle-server', '--', '--help'], consumer);
