@@ -198,6 +198,28 @@ it('a machine continues after a restore or a load, over TLS, but not with its ol
   }
 });
 
+it('a copy keeps its process running, and ends it when it stops', async () => {
+  const folder = newFolder();
+  const [port] = await freePorts(1);
+  const client = await nodeWithClient({ port: port!, dataDir: folder });
+  const source = `
+    import { readFileSync } from 'node:fs';
+    import { Client } from 'dle';
+    const client = new Client({ endpoints: ['127.0.0.1:${port}'], requestTimeoutMs: 90_000 });
+    await client.replicate('m', { apply: () => readFileSync('absent'), snapshot() {}, restore() {} });
+    await client.put('ready', '');`;
+  const words = ['--input-type=module', '--eval', source];
+  const ended = promisify(execFile)(process.execPath, words, { cwd: folder });
+  onTestFinished(() => kill(ended.child));
+  const failure = ended.catch((error) => error);
+  await expect.poll(() => client.get('ready'), PATIENCE).toBeDefined();
+  await (await client.replicate('m', counterOn({ total: 0 }))).submit(1);
+  expect(await failure).toMatchObject({
+    code: 1,
+    stderr: expect.stringMatching(/stopped.*ENOENT/),
+  });
+});
+
 it('a cluster of the first release refuses a machine until its upgrade is finished', async () => {
   const dataDir = newFolder();
   const [port] = await freePorts(1);

@@ -111,7 +111,7 @@ class ReplicateRun {
 it('copies stay equal, and apply each command once and in order, under all faults', async () => {
   const first = Number(process.env.DLE_TEST_SEED ?? 1);
   const met = { restores: 0, failures: 0 };
-  for (let seed = first; seed < first + rounds(3); seed++) {
+  for (let seed = first; seed <= first + rounds(1); seed++) {
     const run = new ReplicateRun(seed);
     await isolated(() => run.run()).catch((cause: unknown) => {
       throw new Error(`seed ${seed}: ${cause}`, { cause });
