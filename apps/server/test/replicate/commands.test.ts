@@ -44,7 +44,18 @@ it('a command has its result even if its transaction is never answered', async (
   expect(await copy.submit('a')).toBe(1);
 });
 
-it('sync and submit get past a leader that hangs with their watch', async () => {
+it('a copy replaces a watch that does not bring a command which a call has seen', async () => {
+  const { client } = await VirtualCluster.start(1);
+  const watch = client.watch.bind(client);
+  client.watch = (_, options) => {
+    client.watch = watch;
+    return watch({ prefix: 'silent' }, options);
+  };
+  const copy = await client.replicate('list', new List());
+  expect(await copy.submit('a', { timeoutMs: 2_000 })).toBe(1);
+});
+
+it('sync and submit get past a leader that is cut off with their watch', async () => {
   const cluster = await VirtualCluster.start(3);
   const [writer, reader] = [await start(cluster, new List()), await start(cluster, new List())];
   // The polls of idle watches become long.
