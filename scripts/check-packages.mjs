@@ -170,7 +170,7 @@ async function importEverything(packages, consumer) {
 
   // These are internal, and their types need those of yargs.
   const typed = entries.filter((entry) => !/\/cli(?:-kit)?$/.test(entry));
-  const lines = typed.map((entry, index) => `export * as entry${index} from '${entry}';`);
+  const lines = typed.map((entry, index) => `import * as entry${index} from '${entry}';`);
   writeFileSync(join(consumer, 'entries.ts'), lines.join('\n'));
   const typeRoots = join(REPOSITORY, 'node_modules/@types');
   const strict = ['--strict', '--exactOptionalPropertyTypes', '--noUncheckedIndexedAccess'];
