@@ -206,7 +206,8 @@ it('a copy keeps its process running, and ends it when it stops', async () => {
     import { readFileSync } from 'node:fs';
     import { Client } from 'dle';
     const client = new Client({ endpoints: ['127.0.0.1:${port}'], requestTimeoutMs: 90_000 });
-    await client.replicate('m', { apply: () => readFileSync('absent'), snapshot() {}, restore() {} });
+    const apply = () => readFileSync('absent');
+    await client.replicate('m', { apply, snapshot() {}, restore() {} });
     await client.put('ready', '');`;
   const words = ['--input-type=module', '--eval', source];
   const ended = promisify(execFile)(process.execPath, words, { cwd: folder });
