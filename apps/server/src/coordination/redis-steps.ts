@@ -201,6 +201,7 @@ export class StepsWrite implements Write {
     const { state } = batch;
     const begin = (): RedisKeyspace => {
       const keys = keyspaceOf(state);
+      if (batch.isDiskFull) keys.scripts.isDiskFull = true;
       if (this.#turn !== undefined) keys.work.allow(this.#turn.remainingMs());
       keys.maxKeys = this.#turn === undefined ? maxStepKeys : MAX_LONG_KEYS;
       return new RedisKeyspace(keys, permissions, random);

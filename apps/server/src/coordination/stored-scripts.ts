@@ -14,6 +14,8 @@ type State = Pick<LatestState, 'view' | 'keysInOrder' | 'scriptCount'>;
 
 /** The sources of Lua scripts, as one request sees and changes them. They are records. */
 export class StoredScripts {
+  /** `EVAL` then stores nothing, so that a new script can delete keys. */
+  isDiskFull = false;
   readonly #state: State;
   /** By SHA-1. */
   readonly #added = new Map<string, Uint8Array>();
@@ -31,6 +33,7 @@ export class StoredScripts {
 
   /** Returns false if there is no room for the script. */
   put(sha: string, source: Uint8Array, isLoaded: boolean): boolean {
+    if (this.isDiskFull && !isLoaded) return false;
     const stored = this.#cleared === undefined ? this.#state.scriptCount : 0;
     const most = isLoaded ? MAX_SCRIPTS : MAX_UNLOADED_SCRIPTS;
     if (source.length > MAX_SCRIPT_BYTES || stored + this.#added.size >= most) return false;

@@ -212,6 +212,8 @@ it('on full disks, pops and deletes work, and pushes are refused', async () => {
     ),
   );
   await expect(redis.rpush('list', value)).rejects.toThrow('OOM');
+  // Libraries send the scripts that clean up when they first need them.
+  expect(await redis.eval(`return redis.call('rpop', 'list') --${value}`, 0)).toBe(element(4_999));
   for (let at = 0; at < 20; at++) expect(await redis.lpop('list')).toBe(element(at));
   await redis.ltrim('list', 0, 9);
   expect(await redis.lrange('list', 0, -1)).toEqual(elements(30).slice(20));
