@@ -89,6 +89,7 @@ it('a cluster with older nodes refuses other types and databases, and names the 
     [null, 3],
   ]);
   await expect(redis.multi().incr('n').rpush('q', 'a').exec()).rejects.toThrow('upgrade');
+  await expect(redis.copy('n', 'n', 'DB', 1)).rejects.toThrow('upgrade');
   const sent = run.mock.calls.flatMap(([{ steps }]) => steps.flatMap(({ commands }) => commands));
   const names = sent.map(([name]) => `${Buffer.from(name!)}`);
   expect(names.filter((name) => name !== 'get')).toEqual(['incr', 'incr', 'incr']);

@@ -132,6 +132,11 @@ function moveToDatabase(words: Command, keyspace: Keyspace): Uint8Array {
   return integerReply(1);
 }
 
+/** Whether a `COPY` names a database other than 0. */
+export function copiesToDatabase(words: Command): boolean {
+  return words.some((word, at) => at > 3 && isWord(words[at - 1]!, 'db') && !isWord(word, '0'));
+}
+
 function copy(words: Command, keyspace: Keyspace): Uint8Array {
   const from = words[1]!;
   const to = words[2]!;

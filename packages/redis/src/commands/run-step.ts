@@ -9,7 +9,7 @@ import { hasArity, type KeyCommand, NO_KEYS } from './command.js';
 import { SELECT_COMMAND, useDatabase } from './databases.js';
 import { FIELD_COMMANDS } from './hashes/fields.js';
 import { HASH_LISTING_COMMANDS } from './hashes/listing.js';
-import { GENERIC_COMMANDS, MOVE_COMMANDS } from './keys.js';
+import { copiesToDatabase, GENERIC_COMMANDS, MOVE_COMMANDS } from './keys.js';
 import { LCS_COMMAND } from './lcs.js';
 import { ELEMENT_COMMANDS } from './lists/elements.js';
 import { END_COMMANDS } from './lists/ends.js';
@@ -102,7 +102,10 @@ export function runCommand(command: Command, keyspace: Keyspace, protocol: Proto
 
 /** Whether the step needs no more than strings in database 0. */
 export function isBasic({ commands, database = 0 }: Step): boolean {
-  for (const words of commands) if (BASIC_COMMANDS.find(words[0]!) === undefined) return false;
+  for (const words of commands) {
+    const found = BASIC_COMMANDS.find(words[0]!);
+    if (found === undefined || (found.name === 'copy' && copiesToDatabase(words))) return false;
+  }
   return database === 0;
 }
 
