@@ -52,6 +52,14 @@ function dle(...words: readonly string[]) {
   return result(start(DLE, ...words));
 }
 
+/** Runs an idempotent command again if an election has left its outcome unknown. */
+async function untilKnown(...words: readonly string[]) {
+  for (;;) {
+    const ended = await dle(...words);
+    if (!ended.error.includes('DLE_OUTCOME_UNKNOWN')) return ended;
+  }
+}
+
 /** Ends a process that another one has started. */
 async function end({ pid, isRunning }: RunningProcess, signal: NodeJS.Signals): Promise<void> {
   process.kill(pid, signal);
@@ -121,7 +129,7 @@ it(
     expect(first).toMatchObject({ code: 0, error: '' });
     expect(first.out.match(/127\.0\.0\.1:\d+ {2}(leader|follower)/g)).toHaveLength(3);
     expect(first.out.match(/ {2}leader$/gm)).toHaveLength(1);
-    expect(await dle('put', 'greeting', 'hello', ...at(2))).toMatchObject({ code: 0 });
+    expect(await untilKnown('put', 'greeting', 'hello', ...at(2))).toMatchObject({ code: 0 });
     const [, console] = /^Look at it: (http:.*)$/m.exec(first.out)!;
     expect(await (await fetch(console!)).text()).toContain('console.js');
 
@@ -197,8 +205,8 @@ it(
     // The leader waits only two seconds for a new node.
     await using newcomer = new Client(at(3));
     await newcomer.status(at(3), { timeoutMs: TIMEOUT_MS });
-    const replaced = await dle('member', 'replace', '2', `4@${at(3)}`, '--endpoints', at(0));
-    expect(replaced).toMatchObject({ code: 0, error: '' });
+    const replaced = await untilKnown('member', 'replace', '2', `4@${at(3)}`, '--endpoints', at(0));
+    expect(replaced.code, replaced.error).toBe(0);
     // The old node may not know that it was replaced. It is not started beside the others.
     const old = (await runningNodes(dataDir)).find(({ name }) => name === 'node 2')!;
     await end(old, 'SIGKILL');

@@ -33,12 +33,20 @@ async function run(id: number, ...words: string[]) {
   return { ...result, stdout: result.stdout.toString() };
 }
 
+/** Runs an idempotent command again if an election has left its outcome unknown. */
+async function untilKnown(id: number, ...words: string[]) {
+  for (;;) {
+    const result = await run(id, ...words);
+    if (!result.stderr.includes('DLE_OUTCOME_UNKNOWN')) return result;
+  }
+}
+
 function failure(text: string): object {
   return { exitCode: 1, stderr: expect.stringContaining(text) };
 }
 
 it('dle writes, reads and deletes through any node', async () => {
-  expect(await run(1, 'put', 'key', 'value')).toMatchObject({ exitCode: 0 });
+  expect(await untilKnown(1, 'put', 'key', 'value')).toMatchObject({ exitCode: 0 });
   await cluster.converged(TIMEOUT_MS);
   expect(await run(2, 'get', 'key', '--level', 'stale')).toMatchObject({ stdout: 'value' });
   expect(await run(3, 'del', 'key')).toMatchObject({ exitCode: 0 });
@@ -62,7 +70,7 @@ it('dle transfer exits with 1 if the leader refuses', async () => {
 
 it('SIGTERM stops a node with exit code 0, and the node restarts with its data', async () => {
   await using client = cluster.client();
-  await client.put('kept', 'yes', { timeoutMs: TIMEOUT_MS });
+  await client.put('kept', 'yes', { timeoutMs: TIMEOUT_MS, exactlyOnce: true });
   const codes = await Promise.all(cluster.servers.map((server) => server.stop('SIGTERM')));
   expect(codes).toEqual([0, 0, 0]);
   cluster.startAll();
@@ -82,8 +90,10 @@ it('a wiped member exits with 1 and instructions, by which dle replaces it', asy
   const { server } = await cluster.addServer();
   server.start();
   await cluster.eventually('a node that waits', () => cluster.status(4), TIMEOUT_MS);
-  const replaced = await run(1, 'member', 'replace', '3', `4@${server.address}`);
-  expect(replaced).toMatchObject({ exitCode: 0, stderr: '' });
+  const replaced = await untilKnown(1, 'member', 'replace', '3', `4@${server.address}`);
+  // The wiped node may have been the leader.
+  const atMostANotice = expect.stringMatching(/^(dle: the cluster has no leader; .*\n)?$/);
+  expect(replaced).toMatchObject({ exitCode: 0, stderr: atMostANotice });
   await cluster.converged(TIMEOUT_MS);
   const { members } = JSON.parse((await run(2, 'member', 'list', '--json')).stdout);
   expect(members).toMatchObject([1, 2, 4].map((id) => ({ id, kind: 'voter' })));
