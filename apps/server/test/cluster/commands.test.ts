@@ -5,7 +5,7 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { ProcessCluster } from '../../src/testing/index.js';
-import { dle } from '../support/dle-command.js';
+import { dle, withoutNotices } from '../support/dle-command.js';
 
 /** Only a cluster that hangs needs this long, even on a busy machine. */
 const TIMEOUT_MS = 50_000;
@@ -91,9 +91,7 @@ it('a wiped member exits with 1 and instructions, by which dle replaces it', asy
   server.start();
   await cluster.eventually('a node that waits', () => cluster.status(4), TIMEOUT_MS);
   const replaced = await untilKnown(1, 'member', 'replace', '3', `4@${server.address}`);
-  // The wiped node may have been the leader.
-  const atMostANotice = expect.stringMatching(/^(dle: the cluster has no leader; .*\n)?$/);
-  expect(replaced).toMatchObject({ exitCode: 0, stderr: atMostANotice });
+  expect([replaced.exitCode, withoutNotices(replaced.stderr)]).toEqual([0, '']);
   await cluster.converged(TIMEOUT_MS);
   const { members } = JSON.parse((await run(2, 'member', 'list', '--json')).stdout);
   expect(members).toMatchObject([1, 2, 4].map((id) => ({ id, kind: 'voter' })));

@@ -16,6 +16,14 @@ export function dle(args: readonly string[], input?: Uint8Array): Promise<Comman
   return startDle(args, input).result;
 }
 
+/** Removes what `dle` says if an election or a slow answer coincides with one of its checks. */
+export function withoutNotices(stderr: string): string {
+  return stderr.replaceAll(
+    /^dle: ((the cluster has no leader|no node answers at .*); trying .*|the cluster answers again)\n/gm,
+    '',
+  );
+}
+
 /** Like `dle`, but the caller can send input while the command runs. */
 export function startDle(
   args: readonly string[],
