@@ -37,6 +37,16 @@ test('a script gets keys and arguments of any bytes, and whole numbers stay digi
   );
 });
 
+test('a script cannot block', () => {
+  const { evaluate } = start();
+  expect(evaluate("return redis.pcall('blpop', 'a', 0)")).toContain('not allowed from script');
+  expect(evaluate("return redis.pcall('xread', 'block', 0, 'streams', 's', '$')")).toBe(
+    '-ERR xread command is not allowed with BLOCK option from scripts',
+  );
+  expect(evaluate("return redis.pcall('xread', 'streams', 's', '$')")).toBe('$-1');
+  expect(evaluate("return redis.pcall('blmpop', 0, 1, 'a', 'left')")).toBe('$-1');
+});
+
 test('an error of Lua keeps the earlier writes, and names its line', () => {
   const { send, evaluate } = start();
   const source = "redis.call('set', 'a', 'x')\nredis.call('incr', 'a')";

@@ -60,11 +60,17 @@ export class ForwardedRequests {
 
   /**
    * Sends `request` to the leader, unless another node has already forwarded it. Rejects with
-   * `DLE_UNSUPPORTED` if the release of the leader does not know the request.
+   * `DLE_UNSUPPORTED` if the release of the leader does not know the request. `waitMs`: how long the
+   * leader may take beside the usual time.
    *
    * @throws DleError `DLE_NOT_LEADER`, `DLE_UNAVAILABLE`
    */
-  forward({ raft, transport }: Consensus, request: LeaderRequest, caller: Caller): Promise<Answer> {
+  forward(
+    { raft, transport }: Consensus,
+    request: LeaderRequest,
+    caller: Caller,
+    waitMs: number = waitMsOf(request),
+  ): Promise<Answer> {
     const leader = raft.core.leader;
     const peer = transport.peer(leader);
     if (leader === 0 || peer === undefined) {
@@ -80,7 +86,7 @@ export class ForwardedRequests {
     // Sent even if this node needs no token: while nodes restart with an administrator token, the
     // leader may need it already.
     const envelope = forwardRequest(request, knowsTokens ? caller.hash : undefined);
-    const timeoutMs = this.#timeoutMs + waitMsOf(request);
+    const timeoutMs = this.#timeoutMs + waitMs;
     const isLeading = (): boolean => raft.core.leader === leader;
     return this.#send(rpc, envelope, isLeading, timeoutMs).then(
       ({ control, raw }) => ({ control: { [LEADER_HINT]: address, ...control }, raw }),

@@ -10,12 +10,13 @@ import {
   type QuestionRequest,
 } from '@dle/protocol';
 import { decodeWords, encodeWords, errorReply, isReadOnly, type RedisPort } from '@dle/redis';
-import { isListing, listingOf } from '@dle/redis/internal';
+import { isBasic, isListing, listingOf } from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';
 import type { Permissions } from '../access/permissions.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { waitForReadIndex } from '../consensus/read-index.js';
 import type { Keyspace } from '../coordination/keyspace.js';
+import { LONG_STEP_TIMEOUTS } from '../coordination/long-steps.js';
 import {
   readReplies,
   readSteps,
@@ -266,7 +267,9 @@ export class Commands {
       from: isOutdated ? undefined : stepsCall.from,
       forwarded: false,
     };
-    const answer = await this.#components.forwardedRequests.forward(consensus, request, caller);
+    const waitMs = steps.every(isBasic) ? 0 : LONG_STEP_TIMEOUTS * this.electionTimeoutMs;
+    const { forwardedRequests } = this.#components;
+    const answer = await forwardedRequests.forward(consensus, request, caller, waitMs);
     return {
       replies: readReplies(answer.raw as Uint8Array),
       ...parseCommandsResult(answer.control),

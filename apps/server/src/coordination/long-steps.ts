@@ -7,8 +7,10 @@ import type { LogProposal, RaftNode } from '@dle/raft';
 const RUN_TIMEOUTS = 3;
 /** The pause that the leader announces. It includes the time until the step begins. */
 const PAUSE_TIMEOUTS = 4;
-/** A step waits this time for others. With its own time, that fits a forwarded request. */
+/** A step waits this time for others. */
 const WAIT_TIMEOUTS = 5;
+/** A member waits this much longer for the answer: the first attempts of other steps take time too. */
+export const LONG_STEP_TIMEOUTS: number = 2 * (WAIT_TIMEOUTS + PAUSE_TIMEOUTS);
 /** After a long step, the other clients have the leader for this part of its time. */
 const REST_SHARE = 1 / 2;
 

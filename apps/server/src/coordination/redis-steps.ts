@@ -156,6 +156,8 @@ export class StepsWrite implements Write {
   /** Undefined after an evaluation if the step has to run as a long one. */
   #result: StepsResult | undefined;
   #turn: LongTurn | undefined;
+  /** Why the step gets no turn. Like any reply, that has to reach the slot of a retried call. */
+  #refusal: DleError | undefined;
 
   constructor(call: StepsCall, components: StepsWriteComponents, settle: SettleSteps) {
     this.#call = call;
@@ -206,7 +208,7 @@ export class StepsWrite implements Write {
       keys.maxKeys = this.#turn === undefined ? maxStepKeys : MAX_LONG_KEYS;
       return new RedisKeyspace(keys, permissions, random);
     };
-    let run = runSteps(this.#call, begin, state);
+    let run = this.#refusal ? refused(this.#refusal) : runSteps(this.#call, begin, state);
     this.#result = undefined;
     if (run.mayBeLong === true && this.#turn === undefined) return;
     let draft = new EntryDraft();
@@ -235,11 +237,13 @@ export class StepsWrite implements Write {
   #runAsLong(): void {
     this.#keepFirstStep();
     this.#components.longSteps.request((turn) => {
-      if (!(turn instanceof DleError)) {
-        this.#turn = turn;
-        this.#components.pushFirst(this);
-      } else if (turn.retryable || this.#call.isRetry) this.#settle(turn);
-      else this.#settle(undefined, refused(turn));
+      if (!(turn instanceof DleError)) this.#turn = turn;
+      else if (turn.code === 'DLE_LIMIT') this.#refusal = turn;
+      else {
+        this.#settle(turn);
+        return;
+      }
+      this.#components.pushFirst(this);
     });
   }
 

@@ -6,9 +6,9 @@ import { Queue, Worker } from 'bullmq';
 import { Redis } from 'ioredis';
 import { RateLimiterRedis } from 'rate-limiter-flexible';
 import Redlock from 'redlock';
-import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { ProcessCluster } from '../../src/testing/index.js';
-import { eventually, PATIENCE_MS } from '../support/eventually.js';
+import { eventually, PATIENCE_MS, STEADY_ELECTION_MS } from '../support/eventually.js';
 
 vi.setConfig({ testTimeout: 300_000 });
 
@@ -20,12 +20,12 @@ const LONG_MS = 600_000;
 
 let cluster: ProcessCluster;
 
-beforeAll(async () => {
+async function startCluster(): Promise<void> {
   cluster = await ProcessCluster.create({ nodes: 3, redis: true });
+  onTestFinished(() => cluster.destroy());
   cluster.startAll();
   await cluster.leader(PATIENCE_MS);
-});
-afterAll(() => cluster.destroy());
+}
 
 const addressOf = (id: number) => ({ host: '127.0.0.1', port: cluster.redisPorts[id - 1]! });
 
@@ -68,6 +68,7 @@ function repeat(work: (round: number) => Promise<unknown>): () => Promise<number
 }
 
 it('BullMQ, redlock and a rate limiter lose nothing when leaders are killed', async () => {
+  await startCluster();
   const connection = addressOf(STEADY);
   const queue = new Queue('steady', { connection });
   const runs = new Map<string, number>();
@@ -127,6 +128,10 @@ it('BullMQ, redlock and a rate limiter lose nothing when leaders are killed', as
 });
 
 it("BullMQ's drain of 10,000 jobs finishes, and causes no election", async () => {
+  // Other tests take processor time away from the script.
+  vi.stubEnv('DLE_ELECTION_TIMEOUT_MS', `${STEADY_ELECTION_MS}`);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  await startCluster();
   const queue = new Queue('drained', { connection: addressOf(STEADY) });
   onTestFinished(() => queue.close());
   const jobs = Array.from({ length: 100 }, (_, at) => ({ name: 'job', data: { at } }));

@@ -12,7 +12,7 @@ const RUNAWAYS = [
   "local t = {} for i = 1, math.huge do t[i] = {'x' .. i} end",
 ];
 
-it('twenty scripts that run away at the leader change nothing, and cause no election', {
+it('twenty scripts that run away, sent to all nodes, change nothing, and cause no election', {
   timeout: 180_000,
 }, async () => {
   vi.stubEnv('DLE_ELECTION_TIMEOUT_MS', `${STEADY_ELECTION_MS}`);
@@ -21,8 +21,8 @@ it('twenty scripts that run away at the leader change nothing, and cause no elec
   onTestFinished(() => cluster.destroy());
   cluster.startAll();
   const leader = await cluster.leader(PATIENCE_MS);
-  const clients = Array.from({ length: 20 }, () => {
-    const redis = new Redis({ host: '127.0.0.1', port: cluster.redisPorts[leader - 1]! });
+  const clients = Array.from({ length: 20 }, (_, at) => {
+    const redis = new Redis({ host: '127.0.0.1', port: cluster.redisPorts[at % 3]! });
     onTestFinished(() => redis.disconnect());
     return redis;
   });

@@ -87,8 +87,7 @@ function runWoken(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8
   return next instanceof Uint8Array ? next : runCommand(next, keyspace, protocol);
 }
 
-/** Runs one command of a step. @throws DleError of the keyspace */
-export function runCommand(command: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
+function runCommand(command: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
   const found = KEY_COMMANDS.find(command[0]!);
   if (found === undefined) return unknownCommand(command);
   if (!hasArity(found, command)) return wrongArity(found.name);

@@ -72,6 +72,8 @@ export class ScriptCalls implements ScriptHost {
     if (command === undefined) return UNKNOWN;
     if (!hasArity(command, words)) return WRONG_ARITY;
     if (command.flags.includes(NOT_IN_SCRIPT)) return NOT_ALLOWED;
+    const refusal = command.waits && refusalOfBlocking(command, words);
+    if (refusal !== undefined) return refusal;
     if (command.isWrite && !this.#mayWrite) return READ_ONLY;
     try {
       if (command.hasCursor) return this.#scan(command, words);
@@ -103,6 +105,15 @@ export class ScriptCalls implements ScriptHost {
     positions.set(next, new Uint8Array(position), 256 + position.length);
     return arrayReply([textReply(next), parts[1]!]);
   }
+}
+
+/** As in Redis 7.0, where `BLMPOP` and `BZMPOP` are allowed, and do not wait. */
+function refusalOfBlocking({ name, waits }: KeyCommand, words: Command): Uint8Array | undefined {
+  if (!name.startsWith('xread')) return name.endsWith('mpop') ? undefined : NOT_ALLOWED;
+  if (waits!(words) === undefined) return undefined;
+  return errorMessage(
+    `ERR ${latin1(words[0]!)} command is not allowed with BLOCK option from scripts`,
+  );
 }
 
 function ping(words: Command): Uint8Array {
