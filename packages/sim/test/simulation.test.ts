@@ -89,7 +89,7 @@ describe('a simulated cluster', () => {
 
   it('has the same history for the same seed, and a different one for another', LONG, async () => {
     const options = { events: 700 };
-    for (const seed of [3, 4, 5]) {
+    for (const seed of [3, 4, 5, 6]) {
       const lines: string[] = [];
       const trace = (line: string): void => void lines.push(line);
       const first = await simulate(seed, { ...options, trace });
