@@ -17,7 +17,9 @@ import { idleSockets, type Reply, type Sockets, TlsSockets } from '@dle/net';
 import {
   delRequest,
   type KeyEntry,
+  type LockStatus,
   type NodeStatus,
+  type NodeUsage,
   newPut,
   type Pair,
   parseDelResult,
@@ -64,6 +66,7 @@ import {
   MachineCopy,
   type ReplicateOptions,
 } from './replicate/machine-copy.js';
+import { listLocks, nameOfProcess } from './sessions/lock-list.js';
 import { type Lock, type LockOptions, Locks } from './sessions/locks.js';
 import type { Session } from './sessions/session.js';
 import { type SessionOptions, Sessions } from './sessions/sessions.js';
@@ -156,7 +159,9 @@ export class Client implements AsyncDisposable {
     const transactions = new Transactions(components, this.#writeBatcher);
     const sessions = new Sessions({ calls, transactions, openConnections, states });
     this.#sessions = sessions;
-    this.#locks = new Locks({ calls, sessions });
+    // A run on virtual time must not depend on its process.
+    const holder = clock === systemClock ? nameOfProcess() : undefined;
+    this.#locks = new Locks({ calls, sessions, holder });
     this.#puts = new Puts(components, this.#writeBatcher);
     this.#gets = new Gets(calls);
     this.#reads = new Reads(calls);
@@ -381,6 +386,14 @@ export class Client implements AsyncDisposable {
   }
 
   /**
+   * Returns the locks that are held, in the order of their names: who holds each since when, and
+   * how many calls wait for it. Default: all locks.
+   */
+  locks(range: KeyRange = {}, options?: CallOptions): AsyncGenerator<LockStatus, void, undefined> {
+    return listLocks(this.#calls, range, options);
+  }
+
+  /**
    * Takes part in a leader election. Takes the lock `key` as `lock` does, and stores `value` under
    * the key while this client holds the lock. Other clients read the key to find the elected
    * leader. The leader can change the value with every write. It is deleted when the lock ends.
@@ -518,6 +531,11 @@ export class Client implements AsyncDisposable {
    */
   async status(endpoint?: string, options?: CallOptions): Promise<NodeStatus> {
     return this.#membership.status(endpoint, options);
+  }
+
+  /** Returns the load of one node, its memory and its free disk space. Default: any node. */
+  usage(endpoint?: string, options?: CallOptions): Promise<NodeUsage> {
+    return this.#membership.usage(endpoint, options);
   }
 
   /**

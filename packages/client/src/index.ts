@@ -11,10 +11,12 @@ export type {
   Grants,
   JobState,
   KeyEntry,
+  LockStatus,
   MemberKind,
   MemberStatus,
   NodeRole,
   NodeStatus,
+  NodeUsage,
   Pair,
   QueueCounts,
   ReadLevel,
@@ -22,6 +24,7 @@ export type {
   Role,
   SnapshotsStatus,
   TransferStatus,
+  UsageMinute,
 } from '@dle/protocol';
 export { Access, type KnownAccess, type KnownToken, type NewToken } from './admin/access.js';
 export type { BackupOptions, ReadPart } from './admin/backups.js';

@@ -2,19 +2,27 @@ import type { ClusterView } from '@dle/console';
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { Cluster, Silence } from './cluster';
-import { forbidEditing } from './editor';
+import { forbidEditing } from './editing';
 import { Keys } from './keys';
 import { Latency } from './latency';
+import { Locks } from './locks';
 import { Login, Logout } from './login';
 import { learnConsoles, needsLogin, Refusal } from './node';
 import { usePlace } from './place';
-import { IsTold, Trouble } from './trouble';
+import { Queues } from './queues';
+import { IsTold, Loading, Trouble } from './trouble';
 import { useAnswer } from './use-answer';
 
 const REFRESH_MS = 2_000;
 const COLOURS = 3;
 
-const SCREENS = { cluster: 'Cluster', keys: 'Keys', latency: 'Latency' } as const;
+const SCREENS = {
+  cluster: 'Cluster',
+  keys: 'Keys',
+  queues: 'Queues',
+  locks: 'Locks',
+  latency: 'Latency',
+} as const;
 type Screen = keyof typeof SCREENS;
 
 export function App(): JSX.Element {
@@ -36,13 +44,14 @@ export function App(): JSX.Element {
   return (
     <>
       <header>
+        <b class="brand">dle</b>
         {view && (
           <span class={`name colour-${colourOf(view.cluster)}`}>
             {name === undefined ? 'no cluster yet' : `cluster ${name}`}
           </span>
         )}
-        {view && <span>node {view.node}</span>}
-        <nav>
+        {view && <span class="quiet">node {view.node}</span>}
+        <nav class="tabs" aria-label="Screens">
           {Object.entries(SCREENS).map(([id, title]) => (
             <a key={id} href={`#${id}`} aria-current={id === screen ? 'page' : undefined}>
               {title}
@@ -65,10 +74,13 @@ export function App(): JSX.Element {
         ) : (
           <Trouble problem={problem} />
         )}
+        {!view && !problem && <Loading />}
         {view && (
           <IsTold.Provider value={problem !== undefined}>
             {screen === 'cluster' && problem === undefined && <Cluster view={view} />}
             {screen === 'keys' && <Keys place={place} />}
+            {screen === 'queues' && <Queues place={place} />}
+            {screen === 'locks' && <Locks place={place} />}
             {screen === 'latency' && <Latency node={view.node} />}
           </IsTold.Provider>
         )}

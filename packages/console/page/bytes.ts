@@ -4,6 +4,8 @@
  * Characters that are invisible or hard to count. A single space between other characters is plain.
  */
 const HIDDEN = /[\p{Cc}\p{Cf}\p{DI}\\]|(?! )\p{Z}|(?<![^ ]) | (?![^ ])/gu;
+/** The same for longer texts, in which spaces and line ends are plain. */
+const UNSEEN = /(?![\n\t])[\p{Cc}\p{Cf}]/gu;
 const ESCAPE = /\\(?:x([0-9a-f]{2})|u\{((?:10|[0-9a-f])?[0-9a-f]{1,4})\}|\\)/gi;
 
 function bytesOfHex(hex: string): Uint8Array {
@@ -118,9 +120,33 @@ export function lineEndIn(text: string): string | undefined {
   return /\r(?!\n)|(?<!\r)\n/.test(text) ? undefined : '\r\n';
 }
 
-/** Returns a size such as `8 MB`. */
-export function sizeText(bytes: number): string {
-  if (bytes < 1_000) return `${bytes} B`;
-  const [amount, unit] = bytes < 1_000_000 ? [bytes / 1_000, 'KB'] : [bytes / 1_000_000, 'MB'];
-  return `${amount.toFixed(amount < 10 ? 1 : 0)} ${unit}`;
+/** Returns the start of a member or a job: as text if it is one, and escaped if not. */
+export function cellText({ start, bytes }: { start: string; bytes: number }): string {
+  const isCut = 2 * bytes > start.length;
+  const text = textIn(bytesOfHex(start), isCut);
+  const shown = text?.replace(UNSEEN, escaped) ?? keyText(start);
+  return isCut ? `${shown}\u2026` : shown;
+}
+
+/** Returns what to type for the keys with a prefix. A plain `*` would begin a pattern. */
+export function prefixText(hex: string): string {
+  return keyText(hex).replaceAll('*', '\\x2a');
+}
+
+/** Returns the prefixes of a key that end with a separator, the shortest first. */
+export function foldersOf(hex: string): string[] {
+  const pairs = hex.match(/../g) ?? [];
+  return pairs.flatMap((pair, at) => (/2f|3a/.test(pair) ? hex.slice(0, 2 * at + 2) : []));
+}
+
+/** Returns why a new value that begins like JSON, or one that replaces JSON, is none. */
+export function jsonProblem(text: string, before: string): string | undefined {
+  const wasJson = indentJson(before) !== undefined && /^\s*["[{]/.test(before);
+  if (!wasJson && !(before === '' && /^\s*[[{]/.test(text))) return undefined;
+  try {
+    JSON.parse(text);
+    return undefined;
+  } catch (thrown) {
+    return (thrown as Error).message;
+  }
 }

@@ -19,7 +19,7 @@ interface ChangesProps {
 export function Changes({ prefix, begins }: ChangesProps): JSX.Element {
   const [isPaused, setPaused] = useState(false);
   const [after, setAfter] = useState<number>();
-  const [changes, setChanges] = useState<readonly KeyChangeView[]>([]);
+  const [changes, setChanges] = useState<readonly (KeyChangeView & { at: Date })[]>([]);
   const [hasGap, setGap] = useState(false);
   const [problem, setProblem] = useState<Error>();
   useEffect(() => {
@@ -32,7 +32,9 @@ export function Changes({ prefix, begins }: ChangesProps): JSX.Element {
         if (isOver) return;
         setProblem(undefined);
         setGap((before) => before || found.hasGap);
-        setChanges((before) => [...found.changes.toReversed(), ...before].slice(0, SHOWN));
+        // The log has no time for a write.
+        const seen = found.changes.map((change) => ({ ...change, at: new Date() }));
+        setChanges((before) => [...seen.toReversed(), ...before].slice(0, SHOWN));
         setAfter(found.revision);
       } catch (thrown) {
         if (!isOver) setProblem(thrown as Error);
@@ -52,13 +54,18 @@ export function Changes({ prefix, begins }: ChangesProps): JSX.Element {
         <button type="button" onClick={() => setPaused(!isPaused)}>
           {isPaused ? 'Continue' : 'Pause'}
         </button>
-        <span role="status">{isPaused ? 'Paused' : 'New changes appear here.'}</span>
+        <span class="quiet" role="status">
+          {isPaused
+            ? 'Paused'
+            : 'New changes appear here, with the time at which the page saw them.'}
+        </span>
       </p>
       <Trouble problem={problem} />
       {hasGap && <p class="quiet">Some changes are left out: there were too many.</p>}
       <ol class="changes">
-        {changes.map(({ key, revision, start }) => (
+        {changes.map(({ key, revision, start, at }) => (
           <li key={`${revision} ${key}`}>
+            <time dateTime={at.toISOString()}>{at.toLocaleTimeString()}</time>{' '}
             <a href={keysLink({ begins, key })}>{keyName(key)}</a>{' '}
             {start === undefined ? <em>deleted</em> : keyText(start)}
           </li>

@@ -1,6 +1,22 @@
 import type { ChangeView, ClusterView, MemberView } from '@dle/console';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
+import { Figures } from './figures';
+import { amountText, countText, durationText, sizeText, UNKNOWN } from './format';
+import { Table } from './table';
+
+const HEADINGS = [
+  'Node',
+  'Role',
+  '#Lag',
+  'Version',
+  '#Uptime',
+  '#Memory',
+  '#Data',
+  '#Free disk',
+  '#Connections',
+  'Address',
+];
 
 /** The command at the end of a line of `dle status`. */
 const COMMAND = /(?:npx )?\bdle (?:up|member) .+$/;
@@ -16,25 +32,15 @@ export function Cluster({ view }: { readonly view: ClusterView }): JSX.Element {
       {advice.map((line) => (
         <Advice key={line} line={line} />
       ))}
-      <div class="scroll">
-        <table>
-          <thead>
-            <tr>
-              <th>Node</th>
-              <th>State</th>
-              <th>Lag</th>
-              <th>Address</th>
-            </tr>
-          </thead>
-          <tbody>
-            {view.members.map((member) => (
-              <Member key={member.address} member={member} />
-            ))}
-          </tbody>
-        </table>
-      </div>
+      {view.figures && <Figures figures={view.figures} members={view.members} />}
+      <h2>Nodes</h2>
+      <Table label="Nodes" headings={HEADINGS}>
+        {view.members.map((member) => (
+          <Member key={member.address} member={member} />
+        ))}
+      </Table>
       <h2>What changed</h2>
-      <ol class="changes">
+      <ol class="changes card padded">
         {view.changes.map((change) => (
           <Change key={`${change.at} ${change.text}`} change={change} />
         ))}
@@ -80,24 +86,29 @@ function Copy({ text }: { readonly text: string }): JSX.Element | null {
 }
 
 function Member({ member }: { readonly member: MemberView }): JSX.Element {
-  const { id, state, isLeader, hasProblem, address } = member;
+  const { id, state, isLeader, hasProblem, address, version, isOutdated } = member;
+  const lag = isLeader ? 0 : member.lag;
   const sign = hasProblem ? 'bad' : isLeader ? 'leader' : 'good';
   return (
     <tr>
-      <td>{id ?? 'unknown'}</td>
+      <td class="strong">{id ?? UNKNOWN}</td>
       <td>
         <span class={sign}>{state}</span>
       </td>
-      <td>{describeLag(member)}</td>
-      <td>{address}</td>
+      <td class={lag ? 'number strong' : 'number'}>
+        {lag ? amountText(lag, 'entry', 'entries') : countText(lag)}
+      </td>
+      <td>
+        {version ?? UNKNOWN} {isOutdated && <span class="tag warns">older</span>}
+      </td>
+      <td class="number">{durationText(member.uptimeMs)}</td>
+      <td class="number">{sizeText(member.memoryBytes)}</td>
+      <td class="number">{sizeText(member.dataBytes)}</td>
+      <td class="number">{sizeText(member.diskFreeBytes)}</td>
+      <td class="number">{countText(member.connections)}</td>
+      <td class="quiet">{address}</td>
     </tr>
   );
-}
-
-function describeLag({ isLeader, lag }: MemberView): string {
-  if (lag === undefined) return isLeader ? 'nothing' : 'unknown';
-  if (lag === 0) return 'nothing';
-  return lag === 1 ? '1 entry' : `${lag.toLocaleString('en')} entries`;
 }
 
 function Change({ change: { at, text } }: { readonly change: ChangeView }): JSX.Element {

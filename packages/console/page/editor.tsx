@@ -1,18 +1,10 @@
 import type { WrittenView } from '@dle/console';
 import type { JSX, TargetedEvent } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
-import { lineEndIn } from './bytes';
-import { Refusal, send } from './node';
-
-/** How long a person may edit before they have to switch it on again, in milliseconds. */
-const ALLOWED_MS = 600_000;
-
-/** The end of the time for editing. All keys share it. */
-let allowedUntil = 0;
-
-export function forbidEditing(): void {
-  allowedUntil = 0;
-}
+import { useState } from 'preact/hooks';
+import { jsonProblem, lineEndIn } from './bytes';
+import { EditingOff, useAllowed } from './editing';
+import { send } from './node';
+import { describeFailure } from './trouble';
 
 interface EditorProps {
   /** The key in hexadecimal. */
@@ -21,10 +13,11 @@ interface EditorProps {
   readonly revision: number;
   /** Undefined if the value is no text, or too large. */
   readonly text: string | undefined;
+  readonly isCollection: boolean;
 }
 
 /** Changes a value, once the person has switched it on, and never over a newer one. */
-export function Editor({ id, revision, text }: EditorProps): JSX.Element {
+export function Editor({ id, revision, text, isCollection }: EditorProps): JSX.Element {
   const isAllowed = useAllowed();
   const [draft, setDraft] = useState<{ readonly revision: number; readonly text: string }>();
   /** The revision that the person wants to delete. */
@@ -56,17 +49,12 @@ export function Editor({ id, revision, text }: EditorProps): JSX.Element {
           cancel={() => setDraft(undefined)}
         />
       )}
-      {!isAllowed.now && (
-        <p class="row">
-          Editing is off.
-          <button type="button" onClick={isAllowed.allow}>
-            Allow for 10 minutes
-          </button>
-        </p>
-      )}
+      {!isAllowed.now && <EditingOff allow={isAllowed.allow} />}
       {isAllowed.now && draft === undefined && (
         <p class="row">
-          {text === undefined || lineEndIn(text) === undefined ? (
+          {isCollection ? (
+            'Change its members with a Redis client.'
+          ) : text === undefined || lineEndIn(text) === undefined ? (
             'Only text of up to 64 KB with uniform line endings can be edited here.'
           ) : (
             <button type="button" onClick={begin}>
@@ -90,14 +78,6 @@ export function Editor({ id, revision, text }: EditorProps): JSX.Element {
   );
 }
 
-function describeFailure(thrown: unknown): string {
-  if (!(thrown instanceof Refusal) || thrown.mayHaveEffect) {
-    return 'No answer: the outcome is unknown. Check the value above.';
-  }
-  if (thrown.code !== 'DLE_CONFLICT') return `The node refuses: ${thrown.message}.`;
-  return 'Nothing was changed: another client has changed the key meanwhile.';
-}
-
 interface DraftProps {
   readonly text: string;
   /** Another client has changed the value since editing began. */
@@ -108,10 +88,13 @@ interface DraftProps {
 }
 
 function Draft({ text, isOutdated, isAllowed, save, cancel }: DraftProps): JSX.Element {
+  const [broken, setBroken] = useState<string>();
   const submit = (event: TargetedEvent<HTMLFormElement, SubmitEvent>): void => {
     event.preventDefault();
     const area = event.currentTarget.elements.namedItem('value') as HTMLTextAreaElement;
-    save(area.value);
+    const problem = jsonProblem(area.value, text);
+    if (problem === undefined || broken !== undefined) save(area.value);
+    else setBroken(problem);
   };
   return (
     <form onSubmit={submit}>
@@ -122,11 +105,22 @@ function Draft({ text, isOutdated, isAllowed, save, cancel }: DraftProps): JSX.E
       )}
       <label>
         New value
-        <textarea name="value" rows={10} spellcheck={false} defaultValue={text} />
+        <textarea
+          name="value"
+          rows={10}
+          spellcheck={false}
+          defaultValue={text}
+          onInput={() => setBroken(undefined)}
+        />
       </label>
+      {broken !== undefined && (
+        <p class="problem" role="alert">
+          This is not valid JSON: {broken}
+        </p>
+      )}
       <p class="row">
-        <button type="submit" disabled={isOutdated || !isAllowed}>
-          Save
+        <button type="submit" class="main" disabled={isOutdated || !isAllowed}>
+          {broken === undefined ? 'Save' : 'Save anyway'}
         </button>
         <button type="button" onClick={cancel}>
           Cancel
@@ -134,17 +128,4 @@ function Draft({ text, isOutdated, isAllowed, save, cancel }: DraftProps): JSX.E
       </p>
     </form>
   );
-}
-
-function useAllowed(): { readonly now: boolean; readonly allow: () => void } {
-  const [until, setUntil] = useState(allowedUntil);
-  useEffect(() => {
-    const timer = setTimeout(() => setUntil(0), until - Date.now());
-    return () => clearTimeout(timer);
-  }, [until]);
-  const allow = (): void => {
-    allowedUntil = Date.now() + ALLOWED_MS;
-    setUntil(allowedUntil);
-  };
-  return { now: until > Date.now(), allow };
 }

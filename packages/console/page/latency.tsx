@@ -1,8 +1,8 @@
 import type { LatencyMinuteView, LatencyView } from '@dle/console';
 import type { JSX } from 'preact';
-import { milliseconds } from './milliseconds';
+import { milliseconds } from './format';
 import { Plot } from './plot';
-import { Trouble } from './trouble';
+import { Loading, Trouble } from './trouble';
 import { useAnswer } from './use-answer';
 
 const REFRESH_MS = 10_000;
@@ -14,6 +14,7 @@ export function Latency({ node }: { readonly node: number }): JSX.Element {
     <>
       <h1>Node {answer?.node ?? node} in the last hour</h1>
       <Trouble problem={problem} />
+      {!answer && !problem && <Loading />}
       {answer && (
         <>
           <Durations
@@ -46,7 +47,7 @@ interface DurationsProps {
 function Durations({ title, what, minutes }: DurationsProps): JSX.Element {
   const last = minutes.findLast(({ count }) => count > 0);
   return (
-    <section aria-label={title}>
+    <section class="card padded" aria-label={title}>
       <h2>
         {title}
         {last &&

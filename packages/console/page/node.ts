@@ -74,7 +74,8 @@ async function failureIn(response: Response): Promise<Error> {
   const problem = (await response.json().catch(() => undefined)) as ProblemView | undefined;
   if (`${problem?.code}`.startsWith('DLE_')) return new Refusal(problem!);
   if (status >= 500) return new Error(`status ${status}`);
-  const message = `status ${status} for ${response.url}; check the proxy in front of the node`;
+  const older = status === 404 ? ', and whether the node runs an earlier release' : '';
+  const message = `status ${status} for ${response.url}; check the proxy in front of the node${older}`;
   return new Refusal({ code: 'DLE_FORBIDDEN', message });
 }
 

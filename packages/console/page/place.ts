@@ -17,10 +17,16 @@ export function usePlace(): Place {
   return { screen, query: new URLSearchParams(query) };
 }
 
-/** Returns a link to the screen Keys. */
-export function keysLink(query: Readonly<Record<string, string | undefined>>): string {
+type Query = Readonly<Record<string, string | undefined>>;
+
+export function keysLink(query: Query): string {
+  return linkTo('keys', query);
+}
+
+/** Returns a link to a screen. */
+export function linkTo(screen: string, query: Query): string {
   const given = Object.entries(query).filter(
     (entry): entry is [string, string] => entry[1] !== undefined,
   );
-  return `#keys?${new URLSearchParams(given)}`;
+  return `#${screen}?${new URLSearchParams(given)}`;
 }

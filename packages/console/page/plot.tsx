@@ -2,7 +2,7 @@ import type { LatencyMinuteView } from '@dle/console';
 import type { JSX } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import UPlot, { type AlignedData, type Options, type Series } from 'uplot';
-import { milliseconds } from './milliseconds';
+import { milliseconds } from './format';
 import 'uplot/dist/uPlot.min.css';
 
 const HEIGHT = 180;

@@ -15,6 +15,19 @@ export function Trouble({ problem }: { readonly problem: Error | undefined }): J
   );
 }
 
+export function Loading(): JSX.Element {
+  return <p class="empty loading">Loading…</p>;
+}
+
+/** Says what became of a change that has failed. */
+export function describeFailure(thrown: unknown): string {
+  if (!(thrown instanceof Refusal) || thrown.mayHaveEffect) {
+    return 'No answer: the outcome is unknown. Check what the page shows.';
+  }
+  if (thrown.code !== 'DLE_CONFLICT') return `The node refuses: ${thrown.message}.`;
+  return 'Nothing was changed: another client has changed the key meanwhile.';
+}
+
 function describe(problem: Error): string {
   const old = 'What you see may be stale. The page retries by itself.';
   if (!(problem instanceof Refusal)) return `No node answers. ${old}`;

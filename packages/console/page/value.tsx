@@ -1,11 +1,13 @@
 import type { ValueView } from '@dle/console';
 import type { JSX } from 'preact';
 import { useRef, useState } from 'preact/hooks';
-import { bytesOfBase64, hexDump, indentJson, keyName, sizeText, textIn } from './bytes';
+import { bytesOfBase64, hexDump, indentJson, keyName, textIn } from './bytes';
 import { Editor } from './editor';
+import { sizeText } from './format';
+import { Members } from './members';
 import { ask, load } from './node';
 import { Remaining } from './remaining';
-import { Trouble } from './trouble';
+import { Loading, Trouble } from './trouble';
 import { useAnswer } from './use-answer';
 
 const REFRESH_MS = 2_000;
@@ -27,12 +29,26 @@ export function Value({ id }: { readonly id: string }): JSX.Element {
     skipped.current = 0;
     return next;
   });
+  const type = answer?.value?.collection;
   return (
     <>
       <h2 class="key">{keyName(id)}</h2>
       <Trouble problem={problem} />
-      {answer && <Content id={id} view={answer} />}
-      {answer && <Editor id={id} revision={answer.revision} text={wholeText(answer)} />}
+      {!answer && !problem && <Loading />}
+      {answer && type === undefined && <Content id={id} view={answer} />}
+      {type !== undefined && (
+        <Members key={type} id={id} type={type}>
+          <Facts view={answer!} />
+        </Members>
+      )}
+      {answer && (
+        <Editor
+          id={id}
+          revision={answer.revision}
+          text={wholeText(answer)}
+          isCollection={type !== undefined}
+        />
+      )}
     </>
   );
 }
@@ -58,7 +74,21 @@ interface ContentProps {
   readonly view: ValueView;
 }
 
-function Content({ id, view: { revision, value } }: ContentProps): JSX.Element {
+function Facts({ view: { revision, value } }: Pick<ContentProps, 'view'>): JSX.Element {
+  return (
+    <>
+      , revision {revision.toLocaleString('en')}
+      {value?.ttlMs !== undefined && (
+        <>
+          , expires in <Remaining of={value} />
+        </>
+      )}
+    </>
+  );
+}
+
+function Content({ id, view }: ContentProps): JSX.Element {
+  const { value } = view;
   const [wanted, setWanted] = useState<Format>();
   const [problem, setProblem] = useState<Error>();
   if (value === undefined) return <p>This key does not exist.</p>;
@@ -72,8 +102,8 @@ function Content({ id, view: { revision, value } }: ContentProps): JSX.Element {
   return (
     <>
       <p class="quiet">
-        {sizeText(value.bytes)}, revision {revision.toLocaleString('en')}
-        {value.ttlMs !== undefined && <Remaining of={value} />}
+        {sizeText(value.bytes)}
+        <Facts view={view} />
       </p>
       <p class="row">
         {(['JSON', 'Text', 'Bytes'] as const).map((name) => (

@@ -10,6 +10,44 @@ export interface MemberView {
   readonly hasProblem: boolean;
   /** Number of log entries that the node lacks. Undefined if unknown. */
   readonly lag: number | undefined;
+  /** The other fields are undefined if the node does not say, or the role may not read metrics. */
+  readonly version?: string | undefined;
+  /** Whether another member runs a later version. */
+  readonly isOutdated?: boolean;
+  readonly uptimeMs?: number | undefined;
+  readonly dataBytes?: number | undefined;
+  readonly memoryBytes?: number | undefined;
+  readonly connections?: number | undefined;
+  readonly diskFreeBytes?: number | undefined;
+}
+
+/** The requests of all nodes in one minute. */
+export interface LoadView {
+  readonly perSecond: number;
+  /** The highest p99 of a node, in milliseconds. Undefined without requests. */
+  readonly p99?: number | undefined;
+}
+
+/** The disk with the least free space. */
+export interface DiskView {
+  readonly node: number;
+  readonly freeBytes: number;
+  /** The free space in each minute of the last hour, and now. */
+  readonly history: readonly number[];
+  /** The time that `history` covers. */
+  readonly historyMs: number;
+}
+
+export interface FiguresView {
+  readonly keys: number | undefined;
+  readonly dataBytes: number | undefined;
+  /** Time since a backup was last verified. Undefined if none ever was. */
+  readonly backupAgeMs: number | undefined;
+  /** The last one of `minutes`. */
+  readonly load: LoadView | undefined;
+  /** The last hour, the oldest minute first. */
+  readonly minutes: readonly LoadView[];
+  readonly disk: DiskView | undefined;
 }
 
 export interface ChangeView {
@@ -27,6 +65,8 @@ export interface ClusterView {
   /** The lines of `dle status`. The first one says whether clients can read and write. */
   readonly health: readonly string[];
   readonly members: readonly MemberView[];
+  /** Nodes of earlier releases send none. */
+  readonly figures?: FiguresView;
   /** What has changed while the node was running. The newest comes first. */
   readonly changes: readonly ChangeView[];
   /**
@@ -49,14 +89,103 @@ export interface ProblemView {
 /** Keys and other bytes are sent as hexadecimal text, because they may be no text. */
 export type Hex = string;
 
+export type CollectionType = 'hash' | 'list' | 'set' | 'zset' | 'stream';
+
 export interface KeyView {
   readonly key: Hex;
   readonly revision: number;
+  /** Type, size and remaining time are left out if it would take too long to read them. */
+  readonly type?: CollectionType | 'string' | undefined;
+  readonly bytes?: number | undefined;
+  readonly ttlMs?: number | undefined;
 }
 
 export interface KeysView {
   readonly keys: readonly KeyView[];
   /** Whether there are further keys. */
+  readonly hasMore: boolean;
+  /** In a tree: the prefixes that have further keys, each up to the next `/` or `:`. */
+  readonly folders?: readonly Hex[];
+  /** The next page begins after this key. Default: the last one of `keys`. */
+  readonly last?: Hex | undefined;
+  /** Whether `folders` are the prefixes that the role may read, because it may not read all. */
+  readonly isLimited?: boolean;
+}
+
+/** One step in the count of the keys with a prefix. */
+export interface SizeView {
+  readonly keys: number;
+  /** The size of these keys and their values. */
+  readonly bytes: number;
+  /** The next step begins after this key. Undefined if all keys are counted. */
+  readonly last: Hex | undefined;
+}
+
+/** The start of some bytes. */
+export interface CellView {
+  readonly start: Hex;
+  readonly bytes: number;
+}
+
+/** A page of a Redis collection. */
+export interface MembersView {
+  readonly length: number;
+  readonly rows: readonly (readonly CellView[])[];
+  /** Where the next page begins. Undefined at the end. */
+  readonly next: string | undefined;
+}
+
+export type JobState = 'ready' | 'later' | 'running' | 'failed';
+
+export interface QueueView extends Readonly<Record<JobState, number>> {
+  readonly name: string;
+  readonly workers: number;
+  readonly paused: boolean;
+}
+
+export interface QueuesView {
+  readonly queues: readonly QueueView[];
+}
+
+export interface JobView {
+  readonly id: string;
+  readonly state: JobState;
+  readonly tries: number;
+  readonly error: string | undefined;
+  /** Milliseconds since 1970. */
+  readonly dueAt: number | undefined;
+  readonly job: CellView;
+}
+
+export interface JobsView {
+  readonly jobs: readonly JobView[];
+  readonly hasMore: boolean;
+}
+
+export interface QueueChange {
+  readonly queue: string;
+  readonly action: 'retry' | 'retryAll' | 'remove' | 'pause' | 'resume';
+  /** The job to retry or to remove. */
+  readonly id?: string;
+}
+
+export interface QueueChangedView {
+  /** Number of jobs that were retried or removed. */
+  readonly jobs: number;
+}
+
+export interface LockView {
+  readonly key: Hex;
+  readonly token: number;
+  readonly session: string;
+  readonly holder: string | undefined;
+  /** For how long the lock has been held, by the wall clocks of the nodes. */
+  readonly heldMs: number | undefined;
+  readonly waiting: number;
+}
+
+export interface LocksView {
+  readonly locks: readonly LockView[];
   readonly hasMore: boolean;
 }
 
@@ -72,6 +201,8 @@ export interface ValueView {
     readonly ttlMs?: number | undefined;
     /** The same as a time of day, in milliseconds since 1970, for pages of earlier releases. */
     readonly expiresAt: number | undefined;
+    /** Set if the key is a Redis collection. `start` is then only its label. */
+    readonly collection?: CollectionType | undefined;
   };
 }
 

@@ -1,5 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { indentJson, keyOfText, keyText, lineEndIn } from '../page/bytes.js';
+import {
+  foldersOf,
+  indentJson,
+  jsonProblem,
+  keyOfText,
+  keyText,
+  lineEndIn,
+  prefixText,
+} from '../page/bytes.js';
 
 const hex = (key: string | Uint8Array): string => Buffer.from(key).toString('hex');
 
@@ -26,6 +34,17 @@ it('JSON keeps long numbers, repeated names and their order', () => {
   expect(indentJson('{"2":248480010225057793,"1":1.0,"1":"007"}')).toBe(
     '{\n  "2": 248480010225057793,\n  "1": 1.0,\n  "1": "007"\n}',
   );
+});
+
+it('the link to a folder with a star in its name is no pattern', () => {
+  expect(foldersOf(hex('a*/b:c')).map(prefixText)).toEqual(['a\\x2a/', 'a\\x2a/b:']);
+});
+
+it('only a value that is meant as JSON gets a warning', () => {
+  expect(jsonProblem('{"a":', '')).toBeDefined();
+  expect(jsonProblem('a', '{}')).toBeDefined();
+  expect(jsonProblem('[section]', '[old section]')).toBeUndefined();
+  expect(jsonProblem('none', '12')).toBeUndefined();
 });
 
 it('deep JSON does not fill the memory with indents', () => {

@@ -135,7 +135,9 @@ export class Player {
   answer(choice: string | undefined): void {
     const right = this.beat?.ask?.right;
     if (choice === undefined) this.guess = undefined;
-    else this.guess = choice === right ? 'You were right.' : `You said: ${choice}.`;
+    else
+      this.guess =
+        choice === right ? 'You were right.' : `You said: ${choice}. The answer is: ${right}.`;
   }
 
   /**

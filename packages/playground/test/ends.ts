@@ -3,7 +3,7 @@
  * their captions must still fit.
  */
 export const ENDS = [
-  'story=1&event=109&run=23cabc67',
+  'story=1&event=109&run=cfdaad56',
   'story=2&event=221&run=a9768784',
   'story=3&event=268&run=419f6d3f',
   'story=4&event=117&run=7a871216',

@@ -70,7 +70,7 @@ describe.skipIf(CHROMIUM === undefined)('in a browser, the page (needs chromium)
     await page.getByText('You were right.').waitFor();
     await page.getByText('Nothing is lost').waitFor();
     expect(await heading(page)).toBe('Node 3 leads in term 3.');
-    await press(page, 'Next story: Nobody wins');
+    await press(page, 'Next story: Three candidates');
     await page.getByText('Five nodes').waitFor();
     expect(requests).toEqual([]);
     await page.close();

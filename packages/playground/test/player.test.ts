@@ -29,6 +29,17 @@ describe('a player', () => {
     expect(player.isPlaying).toBe(false);
   });
 
+  it('asks who leads next when the timers show it, and corrects a wrong answer', () => {
+    const player = openStory(1);
+    player.skip();
+    const { nodes, messages } = player.view;
+    expect(messages).toEqual([]);
+    const [first] = nodes.filter(({ isUp }) => isUp).sort((a, b) => a.deadline - b.deadline);
+    expect(player.beat?.ask?.right).toBe(`Node ${first!.id}`);
+    player.answer('Node 1');
+    expect(player.guess).toBe('You said: Node 1. The answer is: Node 3.');
+  });
+
   it('stops at questions and at the end, and says whether the reader was right', () => {
     const player = openStory(1);
     player.skip();

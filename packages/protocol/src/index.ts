@@ -5,6 +5,7 @@ export { ByteWriter } from './byte-writer.js';
 export { checkChangedOnce } from './changed-once.js';
 export * from './commands.js';
 export * from './dumps.js';
+export * from './held-locks.js';
 export * from './limits.js';
 export * from './members.js';
 export {
@@ -28,5 +29,6 @@ export * from './sessions.js';
 export * from './status.js';
 export * from './time.js';
 export * from './transactions.js';
+export * from './usage.js';
 export * from './watches.js';
 export * from './writes.js';

@@ -49,6 +49,7 @@ const FIELDS: Readonly<Record<MappedOp, ReadonlySet<string>>> = {
   question: new Set(['op', 'forwarded', 'caller']),
   read: new Set(['op', 'level', 'forwarded', 'caller']),
   lock: new Set(['op', 'forwarded', 'caller']),
+  locks: new Set(['op', 'forwarded', 'caller']),
   keepAlive: new Set(['op', 'forwarded', 'caller']),
   access: new Set(['op', 'change', 'forwarded', 'caller']),
   finishUpgrade: new Set(['op', 'forwarded', 'caller']),
@@ -62,6 +63,7 @@ const FIELDS: Readonly<Record<MappedOp, ReadonlySet<string>>> = {
   replaceMember: new Set(['op', 'id', 'by', 'forwarded', 'caller']),
   transfer: new Set(['op', 'target', 'forwarded', 'caller']),
   status: new Set(['op']),
+  usage: new Set(['op']),
   dump: new Set(['op', 'cursor', 'maxBytes', 'level']),
   noteBackup: new Set(['op', 'verifiedAt', 'forwarded', 'caller']),
   backup: new Set(['op', 'cursor', 'after', 'maxBytes']),
@@ -76,6 +78,7 @@ const WITH_RAW: ReadonlySet<MappedOp> = new Set<MappedOp>([
   'question',
   'read',
   'lock',
+  'locks',
   'keepAlive',
   'range',
   'watch',
@@ -113,6 +116,8 @@ export function parseRequest(control: unknown, raw: Uint8Array): ClientRequest {
       return { op, raw, level: fields.oneOf('level', READ_LEVELS), ...readForwarding(fields) };
     case 'lock':
       return { op, raw, ...readForwarding(fields) };
+    case 'locks':
+      return { op, range: parseBounds(raw), ...readForwarding(fields) };
     case 'keepAlive':
       if (raw.length !== SESSION_ID_BYTES) throw badRequest('the id of a session is invalid');
       return { op, session: raw, ...readForwarding(fields) };
@@ -150,6 +155,7 @@ export function parseRequest(control: unknown, raw: Uint8Array): ClientRequest {
       return { op, target, ...readForwarding(fields) };
     }
     case 'status':
+    case 'usage':
       return { op };
     case 'dump': {
       const level = fields.oneOf('level', READ_LEVELS);

@@ -9,6 +9,7 @@ import {
   type QuestionRequest,
 } from './commands.js';
 import type { ReleaseRequest } from './dumps.js';
+import { type LocksRequest, locksRequest } from './held-locks.js';
 import {
   addMemberRequest,
   type FinishUpgradeRequest,
@@ -33,6 +34,7 @@ import {
   type WaitRequest,
   waitRequest,
 } from './transactions.js';
+import type { UsageRequest } from './usage.js';
 import type { WatchRequest } from './watches.js';
 import type { DelRequest, PutRequest } from './writes.js';
 
@@ -45,6 +47,7 @@ export type LeaderRequest =
   | ReadRequest
   | TimeRequest
   | LockRequest
+  | LocksRequest
   | KeepAliveRequest
   | FinishUpgradeRequest
   | PutRequest
@@ -58,6 +61,7 @@ export type LeaderRequest =
 export type ClientRequest =
   | LeaderRequest
   | StatusRequest
+  | UsageRequest
   | ReleaseRequest
   | RangeRequest
   | BackupRequest
@@ -92,6 +96,8 @@ function envelopeOf(request: Exclude<LeaderRequest, PutRequest>): Envelope {
       return { control: { op: 'time' }, raw: [] };
     case 'lock':
       return { control: { op: 'lock' }, raw: [request.raw] };
+    case 'locks':
+      return locksRequest(request.range);
     case 'keepAlive':
       return keepAliveRequest(request.session);
     case 'finishUpgrade':

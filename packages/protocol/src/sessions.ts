@@ -5,6 +5,9 @@ import { type Envelope, type Forwardable, type LeaderHint, readHint } from './me
 import { readKey } from './payload.js';
 import { readCall, type SessionCall, writeCall } from './transactions.js';
 
+/** Maximum length of the name of a lock's holder, in bytes. */
+export const MAX_HOLDER_BYTES = 128;
+
 /** Keeps a session alive. */
 export interface KeepAliveRequest extends Forwardable {
   readonly op: 'keepAlive';
@@ -29,6 +32,8 @@ export interface LockCall {
    * Stored under the key with the grant, so that other clients can read which leader was elected.
    */
   readonly value: Uint8Array | undefined;
+  /** Names the process in lists of locks. Nodes of earlier releases ignore it. */
+  readonly holder?: Uint8Array | undefined;
 }
 
 export interface LockResult extends LeaderHint {
@@ -43,12 +48,13 @@ export function keepAliveRequest(session: Uint8Array): Envelope {
   return { control: { op: 'keepAlive' }, raw: [session] };
 }
 
-export function lockRequest({ call, key, value }: LockCall): Envelope {
+export function lockRequest({ call, key, value, holder }: LockCall): Envelope {
   const writer = new ByteWriter();
   writeCall(writer, call);
   writer.key(key);
   writer.uint8(value === undefined ? 0 : 1);
   if (value !== undefined) writer.value(value);
+  if (holder !== undefined) writer.key(holder);
   return { control: { op: 'lock' }, raw: [writer.finish()] };
 }
 
@@ -56,7 +62,12 @@ export function readLock(raw: Uint8Array): LockCall {
   const reader = new ByteReader(raw, badRequest);
   const call = readCall(reader);
   const key = readKey(reader);
-  return { call, key, value: reader.uint8() === 0 ? undefined : reader.value() };
+  const value = reader.uint8() === 0 ? undefined : reader.value();
+  const holder = reader.isAtEnd ? undefined : reader.key();
+  if (holder !== undefined && holder.length > MAX_HOLDER_BYTES) {
+    throw badRequest(`the name of a holder must have at most ${MAX_HOLDER_BYTES} bytes`);
+  }
+  return { call, key, value, holder };
 }
 
 export function lockResult({ token, leader }: LockResult): Envelope {

@@ -39,7 +39,11 @@ export class Permissions {
 
   /** @throws DleError `DLE_FORBIDDEN` */
   require(verb: NodeVerb): void {
-    if (this.#grants.admin !== true && this.#grants[verb] !== true) throw forbidden(ACTIONS[verb]);
+    if (!this.allows(verb)) throw forbidden(ACTIONS[verb]);
+  }
+
+  allows(verb: NodeVerb): boolean {
+    return this.#grants.admin === true || this.#grants[verb] === true;
   }
 
   /** The key is in `bytes`, from `start` to `end`. @throws DleError `DLE_FORBIDDEN` */
@@ -68,6 +72,11 @@ export class Permissions {
       return isBelow && compareBytes(gte, prefix) >= 0;
     });
     if (!isCovered) throw forbidden(`${verb} all of this range`);
+  }
+
+  /** Returns the prefixes of the keys that the caller may access. */
+  prefixes(verb: KeyVerb): readonly Uint8Array[] {
+    return this.#prefixes[verb];
   }
 
   /** Whether the caller may access every key, so that single keys need no check. */
@@ -100,7 +109,11 @@ export function authorize(permissions: Permissions, request: ClientRequest): voi
     case 'range':
     case 'dump':
     case 'watch':
+    case 'locks':
       permissions.requireRange('read', request.range);
+      return;
+    case 'usage':
+      permissions.require('metrics');
       return;
     case 'backup':
     case 'noteBackup':

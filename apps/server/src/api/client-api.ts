@@ -31,6 +31,7 @@ import {
   requireCoordination,
   waitMsOf,
 } from './forwarded-requests.js';
+import { listHeldLocks } from './held-locks.js';
 import { LeaderTime } from './leader-time.js';
 import { PagedReads } from './paged-reads.js';
 import { Reads } from './reads.js';
@@ -50,6 +51,7 @@ export interface ClientApiComponents {
    */
   readonly consensus: () => Consensus | undefined;
   readonly status: () => Control;
+  readonly usage: () => Control;
   readonly errorMapper: Pick<ErrorMapper, 'toClientError'>;
   readonly access: Access;
   readonly random: Random;
@@ -176,6 +178,10 @@ export class ClientApi {
           const call = readLock(request.raw);
           return this.#responder.defer((settle) => coordinator.lock(call, caller, settle));
         });
+      case 'locks':
+        return this.#coordinate(request, caller, (consensus) =>
+          listHeldLocks(consensus, request, caller),
+        );
       case 'keepAlive':
         return this.#coordinate(request, caller, (consensus) =>
           this.#keepAlive(consensus, request, caller),
@@ -216,6 +222,9 @@ export class ClientApi {
         );
       case 'status':
         return this.#reads.status(request, caller);
+      case 'usage':
+        caller.authorize(this.#components.replica().state, request);
+        return { control: this.#components.usage() };
       case 'dump':
       case 'range':
         return request.cursor === undefined

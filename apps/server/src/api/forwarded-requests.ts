@@ -28,7 +28,13 @@ const TIMEOUT_MS = 5_000;
 const ELECTION_TIMEOUTS = 10;
 
 /** Requests that change nothing. The client can retry them if the answer is lost. */
-const READS: ReadonlySet<ClientRequest['op']> = new Set(['get', 'read', 'keepAlive', 'time']);
+const READS: ReadonlySet<ClientRequest['op']> = new Set([
+  'get',
+  'read',
+  'keepAlive',
+  'time',
+  'locks',
+]);
 
 interface PendingRequest {
   readonly isLeading: () => boolean;

@@ -267,6 +267,11 @@ export class Coordinator {
     this.#locks.acquire(call, caller, settle);
   }
 
+  /** Returns the number of calls that wait for a lock. */
+  countWaiting(name: Uint8Array): number {
+    return this.#locks.countWaiting(name);
+  }
+
   /** @throws DleError `DLE_UNSUPPORTED` below `ACCESS_LEVEL` */
   changeAccess(options: AccessWriteOptions, settle: Settle): void {
     this.#requireLevel(ACCESS_LEVEL);

@@ -1,5 +1,5 @@
 import { type Clock, DleError, EMPTY_BYTES, equalBytes, isDleError } from '@dle/common';
-import { latin1 } from '@dle/common/internal';
+import { latin1, timeOfDayOn } from '@dle/common/internal';
 import { type LockCall, lockResult, MAX_OWNED_KEY_BYTES, type SessionCall } from '@dle/protocol';
 import type { Caller } from '../access/access.js';
 import { authorizeLock } from '../access/permissions.js';
@@ -77,6 +77,10 @@ export class Locks {
   /** Calls `settle` when the call gets the lock, or after `LOCK_WAIT_MS` without it. */
   acquire(call: LockCall, caller: Caller, settle: Settle): void {
     this.#components.push(new AcquireLock(this, { ...call, caller }, settle));
+  }
+
+  countWaiting(name: Uint8Array): number {
+    return this.#queues.get(latin1(name))?.size ?? 0;
   }
 
   /** Grants the lock to the next waiting call, directly after the entry of `draft`. */
@@ -183,12 +187,13 @@ export class Locks {
     const { state } = batch;
     // The role of the caller may have changed while the call waited.
     caller.check(state, (permissions) => authorizeLock(permissions, waiter));
-    const { sessions, keyspaceOf } = this.#components;
+    const { clock, sessions, keyspaceOf } = this.#components;
     const { session } = call;
     const key = lockKey(name);
     const draft = new EntryDraft();
     sessions.reserveKey(session, key, draft.owned);
-    draft.put(key, encodeLock({ session, slot: call.slot, hasValue: value !== undefined }));
+    const holder = waiter.holder && { name: waiter.holder, since: Math.floor(timeOfDayOn(clock)) };
+    draft.put(key, encodeLock({ session, slot: call.slot, hasValue: value !== undefined, holder }));
     draft.put(ownedKey(session, key), EMPTY_BYTES);
     draft.whenAccepted(() => {
       sessions.keyAdded(session, key);

@@ -6,15 +6,20 @@ import {
   type Survey,
   surveyCluster,
 } from '@dle/client/internal';
-import type { MemberView } from '@dle/console';
-import type { NodeRole, NodeStatus } from '@dle/protocol';
+import { isDleError, timeOfDay } from '@dle/common';
+import type { FiguresView, MemberView } from '@dle/console';
+import type { NodeRole, NodeStatus, NodeUsage } from '@dle/protocol';
+import { figuresOf } from './cluster-figures.js';
 
 /** How long to wait for nodes that do not answer, in milliseconds. */
 const SURVEY_MS = 2_000;
 
+/** The same for a node that has just answered. */
+const USAGE_MS = 1_000;
+
 const ROLES: Readonly<Record<NodeRole, string>> = {
-  leader: 'leads',
-  follower: 'follows',
+  leader: 'leader',
+  follower: 'follower',
   preCandidate: 'looks for a leader',
   candidate: 'asks for votes',
   forming: 'starts',
@@ -29,19 +34,59 @@ export interface ClusterHealth {
   readonly isWritable: boolean;
   readonly health: readonly string[];
   readonly members: readonly MemberView[];
+  readonly figures: FiguresView;
 }
 
-/** Asks all members, as `dle status` does. */
-export async function viewCluster(client: Client, own: NodeStatus): Promise<ClusterHealth> {
+/** Asks all members, as `dle status` does. `readsMetrics`: whether the role of `client` may. */
+export async function viewCluster(
+  client: Client,
+  own: NodeStatus,
+  readsMetrics: boolean,
+): Promise<ClusterHealth> {
   const addresses = [own.address, ...own.members.map(({ address }) => address)];
   const survey = await surveyCluster(client, [...new Set(addresses)], SURVEY_MS);
   const { findings, leader } = survey;
   const leading = findings.find(({ node, status }) => node === leader && status)?.status;
+  const usages = await Promise.all(
+    findings.map(({ address, status }) =>
+      status && readsMetrics ? usageOf(client, address) : undefined,
+    ),
+  );
+  const measured = findings.flatMap(({ status }, at) =>
+    status === undefined || status.cluster !== survey.cluster ? [] : { status, usage: usages[at] },
+  );
+  const versions = measured.map(({ status }) => status.version);
   return {
+    figures: figuresOf(measured, leading ?? survey.newest, timeOfDay()),
     isWritable: leader !== undefined && leading?.reason === undefined,
     health: describeHealth(survey),
-    members: findings.map((finding) => viewMember(finding, survey, leading)),
+    members: findings.map((finding, at) => ({
+      ...viewMember(finding, survey, leading),
+      ...(finding.status && viewResources(finding.status, usages[at], versions)),
+    })),
   };
+}
+
+/** A node of an earlier release reports none, nor does one without its data. */
+async function usageOf(client: Client, address: string): Promise<NodeUsage | undefined> {
+  try {
+    return await client.usage(address, { timeoutMs: USAGE_MS });
+  } catch (thrown) {
+    if (isDleError(thrown)) return undefined;
+    throw thrown;
+  }
+}
+
+function viewResources(
+  { version, uptimeMs, bytes: dataBytes }: NodeStatus,
+  usage: NodeUsage | undefined,
+  versions: readonly string[],
+): Partial<MemberView> {
+  const { memoryBytes, connections, diskFreeBytes } = usage ?? {};
+  const isOutdated = versions.some(
+    (one) => one.localeCompare(version, 'en', { numeric: true }) > 0,
+  );
+  return { version, isOutdated, uptimeMs, dataBytes, memoryBytes, connections, diskFreeBytes };
 }
 
 function viewMember(
@@ -55,7 +100,7 @@ function viewMember(
   return {
     id,
     address,
-    state: status === undefined ? silence : isLearner ? 'learns' : ROLES[status.role],
+    state: status === undefined ? silence : isLearner ? 'learner' : ROLES[status.role],
     isLeader: id !== undefined && id === leader && status !== undefined,
     hasProblem: status === undefined || !HEALTHY.has(status.role) || status.reason !== undefined,
     // A new leader believes that a silent member lacks the whole log.

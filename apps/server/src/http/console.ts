@@ -2,10 +2,13 @@ import type { Client } from '@dle/client';
 import { type Clock, DleError, isDleError, MAX_VALUE_BYTES, timeOfDay, toText } from '@dle/common';
 import { type ClusterView, findAsset, type LatencyView, type ProblemView } from '@dle/console';
 import type { NodeStatus } from '@dle/protocol';
+import type { Permissions } from '../access/permissions.js';
+import type { Commands } from '../api/redis-commands.js';
 import type { CredentialOptions } from '../security/credentials.js';
 import { isLoopback } from '../security/hosts.js';
 import { farEndOf, isPrivate, NEEDS_TLS } from './channel.js';
 import { type ClusterHealth, viewCluster } from './cluster-view.js';
+import { listMembers } from './collection-view.js';
 import { ConcurrencyLimit } from './concurrency-limit.js';
 import { fileAnswer, SAFE } from './console-files.js';
 import {
@@ -17,7 +20,11 @@ import {
 } from './console-logins.js';
 import { type ConsoleAddress, ConsoleOrigins } from './console-origins.js';
 import { type HttpAnswer, type HttpRequest, TEXT } from './http-port.js';
-import { listChanges, listKeys, readValue, viewValue, writeValue } from './keys-view.js';
+import { listKeys, measureKeys } from './key-list.js';
+import { grantedBelow, type KeyReader, runCommands } from './key-reader.js';
+import { listChanges, readValue, viewValue, writeValue } from './keys-view.js';
+import { listLocks } from './locks-view.js';
+import { changeQueue, listJobs, listQueues } from './queues-view.js';
 import { RecentChanges } from './recent-changes.js';
 
 /** Several tabs share the answers of the cluster for this time, in milliseconds. */
@@ -30,9 +37,17 @@ const MAX_WRITE_BYTES = 512 * 1024;
 const MAX_RUNNING = 8;
 const PREFIX = '/console/';
 /** The requests that change something. */
-const POSTED: ReadonlySet<string> = new Set(['login', 'logout', 'write']);
+const POSTED: ReadonlySet<string> = new Set(['login', 'logout', 'write', 'queue']);
 /** The requests for which the client of the console may get a value of the largest size. */
-const READS_VALUES: ReadonlySet<string> = new Set(['value', 'download', 'changes']);
+const READS_VALUES: ReadonlySet<string> = new Set([
+  'value',
+  'download',
+  'changes',
+  'size',
+  'members',
+  'jobs',
+  'queue',
+]);
 
 /** The options of a node that concern its console. */
 export interface ConsoleOptions extends Pick<CredentialOptions, 'tls' | 'tlsClientCa'> {
@@ -45,6 +60,7 @@ export interface ConsoleOptions extends Pick<CredentialOptions, 'tls' | 'tlsClie
 export interface ConsoleNode extends Omit<LoginsNode, 'endpoints'> {
   readonly status: () => NodeStatus;
   readonly latency: () => LatencyView;
+  readonly commands: Pick<Commands, 'run'>;
   /** `host:port` at which it listens for HTTP. */
   readonly http: string;
   readonly others: () => readonly ConsoleAddress[];
@@ -141,29 +157,61 @@ export class Console {
     const text = await body();
     return this.#keyRequests.run(() => {
       if (READS_VALUES.has(name)) request.reserve(MAX_VALUE_BYTES);
-      return this.#keys(what, visitor.client, request.query, text);
+      return this.#keys(what, this.#readerFor(visitor), request.query, text);
     });
+  }
+
+  #readerFor({ client, caller }: Visitor): KeyReader {
+    return {
+      client,
+      clock: this.#clock,
+      redis: (commands) => runCommands(this.#node.commands, caller, commands),
+      grantedBelow: (prefix) => {
+        const granted = this.#permissionsOf(caller)?.prefixes('read');
+        return granted && grantedBelow(granted, prefix);
+      },
+    };
+  }
+
+  /** Returns undefined if the cluster needs no token. */
+  #permissionsOf(caller: Visitor['caller']): Permissions | undefined {
+    let found: Permissions | undefined;
+    caller.check(this.#logins.state, (permissions) => {
+      found = permissions;
+    });
+    return found;
   }
 
   async #keys(
     what: string,
-    client: Client,
+    reader: KeyReader,
     query: URLSearchParams,
     body: string,
   ): Promise<HttpAnswer> {
+    const { client } = reader;
     switch (what) {
       case 'GET keys':
-        return json(await listKeys(client, query));
+        return json(await listKeys(reader, query));
+      case 'GET size':
+        return json(await measureKeys(reader, query));
+      case 'GET members':
+        return json(await listMembers(reader, query));
+      case 'GET queues':
+        return json(await listQueues(reader));
+      case 'GET jobs':
+        return json(await listJobs(client, query));
+      case 'POST queue':
+        return json(await changeQueue(client, body));
+      case 'GET locks':
+        return json(await listLocks(reader, query));
       case 'GET value':
-        return json(await viewValue(client, query));
+        return json(await viewValue(reader, query));
       case 'GET download':
         return download(await readValue(client, query));
       case 'GET changes':
-        return json(
-          await listChanges({ client, clock: this.#clock }, query, this.#node.status().applied),
-        );
+        return json(await listChanges(reader, query, this.#node.status().applied));
       case 'POST write':
-        return json(await writeValue(client, body));
+        return json(await writeValue(reader, body));
       default:
         return { status: 404, type: TEXT, body: 'the console has no such path\n' };
     }
@@ -214,25 +262,27 @@ export class Console {
 
   async #cluster(
     request: HttpRequest,
-    { client, login }: Visitor,
+    visitor: Visitor,
     ticket: string | undefined,
   ): Promise<ClusterView> {
     const own = this.#node.status();
     const { cluster, node } = own;
-    const found = await this.#survey(client, own);
+    const found = await this.#survey(visitor, own);
     const consoles = this.#origins.others(request);
     const view = { cluster, node, ...found, changes: this.#changes.all, consoles };
-    if (login === undefined) return view;
+    if (visitor.login === undefined) return view;
     // Scripts get the ticket only if they need it.
     return { ...view, login: { ticket: consoles.length > 0 ? ticket : undefined } };
   }
 
   /** One survey runs at a time for each token, however many tabs ask. */
-  #survey(client: Client, own: NodeStatus): Promise<ClusterHealth> {
+  #survey({ client, caller }: Visitor, own: NodeStatus): Promise<ClusterHealth> {
     const now = this.#clock.now();
     const last = this.#health.get(client);
     if (last !== undefined && now < last.until) return last.found;
-    const found = viewCluster(client, own).finally(() => {
+    // A refused request would count as a failed login in the metrics.
+    const readsMetrics = this.#permissionsOf(caller)?.allows('metrics') ?? true;
+    const found = viewCluster(client, own, readsMetrics).finally(() => {
       next.until = now + SHARED_MS;
     });
     const next = { until: Number.POSITIVE_INFINITY, found };

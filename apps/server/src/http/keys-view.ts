@@ -1,15 +1,10 @@
 import type { Client } from '@dle/client';
-import { type Clock, concatBytes, DleError, isDleError, prefixEnd, timeOfDay } from '@dle/common';
-import type {
-  KeyChangesView,
-  KeyChangeView,
-  KeysView,
-  KeyView,
-  ValueView,
-  WrittenView,
-} from '@dle/console';
+import { type Clock, isDleError, timeOfDay } from '@dle/common';
+import type { KeyChangesView, KeyChangeView, ValueView, WrittenView } from '@dle/console';
+import { collectionType, mayBeLabel } from './collection-view.js';
+import type { KeyReader } from './key-reader.js';
+import { fieldsIn, hexIn, invalid, type Query, toHex } from './query.js';
 
-const KEYS_PER_PAGE = 100;
 /** How much of a value the console shows. The rest can be downloaded. */
 const SHOWN_BYTES = 65_536;
 /** How much of each changed value it shows. */
@@ -20,22 +15,9 @@ const MAX_CHANGES = 200;
 /** How long one request may search the log, in milliseconds. What it has not read is left out. */
 export const SEARCH_MS = 3_000;
 
-type Query = URLSearchParams;
-
-/** Returns a page of the keys that begin with `prefix`, after the key `after`. */
-export async function listKeys(client: Client, query: Query): Promise<KeysView> {
-  const prefix = hexIn(query, 'prefix');
-  const gte = query.has('after') ? concatBytes([hexIn(query, 'after'), Buffer.of(0)]) : prefix;
-  const range = { gte, lt: prefixEnd(prefix) };
-  const keys: KeyView[] = [];
-  for await (const found of client.range(range, { keysOnly: true, limit: KEYS_PER_PAGE + 1 })) {
-    keys.push({ key: toHex(found.key), revision: found.revision });
-  }
-  return { keys: keys.slice(0, KEYS_PER_PAGE), hasMore: keys.length > KEYS_PER_PAGE };
-}
-
 /** Returns the start of a value, unless the console already has it in the revision `known`. */
-export async function viewValue(client: Client, query: Query): Promise<ValueView> {
+export async function viewValue(reader: KeyReader, query: Query): Promise<ValueView> {
+  const { client } = reader;
   const key = hexIn(query, 'key');
   const known = Number(query.get('known'));
   // Large values are not read each time.
@@ -46,7 +28,8 @@ export async function viewValue(client: Client, query: Query): Promise<ValueView
   if (value === undefined) return { revision };
   const start = Buffer.from(value.subarray(0, SHOWN_BYTES)).toString('base64');
   const expiresAt = ttlMs === undefined ? undefined : timeOfDay() + ttlMs;
-  return { revision, value: { bytes: value.length, start, expiresAt, ttlMs } };
+  const collection = mayBeLabel(value) ? await collectionType(reader, key) : undefined;
+  return { revision, value: { bytes: value.length, start, expiresAt, ttlMs, collection } };
 }
 
 export async function readValue(client: Client, query: Query): Promise<Uint8Array> {
@@ -105,40 +88,21 @@ export async function listChanges(
  * Stores a value, or deletes the key if `request` has none. Refuses to replace a value that is
  * newer than the one that the person has seen.
  */
-export async function writeValue(client: Client, request: string): Promise<WrittenView> {
+export async function writeValue(reader: KeyReader, request: string): Promise<WrittenView> {
+  const { client } = reader;
   const { key, value, revision: ifRevision } = fieldsIn(request);
   const isValid = typeof key === 'string' && typeof ifRevision === 'number';
   if (!isValid || !['string', 'undefined'].includes(typeof value)) {
     throw invalid('a write needs a key, a revision, and a text or nothing as its value');
   }
   const bytes = Buffer.from(key, 'hex');
+  // If the key becomes a collection after this check, its revision changes. A new key is none.
+  if (value !== undefined && ifRevision > 0 && (await collectionType(reader, bytes))) {
+    throw invalid('this key is a Redis collection: change it with a Redis client');
+  }
   const written =
     value === undefined
       ? await client.del(bytes, { ifRevision, exactlyOnce: true })
       : await client.put(bytes, `${value}`, { ifRevision, ttlMs: 'keep', exactlyOnce: true });
   return { revision: written.revision };
-}
-
-/** @throws DleError `DLE_INVALID_ARGUMENT` */
-function fieldsIn(json: string): Readonly<Record<string, unknown>> {
-  try {
-    return Object(JSON.parse(json)) as Record<string, unknown>;
-  } catch {
-    throw invalid('the request body is not JSON');
-  }
-}
-
-/** @throws DleError `DLE_INVALID_ARGUMENT` */
-function hexIn(query: Query, name: string): Uint8Array {
-  const text = query.get(name) ?? '';
-  if (/^(?:[0-9a-f]{2})*$/.test(text)) return Buffer.from(text, 'hex');
-  throw invalid(`${name} must be hexadecimal`);
-}
-
-function toHex(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('hex');
-}
-
-function invalid(message: string): DleError {
-  return new DleError('DLE_INVALID_ARGUMENT', message);
 }

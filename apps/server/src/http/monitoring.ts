@@ -2,7 +2,9 @@ import { DleError, isDleError } from '@dle/common';
 import { type Address, listenError, parseAddress } from '@dle/net';
 import { type MemberStatus, type NodeStatus, spareVoters } from '@dle/protocol';
 import type { Access } from '../access/access.js';
+import type { Commands } from '../api/redis-commands.js';
 import type { NodeMetrics } from '../metrics/node-metrics.js';
+import type { Usage } from '../metrics/usage.js';
 import type { IdentifyComponents } from '../peers/identify.js';
 import type { Peer } from '../peers/peer.js';
 import type { Replica } from '../replica/replica.js';
@@ -33,7 +35,8 @@ export interface MonitoringComponents extends IdentifyComponents, HttpPortCompon
 export interface MonitoredNode {
   readonly node: HealthView & { readonly openReplica: Replica | undefined };
   readonly status: () => NodeStatus;
-  readonly diskFreeBytes: () => number | undefined;
+  readonly usage: Usage;
+  readonly commands: Commands;
   readonly certificateExpiresAt: () => number | undefined;
   readonly options: ConsoleOptions;
 }
@@ -76,6 +79,7 @@ export class Monitoring {
     this.#console = new Console(this.#components, {
       status: node.status,
       options: node.options,
+      commands: node.commands,
       http: this.address,
       replica: () => node.node.openReplica,
       catchUp: () => health.catchUp(),
@@ -172,7 +176,7 @@ export class Monitoring {
       startedAt,
       status,
       ...votersIn(status),
-      diskFreeBytes: ifKnown(node.diskFreeBytes),
+      diskFreeBytes: node.usage.diskFreeBytes(),
       certificateExpiresAt: node.certificateExpiresAt(),
     });
     return { status: 200, type: 'text/plain; version=0.0.4; charset=utf-8', body };
@@ -183,6 +187,7 @@ export class Monitoring {
     const { clock, metrics } = this.#components;
     this.#cancelLooking = clock.setTimer(() => this.#look(), CHECK_INTERVAL_MS);
     this.#console!.tick();
+    this.#node!.usage.tick();
     for (const { member, report, isAnswering } of this.#peers()) {
       if (report === undefined || !isAnswering) continue;
       metrics.peerAnswered(member.id, report.roundTripMs, report.clockOffsetMs ?? 0);
@@ -208,15 +213,6 @@ function votersIn({ role, leader, members }: NodeStatus): {
   if (role !== 'leader') return { voters, spareVoters: undefined };
   const isUp = ({ caughtUp }: MemberStatus) => caughtUp === true;
   return { voters, spareVoters: Math.max(0, spareVoters(members, isUp)) };
-}
-
-/** If the disk is gone, this value is left out. All other metrics are still reported. */
-function ifKnown(measure: () => number | undefined): number | undefined {
-  try {
-    return measure();
-  } catch {
-    return undefined;
-  }
 }
 
 function verdict(problem: string | undefined): HttpAnswer {

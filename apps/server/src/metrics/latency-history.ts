@@ -51,7 +51,6 @@ export class LatencyHistory {
   readonly #requests: Series;
   readonly #commits: Series;
   readonly #flushes: Series;
-  /** When the current minute began, by the clock. */
   #beganAt: number;
 
   constructor(
@@ -63,6 +62,11 @@ export class LatencyHistory {
     this.#requests = new Series(sources.requests);
     this.#commits = new Series(sources.commits);
     this.#flushes = new Series(sources.flushes);
+  }
+
+  /** When the current minute began, by the clock. */
+  get beganAt(): number {
+    return this.#beganAt;
   }
 
   /** To be called often. Ends a minute when it is over. */

@@ -60,8 +60,10 @@ export class RequestMetrics {
 
   /** Adds the durations of all requests for data to `counts`. */
   addTo(counts: Float64Array): void {
-    // The console itself asks for the status all the time.
-    for (const [op, { durations }] of this.#ops) if (op !== 'status') durations?.addTo(counts);
+    // The console itself asks for these all the time.
+    for (const [op, { durations }] of this.#ops) {
+      if (op !== 'status' && op !== 'usage') durations?.addTo(counts);
+    }
   }
 
   write(text: MetricsText): void {

@@ -11,8 +11,10 @@ import type { Consensus } from '../consensus/raft-runner.js';
 import { replaceLostMember } from '../consensus/replace-lost-member.js';
 import type { OpenedReplica } from '../data/open-replica.js';
 import { findCluster } from '../formation/find-cluster.js';
+import type { MonitoredNode } from '../http/monitoring.js';
 import { replacement } from '../membership/membership.js';
 import { Roster } from '../membership/roster.js';
+import { Usage } from '../metrics/usage.js';
 import type { NodeInfo } from '../peers/identify.js';
 import { RedisService } from '../redis/redis-service.js';
 import { ErrorMapper } from '../repair/error-mapper.js';
@@ -62,6 +64,7 @@ export class DleNode {
   readonly #acceptor: NodeAcceptor;
   readonly #server: TcpServer;
   readonly #openRedisPort: () => Promise<RedisService | undefined>;
+  readonly #monitored: Pick<MonitoredNode, 'usage' | 'commands'>;
   #redis: RedisService | undefined;
   readonly #startedAt: number;
   /** Aborts when the node does not lead any more, or cannot hand over the leadership. */
@@ -126,12 +129,19 @@ export class DleNode {
     this.#stopping = stopping;
     this.#startedAt = components.clock.now();
     const { access, admission, credentials, metrics, turns } = services;
+    const usage = new Usage({
+      clock: components.clock,
+      latency: metrics.latency,
+      connections: () => admission.ports.reduce((sum, port) => sum + port.connections, 0),
+      diskFreeBytes: () => data.vfs.freeBytes(data.directory),
+    });
     const api = new ClientApi({
       clock: components.clock,
       replica: () => state.completeReplica,
       consensus: () => state.serving,
       openReplica: () => state.openReplica,
       status: () => ({ ...this.status() }),
+      usage: () => ({ ...usage.report() }),
       random: components.random,
       access,
       turns,
@@ -144,6 +154,7 @@ export class DleNode {
         isStopping: () => stopping.signal.aborted,
       }),
     });
+    this.#monitored = { usage, commands: api.commands };
     this.#openRedisPort = () => openRedisPort(components, options, state, services, api.commands);
     const asked = (caller: NodeInfo, at: string): void => this.#handleCaller(caller, at);
     this.#acceptor = new NodeAcceptor({ node: state, api, credentials, access, asked });
@@ -259,7 +270,7 @@ export class DleNode {
     this.#services.monitoring?.serve({
       node: this.#state,
       status: () => this.status(),
-      diskFreeBytes: () => this.#data.vfs.freeBytes(this.#data.directory),
+      ...this.#monitored,
       certificateExpiresAt: () => this.#services.credentials.expiresAt,
       options: this.#options,
     });

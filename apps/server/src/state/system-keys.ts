@@ -96,6 +96,7 @@ export const ROLES: KeyBounds = prefixRange(ROLE);
 /** Keys of the tokens. Each contains the SHA-256 of a token. */
 export const TOKENS: KeyBounds = prefixRange(TOKEN);
 export const SESSIONS: KeyBounds = prefixRange(SESSION);
+export const LOCKS: KeyBounds = prefixRange(LOCK);
 /** Keys of the slots, ordered by session. Each record holds the last call of a slot. */
 export const SLOTS: KeyBounds = prefixRange(SLOT);
 /** Keys that say which key belongs to which session, ordered by session. */
@@ -394,16 +395,25 @@ export interface StoredLock {
   readonly slot: number;
   /** Whether the holder has put a value under the name of the lock. */
   readonly hasValue: boolean;
+  /** The name that the client has given itself, and the wall-clock time of the grant. */
+  readonly holder?: { readonly name: Uint8Array; readonly since: number } | undefined;
 }
 
-export function encodeLock({ session, slot, hasValue }: StoredLock): Uint8Array {
-  return concatBytes([session, Uint8Array.of(slot >>> 8, slot, hasValue ? 1 : 0)]);
+export function encodeLock({ session, slot, hasValue, holder }: StoredLock): Uint8Array {
+  const about = holder === undefined ? [] : [encodeNumber(holder.since), holder.name];
+  return concatBytes([session, Uint8Array.of(slot >>> 8, slot, hasValue ? 1 : 0), ...about]);
 }
 
 export function decodeLock(value: Uint8Array): StoredLock {
   const [high, low, hasValue] = value.subarray(SESSION_ID_BYTES);
   const session = value.subarray(0, SESSION_ID_BYTES);
-  return { session, slot: high! * 256 + low!, hasValue: hasValue === 1 };
+  const lock = { session, slot: high! * 256 + low!, hasValue: hasValue === 1 };
+  const about = value.subarray(SESSION_ID_BYTES + 3);
+  if (about.length === 0) return lock;
+  return {
+    ...lock,
+    holder: { since: decodeNumber(about.subarray(0, 8)), name: about.subarray(8) },
+  };
 }
 
 /** Encodes a number in 8 bytes, little-endian. */

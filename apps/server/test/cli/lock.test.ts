@@ -71,3 +71,13 @@ it('a command of dle lock can write only while it holds the lock', async () => {
   const late = await lock(node.address, 'job', `DLE_LOCK_TOKEN=${token} ${write}`).result;
   expect(late).toMatchObject({ exitCode: 3, stderr: expect.stringContaining('DLE_LOCK_LOST') });
 });
+
+it('dle lock --list shows who holds a lock', async () => {
+  const { address } = await startNode();
+  const list = `node '${DLE}' lock --list --endpoints ${address}`;
+  const { child, result } = lock(address, 'listed', `${list}; ${list} other`);
+  const lines = (await result).stdout.toString().trimEnd().split('\n');
+  const heading = expect.stringMatching(/^lock +holder +since +waiting +token$/);
+  const row = expect.stringMatching(new RegExp(`^listed .* pid ${child.pid} +\\S+Z +0 +\\d+$`));
+  expect(lines).toEqual([heading, row, heading]);
+});

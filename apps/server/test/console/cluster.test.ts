@@ -83,6 +83,7 @@ describe.runIf(CHROMIUM)('the screen Cluster (needs chromium)', () => {
     await Promise.all(tabs.slice(2).map((tab) => tab.close()));
     await cluster.server(second).stop('SIGKILL');
     await page.getByText('Clients cannot write').waitFor();
+    expect((await linesIn(page)).at(-1)).toContain('dle-server recover');
     await keys.getByRole('link', { name: 'Keys' }).click();
     await keys.getByText('The cluster does not answer').waitFor();
 

@@ -47,12 +47,12 @@ describe.runIf(CHROMIUM)('the screen Keys (needs chromium)', () => {
     const { client, page } = await openKeys();
     const orders = Array.from({ length: 150 }, (_, at) => `orders/${1_000 + at}`);
     await Promise.all(orders.map((key) => client.put(key, '{"id":12345678901234567890}')));
-    await page.getByLabel('Keys that begin with').fill('orders/');
+    await page.getByLabel('Prefix or pattern').fill('orders/');
     await page.keyboard.press('Enter');
-    await page.getByRole('link', { name: 'orders/1099' }).waitFor();
+    await page.getByRole('link', { name: '1099' }).waitFor();
     expect(await page.locator('.keys a').count()).toBe(100);
-    await page.getByRole('link', { name: 'Next 100 keys' }).click();
-    await page.getByRole('link', { name: 'orders/1149' }).click();
+    await page.getByRole('link', { name: 'Next page' }).click();
+    await page.getByRole('link', { name: '1149' }).click();
     const content = page.locator('pre');
     await content.waitFor();
     expect(await content.textContent()).toBe('{\n  "id": 12345678901234567890\n}');
@@ -77,7 +77,7 @@ describe.runIf(CHROMIUM)('the screen Keys (needs chromium)', () => {
     await page.getByRole('link', { name: MARKUP }).click();
     expect(await page.locator('pre').textContent()).toContain('<script>document.title=2</script>');
     expect(await page.locator('img').count()).toBe(0);
-    await page.getByLabel('Keys that begin with').fill('\\xff\\x00');
+    await page.getByLabel('Prefix or pattern').fill('\\xff\\x00');
     await page.keyboard.press('Enter');
     await page.getByRole('link', { name: '\\xff\\x00A' }).click();
     await page.getByText('00000  ff 00 41').waitFor();
@@ -142,6 +142,20 @@ describe.runIf(CHROMIUM)('the screen Keys (needs chromium)', () => {
     expect(await client.get('note')).toBeUndefined();
   });
 
+  it('warns before it saves broken JSON', async () => {
+    await cluster.client.put('settings', '{"a":1}');
+    const { client, page } = await openKeys(`?key=${hex('settings')}`);
+    await page.getByRole('button', { name: 'Allow for 10 minutes' }).click();
+    await page.getByRole('button', { name: 'Edit' }).click();
+    await page.getByLabel('New value').fill('{"a":1,}');
+    await page.getByRole('button', { name: 'Save' }).click();
+    await page.getByText('This is not valid JSON').waitFor();
+    expect(String(await client.get('settings'))).toBe('{"a":1}');
+    await page.getByRole('button', { name: 'Save anyway' }).click();
+    await page.getByText('Saved.').waitFor();
+    expect(String(await client.get('settings'))).toBe('{"a":1,}');
+  });
+
   it('shows the remaining time of a key, however wrong the clock of the browser is', async () => {
     const { client, page } = await openKeys();
     await page.clock.setSystemTime(Date.now() + 5 * 3_600_000);
@@ -170,17 +184,20 @@ describe.runIf(CHROMIUM)('the screen Keys (needs chromium)', () => {
     await client.del('live/first');
     await page.getByRole('button', { name: 'Continue' }).click();
     await page.getByText('live/first deleted').waitFor();
-    expect((await seen()).slice(0, 2)).toEqual(['live/first deleted', 'live/second <b>bold</b>']);
+    expect((await seen()).slice(0, 2)).toEqual([
+      expect.stringMatching(/^\d+:\d\d:\d\d.* live\/first deleted$/),
+      expect.stringMatching(/^\d+:\d\d:\d\d.* live\/second <b>bold<\/b>$/),
+    ]);
   });
 
   it('keeps what a person types while the page gets new answers', async () => {
     const { client, page } = await openKeys('?begins=typed/');
     await page.getByText('No key begins with this.').waitFor();
-    await page.getByLabel('Keys that begin with').fill('typed/half');
+    await page.getByLabel('Prefix or pattern').fill('typed/half');
     await client.put('typed/new', '');
     await refresh(page);
-    await page.getByRole('link', { name: 'typed/new' }).waitFor();
-    expect(await page.getByLabel('Keys that begin with').inputValue()).toBe('typed/half');
+    await page.getByRole('link', { name: 'new' }).waitFor();
+    expect(await page.getByLabel('Prefix or pattern').inputValue()).toBe('typed/half');
   });
 
   it('creates a key, and keeps the draft when the time for editing is over', async () => {

@@ -27,8 +27,8 @@ describe.runIf(CHROMIUM)('the screen Latency (needs chromium)', () => {
     await client.get('key');
     const page = await openPage(urls[0]!, { colorScheme: 'dark' });
     await page.getByText('Clients can read and write.').waitFor();
-    // Cluster, Keys, Latency
-    for (let link = 1; link <= 3; link++) await page.keyboard.press('Tab');
+    // Cluster, Keys, Queues, Locks, Latency
+    for (let link = 1; link <= 5; link++) await page.keyboard.press('Tab');
     await page.keyboard.press('Enter');
     const commits = page.getByRole('region', { name: 'Commits' });
     await commits.getByText(/half take up to [\d.]+ ms, 99\s% up to [\d.]+ ms/).waitFor();

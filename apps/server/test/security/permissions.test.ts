@@ -120,3 +120,15 @@ it('only an administrator can change members, roles and tokens', () => {
     expect(isAllowed(() => authorize(new Permissions({ admin: true }), request))).toBe(true);
   }
 });
+
+it('the usage of a node needs the right for metrics, and a list of locks that to read them', () => {
+  const range = { gte: Buffer.from('a/'), lt: Buffer.from('a0') };
+  const requests: readonly ClientRequest[] = [
+    { op: 'usage' },
+    { op: 'locks', range, forwarded: false },
+  ];
+  const allowedBy = (may: Permissions): boolean[] =>
+    requests.map((request) => isAllowed(() => authorize(may, request)));
+  expect(allowedBy(new Permissions({ metrics: true, read: ['a/b'] }))).toEqual([true, false]);
+  expect(allowedBy(new Permissions({ read: ['a/'] }))).toEqual([false, true]);
+});

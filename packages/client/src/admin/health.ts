@@ -22,7 +22,8 @@ export function describeHealth(survey: Survey, now: number = timeOfDay()): strin
   const view = source ?? followerOf(survey);
   const instability = describeInstability(survey);
   if (view === undefined) {
-    return [...withoutLeader(survey), ...instability, ...problems(survey, undefined)];
+    const [summary, ...lastResort] = withoutLeader(survey);
+    return [summary!, ...instability, ...problems(survey, undefined), ...lastResort];
   }
   const summary = isUnstable(survey)
     ? 'Reads and writes often fail: the cluster cannot keep a leader.'

@@ -6,14 +6,17 @@ import {
   finishUpgradeRequest,
   type LeaderHint,
   type NodeStatus,
+  type NodeUsage,
   parseChangeResult,
   parseStatus,
   parseTransferResult,
+  parseUsage,
   promoteMemberRequest,
   removeMemberRequest,
   replaceMemberRequest,
   statusRequest,
   transferRequest,
+  usageRequest,
 } from '@dle/protocol';
 import { CALL_OPTIONS, type CallOptions } from '../base/client-options.js';
 import type { Calls, Request } from '../transport/calls.js';
@@ -64,15 +67,24 @@ export class Membership {
   }
 
   async status(endpoint?: string, options?: CallOptions): Promise<NodeStatus> {
-    checkOptions(options, CALL_OPTIONS, 'status');
+    return this.#askNode('status', statusRequest(), parseStatus, endpoint, options);
+  }
+
+  async usage(endpoint?: string, options?: CallOptions): Promise<NodeUsage> {
+    return this.#askNode('usage', usageRequest(), parseUsage, endpoint, options);
+  }
+
+  #askNode<Result>(
+    name: string,
+    envelope: Envelope,
+    read: (control: unknown) => Result,
+    endpoint: string | undefined,
+    options: CallOptions | undefined,
+  ): Promise<Result> {
+    checkOptions(options, CALL_OPTIONS, name);
     const { pool } = this.#calls.components;
-    const request = {
-      name: 'status',
-      envelope: statusRequest(),
-      idempotent: true,
-      anyNode: true,
-      parse: ({ control }: Reply) => parseStatus(control),
-    };
+    const parse = ({ control }: Reply): Result => read(control);
+    const request = { name, envelope, idempotent: true, anyNode: true, parse };
     if (endpoint === undefined) return this.#calls.perform(request, options);
     const { connection, release } = pool.acquire(endpoint, true);
     const route = routeToAny(connection);

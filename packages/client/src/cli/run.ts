@@ -6,6 +6,7 @@ import { getCommand } from './commands/get.js';
 import { incrCommand } from './commands/incr.js';
 import { loadCommand } from './commands/load.js';
 import { lockCommand } from './commands/lock.js';
+import { lockListCommand } from './commands/lock-list.js';
 import { memberCommand, transferCommand } from './commands/member.js';
 import { delCommand, putCommand } from './commands/put-and-del.js';
 import { queueCommand } from './commands/queue.js';
@@ -56,6 +57,8 @@ export async function run(
 }
 
 function parser(words: readonly string[], furtherCommands: readonly FurtherCommand[]) {
+  const program = wordsBehind(words);
+  const isList = words.slice(0, words.length - program.length).includes('--list');
   return withClusterOptions(commandLine('dle', words))
     .usage('$0 <command>\n\nReads and writes keys in a dle cluster, and manages its nodes.')
     .command(putCommand)
@@ -65,8 +68,8 @@ function parser(words: readonly string[], furtherCommands: readonly FurtherComma
     .command(watchCommand)
     .command(incrCommand)
     .command(txnCommand)
-    .command(lockCommand(wordsBehind(words)))
-    .command(queueCommand(wordsBehind(words)))
+    .command([isList ? lockListCommand : lockCommand(program)] as FurtherCommand[])
+    .command(queueCommand(program))
     .command(loadCommand)
     .command(dumpCommand)
     .command(statusCommand)

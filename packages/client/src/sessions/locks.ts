@@ -115,6 +115,8 @@ export class Lock implements AsyncDisposable {
 }
 
 export interface LocksComponents {
+  /** Names this process in lists of locks. */
+  readonly holder: Uint8Array | undefined;
   readonly calls: Calls;
   readonly sessions: Sessions;
 }
@@ -266,9 +268,10 @@ export class Locks {
   async #wait({ session, slot }: LockSlot, call: LockCall): Promise<number | undefined> {
     const { calls } = this.#components;
     const { key, value, limits } = call;
+    const { holder } = this.#components;
     const request = {
       name: 'wait for a lock',
-      envelope: lockRequest({ call: session.nextCall(slot), key, value }),
+      envelope: lockRequest({ call: session.nextCall(slot), key, value, holder }),
       idempotent: true,
       isWrite: true,
       waitMs: MAX_WAIT_MS,

@@ -90,9 +90,10 @@ it('a node that only this program cannot reach is not reported as lost', () => {
 });
 
 it('without a leader, the report says how many nodes are missing', () => {
-  const [first, second] = said({ kinds: voters(5), down: [1, 2, 3, 4] });
+  const [first, ...advice] = said({ kinds: voters(5), down: [1, 2, 3, 4] });
   expect(first).toBe('Clients cannot write: the cluster has no leader. 2 more nodes must be up.');
-  expect(second).toContain('dle-server recover');
+  expect(advice[0]).toContain('Start it again');
+  expect(advice.at(-1)).toContain('dle-server recover');
   expect(said({ kinds: voters(3), down: [1] })[0]).toContain('Enough nodes are up');
 });
 

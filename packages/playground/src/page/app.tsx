@@ -3,12 +3,16 @@ import { Component, type JSX } from 'preact';
 import { formatLink } from '../link.js';
 import type { Player } from '../player.js';
 import { Actions } from './actions.js';
+import { Legend } from './legend.js';
 import { Answers, Logs } from './logs.js';
 import { Ring } from './ring.js';
 import { sentenceOf } from './sentence.js';
 import { StoryList } from './story-list.js';
 import { Telling } from './telling.js';
 import { Timeline } from './timeline.js';
+
+/** A node serves the page at this path. A copy of the folder has no console above it. */
+const IS_IN_CONSOLE = /^https?:.*\/playground\/$/.test(location.origin + location.pathname);
 
 interface AppProps {
   readonly player: Player;
@@ -73,6 +77,7 @@ export class App extends Component<AppProps, AppState> {
           <b>dle playground</b>
           <StoryList show={player.show} act={this.#act} />
           <small>Runs in this page. Connected to no cluster.</small>
+          {IS_IN_CONSOLE && <a href="../">Console</a>}
           <button type="button" onClick={this.#copyLink}>
             Copy link
           </button>
@@ -93,6 +98,7 @@ export class App extends Component<AppProps, AppState> {
                 onSelect={this.#select}
               />
               <Actions view={view} canAct={player.canAct} selected={selected} act={this.#act} />
+              <Legend />
             </div>
             <div>
               <Answers writes={view.writes} />

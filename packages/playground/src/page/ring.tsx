@@ -28,10 +28,17 @@ export function Ring({ view, clock, hasArrows, selected, onSelect }: RingProps):
   return (
     <svg class="ring" viewBox={`0 0 ${WIDTH} ${heightOf(places)}`}>
       <title>Nodes</title>
-      {view.cuts.map(([a, b]) => {
-        const [from, to] = line(a, b);
-        return <line key={`${a}-${b}`} class="cut" x1={from.x} y1={from.y} x2={to.x} y2={to.y} />;
-      })}
+      {view.nodes.flatMap(({ id: a }) =>
+        view.nodes
+          .slice(a)
+          .map(({ id: b }) => (
+            <Link
+              key={`${a}-${b}`}
+              line={line(a, b)}
+              isCut={view.cuts.some(([one, other]) => one === a && other === b)}
+            />
+          )),
+      )}
       {view.messages.map((message) => (
         <Message
           key={message.id}
@@ -73,6 +80,27 @@ function shorten(from: Point, to: Point): readonly [Point, Point] {
 
 function between(from: Point, to: Point, part: number): Point {
   return { x: from.x + (to.x - from.x) * part, y: from.y + (to.y - from.y) * part };
+}
+
+interface LinkProps {
+  readonly line: readonly [Point, Point];
+  readonly isCut: boolean;
+}
+
+/** A link that is cut has a gap with a cross. */
+function Link({ line: [from, to], isCut }: LinkProps): JSX.Element {
+  const stretch = (a: Point, b: Point): string => `M${a.x} ${a.y}L${b.x} ${b.y}`;
+  if (!isCut) return <path class="link" d={stretch(from, to)} />;
+  const gap = 11 / Math.hypot(to.x - from.x, to.y - from.y);
+  const { x, y } = between(from, to, 0.5);
+  const halves =
+    stretch(from, between(from, to, 0.5 - gap)) + stretch(between(from, to, 0.5 + gap), to);
+  return (
+    <g class="cut">
+      <path d={halves} />
+      <path class="cross" d={`M${x - 5} ${y - 5}l10 10m0 -10l-10 10`} />
+    </g>
+  );
 }
 
 interface MessageProps {

@@ -1,33 +1,38 @@
 import { planOf, type Story } from './story.js';
 
+/** The leader stops while no message is on its way, so the timers show who leads next. */
 const STOP: Story = {
   title: 'The leader stops',
-  plan: planOf({ voters: 3, seed: 3, actions: '400.write,500.stop.leader' }),
+  plan: planOf({ voters: 3, seed: 3, actions: '400.write,515.stop.leader' }),
   beats: [
     {
       after: 'The client is told that a=1 is saved.',
-      say: 'Three nodes keep the same list of entries, the log. A client wrote a=1 to the leader, and the leader copied it to the others. What if the leader fails?',
+      say: 'Three nodes keep the same list of entries, the log. A client wrote a=1 to the leader, and the leader copied it to the others. A term is a numbered period with at most one leader. What if the leader fails?',
       press: 'Stop the leader',
     },
     {
       after: 'Node 2 stops.',
-      say: 'The grey rings are timers. Each message of a leader resets them, and now none arrives.',
-      ask: { text: 'Who leads next?', choices: ['Node 1', 'Node 3'], right: 'Node 3' },
+      say: 'The grey rings are timers. Each message of a leader resets them, and now none arrives. A node whose ring runs out asks the others to elect it.',
+      ask: {
+        text: 'Who leads next?',
+        choices: ['Node 1', 'Node 2', 'Node 3', 'No node'],
+        right: 'Node 3',
+      },
     },
     {
       after: 'Node 3 asks for votes in term 3.',
-      say: 'The timer of node 3 ran out first. It begins a new term, a period with at most one leader, and asks for votes. It needs two of three.',
+      say: 'The timer of node 3 ran out first. It begins a new term, and asks for votes. It needs two of three.',
     },
     {
       after: 'A majority has “start”.',
-      say: 'Node 3 voted for itself, and node 1 voted for it. So node 3 leads, 0.2 seconds after the old leader stopped. Nothing is lost: a=1 was on a majority of the nodes before its client was told that it is saved.',
+      say: 'Node 3 had the shorter ring, so it asked first. It voted for itself, and node 1 voted for it. So node 3 leads, 0.2 seconds after the old leader stopped. Nothing is lost: a=1 was on a majority of the nodes before its client was told that it is saved.',
       isAnswer: true,
     },
   ],
 };
 
 const SPLIT: Story = {
-  title: 'Nobody wins',
+  title: 'Three candidates',
   plan: planOf({ voters: 5, seed: 41, actions: '500.stop.leader' }),
   beats: [
     {
@@ -41,17 +46,21 @@ const SPLIT: Story = {
     },
     {
       after: 'Node 4 asks for votes in term 3.',
-      say: 'Three timers ended at almost the same time. Nodes 1, 2 and 4 ask for votes, and each votes for itself. Only node 3 is left.',
-      ask: { text: 'Who wins?', choices: ['Node 1', 'Node 2', 'Nobody'], right: 'Nobody' },
+      say: 'Three timers ended at almost the same time. Nodes 1, 2 and 4 ask for votes, and each votes for itself. Only the vote of node 3 is left, and a leader needs three.',
+      ask: {
+        text: 'Who wins this term?',
+        choices: ['Node 1', 'Node 2', 'Node 4', 'No node'],
+        right: 'No node',
+      },
     },
     {
       after: 'Node 2 has lost the vote.',
-      say: 'Node 1 has two votes, nodes 2 and 4 have one each. Nobody has three, so all wait again, each for another random time.',
+      say: 'Node 1 has two votes, nodes 2 and 4 have one each. No node has three, so all wait again, each for another random time.',
       isAnswer: true,
     },
     {
       after: 'A majority has “start”.',
-      say: 'Three nodes had asked at once, so nobody won: a split vote. In the next round one timer ended well before the others, and node 1 got all votes. There are never two leaders in a term, because nobody votes twice in it.',
+      say: 'Three nodes had asked at once, so none won: a split vote. In the next round one timer ended well before the others, and node 1 got all votes. There are never two leaders in a term, because no node votes twice in it.',
     },
   ],
 };
@@ -71,7 +80,7 @@ const CUT: Story = {
     },
     {
       after: 'Node 2 writes “a=2”.',
-      say: 'A client that still reaches node 2 has written a=2 to it. Node 2 cannot copy it to any other node.',
+      say: 'A client that still reaches node 2 has written a=2 to it. Node 2 cannot copy it to any other node. The other four can elect a leader, and all nodes take over the log of the newest leader.',
       ask: { text: 'Will a=2 survive?', choices: ['Yes', 'No'], right: 'No' },
     },
     {
@@ -92,7 +101,7 @@ const CUT: Story = {
 };
 
 const FIGURE_8: Story = {
-  title: 'A majority is not enough',
+  title: 'An entry of an old term',
   plan: planOf({
     voters: 5,
     seed: 1,
@@ -113,7 +122,7 @@ const FIGURE_8: Story = {
     },
     {
       after: 'Node 3 receives “x”.',
-      say: 'Now x is on nodes 1, 2 and 3: three of five.',
+      say: 'Now x is on nodes 1, 2 and 3: three of five. Node 5 has y in its place, from a later term. A node may vote for any node whose last entry has a later term than its own.',
       ask: { text: 'Is x safe?', choices: ['Yes', 'No'], right: 'No' },
     },
     {
@@ -143,7 +152,7 @@ const DISK: Story = {
     },
     {
       after: 'Node 2 writes “a=1”.',
-      say: 'A client has written a=1 to the leader, whose disk does not answer.',
+      say: 'A client has written a=1 to the leader, whose disk does not answer. The leader still sends it to the others, and an entry is safe once a majority has it on disk.',
       ask: { text: 'Can a=1 become safe?', choices: ['Yes', 'No'], right: 'Yes' },
     },
     {
@@ -178,10 +187,10 @@ const MEMBERS: Story = {
     },
     {
       after: 'Node 2 writes “123&234”.',
-      say: 'The change is an entry in the log: “123&234” names the old and the new members. The nodes learn of it one after the other.',
+      say: 'The change is an entry in the log: “123&234” names the old and the new members. The nodes learn of it one after the other. The old and the new members must never decide different things.',
       ask: {
         text: 'Which nodes decide meanwhile?',
-        choices: ['1, 2, 3', '2, 3, 4', 'Both groups'],
+        choices: ['1, 2, 3', '2, 3, 4', 'Either group', 'Both groups'],
         right: 'Both groups',
       },
     },
@@ -212,7 +221,7 @@ const FLAPPING: Story = {
     },
     {
       after: 'Node 1 hears no leader, and asks whether it could win.',
-      say: 'The timer of node 1 ran out. Soon its links work again, and it will believe that there is no leader.',
+      say: 'The timer of node 1 ran out. Soon its links work again, and it will believe that there is no leader. A leader gives up when it hears of a higher term: compare the terms of the nodes.',
       ask: { text: 'Will it disturb the leader?', choices: ['Yes', 'No'], right: 'No' },
     },
     {
@@ -226,7 +235,7 @@ const FLAPPING: Story = {
 const TWELVE_WRITES = Array.from({ length: 12 }, (_, count) => `${420 + count * 20}.write`);
 
 const LATE: Story = {
-  title: 'A node was away too long',
+  title: 'A node comes back',
   plan: planOf({
     voters: 3,
     seed: 3,
@@ -248,7 +257,7 @@ const LATE: Story = {
       say: 'Node 2 has removed its oldest entries from the log. Their values are in its state, but node 1 lacks them.',
       ask: {
         text: 'What will node 1 receive when it starts?',
-        choices: ['The missing entries', 'The whole state'],
+        choices: ['The missing entries', 'The whole state', 'Nothing'],
         right: 'The whole state',
       },
     },

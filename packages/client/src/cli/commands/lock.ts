@@ -67,6 +67,7 @@ export const lockCommand = (
       .example([
         ['$0 lock backup -- ./backup.sh --full', ''],
         ['$0 lock nightly --timeout 0 -- ./report.sh', 'do not wait for another one'],
+        ['$0 lock --list', 'show who holds which lock'],
       ])
       .epilogue(
         `The command finds the fencing token of the lock in ${TOKEN_VARIABLE}: it is higher for ` +

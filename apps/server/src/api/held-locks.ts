@@ -1,0 +1,42 @@
+import type { Answer } from '@dle/net';
+import { LOCKS_PER_PAGE, type LocksRequest, locksResult, MAX_OWNED_KEY_BYTES } from '@dle/protocol';
+import type { Caller } from '../access/access.js';
+import type { Consensus } from '../consensus/raft-runner.js';
+import { waitForReadIndex } from '../consensus/read-index.js';
+import { decodeLock, LOCKS, lockKey, lockNameIn } from '../state/system-keys.js';
+
+/** Answers with a page of the locks that are held. Only the leader knows the calls that wait. */
+export async function listHeldLocks(
+  { raft, replica, coordinator }: Consensus,
+  request: LocksRequest,
+  caller: Caller,
+): Promise<Answer> {
+  await waitForReadIndex(raft, 'linearizable');
+  const { state, store } = replica;
+  caller.authorize(state, request);
+  const { gte, lt } = request.range;
+  const range = { gte: boundOf(gte), lt: lt === undefined ? LOCKS.lt! : boundOf(lt) };
+  const locks: Parameters<typeof locksResult>[0][number][] = [];
+  for await (const key of store.keys(range)) {
+    // The lock may have been released since the list of keys began.
+    const found = state.read(key);
+    if (found === undefined) continue;
+    const name = Uint8Array.from(lockNameIn(key)!);
+    const { session, holder } = decodeLock(found.value);
+    locks.push({
+      key: name,
+      token: found.index,
+      session: Buffer.from(session).toString('hex'),
+      holder: holder && Buffer.from(holder.name).toString(),
+      since: holder?.since,
+      waiting: coordinator.countWaiting(name),
+    });
+    if (locks.length === LOCKS_PER_PAGE) break;
+  }
+  return locksResult(locks);
+}
+
+/** No name is longer than `MAX_OWNED_KEY_BYTES`, so further bytes of a bound change nothing. */
+function boundOf(name: Uint8Array): Uint8Array {
+  return lockKey(name.subarray(0, MAX_OWNED_KEY_BYTES + 1));
+}

@@ -1,0 +1,115 @@
+/** Reads Redis collections. To a client of dle, such a key has only a label as its value. */
+import { isDleError } from '@dle/common';
+import type { CollectionType, MembersView } from '@dle/console';
+import { type KeyReader, lacksCommands, type Reply, type Words } from './key-reader.js';
+import { bufferOf, cellOf, hexIn, invalid, type Query } from './query.js';
+
+const ROWS_PER_PAGE = 100;
+const LABEL_START = Buffer.from('(Redis ');
+/** How many fields of an entry of a stream the console shows. */
+const MAX_FIELDS = 20;
+
+interface Page {
+  readonly rows: readonly (readonly Buffer[])[];
+  readonly next: string | undefined;
+}
+
+interface Kind {
+  readonly length: string;
+  /** `from` is empty for the first page. */
+  readonly command: (key: Buffer, from: string, count: number) => Words;
+  readonly page: (reply: readonly Reply[], from: string, count: number) => Page;
+}
+
+const KINDS: Readonly<Record<CollectionType, Kind>> = {
+  hash: scanned('HLEN', 'HSCAN', 2),
+  set: scanned('SCARD', 'SSCAN', 1),
+  list: ranked('LLEN', 'LRANGE'),
+  zset: ranked('ZCARD', 'ZRANGE', 'WITHSCORES'),
+  stream: {
+    length: 'XLEN',
+    command: (key, from, count) => [
+      'XRANGE',
+      key,
+      from ? `(${from}` : '-',
+      '+',
+      'COUNT',
+      `${count}`,
+    ],
+    page: (reply, _, count) => {
+      const entries = reply as readonly [Buffer, Buffer[]][];
+      const rows = entries.map(([id, fields]) => [id, ...fields.slice(0, 2 * MAX_FIELDS)]);
+      return { rows, next: rows.length < count ? undefined : `${rows.at(-1)![0]}` };
+    },
+  },
+};
+
+function scanned(length: string, name: string, width: number): Kind {
+  return {
+    length,
+    command: (key, from, count) => [name, key, from || '0', 'COUNT', `${count}`],
+    page: ([cursor, cells]) => ({
+      rows: rowsOf(cells as Buffer[], width),
+      next: `${cursor}` === '0' ? undefined : `${cursor}`,
+    }),
+  };
+}
+
+/** The first cell of each row is its position. */
+function ranked(length: string, name: string, ...options: string[]): Kind {
+  return {
+    length,
+    command: (key, from, count) => [name, key, from || '0', `${+from + count - 1}`, ...options],
+    page: (cells, from, count) => {
+      const members = rowsOf(cells as Buffer[], 1 + options.length);
+      const rows = members.map((row, at) => [Buffer.from(`${+from + at}`), ...row]);
+      return { rows, next: rows.length < count ? undefined : `${+from + count}` };
+    },
+  };
+}
+
+function rowsOf(cells: readonly Buffer[], width: number): Buffer[][] {
+  const length = cells.length / width;
+  return Array.from({ length }, (_, at) => cells.slice(at * width, (at + 1) * width));
+}
+
+/** Whether a value looks like the label of a collection. A string can have the same text. */
+export function mayBeLabel(value: Uint8Array): boolean {
+  return value.length < 32 && bufferOf(value).indexOf(LABEL_START) === 0;
+}
+
+/** Returns undefined for a string, and for a key that does not exist. */
+export async function collectionType(
+  { redis }: KeyReader,
+  key: Uint8Array,
+): Promise<CollectionType | undefined> {
+  try {
+    const type = `${await redis([['TYPE', key]])}`;
+    return Object.hasOwn(KINDS, type) ? (type as CollectionType) : undefined;
+  } catch (thrown) {
+    if (lacksCommands(thrown)) return undefined;
+    throw thrown;
+  }
+}
+
+/** Returns the page of the collection `key` that begins at `from`. */
+export async function listMembers(reader: KeyReader, query: Query): Promise<MembersView> {
+  const key = hexIn(query, 'key');
+  const from = query.get('from') ?? '';
+  if (!/^(?:\d{1,40}(?:-\d{1,20})?)?$/.test(from)) throw invalid('from is not the start of a page');
+  const type = await collectionType(reader, key);
+  if (type === undefined) return { length: 0, rows: [], next: undefined };
+  const kind = KINDS[type];
+  const read = async (count: number): Promise<MembersView> => {
+    const [length, reply] = await reader.redis([
+      [kind.length, key],
+      kind.command(key, from, count),
+    ]);
+    const { rows, next } = kind.page(reply as Reply[], from, count);
+    return { length: length as number, rows: rows.map((row) => row.map(cellOf)), next };
+  };
+  // A page of large members passes the limit of a reply.
+  return read(ROWS_PER_PAGE).catch((thrown: unknown) =>
+    isDleError(thrown, 'DLE_LIMIT') ? read(1) : Promise.reject(thrown),
+  );
+}

@@ -1,0 +1,57 @@
+import { bytes, type Client, type JobState, type QueuedJob } from '@dle/client';
+import { toBytes } from '@dle/common';
+import type { JobsView, JobView, QueueChangedView, QueuesView } from '@dle/console';
+import { QUEUES } from '@dle/protocol';
+import type { KeyReader } from './key-reader.js';
+import { cellOf, fieldsIn, invalid, type Query } from './query.js';
+
+const MAX_JOBS = 100;
+/** After jobs of this size, a request reads no further ones. */
+const MAX_JOB_BYTES: number = 8 * 1024 * 1024;
+
+/** A role that may not list the queues gets those that its prefixes name. */
+export async function listQueues({ client, grantedBelow }: KeyReader): Promise<QueuesView> {
+  const granted = grantedBelow(toBytes(QUEUES));
+  if (granted === undefined) return { queues: await client.queues() };
+  const names = granted.flatMap(
+    (prefix) => /^([^/]+)\/?$/.exec(`${prefix}`.slice(QUEUES.length))?.[1] ?? [],
+  );
+  return { queues: await Promise.all(names.map((name) => client.queue(name, bytes).counts())) };
+}
+
+/** Returns the first jobs of `queue` in `state`, or the job `id`. */
+export async function listJobs(client: Client, query: Query): Promise<JobsView> {
+  const queue = client.queue(query.get('queue') ?? '', bytes);
+  const id = query.get('id');
+  if (id !== null) {
+    const found = await queue.get(id);
+    return { jobs: found === undefined ? [] : [viewJob(found)], hasMore: false };
+  }
+  const jobs: JobView[] = [];
+  let read = 0;
+  for await (const job of queue.list((query.get('state') ?? 'failed') as JobState)) {
+    if (jobs.length === MAX_JOBS || read > MAX_JOB_BYTES) return { jobs, hasMore: true };
+    jobs.push(viewJob(job));
+    read += job.job.length;
+  }
+  return { jobs, hasMore: false };
+}
+
+function viewJob({ id, state, tries, error, dueAt, job }: QueuedJob<Uint8Array>): JobView {
+  return { id, state, tries, error, dueAt, job: cellOf(job) };
+}
+
+/** `request` is a `QueueChange`. */
+export async function changeQueue(client: Client, request: string): Promise<QueueChangedView> {
+  const { queue: name, action, id } = fieldsIn(request);
+  const queue = client.queue(name as string, bytes);
+  if (action === 'retryAll') return { jobs: await queue.retry() };
+  if (action === 'pause' || action === 'resume') {
+    await queue[action]();
+    return { jobs: 0 };
+  }
+  if ((action === 'retry' || action === 'remove') && typeof id === 'string') {
+    return { jobs: Number(await queue[action](id)) };
+  }
+  throw invalid('the action is pause, resume or retryAll, or retry or remove with the id of a job');
+}

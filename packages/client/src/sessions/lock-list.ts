@@ -1,0 +1,38 @@
+import { hostname } from 'node:os';
+import { checkOptions, concatBytes, toBytes } from '@dle/common';
+import {
+  LOCKS_PER_PAGE,
+  type LockStatus,
+  locksRequest,
+  MAX_HOLDER_BYTES,
+  parseLocksResult,
+} from '@dle/protocol';
+import { CALL_OPTIONS, type CallOptions } from '../base/client-options.js';
+import { boundsOf, type KeyRange } from '../base/key-range.js';
+import type { Calls, Request } from '../transport/calls.js';
+
+/** Returns how this process appears as the holder of a lock. */
+export function nameOfProcess(): Uint8Array {
+  return toBytes(`${hostname()} pid ${process.pid}`).subarray(-MAX_HOLDER_BYTES);
+}
+
+/** Returns the locks that are held, by name. Each page is from another moment. */
+export async function* listLocks(
+  calls: Calls,
+  range: KeyRange,
+  options: CallOptions | undefined,
+): AsyncGenerator<LockStatus, void, undefined> {
+  checkOptions(options, CALL_OPTIONS, 'locks');
+  const parse: Request<readonly LockStatus[]>['parse'] = ({ control, raw }, connection) => {
+    const { locks, leader } = parseLocksResult(control, raw);
+    calls.components.pool.followLeader(connection, leader);
+    return locks;
+  };
+  for (let bounds = boundsOf(range, 'locks'); ; ) {
+    const request = { name: 'list of locks', envelope: locksRequest(bounds), idempotent: true };
+    const locks = await calls.perform({ ...request, parse }, options);
+    yield* locks;
+    if (locks.length < LOCKS_PER_PAGE) return;
+    bounds = { ...bounds, gte: concatBytes([locks.at(-1)!.key, Uint8Array.of(0)]) };
+  }
+}

@@ -1,0 +1,59 @@
+/** Numbers as people read them. A dash stands for a number that is not known. */
+
+export const UNKNOWN = '\u2013';
+
+const SIZES = ['KB', 'MB', 'GB', 'TB', 'PB'];
+const UNITS = [
+  ['d', 86_400],
+  ['h', 3_600],
+  ['min', 60],
+  ['s', 1],
+] as const;
+
+export function countText(count: number | undefined): string {
+  return count === undefined ? UNKNOWN : count.toLocaleString('en');
+}
+
+/** Returns `1 job` or `2 jobs`. */
+export function amountText(count: number, one: string, many: string = `${one}s`): string {
+  return `${countText(count)} ${count === 1 ? one : many}`;
+}
+
+/** Returns a size such as `8.4 MB`. */
+export function sizeText(bytes: number | undefined): string {
+  if (bytes === undefined) return UNKNOWN;
+  if (bytes < 1_000) return `${bytes} B`;
+  let [amount, unit] = [bytes / 1_000, 0];
+  for (; amount >= 999.5 && unit < SIZES.length - 1; unit++) amount /= 1_000;
+  return `${amount.toFixed(amount < 9.95 ? 1 : 0)} ${SIZES[unit]}`;
+}
+
+/** Returns a duration with two digits. */
+export function milliseconds(ms: number | undefined): string {
+  return ms === undefined ? UNKNOWN : `${Number(ms.toPrecision(2))} ms`;
+}
+
+/** Returns the two largest units, such as `9 min 58 s`. */
+export function durationText(ms: number | undefined): string {
+  if (ms === undefined) return UNKNOWN;
+  const seconds = Math.max(0, Math.round(ms / 1_000));
+  const at = UNITS.findIndex(([, size]) => seconds >= size);
+  const [large, small] = at < 0 ? UNITS.slice(-1) : UNITS.slice(at);
+  const first = `${Math.floor(seconds / large![1])} ${large![0]}`;
+  return small ? `${first} ${Math.floor((seconds % large![1]) / small[1])} ${small[0]}` : first;
+}
+
+/** A shorter time says nothing about a trend, in milliseconds. */
+const TREND_MS = 120_000;
+const MONTH_MS = 30 * 86_400_000;
+
+/** Says whether a disk is filling up. `history` is its free space over `ms` milliseconds. */
+export function trendText(history: readonly number[], ms: number): string {
+  if (ms < TREND_MS) return 'too early for a trend';
+  const free = history.at(-1)!;
+  const used = history[0]! - free;
+  const time = `${Math.round(ms / 60_000)} min`;
+  const leftMs = (free / used) * ms;
+  if (used <= 0 || leftMs > MONTH_MS) return `not filling up in the last ${time}`;
+  return `${sizeText(used)} less in ${time}: full in ${durationText(leftMs)} at this rate`;
+}

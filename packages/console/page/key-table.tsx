@@ -1,0 +1,89 @@
+import type { KeysView, KeyView, SizeView } from '@dle/console';
+import type { JSX } from 'preact';
+import { keyName, prefixText } from './bytes';
+import { amountText, durationText, sizeText } from './format';
+import { TYPE_NAMES } from './members';
+import { keysLink } from './place';
+import { Table } from './table';
+import { Trouble } from './trouble';
+import { useSizes } from './use-sizes';
+
+interface KeyTableProps {
+  readonly view: KeysView;
+  /** The start that all rows share and do not show, in hexadecimal. */
+  readonly folder: string;
+  readonly selected: string | undefined;
+  readonly linkTo: (key: string) => string;
+}
+
+/** One level of the tree: its folders with their sizes, then its keys. */
+export function KeyTable({ view, folder, selected, linkTo }: KeyTableProps): JSX.Element {
+  const { keys, folders = [] } = view;
+  const { sizes, isCounting, problem, count, stop } = useSizes(folders);
+  const measured = folders.map((one) => sizes.get(one));
+  const isCounted = measured.every((size) => size !== undefined && size.last === undefined);
+  const largest = Math.max(1, ...[...measured, ...keys].map((one) => one?.bytes ?? 0));
+  const nameOf = (key: string): string => keyName(key.slice(folder.length) || key);
+  const keyRow = ({ key, type, bytes, ttlMs }: KeyView): JSX.Element => (
+    <tr key={key} class={key === selected ? 'chosen' : undefined}>
+      <td class="title">
+        <a href={linkTo(key)} aria-current={key === selected ? 'true' : undefined}>
+          {nameOf(key)}
+        </a>
+      </td>
+      <td class="quiet">{type && TYPE_NAMES[type]}</td>
+      <td class="number">{sizeText(bytes)}</td>
+      <td class="number quiet">{ttlMs !== undefined && durationText(ttlMs)}</td>
+    </tr>
+  );
+  return (
+    <div class="keys">
+      <Table label="Folders and keys" headings={['Name', 'Type', '#Size', '#Expires in']}>
+        {folders.map((one, at) => (
+          <tr key={`folder ${one}`}>
+            <td class="title">
+              <a class="folder" href={keysLink({ begins: prefixText(one) })}>
+                {nameOf(one)}
+              </a>
+            </td>
+            <FolderSize size={measured[at]} largest={largest} />
+            <td />
+          </tr>
+        ))}
+        {keys.map(keyRow)}
+      </Table>
+      <Trouble problem={problem} />
+      {folders.length > 0 && (
+        <p class="row">
+          <button type="button" onClick={isCounting ? stop : count}>
+            {isCounting ? 'Stop counting' : isCounted ? 'Count again' : 'Count all'}
+          </button>
+          {!isCounted && <span class="quiet">≥ marks a folder that is counted only in part.</span>}
+        </p>
+      )}
+    </div>
+  );
+}
+
+interface FolderSizeProps {
+  readonly size: SizeView | undefined;
+  /** The size of the largest row, in bytes. */
+  readonly largest: number;
+}
+
+function FolderSize({ size, largest }: FolderSizeProps): JSX.Element {
+  const sign = size?.last === undefined ? '' : '≥ ';
+  return (
+    <>
+      <td class="quiet">{size ? sign + amountText(size.keys, 'key') : 'folder'}</td>
+      <td class="number">
+        {size && (
+          <span class="share" aria-hidden="true">
+            <span style={{ width: `${(100 * size.bytes) / largest}%` }} />
+          </span>
+        )}
+        <span class="size">{sign + sizeText(size?.bytes)}</span>
+      </td>
+    </>
+  );
+}

@@ -1,0 +1,46 @@
+import type { LocksView } from '@dle/console';
+import type { JSX } from 'preact';
+import { keyName, keyOfText } from './bytes';
+import { countText, durationText } from './format';
+import { linkTo, type Place } from './place';
+import { Search } from './search';
+import { Table } from './table';
+import { Loading, Trouble } from './trouble';
+import { useAnswer } from './use-answer';
+
+const REFRESH_MS = 2_000;
+const HEADINGS = ['Lock', 'Holder', '#Held for', '#Waiting', '#Fencing token'];
+
+/** Who holds which lock since when? How many wait for it? */
+export function Locks({ place: { query } }: { readonly place: Place }): JSX.Element {
+  const begins = query.get('begins') ?? '';
+  const { answer, problem } = useAnswer<LocksView>(`locks?prefix=${keyOfText(begins)}`, REFRESH_MS);
+  return (
+    <>
+      <h1>Locks</h1>
+      <Search label="Prefix" text={begins} linkTo={(text) => linkTo('locks', { begins: text })} />
+      <Trouble problem={problem} />
+      {!answer && !problem && <Loading />}
+      {answer?.locks.length === 0 && (
+        <p class="empty">
+          No lock {begins !== '' && 'with this prefix '}is held. Take one with{' '}
+          <code>dle lock NAME -- COMMAND</code>
+        </p>
+      )}
+      {answer !== undefined && answer.locks.length > 0 && (
+        <Table label="Held locks" headings={HEADINGS}>
+          {answer.locks.map(({ key, holder, session, heldMs, waiting, token }) => (
+            <tr key={key}>
+              <td class="title strong">{keyName(key)}</td>
+              <td>{holder ?? `session ${session}`}</td>
+              <td class="number">{durationText(heldMs)}</td>
+              <td class={waiting > 0 ? 'number strong' : 'number quiet'}>{countText(waiting)}</td>
+              <td class="number quiet">{token}</td>
+            </tr>
+          ))}
+        </Table>
+      )}
+      {answer?.hasMore && <p class="quiet">More locks are held. Type a prefix to see them.</p>}
+    </>
+  );
+}

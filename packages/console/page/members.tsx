@@ -1,0 +1,97 @@
+import type { CellView, CollectionType, MembersView } from '@dle/console';
+import type { ComponentChildren, JSX } from 'preact';
+import { useState } from 'preact/hooks';
+import { cellText } from './bytes';
+import { amountText } from './format';
+import { Table } from './table';
+import { Loading, Trouble } from './trouble';
+import { useAnswer } from './use-answer';
+
+const REFRESH_MS = 5_000;
+
+export const TYPE_NAMES = {
+  string: 'string',
+  hash: 'hash',
+  list: 'list',
+  set: 'set',
+  zset: 'sorted set',
+  stream: 'stream',
+} as const;
+
+const SHAPES: Readonly<Record<CollectionType, { unit: [string, string?]; headings: string[] }>> = {
+  hash: { unit: ['field'], headings: ['Field', 'Value'] },
+  list: { unit: ['element'], headings: ['#Index', 'Element'] },
+  set: { unit: ['member'], headings: ['Member'] },
+  zset: { unit: ['member'], headings: ['#Rank', 'Member', '#Score'] },
+  stream: { unit: ['entry', 'entries'], headings: ['Id', 'Fields'] },
+};
+
+interface MembersProps {
+  /** The key in hexadecimal. */
+  readonly id: string;
+  readonly type: CollectionType;
+  /** Further facts about the key. */
+  readonly children: ComponentChildren;
+}
+
+/** Shows a Redis collection, page by page. */
+export function Members({ id, type, children }: MembersProps): JSX.Element {
+  /** Where the pages up to the present one begin. */
+  const [starts, setStarts] = useState<readonly string[]>([]);
+  const path = `members?key=${id}&from=${starts.at(-1) ?? ''}`;
+  const { answer, problem } = useAnswer<MembersView>(path, REFRESH_MS);
+  const { unit, headings } = SHAPES[type];
+  const rows = answer?.rows.map((row) => (type === 'stream' ? entryOf(row) : row.map(cellText)));
+  return (
+    <>
+      <p class="quiet">
+        {TYPE_NAMES[type]}
+        {answer && ` of ${amountText(answer.length, ...unit)}`}
+        {children}
+      </p>
+      <Trouble problem={problem} />
+      {!answer && !problem && <Loading />}
+      {rows && (
+        <Table label="Members" headings={headings}>
+          {rows.map((cells, at) => (
+            <tr key={at}>
+              {cells.map((cell, column) => (
+                <td
+                  key={column}
+                  class={headings[column]!.startsWith('#') ? 'number tight' : 'data'}
+                >
+                  {cell}
+                </td>
+              ))}
+            </tr>
+          ))}
+        </Table>
+      )}
+      {(starts.length > 0 || answer?.next !== undefined) && (
+        <p class="row">
+          <button
+            type="button"
+            disabled={starts.length === 0}
+            onClick={() => setStarts(starts.slice(0, -1))}
+          >
+            Previous page
+          </button>
+          <button
+            type="button"
+            disabled={answer?.next === undefined}
+            onClick={() => setStarts([...starts, answer!.next!])}
+          >
+            Next page
+          </button>
+        </p>
+      )}
+    </>
+  );
+}
+
+/** Returns the id of an entry of a stream, and a line for each of its fields. */
+function entryOf(row: readonly CellView[]): string[] {
+  const [id, ...fields] = row.map(cellText);
+  const lines = fields.flatMap((name, at) => (at % 2 === 0 ? `${name}: ${fields[at + 1]}` : []));
+  return [id!, lines.join('\n')];
+}

@@ -1,0 +1,52 @@
+import { badAnswer, FieldReader } from './field-reader.js';
+import type { Envelope } from './message.js';
+
+/** More than an hour. */
+const MAX_MINUTES = 100;
+
+export interface UsageRequest {
+  readonly op: 'usage';
+}
+
+/** What happened at a node in about one minute. */
+export interface UsageMinute {
+  readonly durationMs: number;
+  /** Number of requests for data that the node has answered. */
+  readonly requests: number;
+  /** 99 % of them took no longer, in microseconds. */
+  readonly p99Us?: number | undefined;
+  /** Free space on the disk when the minute began. */
+  readonly diskFreeBytes?: number | undefined;
+}
+
+/** The load of a node, and what it uses of its machine. */
+export interface NodeUsage {
+  /** Resident memory of the process. */
+  readonly memoryBytes: number;
+  /** Undefined if the disk does not say. */
+  readonly diskFreeBytes?: number | undefined;
+  /** Connections that the node has accepted at all its ports, also those of other members. */
+  readonly connections: number;
+  /** The last hour. The last minute is not over yet. Empty for a node without `--http`. */
+  readonly minutes: readonly UsageMinute[];
+}
+
+export function usageRequest(): Envelope {
+  return { control: { op: 'usage' }, raw: [] };
+}
+
+/** @throws DleError `DLE_FORMAT` */
+export function parseUsage(control: unknown): NodeUsage {
+  const fields = new FieldReader(control, badAnswer);
+  return {
+    memoryBytes: fields.integer('memoryBytes'),
+    diskFreeBytes: fields.optionalInteger('diskFreeBytes'),
+    connections: fields.integer('connections'),
+    minutes: fields.maps('minutes', MAX_MINUTES).map((minute) => ({
+      durationMs: minute.integer('durationMs'),
+      requests: minute.integer('requests'),
+      p99Us: minute.optionalInteger('p99Us'),
+      diskFreeBytes: minute.optionalInteger('diskFreeBytes'),
+    })),
+  };
+}
