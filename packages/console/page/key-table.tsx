@@ -32,7 +32,10 @@ export function KeyTable({ view, folder, selected, linkTo }: KeyTableProps): JSX
         </a>
       </td>
       <td class="quiet">{type && TYPE_NAMES[type]}</td>
-      <td class="number">{sizeText(bytes)}</td>
+      <td class="number">
+        {type !== undefined && type !== 'string' && '≈ '}
+        {sizeText(bytes)}
+      </td>
       <td class="number quiet">{ttlMs !== undefined && durationText(ttlMs)}</td>
     </tr>
   );

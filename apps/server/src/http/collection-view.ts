@@ -1,10 +1,12 @@
 /** Reads Redis collections. To a client of dle, such a key has only a label as its value. */
 import { isDleError } from '@dle/common';
-import type { CollectionType, MembersView } from '@dle/console';
+import type { CellView, CollectionType, MembersView } from '@dle/console';
 import { type KeyReader, lacksCommands, type Reply, type Words } from './key-reader.js';
 import { bufferOf, cellOf, hexIn, invalid, type Query } from './query.js';
 
 const ROWS_PER_PAGE = 100;
+/** After members of this size, a page gets no further ones. */
+const PAGE_BYTES: number = 1024 * 1024;
 const LABEL_START = Buffer.from('(Redis ');
 /** How many fields of an entry of a stream the console shows. */
 const MAX_FIELDS = 20;
@@ -100,16 +102,25 @@ export async function listMembers(reader: KeyReader, query: Query): Promise<Memb
   const type = await collectionType(reader, key);
   if (type === undefined) return { length: 0, rows: [], next: undefined };
   const kind = KINDS[type];
-  const read = async (count: number): Promise<MembersView> => {
-    const [length, reply] = await reader.redis([
-      [kind.length, key],
-      kind.command(key, from, count),
-    ]);
-    const { rows, next } = kind.page(reply as Reply[], from, count);
-    return { length: length as number, rows: rows.map((row) => row.map(cellOf)), next };
+  const read = async (start: string, count: number): Promise<Page> => {
+    const [reply] = await reader.redis([kind.command(key, start, count)]);
+    return kind.page(reply as Reply[], start, count);
   };
-  // A page of large members passes the limit of a reply.
-  return read(ROWS_PER_PAGE).catch((thrown: unknown) =>
-    isDleError(thrown, 'DLE_LIMIT') ? read(1) : Promise.reject(thrown),
-  );
+  const rows: CellView[][] = [];
+  let next: string | undefined = from;
+  // Members can have megabytes, so each step reads at most as many as all steps before it.
+  for (let bytes = 0; next !== undefined && rows.length < ROWS_PER_PAGE && bytes < PAGE_BYTES; ) {
+    const start: string = next;
+    const count = Math.min(rows.length || 1, ROWS_PER_PAGE - rows.length);
+    const page: Page = await read(start, count).catch((thrown: unknown) =>
+      isDleError(thrown, 'DLE_LIMIT') ? read(start, 1) : Promise.reject(thrown),
+    );
+    for (const row of page.rows) {
+      for (const cell of row) bytes += cell.length;
+      rows.push(row.map(cellOf));
+    }
+    next = page.next;
+  }
+  const length = Number(await reader.redis([[kind.length, key]]));
+  return { length, rows, next: rows.length < length ? next : undefined };
 }

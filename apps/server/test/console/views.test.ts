@@ -124,6 +124,14 @@ describe('a Redis collection', () => {
     },
   );
 
+  it('with large members has short pages', async () => {
+    await redis(numbered(100, () => `RPUSH large ${'x'.repeat(50_000)}`));
+    const { rows, next } = await get<MembersView>(`members?key=${hex('large')}`);
+    expect(rows.length).toBeLessThan(50);
+    expect(next).toBe(`${rows.length}`);
+    expect(rows[0]![1]).toEqual({ bytes: 50_000, start: hex('x'.repeat(1_024)) });
+  });
+
   it('is not confused with a string that has the text of a label', async () => {
     await cluster.client.put('label', '(Redis hash)');
     expect((await get<ValueView>(`value?key=${hex('label')}`)).value?.collection).toBeUndefined();

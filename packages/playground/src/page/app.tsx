@@ -98,11 +98,11 @@ export class App extends Component<AppProps, AppState> {
                 onSelect={this.#select}
               />
               <Actions view={view} canAct={player.canAct} selected={selected} act={this.#act} />
-              <Legend />
             </div>
             <div>
               <Answers writes={view.writes} />
               <Logs view={view} />
+              <Legend />
             </div>
           </div>
         </main>
