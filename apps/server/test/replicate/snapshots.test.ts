@@ -1,6 +1,7 @@
 // @module-tag long
 
 import type { SnapshotContext, StateMachine } from '@dle/client';
+import { DleError } from '@dle/common';
 import { withResolvers } from '@dle/common/internal';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it } from 'vitest';
@@ -264,4 +265,39 @@ it('a copy whose restore fails, or whose snapshot lacks a part, applies nothing'
   const second = new List();
   await expect(start(cluster, second)).rejects.toMatchObject(stopped('keys'));
   expect([machine.applies, second.applies, second.restores]).toEqual([0, 0, 0]);
+});
+
+it('a head that arrives after its timeout does not name deleted parts', async () => {
+  const cluster = await VirtualCluster.start(1);
+  const { copy, client, errors } = await start(cluster, new List(), OFTEN);
+  const [txn, deleteRange] = [client.txn.bind(client), client.deleteRange.bind(client)];
+  const unknown = new DleError('DLE_OUTCOME_UNKNOWN', 'no answer');
+  let arrive: (() => Promise<unknown>) | undefined;
+  client.txn = ((...given: Parameters<typeof txn>) => {
+    if (!given[0].do?.some((step) => 'put' in step && step.put === 'machine/list/head')) {
+      return txn(...given);
+    }
+    arrive = () => txn(...given);
+    return Promise.reject(unknown);
+  }) as typeof txn;
+  // The worst moment: the writer has read the head again, and deletes what it does not name.
+  client.deleteRange = async (...given) => {
+    await arrive?.();
+    return deleteRange(...given);
+  };
+  const items = await submitMany(copy, 15);
+  expect(errors).toEqual([unknown]);
+  expect((await start(cluster, new List())).machine.items).toEqual(items);
+});
+
+it('the error of a snapshot is reported even if its parts cannot be deleted', async () => {
+  const cluster = await VirtualCluster.start(1);
+  const { copy, client, machine, errors } = await start(cluster, new List(), OFTEN);
+  const [failure, refusal] = [new Error('no snapshot'), new Error('no delete')];
+  machine.snapshot = () => {
+    client.deleteRange = () => Promise.reject(refusal);
+    throw failure;
+  };
+  await submitMany(copy, 15);
+  expect(errors).toEqual([refusal, failure]);
 });

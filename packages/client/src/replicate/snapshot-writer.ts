@@ -1,11 +1,11 @@
-import { type Clock, DleError, type Random, randomId } from '@dle/common';
+import { type Clock, DleError, isDleError, type Random, randomId } from '@dle/common';
 import type { KeyRange } from '../base/key-range.js';
 import type { TxnOperation } from '../kv/txn.js';
 import type { KvCalls } from '../kv-calls.js';
 import type { Lock } from '../sessions/locks.js';
 import type { Applier } from './applier.js';
 import { type Head, START } from './layout.js';
-import type { LogState, MachineLog } from './machine-log.js';
+import type { MachineLog } from './machine-log.js';
 
 /** How long a copy leaves the snapshot to another one that holds the lock, in milliseconds. */
 const TAKEN_MS = 1_000;
@@ -64,7 +64,7 @@ export class SnapshotWriter {
   }
 
   async #withLock(): Promise<void> {
-    const { client, clock, log, signal } = this.#components;
+    const { client, clock, log, signal, report } = this.#components;
     const lock = await client.tryLock(log.keys.lock, { signal });
     if (lock === undefined) {
       this.#notBefore = clock.now() + TAKEN_MS;
@@ -74,18 +74,25 @@ export class SnapshotWriter {
       const state = await log.state({ signal });
       if (!this.#isDue(state.unsaved, state.head?.bytes ?? 0)) return;
       await this.#deleteReplaced(lock, state.head);
-      try {
-        await this.#write(lock, state);
-      } finally {
-        // The head says which parts count, also if the answer to its write was lost.
-        if (!signal.aborted) await this.#deleteReplaced(lock, (await log.state({ signal })).head);
-      }
+      const head = await this.#writeParts(lock, state.head).catch(async (thrown: unknown) => {
+        const canDelete = !signal.aborted && !isDleError(thrown, 'DLE_LOCK_LOST');
+        if (canDelete) await this.#deleteReplaced(lock, state.head).catch(report);
+        throw thrown;
+      });
+      // If this write fails, it may still take effect until the lock ends. So the parts of both
+      // snapshots stay, and the next run deletes those that the head does not name.
+      await this.#change(lock, [
+        { put: log.keys.head, value: JSON.stringify(head) },
+        { increment: log.keys.unsaved, by: -state.unsaved },
+      ]);
+      await this.#deleteReplaced(lock, head);
     } finally {
       this.#release(lock);
     }
   }
 
-  async #write(lock: Lock, { head: old, unsaved }: LogState): Promise<void> {
+  /** Returns the head that names the parts. */
+  async #writeParts(lock: Lock, old: Head | undefined): Promise<Head> {
     const { log, applier, random, signal, sync } = this.#components;
     const { keys } = log;
     // The state then has the commands that `unsaved` counts, and those of the old snapshot.
@@ -99,11 +106,7 @@ export class SnapshotWriter {
     });
     // The commands since the old snapshot stay, so that a copy that lags a little need not restore.
     const floor = old?.place ?? START;
-    const head: Head = { id, place, floor, parts, bytes, version: applier.version };
-    await this.#change(lock, [
-      { put: keys.head, value: JSON.stringify(head) },
-      { increment: keys.unsaved, by: -unsaved },
-    ]);
+    return { id, place, floor, parts, bytes, version: applier.version };
   }
 
   async #change(lock: Lock, operations: readonly TxnOperation[]): Promise<void> {
