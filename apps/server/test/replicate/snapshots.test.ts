@@ -301,3 +301,43 @@ it('the error of a snapshot is reported even if its parts cannot be deleted', as
   await submitMany(copy, 15);
   expect(errors).toEqual([refusal, failure]);
 });
+
+it('close does not wait for a snapshot that stalls, and reads no more of it', async () => {
+  const cluster = await VirtualCluster.start(1);
+  const machine = new ChunkedList();
+  const { promise: gate, resolve: open } = withResolvers();
+  const steps: string[] = [];
+  machine.snapshot = async function* () {
+    try {
+      steps.push('began');
+      await gate;
+      yield 'a';
+      steps.push('continued');
+    } finally {
+      steps.push('ended');
+    }
+  };
+  const { copy, client, errors } = await start(cluster, machine, OFTEN);
+  await submitMany(copy, 1, 'x'.repeat(1_000));
+  // This command waits for the snapshot.
+  await submitMany((await start(cluster, new ChunkedList())).copy, 1);
+  void client.close().then(() => steps.push('closed'));
+  await world.sleep(6_000);
+  open();
+  await world.sleep(100);
+  expect(steps).toEqual(['began', 'closed', 'ended']);
+  expect(machine.items).toHaveLength(1);
+  expect(errors).toEqual([]);
+});
+
+it('a restore gets no more chunks after its copy has ended', async () => {
+  const cluster = await VirtualCluster.start(1);
+  const { copy } = await start(cluster, new ChunkedList(), OFTEN);
+  await submitMany(copy, 15);
+  const machine = new ChunkedList();
+  const stop = new AbortController();
+  machine.step = async () => stop.abort();
+  const starting = start(cluster, machine, { signal: stop.signal });
+  await expect(starting).rejects.toMatchObject({ code: 'DLE_ABORTED' });
+  expect(machine.items).toHaveLength(1);
+});

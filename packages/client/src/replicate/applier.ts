@@ -7,6 +7,7 @@ import {
   isDleError,
   type StoredBytes,
   storedView,
+  untilAborted,
 } from '@dle/common';
 import { withResolvers } from '@dle/common/internal';
 import { stoppedError, tooOldError } from './copy-errors.js';
@@ -30,6 +31,8 @@ export class Thrown {
 export interface ApplierComponents<Command> {
   readonly machine: StateMachine<Command>;
   readonly codec: Codec<Command>;
+  /** Aborts when the copy ends. */
+  readonly signal: AbortSignal;
   /**
    * Called before a group is applied. For a group of this copy, it returns the function that takes
    * the answers, each a result or a `Thrown`.
@@ -123,14 +126,17 @@ export class Applier<Command> {
    * @throws DleError `DLE_COPY_STOPPED`, and the error of `chunks`, even if the machine ignores it
    */
   async restore(head: Head, chunks: AsyncIterable<StoredBytes>): Promise<void> {
-    const { machine } = this.#components;
+    const { machine, signal } = this.#components;
     if (head.version > this.version) throw tooOldError('the snapshot', head.version, this.version);
     const context = { revision: revisionOf(head.place), version: head.version };
     this.#hasChanged = true;
     let interruption: unknown;
     async function* read(): AsyncGenerator<StoredBytes> {
       try {
-        for await (const chunk of chunks) yield chunk;
+        for await (const chunk of chunks) {
+          signal.throwIfAborted();
+          yield chunk;
+        }
       } catch (thrown) {
         interruption = thrown;
         throw thrown;
@@ -146,17 +152,20 @@ export class Applier<Command> {
     this.#advance(head.place, () => {});
   }
 
-  /** Passes the parts of a snapshot to `store`. Returns the place of the snapshot. */
+  /**
+   * Passes the parts of a snapshot to `store`. Returns the place of the snapshot. Rejects when the
+   * copy ends: a snapshot changes nothing, so nothing waits for a chunk that is late.
+   */
   async snapshot(store: (part: Uint8Array) => Promise<void>): Promise<Place> {
+    const { machine, signal } = this.#components;
     const place = this.#place;
     const { promise: pause, resolve } = withResolvers();
     const resume = (): void => {
       if (this.#pause === pause) this.#pause = undefined;
       resolve();
     };
-    this.#pause = pause;
-    try {
-      const data = await this.#components.machine.snapshot({ revision: revisionOf(place), resume });
+    const read = async (): Promise<void> => {
+      const data = await machine.snapshot({ revision: revisionOf(place), resume });
       const isWhole = typeof data === 'string' || isBytes(data);
       if (!isWhole && !isIterable(data)) {
         const message = 'snapshot must return bytes, a string, or an iterable or stream of them';
@@ -165,7 +174,11 @@ export class Applier<Command> {
       // Bytes are copied, because they may be the state itself.
       const chunks = isWhole ? [new Uint8Array(bytesOf(data, 'a snapshot'))] : data;
       if (isWhole) resume();
-      for await (const part of partsOf(chunks, resume)) await store(part);
+      for await (const part of partsOf(chunks, resume, signal)) await store(part);
+    };
+    this.#pause = pause;
+    try {
+      await untilAborted(signal, read());
       return place;
     } finally {
       resume();

@@ -150,7 +150,7 @@ export class MachineCopy<Command = unknown, Result = unknown> implements AsyncDi
     this.#submitVersion = submitVersion;
     this.#report = (error) => void callListener('handler of errors', onError, error);
     const claim: Sender['claim'] = (group) => this.#parts!.sender.claim(group);
-    this.#applier = new Applier<unknown>({ machine, codec, claim });
+    this.#applier = new Applier<unknown>({ machine, codec, claim, signal: this.#ending.signal });
   }
 
   /** The revision of the last command that the state contains, or 0. */

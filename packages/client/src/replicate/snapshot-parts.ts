@@ -12,12 +12,14 @@ const MAX_CHUNK_BYTES: number = 2 ** 32 - 1;
 export async function* partsOf(
   chunks: Iterable<Bytes> | AsyncIterable<Bytes>,
   onLastChunk: () => void,
+  signal: AbortSignal,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   const length = new Uint8Array(LENGTH_BYTES);
   const lengthView = new DataView(length.buffer);
   let part = new Uint8Array(PART_BYTES);
   let used = 0;
   for await (const given of chunks) {
+    signal.throwIfAborted();
     const chunk = bytesOf(given, 'a chunk of a snapshot');
     if (chunk.length > MAX_CHUNK_BYTES) {
       throw new DleError('DLE_LIMIT', 'a chunk of a snapshot must be smaller than 4 GiB');
