@@ -16,6 +16,16 @@ import { Certificates } from '../../src/testing/index.js';
 import { eventually } from '../support/eventually.js';
 import { type Identity, type PortName, type Raw, readDoc, ThreePorts } from './ports.js';
 
+/** A running node renames some small files at any time. */
+function readIfThere(path: string): Buffer {
+  try {
+    return readFileSync(path);
+  } catch (thrown) {
+    if ((thrown as NodeJS.ErrnoException).code !== 'ENOENT') throw thrown;
+    return Buffer.alloc(0);
+  }
+}
+
 const PORTS: readonly PortName[] = ['dle', 'redis', 'http'];
 const MIB = 1024 * 1024;
 const adminToken = 'the-token-of-än-administrator';
@@ -166,7 +176,8 @@ const RULES: Readonly<Record<string, Rule>> = {
       for (const secret of [token, adminToken, 'private', hex]) expect(log).not.toContain(secret);
       const stored = readdirSync(node.dataDir, { recursive: true, withFileTypes: true })
         .filter((entry) => entry.isFile())
-        .map((entry) => readFileSync(join(entry.parentPath, entry.name)));
+        .map((entry) => join(entry.parentPath, entry.name))
+        .map(readIfThere);
       expect(stored.some((bytes) => bytes.includes('private-value'))).toBe(true);
       expect(stored.some((bytes) => bytes.includes(token))).toBe(false);
     },
