@@ -5,9 +5,13 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { AxeBuilder } from '@axe-core/playwright';
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { CHROMIUM, launch, SITE, type Site, serveSite } from './browser.js';
 import { ENDS } from './ends.js';
+
+/** A story advances with each frame, so a busy machine plays it more slowly. */
+const PATIENCE_MS = 120_000;
+vi.setConfig({ testTimeout: 2 * PATIENCE_MS });
 
 const PHONE = { width: 360, height: 780 };
 
@@ -46,6 +50,7 @@ describe.skipIf(CHROMIUM === undefined)('in a browser, the page (needs chromium)
 
   async function open(hash: string, options: BrowserContextOptions = {}): Promise<Page> {
     const page = await (await browser.newContext(options)).newPage();
+    page.setDefaultTimeout(PATIENCE_MS);
     page.on('pageerror', (error) => problems.push(`${error}`));
     page.on('console', (message) => problems.push(message.text()));
     await page.goto(`${site.url}${hash}`);
