@@ -5,13 +5,12 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { AxeBuilder } from '@axe-core/playwright';
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CHROMIUM, launch, SITE, type Site, serveSite } from './browser.js';
 import { ENDS } from './ends.js';
 
 /** A story advances with each frame, so a busy machine plays it more slowly. */
 const PATIENCE_MS = 120_000;
-vi.setConfig({ testTimeout: 2 * PATIENCE_MS });
 
 const PHONE = { width: 360, height: 780 };
 
@@ -152,6 +151,7 @@ describe.skipIf(CHROMIUM === undefined)('in a browser, the page (needs chromium)
 
   it.concurrent('stops at a broken rule of Raft, and asks for a report', async () => {
     const page = await (await browser.newContext()).newPage();
+    page.setDefaultTimeout(PATIENCE_MS);
     // The checks remember entry 4 of term 3 wrongly.
     await page.addInitScript(() => {
       const { get } = Map.prototype;
