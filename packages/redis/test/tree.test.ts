@@ -86,6 +86,7 @@ test.each(SEEDS)('a tree with keys behaves like a sorted array (seed %i)', (seed
     if (step % 150 === 0) expect(itemsOf(stored.tree)).toEqual(model);
   }
   expect(itemsOf(stored.tree)).toEqual(model);
+  expect(stored.collection.bytes).toBe(model.flat().join('').length + 2 * model.length);
   stored.tree.removeAt(0, model.length);
   stored.commit();
   expect(stored.pages.size).toBe(0);

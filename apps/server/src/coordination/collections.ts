@@ -74,7 +74,7 @@ export class Collections {
 
 /** Whether `collection` frees space if it replaces `stored`, as after a trim that has copied the rest. */
 export function isSmaller(collection: Collection, stored: StoredCollection): boolean {
-  return collection.pageCount < Collection.summaryOf(stored.head).pageCount;
+  return collection.bytes < Collection.summaryOf(stored.head).bytes;
 }
 
 /** Adds what frees the pages of a collection whose head the entry deletes. */

@@ -32,6 +32,8 @@ export interface HeadSummary {
   /** No page has a higher number. */
   readonly lastPage: number;
   readonly pageCount: number;
+  /** See `Collection.bytes`. */
+  readonly bytes: number;
 }
 
 /**
@@ -56,14 +58,14 @@ export class Collection {
   }
 
   static create(type: CollectionType, host: CollectionHost): Collection {
-    return new Collection(type, new Pages(host, 0, 0));
+    return new Collection(type, new Pages(host, 0, 0, 0));
   }
 
   /** Bytes behind the end of the head are ignored. @throws DleError `DLE_INTERNAL` */
   static open(head: Uint8Array, host: CollectionHost): Collection {
     const reader = new Reader(head);
-    const { type, lastPage, pageCount } = readSummary(reader);
-    return new Collection(type, new Pages(host, lastPage, pageCount), reader);
+    const { type, lastPage, pageCount, bytes } = readSummary(reader);
+    return new Collection(type, new Pages(host, lastPage, pageCount, bytes), reader);
   }
 
   /** @throws DleError `DLE_INTERNAL` */
@@ -95,9 +97,9 @@ export class Collection {
     return this.#pages.count;
   }
 
-  /** About the size of the head and the pages. */
+  /** The size of all items in its trees. */
   get bytes(): number {
-    return this.head().length + this.#pages.count * this.#pages.host.pageBytes;
+    return this.#pages.bytes;
   }
 
   /** Whether a member was added or made longer. A full disk takes the other changes. */
@@ -109,6 +111,7 @@ export class Collection {
     writer.number(COLLECTION_TYPES.indexOf(this.type));
     writer.number(this.#pages.last);
     writer.number(this.#pages.count);
+    writer.number(this.#pages.bytes);
     writer.string(this.#facts);
     this.items.write(writer);
     this.#index?.write(writer);
@@ -135,5 +138,5 @@ export class Collection {
 function readSummary(reader: Reader): HeadSummary {
   const type = COLLECTION_TYPES[reader.number()];
   if (type === undefined) throw damaged('its type is unknown');
-  return { type, lastPage: reader.number(), pageCount: reader.number() };
+  return { type, lastPage: reader.number(), pageCount: reader.number(), bytes: reader.number() };
 }

@@ -26,16 +26,19 @@ export class Pages {
   last: number;
   /** How many pages there are. */
   count: number;
+  /** The size of all items. */
+  bytes: number;
   /** Whether an item was added or made longer. */
   hasGrown = false;
   readonly #lastStored: number;
   /** Undefined for a stored page that is freed. */
   #open: Map<number, Page | undefined> | undefined;
 
-  constructor(host: CollectionHost, last: number, count: number) {
+  constructor(host: CollectionHost, last: number, count: number, bytes: number) {
     this.host = host;
     this.last = last;
     this.count = count;
+    this.bytes = bytes;
     this.#lastStored = last;
   }
 

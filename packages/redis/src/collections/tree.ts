@@ -148,6 +148,7 @@ export class Tree {
     const { leaf, slot } = at;
     const grows = value.length > at.value.length;
     this.#beginChange(at.key, value, grows);
+    this.#pages.bytes += value.length - at.value.length;
     leaf.values[slot] = value;
     this.#pages.touch(leaf);
     this.#mend(at, 0, grows);
@@ -203,6 +204,7 @@ export class Tree {
   #insert(at: Cursor, key: string, value: string): void {
     this.#beginChange(key, value, true);
     this.size++;
+    this.#pages.bytes += itemBytes(key, value);
     const { leaf, slot } = at;
     if (this.#needsOwnLeaf(at, itemBytes(key, value))) {
       this.#addLeaf(at, key, value);
@@ -248,6 +250,7 @@ export class Tree {
     const { leaf, slot } = at;
     this.#pages.host.changing(0);
     this.size -= count;
+    for (let item = slot; item < slot + count; item++) this.#pages.bytes -= leaf.bytesAt(item);
     leaf.keys.splice(slot, count);
     leaf.values.splice(slot, count);
     this.#pages.touch(leaf);

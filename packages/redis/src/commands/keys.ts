@@ -74,15 +74,14 @@ function deleteAll(words: Command, keyspace: Keyspace): Uint8Array {
   return integerReply(count);
 }
 
-/** Returns the size of a record on disk. Tools show it beside each key. */
+/** Returns about the size on disk. Tools show it beside each key. */
 function memoryUsage(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
   if (!isWord(words[1]!, 'usage')) return unknownSubcommand('memory', words[1]!);
   const key = words[2]!;
   const found = keyspace.get(key);
   if (found === undefined) return nullReply(protocol);
-  return integerReply(
-    RECORD_BYTES + key.length + found.value.length + (found.collection?.bytes ?? 0),
-  );
+  const { bytes = 0, pageCount = 0 } = found.collection ?? {};
+  return integerReply((1 + pageCount) * RECORD_BYTES + key.length + found.value.length + bytes);
 }
 
 function countExisting(words: Command, keyspace: Keyspace): Uint8Array {

@@ -45,6 +45,8 @@ class Walk {
     const { size } = pages;
     const head = new Fields(idAndHead.subarray(ID_BYTES));
     const [type, _lastPage, pageCount] = [head.number(), head.number(), head.number()];
+    // The size of its items.
+    head.number();
     head.skipString();
     for (let trees = type < FIRST_WITH_TWO_TREES ? 1 : 2; trees > 0; trees--) {
       const items = head.number();
