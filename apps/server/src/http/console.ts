@@ -2,8 +2,8 @@ import type { Client } from '@dle/client';
 import { type Clock, DleError, isDleError, MAX_VALUE_BYTES, timeOfDay, toText } from '@dle/common';
 import { type ClusterView, findAsset, type LatencyView, type ProblemView } from '@dle/console';
 import type { NodeStatus } from '@dle/protocol';
+import type { Backend } from '@dle/redis';
 import type { Permissions } from '../access/permissions.js';
-import type { Commands } from '../api/redis-commands.js';
 import type { CredentialOptions } from '../security/credentials.js';
 import { isLoopback } from '../security/hosts.js';
 import { farEndOf, isPrivate, NEEDS_TLS } from './channel.js';
@@ -60,7 +60,7 @@ export interface ConsoleOptions extends Pick<CredentialOptions, 'tls' | 'tlsClie
 export interface ConsoleNode extends Omit<LoginsNode, 'endpoints'> {
   readonly status: () => NodeStatus;
   readonly latency: () => LatencyView;
-  readonly commands: Pick<Commands, 'run'>;
+  readonly commands: Pick<Backend, 'run'>;
   /** `host:port` at which it listens for HTTP. */
   readonly http: string;
   readonly others: () => readonly ConsoleAddress[];

@@ -1,8 +1,16 @@
 import type { Client } from '@dle/client';
-import { type Clock, DleError, isDleError, toBytes } from '@dle/common';
+import { type Clock, DleError, type DleErrorCode, isDleError, toBytes } from '@dle/common';
+import type { Backend } from '@dle/redis';
 import type { Caller } from '../access/access.js';
-import type { Commands } from '../api/redis-commands.js';
 import { bufferOf } from './query.js';
+
+/** How the error replies begin that stand for failures of the cluster. */
+const ERRORS: readonly (readonly [start: string, code: DleErrorCode])[] = [
+  ['LOADING ', 'DLE_UNAVAILABLE'],
+  ['NOAUTH ', 'DLE_UNAUTHENTICATED'],
+  ['NOPERM ', 'DLE_FORBIDDEN'],
+  ['ERR DLE_UNSUPPORTED ', 'DLE_UNSUPPORTED'],
+];
 
 export type Words = readonly (string | Uint8Array)[];
 /** A reply in RESP2. */
@@ -12,7 +20,7 @@ export type Reply = Buffer | number | undefined | readonly Reply[];
 export interface KeyReader {
   readonly client: Client;
   readonly clock: Clock;
-  /** Runs Redis commands that only read. Rejects with `DLE_LIMIT` if one is refused. */
+  /** Runs Redis commands that only read. Rejects if one is refused. */
   readonly redis: (commands: readonly Words[]) => Promise<Reply[]>;
   /**
    * Returns the prefixes that the role may read below `prefix`, or undefined if it may read all of
@@ -21,9 +29,9 @@ export interface KeyReader {
   readonly grantedBelow: (prefix: Uint8Array) => readonly Buffer[] | undefined;
 }
 
-/** Runs commands as those of a Redis client are run. It needs no port for Redis. */
+/** Runs commands as those of a Redis client are run, with retries. It needs no port for Redis. */
 export async function runCommands(
-  commands: Pick<Commands, 'run'>,
+  commands: Pick<Backend, 'run'>,
   caller: Caller,
   all: readonly Words[],
 ): Promise<Reply[]> {
@@ -32,14 +40,11 @@ export async function runCommands(
     isTransaction: false,
     watches: [],
   }));
-  const call = { protocol: 2, caller, call: undefined, isRetry: false, from: undefined } as const;
   const replies: Reply[] = [];
   // Each run takes only as many steps as fit into a turn of the event loop.
   while (replies.length < steps.length) {
-    const some = await new Promise<readonly Uint8Array[]>((resolve, reject) => {
-      commands.run({ ...call, steps: steps.slice(replies.length) }, (error, result) =>
-        result === undefined ? reject(error) : resolve(result.replies),
-      );
+    const some = await new Promise<readonly Uint8Array[]>((resolve) => {
+      commands.run(steps.slice(replies.length), { protocol: 2, caller }, resolve);
     });
     for (const reply of some) replies.push(parseReply(bufferOf(reply)));
   }
@@ -73,6 +78,11 @@ function startsWith(bytes: Uint8Array, start: Uint8Array): boolean {
   return bufferOf(start).equals(bytes.subarray(0, start.length));
 }
 
+function errorOf(text: string): DleError {
+  const [start, code] = ERRORS.find(([one]) => text.startsWith(one)) ?? ['', 'DLE_LIMIT'];
+  return new DleError(code, text.slice(start.length), { retryable: code === 'DLE_UNAVAILABLE' });
+}
+
 /** The reply is complete and comes from this program. */
 function parseReply(bytes: Buffer): Reply {
   let at = 0;
@@ -81,10 +91,7 @@ function parseReply(bytes: Buffer): Reply {
     const [kind, line] = [String.fromCharCode(bytes[at]!), bytes.subarray(at + 1, end)];
     at = end + 2;
     if (kind === '+') return line;
-    if (kind === '-') {
-      const text = line.toString();
-      throw new DleError(text.startsWith('NOPERM') ? 'DLE_FORBIDDEN' : 'DLE_LIMIT', text);
-    }
+    if (kind === '-') throw errorOf(line.toString());
     const number = Number(line.toString());
     if (kind === ':') return number;
     if (number < 0) return undefined;

@@ -1,8 +1,8 @@
 import { DleError, isDleError } from '@dle/common';
 import { type Address, listenError, parseAddress } from '@dle/net';
 import { type MemberStatus, type NodeStatus, spareVoters } from '@dle/protocol';
+import type { Backend } from '@dle/redis';
 import type { Access } from '../access/access.js';
-import type { Commands } from '../api/redis-commands.js';
 import type { NodeMetrics } from '../metrics/node-metrics.js';
 import type { Usage } from '../metrics/usage.js';
 import type { IdentifyComponents } from '../peers/identify.js';
@@ -36,7 +36,7 @@ export interface MonitoredNode {
   readonly node: HealthView & { readonly openReplica: Replica | undefined };
   readonly status: () => NodeStatus;
   readonly usage: Usage;
-  readonly commands: Commands;
+  readonly commands: Pick<Backend, 'run'>;
   readonly certificateExpiresAt: () => number | undefined;
   readonly options: ConsoleOptions;
 }

@@ -16,6 +16,7 @@ import { replacement } from '../membership/membership.js';
 import { Roster } from '../membership/roster.js';
 import { Usage } from '../metrics/usage.js';
 import type { NodeInfo } from '../peers/identify.js';
+import { CommandRunner } from '../redis/command-runner.js';
 import { RedisService } from '../redis/redis-service.js';
 import { ErrorMapper } from '../repair/error-mapper.js';
 import { unavailable } from '../shared/errors.js';
@@ -154,7 +155,8 @@ export class DleNode {
         isStopping: () => stopping.signal.aborted,
       }),
     });
-    this.#monitored = { usage, commands: api.commands };
+    const runner = { ...components, commands: api.commands, consensus: () => state.consensus };
+    this.#monitored = { usage, commands: new CommandRunner(runner) };
     this.#openRedisPort = () => openRedisPort(components, options, state, services, api.commands);
     const asked = (caller: NodeInfo, at: string): void => this.#handleCaller(caller, at);
     this.#acceptor = new NodeAcceptor({ node: state, api, credentials, access, asked });
