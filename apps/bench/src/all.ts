@@ -31,7 +31,7 @@ const PLANS: Readonly<Record<BenchName, PartPlan>> = {
     },
   },
   growth: { seconds: 280, settings: { sizes: [1_000_000, 10_000_000, 30_000_000] } },
-  redis: { seconds: 130, settings: { operations: 20_000, rounds: 3 } },
+  redis: { seconds: 85, settings: { operations: 10_000, rounds: 3 } },
   operations: { seconds: 60, settings: { operations: 20_000 } },
 };
 
