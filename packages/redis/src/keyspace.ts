@@ -66,6 +66,8 @@ export interface Keyspace {
    */
   spend?(work: number): void;
   readonly collections?: CollectionStore;
+  /** True while nodes of 0.2.0 may read the data or lead: nothing newer may be written. */
+  readonly keepsOldFormats?: boolean;
   /** The database that all keys are in. `runStep` sets it. Undefined if there is only one. */
   database?: number;
   /** Deletes the keys of all databases. Default: `clear`. @throws DleError */

@@ -2,6 +2,7 @@ import { type Clock, DleError, type Random } from '@dle/common';
 import { type Answer, type Control, DeferredAnswer, type FairTurns, type Rpc } from '@dle/net';
 import {
   type ClientRequest,
+  type CommandsRequest,
   changeResult,
   type DelRequest,
   emptyResult,
@@ -11,6 +12,7 @@ import {
   type PutRequest,
   parseRequest,
   putResult,
+  type QuestionRequest,
   readLock,
   readTransactions,
   transferResult,
@@ -37,7 +39,6 @@ import { LeaderTime } from './leader-time.js';
 import { PacedRequests } from './paced-requests.js';
 import { PagedReads } from './paged-reads.js';
 import { Reads } from './reads.js';
-import { Commands } from './redis-commands.js';
 import { Responder } from './responder.js';
 
 export interface ClientApiComponents {
@@ -62,11 +63,29 @@ export interface ClientApiComponents {
   readonly metrics: RequestMetrics;
 }
 
+/** What the calls of Redis clients share with those of other clients. */
+export interface ApiParts extends ClientApiComponents {
+  readonly forwardedRequests: ForwardedRequests;
+  readonly largeWrites: LargeWrites;
+  readonly leaderTime: LeaderTime;
+  readonly pagedReads: PagedReads;
+  readonly responder: Responder;
+  readonly toClientError: (thrown: unknown) => DleError;
+  /** @throws DleError `DLE_UNAVAILABLE`, `DLE_MEMBER_REMOVED` */
+  readonly consensus: () => Consensus;
+}
+
+/** Answers the requests that other members send for their Redis clients. */
+export interface MemberCommands {
+  answer(request: CommandsRequest, caller: Caller): DeferredAnswer;
+  answerMember(request: QuestionRequest): Answer | Promise<Answer>;
+}
+
 /**
  * Answers the requests of clients. A client can send any request to any node. A follower forwards
  * requests for the leader, unless another node has already forwarded them.
  */
-export class ClientApi {
+export class ClientApi<Commands extends MemberCommands = MemberCommands> {
   /** The commands of Redis clients. */
   readonly commands: Commands;
   readonly #components: ClientApiComponents;
@@ -77,7 +96,7 @@ export class ClientApi {
   readonly #responder: Responder;
   readonly #reads: Reads;
 
-  constructor(components: ClientApiComponents) {
+  constructor(components: ClientApiComponents, commandsOf: (parts: ApiParts) => Commands) {
     this.#components = components;
     this.#forwardedRequests = new ForwardedRequests(components);
     const toClientError = (thrown: unknown): DleError => this.#toClientError(thrown);
@@ -89,7 +108,7 @@ export class ClientApi {
     this.#pagedReads = new PagedReads(parts);
     const largeWrites = new LargeWrites(components);
     this.#paced = new PacedRequests({ largeWrites, responder: this.#responder });
-    this.commands = new Commands({
+    this.commands = commandsOf({
       ...parts,
       largeWrites,
       responder: this.#responder,

@@ -19,7 +19,7 @@ import { unavailable, upgradeNotFinished } from '../shared/errors.js';
 import { ACCESS_LEVEL, COORDINATION_LEVEL, levelOf, REDIS_LEVEL } from '../shared/level.js';
 import type { WorkComponents } from '../shared/work.js';
 import { AppliedState } from '../state/applied-state.js';
-import { type Batch, EntryDraft, type Settle } from '../state/batch.js';
+import { type Batch, EntryDraft, type Settle, type Write } from '../state/batch.js';
 import type { KeyCounts } from '../state/key-counts.js';
 import { LatestState } from '../state/latest-state.js';
 import {
@@ -50,12 +50,6 @@ import { Lifetimes } from './lifetimes.js';
 import { Locks } from './locks.js';
 import { LongSteps } from './long-steps.js';
 import { PageSweeper } from './page-sweeper.js';
-import {
-  type SettleSteps,
-  type StepsCall,
-  StepsWrite,
-  type StepsWriteComponents,
-} from './redis-steps.js';
 import { endSession } from './session-end.js';
 import { Sessions } from './sessions.js';
 import { sessionEnded } from './slots.js';
@@ -72,12 +66,25 @@ export interface CoordinatorComponents extends WorkComponents {
   readonly polls: LongPolls;
   readonly raft: RaftNode<LogProposal>;
   readonly store: LogStore;
-  /** See `StepsWriteComponents`. */
+  /** See `WriteParts`. */
   readonly maxStepKeys?: number | undefined;
   /** Called when the store could not be read. */
   readonly failed: (error: DleError) => void;
   /** Calls `changed` once, after the next change in `range` or earlier. */
   readonly awaitChange: (range: KeyBounds, changed: () => void) => void;
+}
+
+/** What a write that is defined elsewhere needs of the coordinator. */
+export interface WriteParts {
+  readonly sessions: Sessions;
+  readonly random: Random;
+  readonly keyspaceOf: KeyspaceOf;
+  /** Evaluates the write, after those that wait already. */
+  readonly push: (write: Write) => void;
+  readonly pushFirst: (write: Write) => void;
+  readonly longSteps: LongSteps;
+  /** The limit for the keys that a step changes, unless it is a long one. */
+  readonly maxStepKeys?: number | undefined;
 }
 
 /**
@@ -86,13 +93,13 @@ export interface CoordinatorComponents extends WorkComponents {
  */
 export class Coordinator {
   readonly clock: ClusterClock;
+  readonly writeParts: WriteParts;
   readonly #components: CoordinatorComponents;
   readonly #state: LatestState;
   readonly #applied: AppliedState;
   readonly #writes: WriteQueue;
   readonly #sessions: Sessions;
   readonly #keyspaceParts: KeyspaceComponents;
-  readonly #writeParts: StepsWriteComponents;
   readonly #locks: Locks;
   readonly #expiry: Expiry;
   readonly #sweeper: PageSweeper;
@@ -126,14 +133,14 @@ export class Coordinator {
       deadlineSet: (deadline) => this.#expiry.deadlineSet(deadline),
     });
     this.#expiry = new Expiry({ store, clock: this.clock, lifetimes, push });
-    this.#keyspaceParts = { clock, turns, electionTimeoutMs, lifetimes };
+    this.#keyspaceParts = { clock, turns, electionTimeoutMs, lifetimes, level: () => this.#level };
     const time = (): KnownTime => this.#timeNow(false);
     const keyspaceOf: KeyspaceOf = (state) => new Keyspace(this.#keyspaceParts, state, time);
     const parts = { clock, sessions, lifetimes, keyspaceOf, push, failed };
     const pushFirst = this.#writes.pushFirst.bind(this.#writes);
     const longSteps = new LongSteps(components);
     const { random, maxStepKeys } = components;
-    this.#writeParts = { ...parts, random, pushFirst, longSteps, maxStepKeys };
+    this.writeParts = { ...parts, random, pushFirst, longSteps, maxStepKeys };
     this.#sweeper = new PageSweeper({ store, counts, push });
     this.#locks = new Locks({ ...parts, polls });
     const appliedKeys = (): Keyspace => this.appliedKeys(this.#timeNow(true));
@@ -224,11 +231,6 @@ export class Coordinator {
   /** Does the same as `transact` when the conditions are met, or after some time. */
   wait(call: WaitingCall, settle: Settle): void {
     this.#waiting.add(call, settle);
-  }
-
-  /** Runs commands of a Redis client. */
-  run(call: StepsCall, settle: SettleSteps): void {
-    this.#writes.push(new StepsWrite(call, this.#writeParts, settle));
   }
 
   /** Returns the applied keys for a request that only reads. */
@@ -428,7 +430,7 @@ export class Coordinator {
   }
 
   get #keyspaceOf(): KeyspaceOf | undefined {
-    return this.isEnabled ? this.#writeParts.keyspaceOf : undefined;
+    return this.isEnabled ? this.writeParts.keyspaceOf : undefined;
   }
 
   /** Notes a new stamp of the leader at once, so that this node's clock is not late. */

@@ -10,6 +10,7 @@ import {
 import type { Collection, CollectionType } from '@dle/redis';
 import type { StoredValue } from '@dle/storage';
 import { unavailable } from '../shared/errors.js';
+import { LARGE_STEPS_LEVEL } from '../shared/level.js';
 import { KEY_WORK, LIST_WORK, Work, type WorkComponents } from '../shared/work.js';
 import { type Batch, EntryDraft, tooManyChanges } from '../state/batch.js';
 import { addEvents, type KeyEvent } from '../state/key-events.js';
@@ -85,6 +86,8 @@ type Change = Put | (Omit<Put, 'value'> & { readonly value: undefined });
 
 export interface KeyspaceComponents extends WorkComponents {
   readonly lifetimes: Lifetimes;
+  /** Returns the cluster version. */
+  readonly level: () => number;
 }
 
 /** Returns the keys for one write at the leader. */
@@ -102,6 +105,8 @@ export type KeyspaceOf = (state: LatestState) => Keyspace;
  */
 export class Keyspace {
   readonly work: Work;
+  /** Whether nodes below `LARGE_STEPS_LEVEL` may have to read what the request writes. */
+  readonly keepsOldFormats: boolean;
   /** The size of the keys and values of all changes. */
   bytes = 0;
   /** Rises with each change. */
@@ -139,6 +144,7 @@ export class Keyspace {
     this.#state = state;
     this.#time = time;
     this.work = new Work(components);
+    this.keepsOldFormats = components.level() < LARGE_STEPS_LEVEL;
   }
 
   get time(): KnownTime {

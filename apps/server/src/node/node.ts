@@ -4,8 +4,7 @@ import { type Resolvers, withResolvers } from '@dle/common/internal';
 import { type Address, formatAddress, TcpServer } from '@dle/net';
 import type { NodeStatus } from '@dle/protocol';
 import { NodeVfs } from '@dle/storage/internal';
-import { ClientApi } from '../api/client-api.js';
-import type { Commands } from '../api/redis-commands.js';
+import { ClientApi, type ClientApiComponents } from '../api/client-api.js';
 import { transferBeforeStop } from '../consensus/leadership-transfer.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { replaceLostMember } from '../consensus/replace-lost-member.js';
@@ -16,8 +15,9 @@ import { replacement } from '../membership/membership.js';
 import { Roster } from '../membership/roster.js';
 import { Usage } from '../metrics/usage.js';
 import type { NodeInfo } from '../peers/identify.js';
-import { CommandRunner } from '../redis/command-runner.js';
-import { RedisService } from '../redis/redis-service.js';
+import { CommandRunner } from '../redis-calls/command-runner.js';
+import { Commands } from '../redis-calls/commands.js';
+import { RedisService } from '../redis-port/redis-service.js';
 import { ErrorMapper } from '../repair/error-mapper.js';
 import { unavailable } from '../shared/errors.js';
 import { ClusterMember } from './cluster-member.js';
@@ -136,7 +136,7 @@ export class DleNode {
       connections: () => admission.ports.reduce((sum, port) => sum + port.connections, 0),
       diskFreeBytes: () => data.vfs.freeBytes(data.directory),
     });
-    const api = new ClientApi({
+    const apiComponents: ClientApiComponents = {
       clock: components.clock,
       replica: () => state.completeReplica,
       consensus: () => state.serving,
@@ -154,7 +154,8 @@ export class DleNode {
         noticeDamage: (error) => state.parts.member?.repairs.report(error, 'read') === true,
         isStopping: () => stopping.signal.aborted,
       }),
-    });
+    };
+    const api = new ClientApi(apiComponents, (parts) => new Commands(parts));
     const runner = { ...components, commands: api.commands, consensus: () => state.consensus };
     this.#monitored = { usage, commands: new CommandRunner(runner) };
     this.#openRedisPort = () => openRedisPort(components, options, state, services, api.commands);

@@ -12,6 +12,8 @@ import type { Configuration } from '@dle/raft';
  *   3  Roles and tokens of clients. A member without this level would serve every client.
  *   4  Redis commands run exactly once, their keys expire by the real hand of the cluster's clock,
  *      and a member can ask the leader for its time.
+ *   5  A Redis step has any size, and a busy leader says so from a thread. Collections and large
+ *      strings have their newer formats.
  */
 
 /** From this cluster version on, the cluster stores its own records beside those of clients. */
@@ -20,6 +22,8 @@ export const COORDINATION_LEVEL = 2;
 export const ACCESS_LEVEL = 3;
 /** From this cluster version on, Redis commands run through slots, and their expiry counts downtime. */
 export const REDIS_LEVEL = 4;
+/** From this cluster version on, a step can be several entries that take effect together. */
+export const LARGE_STEPS_LEVEL = 5;
 
 /**
  * Returns the level in `configuration`. A leader uses the newest configuration in its log, because

@@ -4,6 +4,7 @@ import { expect, it } from 'vitest';
 import { ClientApi, type ClientApiComponents } from '../../src/api/client-api.js';
 import type { Consensus } from '../../src/consensus/raft-runner.js';
 import { RequestMetrics } from '../../src/metrics/request-metrics.js';
+import { Commands } from '../../src/redis-calls/commands.js';
 import { ManualTurns } from '../coordination/support/manual-turns.js';
 import { ANONYMOUS } from '../support/anonymous-caller.js';
 
@@ -29,7 +30,10 @@ it('reads of large values leave time for heartbeats', async () => {
   const metrics = new RequestMetrics({ clock });
   const turns = new FairTurns({ clock });
   const components = { clock, consensus: () => consensus, metrics, turns };
-  const api = new ClientApi(components as unknown as ClientApiComponents);
+  const api = new ClientApi(
+    components as unknown as ClientApiComponents,
+    (parts) => new Commands(parts),
+  );
 
   const { control, raw } = getRequest(Buffer.from('k'), 'linearizable');
   const key = (raw as readonly Uint8Array[])[0]!;

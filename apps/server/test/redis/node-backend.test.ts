@@ -4,9 +4,9 @@ import { encodeWords } from '@dle/redis';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it, onTestFinished } from 'vitest';
 import type { Peer } from '../../src/peers/peer.js';
-import { KeyChanges } from '../../src/redis/key-changes.js';
-import { NodeBackend, type NodeBackendComponents } from '../../src/redis/node-backend.js';
-import { PeerQuestions } from '../../src/redis/peer-questions.js';
+import { KeyChanges } from '../../src/redis-port/key-changes.js';
+import { NodeBackend, type NodeBackendComponents } from '../../src/redis-port/node-backend.js';
+import { PeerQuestions } from '../../src/redis-port/peer-questions.js';
 import { VirtualCluster } from '../support/virtual-cluster.js';
 
 onVirtualTime();

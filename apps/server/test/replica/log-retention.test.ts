@@ -7,7 +7,7 @@ import { LogStore } from '@dle/storage';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it, onTestFinished } from 'vitest';
 import { firstConfiguration } from '../../src/membership/membership.js';
-import { KeyChanges } from '../../src/redis/key-changes.js';
+import { KeyChanges } from '../../src/redis-port/key-changes.js';
 import { type ClusterOptions, endpointOf, VirtualCluster } from '../support/virtual-cluster.js';
 
 onVirtualTime();

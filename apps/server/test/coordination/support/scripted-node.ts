@@ -25,7 +25,11 @@ import { MemVfs } from '@dle/storage/testing';
 import { world } from '@dle/virtual/testing';
 import type { Caller } from '../../../src/access/access.js';
 import { Coordinator } from '../../../src/coordination/coordinator.js';
-import type { StepsCall, StepsResult } from '../../../src/coordination/redis-steps.js';
+import {
+  type StepsCall,
+  type StepsResult,
+  writeAtLeader,
+} from '../../../src/redis-steps/steps-write.js';
 import { KeyCounts } from '../../../src/state/key-counts.js';
 import { PutEntries } from '../../../src/state/put-entries.js';
 import { isSystemKey } from '../../../src/state/system-keys.js';
@@ -281,8 +285,9 @@ export class ScriptedNode {
     });
     const sent: { result?: StepsResult | DleError } = {};
     const call = { protocol: 2, caller: ANONYMOUS, isRetry: false } as const;
-    this.coordinator.run(
+    writeAtLeader(
       { ...call, call: undefined, from: undefined, steps, ...more },
+      this.coordinator.writeParts,
       (error, result) => {
         sent.result = error ?? result!;
       },

@@ -2,18 +2,18 @@ import { type Clock, DleError, type Logger } from '@dle/common';
 import { type Address, type Admission, parseAddress } from '@dle/net';
 import type { Backend, Command, Endpoint, Watch } from '@dle/redis';
 import type { Access, Caller, ReadableState } from '../access/access.js';
-import type { Commands } from '../api/redis-commands.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { waitForReadIndex } from '../consensus/read-index.js';
 import type { Peer } from '../peers/peer.js';
-import { unavailable, upgradeNotFinished } from '../shared/errors.js';
-import { databaseKey, EVENT_FLAGS_KEY } from '../state/system-keys.js';
 import {
   CommandRunner,
   type CommandRunnerComponents,
   RETRY_MS,
   WAIT_TIMEOUTS,
-} from './command-runner.js';
+} from '../redis-calls/command-runner.js';
+import type { Commands } from '../redis-calls/commands.js';
+import { unavailable, upgradeNotFinished } from '../shared/errors.js';
+import { databaseKey, EVENT_FLAGS_KEY } from '../state/system-keys.js';
 import { ObservedKeys } from './observed-keys.js';
 import { PeerQuestions } from './peer-questions.js';
 

@@ -1,7 +1,7 @@
 import { type Clock, DleError, type Random } from '@dle/common';
 import { MAX_SLOTS, type SessionCall } from '@dle/protocol';
 import type { Caller } from '../access/access.js';
-import type { Commands } from '../api/redis-commands.js';
+import type { Commands } from './commands.js';
 
 /** The time to live of a session of a node, in milliseconds. Nothing keeps it alive. */
 const TTL_MS = 120_000;

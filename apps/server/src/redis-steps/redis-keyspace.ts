@@ -12,6 +12,7 @@ import {
   type StoredString,
 } from '@dle/redis';
 import type { Permissions } from '../access/permissions.js';
+import type { Keyspace } from '../coordination/keyspace.js';
 import type { KeyEvent } from '../state/key-events.js';
 import {
   DATABASE_KEYS,
@@ -20,7 +21,6 @@ import {
   keyInDatabase,
   type StoredLifetime,
 } from '../state/system-keys.js';
-import type { Keyspace } from './keyspace.js';
 
 /**
  * The time of day at which a key was set to expire is reported as long as it differs by at most
@@ -61,6 +61,10 @@ export class RedisKeyspace implements CommandKeyspace, CollectionStore {
   get now(): number {
     this.#now ??= this.keys.timeOfDay;
     return this.#now;
+  }
+
+  get keepsOldFormats(): boolean {
+    return this.keys.keepsOldFormats;
   }
 
   get collections(): CollectionStore {

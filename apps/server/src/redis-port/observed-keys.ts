@@ -2,8 +2,8 @@ import { equalBytes, type Logger } from '@dle/common';
 import type { Watch } from '@dle/redis';
 import { RecordKind, RecordView } from '@dle/storage/internal';
 import type { Consensus } from '../consensus/raft-runner.js';
+import { hashOf } from '../redis-calls/key-hash.js';
 import { inTurns, type TurnComponents } from '../waiting/in-turns.js';
-import { hashOf } from './key-hash.js';
 import { endOfRead } from './log-reads.js';
 
 /** Interval at which this node looks whether its store was replaced, in milliseconds. */

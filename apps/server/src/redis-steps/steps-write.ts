@@ -1,4 +1,4 @@
-import { DleError, MAX_VALUE_BYTES, type Random } from '@dle/common';
+import { DleError, MAX_VALUE_BYTES } from '@dle/common';
 import { MAX_CALL_KEYS, type SessionCall } from '@dle/protocol';
 import {
   abortedReply,
@@ -11,15 +11,15 @@ import {
 import { isBasic } from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';
 import type { Permissions } from '../access/permissions.js';
+import type { WriteParts } from '../coordination/coordinator.js';
+import type { Keyspace } from '../coordination/keyspace.js';
+import type { LongTurn } from '../coordination/long-steps.js';
+import { keepBytes, type Slot, slotOf } from '../coordination/slots.js';
 import { type Batch, EntryDraft, type Write } from '../state/batch.js';
 import { isUnreadable, type LatestState } from '../state/latest-state.js';
-import type { Keyspace, KeyspaceOf } from './keyspace.js';
-import type { LongSteps, LongTurn } from './long-steps.js';
-import { joinReplies, readReplies } from './redis-encoding.js';
+import { joinReplies, readReplies } from './encoding.js';
 import { RedisKeyspace } from './redis-keyspace.js';
-import { watchedBy } from './redis-watches.js';
-import type { Sessions } from './sessions.js';
-import { keepBytes, type Slot, slotOf } from './slots.js';
+import { watchedBy } from './watched-keys.js';
 
 /** An entry gets no further step when it changes so many bytes or keys. */
 const MAX_ENTRY_BYTES: number = 1024 * 1024;
@@ -133,24 +133,17 @@ function refused(error: DleError): Run {
   return { replies: [errorReply(error)], keyspace: undefined, changing: 0 };
 }
 
-export interface StepsWriteComponents {
-  readonly sessions: Sessions;
-  readonly random: Random;
-  readonly keyspaceOf: KeyspaceOf;
-  /** Evaluates the write, after those that wait already. */
-  readonly push: (write: Write) => void;
-  readonly pushFirst: (write: Write) => void;
-  readonly longSteps: LongSteps;
-  /** The limit for the keys that a step changes, unless it is a long one. */
-  readonly maxStepKeys?: number | undefined;
+/** Runs the first steps of a call at the leader, after the writes that wait already. */
+export function writeAtLeader(call: StepsCall, parts: WriteParts, settle: SettleSteps): void {
+  parts.push(new StepsWrite(call, parts, settle));
 }
 
 /**
  * Runs the first steps of a call at the leader. They become one entry, with their replies. A
  * script or a command on collections that passes a limit runs once more, alone, as a long step.
  */
-export class StepsWrite implements Write {
-  readonly #components: StepsWriteComponents;
+class StepsWrite implements Write {
+  readonly #components: WriteParts;
   readonly #settle: SettleSteps;
   #call: StepsCall;
   /** Undefined after an evaluation if the step has to run as a long one. */
@@ -159,7 +152,7 @@ export class StepsWrite implements Write {
   /** Why the step gets no turn. Like any reply, that has to reach the slot of a retried call. */
   #refusal: DleError | undefined;
 
-  constructor(call: StepsCall, components: StepsWriteComponents, settle: SettleSteps) {
+  constructor(call: StepsCall, components: WriteParts, settle: SettleSteps) {
     this.#call = call;
     this.#components = components;
     this.#settle = settle;

@@ -1,4 +1,4 @@
-import { concatBytes, DleError, type Random } from '@dle/common';
+import { concatBytes, DleError } from '@dle/common';
 import { type Answer, DeferredAnswer } from '@dle/net';
 import {
   type CommandsRequest,
@@ -13,59 +13,40 @@ import { decodeWords, encodeWords, errorReply, isReadOnly, type RedisPort } from
 import { isBasic, isListing, listingOf } from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';
 import type { Permissions } from '../access/permissions.js';
+import type { ApiParts, MemberCommands } from '../api/client-api.js';
+import { isLeaderOutdated, requireCoordination } from '../api/forwarded-requests.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { waitForReadIndex } from '../consensus/read-index.js';
 import type { Keyspace } from '../coordination/keyspace.js';
 import { LONG_STEP_TIMEOUTS } from '../coordination/long-steps.js';
-import {
-  readReplies,
-  readSteps,
-  writeReplies,
-  writeSteps,
-} from '../coordination/redis-encoding.js';
-import { RedisKeyspace } from '../coordination/redis-keyspace.js';
+import { readReplies, readSteps, writeReplies, writeSteps } from '../redis-steps/encoding.js';
+import { RedisKeyspace } from '../redis-steps/redis-keyspace.js';
 import {
   type Run,
   runSteps,
   type SettleSteps,
   type StepsCall,
   type StepsResult,
-} from '../coordination/redis-steps.js';
-import { KeyWatch, WatchedKey } from '../coordination/redis-watches.js';
+  writeAtLeader,
+} from '../redis-steps/steps-write.js';
+import { KeyWatch, WatchedKey } from '../redis-steps/watched-keys.js';
 import { unavailable } from '../shared/errors.js';
 import { REDIS_LEVEL } from '../shared/level.js';
 import type { Settle } from '../state/batch.js';
 import { isUnreadable } from '../state/latest-state.js';
 import { databaseKey } from '../state/system-keys.js';
-import type { LargeWrites, Leave } from '../waiting/large-writes.js';
-import {
-  type ForwardedRequests,
-  isLeaderOutdated,
-  requireCoordination,
-} from './forwarded-requests.js';
-import type { LeaderTime } from './leader-time.js';
-import { RedisListings, type RedisListingsComponents } from './redis-listings.js';
-
-export interface CommandsComponents extends RedisListingsComponents {
-  readonly forwardedRequests: ForwardedRequests;
-  readonly largeWrites: LargeWrites;
-  readonly leaderTime: LeaderTime;
-  readonly random: Random;
-  readonly electionTimeoutMs: number;
-  readonly toClientError: (thrown: unknown) => DleError;
-  /** @throws DleError `DLE_UNAVAILABLE`, `DLE_MEMBER_REMOVED` */
-  readonly consensus: () => Consensus;
-}
+import type { Leave } from '../waiting/large-writes.js';
+import { RedisListings } from './listings.js';
 
 /** Runs the commands of Redis clients: reads at this node, and everything else at the leader. */
-export class Commands {
+export class Commands implements MemberCommands {
   /** Undefined if this node has no port for Redis clients. */
   port: Pick<RedisPort, 'answerInTurns'> | undefined;
   readonly electionTimeoutMs: number;
-  readonly #components: CommandsComponents;
+  readonly #components: ApiParts;
   readonly #listings: RedisListings;
 
-  constructor(components: CommandsComponents) {
+  constructor(components: ApiParts) {
     this.#components = components;
     this.electionTimeoutMs = components.electionTimeoutMs;
     this.#listings = new RedisListings(components);
@@ -99,7 +80,8 @@ export class Commands {
       if (error !== undefined) this.#components.responder.fail(later, error);
       else later.answer(commandsResult(writeReplies(result!.replies), result!.rest));
     };
-    this.#consensus().coordinator.run({ steps, protocol, caller, call, isRetry, from }, settle);
+    const { writeParts } = this.#consensus().coordinator;
+    writeAtLeader({ steps, protocol, caller, call, isRetry, from }, writeParts, settle);
     return later;
   }
 
@@ -270,7 +252,7 @@ export class Commands {
   #write(consensus: Consensus, call: StepsCall, settle: SettleSteps): void {
     const { raft, coordinator } = consensus;
     if (raft.stopped !== undefined) settle(raft.stopped);
-    else if (raft.isLeader) coordinator.run(call, settle);
+    else if (raft.isLeader) writeAtLeader(call, coordinator.writeParts, settle);
     else {
       this.#forward(consensus, call).then(
         (result) => settle(undefined, result),

@@ -3,10 +3,10 @@ import { PackedReader } from '@dle/common/internal';
 import type { RangeRequest } from '@dle/protocol';
 import { type KeyListing, MAX_REPLY_BYTES } from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';
+import type { PagedReads } from '../api/paged-reads.js';
+import type { Responder } from '../api/responder.js';
 import type { Replica } from '../replica/replica.js';
 import { keyInDatabase } from '../state/system-keys.js';
-import type { PagedReads } from './paged-reads.js';
-import type { Responder } from './responder.js';
 
 /** Size of a page of keys, in bytes. It has at most 4,700 keys. */
 const PAGE_BYTES = 64 * 1024;

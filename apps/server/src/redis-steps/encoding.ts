@@ -3,7 +3,7 @@ import { pooledBytes } from '@dle/common/internal';
 import { ByteReader, ByteWriter, writeUint32 } from '@dle/protocol';
 import { decodeSteps, encodeSteps, type Step } from '@dle/redis';
 import { copyBytes } from '@dle/redis/internal';
-import { KeyWatch, WatchedKey, watchedBy } from './redis-watches.js';
+import { KeyWatch, WatchedKey, watchedBy } from './watched-keys.js';
 
 /*
  * How members send each other the steps of Redis clients, and their replies: watched keys first,

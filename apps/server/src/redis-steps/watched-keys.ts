@@ -1,6 +1,6 @@
 import type { Step, Watch } from '@dle/redis';
+import type { Keyspace } from '../coordination/keyspace.js';
 import type { LatestState } from '../state/latest-state.js';
-import type { Keyspace } from './keyspace.js';
 
 const NO_KEYS: readonly never[] = [];
 

@@ -3,11 +3,11 @@ import type { SessionCall } from '@dle/protocol';
 import { errorReply, type RunOptions, type Step } from '@dle/redis';
 import { isBasic } from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';
-import { type Commands, onlyReads } from '../api/redis-commands.js';
 import type { Consensus } from '../consensus/raft-runner.js';
-import type { StepsCall, StepsResult } from '../coordination/redis-steps.js';
+import type { StepsCall, StepsResult } from '../redis-steps/steps-write.js';
 import { unavailable, upgradeNotFinished } from '../shared/errors.js';
 import { levelOf, REDIS_LEVEL } from '../shared/level.js';
+import { type Commands, onlyReads } from './commands.js';
 import { NodeSession } from './node-session.js';
 import { type RedisWrite, WriteGroups } from './write-groups.js';
 
