@@ -24,6 +24,7 @@ import type { WaitingCall } from '../coordination/waiting-transactions.js';
 import type { RequestMetrics } from '../metrics/request-metrics.js';
 import type { ErrorMapper } from '../repair/error-mapper.js';
 import type { Replica } from '../replica/replica.js';
+import type { Busy } from '../shared/busy.js';
 import { unavailable } from '../shared/errors.js';
 import { PutEntries } from '../state/put-entries.js';
 import { LargeWrites } from '../waiting/large-writes.js';
@@ -59,7 +60,9 @@ export interface ClientApiComponents {
   readonly access: Access;
   readonly random: Random;
   readonly turns: FairTurns;
+  readonly busy: Busy;
   readonly electionTimeoutMs: number;
+  readonly stepTimeoutMs: number;
   readonly metrics: RequestMetrics;
 }
 

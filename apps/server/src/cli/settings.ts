@@ -99,6 +99,7 @@ const DESCRIBED: Readonly<Record<SettingName, Described>> = {
     describe: 'time between the heartbeats of a leader',
     isRare: true,
   },
+  stepTimeoutMs: { describe: 'time limit of a Redis command, transaction or script' },
   logLevel: {
     describe: 'how much to log on standard output: debug, info, warn or error',
     isReloaded: true,

@@ -7,6 +7,7 @@ import { Coordinator } from '../coordination/coordinator.js';
 import type { IdentifyComponents } from '../peers/identify.js';
 import type { PeerTransport } from '../peers/peer-transport.js';
 import type { Replica } from '../replica/replica.js';
+import type { Busy } from '../shared/busy.js';
 import { unavailable } from '../shared/errors.js';
 import { levelOf } from '../shared/level.js';
 import type { Member } from '../shared/member.js';
@@ -59,12 +60,14 @@ export interface RaftRunnerComponents extends IdentifyComponents {
   readonly transport: PeerTransport;
   readonly snapshots: SnapshotSender;
   readonly turns: FairTurns;
+  readonly busy: Busy;
 }
 
 export interface RaftRunnerOptions {
   readonly self: Member;
   readonly electionTimeoutMs: number;
   readonly heartbeatIntervalMs: number;
+  readonly stepTimeoutMs: number;
   readonly core?: CoreTuning | undefined;
   readonly maxStepKeys?: number | undefined;
   /** Called with each new state, and when the term or the leader has changed. */
@@ -106,7 +109,7 @@ export class RaftRunner {
   /** Starts Raft on the replica. Rejects if its log cannot be recovered. */
   async start(): Promise<void> {
     const replica = this.#replica;
-    const { transport, clock, random, logger, turns } = this.#components;
+    const { transport, clock, random, logger, turns, busy } = this.#components;
     const snapshots = this.#components.snapshots.portOf(replica);
     const { self, electionTimeoutMs, heartbeatIntervalMs, core, entered } = this.#options;
     const raft = await RaftNode.start(
@@ -132,11 +135,11 @@ export class RaftRunner {
         maxProposalBytes: MAX_PROPOSAL_BYTES,
       },
     );
-    const { failedToRead, maxStepKeys } = this.#options;
+    const { failedToRead, maxStepKeys, stepTimeoutMs } = this.#options;
     const drift = core?.maxClockDriftPercent ?? DEFAULT_RAFT_CONFIG.maxClockDriftPercent;
     const { store, counts } = replica;
     const polls = new LongPolls({ clock, turns, hasLeader: () => raft.core.leader !== 0 });
-    const parts = { clock, turns, store, polls, maxStepKeys };
+    const parts = { clock, turns, busy, store, polls, maxStepKeys, stepTimeoutMs };
     const watches = new Watches({ ...parts, random, retention: replica.retention });
     const awaitChange = watches.awaitChange.bind(watches);
     const coordinator = new Coordinator(

@@ -116,7 +116,7 @@ export class Coordinator {
 
   /** `maxDriftPercent`: how much the clocks of members may differ in speed. */
   constructor(components: CoordinatorComponents, maxDriftPercent: number) {
-    const { clock, turns, raft, store, counts, polls, electionTimeoutMs, failed } = components;
+    const { clock, turns, raft, store, counts, polls, failed } = components;
     this.#components = components;
     this.#state = new LatestState(store, counts);
     this.#applied = new AppliedState(store, counts);
@@ -133,7 +133,7 @@ export class Coordinator {
       deadlineSet: (deadline) => this.#expiry.deadlineSet(deadline),
     });
     this.#expiry = new Expiry({ store, clock: this.clock, lifetimes, push });
-    this.#keyspaceParts = { clock, turns, electionTimeoutMs, lifetimes, level: () => this.#level };
+    this.#keyspaceParts = { ...components, lifetimes, level: () => this.#level };
     const time = (): KnownTime => this.#timeNow(false);
     const keyspaceOf: KeyspaceOf = (state) => new Keyspace(this.#keyspaceParts, state, time);
     const parts = { clock, sessions, lifetimes, keyspaceOf, push, failed };

@@ -22,6 +22,7 @@ import { RepairPermits } from '../repair/repair-permits.js';
 import { Repairs } from '../repair/repairs.js';
 import { ReplicaReopener } from '../repair/replica-reopener.js';
 import type { Replica } from '../replica/replica.js';
+import type { Busy } from '../shared/busy.js';
 import { unavailable } from '../shared/errors.js';
 import type { Member } from '../shared/member.js';
 import { type DiskShortage, SnapshotReceiver } from '../snapshots/snapshot-receiver.js';
@@ -35,6 +36,7 @@ export interface ClusterMemberComponents extends NodeComponents {
   readonly vfs: Vfs;
   readonly metrics: NodeMetrics;
   readonly turns: FairTurns;
+  readonly busy: Busy;
   /** The members that this node knows. */
   readonly roster: Roster;
   /** Opens the replica in the data directory. */
@@ -119,6 +121,7 @@ export class ClusterMember {
         self,
         electionTimeoutMs,
         heartbeatIntervalMs,
+        stepTimeoutMs: node.stepTimeoutMs,
         core: {
           logRetentionBytes,
           maxLogBytes: Math.max(DEFAULT_RAFT_CONFIG.maxLogBytes, 4 * logRetentionBytes),

@@ -3,12 +3,14 @@ import type { Vfs } from '@dle/storage/internal';
 import { type OpenedReplica, openReplica } from '../data/open-replica.js';
 import type { NodeMetrics } from '../metrics/node-metrics.js';
 import { type AwaitRepairOptions, awaitRepair } from '../repair/await-repair.js';
+import type { Busy } from '../shared/busy.js';
 import type { Life } from './life.js';
 import type { NodeComponents, ResolvedOptions } from './options.js';
 
 export interface NodeDataComponents extends NodeComponents {
   readonly vfs: Vfs;
   readonly life: Life;
+  readonly busy: Busy;
   readonly metrics: NodeMetrics;
 }
 

@@ -7,6 +7,7 @@ import { NodeMetrics } from '../metrics/node-metrics.js';
 import type { IdentifyComponents } from '../peers/identify.js';
 import { Credentials } from '../security/credentials.js';
 import { isLoopback } from '../security/hosts.js';
+import { BusySections } from '../shared/busy.js';
 import type { LowerLimits, ResolvedOptions } from './options.js';
 
 /** The services that a node starts before it opens its data, and closes last. */
@@ -18,6 +19,7 @@ export interface NodeServices {
   readonly admission: Admission;
   /** The time that all work for clients may take of each turn of the event loop. */
   readonly turns: FairTurns;
+  readonly busy: BusySections;
   readonly monitoring: Monitoring | undefined;
   close(): Promise<void>;
 }
@@ -49,6 +51,7 @@ export async function openServices(
     components.limits,
   );
   const { turns } = admission;
+  const busy = new BusySections();
   const metrics = new NodeMetrics({ clock, admission });
   let monitoring: Monitoring | undefined;
   try {
@@ -63,7 +66,7 @@ export async function openServices(
     await monitoring?.close();
     admission.close();
   };
-  return { access, metrics, credentials, admission, turns, monitoring, close };
+  return { access, metrics, credentials, admission, turns, busy, monitoring, close };
 }
 
 /**

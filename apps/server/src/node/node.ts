@@ -94,8 +94,13 @@ export class DleNode {
     const parts = sockets === undefined ? components : { ...components, sockets };
     const life = new Life(components);
     const stopping = new AbortController();
-    const { metrics } = services;
-    const data = openData({ ...parts, vfs, life, metrics }, options, directory, stopping.signal);
+    const { metrics, busy } = services;
+    const data = openData(
+      { ...parts, vfs, life, metrics, busy },
+      options,
+      directory,
+      stopping.signal,
+    );
     // A node with damaged data listens as well, to answer clients and members while it waits.
     const instance = await data.instance.catch(async (thrown: unknown) => {
       await services.close();
@@ -146,7 +151,9 @@ export class DleNode {
       random: components.random,
       access,
       turns,
+      busy: services.busy,
       electionTimeoutMs: options.electionTimeoutMs,
+      stepTimeoutMs: options.stepTimeoutMs,
       metrics: metrics.requests,
       errorMapper: new ErrorMapper({
         self: options.id,
@@ -325,9 +332,9 @@ export class DleNode {
   async #startMember(cluster: string, opened: OpenedReplica): Promise<void> {
     const { life, roster, self, parts } = this.#state;
     const { vfs, directory, open } = this.#data;
-    const { metrics, turns } = this.#services;
+    const { metrics, turns, busy } = this.#services;
     const member = new ClusterMember(
-      { ...this.#components, vfs, metrics, turns, roster, open },
+      { ...this.#components, vfs, metrics, turns, busy, roster, open },
       {
         node: this.#options,
         self,

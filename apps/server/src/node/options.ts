@@ -76,6 +76,11 @@ export interface NodeOptions {
   /** Time between two heartbeats of an idle leader, 5 to 10,000 ms. Default 50. */
   readonly heartbeatIntervalMs?: number;
   /**
+   * How long a Redis command, transaction or script may run, 10 to 600,000 ms. Other clients wait
+   * meanwhile. One that takes longer is stopped, and changes nothing. Default 10,000.
+   */
+  readonly stepTimeoutMs?: number;
+  /**
    * Whether connections are encrypted: `off`, `required`, or `optional`. `optional` accepts both
    * kinds while a cluster changes to TLS. Default `off`.
    */
@@ -201,6 +206,7 @@ const schema = z.object({
   ),
   electionTimeoutMs: integerBetween(50, 60_000, MS).default(500),
   heartbeatIntervalMs: integerBetween(5, 10_000, MS).default(50),
+  stepTimeoutMs: integerBetween(10, 600_000, MS).default(10_000),
   tls: z.enum(['off', 'optional', 'required'], 'off, optional or required').default('off'),
   tlsCert: PATH,
   tlsKey: PATH,

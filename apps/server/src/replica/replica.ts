@@ -8,6 +8,7 @@ import {
   type LogStoreOptions,
 } from '@dle/storage';
 import type { ReadableState } from '../access/access.js';
+import type { Busy } from '../shared/busy.js';
 import { KeyCounts } from '../state/key-counts.js';
 import { BackupExports } from './backup-exports.js';
 import { LogRetention } from './log-retention.js';
@@ -16,6 +17,7 @@ import { RangeCursors } from './range-cursors.js';
 export interface ReplicaComponents {
   readonly clock: Clock;
   readonly random: Random;
+  readonly busy: Busy;
   readonly vfs?: NonNullable<LogStoreComponents['vfs']>;
 }
 

@@ -1,6 +1,7 @@
 import { type Clock, DleError } from '@dle/common';
 import type { FairTurns } from '@dle/net';
 import { MAX_CALL_KEYS } from '@dle/protocol';
+import type { Busy } from './busy.js';
 
 /* Work is counted in bytes: the unit is about the time to verify and copy one byte of a value. */
 
@@ -23,7 +24,9 @@ const MIN_SLICE_MS = 1;
 export interface WorkComponents {
   readonly clock: Clock;
   readonly turns: Pick<FairTurns, 'hasTime'>;
+  readonly busy: Busy;
   readonly electionTimeoutMs: number;
+  readonly stepTimeoutMs: number;
 }
 
 /**

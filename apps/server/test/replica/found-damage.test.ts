@@ -2,21 +2,25 @@ import { toBytes } from '@dle/common';
 import { EntryBatchBuilder } from '@dle/storage/internal';
 import { expect, it } from 'vitest';
 import { Replica } from '../../src/replica/replica.js';
+import { BusySections } from '../../src/shared/busy.js';
 import { diskOf } from '../support/disk.js';
 
 it('a damaged frame without needed entries is reported as harmless', async () => {
   const disk = diskOf(1);
   const { vfs } = disk;
   const told: string[] = [];
-  const replica = await Replica.open(disk, {
-    directory: '/replica',
-    store: { segmentSize: 64 * 1024, scrub: { automatic: false } },
-    applied: () => {},
-    damaged: ({ code, details }, foundBy) => {
-      told.push(`${code} ${foundBy} ${details?.isHarmless}`);
+  const replica = await Replica.open(
+    { ...disk, busy: new BusySections() },
+    {
+      directory: '/replica',
+      store: { segmentSize: 64 * 1024, scrub: { automatic: false } },
+      applied: () => {},
+      damaged: ({ code, details }, foundBy) => {
+        told.push(`${code} ${foundBy} ${details?.isHarmless}`);
+      },
+      rolled: () => {},
     },
-    rolled: () => {},
-  });
+  );
   const { store } = replica;
   const builder = new EntryBatchBuilder(1, 1);
   builder.put(toBytes('key'), toBytes('value'));

@@ -6,6 +6,7 @@ import { EntryBatchBuilder } from '@dle/storage/internal';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { describe, expect, it } from 'vitest';
 import { Replica } from '../../src/replica/replica.js';
+import { BusySections } from '../../src/shared/busy.js';
 import { SnapshotReceiver } from '../../src/snapshots/snapshot-receiver.js';
 import { SnapshotSender } from '../../src/snapshots/snapshot-sender.js';
 import { virtualDisk } from '../support/virtual-cluster.js';
@@ -37,13 +38,16 @@ class Setup {
   static async create(): Promise<Setup> {
     const setup = new Setup();
     const { leaderDisk } = setup;
-    setup.replica = await Replica.open(leaderDisk, {
-      directory: '/leader',
-      store: { segmentSize: 64 * 1024 },
-      applied: () => {},
-      damaged: () => {},
-      rolled: () => {},
-    });
+    setup.replica = await Replica.open(
+      { ...leaderDisk, busy: new BusySections() },
+      {
+        directory: '/leader',
+        store: { segmentSize: 64 * 1024 },
+        applied: () => {},
+        damaged: () => {},
+        rolled: () => {},
+      },
+    );
     const { store } = setup.replica;
     const builder = new EntryBatchBuilder(1, FLOOR_TERM);
     for (let key = 0; key < ENTRIES; key++) {

@@ -30,6 +30,7 @@ import {
   type StepsResult,
   writeAtLeader,
 } from '../../../src/redis-steps/steps-write.js';
+import { BusySections } from '../../../src/shared/busy.js';
 import { KeyCounts } from '../../../src/state/key-counts.js';
 import { PutEntries } from '../../../src/state/put-entries.js';
 import { isSystemKey } from '../../../src/state/system-keys.js';
@@ -371,7 +372,9 @@ export class ScriptedNode {
       raft,
       store,
       counts,
+      busy: new BusySections(),
       electionTimeoutMs: 500,
+      stepTimeoutMs: 10_000,
       failed,
       awaitChange,
     };

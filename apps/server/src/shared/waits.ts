@@ -1,0 +1,44 @@
+/** The settings from which all waits follow. */
+export interface WaitSettings {
+  readonly electionTimeoutMs: number;
+  readonly stepTimeoutMs: number;
+}
+
+/**
+ * How long a node waits for other members, in milliseconds. The time in which the other member is
+ * busy with a step, or this node itself, does not count: see `Busy`.
+ */
+export interface Waits {
+  /**
+   * A node is excused for this time from the beginning of a step, or of a phase of it. Beyond the
+   * limit of the step, that leaves time for a native call that cannot be stopped.
+   */
+  readonly maxBusyMs: number;
+  /**
+   * A Redis command waits for a leader. That outlasts a split vote, and is less than the three
+   * seconds after which many clients give up.
+   */
+  readonly leaderMs: number;
+  /** While there is a leader, a Redis write of unknown outcome is retried. */
+  readonly unknownOutcomeMs: number;
+  /** A node without a leader counts as cut off. An election takes less. */
+  readonly cutOffMs: number;
+  /** A node waits to catch up, or for the answer to a question to another member. */
+  readonly answerMs: number;
+  /** A forwarded request waits for its answer. An election or a flush takes less. */
+  readonly forwardMs: number;
+  /** A write waits for a leader that cannot commit anything. */
+  readonly commitMs: number;
+}
+
+export function waitsOf({ electionTimeoutMs, stepTimeoutMs }: WaitSettings): Waits {
+  return {
+    maxBusyMs: stepTimeoutMs + Math.max(stepTimeoutMs / 2, 10 * electionTimeoutMs),
+    leaderMs: 5 * electionTimeoutMs,
+    unknownOutcomeMs: 40 * electionTimeoutMs,
+    cutOffMs: 6 * electionTimeoutMs,
+    answerMs: Math.max(1_500, 3 * electionTimeoutMs),
+    forwardMs: Math.max(5_000, 10 * electionTimeoutMs),
+    commitMs: 5_000,
+  };
+}
