@@ -46,7 +46,7 @@ const PLANS: Readonly<Record<BenchName, PartPlan>> = {
 
 /** One benchmark of a run. */
 export interface Part {
-  readonly bench: BenchName;
+  readonly bench: BenchName | 'compare';
   /** Incomplete or missing if there is an error. */
   readonly report?: Report | undefined;
   readonly error?: string | undefined;

@@ -2,6 +2,8 @@ import { accessSync, constants } from 'node:fs';
 import { dirname } from 'node:path';
 import yargs from 'yargs';
 import { BENCH_NAMES, type BenchName, DEFAULTS, isBenchName, type Settings } from './benches.js';
+import type { CompareOptions } from './compare/measure-compare.js';
+import { COMPARED_ROWS } from './compare/rows.js';
 import { fromWhereTyped } from './data-directory.js';
 import { FLEET_WORKLOAD_NAMES } from './fleet/measure-fleet.js';
 import { WORKLOAD_NAMES } from './storage/workloads.js';
@@ -17,9 +19,15 @@ const MIN_KEYS = 2_000;
 const MAX_KEYS = 16_000_000;
 const MAX_GROWTH_KEYS = 200_000_000;
 const DEFAULT_MINUTES = 20;
+/** `bench compare` takes ten minutes for all rows. */
+const SECONDS_PER_ROW = 35;
+/** With fewer starts, the intervals are wide. */
+const MIN_STARTS = 4;
+/** With shorter starts, the nodes are cold. */
+const SECONDS_OF_START = { fixed: 5, perRow: 4 };
 
 /** The options of each command, besides those for its outputs. */
-const OPTIONS: Readonly<Record<BenchName | 'all', readonly string[]>> = {
+const OPTIONS: Readonly<Record<BenchName | 'all' | 'compare', readonly string[]>> = {
   store: ['ops'],
   cluster: ['ops', 'rounds', 'round-ms'],
   fleet: ['ops', 'rounds', 'round-ms', 'only'],
@@ -29,6 +37,7 @@ const OPTIONS: Readonly<Record<BenchName | 'all', readonly string[]>> = {
   redis: ['ops', 'rounds'],
   operations: ['ops'],
   all: ['ops', 'keys', 'rounds', 'round-ms', 'kills', 'only', 'minutes'],
+  compare: ['only', 'seconds', 'starts'],
 };
 
 /** The command line is not valid. */
@@ -53,20 +62,34 @@ export interface All {
 }
 
 export type Command = Outputs &
-  (({ readonly bench: BenchName } & Settings) | ({ readonly bench: 'all' } & All));
+  (
+    | ({ readonly bench: BenchName } & Settings)
+    | ({ readonly bench: 'all' } & All)
+    | ({ readonly bench: 'compare' } & CompareOptions)
+  );
 
 /** Parses the arguments. Returns undefined after printing the help text. */
 export async function parseCommandLine(words: readonly string[]): Promise<Command | undefined> {
   const flags = await commandLine(words).parseAsync();
   if (flags.help === true) return undefined;
   const bench = flags._.join(' ') || 'store';
-  if (bench !== 'all' && !isBenchName(bench)) throw new UsageError(`unknown benchmark: ${bench}`);
-  for (const name of OPTIONS.all) {
+  if (bench !== 'all' && bench !== 'compare' && !isBenchName(bench)) {
+    throw new UsageError(`unknown benchmark: ${bench}`);
+  }
+  for (const name of Object.values(OPTIONS).flat()) {
     if (flags[name] === undefined || OPTIONS[bench].includes(name)) continue;
     throw new UsageError(`--${name} is not an option of bench ${bench}`);
   }
   const outputs = { jsonFile: flags.json, htmlFile: flags.html, dataDirectory: flags['data-dir'] };
   const { ops: operations, keys, rounds, 'round-ms': roundMs, kills, only } = flags;
+  if (bench === 'compare') {
+    const rows = choose(COMPARED_ROWS, only, 'row');
+    const seconds = flags.seconds ?? SECONDS_PER_ROW * rows.length;
+    const each = SECONDS_OF_START.fixed + SECONDS_OF_START.perRow * rows.length;
+    const starts = flags.starts ?? Math.max(MIN_STARTS, Math.round(seconds / each));
+    const builds = { old: flags.old as string, new: flags.new as string | undefined };
+    return { bench, ...builds, rows, seconds, starts, ...outputs };
+  }
   const sizes = keys === undefined ? undefined : parseSizes(keys, bench);
   const named = Object.entries({ operations, sizes, rounds, roundMs, kills });
   const given = Object.fromEntries(named.filter(([, value]) => value !== undefined));
@@ -98,6 +121,14 @@ function commandLine(words: readonly string[]) {
     .command('storage', 'the store compared to lmdb, classic-level, a Map and plain files')
     .command('growth', 'time, memory and stalls with up to 50 million keys: a store and a cluster')
     .command('all', 'all of them, with shorter rounds and fewer sizes')
+    .command(
+      'compare <old> [new]',
+      'CPU time, bytes and rate of this checkout, or of new, relative to old',
+      (command) =>
+        command
+          .positional('old', { type: 'string', describe: 'a commit, or a built checkout' })
+          .positional('new', { type: 'string', describe: 'the same [default: this checkout]' }),
+    )
     .options({
       ops: {
         ...integerBetween('--ops', MIN_OPERATIONS, MAX_OPERATIONS),
@@ -132,11 +163,20 @@ function commandLine(words: readonly string[]) {
         describe:
           `storage: only these workloads, separated by commas: ${WORKLOAD_NAMES.join(', ')}; ` +
           `fleet: the same: ${FLEET_WORKLOAD_NAMES.join(', ')}; ` +
+          `compare: only these rows: ${COMPARED_ROWS.join(', ')}; ` +
           `all: only these benchmarks: ${BENCH_NAMES.join(', ')}`,
       },
       minutes: {
         ...integerBetween('--minutes', 1, 1_000),
         describe: `all: time limit; what is not done by then is left out [default: ${DEFAULT_MINUTES}]`,
+      },
+      seconds: {
+        ...integerBetween('--seconds', 1, 100_000),
+        describe: `compare: duration of the run [default: ${SECONDS_PER_ROW} for each row]`,
+      },
+      starts: {
+        ...integerBetween('--starts', 2, 1_000),
+        describe: 'compare: how often both builds start anew [default: by the duration]',
       },
       json: { ...outputFile('--json'), describe: 'also write the figures to this file' },
       html: { ...outputFile('--html'), describe: 'also write a page with plots to this file' },

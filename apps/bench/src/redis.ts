@@ -10,6 +10,7 @@ import { breathe } from './interruption.js';
 import { describeMachine, type Machine } from './machine.js';
 import type { Plot } from './plots.js';
 import { type Figures, runJobs } from './redis-jobs.js';
+import { CONNECTIONS, MEMBER, TEN_CALLS } from './redis-workloads.js';
 import type { Report } from './report.js';
 import { Steps } from './steps.js';
 import { median } from './summary.js';
@@ -18,7 +19,6 @@ import { atLeast, type Target, target } from './targets.js';
 
 /** Fewer operations are a trial of the benchmark itself, with one round. */
 const MIN_OPERATIONS = 5_000;
-const CONNECTIONS = 50;
 const KEYS = 100_000;
 const VALUE_BYTES = 100;
 /** Each write of Redis is flushed before its reply, as in dle. */
@@ -44,11 +44,6 @@ interface Workload {
 }
 
 const JOBS = 'BullMQ jobs';
-const VALUE = 'v'.repeat(20);
-const TEN_CALLS = `for at = 1, 5 do
-  redis.call('HINCRBY', KEYS[1], at, 1)
-  redis.call('HGET', KEYS[1], at)
-end`;
 const OF_TYPES = { oneNode: 0.4, threeNodes: 0.25 };
 
 const WORKLOADS: readonly Workload[] = [
@@ -58,9 +53,19 @@ const WORKLOADS: readonly Workload[] = [
   { command: 'SET', pipeline: 16, goals: { threeNodes: 0.4 } },
   { command: 'INCR', pipeline: 16, goals: { threeNodes: 0.4 } },
   { command: 'GET', pipeline: 16, goals: { threeNodes: 0.25 } },
-  { command: 'HSET', pipeline: 1, words: ['HSET', 'hash', '__rand_int__', VALUE], goals: OF_TYPES },
-  { command: 'LPUSH', pipeline: 1, words: ['LPUSH', 'list', VALUE], goals: OF_TYPES },
-  { command: 'XADD', pipeline: 1, words: ['XADD', 'stream', '*', 'field', VALUE], goals: OF_TYPES },
+  {
+    command: 'HSET',
+    pipeline: 1,
+    words: ['HSET', 'hash', '__rand_int__', MEMBER],
+    goals: OF_TYPES,
+  },
+  { command: 'LPUSH', pipeline: 1, words: ['LPUSH', 'list', MEMBER], goals: OF_TYPES },
+  {
+    command: 'XADD',
+    pipeline: 1,
+    words: ['XADD', 'stream', '*', 'field', MEMBER],
+    goals: OF_TYPES,
+  },
   {
     command: 'ZADD',
     pipeline: 1,

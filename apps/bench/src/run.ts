@@ -2,6 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { measureAll, type Part } from './all.js';
 import { BENCHES } from './benches.js';
 import { type Command, parseCommandLine, UsageError } from './command-line.js';
+import { measureCompare } from './compare/measure-compare.js';
 import { withDataDirectory } from './data-directory.js';
 import { Interrupted, interruptible } from './interruption.js';
 import { renderPage } from './page/page.js';
@@ -58,7 +59,10 @@ async function measure(command: Command, signal: AbortSignal, directory: string)
       report = soFar;
     };
     try {
-      report = await BENCHES[bench]({ signal, progress, keep }, { ...command, directory });
+      const components = { signal, progress, keep };
+      report = await (command.bench === 'compare'
+        ? measureCompare(components, { ...command, directory })
+        : BENCHES[command.bench](components, { ...command, directory }));
     } catch (thrown) {
       if (report !== undefined) add({ bench, report, error: messageOf(thrown) });
       throw thrown;

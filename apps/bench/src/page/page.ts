@@ -1,5 +1,4 @@
 import type { Part } from '../all.js';
-import type { BenchName } from '../benches.js';
 import { machineInWords } from '../machine.js';
 import { addonInWords, type Report } from '../report.js';
 import { reachedInWords, targetTable } from '../targets.js';
@@ -7,7 +6,7 @@ import { each, escaped, folded, tableHtml } from './html.js';
 import { plotHtml } from './plot-html.js';
 import { STYLE } from './style.js';
 
-const HEADINGS: Readonly<Record<BenchName, string>> = {
+const HEADINGS: Readonly<Record<Part['bench'], string>> = {
   store: 'One store',
   cluster: 'Three nodes',
   fleet: 'Many clients, cold and large',
@@ -15,6 +14,7 @@ const HEADINGS: Readonly<Record<BenchName, string>> = {
   storage: 'Beside other stores',
   growth: 'Growth',
   redis: 'Beside Redis',
+  compare: 'Two builds',
   operations: 'TLS and restarts',
 };
 

@@ -11,6 +11,8 @@ export interface ChildOptions {
   readonly directory: string;
   readonly keys: number;
   readonly env?: Readonly<Record<string, string>> | undefined;
+  /** Flags of Node, instead of the usual ones. */
+  readonly flags?: readonly string[];
 }
 
 interface Waiting {
@@ -27,11 +29,11 @@ export class Child {
   #asked = 0;
   #failure: Error | undefined;
 
-  constructor(kind: SubjectKind, { directory, keys, env = {} }: ChildOptions) {
+  constructor(kind: SubjectKind, { directory, keys, env = {}, flags = FLAGS }: ChildOptions) {
     this.#kind = kind;
     this.#process = fork(PROGRAM, [kind, directory, String(keys)], {
       env: { ...process.env, ...env },
-      execArgv: FLAGS,
+      execArgv: [...flags],
       serialization: 'advanced',
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
     });

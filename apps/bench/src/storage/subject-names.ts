@@ -1,5 +1,8 @@
 /** The programs of the subjects. */
 export type SubjectKind =
+  | 'compared-cluster'
+  | 'compared-redis'
+  | 'compared-store'
   | 'dle'
   | 'dle-ordered'
   | 'dle-queues'
@@ -20,7 +23,7 @@ interface SubjectPlan {
   readonly env?: Readonly<Record<string, string>>;
 }
 
-export type SubjectName = SubjectKind | 'dle-without-addon';
+export type SubjectName = Exclude<SubjectKind, `compared-${string}`> | 'dle-without-addon';
 
 /**
  * The measured subjects, each with its own process and directory. String keys have their own

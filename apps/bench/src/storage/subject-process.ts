@@ -8,6 +8,12 @@ import type { SubjectKind } from './subject-names.js';
 /** Loads only the module of this subject. */
 async function load(kind: SubjectKind, options: SubjectOptions): Promise<Subject> {
   switch (kind) {
+    case 'compared-cluster':
+      return (await import('../compare/subjects.js')).clientSubject();
+    case 'compared-redis':
+      return (await import('../compare/subjects.js')).redisSubject();
+    case 'compared-store':
+      return (await import('../compare/subjects.js')).storeSubject(options);
     case 'dle':
       return (await import('./dle-subject.js')).dleSubject(options, 'bytes');
     case 'dle-ordered':

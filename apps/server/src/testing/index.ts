@@ -1,3 +1,4 @@
+export { buildCommit } from './build-commit.js';
 export { type CertificateOptions, Certificates } from './certificates.js';
 
 export { audit } from './history/audit.js';

@@ -37,13 +37,13 @@ export class ServerProcess {
     return this.#child !== undefined;
   }
 
-  /** `program` defaults to the one in this repository. */
-  start(program: string = PROGRAM): void {
+  /** `program` defaults to the one in this repository. `nodeFlags` are for Node itself. */
+  start(program: string = PROGRAM, nodeFlags: readonly string[] = []): void {
     if (this.#child !== undefined) throw new Error(`node ${this.options.id} is running`);
     const { id, port, peers, dataDir, logFile, flags = [] } = this.options;
     const named = ['--id', id, '--port', port, '--data-dir', dataDir];
     if (peers.length > 0) named.push('--peers', peers.join());
-    const child = spawn(process.execPath, [program, ...named.map(String), ...flags], {
+    const child = spawn(process.execPath, [...nodeFlags, program, ...named.map(String), ...flags], {
       stdio: ['ignore', 'pipe', 'pipe'],
     });
     const log = createWriteStream(logFile, { flags: 'a' });

@@ -1,0 +1,29 @@
+/** What Linux counts for a process of Node that was started with `NODE_FLAGS`. */
+import { readdirSync, readFileSync } from 'node:fs';
+
+/** V8 then has one helper thread, which only compiles. Garbage is collected in the main thread. */
+export const NODE_FLAGS: readonly string[] = ['--v8-pool-size=1', '--single-threaded-gc'];
+/** Node starts that helper after the main thread and a thread for timers. */
+const COMPILER = 2;
+
+/**
+ * Returns the CPU time of all threads but the compiler. It works in bursts for many seconds after a
+ * start, which would hide the cost of the operations.
+ */
+export function cpuMicrosecondsOf(pid: number): number {
+  // Ids start again from the lowest when they run out.
+  const age = (id: number): number => (id - pid) >>> 0;
+  const threads = readdirSync(`/proc/${pid}/task`).map(Number);
+  threads.sort((one, other) => age(one) - age(other)).splice(COMPILER, 1);
+  let nanoseconds = 0;
+  for (const thread of threads) {
+    const counters = readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8');
+    nanoseconds += Number.parseInt(counters, 10);
+  }
+  return nanoseconds / 1_000;
+}
+
+/** Returns the bytes that the process has written to files and sockets. */
+export function bytesWrittenBy(pid: number): number {
+  return Number(/^wchar: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))![1]);
+}

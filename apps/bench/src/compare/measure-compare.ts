@@ -1,0 +1,151 @@
+import { existsSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { untilAborted } from '@dle/common';
+import { buildCommit } from '@dle/server/testing';
+import { fromWhereTyped } from '../data-directory.js';
+import type { BenchComponents } from '../in-turns.js';
+import { describeMachine } from '../machine.js';
+import { isInstalled } from '../programs.js';
+import type { Report } from '../report.js';
+import { Steps } from '../steps.js';
+import { compareReport, type Figures, type Sample } from './compare-report.js';
+import { Contestant, type Costs } from './contestant.js';
+import type { RowName } from './rows.js';
+import { confine, outerCores } from './scheduling.js';
+
+const CHECKOUT = join(import.meta.dirname, '../../../..');
+/** The speed of a shared machine changes within a second. Both builds must see the same speed. */
+const ROUND_MS = 40;
+/** The part of the time of a start in which the runtime compiles the hot code. */
+const WARM_UP_SHARE = 0.4;
+
+export interface CompareOptions {
+  /** A commit, or the folder of a built checkout. */
+  readonly old: string;
+  /** The same. Default: this checkout, as it was last built. */
+  readonly new: string | undefined;
+  readonly rows: readonly RowName[];
+  /** Duration of the whole run, without building. */
+  readonly seconds: number;
+  readonly starts: number;
+}
+
+type Pair = readonly [Contestant, Contestant];
+
+/** Measures what an operation costs in one build relative to another. */
+export async function measureCompare(
+  components: BenchComponents,
+  options: CompareOptions & { readonly directory: string },
+): Promise<Report> {
+  const { signal, progress } = components;
+  const { rows, seconds, starts, directory } = options;
+  if (!existsSync('/proc/self/schedstat') || !['taskset', 'chrt'].every(isInstalled)) {
+    throw new Error('bench compare needs Linux, with taskset and chrt of util-linux');
+  }
+  progress('building');
+  const builds = {
+    old: await findBuild(options.old),
+    new: options.new === undefined ? CHECKOUT : await findBuild(options.new),
+  };
+  const names = { old: options.old, new: options.new ?? 'this checkout' };
+  const machine = describeMachine(directory);
+  const samples = new Map<RowName, Sample[]>();
+  const skipped = new Set<RowName>();
+  const steps = new Steps(components, () => compareReport({ names, machine, samples, skipped }));
+  const end = performance.now() + seconds * 1_000;
+  for (let start = 0; start < starts && skipped.size < rows.length; start++) {
+    const deadline = performance.now() + (end - performance.now()) / (starts - start);
+    const data = join(directory, `${start}`);
+    const old = new Contestant(builds.old, join(data, 'old'));
+    const fresh = new Contestant(builds.new, join(data, 'new'));
+    // What comes first may have an advantage, so the builds take turns in that too.
+    const pair: Pair = start % 2 === 0 ? [old, fresh] : [fresh, old];
+    const measure = async (): Promise<void> => {
+      const wanted = rows.filter((row) => !skipped.has(row));
+      for (const one of pair) await one.prepare(wanted);
+      const known = await Promise.all(pair.map((one) => one.start(wanted)));
+      for (const row of wanted) if (!known.every((some) => some.includes(row))) skipped.add(row);
+      const common = wanted.filter((row) => !skipped.has(row));
+      for await (const [row, figures] of measureStart(pair, common, deadline)) {
+        const sample = { old: figures[pair.indexOf(old)]!, new: figures[pair.indexOf(fresh)]! };
+        samples.set(row, [...(samples.get(row) ?? []), sample]);
+      }
+    };
+    try {
+      await steps.run(`start ${start + 1} of ${starts}`, () => untilAborted(signal, measure()));
+    } finally {
+      await Promise.all(pair.map((one) => one.stop()));
+      rmSync(data, { recursive: true, force: true });
+    }
+  }
+  return steps.report();
+}
+
+async function findBuild(name: string): Promise<string> {
+  const folder = fromWhereTyped(name);
+  return existsSync(join(folder, 'apps/server/dist')) ? folder : await buildCommit(name);
+}
+
+/** Warms up all rows, so that the code is compiled for all of them. Then measures each. */
+async function* measureStart(
+  pair: Pair,
+  rows: readonly RowName[],
+  deadline: number,
+): AsyncGenerator<[RowName, Figures[]]> {
+  const cores = outerCores();
+  await Promise.all(pair.map((one, at) => confine(one.pids, cores[at]!)));
+  const warmUpMs = (WARM_UP_SHARE * (deadline - performance.now())) / rows.length;
+  const waves: number[] = [];
+  for (const row of rows) waves.push(await warmUp(pair, row, warmUpMs));
+  await confine(pair[0].pids, cores[1]);
+  for (const [at, row] of rows.entries()) {
+    const ms = (deadline - performance.now()) / (rows.length - at);
+    const figures = await measureRow(pair, row, waves[at]!, ms);
+    for (const one of pair) {
+      if (!(await one.hasKeptLeader())) throw new Error(`an election has disturbed ${row}`);
+    }
+    yield [row, figures];
+  }
+}
+
+/** Gives both builds the same operations at the same time. Returns the waves of a round. */
+async function warmUp(pair: Pair, row: RowName, ms: number): Promise<number> {
+  const deadline = performance.now() + ms;
+  let waves = 1;
+  do {
+    const began = performance.now();
+    await Promise.all(pair.map((one) => one.run(row, waves)));
+    const factor = ROUND_MS / (performance.now() - began);
+    waves = Math.ceil(waves * Math.sqrt(factor));
+  } while (performance.now() < deadline);
+  return waves;
+}
+
+/**
+ * Both builds run the same operations, so their data is the same. Costs count from the first round
+ * to the last, so work that a build puts off until its pause is not lost.
+ */
+async function measureRow(pair: Pair, row: RowName, waves: number, ms: number): Promise<Figures[]> {
+  const deadline = performance.now() + ms;
+  for (const one of pair) await one.run(row, waves);
+  const tallies = pair.map((one) => ({ one, before: one.costs(row), operations: 0, elapsedMs: 0 }));
+  do {
+    for (const tally of tallies) {
+      const began = performance.now();
+      tally.operations += (await tally.one.run(row, waves))!;
+      tally.elapsedMs += performance.now() - began;
+    }
+  } while (performance.now() < deadline);
+  return tallies.map(({ one, before, operations, elapsedMs }) => {
+    const after = one.costs(row);
+    const each = (field: keyof Costs): number => (after[field] - before[field]) / operations;
+    return {
+      client: each('client'),
+      leader: each('leader'),
+      follower: each('follower'),
+      all: each('all'),
+      bytes: each('bytes'),
+      rate: (operations / elapsedMs) * 1_000,
+    };
+  });
+}

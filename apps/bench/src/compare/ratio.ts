@@ -1,0 +1,37 @@
+/** A ratio with its confidence interval of 95 %. */
+export interface Ratio {
+  readonly value: number;
+  readonly low: number;
+  readonly high: number;
+}
+
+/** The two-sided 95 % points of Student's t, for 1 to 10 degrees of freedom. */
+const T = [12.706, 4.303, 3.182, 2.776, 2.571, 2.447, 2.365, 2.306, 2.262, 2.228];
+
+/**
+ * Returns the geometric mean of independent ratios. Undefined if there are fewer than two, or if
+ * one is of something that was not there.
+ */
+export function meanRatio(ratios: readonly number[]): Ratio | undefined {
+  const logs = ratios.map(Math.log);
+  const { length } = logs;
+  if (length < 2 || !logs.every(Number.isFinite)) return undefined;
+  const mean = logs.reduce((sum, one) => sum + one, 0) / length;
+  const degrees = length - 1;
+  const variance = logs.reduce((sum, one) => sum + (one - mean) ** 2, 0) / degrees;
+  // Beyond the table, the first terms of the series of t are exact to 0.01.
+  const t = T[degrees - 1] ?? 1.96 + 2.372 / degrees + 2.823 / degrees ** 2;
+  const margin = t * Math.sqrt(variance / length);
+  return { value: Math.exp(mean), low: Math.exp(mean - margin), high: Math.exp(mean + margin) };
+}
+
+/** A change may cost so much CPU time. */
+const ALLOWED = 1.03;
+
+/** Says what an interval of CPU times proves. */
+export function verdictOf({ low, high }: Ratio): string {
+  if (high < 1) return 'faster';
+  if (high <= ALLOWED) return 'within 3 %';
+  if (low > ALLOWED) return 'SLOWER by over 3 %';
+  return low > 1 ? 'SLOWER' : 'unclear';
+}
