@@ -40,7 +40,10 @@ const PLANS: Readonly<Record<BenchName, PartPlan>> = {
     },
   },
   growth: { seconds: 235, settings: { sizes: [1_000_000, 30_000_000] } },
-  redis: { seconds: 120, settings: { operations: 10_000, rounds: 3 } },
+  redis: {
+    seconds: 120,
+    settings: { operations: 10_000, rounds: 3, redisWorkloads: ['commands'] },
+  },
   operations: { seconds: 70, settings: { operations: 20_000 } },
 };
 

@@ -8,7 +8,7 @@ import { measureGrowth } from './growth/measure-growth.js';
 import type { BenchComponents } from './in-turns.js';
 import { measureOpenLoop } from './open-loop.js';
 import { measureOperations } from './operations.js';
-import { measureRedis } from './redis.js';
+import { measureRedis, REDIS_WORKLOAD_NAMES, type RedisWorkloadName } from './redis.js';
 import type { Report } from './report.js';
 import { measureStore } from './single-store.js';
 import { measureStorage } from './storage/measure-storage.js';
@@ -35,6 +35,7 @@ export interface Settings {
   readonly workloads: readonly WorkloadName[];
   readonly largeWorkloads: readonly WorkloadName[];
   readonly fleetWorkloads: readonly FleetWorkloadName[];
+  readonly redisWorkloads: readonly RedisWorkloadName[];
 }
 
 type Measure = (
@@ -68,6 +69,7 @@ const USUAL: Settings = {
   workloads: WORKLOAD_NAMES,
   largeWorkloads: WORKLOAD_NAMES,
   fleetWorkloads: FLEET_WORKLOAD_NAMES,
+  redisWorkloads: REDIS_WORKLOAD_NAMES,
 };
 
 export const DEFAULTS: Readonly<Record<BenchName, Settings>> = {

@@ -6,6 +6,8 @@ import type { CompareOptions } from './compare/measure-compare.js';
 import { COMPARED_ROWS } from './compare/rows.js';
 import { fromWhereTyped } from './data-directory.js';
 import { FLEET_WORKLOAD_NAMES } from './fleet/measure-fleet.js';
+import { LARGE_STEP_NAMES } from './large-steps/large-steps.js';
+import { REDIS_WORKLOAD_NAMES } from './redis.js';
 import { WORKLOAD_NAMES } from './storage/workloads.js';
 
 const WIDTH = 100;
@@ -34,7 +36,7 @@ const OPTIONS: Readonly<Record<BenchName | 'all' | 'compare', readonly string[]>
   latency: ['ops', 'rounds', 'round-ms', 'kills'],
   storage: ['keys', 'rounds', 'round-ms', 'only'],
   growth: ['keys'],
-  redis: ['ops', 'rounds'],
+  redis: ['ops', 'rounds', 'only'],
   operations: ['ops'],
   all: ['ops', 'keys', 'rounds', 'round-ms', 'kills', 'only', 'minutes'],
   compare: ['only', 'seconds', 'starts'],
@@ -97,11 +99,14 @@ export async function parseCommandLine(words: readonly string[]): Promise<Comman
     const minutes = flags.minutes ?? DEFAULT_MINUTES;
     return { bench, benches: choose(BENCH_NAMES, only, 'benchmark'), given, minutes, ...outputs };
   }
-  const chosen =
-    bench === 'fleet'
-      ? { fleetWorkloads: choose(FLEET_WORKLOAD_NAMES, only, 'workload') }
-      : { workloads: choose(WORKLOAD_NAMES, only, 'workload') };
-  return { bench, ...DEFAULTS[bench], ...given, ...chosen, ...outputs };
+  return { bench, ...DEFAULTS[bench], ...given, ...chooseWorkloads(bench, only), ...outputs };
+}
+
+function chooseWorkloads(bench: BenchName, only: string | undefined): Partial<Settings> {
+  if (bench === 'fleet') return { fleetWorkloads: choose(FLEET_WORKLOAD_NAMES, only, 'workload') };
+  if (bench !== 'redis') return { workloads: choose(WORKLOAD_NAMES, only, 'workload') };
+  const named = only?.replace('large-steps', LARGE_STEP_NAMES.join());
+  return { redisWorkloads: choose(REDIS_WORKLOAD_NAMES, named, 'workload') };
 }
 
 function commandLine(words: readonly string[]) {
@@ -163,6 +168,7 @@ function commandLine(words: readonly string[]) {
         describe:
           `storage: only these workloads, separated by commas: ${WORKLOAD_NAMES.join(', ')}; ` +
           `fleet: the same: ${FLEET_WORKLOAD_NAMES.join(', ')}; ` +
+          `redis: the same: ${REDIS_WORKLOAD_NAMES.join(', ')}, or large-steps for all but the first; ` +
           `compare: only these rows: ${COMPARED_ROWS.join(', ')}; ` +
           `all: only these benchmarks: ${BENCH_NAMES.join(', ')}`,
       },

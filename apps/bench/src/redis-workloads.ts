@@ -1,5 +1,10 @@
-/** What `bench redis` and `bench compare` both send. */
+/** What the benchmarks of the Redis port share. */
 
+/** Each write of Redis is flushed before its reply, as in dle. It never rewrites its file. */
+export const DURABLE: readonly string[] = [
+  ...['--appendonly', 'yes', '--appendfsync', 'always'],
+  ...['--auto-aof-rewrite-percentage', '0'],
+];
 export const CONNECTIONS = 50;
 export const MEMBER: string = 'v'.repeat(20);
 export const TEN_CALLS = `for at = 1, 5 do

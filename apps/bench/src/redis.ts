@@ -7,10 +7,13 @@ import { hasRedis, startRedis } from '@dle/redis/testing';
 import { ProcessCluster } from '@dle/server/testing';
 import type { BenchComponents } from './in-turns.js';
 import { breathe } from './interruption.js';
+import { LARGE_NOTES, largeTable, largeTargets } from './large-steps/large-report.js';
+import { LARGE_STEP_NAMES, type LargeStepName } from './large-steps/large-steps.js';
+import { type LargeRow, measureLargeStep } from './large-steps/measure-large-step.js';
 import { describeMachine, type Machine } from './machine.js';
 import type { Plot } from './plots.js';
 import { type Figures, runJobs } from './redis-jobs.js';
-import { CONNECTIONS, MEMBER, TEN_CALLS } from './redis-workloads.js';
+import { CONNECTIONS, DURABLE, MEMBER, TEN_CALLS } from './redis-workloads.js';
 import type { Report } from './report.js';
 import { Steps } from './steps.js';
 import { median } from './summary.js';
@@ -21,9 +24,8 @@ import { atLeast, type Target, target } from './targets.js';
 const MIN_OPERATIONS = 5_000;
 const KEYS = 100_000;
 const VALUE_BYTES = 100;
-/** Each write of Redis is flushed before its reply, as in dle. */
-const DURABLE = ['--appendonly', 'yes', '--appendfsync', 'always'];
-const NO_REWRITE = ['--auto-aof-rewrite-percentage', '0'];
+/** With so many operations, the large steps have their full size. */
+const FULL_OPERATIONS = 100_000;
 
 interface Row {
   readonly command: string;
@@ -109,7 +111,11 @@ const NOTES = [
   'The writes alone take a third of the time of a node. On two cores, followers and redis-benchmark need the other core.',
 ];
 
+export type RedisWorkloadName = 'commands' | LargeStepName;
+export const REDIS_WORKLOAD_NAMES: readonly RedisWorkloadName[] = ['commands', ...LARGE_STEP_NAMES];
+
 export interface RedisOptions {
+  readonly redisWorkloads: readonly RedisWorkloadName[];
   readonly operations: number;
   readonly rounds: number;
   readonly directory: string;
@@ -120,9 +126,36 @@ export async function measureRedis(
   components: BenchComponents,
   options: RedisOptions,
 ): Promise<Report> {
-  const { directory } = options;
+  const { directory, operations, redisWorkloads } = options;
   if (!hasRedis()) throw new Error('install redis-server and redis-tools first');
-  const redis = await startRedis([...DURABLE, ...NO_REWRITE], directory);
+  const rows: Row[] = [];
+  const large: [LargeRow, LargeRow][] = [];
+  const machine = describeMachine(directory);
+  const steps = new Steps(components, () => reportOf(machine, rows, large));
+  const scale = Math.min(1, operations / FULL_OPERATIONS);
+  for (const name of redisWorkloads) {
+    if (name === 'commands') {
+      await measureCommands(components, options, steps, rows);
+      continue;
+    }
+    await steps.run(name, async () => {
+      const sizes = await measureLargeStep(components.signal, name, { scale, directory });
+      large.push(sizes);
+      const failed = sizes.find(({ error }) => error !== undefined);
+      if (failed !== undefined) throw new Error(`size ${count(failed.size)}: ${failed.error}`);
+    });
+  }
+  return steps.report();
+}
+
+async function measureCommands(
+  components: BenchComponents,
+  options: RedisOptions,
+  steps: Steps,
+  rows: Row[],
+): Promise<void> {
+  const { directory } = options;
+  const redis = await startRedis(DURABLE, directory);
   const clusters: ProcessCluster[] = [];
   try {
     const portOf = async (nodes: number): Promise<number> => {
@@ -134,15 +167,11 @@ export async function measureRedis(
       return cluster.redisPorts[(await cluster.leader()) - 1]!;
     };
     const ports = [redis.port, await portOf(1), await portOf(3)];
-    const rows: Row[] = [];
-    const machine = describeMachine(directory);
-    const steps = new Steps(components, () => reportOf(machine, rows));
     for (const workload of WORKLOADS) {
       await steps.run(`${workload.command}, pipelines of ${workload.pipeline}`, async () => {
         rows.push(await measure(components, workload, options, ports));
       });
     }
-    return steps.report();
   } finally {
     await Promise.all([redis.stop(), ...clusters.map((cluster) => cluster.destroy())]);
   }
@@ -203,7 +232,11 @@ function medianOf(rounds: readonly Figures[]): Figures {
   };
 }
 
-function reportOf(machine: Machine, rows: readonly Row[]): Report {
+function reportOf(
+  machine: Machine,
+  rows: readonly Row[],
+  large: readonly [LargeRow, LargeRow][],
+): Report {
   const targets = rows.flatMap((row): Target[] => {
     const { command, pipeline, redis } = row;
     const { goals } = WORKLOADS.find(
@@ -218,8 +251,10 @@ function reportOf(machine: Machine, rows: readonly Row[]): Report {
     });
   });
   const title = 'dle bench redis: the port for Redis clients, compared to redis-server';
-  const tables = [tableOf('rows', COLUMNS, rows)];
-  return { title, machine, tables, plots: rows.map(plotOf), targets, notes: NOTES };
+  const tables = [tableOf('rows', COLUMNS, rows), largeTable(large.flat())];
+  targets.push(...large.flatMap(largeTargets));
+  const notes = [...(rows.length > 0 ? NOTES : []), ...(large.length > 0 ? LARGE_NOTES : [])];
+  return { title, machine, tables, plots: rows.map(plotOf), targets, notes };
 }
 
 function plotOf({ command, pipeline, redis, oneNode, threeNodes }: Row): Plot {

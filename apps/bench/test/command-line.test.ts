@@ -60,6 +60,19 @@ describe('parseCommandLine', () => {
     expect(command).toHaveProperty('given', { rounds: 2 });
   });
 
+  it('compares all rows in ten minutes, and one in about half a minute', async () => {
+    const all = { old: '1234567', new: undefined, seconds: 595, starts: 8 };
+    expect(await parseCommandLine(['compare', '1234567'])).toMatchObject(all);
+    const one = { old: 'a', new: 'b', rows: ['SET'], seconds: 35, starts: 4 };
+    expect(await parseCommandLine(['compare', 'a', 'b', '--only', 'SET'])).toMatchObject(one);
+  });
+
+  it('selects the large steps alone', async () => {
+    expect(await parseCommandLine(['redis', '--only', 'large-steps'])).toMatchObject({
+      redisWorkloads: ['due-jobs', 'drain', 'ZUNIONSTORE', 'SORT', 'SETBIT'],
+    });
+  });
+
   it('resolves the JSON file from the directory in which the command was typed', async () => {
     vi.stubEnv('INIT_CWD', import.meta.dirname);
     const command = await parseCommandLine(['--json', 'out.json']);
@@ -70,6 +83,8 @@ describe('parseCommandLine', () => {
     ['an unknown flag', ['--opps', '1000']],
     ['an unknown benchmark', ['clutser']],
     ['two benchmarks', ['cluster', 'cluster']],
+    ['a comparison without a commit', ['compare']],
+    ['one start, which gives no interval', ['compare', 'HEAD', '--starts', '1']],
     ['no number', ['--ops', '1e5']],
     ['too few operations', ['--ops', '99']],
     ['too many operations', ['--ops', '5000001']],

@@ -139,13 +139,24 @@ describe('the benchmark programs', () => {
   it.skipIf(!hasRedis())(
     'bench redis compares one and three nodes with redis-server (needs redis-server)',
     async () => {
-      const started = start('redis', '--ops', '100', '--json', 'out.json');
+      const started = start(
+        'redis',
+        '--ops',
+        '100',
+        '--only',
+        'commands,drain',
+        '--json',
+        'out.json',
+      );
       const { exitCode, stdout, stderr } = await finish(started);
       expect({ exitCode, stderr }).toEqual({ exitCode: 0, stderr: '' });
       expect(stdout).toContain('three nodes');
-      const { rows, targets } = json();
+      const { rows, largeSteps, targets } = json();
       expect(rows).toHaveLength(12);
-      expect(targets).toHaveLength(17);
+      expect(largeSteps).toHaveLength(2);
+      for (const step of largeSteps)
+        expect(step).toMatchObject({ redisMs: POSITIVE, dleMs: POSITIVE });
+      expect(targets).toHaveLength(21);
       expect(readdirSync(directory)).toEqual(['out.json']);
     },
   );

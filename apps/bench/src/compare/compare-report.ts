@@ -96,7 +96,7 @@ export function compareReport({ names, machine, samples, skipped }: Findings): R
 
 function ratioInWords(ratio: Ratio | undefined): string {
   if (ratio === undefined) return '–';
-  return `${ratio.value.toFixed(3)} ± ${((ratio.high - ratio.low) / 2).toFixed(3)}`;
+  return `${ratio.value.toFixed(3)} (${ratio.low.toFixed(2)}–${ratio.high.toFixed(2)})`;
 }
 
 function figure(value: number): string {

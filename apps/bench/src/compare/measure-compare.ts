@@ -66,7 +66,9 @@ export async function measureCompare(
       const known = await Promise.all(pair.map((one) => one.start(wanted)));
       for (const row of wanted) if (!known.every((some) => some.includes(row))) skipped.add(row);
       const common = wanted.filter((row) => !skipped.has(row));
-      for await (const [row, figures] of measureStart(pair, common, deadline)) {
+      // On a busy machine, starting can use up the time. The run then takes longer.
+      const until = Math.max(deadline, performance.now() + (seconds * 1_000) / starts / 2);
+      for await (const [row, figures] of measureStart(pair, common, until)) {
         const sample = { old: figures[pair.indexOf(old)]!, new: figures[pair.indexOf(fresh)]! };
         samples.set(row, [...(samples.get(row) ?? []), sample]);
       }

@@ -1,0 +1,60 @@
+import { once } from 'node:events';
+import { connect, type Socket } from 'node:net';
+
+/**
+ * A Redis client that takes little CPU time, because it only counts the replies. They may not be
+ * arrays, or have a line break in a value.
+ */
+export class CountingConnection {
+  readonly #socket: Socket;
+  #rest = '';
+  #isInValue = false;
+  #missing = 0;
+  #error: string | undefined;
+  #resolve: ((error: string | undefined) => void) | undefined;
+
+  static async open(port: number): Promise<CountingConnection> {
+    const socket = connect({ port, host: '127.0.0.1', noDelay: true });
+    await once(socket, 'connect');
+    return new CountingConnection(socket);
+  }
+
+  private constructor(socket: Socket) {
+    this.#socket = socket;
+    socket.setEncoding('latin1');
+    socket.on('data', (text: string) => this.#read(text));
+    socket.on('error', ({ message }) => this.#resolve?.(message));
+    socket.on('close', () => this.#resolve?.('the node has closed the connection'));
+  }
+
+  /** Resolves when all commands have their replies, with the first error among them. */
+  send(commands: readonly (readonly string[])[]): Promise<string | undefined> {
+    if (this.#socket.destroyed) return Promise.resolve('the node has closed the connection');
+    let text = '';
+    for (const words of commands) {
+      text += `*${words.length}\r\n`;
+      for (const word of words) text += `$${word.length}\r\n${word}\r\n`;
+    }
+    this.#missing = commands.length;
+    this.#error = undefined;
+    this.#socket.write(text, 'latin1');
+    return new Promise((resolve) => {
+      this.#resolve = resolve;
+    });
+  }
+
+  close(): void {
+    this.#socket.destroy();
+  }
+
+  #read(text: string): void {
+    const lines = (this.#rest + text).split('\r\n');
+    this.#rest = lines.pop()!;
+    for (const line of lines) {
+      if (!this.#isInValue && line.startsWith('-')) this.#error ??= line.slice(1);
+      this.#isInValue = !this.#isInValue && line.startsWith('$') && line !== '$-1';
+      if (!this.#isInValue) this.#missing--;
+    }
+    if (this.#missing === 0) this.#resolve?.(this.#error);
+  }
+}

@@ -1,0 +1,95 @@
+import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { randomBelow, SeededRandom } from '@dle/common';
+import { describe, expect, it } from 'vitest';
+import { meanRatio, verdictOf } from '../src/compare/ratio.js';
+import { directory, finish, json, POSITIVE, start } from './support/program.js';
+
+const CHECKOUT = join(import.meta.dirname, '../../..');
+const SHORT = ['--seconds', '1', '--starts', '2', '--json', 'out.json'];
+
+describe('meanRatio', () => {
+  it.each([2, 4, 8, 12, 30])('has the truth in 19 of 20 intervals with %i starts', (length) => {
+    const random = new SeededRandom(length);
+    const uniform = () => randomBelow(random, 10_000) / 9_999 - 0.5;
+    const noise = () => Array.from({ length: 12 }, uniform).reduce((sum, one) => sum + one);
+    const runs = Array.from({ length: 2_000 }, () =>
+      meanRatio(Array.from({ length }, () => 1.05 * Math.exp(0.02 * noise()))),
+    );
+    const right = runs.filter((run) => run!.low <= 1.05 && 1.05 <= run!.high);
+    expect(right.length / runs.length).toBeGreaterThan(0.935);
+    expect(right.length / runs.length).toBeLessThan(0.965);
+  });
+
+  it('gives no interval for one start, or for a cost that is not there', () => {
+    expect(meanRatio([1.1])).toBeUndefined();
+    expect(meanRatio([Number.NaN, Number.NaN])).toBeUndefined();
+  });
+});
+
+it.each([
+  [0.9, 0.99, 'faster'],
+  [0.98, 1.03, 'within 3 %'],
+  [0.98, 1.04, 'unclear'],
+  [1.01, 1.08, 'SLOWER'],
+  [1.04, 1.08, 'SLOWER by over 3 %'],
+])('the verdict for %f to %f is %s', (low, high, verdict) => {
+  expect(verdictOf({ value: (low + high) / 2, low, high })).toBe(verdict);
+});
+
+describe.runIf(existsSync('/proc/self/schedstat'))(
+  'bench compare (needs Linux)',
+  { tags: 'long' },
+  () => {
+    it('finds a store that does more work', async () => {
+      const build = join(directory, 'wasteful');
+      mkdirSync(join(build, 'apps/server/dist'), { recursive: true });
+      mkdirSync(join(build, 'packages/storage/dist'), { recursive: true });
+      writeFileSync(join(build, 'package.json'), '{ "type": "module" }');
+      const real = pathToFileURL(join(CHECKOUT, 'packages/storage/dist/index.js'));
+      writeFileSync(
+        join(build, 'packages/storage/dist/index.js'),
+        `import { LogStore } from '${real}';
+      export { LogStore };
+      const { getSync, batch } = LogStore.prototype;
+      LogStore.prototype.getSync = function (key) {
+        for (let at = 0; at < 100; at++) getSync.call(this, key);
+        return getSync.call(this, key);
+      };
+      LogStore.prototype.batch = async function (...all) {
+        await batch.apply(this, all);
+        return batch.apply(this, all);
+      };`,
+      );
+      const only = ['--only', 'store-get,store-batch'];
+      const { exitCode, stderr } = await finish(
+        start('compare', CHECKOUT, 'wasteful', ...only, ...SHORT),
+      );
+      expect({ exitCode, stderr }).toEqual({ exitCode: 0, stderr: '' });
+      const [gets, batches] = json().rows;
+      expect(gets.all.value).toBeGreaterThan(3);
+      // Twice the records, and compaction copies some of them again.
+      expect(batches.bytes.value).toBeGreaterThan(1.3);
+    });
+
+    it('measures the cluster of an old commit, and skips the commands that it lacks', async () => {
+      const started = start('compare', 'c5d1cfb', '--only', 'put,SET,HSET', ...SHORT);
+      const { exitCode, stdout, stderr } = await finish(started);
+      expect({ exitCode, stderr }).toEqual({ exitCode: 0, stderr: '' });
+      expect(stdout).toContain('a build lacks the command: HSET.');
+      const ratio = { value: POSITIVE };
+      const ratios = { client: ratio, leader: ratio, follower: ratio, bytes: ratio, rate: ratio };
+      expect(json().rows).toMatchObject(
+        ['put', 'SET'].map((row) => ({ row, starts: 2, ...ratios })),
+      );
+      expect(readdirSync(directory)).toEqual(['out.json']);
+    });
+
+    it('names a commit that is not there', async () => {
+      const { exitCode, stderr } = await finish(start('compare', 'no-such-commit'));
+      expect(exitCode).toBe(1);
+      expect(stderr).toContain('the commit no-such-commit is not in this checkout');
+    });
+  },
+);
