@@ -1,5 +1,6 @@
 /** Tools for the other packages of this repository. They may change in any release. */
 export { isListing, type KeyListing, listingOf } from './commands/key-listing.js';
+export { readInSlices } from './commands/read-in-slices.js';
 export { isBasic, isOnMembers, visitKeys } from './commands/run-step.js';
 export { copyBytes } from './protocol/copy-bytes.js';
 export { MAX_REPLY_BYTES } from './protocol/replies.js';

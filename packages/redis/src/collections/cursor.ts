@@ -5,7 +5,7 @@ const ITEM_WORK = 150;
 
 /** What a cursor needs of its tree. */
 export interface Branches {
-  childOf(parent: Page, at: number): Page;
+  childOf(parent: Page, at: number, keeps: boolean): Page;
   spend(work: number): void;
 }
 
@@ -63,6 +63,31 @@ export class Cursor {
     return this.#move(-1);
   }
 
+  /**
+   * Moves on to the place of `key`, and returns whether an item has it. The keys of the calls must
+   * rise. Like a walk, that reads no page twice and keeps none.
+   */
+  advanceTo(key: string): boolean {
+    const { pages, slots } = this;
+    const last = pages.length - 1;
+    this.#branches.spend(ITEM_WORK + key.length);
+    const { keys } = pages[last]!;
+    if (last > 0 && keys[keys.length - 1]! < key) {
+      for (let depth = 0, hasMoved = false; depth < last; depth++) {
+        const slot = pages[depth]!.slotOf(key);
+        hasMoved ||= slot !== slots[depth];
+        slots[depth] = slot;
+        if (hasMoved) pages[depth + 1] = this.#branches.childOf(pages[depth]!, slot, false);
+      }
+      slots[last] = 0;
+    }
+    const leaf = pages[last]!;
+    // Trees with the same keys need no search.
+    const next = slots[last]! + 1;
+    slots[last] = leaf.keys[next] === key ? next : leaf.slotOf(key);
+    return leaf.keys[slots[last]!] === key;
+  }
+
   /** Moves from behind the last item of a leaf to the first item of the next one. */
   settle(): this {
     if (this.slot === this.leaf.length) this.#enterLeaf(1);
@@ -85,7 +110,7 @@ export class Cursor {
     if (depth < 0) return;
     slots[depth]! += by;
     for (; depth < pages.length - 1; depth++) {
-      const child = this.#branches.childOf(pages[depth]!, slots[depth]!);
+      const child = this.#branches.childOf(pages[depth]!, slots[depth]!, false);
       pages[depth + 1] = child;
       slots[depth + 1] = by > 0 ? 0 : child.length - 1;
     }

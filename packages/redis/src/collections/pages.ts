@@ -43,13 +43,14 @@ export class Pages {
   }
 
   /** @throws DleError `DLE_INTERNAL`: a missing page must not look like missing members */
-  get(number: number): Page {
-    const page = this.find(number);
+  get(number: number, keeps: boolean): Page {
+    const page = this.find(number, keeps);
     if (page === undefined) throw damaged(`page ${number} is missing`);
     return page;
   }
 
-  find(number: number): Page | undefined {
+  /** `keeps`: whether a stored page stays decoded. A walk would fill the memory with them. */
+  find(number: number, keeps: boolean): Page | undefined {
     this.#open ??= new Map();
     const open = this.#open.get(number);
     if (open !== undefined || number > this.#lastStored || this.#open.has(number)) return open;
@@ -58,7 +59,7 @@ export class Pages {
     this.host.spend(PAGE_WORK + bytes.length);
     const page = Page.read(new Reader(bytes));
     page.number = number;
-    this.#open.set(number, page);
+    if (keeps) this.#open.set(number, page);
     return page;
   }
 
@@ -68,7 +69,6 @@ export class Pages {
     page.isDirty = false;
     this.count++;
     this.#open ??= new Map();
-    this.#open.set(page.number, page);
     this.touch(page);
     return page;
   }
@@ -77,6 +77,7 @@ export class Pages {
   touch(page: Page): void {
     if (page.isDirty || page.number === 0) return;
     page.isDirty = true;
+    this.#open!.set(page.number, page);
     this.host.changing(this.host.pageBytes);
     this.host.spend(PAGE_WORK);
   }

@@ -116,7 +116,7 @@ export class Tree {
    * items of a leaf in place, so none is missed. If the leaf is gone, the scan begins again.
    */
   resume(number: number): Cursor {
-    const page = number > 0 ? this.#pages.find(number) : undefined;
+    const page = number > 0 ? this.#pages.find(number, true) : undefined;
     return page?.isLeaf === true ? this.seek(page.keys[0]!) : this.first();
   }
 
@@ -165,8 +165,8 @@ export class Tree {
     }
   }
 
-  childOf(parent: Page, at: number): Page {
-    const page = this.#pages.get(parent.children[at]!);
+  childOf(parent: Page, at: number, keeps: boolean = true): Page {
+    const page = this.#pages.get(parent.children[at]!, keeps);
     const edges = this.#edgeCounts;
     if (page.isLeaf || edges === undefined) return page;
     const { children, counts } = page;

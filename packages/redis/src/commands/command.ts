@@ -28,6 +28,8 @@ export interface KeyCommand extends CommandFacts {
   readonly hasCursor: boolean;
   /** Runs the command and returns its reply. The number of words is right. */
   readonly run: (words: Command, keyspace: Keyspace, protocol: Protocol) => Uint8Array;
+  /** Yields the reply of `run` in pieces, with one character for each byte. See `sliced`. */
+  readonly slices?: (words: Command, keyspace: Keyspace, protocol: Protocol) => Iterable<string>;
   /**
    * For a blocking command. `run` never waits: it replies with a null if there is nothing yet, and
    * the port then runs it again when a key has changed. Returns undefined if these words do not

@@ -14,6 +14,13 @@ export function replyOf(encoded: string): Uint8Array {
   return Buffer.from(encoded, 'latin1');
 }
 
+/** @throws DleError `DLE_LIMIT` */
+export function checkReplyLength(length: number): void {
+  if (length <= MAX_REPLY_BYTES) return;
+  const message = `a reply can have at most ${MAX_REPLY_BYTES} bytes: ask for fewer members, or scan`;
+  throw new DleError('DLE_LIMIT', message);
+}
+
 /** Collects the items of a reply of any length. Its methods throw `DLE_LIMIT` if it is too long. */
 export class ReplyList {
   count = 0;
@@ -28,9 +35,7 @@ export class ReplyList {
   addEncoded(encoded: string): void {
     this.count++;
     this.#text += encoded;
-    if (this.#text.length <= MAX_REPLY_BYTES) return;
-    const message = `a reply can have at most ${MAX_REPLY_BYTES} bytes: ask for fewer members, or scan`;
-    throw new DleError('DLE_LIMIT', message);
+    checkReplyLength(this.#text.length);
   }
 
   array(): string {

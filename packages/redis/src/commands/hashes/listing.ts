@@ -8,13 +8,13 @@ import { BAD_SYNTAX, refusal } from '../arguments.js';
 import { type KeyCommand, ONE_KEY, read } from '../command.js';
 import { scanMembers } from '../member-scan.js';
 import { randomCountIn, visitRandom } from '../random-members.js';
+import { type ItemText, itemSlices, sliced } from '../slices.js';
 
 const TOO_MANY_PAIRS = refusal('value is out of range');
 
 type Add = (reply: ReplyList, field: string, value: string) => void;
 
 const addField: Add = (reply, field) => reply.add(field);
-const addValue: Add = (reply, _field, value) => reply.add(value);
 const addPair: Add = (reply, field, value) =>
   reply.addEncoded(`*2\r\n${bulkText(field)}${bulkText(value)}`);
 const addBoth: Add = (reply, field, value) => {
@@ -27,22 +27,23 @@ export const HASH_LISTING_COMMANDS: readonly KeyCommand[] = [
   read('hlen', 2, ONE_KEY, (words, keyspace) =>
     integerReply(findCollection(keyspace, words[1]!, 'hash')?.items.size ?? 0),
   ),
-  read('hkeys', 2, ONE_KEY, (words, keyspace) => replyOf(list(words, keyspace, addField).array())),
-  read('hvals', 2, ONE_KEY, (words, keyspace) => replyOf(list(words, keyspace, addValue).array())),
-  read('hgetall', 2, ONE_KEY, (words, keyspace, protocol) =>
-    replyOf(list(words, keyspace, addBoth).map(protocol)),
-  ),
+  listing('hkeys', 1, (field) => bulkText(field)),
+  listing('hvals', 1, (_field, value) => bulkText(value)),
+  listing('hgetall', 2, (field, value) => bulkText(field) + bulkText(value)),
   read('hscan', -3, ONE_KEY, (words, keyspace) => scanMembers(words, keyspace, 'hash', addBoth)),
   read('hrandfield', -2, ONE_KEY, (words, keyspace, protocol) =>
     (words.length === 2 ? randomField : randomFields)(words, keyspace, protocol),
   ),
 ];
 
-function list(words: Command, keyspace: Keyspace, add: Add): ReplyList {
-  const hash = findCollection(keyspace, words[1]!, 'hash');
-  const reply = new ReplyList();
-  for (const at = hash?.items.first(); at?.isItem; at.next()) add(reply, at.key, at.value);
-  return reply;
+/** `width`: the number of items of the reply for each field. */
+function listing(name: string, width: 1 | 2, textOf: ItemText): KeyCommand {
+  return sliced(name, 2, ONE_KEY, (words, keyspace, protocol) => {
+    const items = findCollection(keyspace, words[1]!, 'hash')?.items;
+    const size = items?.size ?? 0;
+    const head = width === 2 && protocol === 3 ? `%${size}\r\n` : `*${size * width}\r\n`;
+    return items === undefined ? [head] : itemSlices(head, items.first(), size, false, textOf);
+  });
 }
 
 function randomField(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {

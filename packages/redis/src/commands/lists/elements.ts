@@ -4,11 +4,12 @@ import type { Cursor } from '../../collections/cursor.js';
 import type { Tree } from '../../collections/tree.js';
 import type { Keyspace } from '../../keyspace.js';
 import { NO_SUCH_KEY } from '../../protocol/errors.js';
-import { EMPTY_ARRAY, errorMessage, integerReply, nullReply, OK } from '../../protocol/replies.js';
-import { bulkText, ReplyList, replyOf } from '../../protocol/reply-list.js';
+import { errorMessage, integerReply, nullReply, OK } from '../../protocol/replies.js';
+import { bulkText, replyOf } from '../../protocol/reply-list.js';
 import { findCollection, save } from '../access.js';
 import { BAD_SYNTAX, choiceIn, countIn, integerIn, rankRange, refusal } from '../arguments.js';
 import { type KeyCommand, ONE_KEY, read, write } from '../command.js';
+import { foundSlices, itemSlices, type Slices, sliced } from '../slices.js';
 import { removeRanges } from './removal.js';
 
 const OUT_OF_RANGE = errorMessage('ERR index out of range');
@@ -24,8 +25,8 @@ export const ELEMENT_COMMANDS: readonly KeyCommand[] = [
     integerReply(findCollection(keyspace, words[1]!, 'list')?.items.size ?? 0),
   ),
   read('lindex', 3, ONE_KEY, getElement),
-  read('lrange', 4, ONE_KEY, getRange),
-  read('lpos', -3, ONE_KEY, findPositions),
+  sliced('lrange', 4, ONE_KEY, getRange),
+  sliced('lpos', -3, ONE_KEY, findPositions),
   write('lset', 4, ONE_KEY, setElement),
   write('linsert', 5, ONE_KEY, insert),
   write('ltrim', 4, ONE_KEY, trim),
@@ -37,18 +38,25 @@ function elementAt(items: Tree, index: number): Cursor | undefined {
   return rank >= 0 && rank < items.size ? items.seekRank(rank) : undefined;
 }
 
-/** Yields the ranks of the elements that equal `word`, among `length` elements at one end. */
+/**
+ * Yields the ranks of the elements that match. It also yields undefined after every few others, so
+ * that the caller can pause.
+ */
 function* ranksOf(
   items: Tree,
   word: Uint8Array,
-  isFromRight: boolean,
-  length: number = items.size,
-): Generator<number> {
+  { rank, count = 1, length }: Search,
+): Generator<number | undefined> {
   const element = latin1(word);
-  const at = isFromRight ? items.last() : items.first();
-  for (let seen = 0; seen < length && at.isItem; seen++) {
-    if (at.value === element) yield isFromRight ? items.size - 1 - seen : seen;
-    if (isFromRight) at.previous();
+  const at = rank < 0 ? items.last() : items.first();
+  const end = Math.min(length || items.size, items.size);
+  let skips = Math.abs(rank) - 1;
+  for (let seen = 0, found = 0; seen < end; seen++) {
+    if (at.value === element && skips-- <= 0) {
+      yield rank < 0 ? items.size - 1 - seen : seen;
+      if (++found === count) return;
+    } else if (seen % 8 === 7) yield undefined;
+    if (rank < 0) at.previous();
     else at.next();
   }
 }
@@ -59,15 +67,14 @@ function getElement(words: Command, keyspace: Keyspace, protocol: Protocol): Uin
   return at === undefined ? nullReply(protocol) : replyOf(bulkText(at.value));
 }
 
-function getRange(words: Command, keyspace: Keyspace): Uint8Array {
+function getRange(words: Command, keyspace: Keyspace): Slices {
   const start = integerIn(words[2]!);
   const stop = integerIn(words[3]!);
   const list = findCollection(keyspace, words[1]!, 'list');
-  if (list === undefined) return EMPTY_ARRAY;
+  if (list === undefined) return ['*0\r\n'];
   const { first, count } = rankRange(start, stop, list.items.size);
-  const reply = new ReplyList();
-  for (const at = list.items.seekRank(first); reply.count < count; at.next()) reply.add(at.value);
-  return replyOf(reply.array());
+  const at = list.items.seekRank(first);
+  return itemSlices(`*${count}\r\n`, at, count, false, (_key, element) => bulkText(element));
 }
 
 interface Search {
@@ -93,18 +100,16 @@ function searchIn(words: Command): Search {
   return search;
 }
 
-function findPositions(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
-  const { rank, count, length } = searchIn(words);
+function* findPositions(words: Command, keyspace: Keyspace, protocol: Protocol): Slices {
+  const search = searchIn(words);
   const list = findCollection(keyspace, words[1]!, 'list');
-  const reply = new ReplyList();
-  let skips = Math.abs(rank) - 1;
-  for (const found of list ? ranksOf(list.items, words[2]!, rank < 0, length || undefined) : []) {
-    if (skips-- > 0) continue;
-    if (count === undefined) return integerReply(found);
-    reply.addEncoded(`:${found}\r\n`);
-    if (reply.count === count) break;
+  const ranks = () => (list === undefined ? [] : ranksOf(list.items, words[2]!, search));
+  const slices = foundSlices('*', ranks, (rank) => `:${rank}\r\n`);
+  for (const slice of slices) {
+    if (search.count !== undefined || slice === '') yield slice;
+    // A single position is not in an array.
+    else yield slice.slice('*1\r\n'.length) || latin1(nullReply(protocol));
   }
-  return count === undefined ? nullReply(protocol) : replyOf(reply.array());
 }
 
 function setElement(words: Command, keyspace: Keyspace): Uint8Array {
@@ -121,7 +126,8 @@ function insert(words: Command, keyspace: Keyspace): Uint8Array {
   const offset = choiceIn(words[2]!, ['before', 'after']);
   const list = findCollection(keyspace, words[1]!, 'list');
   if (list === undefined) return integerReply(0);
-  const [pivot] = ranksOf(list.items, words[3]!, false);
+  let pivot: number | undefined;
+  for (const rank of ranksOf(list.items, words[3]!, { rank: 1, count: 1, length: 0 })) pivot = rank;
   if (pivot === undefined) return integerReply(-1);
   list.items.insertAt(pivot + offset, latin1(words[4]!));
   save(keyspace, words[1]!, list, 'linsert');
@@ -146,8 +152,9 @@ function removeEqual(words: Command, keyspace: Keyspace): Uint8Array {
   const list = findCollection(keyspace, words[1]!, 'list');
   if (list === undefined) return integerReply(0);
   const ranks: number[] = [];
-  for (const rank of ranksOf(list.items, words[3]!, most < 0)) {
-    if (ranks.push(rank) === Math.abs(most)) break;
+  const search = { rank: most < 0 ? -1 : 1, count: Math.abs(most), length: 0 };
+  for (const rank of ranksOf(list.items, words[3]!, search)) {
+    if (rank !== undefined) ranks.push(rank);
   }
   if (most < 0) ranks.reverse();
   const ranges: { first: number; count: number }[] = [];

@@ -1,14 +1,14 @@
 import type { Command, Protocol } from '../../backend.js';
 import type { Collection } from '../../collections/collection.js';
 import type { Keyspace } from '../../keyspace.js';
-import { EMPTY_ARRAY, integerReply } from '../../protocol/replies.js';
-import { replyOf } from '../../protocol/reply-list.js';
+import { integerReply } from '../../protocol/replies.js';
 import { isWord } from '../../protocol/words.js';
 import { findCollection } from '../access.js';
 import { BAD_SYNTAX, integerIn, refusal } from '../arguments.js';
 import { type KeyCommand, ONE_KEY, read, TWO_KEYS, write } from '../command.js';
+import { itemSlices, type Slices, sliced } from '../slices.js';
 import { addEntry, type Span, storeResult, visitSpan } from './members.js';
-import { layoutOf, ScoredList } from './scored-list.js';
+import { entryTextOf, headOf, layoutOf } from './scored-list.js';
 import { byMember, byRank, byScore, type Range, type RangeParser } from './spans.js';
 
 const LIMIT_BY_RANK = refusal(
@@ -47,16 +47,18 @@ export const RANGE_COMMANDS: readonly KeyCommand[] = [
 ];
 
 function listing(name: string, form: Form): KeyCommand {
-  return read(name, -4, ONE_KEY, (words, keyspace, protocol) =>
+  return sliced(name, -4, ONE_KEY, (words, keyspace, protocol) =>
     list(findQueried(words, 1, keyspace, form), protocol),
   );
 }
 
-function list([set, query]: Queried, protocol: Protocol): Uint8Array {
-  if (set === undefined) return EMPTY_ARRAY;
-  const reply = new ScoredList(layoutOf(query.withScores, protocol), protocol);
-  visitSpan(set, spanOf(set, query), query.isReversed, (entry) => reply.addEntry(entry));
-  return replyOf(reply.array());
+function list([set, query]: Queried, protocol: Protocol): Slices {
+  const { start, end } = set === undefined ? { start: 0, end: 0 } : spanOf(set, query);
+  const layout = layoutOf(query.withScores, protocol);
+  const head = headOf(layout, end - start);
+  if (end === start) return [head];
+  const at = set!.items.seekRank(query.isReversed ? end - 1 : start);
+  return itemSlices(head, at, end - start, query.isReversed, entryTextOf(layout, protocol));
 }
 
 function store(words: Command, keyspace: Keyspace): Uint8Array {

@@ -12,6 +12,18 @@ export function layoutOf(withScores: boolean, protocol: Protocol): Layout {
   return protocol === 2 ? 'flat' : 'pairs';
 }
 
+/** Returns the beginning of an array of `count` members. */
+export function headOf(layout: Layout, count: number): string {
+  return `*${layout === 'flat' ? 2 * count : count}\r\n`;
+}
+
+/** Returns the function that encodes an entry in such an array. */
+export function entryTextOf(layout: Layout, protocol: Protocol): (entry: string) => string {
+  if (layout === 'members') return (entry) => bulkText(memberIn(entry));
+  const head = layout === 'pairs' ? '*2\r\n' : '';
+  return (entry) => head + bulkText(memberIn(entry)) + scoreText(scoreIn(entry), protocol);
+}
+
 /** Collects a reply of members of a sorted set. */
 export class ScoredList extends ReplyList {
   readonly #layout: Layout;

@@ -1,19 +1,13 @@
 import type { Command, Protocol } from '../../backend.js';
 import type { Keyspace } from '../../keyspace.js';
 import { NO_SUCH_KEY, SYNTAX_ERROR, wrongArity } from '../../protocol/errors.js';
-import {
-  EMPTY_ARRAY,
-  errorMessage,
-  integerReply,
-  nullArrayReply,
-  nullReply,
-  OK,
-} from '../../protocol/replies.js';
+import { errorMessage, integerReply, nullReply, OK } from '../../protocol/replies.js';
 import { replyOf } from '../../protocol/reply-list.js';
 import { isWord } from '../../protocol/words.js';
 import { findCollection } from '../access.js';
-import { integerIn } from '../arguments.js';
+import { BAD_SYNTAX, integerIn } from '../arguments.js';
 import { type KeyCommand, ONE_KEY, read, write } from '../command.js';
+import { type Slices, sliced } from '../slices.js';
 import { packFields } from './entries.js';
 import {
   bulkId,
@@ -30,7 +24,7 @@ import {
 } from './ids.js';
 import { Stream } from './stream.js';
 import { Trim } from './trim.js';
-import { counterOf } from './words.js';
+import { counterOf, nullArrayText } from './words.js';
 
 const DASH = 45;
 const STAR = 42;
@@ -62,10 +56,10 @@ export const ENTRY_COMMANDS: readonly KeyCommand[] = [
   read('xlen', 2, ONE_KEY, (words, keyspace) =>
     integerReply(findCollection(keyspace, words[1]!, 'stream')?.items.size ?? 0),
   ),
-  read('xrange', -4, ONE_KEY, (words, keyspace, protocol) =>
+  sliced('xrange', -4, ONE_KEY, (words, keyspace, protocol) =>
     range(words, keyspace, protocol, false),
   ),
-  read('xrevrange', -4, ONE_KEY, (words, keyspace, protocol) =>
+  sliced('xrevrange', -4, ONE_KEY, (words, keyspace, protocol) =>
     range(words, keyspace, protocol, true),
   ),
 ];
@@ -166,23 +160,16 @@ function setLastId(words: Command, keyspace: Keyspace): Uint8Array {
   return OK;
 }
 
-function range(
-  words: Command,
-  keyspace: Keyspace,
-  protocol: Protocol,
-  isReverse: boolean,
-): Uint8Array {
+function range(words: Command, keyspace: Keyspace, protocol: Protocol, isReverse: boolean): Slices {
   const start = startIn(words[isReverse ? 3 : 2]!);
   const end = endIn(words[isReverse ? 2 : 3]!);
   let count = Number.POSITIVE_INFINITY;
   for (let at = 4; at < words.length; at += 2) {
-    if (!isWord(words[at]!, 'count') || at + 1 === words.length) return SYNTAX_ERROR;
+    if (!isWord(words[at]!, 'count') || at + 1 === words.length) throw BAD_SYNTAX;
     count = integerIn(words[at + 1]!);
   }
   const stream = Stream.find(keyspace, words[1]!);
-  if (stream === undefined) return EMPTY_ARRAY;
-  if (count <= 0) return nullArrayReply(protocol);
-  return replyOf(
-    isReverse ? stream.reverseRange(start, end, count) : stream.range(start, end, count),
-  );
+  if (stream === undefined) return ['*0\r\n'];
+  if (count <= 0) return [nullArrayText(protocol)];
+  return stream.range(start, end, count, isReverse);
 }

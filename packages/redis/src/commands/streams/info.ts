@@ -1,3 +1,4 @@
+import { latin1 } from '@dle/common/internal';
 import type { Command, Protocol } from '../../backend.js';
 import type { Cursor } from '../../collections/cursor.js';
 import type { Keyspace } from '../../keyspace.js';
@@ -7,6 +8,7 @@ import { isWord } from '../../protocol/words.js';
 import { Refusal } from '../access.js';
 import { integerIn } from '../arguments.js';
 import { type KeyCommand, read } from '../command.js';
+import { wholeReply } from '../slices.js';
 import { entryText } from './entries.js';
 import { Group } from './group.js';
 import { groupOf } from './group-commands.js';
@@ -69,7 +71,7 @@ function describeStream(words: Command, keyspace: Keyspace, protocol: Protocol):
   const given = hasCount ? integerIn(words[5]!) : -1;
   const count = given < 0 ? DEFAULT_COUNT : given || Number.POSITIVE_INFINITY;
   const groups = listText(Group.allOf(stream), (group) => fullGroupText(group, count, protocol));
-  const first = stream.range(MIN_ID, MAX_ID, count);
+  const first = latin1(wholeReply(stream.range(MIN_ID, MAX_ID, count)));
   return replyOf(mapText({ ...facts, entries: first, groups }, protocol));
 }
 

@@ -4,7 +4,8 @@ import type { Keyspace } from '../../keyspace.js';
 import { errorMessage, nullArrayReply } from '../../protocol/replies.js';
 import { bulkText, ReplyList, replyOf } from '../../protocol/reply-list.js';
 import { blocking, refusal } from '../arguments.js';
-import { type KeyCommand, NO_KEYS, read, type Wait, write } from '../command.js';
+import { type KeyCommand, NO_KEYS, type Wait, write } from '../command.js';
+import { type Slices, sliced } from '../slices.js';
 import { entryText } from './entries.js';
 import { Group, type Pending } from './group.js';
 import { bulkId, type Id, idIn, isSign, MAX_ID, nextId } from './ids.js';
@@ -30,23 +31,24 @@ const STREAM_GONE = errorMessage('UNBLOCKED the stream key no longer exists');
 const FROM_THE_START = Buffer.from('0');
 
 export const READ_COMMANDS: readonly KeyCommand[] = [
-  blocking(read('xread', -4, NO_KEYS, readStreams), (words) => waitOf(words, false)),
+  blocking(sliced('xread', -4, NO_KEYS, readStreams), (words) => waitOf(words, false)),
   blocking(write('xreadgroup', -7, NO_KEYS, readAsMember), (words) => waitOf(words, true)),
 ];
 
-function readStreams(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
+function* readStreams(words: Command, keyspace: Keyspace, protocol: Protocol): Slices {
   const { keys, ids, count = Number.POSITIVE_INFINITY } = readWordsOf(words, false);
   const reads = keys.map((key, at) => {
     const stream = Stream.find(keyspace, key);
     if (isSign(ids[at]!, '>')) throw ONLY_FOR_GROUPS;
     return { stream, after: isSign(ids[at]!, '$') ? MAX_ID : idIn(ids[at]!) };
   });
-  const found = new ReplyList();
-  for (const { stream, after } of reads) {
-    if (stream === undefined || !stream.hasEntryAfter(after)) continue;
-    addStream(found, stream, stream.range(nextId(after)!, MAX_ID, count), protocol);
+  const found = reads.filter(({ stream, after }) => stream?.hasEntryAfter(after));
+  if (found.length === 0) yield nullArrayText(protocol);
+  else yield `${protocol === 2 ? '*' : '%'}${found.length}\r\n`;
+  for (const { stream, after } of found) {
+    yield nameText(stream!, protocol);
+    yield* stream!.range(nextId(after)!, MAX_ID, count);
   }
-  return streamsReply(found, protocol);
 }
 
 function readAsMember(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
@@ -75,7 +77,7 @@ function readAsMember(words: Command, keyspace: Keyspace, protocol: Protocol): U
       group.see(consumer);
       stream.save();
     }
-    addStream(found, stream, entries.array(), protocol);
+    found.addEncoded(nameText(stream, protocol) + entries.array());
   }
   return streamsReply(found, protocol);
 }
@@ -124,8 +126,9 @@ function redeliver(
   return list;
 }
 
-function addStream(found: ReplyList, { key }: Stream, entries: string, protocol: Protocol): void {
-  found.addEncoded(`${protocol === 2 ? '*2\r\n' : ''}${bulkText(latin1(key))}${entries}`);
+/** Returns what is in front of the entries of a stream. */
+function nameText({ key }: Stream, protocol: Protocol): string {
+  return `${protocol === 2 ? '*2\r\n' : ''}${bulkText(latin1(key))}`;
 }
 
 function streamsReply(found: ReplyList, protocol: Protocol): Uint8Array {

@@ -1,10 +1,10 @@
 import type { Collection } from '../../collections/collection.js';
 import type { Tree } from '../../collections/tree.js';
 import type { Keyspace } from '../../keyspace.js';
-import { ReplyList } from '../../protocol/reply-list.js';
 import { findCollection, newCollection, save } from '../access.js';
+import { itemSlices, type Slices } from '../slices.js';
 import { entryText } from './entries.js';
-import { ID_BYTES, type Id, MIN_ID } from './ids.js';
+import { ID_BYTES, type Id, MAX_ID, MIN_ID } from './ids.js';
 
 /** A count of entries that cannot be known, because entries were deleted. */
 export const UNKNOWN = -1;
@@ -67,26 +67,15 @@ export class Stream {
     save(this.keyspace, this.key, this.collection, event);
   }
 
-  /** Returns the encoded array of the first `count` entries from `start` to `end`. */
-  range(start: Id, end: Id, count: number): string {
-    const list = new ReplyList();
-    for (const at = this.entries.seek(start); at.isItem && at.key <= end; at.next()) {
-      list.addEncoded(entryText(at.key, at.value));
-      if (list.count >= count) break;
-    }
-    return list.array();
-  }
-
-  /** The same from `end` down to `start`. */
-  reverseRange(start: Id, end: Id, count: number): string {
-    const list = new ReplyList();
-    const at = this.entries.seek(end);
-    if (!at.isItem || at.key > end) at.previous();
-    for (; at.isItem && at.key >= start; at.previous()) {
-      list.addEncoded(entryText(at.key, at.value));
-      if (list.count >= count) break;
-    }
-    return list.array();
+  /** Yields the array of at most `most` entries from `start` to `end`, or from `end` down. */
+  range(start: Id, end: Id, most: number, isReversed: boolean = false): Slices {
+    const { entries } = this;
+    const first = start === MIN_ID ? 0 : entries.rankOf(start);
+    const behind = end === MAX_ID ? entries.size : entries.rankOf(`${end}\0`);
+    const count = Math.min(behind - first, most);
+    if (count <= 0) return ['*0\r\n'];
+    const at = entries.seekRank(isReversed ? behind - 1 : first);
+    return itemSlices(`*${count}\r\n`, at, count, isReversed, entryText);
   }
 
   /** Whether `XDEL` has left a gap between the entries, at `id` or behind it. */

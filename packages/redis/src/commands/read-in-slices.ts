@@ -1,0 +1,47 @@
+import type { Protocol, Step } from '../backend.js';
+import type { Keyspace } from '../keyspace.js';
+import { replyOf } from '../protocol/reply-list.js';
+import { Refusal } from './access.js';
+import { hasArity } from './command.js';
+import { useDatabase } from './databases.js';
+import { KEY_COMMANDS } from './run-step.js';
+import { SLICE_BYTES, type Slices } from './slices.js';
+
+/**
+ * For a single command that reads many members, yields the reply of `runStep` in pieces of about
+ * 64 KiB, at any size and with a few pages in memory. An empty piece is only a chance to pause.
+ * Returns undefined for other steps.
+ *
+ * The keyspace is first used for the first piece, and must not change until the last one. The
+ * generator throws the errors of the keyspace.
+ */
+export function readInSlices(
+  step: Step,
+  keyspace: Keyspace,
+  protocol: Protocol,
+): Generator<Uint8Array> | undefined {
+  if (step.isTransaction || step.isWoken) return undefined;
+  const words = step.commands[0]!;
+  const found = KEY_COMMANDS.find(words[0]!);
+  const slices = found?.slices;
+  if (slices === undefined || !hasArity(found!, words)) return undefined;
+  return encode(() => {
+    useDatabase(keyspace, step.database ?? 0);
+    return slices(words, keyspace, protocol);
+  });
+}
+
+function* encode(begin: () => Slices): Generator<Uint8Array> {
+  try {
+    for (const slice of begin()) {
+      let at = 0;
+      for (; slice.length - at >= 2 * SLICE_BYTES; at += SLICE_BYTES) {
+        yield replyOf(slice.slice(at, at + SLICE_BYTES));
+      }
+      yield replyOf(slice.slice(at));
+    }
+  } catch (thrown) {
+    if (!(thrown instanceof Refusal)) throw thrown;
+    yield thrown.reply;
+  }
+}
