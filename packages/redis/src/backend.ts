@@ -32,7 +32,21 @@ export interface RunOptions {
   readonly caller: Caller;
   /** Once this is true, steps that have not taken effect should fail instead of being retried. */
   readonly isGone?: (() => boolean) | undefined;
+  /**
+   * Called when steps with a pop get an error of unknown outcome. `outcome` resolves with the
+   * replies of those that have taken effect, or with undefined if that stays unknown.
+   */
+  readonly late?:
+    | ((
+        steps: readonly Step[],
+        caller: Caller,
+        outcome: Promise<readonly Uint8Array[] | undefined>,
+      ) => void)
+    | undefined;
 }
+
+/** Shard channels are channels with names of their own, which no pattern matches. */
+export type TopicKind = 'channels' | 'patterns' | 'shardChannels';
 
 /** A node whose Redis port clients can use. */
 export interface Endpoint {
@@ -84,6 +98,12 @@ export interface Backend {
    * revision that later writes exceed. Rejects if that takes too long. A single store needs none.
    */
   catchUp?(): Promise<number>;
+  /** Whether its keyspaces have `microseconds`, and all of them know `TIME`. */
+  readonly hasClock?: boolean;
+  /** Notes a subscription (1) or its end (-1), for `Keyspace.publish`. */
+  countSubscriber?(kind: TopicKind, name: string, by: number): void;
+  /** Resolves when later steps count the subscriptions so far. Undefined if they do already. */
+  whenCounted?(): Promise<void> | undefined;
   /** Returns the caller with this password. @throws DleError if there is none */
   authenticate(user: string, password: string): Promise<Caller>;
   /** Whether the password of the caller is still valid, and allows it to read `key`. */

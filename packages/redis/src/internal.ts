@@ -1,6 +1,9 @@
 /** Tools for the other packages of this repository. They may change in any release. */
+export type { TopicKind } from './backend.js';
+export { isPop } from './commands/give-back.js';
 export { isListing, type KeyListing, listingOf } from './commands/key-listing.js';
 export { readInSlices } from './commands/read-in-slices.js';
 export { isBasic, isOnMembers, visitKeys } from './commands/run-step.js';
+export { SubscriberCounts } from './port/subscriber-counts.js';
 export { copyBytes } from './protocol/copy-bytes.js';
 export { MAX_REPLY_BYTES } from './protocol/replies.js';

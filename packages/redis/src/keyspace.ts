@@ -34,6 +34,8 @@ export interface CollectionStore {
 export interface Keyspace {
   /** Unix time in milliseconds. It stands still during a step. */
   readonly now: number;
+  /** Returns Unix time in microseconds: a later one with each call. Default: `now`. */
+  microseconds?(): number;
   /** The value is valid during the step. */
   get(key: Uint8Array): StoredString | undefined;
   /**
@@ -77,12 +79,17 @@ export interface Keyspace {
   /** Returns the source of a script. `sha`: its SHA-1 in lower-case hexadecimal digits. */
   script?(sha: string): Uint8Array | undefined;
   /**
-   * Stores a script. Returns false if there are too many, or if it is too long. `isLoaded`: by
-   * `SCRIPT LOAD`, which fails without room, and not by `EVAL`.
+   * Stores a script, or notes the use of one that `isStored`. Returns false if there are too many,
+   * or if it is too long. `isLoaded`: by `SCRIPT LOAD`. Other scripts may be evicted.
    */
-  putScript?(sha: string, source: Uint8Array, isLoaded: boolean): boolean;
+  putScript?(sha: string, source: Uint8Array, isLoaded: boolean, isStored: boolean): boolean;
   /** @throws DleError */
   clearScripts?(): void;
-  /** Publishes a message when the step has taken effect. See `StepMessages`. @throws DleError */
-  publish?(channel: Uint8Array, message: Uint8Array, isSharded: boolean): void;
+  /**
+   * Publishes a message when the step has taken effect: see `StepMessages`. Returns the number of
+   * subscriptions that it would reach now, if the keyspace knows them.
+   *
+   * @throws DleError
+   */
+  publish?(channel: Uint8Array, message: Uint8Array, isSharded: boolean): number | undefined;
 }

@@ -169,12 +169,12 @@ test('SCRIPT refuses a wrong subcommand', () => {
   expect(send('SCRIPT', 'HELP')).toMatch('+EXISTS +FLUSH +KILL +LOAD');
 });
 
-test('EVAL_RO writes nothing, not even its source', () => {
+test('EVAL_RO writes nothing but its source', () => {
   const { send } = start();
   const source = "return redis.pcall('set', 'a', 1)";
   expect(send('EVAL_RO', source, '0')).toMatch(/^-ERR Write commands are not allowed/);
   expect(send('EVALSHA_RO', sha(source), '0')).toMatch(/^-ERR Write commands are not allowed/);
-  expect(send('SCRIPT', 'EXISTS', sha(source))).toBe(':0');
+  expect(send('SCRIPT', 'EXISTS', sha(source))).toBe(':1');
 });
 
 test('the cache forgets its oldest entries', () => {

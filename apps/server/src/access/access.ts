@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { DleError, equalBytes, isDleError, toBytes } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
 import { type AccessChange, ADMIN_ROLE, type ClientRequest } from '@dle/protocol';
+import { unavailable } from '../shared/errors.js';
 import { ACCESS_KEY, roleKey, tokenKey } from '../state/system-keys.js';
 import { authorize, Permissions } from './permissions.js';
 import { type ReadableState, readRole, readToken } from './records.js';
@@ -68,8 +69,8 @@ export class Access {
   }
 
   /** Returns the caller whose token has this SHA-256 hash. */
-  caller(hash: Uint8Array | undefined): Caller {
-    return new Caller(this, hash);
+  caller(hash: Uint8Array | undefined, hasLease?: () => boolean): Caller {
+    return new Caller(this, hash, hasLease);
   }
 
   /**
@@ -127,10 +128,23 @@ export class Caller {
   /** SHA-256 of the token. */
   readonly hash: Uint8Array | undefined;
   readonly #access: Access;
+  readonly #hasLease: (() => boolean) | undefined;
 
-  constructor(access: Access, hash: Uint8Array | undefined) {
+  /** `hasLease`: for a forwarded request, see `MemberLeases`. */
+  constructor(access: Access, hash: Uint8Array | undefined, hasLease?: () => boolean) {
     this.#access = access;
     this.hash = hash;
+    this.#hasLease = hasLease;
+  }
+
+  /** False if the node that has forwarded the request may have reported a failure. */
+  get isWaiting(): boolean {
+    return this.#hasLease?.() !== false;
+  }
+
+  /** Call it when a write begins. @throws DleError `DLE_UNAVAILABLE` */
+  requireWaiting(): void {
+    if (!this.isWaiting) throw unavailable('the write has reached the leader too late; try again');
   }
 
   /** Whether the requests of this caller are checked at all. */

@@ -1,4 +1,4 @@
-import { type Clock, DleError, type Random } from '@dle/common';
+import { type Clock, DleError, EMPTY_BYTES, type Random } from '@dle/common';
 import { type Answer, type Control, DeferredAnswer, type FairTurns, type Rpc } from '@dle/net';
 import {
   type ClientRequest,
@@ -29,6 +29,7 @@ import { unavailable } from '../shared/errors.js';
 import { PutEntries } from '../state/put-entries.js';
 import { LargeWrites } from '../waiting/large-writes.js';
 import { changeAccess } from './change-access.js';
+import { LEASE, MemberLeases } from './forward-leases.js';
 import {
   ForwardedRequests,
   isLeaderOutdated,
@@ -54,6 +55,8 @@ export interface ClientApiComponents {
    * @throws DleError `DLE_MEMBER_REMOVED`, `DLE_UNAVAILABLE`
    */
   readonly consensus: () => Consensus | undefined;
+  /** The same for work that no client waits for. It never throws. */
+  readonly runningConsensus: () => Consensus | undefined;
   readonly status: () => Control;
   readonly usage: () => Control;
   readonly errorMapper: Pick<ErrorMapper, 'toClientError'>;
@@ -80,7 +83,10 @@ export interface ApiParts extends ClientApiComponents {
 
 /** Answers the requests that other members send for their Redis clients. */
 export interface MemberCommands {
-  answer(request: CommandsRequest, caller: Caller): DeferredAnswer;
+  /** `node`: the member that has sent the request. */
+  answer(request: CommandsRequest, caller: Caller, node: number | undefined): DeferredAnswer;
+  /** Handles a request that only members know. Undefined if it is none of these. */
+  hear(control: Control, raw: Uint8Array, rpc: Rpc): Answer | undefined;
   answerMember(request: QuestionRequest): Answer | Promise<Answer>;
 }
 
@@ -93,6 +99,7 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
   readonly commands: Commands;
   readonly #components: ClientApiComponents;
   readonly #forwardedRequests: ForwardedRequests;
+  readonly #leases: MemberLeases;
   readonly #leaderTime: LeaderTime;
   readonly #paced: PacedRequests;
   readonly #pagedReads: PagedReads;
@@ -104,6 +111,7 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
     this.#forwardedRequests = new ForwardedRequests(components);
     const toClientError = (thrown: unknown): DleError => this.#toClientError(thrown);
     const { clock } = components;
+    this.#leases = new MemberLeases(clock, () => components.runningConsensus()?.raft.core.term);
     const leaderTime = new LeaderTime({ clock, forwardedRequests: this.#forwardedRequests });
     this.#leaderTime = leaderTime;
     const parts = { ...components, consensus: () => this.#consensus(), toClientError, leaderTime };
@@ -147,13 +155,21 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
 
   /** Does the same as `handle` for a request that another member has forwarded. */
   handleForwarded(control: Control, raw: Uint8Array, rpc: Rpc): Answer | DeferredAnswer {
+    const heard = this.commands.hear(control, raw, rpc);
+    if (heard !== undefined) return heard;
     const request = parseRequest(control, raw);
     const hash = 'caller' in request ? request.caller : undefined;
     try {
-      return this.#answer(request, rpc, this.#components.access.caller(hash));
+      return this.#answer(request, rpc, this.#components.access.caller(hash, this.#leases.of(rpc)));
     } catch (thrown) {
       throw this.#toClientError(thrown);
     }
+  }
+
+  /** Handles a message of another member that is not for Raft. */
+  handleMessage(control: Control, rpc: Rpc): void {
+    if (control.op === LEASE) this.#leases.hear(control, rpc);
+    else this.commands.hear(control, EMPTY_BYTES, rpc);
   }
 
   #toClientError(thrown: unknown): DleError {
@@ -206,7 +222,7 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
           return this.#responder.defer((settle) => coordinator.wait(call, settle));
         });
       case 'commands':
-        return this.commands.answer(request, caller);
+        return this.commands.answer(request, caller, rpc.hello.node);
       case 'question':
         return this.commands.answerMember(request);
       case 'lock':
@@ -323,7 +339,8 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
       return this.#responder.defer((settle) => coordinator.delete(request, caller, settle));
     }
     coordinator.checkKeys(request.puts);
-    if (caller.isChecked || !coordinator.arePlain(request.puts)) {
+    // After a long step, the renewal of a lease may still be in a socket.
+    if (caller.isChecked || !caller.isWaiting || !coordinator.arePlain(request.puts)) {
       return this.#responder.defer((settle) => coordinator.put(request, caller, settle));
     }
     const later = new DeferredAnswer();

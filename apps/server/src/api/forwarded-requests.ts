@@ -1,5 +1,5 @@
 import { isUnknownRequest } from '@dle/client/internal';
-import { type Clock, DleError } from '@dle/common';
+import { type Clock, DleError, type Random } from '@dle/common';
 import type { Answer, Reply, Rpc, Waiter } from '@dle/net';
 import {
   type ClientRequest,
@@ -12,9 +12,12 @@ import {
 import type { Caller } from '../access/access.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { LOCK_WAIT_MS } from '../coordination/locks.js';
+import type { Peer } from '../peers/peer.js';
 import { unavailable, upgradeNotFinished } from '../shared/errors.js';
 import { ACCESS_LEVEL, COORDINATION_LEVEL } from '../shared/level.js';
 import type { Member } from '../shared/member.js';
+import { type WaitSettings, waitsOf } from '../shared/waits.js';
+import { type LeaseComponents, OwnLease } from './forward-leases.js';
 
 /**
  * Time between two checks whether the leaders of pending requests still lead, in milliseconds. A
@@ -22,10 +25,8 @@ import type { Member } from '../shared/member.js';
  */
 const CHECK_MS = 200;
 
-/** Timeout of a forwarded request, in milliseconds. An election or a flush takes less. */
-const TIMEOUT_MS = 5_000;
-/** It is at least so many election timeouts. A long step waits and runs for less: see `LongSteps`. */
-const ELECTION_TIMEOUTS = 10;
+/** Time between two looks whether the lease of a failed write is over, in milliseconds. */
+const LEASE_CHECK_MS = 20;
 
 /** Requests that change nothing. The client can retry them if the answer is lost. */
 const READS: ReadonlySet<ClientRequest['op']> = new Set([
@@ -39,24 +40,30 @@ const READS: ReadonlySet<ClientRequest['op']> = new Set([
 interface PendingRequest {
   readonly isLeading: () => boolean;
   readonly fail: (error: DleError) => void;
+  readonly lease: OwnLease | undefined;
   /** The last check has found another leader. */
   isReplaced: boolean;
 }
 
 /**
  * Forwards requests to the leader. A leader that hangs never answers, so pending requests fail when
- * another node leads.
+ * another node leads. A write fails only when the leader cannot begin it any more.
  */
 export class ForwardedRequests {
   readonly #clock: Clock;
   readonly #timeoutMs: number;
   readonly #pending = new Set<PendingRequest>();
   readonly #remoteErrors = new WeakSet<DleError>();
+  readonly #leaseParts: LeaseComponents;
+  /** The lease of the next writes. Others are not renewed. */
+  #lease: OwnLease | undefined;
   #isCheckScheduled = false;
 
-  constructor(components: { readonly clock: Clock; readonly electionTimeoutMs: number }) {
+  constructor(components: { readonly clock: Clock; readonly random: Random } & WaitSettings) {
+    const { forwardMs, maxBusyMs, leaseMs } = waitsOf(components);
     this.#clock = components.clock;
-    this.#timeoutMs = Math.max(TIMEOUT_MS, ELECTION_TIMEOUTS * components.electionTimeoutMs);
+    this.#timeoutMs = forwardMs + maxBusyMs;
+    this.#leaseParts = { clock: components.clock, random: components.random, leaseMs };
   }
 
   /** Whether `error` is the result of a forwarded request, and not a failure of this node. */
@@ -94,7 +101,10 @@ export class ForwardedRequests {
     const envelope = forwardRequest(request, knowsTokens ? caller.hash : undefined);
     const timeoutMs = this.#timeoutMs + waitMs;
     const isLeading = (): boolean => raft.core.leader === leader;
-    return this.#send(rpc, envelope, isLeading, timeoutMs).then(
+    // A long poll is meant to take effect later. Its client ends it through its slot.
+    const needsLease = !READS.has(request.op) && waitMsOf(request) === 0;
+    const lease = needsLease ? this.#leaseFor(raft, peer, rpc) : undefined;
+    return this.#send(rpc, envelope, isLeading, timeoutMs, lease).then(
       ({ control, raw }) => ({ control: { [LEADER_HINT]: address, ...control }, raw }),
       (thrown: unknown) => {
         const error = DleError.from(thrown);
@@ -107,14 +117,29 @@ export class ForwardedRequests {
     );
   }
 
+  /** Undefined if the release of the leader has no leases. @throws DleError of `Rpc.send` */
+  #leaseFor(raft: Consensus['raft'], leader: Peer, rpc: Rpc): OwnLease | undefined {
+    if (leader.report?.monotonic === undefined) return undefined;
+    if (this.#lease?.rpc !== rpc || this.#lease.term !== raft.core.term) {
+      this.#lease = new OwnLease(this.#leaseParts, raft, leader, rpc);
+    }
+    this.#lease.begin();
+    return this.#lease;
+  }
+
   #send(
     rpc: Rpc,
     { control, raw }: ReturnType<typeof forwardRequest>,
     isLeading: () => boolean,
     timeoutMs: number,
+    lease: OwnLease | undefined,
   ): Promise<Reply> {
     return new Promise((resolve, reject) => {
-      const pending = { isLeading, fail: reject, isReplaced: false };
+      const fail = (error: DleError): void => {
+        if (lease === undefined || !isUnanswered(error)) reject(error);
+        else this.#afterLease(lease, () => reject(error));
+      };
+      const pending = { isLeading, fail, lease, isReplaced: false };
       const waiter: Waiter = {
         succeed: (reply) => {
           this.#pending.delete(pending);
@@ -122,13 +147,19 @@ export class ForwardedRequests {
         },
         fail: (error) => {
           this.#pending.delete(pending);
-          reject(error);
+          fail(error);
         },
       };
       this.#pending.add(pending);
       this.#scheduleCheck();
       rpc.ask(control, raw, waiter, { timeoutMs });
     });
+  }
+
+  #afterLease(lease: OwnLease, then: () => void): void {
+    if (this.#lease === lease) this.#lease = undefined;
+    if (lease.isOver) then();
+    else this.#clock.setTimer(() => this.#afterLease(lease, then), LEASE_CHECK_MS);
   }
 
   #scheduleCheck(): void {
@@ -139,6 +170,7 @@ export class ForwardedRequests {
 
   #checkLeaders(): void {
     this.#isCheckScheduled = false;
+    let isAwaited = false;
     for (const pending of this.#pending) {
       const isReplaced = !pending.isLeading();
       if (isReplaced && pending.isReplaced) {
@@ -146,8 +178,14 @@ export class ForwardedRequests {
         pending.fail(leaderReplaced());
       }
       pending.isReplaced = isReplaced;
+      isAwaited ||= !isReplaced && pending.lease === this.#lease;
     }
     if (this.#pending.size > 0) this.#scheduleCheck();
+    try {
+      if (isAwaited) this.#lease?.renew();
+    } catch {
+      // The leader then refuses the writes, and they are sent again.
+    }
   }
 }
 
@@ -170,6 +208,10 @@ export function requireCoordination(consensus: Consensus): void {
     ? !coordinator.isEnabled
     : isLeaderOutdated(consensus, COORDINATION_LEVEL);
   if (isTooEarly) throw upgradeNotFinished();
+}
+
+function isUnanswered({ code, effect }: DleError): boolean {
+  return effect === 'unknown' && (code === 'DLE_CONNECTION_LOST' || code === 'DLE_TIMEOUT');
 }
 
 /** A lost write may have taken effect. Errors of the leader itself are returned unchanged. */

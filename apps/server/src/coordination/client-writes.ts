@@ -111,6 +111,7 @@ class TransactionWrite implements Write {
 
   evaluate(batch: Batch): void {
     const { isRetry, caller } = this.#request;
+    caller.requireWaiting();
     const maxReadBytes = this.#request.maxReadBytesAt(this.#place);
     const options = { isRetry, caller, maxReadBytes };
     const outcome = this.#evaluator.evaluate(this.#transaction, batch, options);
@@ -225,6 +226,7 @@ function indexedWrite(
   let index = 0;
   return {
     evaluate: (batch) => {
+      caller.requireWaiting();
       caller.authorize(batch.state, request);
       index = add(batch);
     },
@@ -257,6 +259,7 @@ export class DeleteWrite implements Write {
 
   evaluate(batch: Batch): void {
     const { key } = this.#request;
+    this.#caller.requireWaiting();
     this.#caller.authorize(batch.state, this.#request);
     let draft = new EntryDraft();
     try {

@@ -3,7 +3,14 @@ import { timeOfDayOn } from '@dle/common/internal';
 import type { LogStore } from '@dle/storage';
 import type { ClockReading } from '../shared/clock-reading.js';
 import type { EntryDraft } from '../state/batch.js';
-import { CLOCK_KEY, decodeNumber, encodeNumber, type Moment } from '../state/system-keys.js';
+import {
+  CLOCK_KEY,
+  decodeNumber,
+  encodeNumber,
+  type Moment,
+  TIME_LIMIT_KEY,
+} from '../state/system-keys.js';
+import { DayClock } from './day-clock.js';
 
 /** Maximum age of the newest stamp while keys have deadlines, in milliseconds. */
 const MAX_STAMP_AGE_MS = 10_000;
@@ -34,6 +41,8 @@ export interface Seen {
 export class ClusterClock {
   /** The speed of the slow hand. */
   readonly slowness: number;
+  /** The time of day that Redis clients read. No key expires by it. */
+  readonly day: DayClock;
   readonly #clock: Clock;
   readonly #store: LogStore;
   readonly #drift: number;
@@ -55,6 +64,7 @@ export class ClusterClock {
   ) {
     this.#clock = components.clock;
     this.#store = components.store;
+    this.day = new DayClock(components.clock);
     this.#drift = maxDriftPercent / 100;
     this.slowness = 1 - this.#drift;
     this.#stamp = { index: 0, time: { slow: 0, real: 0 }, seenAt: components.clock.now() };
@@ -149,6 +159,7 @@ export class ClusterClock {
   /** @throws DleError `DLE_CORRUPT` */
   startLeading(): void {
     this.update();
+    this.day.startLeading(this.#store.getEntry(TIME_LIMIT_KEY)?.value);
     this.#stampedAt = Number.NEGATIVE_INFINITY;
     const { time } = this.#stamp;
     if (!this.#isRunning && time.day !== undefined) {

@@ -41,6 +41,7 @@ import {
   TransactionsRequest,
 } from './client-writes.js';
 import { ClusterClock } from './cluster-clock.js';
+import type { DayClock } from './day-clock.js';
 import { Evaluator } from './evaluator.js';
 import { Expiry, type SettledTime } from './expiry.js';
 import { JobScheduler } from './job-scheduler.js';
@@ -79,6 +80,7 @@ export interface WriteParts {
   readonly sessions: Sessions;
   readonly random: Random;
   readonly keyspaceOf: KeyspaceOf;
+  readonly dayClock: DayClock;
   /** Evaluates the write, after those that wait already. */
   readonly push: (write: Write) => void;
   readonly pushFirst: (write: Write) => void;
@@ -140,7 +142,14 @@ export class Coordinator {
     const pushFirst = this.#writes.pushFirst.bind(this.#writes);
     const longSteps = new LongSteps(components);
     const { random, maxStepKeys } = components;
-    this.writeParts = { ...parts, random, pushFirst, longSteps, maxStepKeys };
+    this.writeParts = {
+      ...parts,
+      random,
+      dayClock: this.clock.day,
+      pushFirst,
+      longSteps,
+      maxStepKeys,
+    };
     this.#sweeper = new PageSweeper({ store, counts, push });
     this.#locks = new Locks({ ...parts, polls });
     const appliedKeys = (): Keyspace => this.appliedKeys(this.#timeNow(true));

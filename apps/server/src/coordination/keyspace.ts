@@ -163,7 +163,7 @@ export class Keyspace {
   }
 
   get scripts(): StoredScripts {
-    this.#scripts ??= new StoredScripts(this.#state);
+    this.#scripts ??= new StoredScripts(this.#state, !this.keepsOldFormats);
     return this.#scripts;
   }
 

@@ -1,56 +1,127 @@
+import { latin1 } from '@dle/common/internal';
 import type { EntryDraft } from '../state/batch.js';
 import type { LatestState } from '../state/latest-state.js';
-import { SCRIPTS, scriptIn, scriptKey } from '../state/system-keys.js';
+import {
+  decodeNumber,
+  encodeNumber,
+  SCRIPT_AGES,
+  SCRIPTS,
+  scriptAgeKey,
+  scriptKey,
+} from '../state/system-keys.js';
 
-/** The cluster stores about so many scripts: those of entries that are not applied do not count. */
-const MAX_SCRIPTS = 8_192;
-/** `EVAL` stores no more, because some applications make a new source for each call. */
-const MAX_UNLOADED_SCRIPTS = MAX_SCRIPTS / 2;
+/** So many scripts of `EVAL` are stored. Some applications make a new source for each call. */
+const MAX_UNLOADED_SCRIPTS = 4_096;
+/** `SCRIPT LOAD` fails at about so many scripts: those of entries that are not applied do not count. */
+const MAX_SCRIPTS = 3 * MAX_UNLOADED_SCRIPTS;
 const MAX_SCRIPT_BYTES: number = 1024 * 1024;
 /** More than a cluster can have. */
-const LISTED_AT_MOST = 4 * MAX_SCRIPTS;
+const LISTED_AT_MOST = 2 * MAX_SCRIPTS;
+/** Holds the number that the next script of `EVAL` gets. */
+const NEXT_KEY = scriptAgeKey('');
 
 type State = Pick<LatestState, 'view' | 'keysInOrder' | 'scriptCount'>;
 
-/** The sources of Lua scripts, as one request sees and changes them. They are records. */
+/**
+ * The sources of Lua scripts, as one request sees and changes them. They are records.
+ *
+ * Scripts of `EVAL` are numbered, and each takes a place in a ring from the oldest one. A script
+ * that is still used gets a new number before that. Those of `SCRIPT LOAD` have none, and stay.
+ */
 export class StoredScripts {
   /** `EVAL` then stores nothing, so that a new script can delete keys. */
   isDiskFull = false;
   readonly #state: State;
-  /** By SHA-1. */
-  readonly #added = new Map<string, Uint8Array>();
-  /** The keys of all stored scripts, if the request deletes them. */
-  #cleared: Uint8Array[] | undefined;
+  readonly #hasRing: boolean;
+  /** By `latin1` the key. A delete has no value. */
+  readonly #changes = new Map<string, { key: Uint8Array; value: Uint8Array | undefined }>();
+  /** The change of the number of scripts. */
+  #added = 0;
 
-  constructor(state: State) {
+  /** `hasRing`: whether all nodes that can lead keep the ring. */
+  constructor(state: State, hasRing: boolean) {
     this.#state = state;
+    this.#hasRing = hasRing;
   }
 
   get(sha: string): Uint8Array | undefined {
-    const added = this.#added.get(sha);
-    return added ?? (this.#cleared === undefined ? this.#state.view(scriptKey(sha)) : undefined);
+    return this.#read(scriptKey(sha));
+  }
+
+  /** Whether `put` would change something for a script of `EVAL`. */
+  needsPut(sha: string, source: Uint8Array, isStored: boolean): boolean {
+    if (this.isDiskFull) return false;
+    if (!isStored) return this.#fits(source, false);
+    if (!this.#hasRing || this.#count < MAX_UNLOADED_SCRIPTS / 2) return false;
+    const number = this.#numberAt(scriptAgeKey(sha));
+    return number !== undefined && this.#numberAt(NEXT_KEY)! - number > MAX_UNLOADED_SCRIPTS / 2;
   }
 
   /** Returns false if there is no room for the script. */
   put(sha: string, source: Uint8Array, isLoaded: boolean): boolean {
-    if (this.isDiskFull && !isLoaded) return false;
-    const stored = this.#cleared === undefined ? this.#state.scriptCount : 0;
-    const most = isLoaded ? MAX_SCRIPTS : MAX_UNLOADED_SCRIPTS;
-    if (source.length > MAX_SCRIPT_BYTES || stored + this.#added.size >= most) return false;
-    this.#added.set(sha, source);
+    if (this.get(sha) === undefined) {
+      if (!this.#fits(source, isLoaded)) return false;
+      this.#change(scriptKey(sha), source);
+      this.#added++;
+    }
+    if (!isLoaded && this.#hasRing) this.#enterRing(sha);
+    else if (this.#read(scriptAgeKey(sha))) this.#change(scriptAgeKey(sha), undefined);
     return true;
   }
 
   clear(): void {
-    this.#added.clear();
-    this.#cleared ??= this.#state.keysInOrder(SCRIPTS, LISTED_AT_MOST);
+    this.#changes.clear();
+    this.#added = -this.#state.scriptCount;
+    for (const range of [SCRIPTS, SCRIPT_AGES]) {
+      for (const key of this.#state.keysInOrder(range, LISTED_AT_MOST))
+        this.#change(key, undefined);
+    }
   }
 
   /** @throws DleError `DLE_LIMIT` */
   write(draft: EntryDraft): void {
-    for (const key of this.#cleared ?? []) {
-      if (!this.#added.has(scriptIn(key))) draft.delete(key);
+    for (const { key, value } of this.#changes.values()) {
+      if (value === undefined) draft.delete(key);
+      else draft.put(key, value);
     }
-    for (const [sha, source] of this.#added) draft.put(scriptKey(sha), source);
+  }
+
+  #fits(source: Uint8Array, isLoaded: boolean): boolean {
+    if (source.length > MAX_SCRIPT_BYTES) return false;
+    if (isLoaded) return this.#count < MAX_SCRIPTS;
+    return this.#hasRing || this.#count < MAX_UNLOADED_SCRIPTS;
+  }
+
+  get #count(): number {
+    return this.#state.scriptCount + this.#added;
+  }
+
+  #enterRing(sha: string): void {
+    const number = this.#numberAt(NEXT_KEY) ?? 0;
+    const place = scriptAgeKey(`${number % MAX_UNLOADED_SCRIPTS}`);
+    this.#change(scriptAgeKey(sha), encodeNumber(number));
+    const found = this.#read(place);
+    const oldest = found && latin1(found);
+    if (oldest && this.#numberAt(scriptAgeKey(oldest)) === number - MAX_UNLOADED_SCRIPTS) {
+      this.#change(scriptKey(oldest), undefined);
+      this.#change(scriptAgeKey(oldest), undefined);
+      this.#added--;
+    }
+    this.#change(place, Buffer.from(sha, 'latin1'));
+    this.#change(NEXT_KEY, encodeNumber(number + 1));
+  }
+
+  #numberAt(key: Uint8Array): number | undefined {
+    const value = this.#read(key);
+    return value && decodeNumber(value);
+  }
+
+  #read(key: Uint8Array): Uint8Array | undefined {
+    const change = this.#changes.size === 0 ? undefined : this.#changes.get(latin1(key));
+    return change === undefined ? this.#state.view(key) : change.value;
+  }
+
+  #change(key: Uint8Array, value: Uint8Array | undefined): void {
+    this.#changes.set(latin1(key), { key, value });
   }
 }

@@ -86,8 +86,13 @@ export class NodeAcceptor implements Acceptor {
       return { request: (control, raw) => receiver.handle(control, raw, rpc), closed: left };
     }
     member?.transport.addInbound(rpc);
+    const toRaft = member?.transport.handler();
     return {
-      ...member?.transport.handler(),
+      // The messages of Raft have no `op`.
+      message: (control, raw, rpc) =>
+        control.op === undefined
+          ? toRaft?.message?.(control, raw, rpc)
+          : api.handleMessage(control, rpc),
       request: (control, raw, rpc) =>
         control.op === CLOCK
           ? answerIdentify(control, node.nodeInfo)

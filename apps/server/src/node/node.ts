@@ -145,6 +145,7 @@ export class DleNode {
       clock: components.clock,
       replica: () => state.completeReplica,
       consensus: () => state.serving,
+      runningConsensus: () => state.consensus,
       openReplica: () => state.openReplica,
       status: () => ({ ...this.status() }),
       usage: () => ({ ...usage.report() }),

@@ -53,6 +53,8 @@ export interface NodeInfo extends Member {
   readonly http?: string | undefined;
   /** Its time of day. Only from a member. */
   readonly time?: number | undefined;
+  /** What its monotonic clock shows. Only from a member. */
+  readonly monotonic?: number | undefined;
   readonly timing?: Timing | undefined;
   /** The time by which keys expire. Only from a member. */
   readonly reading?: ClockReading | undefined;
@@ -126,7 +128,8 @@ export function answerIdentify(control: Control, info: NodeInfo): Answer {
   if (control.op === CLOCK) {
     const { time = timeOfDay(), redisPort, redisAddress, http, timing, reading } = info;
     const version = BUILD_VERSION;
-    return { control: { time, version, redisPort, redisAddress, http, reading, ...timing } };
+    const clocks = { time, monotonic: info.monotonic, reading };
+    return { control: { ...clocks, version, redisPort, redisAddress, http, ...timing } };
   }
   if (control.op === IDENTIFY) return { control: { ...info } };
   const message = `connections of the lane '${FORMING_LANE}' can only send '${IDENTIFY}' requests`;

@@ -87,8 +87,9 @@ export class PeerTransport implements Transport {
   }
 
   /** What this node adds to its answers to probes. */
-  get ownReport(): Pick<NodeInfo, 'time' | 'timing'> {
-    return { time: timeOfDayOn(this.#components.clock), timing: this.leaderWatch.timing };
+  get ownReport(): Pick<NodeInfo, 'time' | 'monotonic' | 'timing'> {
+    const { clock } = this.#components;
+    return { time: timeOfDayOn(clock), monotonic: clock.now(), timing: this.leaderWatch.timing };
   }
 
   get peers(): Iterable<Peer> {

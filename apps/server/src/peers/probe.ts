@@ -19,6 +19,9 @@ export interface PeerReport extends Timing {
   readonly usualRoundTripMs: number;
   /** How far its time of day is ahead of that of this node, in milliseconds. */
   readonly clockOffsetMs: number | undefined;
+  /** What its monotonic clock has shown, before `receivedAt` by that of this node. */
+  readonly monotonic: number | undefined;
+  readonly receivedAt: number;
   /** The time by which keys expire, as it has read it. */
   readonly reading: ClockReading | undefined;
   readonly version: string | undefined;
@@ -134,6 +137,8 @@ export class Probe {
       roundTripMs,
       usualRoundTripMs: Math.min(...this.#roundTrips),
       clockOffsetMs: typeof time === 'number' ? time - ownTime : undefined,
+      monotonic: numberOf(answer.monotonic),
+      receivedAt: this.#components.clock.now(),
       reading: parseClockReading(answer.reading),
       version: textOf(version),
       http: textOf(http),

@@ -1,14 +1,15 @@
 import { type Clock, DleError, isDleError, type Random } from '@dle/common';
+import { sleep } from '@dle/common/internal';
 import type { SessionCall } from '@dle/protocol';
 import { errorReply, type RunOptions, type Step } from '@dle/redis';
-import { isBasic } from '@dle/redis/internal';
+import { isBasic, isPop } from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import type { StepsCall, StepsResult } from '../redis-steps/steps-write.js';
 import { unavailable, upgradeNotFinished } from '../shared/errors.js';
 import { levelOf, REDIS_LEVEL } from '../shared/level.js';
 import { type Commands, onlyReads } from './commands.js';
-import { NodeSession } from './node-session.js';
+import { NodeSession, SESSION_TTL_MS } from './node-session.js';
 import { type RedisWrite, WriteGroups } from './write-groups.js';
 
 /**
@@ -19,6 +20,14 @@ export const WAIT_TIMEOUTS = 5;
 /** While there is a leader, a write of unknown outcome is retried for this many election timeouts. */
 const UNKNOWN_TIMEOUTS = 40;
 export const RETRY_MS = 25;
+/** A step that changes nothing. Under the slot of a call, it keeps that call from running. */
+const FENCE: Step = { commands: [], isTransaction: true, watches: [] };
+const TWO_LEADERS = errorReply(
+  new DleError(
+    'DLE_LIMIT',
+    'two leaders were lost during this command, so it is not sent to a third. It has changed nothing',
+  ),
+);
 
 export interface CommandRunnerComponents {
   readonly clock: Clock;
@@ -42,8 +51,11 @@ interface Run extends StepsCall {
   ledAt: number;
   /** The error of an attempt that may have taken effect. */
   doubt: DleError | undefined;
+  /** The term of the last attempt, or of the first one that may have taken effect. */
+  term: number;
   readonly done: Done;
   readonly isGone: RedisWrite['isGone'];
+  readonly late: RedisWrite['late'];
   /** The writes of a group. */
   readonly parts: readonly RedisWrite[] | undefined;
 }
@@ -57,12 +69,15 @@ export class CommandRunner {
   readonly #components: CommandRunnerComponents;
   readonly #session: NodeSession;
   readonly #groups: WriteGroups;
+  /** The steps that have not taken effect, and during which two leaders were lost. */
+  #fatal: WeakSet<Step> | undefined;
+  #isClosed = false;
 
   constructor(components: CommandRunnerComponents) {
     this.#components = components;
     this.#session = new NodeSession(components);
     this.#groups = new WriteGroups(components.clock, (write, parts) =>
-      this.#attempt(runOf(write, true, parts)),
+      this.#attempt(this.#runOf(write, true, parts)),
     );
   }
 
@@ -72,10 +87,18 @@ export class CommandRunner {
     return configuration !== undefined && levelOf(configuration) < REDIS_LEVEL;
   }
 
-  run(steps: readonly Step[], { protocol, caller, isGone }: RunOptions, done: Done): void {
-    const sent = { steps, protocol, caller: caller as Caller, isGone, done };
-    if (onlyReads(sent)) this.#send(runOf(sent, false));
+  run(all: readonly Step[], { protocol, caller, isGone, late }: RunOptions, done: Done): void {
+    const end = this.#fatal === undefined ? -1 : all.findIndex((step) => this.#fatal!.has(step));
+    const steps = end < 0 ? all : all.slice(0, end);
+    const sent = { steps, protocol, caller: caller as Caller, isGone, late, done };
+    if (end === 0) done([TWO_LEADERS]);
+    else if (onlyReads(sent)) this.#send(this.#runOf(sent, false));
     else this.#groups.add(sent);
+  }
+
+  /** Stops asking for the outcomes of calls that have failed. */
+  close(): void {
+    this.#isClosed = true;
   }
 
   #attempt(run: Run): void {
@@ -96,12 +119,20 @@ export class CommandRunner {
 
   #send(run: Run): void {
     // Only a retry tells what a step of unknown outcome has popped.
-    if (run.doubt === undefined && run.isGone?.()) {
+    if (run.failedAt !== undefined && run.doubt === undefined && run.isGone?.()) {
       this.#giveUp(run, unavailable('the client has left'));
       return;
     }
+    const { commands, consensus } = this.#components;
+    const term = consensus()?.raft.core.term ?? 0;
+    if (run.doubt === undefined) run.term = term;
+    const running = run.doubt && run.call && commands.running.find(run.call, run.term);
+    if (running !== undefined && running.term < term) {
+      void this.#withhold(run, run.steps[running.step]!);
+      return;
+    }
     try {
-      this.#components.commands.run(this.isOutdated ? basicPartOf(run) : run, (error, result) => {
+      commands.run(this.isOutdated ? basicPartOf(run) : run, (error, result) => {
         if (error === undefined) this.#succeed(run, result!);
         else this.#fail(run, error);
       });
@@ -132,7 +163,9 @@ export class CommandRunner {
     if (run.parts !== undefined && run.doubt === undefined) {
       // The error may be that of one client, and must not fail the others.
       this.#release(run, hasEnded);
-      for (const part of run.parts) this.#attempt(runOf(part, true));
+      const now = this.#components.clock.now();
+      for (const part of run.parts)
+        this.#attempt({ ...this.#runOf(part, true), failedAt: now, ledAt: now });
       return;
     }
     if (!hasSlot || run.isRetry || !(hasEnded || isWithoutSlot(error))) {
@@ -159,9 +192,67 @@ export class CommandRunner {
 
   /** An error that lasts may be that of the first step alone, so the others get their own attempt. */
   #giveUp(run: Run, error: DleError): void {
-    this.#release(run, error.code === 'DLE_SESSION_ENDED');
+    const hasEnded = error.code === 'DLE_SESSION_ENDED';
+    if (run.doubt && run.call && !hasEnded && run.steps.some(isPop)) this.#reportLate(run);
+    else this.#release(run, hasEnded);
     const reply = errorReply(run.doubt ?? error);
     run.done(run.doubt !== undefined || isPassing(error) ? run.steps.map(() => reply) : [reply]);
+  }
+
+  /** Ends a call whose step `fatal` would go to a third leader. Its other steps are sent again. */
+  async #withhold(run: Run, fatal: Step): Promise<void> {
+    const waitMs = WAIT_TIMEOUTS * this.#components.commands.electionTimeoutMs;
+    const replies = await this.#outcomeOf(run, waitMs, RETRY_MS);
+    if (replies === undefined) {
+      this.#giveUp(run, run.doubt!);
+      return;
+    }
+    this.#fatal ??= new WeakSet();
+    this.#fatal.add(fatal);
+    this.#release(run);
+    run.done(replies);
+  }
+
+  /** The clients get an error now. The slot still tells what their pops have taken. */
+  #reportLate(run: Run): void {
+    const outcome = this.#outcomeOf(run, SESSION_TTL_MS, 10 * RETRY_MS);
+    void outcome.then(() => this.#release(run));
+    let end = 0;
+    for (const { steps, caller, late } of run.parts ?? [run]) {
+      const start = end;
+      end += steps.length;
+      const own = outcome.then((replies) => replies?.slice(start, start + steps.length));
+      if (steps.some(isPop)) late?.(steps, caller, own);
+    }
+  }
+
+  /**
+   * Makes sure that a call takes no effect from now on. Resolves with the replies of the steps
+   * that have taken effect, or with undefined if no leader has told that within `waitMs`.
+   */
+  async #outcomeOf(
+    run: Run,
+    waitMs: number,
+    backoffMs: number,
+  ): Promise<readonly Uint8Array[] | undefined> {
+    const { clock, commands } = this.#components;
+    const deadline = clock.now() + waitMs;
+    const fence = { ...run, steps: [FENCE], isRetry: true, from: undefined };
+    const ask = (): Promise<StepsResult> =>
+      new Promise((resolve, reject) =>
+        commands.run(fence, (error, result) => (error ? reject(error) : resolve(result!))),
+      );
+    while (clock.now() < deadline && !this.#isClosed) {
+      try {
+        // The first reply may be that of the fence itself. The second one is what the slot holds.
+        await ask();
+        return (await ask()).replies;
+      } catch (thrown) {
+        if (!isPassing(DleError.from(thrown))) break;
+        await sleep(clock, backoffMs);
+      }
+    }
+    return undefined;
   }
 
   #release(run: Run, hasEnded?: boolean): void {
@@ -175,28 +266,31 @@ export class CommandRunner {
     const configuration = this.#components.consensus()?.raft.core.configuration;
     return levelOf(configuration?.configuration) >= REDIS_LEVEL;
   }
-}
 
-function runOf(
-  { steps, protocol, caller, isGone, done }: RedisWrite,
-  wantsSlot: boolean,
-  parts?: readonly RedisWrite[],
-): Run {
-  return {
-    steps,
-    protocol,
-    caller,
-    call: undefined,
-    isRetry: false,
-    from: undefined,
-    wantsSlot,
-    failedAt: undefined,
-    ledAt: 0,
-    doubt: undefined,
-    done,
-    isGone,
-    parts,
-  };
+  #runOf(
+    { steps, protocol, caller, isGone, late, done }: RedisWrite,
+    wantsSlot: boolean,
+    parts?: readonly RedisWrite[],
+  ): Run {
+    return {
+      steps,
+      protocol,
+      caller,
+      call: undefined,
+      isRetry: false,
+      from: undefined,
+      wantsSlot,
+      failedAt: undefined,
+      ledAt: 0,
+      doubt: undefined,
+      term: 0,
+      countSubscribers: this.#components.commands.countSubscribers,
+      done,
+      isGone,
+      late,
+      parts,
+    };
+  }
 }
 
 /** Returns the first steps, as far as any leader can run them. @throws DleError if there are none */

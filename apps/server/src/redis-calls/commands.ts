@@ -1,5 +1,5 @@
 import { concatBytes, DleError } from '@dle/common';
-import { type Answer, DeferredAnswer } from '@dle/net';
+import { type Answer, type Control, DeferredAnswer, type Rpc } from '@dle/net';
 import {
   type CommandsRequest,
   commandsResult,
@@ -20,7 +20,7 @@ import { waitForReadIndex } from '../consensus/read-index.js';
 import type { Keyspace } from '../coordination/keyspace.js';
 import { LONG_STEP_TIMEOUTS } from '../coordination/long-steps.js';
 import { readReplies, readSteps, writeReplies, writeSteps } from '../redis-steps/encoding.js';
-import { RedisKeyspace } from '../redis-steps/redis-keyspace.js';
+import { NEEDS_LEADER, RedisKeyspace } from '../redis-steps/redis-keyspace.js';
 import {
   type Run,
   runSteps,
@@ -37,18 +37,26 @@ import { isUnreadable } from '../state/latest-state.js';
 import { databaseKey } from '../state/system-keys.js';
 import type { Leave } from '../waiting/large-writes.js';
 import { RedisListings } from './listings.js';
+import { RUNNING, RunningSteps, reportTo } from './running-steps.js';
+import { SharedSubscribers, SUBSCRIBERS } from './shared-subscribers.js';
 
 /** Runs the commands of Redis clients: reads at this node, and everything else at the leader. */
 export class Commands implements MemberCommands {
   /** Undefined if this node has no port for Redis clients. */
   port: Pick<RedisPort, 'answerInTurns'> | undefined;
   readonly electionTimeoutMs: number;
+  readonly running: RunningSteps = new RunningSteps();
+  readonly subscribers: SharedSubscribers;
+  readonly countSubscribers: StepsCall['countSubscribers'] = (channel, isSharded, spend) =>
+    this.subscribers.count(channel, isSharded, spend);
   readonly #components: ApiParts;
   readonly #listings: RedisListings;
 
   constructor(components: ApiParts) {
     this.#components = components;
     this.electionTimeoutMs = components.electionTimeoutMs;
+    const { clock, runningConsensus: consensus } = components;
+    this.subscribers = new SharedSubscribers({ clock, consensus });
     this.#listings = new RedisListings(components);
   }
 
@@ -72,7 +80,7 @@ export class Commands implements MemberCommands {
   }
 
   /** Runs commands that another member has forwarded to this one, as the leader. */
-  answer(request: CommandsRequest, caller: Caller): DeferredAnswer {
+  answer(request: CommandsRequest, caller: Caller, node: number | undefined): DeferredAnswer {
     const { raw, resp3, call, repeated: isRetry = false, from } = request;
     const later = new DeferredAnswer();
     const [steps, protocol] = [readSteps(raw), resp3 ? 3 : 2] as const;
@@ -80,9 +88,17 @@ export class Commands implements MemberCommands {
       if (error !== undefined) this.#components.responder.fail(later, error);
       else later.answer(commandsResult(writeReplies(result!.replies), result!.rest));
     };
-    const { writeParts } = this.#consensus().coordinator;
-    writeAtLeader({ steps, protocol, caller, call, isRetry, from }, writeParts, settle);
+    const consensus = this.#consensus();
+    const running = isRetry && call && node ? reportTo(consensus, node, call, steps) : undefined;
+    const { countSubscribers } = this;
+    const whole = { steps, protocol, caller, call, isRetry, from, countSubscribers, running };
+    writeAtLeader(whole, consensus.coordinator.writeParts, settle);
     return later;
+  }
+
+  hear(control: Control, raw: Uint8Array, rpc: Rpc): Answer | undefined {
+    if (control.op === RUNNING) this.running.hear(control);
+    return control.op === SUBSCRIBERS ? this.subscribers.hear(raw, rpc) : undefined;
   }
 
   /** Answers the port of another member. */
@@ -176,6 +192,10 @@ export class Commands implements MemberCommands {
     const { raft } = consensus;
     const fail = (thrown: unknown): void => {
       const error = DleError.from(thrown);
+      if (error === NEEDS_LEADER) {
+        this.#write(consensus, call, settle);
+        return;
+      }
       if (raft.isLeader || !isUnreadable(error)) {
         settle(error);
         return;

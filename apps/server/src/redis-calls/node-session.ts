@@ -4,7 +4,7 @@ import type { Caller } from '../access/access.js';
 import type { Commands } from './commands.js';
 
 /** The time to live of a session of a node, in milliseconds. Nothing keeps it alive. */
-const TTL_MS = 120_000;
+export const SESSION_TTL_MS = 120_000;
 /** New calls use a session for this time. The rest of its life is for their retries. */
 const USED_MS = 60_000;
 
@@ -82,7 +82,7 @@ export class NodeSession {
     const askedAt = clock.now();
     this.#isOpening = true;
     try {
-      this.#id = await commands.openSession(TTL_MS, random.nextUint32(), caller);
+      this.#id = await commands.openSession(SESSION_TTL_MS, random.nextUint32(), caller);
       [this.#usedUntil, this.#free, this.#unused] = [askedAt + USED_MS, [], 0];
     } catch (thrown) {
       const error = DleError.from(thrown);

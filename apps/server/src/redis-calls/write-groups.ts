@@ -1,5 +1,5 @@
 import { type Clock, equalBytes } from '@dle/common';
-import type { Protocol, Step } from '@dle/redis';
+import type { Protocol, RunOptions, Step } from '@dle/redis';
 import { isOnMembers, visitKeys } from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';
 import { LARGE_WRITE_BYTES } from '../waiting/large-writes.js';
@@ -16,8 +16,9 @@ export interface RedisWrite {
   readonly steps: readonly Step[];
   readonly protocol: Protocol;
   readonly caller: Caller;
-  /** See `RunOptions`. A group has none. */
-  readonly isGone?: (() => boolean) | undefined;
+  /** See `RunOptions`. A group has neither. */
+  readonly isGone?: RunOptions['isGone'];
+  readonly late?: RunOptions['late'];
   readonly done: (replies: readonly Uint8Array[]) => void;
 }
 

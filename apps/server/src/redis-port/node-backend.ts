@@ -1,6 +1,6 @@
 import { type Clock, DleError, type Logger } from '@dle/common';
 import { type Address, type Admission, parseAddress } from '@dle/net';
-import type { Backend, Command, Endpoint, Watch } from '@dle/redis';
+import type { Backend, Command, Endpoint, TopicKind, Watch } from '@dle/redis';
 import type { Access, Caller, ReadableState } from '../access/access.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { waitForReadIndex } from '../consensus/read-index.js';
@@ -13,6 +13,7 @@ import {
 } from '../redis-calls/command-runner.js';
 import type { Commands } from '../redis-calls/commands.js';
 import { unavailable, upgradeNotFinished } from '../shared/errors.js';
+import { LARGE_STEPS_LEVEL, levelOf } from '../shared/level.js';
 import { databaseKey, EVENT_FLAGS_KEY } from '../state/system-keys.js';
 import { ObservedKeys } from './observed-keys.js';
 import { PeerQuestions } from './peer-questions.js';
@@ -116,6 +117,23 @@ export class NodeBackend implements Backend {
       // The token is revoked, or its record cannot be read.
     }
     return mayRead;
+  }
+
+  get hasClock(): boolean {
+    const configuration = this.#components.consensus()?.raft.core.configuration?.configuration;
+    return levelOf(configuration) >= LARGE_STEPS_LEVEL;
+  }
+
+  countSubscriber(kind: TopicKind, name: string, by: number): void {
+    this.#components.commands.subscribers.change(kind, name, by);
+  }
+
+  whenCounted(): Promise<void> | undefined {
+    return this.#components.commands.subscribers.whenShared();
+  }
+
+  close(): void {
+    this.#runner.close();
   }
 
   ask(question: Command, node?: number): Promise<readonly Command[]> {

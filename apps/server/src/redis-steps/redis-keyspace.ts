@@ -1,4 +1,4 @@
-import { compareBytes, EMPTY_BYTES, prefixEnd, type Random } from '@dle/common';
+import { compareBytes, DleError, EMPTY_BYTES, prefixEnd, type Random } from '@dle/common';
 import { type KeyBounds, MAX_CALL_BYTES, MAX_CALL_KEYS } from '@dle/protocol';
 import {
   type Collection,
@@ -12,6 +12,7 @@ import {
   type StoredString,
 } from '@dle/redis';
 import type { Permissions } from '../access/permissions.js';
+import type { DayClock } from '../coordination/day-clock.js';
 import type { Keyspace } from '../coordination/keyspace.js';
 import type { KeyEvent } from '../state/key-events.js';
 import {
@@ -21,6 +22,7 @@ import {
   keyInDatabase,
   type StoredLifetime,
 } from '../state/system-keys.js';
+import { isNativeKey } from './native-keys.js';
 
 /**
  * The time of day at which a key was set to expire is reported as long as it differs by at most
@@ -32,6 +34,21 @@ const TOLERANCE_MS = 2_000;
 const MAX_CLEARED_BYTES = MAX_CALL_BYTES / 4;
 
 const ALL_KEYS: KeyBounds = { gte: EMPTY_BYTES, lt: undefined };
+
+/** Ends a step that has only read so far, and needs `LeaderParts` or has to store a script. */
+export const NEEDS_LEADER: DleError = new DleError('DLE_NOT_LEADER', 'the step needs the leader', {
+  retryable: true,
+});
+
+/** What steps have only in the leader's order of writes. */
+export interface LeaderParts {
+  readonly dayClock: DayClock;
+  readonly countSubscribers: (
+    channel: Uint8Array,
+    isSharded: boolean,
+    spend: (work: number) => void,
+  ) => number;
+}
 
 interface LivingString extends StoredString {
   readonly lifetime: StoredLifetime | undefined;
@@ -47,12 +64,19 @@ export class RedisKeyspace implements CommandKeyspace, CollectionStore {
   clearsFrom: Uint8Array | undefined;
   readonly #permissions: Permissions | undefined;
   readonly #random: Random;
+  readonly #leader: LeaderParts | undefined;
   #now: number | undefined;
   #messages: StepMessages | undefined;
 
   /** A role has the same permissions in all databases. */
-  constructor(keys: Keyspace, permissions: Permissions | undefined, random: Random) {
+  constructor(
+    keys: Keyspace,
+    permissions: Permissions | undefined,
+    random: Random,
+    leader?: LeaderParts,
+  ) {
     this.keys = keys;
+    this.#leader = leader;
     this.#permissions = permissions;
     this.#random = random;
     keys.hasDatabases = true;
@@ -61,6 +85,10 @@ export class RedisKeyspace implements CommandKeyspace, CollectionStore {
   get now(): number {
     this.#now ??= this.keys.timeOfDay;
     return this.#now;
+  }
+
+  microseconds(): number {
+    return this.#leaderParts.dayClock.read();
   }
 
   get keepsOldFormats(): boolean {
@@ -128,8 +156,10 @@ export class RedisKeyspace implements CommandKeyspace, CollectionStore {
     return this.keys.count(this.database);
   }
 
+  /** Cache libraries send `FLUSHDB`, so it leaves the queues and machines. */
   clear(): void {
-    this.#clear(databaseRanges(this.database, ALL_KEYS));
+    const read = (key: Uint8Array): Uint8Array | undefined => this.keys.get(key)?.value;
+    this.#clear(databaseRanges(this.database, ALL_KEYS), (key) => isNativeKey(key, read));
   }
 
   clearAll(): void {
@@ -149,12 +179,18 @@ export class RedisKeyspace implements CommandKeyspace, CollectionStore {
   }
 
   script(sha: string): Uint8Array | undefined {
-    return this.keys.scripts.get(sha);
+    const source = this.keys.scripts.get(sha);
+    // A leader of 0.2.0 has the sources of `EVAL_RO` in its memory.
+    if (source === undefined && this.#leader === undefined) throw NEEDS_LEADER;
+    return source;
   }
 
   /** Every role may add scripts. What a script does is checked as the commands of its caller. */
-  putScript(sha: string, source: Uint8Array, isLoaded: boolean): boolean {
-    if (!this.keys.scripts.put(sha, source, isLoaded)) return false;
+  putScript(sha: string, source: Uint8Array, isLoaded: boolean, isStored: boolean): boolean {
+    const { scripts } = this.keys;
+    if (!isLoaded && !scripts.needsPut(sha, source, isStored)) return isStored;
+    if (this.#leader === undefined) throw NEEDS_LEADER;
+    if (!scripts.put(sha, source, isLoaded)) return false;
     this.keys.noteChange(source.length);
     return true;
   }
@@ -165,9 +201,15 @@ export class RedisKeyspace implements CommandKeyspace, CollectionStore {
     this.keys.noteChange(0);
   }
 
-  publish(channel: Uint8Array, message: Uint8Array, isSharded: boolean): void {
+  publish(channel: Uint8Array, message: Uint8Array, isSharded: boolean): number {
     this.#messages ??= new StepMessages();
     this.#messages.add(channel, message, isSharded);
+    return this.#leaderParts.countSubscribers(channel, isSharded, (work) => this.spend(work));
+  }
+
+  get #leaderParts(): LeaderParts {
+    if (this.#leader === undefined) throw NEEDS_LEADER;
+    return this.#leader;
   }
 
   #storedKey(access: 'read' | 'write', key: Uint8Array): Uint8Array {
@@ -181,7 +223,7 @@ export class RedisKeyspace implements CommandKeyspace, CollectionStore {
     return this.keys.exactlyAfter(expiresAt - this.now, expiresAt);
   }
 
-  #clear(ranges: readonly KeyBounds[]): void {
+  #clear(ranges: readonly KeyBounds[], stays?: (key: Uint8Array) => boolean): void {
     this.#permissions?.requireRange('write', ALL_KEYS);
     const from = this.clearsFrom ?? EMPTY_BYTES;
     const rest = ranges
@@ -191,7 +233,7 @@ export class RedisKeyspace implements CommandKeyspace, CollectionStore {
     let [count, bytes] = [0, 0];
     while (count < Math.min(listed.length, MAX_CALL_KEYS) && bytes < MAX_CLEARED_BYTES) {
       const key = listed[count++]!;
-      this.keys.deleteListed(key);
+      if (stays?.(key) !== true) this.keys.deleteListed(key);
       bytes += key.length;
     }
     this.clearsFrom = listed[count];

@@ -18,7 +18,7 @@ import { keepBytes, type Slot, slotOf } from '../coordination/slots.js';
 import { type Batch, EntryDraft, type Write } from '../state/batch.js';
 import { isUnreadable, type LatestState } from '../state/latest-state.js';
 import { joinReplies, readReplies } from './encoding.js';
-import { RedisKeyspace } from './redis-keyspace.js';
+import { type LeaderParts, RedisKeyspace } from './redis-keyspace.js';
 import { watchedBy } from './watched-keys.js';
 
 /** An entry gets no further step when it changes so many bytes or keys. */
@@ -46,6 +46,9 @@ export interface StepsCall {
   readonly isRetry: boolean;
   /** The key from which the first step, a `FLUSHALL`, goes on. */
   readonly from: Uint8Array | undefined;
+  readonly countSubscribers: LeaderParts['countSubscribers'];
+  /** Called at the leader before each step, and with undefined after the last: see `RunningSteps`. */
+  readonly running?: ((step: number | undefined) => void) | undefined;
 }
 
 export interface StepsResult {
@@ -75,7 +78,7 @@ export interface Run extends StepsResult {
  * @throws DleError if the first step should be tried again, or at another node
  */
 export function runSteps(
-  call: Pick<StepsCall, 'steps' | 'protocol' | 'call' | 'from'>,
+  call: Pick<StepsCall, 'steps' | 'protocol' | 'call' | 'from' | 'running'>,
   begin: () => RedisKeyspace,
   state?: LatestState,
 ): Run {
@@ -92,6 +95,7 @@ export function runSteps(
     if (call.call !== undefined && bytes > MAX_EARLIER_REPLY_BYTES && !isReadOnly(step)) break;
     const hasSecondAttempt = !isBasic(step);
     keys.work.beginStep(hasSecondAttempt);
+    call.running?.(at);
     let reply: Uint8Array;
     try {
       const isAborted = state !== undefined && hasChanged(step, state, keys);
@@ -168,8 +172,13 @@ class StepsWrite implements Write {
       return;
     }
     if (slot?.isNew === true) this.#components.sessions.checkSlotLimit();
-    if (!caller.isChecked) this.#run(batch, slot, undefined);
-    else caller.check(batch.state, (permissions) => this.#run(batch, slot, permissions));
+    caller.requireWaiting();
+    try {
+      if (!caller.isChecked) this.#run(batch, slot, undefined);
+      else caller.check(batch.state, (permissions) => this.#run(batch, slot, permissions));
+    } finally {
+      this.#call.running?.(undefined);
+    }
   }
 
   settle(error: DleError | undefined): void {
@@ -194,18 +203,21 @@ class StepsWrite implements Write {
   #run(batch: Batch, slot: Slot | undefined, permissions: Permissions | undefined): void {
     const { keyspaceOf, sessions, random, maxStepKeys = MAX_CALL_KEYS } = this.#components;
     const { state } = batch;
+    const { dayClock } = this.#components;
+    const leader = { dayClock, countSubscribers: this.#call.countSubscribers };
     const begin = (): RedisKeyspace => {
       const keys = keyspaceOf(state);
       if (batch.isDiskFull) keys.scripts.isDiskFull = true;
       if (this.#turn !== undefined) keys.work.allow(this.#turn.remainingMs());
       keys.maxKeys = this.#turn === undefined ? maxStepKeys : MAX_LONG_KEYS;
-      return new RedisKeyspace(keys, permissions, random);
+      return new RedisKeyspace(keys, permissions, random, leader);
     };
     let run = this.#refusal ? refused(this.#refusal) : runSteps(this.#call, begin, state);
     this.#result = undefined;
     if (run.mayBeLong === true && this.#turn === undefined) return;
     let draft = new EntryDraft();
     try {
+      if (run.keyspace?.keepsOldFormats === false) dayClock.reserve(batch);
       run.keyspace?.keys.deleteExpired(batch);
       run.keyspace?.keys.write(batch, draft, run.keyspace.events);
     } catch (thrown) {

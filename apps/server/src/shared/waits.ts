@@ -27,6 +27,8 @@ export interface Waits {
   readonly answerMs: number;
   /** A forwarded request waits for its answer. An election or a flush takes less. */
   readonly forwardMs: number;
+  /** The leader may begin a forwarded write after its node has last said that it waits for it. */
+  readonly leaseMs: number;
   /** A write waits for a leader that cannot commit anything. */
   readonly commitMs: number;
 }
@@ -39,6 +41,7 @@ export function waitsOf({ electionTimeoutMs, stepTimeoutMs }: WaitSettings): Wai
     cutOffMs: 6 * electionTimeoutMs,
     answerMs: Math.max(1_500, 3 * electionTimeoutMs),
     forwardMs: Math.max(5_000, 10 * electionTimeoutMs),
+    leaseMs: Math.max(1_000, 2 * electionTimeoutMs),
     commitMs: 5_000,
   };
 }

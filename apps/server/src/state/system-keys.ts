@@ -7,7 +7,7 @@ import {
   toBytes,
   writeUint64,
 } from '@dle/common';
-import { latin1, pooledBytes } from '@dle/common/internal';
+import { pooledBytes } from '@dle/common/internal';
 import { type KeyBounds, SESSION_ID_BYTES } from '@dle/protocol';
 import { DATABASES } from '@dle/redis';
 
@@ -68,6 +68,7 @@ const LOGOUTS: Uint8Array = tag('u');
 const PAGE: Uint8Array = tag('p');
 const DROPPED_COLLECTION: Uint8Array = tag('z');
 const SCRIPT: Uint8Array = tag('y');
+const SCRIPT_AGE: Uint8Array = tag('v');
 /** The keys of the Redis databases 1 to 15 have their number in place of a letter. */
 const DATABASE_TAGS = Array.from({ length: DATABASES }, (_, at) => tag(String.fromCharCode(at)));
 const TAG_BYTES = SESSION.length;
@@ -78,6 +79,8 @@ const SLOT_NUMBER = new Uint8Array(2);
 
 /** The newest stamp of the cluster clock, in milliseconds. */
 export const CLOCK_KEY: Uint8Array = tag('c');
+/** No Redis client has read a later time than this, in microseconds since 1970. */
+export const TIME_LIMIT_KEY: Uint8Array = tag('w');
 /** Never stored. An entry that deletes this key changes nothing. */
 export const NOOP_KEY: Uint8Array = tag('n');
 
@@ -105,6 +108,7 @@ export const OWNED_KEYS: KeyBounds = prefixRange(OWNED);
 /** Keys of the deleted collections that still have pages. */
 export const DROPPED: KeyBounds & { readonly lt: Uint8Array } = prefixRange(DROPPED_COLLECTION);
 export const SCRIPTS: KeyBounds = prefixRange(SCRIPT);
+export const SCRIPT_AGES: KeyBounds = prefixRange(SCRIPT_AGE);
 /** The keys of all Redis databases but 0. */
 export const DATABASE_KEYS: KeyBounds = {
   gte: DATABASE_TAGS[1]!,
@@ -186,8 +190,9 @@ export function scriptKey(sha: string): Uint8Array {
   return joinKey(SCRIPT, Buffer.from(sha, 'latin1'));
 }
 
-export function scriptIn(key: Uint8Array): string {
-  return latin1(key.subarray(TAG_BYTES));
+/** `name`: the SHA-1 of a script, a place in the ring of `StoredScripts`, or empty. */
+export function scriptAgeKey(name: string): Uint8Array {
+  return joinKey(SCRIPT_AGE, Buffer.from(name, 'latin1'));
 }
 
 export function sessionKey(session: Uint8Array): Uint8Array {

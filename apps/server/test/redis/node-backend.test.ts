@@ -7,6 +7,7 @@ import type { Peer } from '../../src/peers/peer.js';
 import { KeyChanges } from '../../src/redis-port/key-changes.js';
 import { NodeBackend, type NodeBackendComponents } from '../../src/redis-port/node-backend.js';
 import { PeerQuestions } from '../../src/redis-port/peer-questions.js';
+import { ANONYMOUS } from '../support/anonymous-caller.js';
 import { VirtualCluster } from '../support/virtual-cluster.js';
 
 onVirtualTime();
@@ -72,7 +73,7 @@ it('the port is told of the events that a snapshot has replaced, and gets the la
   const id = ((await cluster.leader()) % 3) + 1;
   const leader = cluster.node(await cluster.leader()).internals.consensus!;
   await new Promise((settle) => {
-    const caller = { isChecked: false, check: () => {}, authorize: () => {} } as never;
+    const caller = ANONYMOUS;
     const request = { op: 'eventFlags', flags: 'EA', forwarded: false } as const;
     leader.coordinator.store(request, caller, settle);
   });

@@ -38,7 +38,7 @@ it('the writes of a script are one entry, and a script that only reads makes non
   const { applied } = cluster.node(1).status();
   expect(await redis.eval(reading, 0)).toEqual(['1']);
   expect(await redis.evalsha(shaOf(reading), 0)).toEqual(['1']);
-  expect(await redis.eval_ro('return 5', 0)).toBe(5);
+  expect(await redis.eval_ro(reading, 0)).toEqual(['1']);
   expect(cluster.node(1).status().applied).toBe(applied);
 });
 
@@ -80,7 +80,7 @@ it('an application that makes a new source for each EVAL leaves room for SCRIPT 
   for (let at = 0; at < 4_100; at++) pipeline.eval(`return ${at}`, 0);
   await pipeline.exec();
   expect(await redis.eval('return -1', 0)).toBe(-1);
-  expect(await redis.script('EXISTS', shaOf('return 0'), shaOf('return -1'))).toEqual([1, 0]);
+  expect(await redis.script('EXISTS', shaOf('return 0'), shaOf('return -1'))).toEqual([0, 1]);
   expect(await redis.script('LOAD', COUNT)).toBe(shaOf(COUNT));
   expect(await redis.evalsha(shaOf(COUNT), 1, 'n')).toBe(1);
 });

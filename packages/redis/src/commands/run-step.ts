@@ -24,6 +24,7 @@ import { SORTED_SET_COMMANDS } from './sorted-sets/commands.js';
 import { STREAM_COMMANDS } from './streams/commands.js';
 import { STRING_COMMANDS } from './strings.js';
 import { CommandTable } from './table.js';
+import { TIME_COMMAND } from './time.js';
 import { wordsWhenWoken } from './woken.js';
 
 /** The commands that the leader of any release can run. */
@@ -50,6 +51,7 @@ const MEMBER_COMMANDS = new CommandTable([
 export const KEY_COMMANDS: CommandTable<KeyCommand> = new CommandTable([
   ...BASIC_COMMANDS.rows,
   SELECT_COMMAND,
+  TIME_COMMAND,
   ...BIT_COMMANDS,
   LCS_COMMAND,
   ...MEMBER_COMMANDS.rows,

@@ -21,6 +21,7 @@ import { Refusal, unsupported } from './access.js';
 import { hasArity, type KeyCommand, NO_KEYS, read, write } from './command.js';
 import { SCAN_START } from './scan.js';
 import { CommandTable } from './table.js';
+import { TIME_COMMAND, timeIn } from './time.js';
 
 /** The flag of the commands on keys that a script must not call. */
 export const NOT_IN_SCRIPT = 'noscript';
@@ -42,7 +43,6 @@ const CONNECTION_COMMANDS =
 const PORT_COMMANDS = new CommandTable<KeyCommand>([
   read('ping', -1, NO_KEYS, ping),
   read('echo', 2, NO_KEYS, (words) => bulkReply(words[1]!)),
-  read('time', 1, NO_KEYS, time),
   read('info', -1, NO_KEYS, (_words, _keyspace, protocol) => verbatimReply(INFO, protocol)),
   write('publish', 3, NO_KEYS, (words, keyspace) => publish(words, keyspace, false)),
   write('spublish', 3, NO_KEYS, (words, keyspace) => publish(words, keyspace, true)),
@@ -60,6 +60,8 @@ export class ScriptCalls implements ScriptHost {
   readonly #commands: CommandTable<KeyCommand>;
   readonly #keyspace: Keyspace;
   readonly #mayWrite: boolean;
+  /** The time stands still: some scripts take the seconds and the microseconds from two calls. */
+  #time: Uint8Array | undefined;
 
   constructor(commands: CommandTable<KeyCommand>, keyspace: Keyspace, mayWrite: boolean) {
     this.#commands = commands;
@@ -76,6 +78,7 @@ export class ScriptCalls implements ScriptHost {
     if (refusal !== undefined) return refusal;
     if (command.isWrite && !this.#mayWrite) return READ_ONLY;
     try {
+      if (command === TIME_COMMAND) return this.#readTime();
       if (command.hasCursor) return this.#scan(command, words);
       return command.run(words, this.#keyspace, this.protocol);
     } catch (thrown) {
@@ -86,6 +89,11 @@ export class ScriptCalls implements ScriptHost {
 
   allows(words: Command): boolean | undefined {
     return this.#find(words) && true;
+  }
+
+  #readTime(): Uint8Array {
+    this.#time ??= timeIn(this.#keyspace);
+    return this.#time;
   }
 
   #find(words: Command): KeyCommand | undefined {
@@ -121,14 +129,7 @@ function ping(words: Command): Uint8Array {
   return words.length === 1 ? PONG : bulkReply(words[1]!);
 }
 
-function time(_words: Command, { now }: Keyspace): Uint8Array {
-  const parts = [Math.floor(now / 1_000), Math.floor((now % 1_000) * 1_000)];
-  return arrayReply(parts.map((part) => textReply(`${part}`)));
-}
-
-/** The message leaves after the commit, so the script cannot learn how many clients get it. */
 function publish(words: Command, keyspace: Keyspace, isSharded: boolean): Uint8Array {
   if (keyspace.publish === undefined) throw unsupported('messages from scripts');
-  keyspace.publish(words[1]!, words[2]!, isSharded);
-  return integerReply(0);
+  return integerReply(keyspace.publish(words[1]!, words[2]!, isSharded) ?? 0);
 }

@@ -33,11 +33,9 @@ const NOT_BUSY = errorMessage('NOTBUSY No scripts in execution right now.');
 
 /** Compiled scripts by their SHA-1. Only the keyspace says whether a script exists. */
 const compiled = new BoundedCache<Script>(64 * 1024 * 1024);
-/** The sources that `EVAL_RO` has run at this node: it cannot store them in the keyspace. */
-const unstored = new BoundedCache<Uint8Array>(4 * 1024 * 1024);
 
 /** Finds the script that a word stands for. @throws Refusal */
-type Find = (word: Uint8Array, keyspace: Keyspace, isReadOnly: boolean) => Script;
+type Find = (word: Uint8Array, keyspace: Keyspace) => Script;
 
 /** Returns `EVAL` and its kind. `commands` returns the commands on keys, which scripts call. */
 export function scriptCommands(commands: () => CommandTable<KeyCommand>): readonly KeyCommand[] {
@@ -48,7 +46,7 @@ export function scriptCommands(commands: () => CommandTable<KeyCommand>): readon
       if (Number.isNaN(count)) return NOT_AN_INTEGER;
       if (count > words.length - 3) return TOO_MANY_KEYS;
       if (count < 0) return NEGATIVE_KEYS;
-      const script = find(words[1]!, keyspace, isReadOnly);
+      const script = find(words[1]!, keyspace);
       if (isReadOnly && script.writes === true) return WRITES;
       const host = new ScriptCalls(commands(), keyspace, script.writes ?? !isReadOnly);
       const [keys, args] = [words.slice(3, 3 + count), words.slice(3 + count)];
@@ -74,9 +72,8 @@ function stored(keyspace: Keyspace, sha: string): Uint8Array | undefined {
 
 /** Returns whether the keyspace has the script now. */
 function store(keyspace: Keyspace, sha: string, source: Uint8Array, isLoaded: boolean): boolean {
-  return (
-    stored(keyspace, sha) !== undefined || keyspace.putScript?.(sha, source, isLoaded) === true
-  );
+  const isStored = stored(keyspace, sha) !== undefined;
+  return keyspace.putScript?.(sha, source, isLoaded, isStored) ?? isStored;
 }
 
 /** @throws Refusal if the source is wrong */
@@ -92,21 +89,18 @@ function compile(source: Uint8Array, keyspace: Keyspace, knownSha?: string): Scr
 }
 
 /** A script that finds no room in the keyspace runs all the same. */
-function bySource(source: Uint8Array, keyspace: Keyspace, isReadOnly: boolean): Script {
+function bySource(source: Uint8Array, keyspace: Keyspace): Script {
   const script = compile(source, keyspace);
-  const { sha } = script;
-  if (!isReadOnly) store(keyspace, sha, source, false);
-  else if (unstored.get(sha) === undefined && stored(keyspace, sha) === undefined) {
-    unstored.set(sha, new Uint8Array(source), 256 + source.length);
-  }
+  store(keyspace, script.sha, source, false);
   return script;
 }
 
-function bySha(word: Uint8Array, keyspace: Keyspace, isReadOnly: boolean): Script {
+function bySha(word: Uint8Array, keyspace: Keyspace): Script {
   const sha = shaIn(word);
   if (sha === undefined) throw NO_SCRIPT;
-  const source = stored(keyspace, sha) ?? (isReadOnly ? unstored.get(sha) : undefined);
+  const source = stored(keyspace, sha);
   if (source === undefined) throw NO_SCRIPT;
+  keyspace.putScript?.(sha, source, false, true);
   return compile(source, keyspace, sha);
 }
 
@@ -144,7 +138,6 @@ function flush(words: Command, keyspace: Keyspace): Uint8Array {
   if (!isKnown || words.length > 3) return WRONG_FLUSH;
   if (keyspace.clearScripts === undefined) throw unsupported('scripts');
   keyspace.clearScripts();
-  unstored.clear();
   return OK;
 }
 

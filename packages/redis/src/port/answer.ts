@@ -1,6 +1,8 @@
+import { timeOfDay } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
 import type { Command } from '../backend.js';
 import { hasArity } from '../commands/command.js';
+import { TIME_COMMAND, timeReply } from '../commands/time.js';
 import {
   errorReply,
   TOO_LONG,
@@ -24,6 +26,7 @@ import {
   isKeyCommand,
   NO_AUTH,
   NOT_IN_TRANSACTION,
+  portCommand,
 } from './port-command.js';
 import { withCursor, withPosition } from './scan-positions.js';
 
@@ -32,6 +35,8 @@ const NOT_ALLOWED = errorMessage('ERR Command not allowed inside a transaction')
 const ABORTED = errorMessage(
   "EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command",
 );
+
+const OWN_TIME = portCommand('time', 1, () => timeReply(timeOfDay() * 1_000));
 
 /** These run at once, although a transaction has begun. */
 const UNQUEUED = new Set(['multi', 'exec', 'discard', 'watch', 'quit', 'reset']);
@@ -56,6 +61,7 @@ export function answer(words: Command, client: Client): Answer {
   if (words instanceof Dropped) return refuseDropped(words, client);
   let command = COMMANDS.find(words[0]!);
   if (command === undefined) return refuseUnknown(words, client);
+  if (command === TIME_COMMAND && client.port.backend.hasClock !== true) command = OWN_TIME;
   if (!hasArity(command, words)) {
     return command.name === 'exec' ? abort(client) : refuse(client, wrongArity(command.name));
   }

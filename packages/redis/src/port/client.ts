@@ -1,5 +1,5 @@
 import { type Clock, EMPTY_BYTES } from '@dle/common';
-import type { Backend, Caller, Command, Protocol, Step, Watch } from '../backend.js';
+import type { Backend, Caller, Command, Protocol, Step, TopicKind, Watch } from '../backend.js';
 import { hasMessages } from '../protocol/messages.js';
 import type { CommandKind, ConnectionMemory, PortHost } from './host.js';
 import { Names } from './names.js';
@@ -147,14 +147,19 @@ export class Client implements Subscriber {
     for (const watch of this.takeWatches()) watch.close();
   }
 
+  unsubscribe(kind: TopicKind, name: string): void {
+    if (!this[kind].delete(name)) return;
+    this.port.subscriptions[kind].delete(name, this);
+    this.port.backend.countSubscriber?.(kind, name, -1);
+  }
+
   /** Ends some subscriptions without a reply. Returns whether others are left. */
   unsubscribeSome(): boolean {
     let left = NAMES_AT_ONCE;
     for (const kind of ['channels', 'patterns', 'shardChannels'] as const) {
       for (const name of this[kind]) {
         if (left-- === 0) return true;
-        this.port.subscriptions[kind].delete(name, this);
-        this[kind].delete(name);
+        this.unsubscribe(kind, name);
       }
     }
     return false;

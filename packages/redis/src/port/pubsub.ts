@@ -80,12 +80,15 @@ function subscribeTo(kind: Kind, name: string): PortCommand['run'] {
       // The node may have hung up meanwhile. A confirmation would promise events that never come.
       if (client.isLeaving) return EMPTY_BYTES;
     }
-    return yield* confirmEach(client, topics, (word) => {
+    const change = (word: Uint8Array): Uint8Array => {
       const topic = latin1(word);
+      if (!client[kind].has(topic)) backend.countSubscriber?.(kind, topic, 1);
       client[kind].add(topic);
-      subscriptions.add(kind, topic, client);
       return subscriptionReply(name, kind, bulkReply(word), client);
-    });
+    };
+    return yield* confirmEach(client, topics, change, (word) =>
+      subscriptions.add(kind, latin1(word), client),
+    );
   }
   return (words, client) => {
     const topics = words.slice(1);
@@ -101,30 +104,39 @@ function unsubscribeFrom(kind: Kind, name: string): PortCommand['run'] {
     const topics = words.length > 1 ? words.slice(1) : client[kind];
     return yield* confirmEach<Uint8Array | string>(client, topics, (word) => {
       const topic = typeof word === 'string' ? word : latin1(word);
-      client[kind].delete(topic);
-      client.port.subscriptions[kind].delete(topic, client);
+      client.unsubscribe(kind, topic);
       return subscriptionReply(name, kind, bulkReply(bytesOf(topic)), client);
     });
   }
   return (words, client) => new Task(unsubscribe(words, client));
 }
 
-/** Confirms the changes before each pause, so that no message comes before its confirmation. */
+/**
+ * Confirms changes when scripts count them. `begin` starts the delivery just before that, so that
+ * no message comes before its confirmation.
+ */
 function* confirmEach<T>(
   client: Client,
   topics: Iterable<T>,
   change: (topic: T) => Uint8Array,
+  begin?: (topic: T) => void,
 ): TaskWork {
-  let replies: Uint8Array[] = [];
+  const part: T[] = [];
+  function* changePart(): TaskWork {
+    const replies = part.map(change);
+    const counted = client.port.backend.whenCounted?.();
+    if (counted !== undefined) yield counted;
+    for (const topic of part.splice(0)) begin?.(topic);
+    return joinReplies(replies);
+  }
   for (const topic of topics) {
-    if (replies.length === NAMES_AT_ONCE) {
-      client.push(joinReplies(replies));
-      replies = [];
+    if (part.length === NAMES_AT_ONCE) {
+      client.push(yield* changePart());
       yield;
     }
-    replies.push(change(topic));
+    part.push(topic);
   }
-  return confirm(joinReplies(replies), client);
+  return confirm(yield* changePart(), client);
 }
 
 /** Confirmations are sent like messages, also after `CLIENT REPLY OFF`. */

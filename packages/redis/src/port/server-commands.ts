@@ -1,4 +1,3 @@
-import { timeOfDay } from '@dle/common';
 import { VERSION as DLE_VERSION, latin1 } from '@dle/common/internal';
 import { type Backend, type Command, DATABASES } from '../backend.js';
 import { CommandTable } from '../commands/table.js';
@@ -27,7 +26,6 @@ const MASTER = 'master';
 export const SERVER_COMMANDS: readonly PortCommand[] = [
   portCommand('info', -1, info),
   portCommand('wait', 3, waitForReplicas),
-  portCommand('time', 1, time),
   portCommand('role', 1, () => arrayReply([textReply(MASTER), integerReply(0), EMPTY_ARRAY])),
   portCommand('cluster', -2, () => NO_CLUSTER),
   portCommand('readonly', 1, () => NO_CLUSTER),
@@ -62,13 +60,6 @@ function waitForReplicas(words: Command, { port }: Client): Uint8Array {
   if (Number.isNaN(parseInteger(words[1]!))) return NOT_AN_INTEGER;
   if (Number.isNaN(timeoutMs)) return BAD_TIMEOUT;
   return timeoutMs < 0 ? NEGATIVE_TIMEOUT : integerReply(port.backend.replicas ?? 0);
-}
-
-function time(): Uint8Array {
-  const now = timeOfDay();
-  const seconds = Math.floor(now / 1_000);
-  const microseconds = (now % 1_000) * 1_000;
-  return arrayReply([textReply(`${seconds}`), textReply(`${microseconds}`)]);
 }
 
 function info(words: Command, client: Client): Later {

@@ -1,5 +1,11 @@
 import { latin1 } from '@dle/common/internal';
-import { type Backend, DATABASES, type KeyChange, type Protocol } from '../backend.js';
+import {
+  type Backend,
+  DATABASES,
+  type KeyChange,
+  type Protocol,
+  type TopicKind,
+} from '../backend.js';
 import { GlobMatch, globPrefix } from '../commands/glob.js';
 import { bulkReply, errorMessage, pushReply, textReply } from '../protocol/replies.js';
 import { includesEvent } from './event-flags.js';
@@ -7,8 +13,7 @@ import { Masters } from './masters.js';
 import { bytesOf } from './peer-request-words.js';
 import { matchInSlices, STEPS_PER_SLICE, type Turns, type Work, WorkQueue } from './work.js';
 
-/** Shard channels are channels with names of their own, which no pattern matches. */
-export type Kind = 'channels' | 'patterns' | 'shardChannels';
+export type Kind = TopicKind;
 
 /** Later messages wait while a pattern is matched, which can take the product of these lengths. */
 export const MAX_BYTES: Readonly<Record<Kind, number>> = {

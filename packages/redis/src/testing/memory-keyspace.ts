@@ -167,7 +167,7 @@ export class MemoryKeyspace implements Keyspace {
   }
 
   putScript(sha: string, source: Uint8Array): boolean {
-    this.#scripts.set(sha, Buffer.from(source));
+    if (!this.#scripts.has(sha)) this.#scripts.set(sha, Buffer.from(source));
     return true;
   }
 
@@ -175,7 +175,7 @@ export class MemoryKeyspace implements Keyspace {
     this.#scripts.clear();
   }
 
-  publish(channel: Uint8Array, message: Uint8Array, isSharded: boolean): void {
+  publish(channel: Uint8Array, message: Uint8Array, isSharded: boolean): undefined {
     this.#messages ??= new StepMessages();
     this.#messages.add(channel, message, isSharded);
   }

@@ -1,0 +1,110 @@
+import type { Clock, Random } from '@dle/common';
+import type { Control, Rpc } from '@dle/net';
+import { DEFAULT_RAFT_CONFIG } from '@dle/raft';
+import type { Consensus } from '../consensus/raft-runner.js';
+import type { Peer } from '../peers/peer.js';
+
+/*
+ * A network can deliver a forwarded write long after its node has reported a failure. So the leader
+ * begins such a write only under a lease, which the node renews while it waits for the answer. The
+ * end of a lease is a time on the monotonic clock of the leader, which the probe has read.
+ */
+
+/** The message that begins or renews a lease. */
+export const LEASE = 'lease';
+
+/** The speed of another member's clock, at the least. */
+const SLOWEST = 1 - DEFAULT_RAFT_CONFIG.maxClockDriftPercent / 100;
+
+export interface LeaseComponents {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly leaseMs: number;
+}
+
+/** The lease of the writes that this node forwards on one connection, in one term. */
+export class OwnLease {
+  readonly rpc: Rpc;
+  readonly term: number;
+  readonly #components: LeaseComponents;
+  readonly #raft: Consensus['raft'];
+  readonly #leader: Peer;
+  readonly #id: number;
+  #renewedAt = Number.NEGATIVE_INFINITY;
+  /** By the clock of this node. */
+  #endsAt = Number.NEGATIVE_INFINITY;
+
+  /** The probe must have read the clock of `leader`. */
+  constructor(components: LeaseComponents, raft: Consensus['raft'], leader: Peer, rpc: Rpc) {
+    this.rpc = rpc;
+    this.term = raft.core.term;
+    this.#components = components;
+    this.#raft = raft;
+    this.#leader = leader;
+    this.#id = components.random.nextUint32();
+  }
+
+  /** Whether no write under this lease can be ordered after a write that begins now. */
+  get isOver(): boolean {
+    const { term, leader } = this.#raft.core;
+    return this.#components.clock.now() > this.#endsAt || (term > this.term && leader !== 0);
+  }
+
+  /** Call it before each write. The message tells the leader whose lease the next requests have. */
+  begin(): void {
+    const { clock, leaseMs } = this.#components;
+    if (clock.now() - this.#renewedAt > leaseMs / 4) this.#send(this.rpc);
+  }
+
+  /** The lane of the writes may be full of large ones. */
+  renew(): void {
+    const rpc = this.#leader.rpc('control');
+    if (rpc !== undefined) this.#send(rpc);
+  }
+
+  #send(rpc: Rpc): void {
+    const { clock, leaseMs } = this.#components;
+    const { monotonic, receivedAt, usualRoundTripMs } = this.#leader.report!;
+    if (monotonic === undefined) return;
+    const now = clock.now();
+    const aheadMs = now - receivedAt + usualRoundTripMs + leaseMs;
+    this.#endsAt = Math.max(this.#endsAt, receivedAt + aheadMs / SLOWEST);
+    rpc.send({ op: LEASE, id: this.#id, term: this.term, until: monotonic + aheadMs });
+    if (rpc === this.rpc) this.#renewedAt = now;
+  }
+}
+
+interface Lease {
+  readonly id: unknown;
+  until: number;
+  readonly isValid: () => boolean;
+}
+
+/** The leases of the other members, at the leader. */
+export class MemberLeases {
+  readonly #clock: Clock;
+  readonly #term: () => number | undefined;
+  readonly #byConnection = new WeakMap<Rpc, Lease>();
+  /** The newest lease of each member. */
+  readonly #byMember = new Map<number | undefined, Lease>();
+
+  constructor(clock: Clock, term: () => number | undefined) {
+    this.#clock = clock;
+    this.#term = term;
+  }
+
+  /** Returns the test for the request that has just arrived. Older releases have no leases. */
+  of(rpc: Rpc): (() => boolean) | undefined {
+    return this.#byConnection.get(rpc)?.isValid;
+  }
+
+  hear({ id, term, until }: Control, rpc: Rpc): void {
+    const { node, lane } = rpc.hello;
+    const known = this.#byMember.get(node);
+    const isValid = (): boolean => this.#clock.now() <= lease.until && this.#term() === term;
+    const lease: Lease = known !== undefined && known.id === id ? known : { id, until: 0, isValid };
+    lease.until = lease === known ? Math.max(lease.until, Number(until)) : Number(until);
+    this.#byMember.set(node, lease);
+    if (lane === 'forward') this.#byConnection.set(rpc, lease);
+  }
+}

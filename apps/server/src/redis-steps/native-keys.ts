@@ -1,0 +1,44 @@
+import { latin1 } from '@dle/common/internal';
+
+/*
+ * The queues and machines of `@dle/client` have ordinary keys in database 0: see docs/format.md.
+ * A Redis client may have keys of its own that begin alike, so the whole form of a key counts.
+ */
+
+const POSITION = String.raw`\d{17}(\.\d+)?`;
+const OF_QUEUE = new RegExp(
+  String.raw`^queue/[^/]+/((ready|failed|held/.+)/${POSITION}|due/\d{16}(\.\d+)?|owner/(worker|timer)-.+)$`,
+  's',
+);
+const OF_MACHINE = /^machine\/[^/]+\/(log\/\d{16}\/\d{16}|part\/[^/]+\/\d+)$/;
+const JOB_ID = /^queue\/[^/]+\/id\//;
+const JOB_ID_VALUE = new RegExp(String.raw`^(${POSITION}|done \d+|)$`);
+const PAUSED = /^queue\/[^/]+\/paused$/;
+const MACHINE_FACT = /^(machine\/[^/]+\/)(id|unsaved|head)$/;
+const FACT_VALUES: Readonly<Record<string, RegExp>> = {
+  id: /^1$/,
+  unsaved: /^\d+$/,
+  head: /^\{.*"parts":/,
+};
+/** Longer values are no id of a job and no fact of a machine. */
+const MAX_VALUE_BYTES = 1_024;
+const [Q, M] = [113, 109];
+
+/** Whether a key belongs to a queue or a machine. `read` returns the value of a key. */
+export function isNativeKey(
+  key: Uint8Array,
+  read: (key: Uint8Array) => Uint8Array | undefined,
+): boolean {
+  if (key[0] !== Q && key[0] !== M) return false;
+  const name = latin1(key);
+  if (OF_QUEUE.test(name) || OF_MACHINE.test(name)) return true;
+  const holds = (key: Uint8Array, form: RegExp): boolean => {
+    const value = read(key);
+    return value !== undefined && value.length <= MAX_VALUE_BYTES && form.test(latin1(value));
+  };
+  if (JOB_ID.test(name)) return holds(key, JOB_ID_VALUE);
+  if (PAUSED.test(name)) return holds(key, /^$/);
+  const [, prefix, fact] = MACHINE_FACT.exec(name) ?? [];
+  if (fact === undefined || !holds(key, FACT_VALUES[fact]!)) return false;
+  return holds(Buffer.from(`${prefix}id`, 'latin1'), FACT_VALUES.id!);
+}

@@ -1,0 +1,75 @@
+import type { Command, Step } from '../backend.js';
+import { contentOf, splitArray } from '../protocol/split-array.js';
+import { isWord } from '../protocol/words.js';
+import { CommandTable } from './table.js';
+
+const COMMA = 44;
+const DOLLAR = 36;
+const DASH = 45;
+const STAR = 42;
+const TILDE = 126;
+
+interface Pop {
+  readonly name: string;
+  /** Whether the reply begins with the key. */
+  readonly namesKey: boolean;
+  /** Returns the command that puts `items` back. */
+  readonly undo: (key: Uint8Array, items: Command, words: Command) => Command;
+}
+
+const [LPUSH, RPUSH, SADD, ZADD, NX] = ['lpush', 'rpush', 'sadd', 'zadd', 'nx'].map((word) =>
+  Buffer.from(word),
+);
+
+const pushLeft: Pop['undo'] = (key, items) => [LPUSH!, key, ...items.toReversed()];
+const pushRight: Pop['undo'] = (key, items) => [RPUSH!, key, ...items.toReversed()];
+/** The side is the last word, or comes before `COUNT`. */
+const pushToSide: Pop['undo'] = (key, items, words) => {
+  const side = isWord(words.at(-1)!, 'left') || isWord(words.at(-1)!, 'right') ? -1 : -3;
+  return (isWord(words.at(side)!, 'left') ? pushLeft : pushRight)(key, items, words);
+};
+/** A member that was added again meanwhile keeps its new score. */
+const addScored: Pop['undo'] = (key, items) => [
+  ZADD!,
+  key,
+  NX!,
+  ...items.map((_, at) => items[at ^ 1]!),
+];
+
+const POPS = new CommandTable<Pop>([
+  ...pops(false, pushLeft, 'lpop'),
+  ...pops(true, pushLeft, 'blpop'),
+  ...pops(false, pushRight, 'rpop'),
+  ...pops(true, pushRight, 'brpop'),
+  ...pops(true, pushToSide, 'lmpop', 'blmpop'),
+  ...pops(false, addScored, 'zpopmin', 'zpopmax'),
+  ...pops(true, addScored, 'bzpopmin', 'bzpopmax', 'zmpop', 'bzmpop'),
+  ...pops(false, (key, items) => [SADD!, key, ...items], 'spop'),
+]);
+
+function pops(namesKey: boolean, undo: Pop['undo'], ...names: string[]): Pop[] {
+  return names.map((name) => ({ name, namesKey, undo }));
+}
+
+/** Whether the step takes elements that only its reply has. A transaction is never undone in part. */
+export function isPop({ commands, isTransaction }: Step): boolean {
+  return !isTransaction && POPS.find(commands[0]![0]!) !== undefined;
+}
+
+/** Returns the command that puts back what a step has popped, if it has popped something. */
+export function giveBackOf(step: Step, reply: Uint8Array): Command | undefined {
+  if (!isPop(step)) return undefined;
+  const words = step.commands[0]!;
+  const { namesKey, undo } = POPS.find(words[0]!)!;
+  const items = stringsIn(reply);
+  if (items.length === 0) return undefined;
+  return namesKey ? undo(items[0]!, items.slice(1), words) : undo(words[1]!, items, words);
+}
+
+/** Returns the strings and scores in a reply, whatever arrays and sets they are in. */
+function stringsIn(reply: Uint8Array): Uint8Array[] {
+  if (reply[0] === COMMA) return [reply.subarray(1, -2)];
+  if (reply[0] === DOLLAR) return reply[1] === DASH ? [] : [contentOf(reply)];
+  const items = splitArray(reply[0] === TILDE ? Uint8Array.from(reply).fill(STAR, 0, 1) : reply);
+  return items instanceof Uint8Array ? [] : items.flatMap(stringsIn);
+}

@@ -1,0 +1,71 @@
+import { latin1 } from '@dle/common/internal';
+import type { Command, TopicKind } from '../backend.js';
+import { GlobMatch } from '../commands/glob.js';
+import { bytesOf, numberIn, numberWord } from './peer-request-words.js';
+
+/** A topic is the name of a channel or pattern behind this letter. */
+const LETTERS: Readonly<Record<TopicKind, string>> = {
+  channels: 'c',
+  patterns: 'p',
+  shardChannels: 's',
+};
+/** A match is charged for so many attempts at once. */
+const RETRIES = 16;
+
+/** How many subscribers the channels and patterns of one port have. */
+export class SubscriberCounts {
+  readonly #counts = new Map<string, number>();
+  /** By topic. */
+  readonly #patterns = new Map<string, Uint8Array>();
+
+  get topics(): Iterable<string> {
+    return this.#counts.keys();
+  }
+
+  /** Returns the topic. `name` has one character a byte. */
+  add(kind: TopicKind, name: string, by: number): string {
+    const topic = LETTERS[kind] + name;
+    this.#set(topic, (this.#counts.get(topic) ?? 0) + by);
+    return topic;
+  }
+
+  /** Returns the words for `update` at another node. */
+  describe(topics: readonly string[]): Command {
+    return topics.flatMap((topic) => [bytesOf(topic), numberWord(this.#counts.get(topic) ?? 0)]);
+  }
+
+  update(words: Command): void {
+    for (let at = 0; at < words.length; at += 2) {
+      this.#set(latin1(words[at]!), numberIn(words[at + 1]));
+    }
+  }
+
+  /** Returns how many subscriptions a message would reach. `spend` is as in `Keyspace`. */
+  count(channel: Uint8Array, isSharded: boolean, spend: (work: number) => void): number {
+    if (this.#counts.size === 0) return 0;
+    spend(channel.length);
+    const letter = isSharded ? LETTERS.shardChannels : LETTERS.channels;
+    let count = this.#counts.get(letter + latin1(channel)) ?? 0;
+    if (isSharded) return count;
+    const match = new GlobMatch();
+    for (const [topic, pattern] of this.#patterns) {
+      let isMatch: boolean | undefined;
+      while (isMatch === undefined) {
+        spend(RETRIES * (pattern.length + 1));
+        isMatch = match.advance(pattern, channel, RETRIES);
+      }
+      if (isMatch) count += this.#counts.get(topic)!;
+    }
+    return count;
+  }
+
+  #set(topic: string, count: number): void {
+    if (count <= 0) {
+      this.#counts.delete(topic);
+      this.#patterns.delete(topic);
+      return;
+    }
+    this.#counts.set(topic, count);
+    if (topic[0] === LETTERS.patterns) this.#patterns.set(topic, bytesOf(topic.slice(1)));
+  }
+}
