@@ -1,18 +1,21 @@
 import { DleError } from '@dle/common';
 import { compile } from './compiler/compile.js';
-import type { Globals } from './compiler/context.js';
+import type { Globals } from './compiler/emitter.js';
 import { baseLibrary } from './library/base.js';
 import { BIT_LIBRARY } from './library/bit.js';
+import { COROUTINE_LIBRARY } from './library/coroutine.js';
+import { environmentFunctions, SHARED_FUNCTIONS } from './library/environments.js';
 import { JSON_LIBRARY } from './library/json.js';
-import { MATH_LIBRARY, seedRandom } from './library/math.js';
+import { MATH_LIBRARY, startRandom } from './library/math.js';
 import { MSGPACK_LIBRARY } from './library/msgpack.js';
 import { forgetRun } from './library/per-run.js';
 import { STRING_LIBRARY } from './library/string.js';
 import { STRUCT_LIBRARY } from './library/struct.js';
 import { TABLE_LIBRARY } from './library/table.js';
 import { closeBudget, openBudget, report, type Spend } from './runtime/budget.js';
-import { calls } from './runtime/stack.js';
-import { type LuaFunction, LuaTable, type Native, type Value } from './runtime/values.js';
+import { DEFAULT_MAX_BYTES } from './runtime/memory.js';
+import { calls, NATIVE_SITE } from './runtime/stack.js';
+import { ids, type LuaFunction, LuaTable, type Native, type Value } from './runtime/values.js';
 
 export interface LuaOptions {
   /** Further globals, or others in place of the standard ones. Their tables become read-only. */
@@ -27,11 +30,21 @@ export interface Limits {
   readonly spend: Spend;
   /** Where `math.random` starts, until the script calls `math.randomseed`. Default 0. */
   readonly seed?: number;
+  /** Takes the place of `seed`: gives `math.random` numbers from 0 to below 1. */
+  readonly random?: (() => number) | undefined;
+  /**
+   * The memory that the run may keep on the heap, and half of what it may keep with buffers.
+   * Garbage does not count. Default 352 MiB, or what the heap has room for.
+   */
+  readonly maxBytes?: number;
 }
 
 /** Shared by all interpreters, because a string does not know its interpreter. */
 const STRINGS = LuaTable.of(STRING_LIBRARY);
 calls.stringMetatable = freeze(LuaTable.of({ __index: STRINGS }));
+
+/** The objects of a run have higher numbers than those that runs share. */
+const FIRST_ID_OF_RUN = 2 ** 20;
 
 let isRunning = false;
 
@@ -41,7 +54,9 @@ export class Lua {
 
   constructor({ globals, inputs = [], missingGlobal }: LuaOptions = {}) {
     const table = LuaTable.of({
-      ...baseLibrary((source, name) => this.compile(source, name)),
+      ...baseLibrary((source, name) => compile(source, name, this.#globals)),
+      ...environmentFunctions(() => this.#globals.table),
+      coroutine: LuaTable.of(COROUTINE_LIBRARY),
       string: STRINGS,
       table: LuaTable.of(TABLE_LIBRARY),
       math: LuaTable.of(MATH_LIBRARY),
@@ -60,13 +75,15 @@ export class Lua {
    * Runs `task`, which compiles scripts, calls them and converts their values, all on one budget.
    * Nothing of a run is left for the next one.
    *
-   * @throws what `task` or `spend` throws
+   * @throws what `task` or `spend` throws, or DleError `DLE_LIMIT` for too much memory
    */
-  run<Result>({ spend, seed = 0 }: Limits, task: () => Result): Result {
+  run<Result>(limits: Limits, task: () => Result): Result {
     if (isRunning) throw new DleError('DLE_INVALID_ARGUMENT', 'a script cannot start another run');
     isRunning = true;
-    openBudget(spend);
-    seedRandom(seed);
+    openBudget(limits.spend, limits.maxBytes ?? DEFAULT_MAX_BYTES);
+    startRandom(limits.seed ?? 0, limits.random);
+    const nextShared = ids.next;
+    ids.next = FIRST_ID_OF_RUN;
     try {
       const result = task();
       report();
@@ -75,9 +92,11 @@ export class Lua {
       isRunning = false;
       closeBudget();
       forgetRun();
-      calls.top = 0;
-      calls.frames = 0;
-      calls.tail = undefined;
+      startRandom(0);
+      ids.next = nextShared;
+      calls.frame = calls.coroutine = undefined;
+      calls.site = NATIVE_SITE;
+      calls.nested = calls.levels = 0;
       for (const name of this.#globals.inputs) this.#globals.table.set(name, undefined);
     }
   }
@@ -97,7 +116,9 @@ export class Lua {
    * @throws LuaError for an error of syntax
    */
   compile(source: string, name: string): LuaFunction {
-    return compile(source, name, this.#globals);
+    const main = compile(source, name, this.#globals);
+    SHARED_FUNCTIONS.add(main);
+    return main;
   }
 }
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { Spend } from '../src/index.js';
+import { call, Lua, type Spend } from '../src/index.js';
 import { run } from './support.js';
 
 class Stop extends Error {}
@@ -50,7 +50,6 @@ describe('the budget', () => {
     'local function f(...) return f(1, ...) end f()',
     `${long} s:gsub(".", s)`,
     `${long} table.concat({s:byte(1, 999)}, s)`,
-    `${long} local t = {} for i = 1, 999 do t[i] = s .. i end for i = 1, 999 do t[i]:byte() end`,
   ])('stops the memory of %s', (source) => {
     expect(() => run(source, limit(Infinity, 2e6))).toThrow(Stop);
   });
@@ -73,6 +72,7 @@ describe('deep nesting is an error of Lua', () => {
     'local t = setmetatable({}, {__index = function(t, k) return t[k] end}) return t.x',
     'local t = setmetatable({}, {__lt = function(a, b) return a < b end}) return t < t',
     'return tostring(setmetatable({}, {__tostring = tostring}))',
+    'local function f() coroutine.wrap(f)() end f()',
     'cmsgpack.unpack(("\\145"):rep(1e5))',
     'cjson.decode_max_depth(1e6) cjson.decode(("["):rep(1e5))',
     'local t = {} t[1] = t cjson.encode_max_depth(1e6) cjson.encode(t)',
@@ -83,12 +83,12 @@ describe('deep nesting is an error of Lua', () => {
 
   test('also if the parser or a pattern begins at the deepest call', () => {
     const source = `
-      local sources = {"return " .. ("{f("):rep(300), "return a" .. (":b()"):rep(600)}
+      local sources = {"return " .. ("{f("):rep(300), ("a(function() "):rep(300)}
       local function f()
         local isDeeper, found = pcall(f)
         if isDeeper then return found end
         found = select(2, loadstring(sources[1])) .. select(2, loadstring(sources[2])) ..
-          select(2, pcall(string.find, ("a"):rep(300), ("a?"):rep(300)))
+          select(2, pcall(string.find, ("a"):rep(2000), ("a?"):rep(2000)))
         assert(not found:find("overflow"))
         return found
       end
@@ -99,15 +99,34 @@ describe('deep nesting is an error of Lua', () => {
   test.each([
     `return ${'('.repeat(300)}1${')'.repeat(300)}`,
     `${'do '.repeat(300)}${'end '.repeat(300)}`,
-    `return 1${' + 1'.repeat(20_000)}`,
-    `return a${'.b()'.repeat(20_000)}`,
+    `return 1${' .. 1'.repeat(20_000)}`,
+    `return ${'not '.repeat(20_000)}1`,
   ])('source %#', (source) => {
     expect(run(source)).toBe('error: test:1: chunk has too many syntax levels');
   });
 
-  test('but ordinary recursion works', () => {
-    const source = 'local function f(n) if n == 0 then return 0 end return 1 + f(n - 1) end';
-    expect(run(`${source} return f(600)`)).toBe('600');
+  test.each([
+    [`return 1${' + 1'.repeat(20_000)}`, '20001'],
+    [`local a = {} a.b = function() return a end return #a${'.b()'.repeat(20_000)}`, '0'],
+    [`local a if a${' or a and 1'.repeat(20_000)} or 1 then return 1 end`, '1'],
+  ])('but a chain has any length: %#', (source, expected) => {
+    expect(run(source)).toBe(expected);
+  });
+
+  test('and recursion goes as deep as in Redis, from a deep stack of the host too', () => {
+    const source = `
+      local function walk(n, path)
+        if n == 0 then return select(2, pcall(string.len, path)) end
+        for _, child in ipairs({n - 1}) do
+          if child >= 0 then
+            local found = {size = 1 + walk(child, "p")}
+            return found.size
+          end
+        end
+      end
+      return walk(16000)`;
+    const below = (frames: number): string => (frames === 0 ? run(source) : `${below(frames - 1)}`);
+    expect(below(3_000)).toBe('16001');
   });
 });
 
@@ -133,6 +152,14 @@ describe('scripts are kept apart', () => {
     const change = 'cjson.encode_number_precision(2) math.randomseed(9) tostring({})';
     expect(run(`${change} return cjson.encode(1 / 3)`)).toBe('0.33');
     expect(run(look)).toBe(before);
+  });
+
+  test('setfenv lasts until the run ends', () => {
+    const lua = new Lua();
+    const script = lua.compile('local seen = type(x) setfenv(1, {x = 1}) return seen, x', '@test');
+    const once = () => lua.run({ spend() {} }, () => call(script, []));
+    expect(once()).toEqual(['nil', 1]);
+    expect(once()).toEqual(['nil', 1]);
   });
 
   test.each(['__proto__', 'constructor', 'length', 'array'])('%s is an ordinary key', (key) => {

@@ -1,4 +1,4 @@
-import { rounds } from '@dle/common/testing';
+import { Dice, rounds } from '@dle/common/testing';
 import { expect, onTestFinished, test } from 'vitest';
 import {
   compareServers,
@@ -7,6 +7,7 @@ import {
   startMemoryServer,
   startRedis,
 } from '../src/testing/index.js';
+import { randomTableProgram } from '../src/testing/random-lua-tables.js';
 
 /** `DLE_REDIS_SEED` repeats one seed. `DLE_TEST_EFFORT` multiplies their number. */
 const seed = process.env.DLE_REDIS_SEED;
@@ -23,3 +24,28 @@ test.skipIf(!hasRedis())('random scripts get the same replies (needs redis-serve
     expect(difference, `DLE_REDIS_SEED=${seed}`).toBeUndefined();
   }
 });
+
+test.skipIf(!hasRedis())(
+  'tables have the same borders and order (needs redis-server)',
+  async () => {
+    const redis = await startRedis();
+    onTestFinished(() => redis.stop());
+    const memory = await startMemoryServer();
+    onTestFinished(() => memory.close());
+    const compare = (sources: readonly string[]) => {
+      const commands = sources.map((source) =>
+        ['EVAL', source, '0'].map((word) => Buffer.from(word)),
+      );
+      const batches = commands.map((command) => ({ connection: 0, commands: [command] }));
+      return compareServers(redis, memory.backend.own, { protocol: 2, connections: 1, batches });
+    };
+    // Valkey hashes strings in another way. The conformance tests of @dle/lua have Redis' order.
+    const probe = 'return cjson.encode({name = 1, age = 2, city = 3, x = 4, y = 5})';
+    const hasStrings = (await compare([probe])) === undefined;
+    for (const seed of seeds) {
+      const dice = new Dice(seed);
+      const sources = Array.from({ length: 30 }, () => randomTableProgram(dice, hasStrings));
+      expect(await compare(sources), `DLE_REDIS_SEED=${seed}`).toBeUndefined();
+    }
+  },
+);

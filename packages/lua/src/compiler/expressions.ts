@@ -1,101 +1,385 @@
-import { allocate } from '../runtime/budget.js';
-import { calculate, checkKey, index, lengthOf } from '../runtime/operations.js';
-import { isTrue, LuaTable, VARARGS_SLOT, type Value, type Values } from '../runtime/values.js';
-import type { Expression, Field } from '../syntax/tree.js';
-import { compileCall, compileList, compileOpen, isOpen, withRest } from './calls.js';
-import { type Context, describe, type Evaluate } from './context.js';
-import { compileBinary } from './operators.js';
-import { readVariable } from './variables.js';
+import { LONG_STRING, work } from '../runtime/budget.js';
+import { type Code, type Instruction, Op } from '../runtime/instruction.js';
+import { LuaTable, type Value } from '../runtime/values.js';
+import type { Binary, Call, Expression, Field, FunctionBody, Variable } from '../syntax/tree.js';
+import { Emitter, type Label } from './emitter.js';
 
-export function compileExpression(context: Context, node: Expression): Evaluate {
-  const known = context.known(node);
-  if (known !== undefined) return () => known;
-  switch (node.kind) {
-    case 'constant':
-      return () => undefined;
-    case 'local':
-    case 'upvalue':
-      return readVariable(context, node.variable);
-    case 'global': {
-      const { name } = node;
-      const { table } = context.globals;
-      const site = context.site(node.line);
-      return () => index(table, name, site);
+const ARITHMETIC: Readonly<Record<string, Op | undefined>> = {
+  '+': Op.add,
+  '-': Op.subtract,
+  '*': Op.multiply,
+  '/': Op.divide,
+  '%': Op.modulo,
+  '^': Op.power,
+  '..': Op.concatenate,
+};
+const UNARY = { not: Op.not, '-': Op.negate, '#': Op.length } as const;
+/** A constructor stores so many items at once. */
+const ITEMS_AT_ONCE = 50;
+
+/** An expression that begins with another one. */
+type Link = Binary | Call | Extract<Expression, { kind: 'index' }>;
+
+/** The half of the compiler for expressions. */
+export abstract class ExpressionCompiler extends Emitter {
+  protected abstract compileFunction(body: FunctionBody): Code;
+
+  /** Returns an operand with the value. It may take a slot. */
+  protected operand(node: Expression): number {
+    if (node.kind === 'constant') return this.constant(node.value);
+    if (node.kind === 'local' && !isBoxed(node.variable)) return node.variable.slot;
+    const slot = this.reserve();
+    this.into(slot, node);
+    return slot;
+  }
+
+  /** Puts the value into a slot, which only the last instruction writes, except for `isStepwise`. */
+  protected into(slot: number, node: Expression): void {
+    const { top } = this;
+    if (this.#isLink(node)) this.#link(slot, node, this.#startOf(node));
+    else this.#simple(slot, node);
+    this.top = top;
+  }
+
+  /** Puts the values into `count` slots from `first` on. */
+  protected intoAll(first: number, count: number, nodes: readonly Expression[]): void {
+    for (const [at, node] of nodes.entries()) {
+      if (at === nodes.length - 1 && isOpen(node)) {
+        this.open(node, first + at, Math.max(count - at, 0));
+        return;
+      }
+      this.into(at < count ? first + at : this.reserve(), node);
     }
-    case 'index':
-      return compileIndex(context, node.object, node.key, node.line);
-    case 'varargs':
-      return (frame) => (frame[VARARGS_SLOT] as Values)[0];
-    case 'parentheses':
-      return context.expression(node.inner);
-    case 'call':
-      return compileCall(context, node, true) as Evaluate;
-    case 'function':
-      return context.closure(node.body);
-    case 'table':
-      return compileTable(context, node.fields);
-    case 'binary':
-      return compileBinary(context, node);
-    default:
-      return compileUnary(context, node.kind, node.operand, node.line);
+    for (let at = nodes.length; at < count; at++) {
+      this.emit(Op.move, first + at, this.constant(undefined));
+    }
   }
-}
 
-function compileIndex(context: Context, from: Expression, by: Expression, line: number): Evaluate {
-  const site = context.site(line, describe(from));
-  const object = context.expression(from);
-  const constant = context.known(by);
-  if (constant !== undefined) return (frame) => index(object(frame), constant, site);
-  const key = context.expression(by);
-  return (frame) => index(object(frame), key(frame), site);
-}
-
-function compileUnary(context: Context, kind: string, node: Expression, line: number): Evaluate {
-  const site = context.site(line, describe(node));
-  const operand = context.expression(node);
-  if (kind === 'not') return (frame) => !isTrue(operand(frame));
-  if (kind === '#') return (frame) => lengthOf(operand(frame), site);
-  return (frame) => {
-    const value = operand(frame);
-    return typeof value === 'number' ? -value : calculate('__unm', value, value, site);
-  };
-}
-
-function compileTable(context: Context, fields: readonly Field[]): Evaluate {
-  if (fields.every(({ key }) => key === undefined)) {
-    const items = compileList(
-      context,
-      fields.map(({ value }) => value),
-    );
-    return (frame) => new LuaTable(items(frame));
+  /** Evaluates a call or `...`. All its values are there for the next instruction. */
+  protected open(node: Expression, first = 0, count = 0, op: Op = Op.call): void {
+    const { top } = this;
+    if (node.kind === 'call') this.#call(op, first, count, node, this.#startOf(node));
+    else this.emit(Op.varargs, first, 0, count);
+    this.cost += count * 5;
+    this.top = top;
   }
-  const last = fields.at(-1)!;
-  const rest = last.key === undefined && isOpen(last.value) && compileOpen(context, last.value);
-  const parts = (rest ? fields.slice(0, -1) : fields).map(({ key, value, line }) => ({
-    key: key && context.expression(key),
-    value: context.expression(value),
-    site: context.site(line),
-  }));
-  return (frame) => {
-    const table = new LuaTable();
-    const items: Value[] = [];
-    for (const { key, value, site } of parts) {
-      if (key === undefined) {
-        items.push(value(frame));
-      } else {
-        const name = key(frame);
-        const content = value(frame);
-        checkKey(name, site);
-        table.set(name, content);
+
+  /** Returns the operands of a list. An open end has none. */
+  protected operands(nodes: readonly Expression[]): number[] {
+    const last = nodes.at(-1);
+    if (!isOpen(last)) return nodes.map((node) => this.operand(node));
+    const list = nodes.slice(0, -1).map((node) => this.operand(node));
+    this.open(last!);
+    return list;
+  }
+
+  /** Jumps if the truth of the value is `outcome`. */
+  protected branch(node: Expression, outcome: boolean, label: Label): void {
+    const { top } = this;
+    if (node.kind === 'not') {
+      this.branch(node.operand, !outcome, label);
+    } else if (node.kind === 'parentheses') {
+      this.branch(node.inner, outcome, label);
+    } else if (node.kind !== 'binary' || ARITHMETIC[node.operator] !== undefined) {
+      this.jump(this.emit(Op.test, +outcome, this.operand(node)), label);
+    } else if (node.operator === 'and' || node.operator === 'or') {
+      const decisive = node.operator === 'or';
+      const after: Label = { at: 0 };
+      const terms: Expression[] = [];
+      let rest = node.left;
+      for (; rest.kind === 'binary' && rest.operator === node.operator; rest = rest.left) {
+        terms.push(rest.right);
+      }
+      terms.push(rest);
+      for (const term of terms.reverse()) {
+        this.branch(term, decisive, decisive === outcome ? label : after);
+      }
+      this.branch(node.right, outcome, label);
+      this.place(after);
+    } else {
+      this.#compare(node, this.#startOf(node), outcome, label);
+    }
+    this.top = top;
+  }
+
+  protected closure(slot: number, body: FunctionBody): void {
+    const instruction = this.emit(Op.closure, slot);
+    instruction.code = this.compileFunction(body);
+    const sources = body.upvalues.map((variable) => {
+      const upvalue = this.body.upvalues.indexOf(variable);
+      return upvalue < 0 ? variable.slot : ~upvalue;
+    });
+    this.withList(instruction, sources);
+  }
+
+  /** Emits `object[key] = value`. */
+  protected setIndex(object: number, key: Expression | number, value: () => number): Instruction {
+    if (typeof key !== 'number' && isName(key)) {
+      return this.withName(this.emit(Op.setField, object, 0, value()), key.value);
+    }
+    const operand = typeof key === 'number' ? key : this.operand(key);
+    return this.emit(Op.setIndex, object, operand, value());
+  }
+
+  #isLink(node: Expression): node is Link {
+    if (node.kind === 'index') return this.#known(node) === undefined;
+    return node.kind === 'binary' || node.kind === 'call';
+  }
+
+  /** Returns an operand for what a link begins with. Chains have any length, so this is a loop. */
+  #startOf(link: Link): number {
+    const chain: Link[] = [];
+    let node = beginningOf(link);
+    for (; this.#isLink(node); node = beginningOf(node)) chain.push(node);
+    if (chain.length === 0) return this.operand(node);
+    const slot = this.reserve();
+    let operand = this.operand(node);
+    for (const inner of chain.reverse()) {
+      this.#link(slot, inner, operand);
+      this.top = slot + 1;
+      operand = slot;
+    }
+    return slot;
+  }
+
+  #link(slot: number, node: Link, start: number): void {
+    if (node.kind === 'call') {
+      this.#call(Op.call, slot, 1, node, start);
+      return;
+    }
+    if (node.kind === 'index') {
+      const instruction = isName(node.key)
+        ? this.withName(this.emit(Op.getField, slot, start), node.key.value)
+        : this.emit(Op.getIndex, slot, start, this.#second(node.object, start, node.key));
+      locate(instruction, node.line, describe(node.object));
+      return;
+    }
+    const op = ARITHMETIC[node.operator];
+    const end: Label = { at: 0 };
+    if (op !== undefined) {
+      const right =
+        op === Op.concatenate
+          ? this.operand(node.right)
+          : this.#second(node.left, start, node.right);
+      locate(
+        this.emit(op, slot, start, right),
+        node.line,
+        describe(node.left),
+        describe(node.right),
+      );
+    } else if (node.operator === 'and' || node.operator === 'or') {
+      if (slot !== start) this.emit(Op.move, slot, start);
+      this.jump(this.emit(Op.test, +(node.operator === 'or'), slot), end);
+      this.into(slot, node.right);
+    } else {
+      const holds: Label = { at: 0 };
+      this.#compare(node, start, true, holds);
+      this.emit(Op.move, slot, this.constant(false));
+      this.jump(this.emit(Op.jump), end);
+      this.place(holds);
+      this.emit(Op.move, slot, this.constant(true));
+    }
+    this.place(end);
+  }
+
+  /** Lua reads a local first operand after the second one, in which a call may have changed it. */
+  #second(first: Expression, operand: number, node: Expression): number {
+    const second = this.operand(node);
+    const mayChange = first.kind === 'local' && isBoxed(first.variable);
+    if (mayChange && node.kind !== 'constant' && node.kind !== 'local') this.into(operand, first);
+    return second;
+  }
+
+  #compare(node: Binary, left: number, outcome: boolean, label: Label): void {
+    const { operator } = node;
+    const right = this.#second(node.left, left, node.right);
+    let instruction: Instruction;
+    if (operator === '==' || operator === '~=') {
+      const isShort =
+        node.right.kind === 'constant' &&
+        (typeof node.right.value !== 'string' || isName(node.right));
+      const wanted = +(outcome === (operator === '=='));
+      instruction = this.emit(isShort ? Op.same : Op.equal, wanted, left, right);
+    } else {
+      const op = operator.length === 1 ? Op.less : Op.atMost;
+      const [b, c] = operator[0] === '<' ? [left, right] : [right, left];
+      instruction = this.emit(op, +outcome, b, c);
+    }
+    this.jump(locate(instruction, node.line), label);
+  }
+
+  #call(op: Op, first: number, count: number, node: Call, start: number): void {
+    const { method, line } = node;
+    let callee = start;
+    let name = describe(node.callee);
+    if (method !== undefined) {
+      callee = this.reserve();
+      locate(this.withName(this.emit(Op.getField, callee, start), method), line, name);
+      name = `method '${method}'`;
+    }
+    const list = this.operands(node.args);
+    if (method !== undefined) list.unshift(start);
+    const instruction = locate(this.emit(op, first, callee, count), line, name, name);
+    this.withList(instruction, list, isOpen(node.args.at(-1)));
+  }
+
+  #simple(slot: number, node: Expression): void {
+    switch (node.kind) {
+      case 'constant':
+        this.emit(Op.move, slot, this.constant(node.value));
+        break;
+      case 'local':
+        this.emit(isBoxed(node.variable) ? Op.getBox : Op.move, slot, node.variable.slot);
+        break;
+      case 'upvalue': {
+        const op = isBoxed(node.variable) ? Op.getUpvalueBox : Op.getUpvalue;
+        this.emit(op, slot, this.body.upvalues.indexOf(node.variable));
+        break;
+      }
+      case 'global':
+        this.#global(slot, node.name, 0, this.#known(node), node.line);
+        break;
+      case 'index':
+        if (node.object.kind === 'global' && node.key.kind === 'constant') {
+          const field = this.constant(node.key.value);
+          this.#global(slot, node.object.name, field, this.#known(node), node.line);
+        }
+        break;
+      case 'varargs':
+        this.open(node, slot, 1);
+        break;
+      case 'arg':
+        this.emit(Op.argTable, slot);
+        break;
+      case 'parentheses':
+        this.into(slot, node.inner);
+        break;
+      case 'function':
+        this.closure(slot, node.body);
+        break;
+      case 'table':
+        this.#table(slot, node.fields);
+        break;
+      case 'not':
+      case '-':
+      case '#': {
+        const instruction = this.emit(UNARY[node.kind], slot, this.operand(node.operand));
+        locate(instruction, node.line, describe(node.operand));
       }
     }
-    if (rest) withRest(items, rest(frame));
-    allocate(items.length * 16);
-    for (let at = 0; at < items.length; at++) {
-      // A nil takes its place in the array too, so that `#` counts the items after it.
-      if (items[at] === undefined) table.set(at + 1, false);
-      table.set(at + 1, items[at]);
+  }
+
+  #global(slot: number, name: string, field: number, known: Value, line: number): void {
+    const instruction = this.emit(known === undefined ? Op.getGlobal : Op.getKnown, slot, field);
+    instruction.known = known;
+    locate(this.withName(instruction, name), line, field < 0 ? `global '${name}'` : undefined);
+  }
+
+  /** Returns the value of a library or of one of its fields. Undefined otherwise. */
+  #known(node: Expression): Value {
+    const { table, inputs } = this.globals;
+    if (node.kind === 'global')
+      return inputs.includes(node.name) ? undefined : table.get(node.name);
+    if (node.kind !== 'index' || node.object.kind !== 'global' || node.key.kind !== 'constant') {
+      return undefined;
     }
-    return table;
-  };
+    const library = this.#known(node.object);
+    return library instanceof LuaTable && library !== table
+      ? library.get(node.key.value)
+      : undefined;
+  }
+
+  #table(slot: number, fields: readonly Field[]): void {
+    work(fields.length * 20);
+    const last = fields.at(-1);
+    const hasRest = last !== undefined && last.key === undefined && isOpen(last.value);
+    const items = fields.reduce((count, { key }) => count + +(key === undefined), 0);
+    this.emit(Op.newTable, slot, roomFor(items - +hasRest), roomFor(fields.length - items));
+    const { top } = this;
+    let stored = 0;
+    let list: number[] = [];
+    const flush = (isOpen: boolean) => {
+      this.withList(this.emit(Op.setList, slot, stored), list, isOpen);
+      stored += list.length;
+      list = [];
+      this.top = top;
+    };
+    for (const field of fields) {
+      if (list.length === ITEMS_AT_ONCE) flush(false);
+      if (field.key !== undefined) {
+        const before = this.top;
+        locate(
+          this.setIndex(slot, field.key, () => this.operand(field.value)),
+          field.line,
+        );
+        this.top = before;
+      } else if (hasRest && field === last) {
+        this.open(field.value);
+      } else {
+        list.push(this.operand(field.value));
+      }
+    }
+    if (hasRest || list.length > 0) flush(hasRest);
+  }
+}
+
+/** Closures copy the value of a variable that never changes. They share the others in a box. */
+export function isBoxed({ isCaptured, isAssigned }: Variable): boolean {
+  return isCaptured && isAssigned;
+}
+
+/** Whether the expression gives any number of values at the end of a list. */
+export function isOpen(node: Expression | undefined): boolean {
+  return node?.kind === 'call' || node?.kind === 'varargs';
+}
+
+/** Whether the expression writes its slot before it has read all variables. */
+export function isStepwise(node: Expression): boolean {
+  if (node.kind === 'binary') return node.operator === 'and' || node.operator === 'or';
+  return node.kind === 'table' || node.kind === 'parentheses';
+}
+
+function isName(node: Expression): node is { kind: 'constant'; value: string } {
+  if (node.kind !== 'constant') return false;
+  return typeof node.value === 'string' && node.value.length < LONG_STRING;
+}
+
+function beginningOf(link: Link): Expression {
+  if (link.kind === 'binary') return link.left;
+  return link.kind === 'call' ? link.callee : link.object;
+}
+
+/** Lua rounds the sizes of a constructor up to four significant bits. */
+function roomFor(count: number): number {
+  let bits = 0;
+  let rest = count;
+  for (; rest >= 16; bits++) rest = (rest + 1) >> 1;
+  return rest << bits;
+}
+
+/** Says where an instruction is, and what its operands are called, for messages. */
+export function locate(at: Instruction, line: number, left?: string, right?: string): Instruction {
+  at.line = line;
+  at.left = left;
+  at.right = right;
+  return at;
+}
+
+/** Names the variable that an operand comes from. */
+export function describe(node: Expression): string | undefined {
+  switch (node.kind) {
+    case 'local':
+    case 'upvalue':
+      return `${node.kind} '${node.variable.name}'`;
+    case 'global':
+      return `global '${node.name}'`;
+    case 'index': {
+      const { key } = node;
+      return `field '${key.kind === 'constant' && typeof key.value === 'string' ? key.value : '?'}'`;
+    }
+    case 'parentheses':
+      return describe(node.inner);
+    default:
+      return undefined;
+  }
 }

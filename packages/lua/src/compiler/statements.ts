@@ -1,173 +1,208 @@
-import { assign } from '../runtime/operations.js';
-import { BREAK, isTrue, NO_VALUES, type Value } from '../runtime/values.js';
+import { type Code, Op } from '../runtime/instruction.js';
 import type {
   Assignment,
   Block,
   Branch,
   Expression,
+  FunctionBody,
+  Loop,
   Statement,
   Target,
   Variable,
 } from '../syntax/tree.js';
-import { compileCall, compileList, compileTailCall, isOpen, ONE_NIL } from './calls.js';
-import { type Context, describe, type Evaluate, type Execute } from './context.js';
-import { compileFor, compileForIn, compileWhile } from './loops.js';
-import { initialize, isBoxed, slotOf, writeVariable } from './variables.js';
+import type { Label } from './emitter.js';
+import {
+  describe,
+  ExpressionCompiler,
+  isBoxed,
+  isOpen,
+  isStepwise,
+  locate,
+} from './expressions.js';
 
-export function compileBlock(context: Context, block: Block): Execute {
-  if (block.length > 1) context.enter();
-  const statements = block.map((statement) => {
-    context.enter();
-    return context.leave(compileStatement(context, statement));
-  });
-  if (statements.length <= 1) return statements[0] ?? (() => undefined);
-  return context.leave((frame) => {
-    for (let at = 0; at < statements.length; at++) {
-      const completion = statements[at]!(frame);
-      if (completion !== undefined) return completion;
-    }
-    return undefined;
-  });
-}
+/** Turns the tree of one function into instructions. */
+export class FunctionCompiler extends ExpressionCompiler {
+  /** The end of the innermost loop. */
+  #exit: Label = { at: 0 };
 
-function compileStatement(context: Context, node: Statement): Execute {
-  switch (node.kind) {
-    case 'call': {
-      context.enter();
-      return discard(context.leave(compileCall(context, node, false)));
-    }
-    case 'declare':
-      return compileDeclaration(context, node.variables, node.values);
-    case 'declareFunction':
-      return discard(context.closure(node.body, node.variable));
-    case 'assign':
-      return compileAssignment(context, node);
-    case 'do':
-      return context.block(node.block);
-    case 'if':
-      return compileIf(context, node.branches, node.otherwise);
-    case 'while':
-    case 'repeat':
-      return compileWhile(context, node, node.kind === 'while');
-    case 'for':
-      return compileFor(context, node);
-    case 'forIn':
-      return compileForIn(context, node);
-    case 'return':
-      return compileReturn(context, node.values);
-    case 'break':
-      return () => BREAK;
+  compile(): Code {
+    this.#box(this.body.parameters);
+    this.#block(this.body.block);
+    return this.finish();
   }
-}
 
-function discard(run: Execute): Execute {
-  return (frame) => {
-    run(frame);
-    return undefined;
-  };
-}
-
-function compileIf(context: Context, branches: readonly Branch[], otherwise: Block): Execute {
-  const conditions = branches.map(({ condition }) => context.expression(condition));
-  const blocks = branches.map(({ block }) => context.block(block));
-  const last = otherwise.length === 0 ? undefined : context.block(otherwise);
-  if (branches.length === 1) {
-    const [condition, block] = [conditions[0]!, blocks[0]!];
-    return (frame) => (isTrue(condition(frame)) ? block(frame) : last?.(frame));
+  protected compileFunction(body: FunctionBody): Code {
+    return new FunctionCompiler(this.chunk, this.globals, body).compile();
   }
-  return (frame) => {
-    for (let at = 0; at < conditions.length; at++) {
-      if (isTrue(conditions[at]!(frame))) return blocks[at]!(frame);
+
+  #block(block: Block): void {
+    const { top } = this;
+    for (const statement of block) {
+      this.#statement(statement);
+      this.top = top;
     }
-    return last?.(frame);
-  };
-}
-
-function compileReturn(context: Context, values: readonly Expression[]): Execute {
-  const [only] = values;
-  if (only === undefined) return () => NO_VALUES;
-  if (values.length === 1 && only.kind === 'call') return compileTailCall(context, only);
-  if (values.length > 1 || isOpen(only)) return compileList(context, values);
-  const value = context.expression(only);
-  return (frame) => value(frame) ?? ONE_NIL;
-}
-
-function compileDeclaration(
-  context: Context,
-  variables: readonly Variable[],
-  nodes: readonly Expression[],
-): Execute {
-  if (variables.length === 1 && nodes.length === 1 && !isBoxed(variables[0]!)) {
-    return storeInSlot(slotOf(variables[0]!), context.expression(nodes[0]!));
   }
-  const stores = variables.map(initialize);
-  const list = compileList(context, nodes);
-  context.cost += stores.length * 5;
-  return (frame) => {
-    const values = list(frame);
-    for (let at = 0; at < stores.length; at++) stores[at]!(frame, values[at]);
-    return undefined;
-  };
-}
 
-function storeInSlot(slot: number, value: Evaluate): Execute {
-  return (frame) => {
-    frame[slot] = value(frame);
-    return undefined;
-  };
-}
-
-function compileAssignment(context: Context, { targets, values, line }: Assignment): Execute {
-  if (targets.length === 1 && values.length === 1) {
-    const target = targets[0]!;
-    const value = context.expression(values[0]!);
-    if (!('variable' in target)) {
-      const { object, key, site } = placeOf(context, target, line);
-      return (frame) => {
-        assign(object(frame), key(frame), value(frame), site);
-        return undefined;
-      };
-    }
-    if (!isBoxed(target.variable)) return storeInSlot(slotOf(target.variable), value);
-    const store = writeVariable(context, target.variable);
-    return (frame) => {
-      store(frame, value(frame));
-      return undefined;
-    };
-  }
-  // All tables, keys and values are evaluated first. Then Lua assigns from the right.
-  const places = targets.map((target) =>
-    'variable' in target ? writeVariable(context, target.variable) : placeOf(context, target, line),
-  );
-  const list = compileList(context, values);
-  context.cost += places.length * 20;
-  return (frame) => {
-    const pending: Value[] = [];
-    for (const place of places) {
-      if (typeof place !== 'function') pending.push(place.object(frame), place.key(frame));
-    }
-    const results = list(frame);
-    for (let at = places.length - 1; at >= 0; at--) {
-      const place = places[at]!;
-      if (typeof place === 'function') {
-        place(frame, results[at]);
-      } else {
-        const key = pending.pop();
-        assign(pending.pop(), key, results[at], place.site);
+  #statement(node: Statement): void {
+    switch (node.kind) {
+      case 'call':
+        this.open(node);
+        break;
+      case 'declare':
+        this.intoAll(node.variables[0]!.slot, node.variables.length, node.values);
+        this.#box(node.variables);
+        break;
+      case 'declareFunction':
+        this.#declareFunction(node.variable, node.body);
+        break;
+      case 'assign':
+        this.#assignment(node);
+        break;
+      case 'do':
+        this.#block(node.block);
+        break;
+      case 'if':
+        this.#if(node.branches, node.otherwise);
+        break;
+      case 'return':
+        this.#return(node.values);
+        break;
+      case 'break':
+        this.jump(this.emit(Op.jump), this.#exit);
+        break;
+      default: {
+        const outer = this.#exit;
+        this.#exit = { at: 0 };
+        if ('condition' in node) this.#while(node, node.kind === 'while');
+        else if (node.kind === 'for') this.#for(node);
+        else this.#forIn(node);
+        this.place(this.#exit);
+        this.#exit = outer;
       }
     }
-    return undefined;
-  };
-}
-
-function placeOf(context: Context, target: Exclude<Target, { variable: Variable }>, line: number) {
-  if (target.kind === 'global') {
-    const { table } = context.globals;
-    return { object: () => table, key: () => target.name, site: context.site(line) };
   }
-  return {
-    object: context.expression(target.object),
-    key: context.expression(target.key),
-    site: context.site(line, describe(target.object)),
-  };
+
+  /** Puts the first values of shared variables into boxes. Each pass of a loop has its own. */
+  #box(variables: readonly Variable[]): void {
+    for (const { slot } of variables.filter(isBoxed)) this.emit(Op.newBox, slot, slot);
+  }
+
+  #declareFunction(variable: Variable, body: FunctionBody): void {
+    if (!isBoxed(variable)) {
+      this.closure(variable.slot, body);
+      return;
+    }
+    this.emit(Op.newBox, variable.slot, this.constant(undefined));
+    this.emit(Op.setBox, variable.slot, this.operand({ kind: 'function', body }));
+  }
+
+  #if(branches: readonly Branch[], otherwise: Block): void {
+    const end: Label = { at: 0 };
+    for (const { condition, block } of branches) {
+      const next: Label = { at: 0 };
+      this.branch(condition, false, next);
+      this.#block(block);
+      this.jump(this.emit(Op.jump), end);
+      this.place(next);
+    }
+    this.#block(otherwise);
+    this.place(end);
+  }
+
+  #return(values: readonly Expression[]): void {
+    const isTail = values.length === 1 && values[0]!.kind === 'call';
+    if (isTail) this.open(values[0]!, 0, 0, Op.tailCall);
+    const list = isTail ? [] : this.operands(values);
+    this.withList(this.emit(Op.return), list, isOpen(values.at(-1)));
+  }
+
+  #while({ condition, block }: Branch, testsFirst: boolean): void {
+    const { cost } = this;
+    const start = this.place();
+    if (testsFirst) this.branch(condition, false, this.#exit);
+    this.#block(block);
+    if (!testsFirst) this.branch(condition, true, this.#exit);
+    this.jump(this.emit(Op.loop, 0, 0, this.cost - cost + 10), start);
+  }
+
+  #for(node: Loop): void {
+    const state = this.reserve(3);
+    for (const [at, value] of node.values.entries()) this.into(state + at, value);
+    locate(this.emit(Op.forStart, state), node.line);
+    const { cost } = this;
+    const pass = this.#pass(node);
+    this.jump(this.emit(Op.forStep, state, node.variables[0]!.slot, this.cost - cost), pass);
+  }
+
+  #forIn(node: Loop): void {
+    const { variables, line } = node;
+    const { slot } = variables[0]!;
+    const state = this.reserve(4);
+    this.intoAll(state, 3, node.values);
+    this.emit(Op.move, state + 3, this.constant(-1));
+    const { cost } = this;
+    const pass = this.#pass(node);
+    locate(this.emit(Op.iterate, state, slot, variables.length), line);
+    const call = this.emit(Op.call, slot, state, variables.length);
+    this.withList(locate(call, line, "local '(for generator)'"), [state + 1, state + 2]);
+    this.jump(this.emit(Op.iterated, state, slot, this.cost - cost + variables.length), pass);
+  }
+
+  /** Emits the body of a `for`, which begins at the step after it. Returns its start. */
+  #pass({ variables, block }: Loop): Label {
+    const step: Label = { at: 0 };
+    this.jump(this.emit(Op.jump), step);
+    const start = this.place();
+    this.#box(variables);
+    this.#block(block);
+    this.place(step);
+    return start;
+  }
+
+  #assignment({ targets, values, line }: Assignment): void {
+    if (targets.length === 1 && values.length === 1) {
+      const [target, value] = [targets[0]!, values[0]!];
+      if (target.kind === 'local' && !isBoxed(target.variable) && !isStepwise(value)) {
+        this.into(target.variable.slot, value);
+      } else if (target.kind === 'index') {
+        const store = this.setIndex(this.operand(target.object), target.key, () =>
+          this.operand(value),
+        );
+        locate(store, line, describe(target.object));
+      } else {
+        this.#store(target, 0, this.operand(value), line);
+      }
+      return;
+    }
+    // All tables, keys and values are evaluated first. Then Lua assigns from the right.
+    const places = targets.map((target) => {
+      if (target.kind !== 'index') return 0;
+      const place = this.reserve(2);
+      this.into(place, target.object);
+      this.into(place + 1, target.key);
+      return place;
+    });
+    const first = this.reserve(targets.length);
+    this.intoAll(first, targets.length, values);
+    for (let at = targets.length - 1; at >= 0; at--) {
+      this.#store(targets[at]!, places[at]!, first + at, line);
+    }
+  }
+
+  /** The slots from `place` on have the table and the key, if the target has such. */
+  #store(target: Target, place: number, value: number, line: number): void {
+    if (target.kind === 'index') {
+      locate(
+        this.setIndex(place, place + 1, () => value),
+        line,
+        describe(target.object),
+      );
+    } else if (target.kind === 'global') {
+      locate(this.withName(this.emit(Op.setGlobal, 0, value), target.name), line);
+    } else if (target.kind === 'upvalue') {
+      this.emit(Op.setUpvalueBox, this.body.upvalues.indexOf(target.variable), value);
+    } else {
+      this.emit(isBoxed(target.variable) ? Op.setBox : Op.move, target.variable.slot, value);
+    }
+  }
 }

@@ -1,40 +1,38 @@
 import { anyAt, badArgument, functionAt, intAt, stringAt, tableAt } from '../runtime/arguments.js';
-import { allocate, allocatedBytes, joinStrings, work } from '../runtime/budget.js';
-import { call, metamethod, metatableOf, protectedCall } from '../runtime/call.js';
+import { allocate, allocatedBytes, joinStrings } from '../runtime/budget.js';
+import { call, metamethod, metatableOf, protect, protectedCall } from '../runtime/call.js';
 import { NEXT, NEXT_INDEX } from '../runtime/iterators.js';
-import { skipSpace, toNumber, toText } from '../runtime/numbers.js';
+import { parseUnsigned, toNumber, toText } from '../runtime/numbers.js';
 import { checkKey, checkWritable, rawEquals } from '../runtime/operations.js';
-import { calls, fail, LuaError, NATIVE_SITE, where } from '../runtime/stack.js';
+import { callAt, fail, LuaError, NATIVE_SITE, where } from '../runtime/stack.js';
+import { TextBuilder } from '../runtime/text-builder.js';
 import {
   first,
   isTrue,
-  LuaFunction,
+  type LuaFunction,
   LuaTable,
   type Native,
   NO_VALUES,
+  nils,
   type Results,
   typeName,
   Userdata,
   type Value,
   type Values,
 } from '../runtime/values.js';
-import { perRun } from './per-run.js';
+import { chunkEnvironment } from './environments.js';
 
 /** The most arguments and results of a function of a library. */
 export const MAX_RESULTS = 8_000;
 const COLLECTOR_OPTIONS = ['stop', 'restart', 'collect', 'count', 'step', 'setpause', 'setstepmul'];
-
-const addresses = perRun(() => new Map<object, number>());
 
 /** `tostring` without `__tostring`. */
 function show(value: Value): string {
   if (value === undefined) return 'nil';
   if (typeof value !== 'object') return toText(value) ?? `${value}`;
   if (value instanceof Userdata) return 'userdata: (nil)';
-  const known = addresses();
   allocate(200);
-  if (!known.has(value)) known.set(value, 0x1000_0000 + known.size * 64);
-  return `${typeName(value)}: 0x${known.get(value)!.toString(16)}`;
+  return `${typeName(value)}: 0x${(0x1000_0000 + value.id * 64).toString(16)}`;
 }
 
 /** What `tostring` returns. */
@@ -48,27 +46,14 @@ function tonumber(args: Values): Value {
   if (base === 10) return toNumber(anyAt(args, 0));
   const text = stringAt(args, 0);
   if (base < 2 || base > 36) badArgument(1, 'base out of range');
-  work(200 + text.length * 8);
-  const start = skipSpace(text, 0);
-  const [all, sign, written] = /^([-+]?)([\da-z]*)/i.exec(text.slice(start))!;
-  const digits = base === 16 ? written!.replace(/^0x/i, '') : written!;
-  if (digits === '' || skipSpace(text, start + all.length) < text.length) return undefined;
-  let value = 0;
-  for (const digit of digits) {
-    work(30);
-    if (!(Number.parseInt(digit, 36) < base)) return undefined;
-    value = value * base + Number.parseInt(digit, 36);
-  }
-  // The result of `strtoul` has 64 bits and no sign.
-  if (value >= 2 ** 64) return 2 ** 64;
-  return sign === '-' && value > 0 ? 2 ** 64 - value : value;
+  return parseUnsigned(text, base);
 }
 
 function error(args: Values): never {
   const level = intAt(args, 1, 1);
   const text = level > 0 ? toText(args[0]) : undefined;
   if (text === undefined) throw new LuaError(args[0]);
-  const site = level <= calls.top ? calls.sites[calls.top + 1 - level]! : NATIVE_SITE;
+  const site = callAt(level)?.site ?? NATIVE_SITE;
   throw new LuaError(joinStrings(where(site), text));
 }
 
@@ -87,7 +72,7 @@ function unpack(args: Values): Results {
   if (count <= 0) return NO_VALUES;
   if (count + args.length > MAX_RESULTS) fail('too many results to unpack');
   allocate(count * 8);
-  const values: Value[] = new Array(count);
+  const values = nils(count);
   for (let at = 0; at < count; at++) values[at] = table.get(from + at);
   return values;
 }
@@ -122,10 +107,10 @@ function collectgarbage(args: Values): Value {
 }
 
 function readPieces(reader: LuaFunction): string {
-  for (let source = ''; ; ) {
+  for (const source = new TextBuilder(); ; ) {
     const piece = first(call(reader, NO_VALUES));
-    if (piece === undefined || piece === '') return source;
-    source = joinStrings(source, toText(piece) ?? fail('reader function must return a string'));
+    if (piece === undefined || piece === '') return source.finish();
+    source.add(toText(piece) ?? fail('reader function must return a string'));
   }
 }
 
@@ -134,7 +119,11 @@ export function baseLibrary(
   compile: (source: string, name: string) => LuaFunction,
 ): Record<string, Value | Native> {
   const load = (read: () => string, name: string): Results => {
-    const outcome = protectedCall(new LuaFunction(() => compile(read(), name)), NO_VALUES);
+    const outcome = protect(() => {
+      const chunk = compile(read(), name);
+      chunk.environment = chunkEnvironment().table ?? chunk.environment;
+      return chunk;
+    });
     return outcome[0] === true ? outcome[1] : [undefined, outcome[1]];
   };
   return {

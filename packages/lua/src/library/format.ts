@@ -2,8 +2,9 @@ import { badArgument, numberAt, stringAt } from '../runtime/arguments.js';
 import { work } from '../runtime/budget.js';
 import { exponential, fixed, general, isNegative, toInteger } from '../runtime/numbers.js';
 import { fail } from '../runtime/stack.js';
+import { byteSet, find, skip, untilZero } from '../runtime/text.js';
+import { TextBuilder } from '../runtime/text-builder.js';
 import type { Values } from '../runtime/values.js';
-import { TextBuilder } from './text-builder.js';
 
 const DIRECTIVE = /([-+ #0]{0,6})(\d{0,2})(?:\.(\d{0,2}))?(.?)/sy;
 const QUOTED = new Map([
@@ -13,6 +14,7 @@ const QUOTED = new Map([
   ['\r', '\\r'],
   ['\0', '\\000'],
 ]);
+const UNQUOTED = byteSet(/[^"\\\n\r\0]/);
 
 interface Directive {
   readonly flags: string;
@@ -27,7 +29,7 @@ export function format(args: Values): string {
   const result = new TextBuilder();
   let from = 0;
   let argument = 0;
-  for (let at = template.indexOf('%'); at >= 0; at = template.indexOf('%', from)) {
+  for (let at = find(template, '%', 0); at >= 0; at = find(template, '%', from)) {
     const isEscaped = template[at + 1] === '%';
     result.add(template.slice(from, isEscaped ? at + 1 : at));
     from = at + 2;
@@ -62,11 +64,6 @@ function convert(directive: Directive, args: Values, at: number): string {
   if (letter !== '' && 'diouxX'.includes(letter)) return integer(directive, numberAt(args, at));
   if (letter !== '' && 'eEfgG'.includes(letter)) return float(directive, numberAt(args, at));
   fail(`invalid option '%${untilZero(letter)}' to 'format'`);
-}
-
-function untilZero(text: string): string {
-  const zero = text.indexOf('\0');
-  return zero < 0 ? text : text.slice(0, zero);
 }
 
 function pad({ flags, width }: Directive, prefix: string, text: string, allowsZeros: boolean) {
@@ -114,6 +111,11 @@ function float(directive: Directive, value: number): string {
 
 function quote(result: TextBuilder, text: string): void {
   result.add('"');
-  for (const character of text) result.add(QUOTED.get(character) ?? character);
+  for (let from = 0; from < text.length; ) {
+    const at = skip(text, from, UNQUOTED);
+    result.add(text.slice(from, at));
+    if (at < text.length) result.add(QUOTED.get(text[at]!)!);
+    from = at + 1;
+  }
   result.add('"');
 }

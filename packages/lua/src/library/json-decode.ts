@@ -1,9 +1,10 @@
 import { allocate, work } from '../runtime/budget.js';
 import { isDigit, readNumber } from '../runtime/numbers.js';
 import { ascend, descend, fail } from '../runtime/stack.js';
+import { byteSet, skip } from '../runtime/text.js';
+import { TextBuilder } from '../runtime/text-builder.js';
 import { LuaTable, type Value } from '../runtime/values.js';
 import { JSON_NULL, type JsonSettings } from './json-settings.js';
-import { TextBuilder } from './text-builder.js';
 
 /** Tokens have the names that messages show. */
 const SYMBOLS = new Map([
@@ -22,7 +23,7 @@ const WORDS = [
 ] as const;
 const SCALARS = new Set(['T_STRING', 'T_NUMBER', 'T_BOOLEAN', 'T_NULL']);
 const ESCAPES = new Map([...'"\\/bfnrt'].map((letter, at) => [letter, '"\\/\b\f\n\r\t'[at]!]));
-const PLAIN = /[^"\\\0]*/y;
+const PLAIN = byteSet(/[^"\\\0]/);
 /** A character of the basic plane, or a pair of surrogates. */
 const UNICODE =
   /\\u(?![dD][89a-fA-F])([\da-fA-F]{4})|\\u([dD][89abAB][\da-fA-F]{2})\\u([dD][c-fC-F][\da-fA-F]{2})/y;
@@ -68,9 +69,9 @@ class Decoder {
     if (depth > this.#settings.decodeDepth) {
       fail(`Found too many nested data structures (${depth}) at character ${this.#at}`);
     }
-    descend(2);
+    descend();
     const table = token === 'T_OBJ_BEGIN' ? this.#object(depth) : this.#array(depth);
-    ascend(2);
+    ascend();
     return table;
   }
 
@@ -136,11 +137,10 @@ class Decoder {
     const text = this.#text;
     let built: TextBuilder | undefined;
     for (this.#at++; ; ) {
-      PLAIN.lastIndex = this.#at;
-      PLAIN.test(text);
-      const plain = text.slice(this.#at, PLAIN.lastIndex);
-      allocate(32 + plain.length);
-      this.#at = PLAIN.lastIndex;
+      const end = skip(text, this.#at, PLAIN);
+      allocate(32);
+      const plain = text.slice(this.#at, end);
+      this.#at = end;
       if (text[this.#at] === '"') {
         built?.add(plain);
         this.#scalar = built?.finish() ?? plain;

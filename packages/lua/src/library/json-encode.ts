@@ -1,15 +1,17 @@
-import { scan, work } from '../runtime/budget.js';
+import { touch } from '../runtime/budget.js';
 import { formatNumber } from '../runtime/numbers.js';
 import { ascend, descend, fail } from '../runtime/stack.js';
+import { byteSet, skip } from '../runtime/text.js';
+import { TextBuilder } from '../runtime/text-builder.js';
 import { LuaTable, typeName, type Value } from '../runtime/values.js';
 import { JSON_NULL, type JsonSettings } from './json-settings.js';
-import { TextBuilder } from './text-builder.js';
 
-/** A character that is not written as it is. */
-const SPECIAL = /[^ !#-.0-[\]-~\x80-\xff]/g;
-const ESCAPES = new Map(
-  [...'"\\/\b\f\n\r\t'].map((character, at) => [character, `\\${'"\\/bfnrt'[at]}`]),
-);
+/** The characters that are written as they are. */
+const PLAIN = byteSet(/[ !#-.0-[\]-~\x80-\xff]/);
+const ESCAPES = Array.from({ length: 128 }, (_, code) => {
+  const letter = '"\\/bfnrt'['"\\/\b\f\n\r\t'.indexOf(String.fromCharCode(code))];
+  return `\\${letter ?? `u${code.toString(16).padStart(4, '0')}`}`;
+});
 
 export function encodeJson(value: Value, settings: JsonSettings): string {
   const encoder = new Encoder(settings);
@@ -36,17 +38,14 @@ class Encoder {
 
   #string(value: string): void {
     const { text } = this;
-    scan(value);
+    touch(value);
     text.add('"');
-    let from = 0;
-    for (SPECIAL.lastIndex = 0; SPECIAL.test(value); from = SPECIAL.lastIndex) {
-      const at = SPECIAL.lastIndex - 1;
-      work(80);
+    for (let from = 0; from < value.length; ) {
+      const at = skip(value, from, PLAIN);
       text.add(value.slice(from, at));
-      const code = value.charCodeAt(at);
-      text.add(ESCAPES.get(value[at]!) ?? `\\u${code.toString(16).padStart(4, '0')}`);
+      if (at < value.length) text.add(ESCAPES[value.charCodeAt(at)]!);
+      from = at + 1;
     }
-    text.add(value.slice(from));
     text.add('"');
   }
 
@@ -61,7 +60,7 @@ class Encoder {
   #table(table: LuaTable, depth: number): void {
     const { text } = this;
     if (depth > this.#settings.encodeDepth) fail(`Cannot serialise, excessive nesting (${depth})`);
-    descend(2);
+    descend();
     const length = this.#arrayLength(table);
     if (length > 0) {
       for (let key = 1; key <= length; key++) {
@@ -82,7 +81,7 @@ class Encoder {
       }
       text.add('}');
     }
-    ascend(2);
+    ascend();
   }
 
   /** Returns 0 for a table that becomes an object. */
@@ -91,7 +90,8 @@ class Encoder {
     let count = 0;
     for (let at = table.seek(0); at >= 0; at = table.seek(at + 1), count++) {
       const key = table.keyAt(at);
-      if (typeof key !== 'number' || !Number.isInteger(key) || key < 1) return 0;
+      // Redis keeps the length in 32 bits, so times in milliseconds as keys make an object.
+      if (typeof key !== 'number' || (key | 0) !== key || key < 1) return 0;
       highest = Math.max(highest, key);
     }
     const { convertsSparse, sparseRatio, sparseSafe } = this.#settings;

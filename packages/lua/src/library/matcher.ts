@@ -1,11 +1,12 @@
 import { allocate, work } from '../runtime/budget.js';
 import { isDigit, isSpace } from '../runtime/numbers.js';
 import { fail } from '../runtime/stack.js';
+import { hasAt, untilZero } from '../runtime/text.js';
 import type { Value } from '../runtime/values.js';
 
 const MAX_CAPTURES = 32;
 /** The most items of a pattern that can be waiting for another attempt. */
-const MAX_DEPTH = 200;
+const MAX_DEPTH = 1_000;
 /** Lengths of captures that have no text. */
 const OPEN = -1;
 const POSITION = -2;
@@ -51,10 +52,9 @@ export class Matcher {
   #depth = 0;
 
   constructor(text: string, pattern: string) {
-    work(40 + pattern.length);
-    const zero = pattern.indexOf('\0');
+    work(40);
     this.#text = text;
-    this.#pattern = zero < 0 ? pattern : pattern.slice(0, zero);
+    this.#pattern = untilZero(pattern);
   }
 
   /** Matches the pattern from its character `from` on at `start`. Returns the end, or -1. */
@@ -166,9 +166,9 @@ export class Matcher {
   }
 
   #isInSet(found: number, item: number, end: number): boolean {
-    work((end - item) * 3);
     const isNegated = this.#code(item + 1) === CARET;
     for (let at = item + (isNegated ? 2 : 1); at < end - 1; at++) {
+      work(3);
       const code = this.#code(at);
       if (code === PERCENT) {
         if (isInClass(found, this.#code(++at))) return !isNegated;
@@ -226,11 +226,8 @@ export class Matcher {
     const length = this.#captures[number * 2 + 1];
     if (length === undefined || length === OPEN) fail('invalid capture index');
     if (length === POSITION) return NO_MATCH;
-    work(length * 2);
     const from = this.#captures[number * 2]!;
-    return this.#text.startsWith(this.#text.slice(from, from + length), at)
-      ? at + length
-      : NO_MATCH;
+    return hasAt(this.#text, this.#text.slice(from, from + length), at) ? at + length : NO_MATCH;
   }
 
   /** Matches `%b()`. */

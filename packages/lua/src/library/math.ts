@@ -1,5 +1,6 @@
 import { badArgument, intAt, numberAt } from '../runtime/arguments.js';
 import { work } from '../runtime/budget.js';
+import { scale } from '../runtime/numbers.js';
 import { power } from '../runtime/operations.js';
 import { fail } from '../runtime/stack.js';
 import { type Native, NO_VALUES, type Value, type Values } from '../runtime/values.js';
@@ -12,12 +13,17 @@ const RADIANS_PER_DEGREE = Math.PI / 180;
 let high = 0;
 let low = 0;
 
-export function seedRandom(seed: number): void {
+/** Takes the place of the generator, so that scripts share no state and do not repeat each other. */
+let source: (() => number) | undefined;
+
+export function startRandom(seed: number, random?: () => number): void {
+  source = random;
   high = seed >>> 8;
   low = (seed & 255) * 65_536 + 0x330e;
 }
 
 function nextRandom(): number {
+  if (source !== undefined) return Math.floor(source() * 2 ** 31);
   // The multiplier is 0x5de_ece66d.
   const lower = low * 0xec_e66d + 0xb;
   high = (high * 0xec_e66d + low * 0x5de + Math.floor(lower / HALF)) % HALF;
@@ -34,13 +40,6 @@ function random(args: Values): number {
   const to = intAt(args, args.length - 1);
   if (from > to) badArgument(args.length - 1, 'interval is empty');
   return Math.floor(fraction * ((to - from + 1) | 0)) + from;
-}
-
-function scale(value: number, exponent: number): number {
-  // In three parts, because 2 ** exponent alone may be out of range.
-  const bounded = Math.max(-3_000, Math.min(exponent, 3_000));
-  const third = Math.trunc(bounded / 3);
-  return value * 2 ** third * 2 ** third * 2 ** (bounded - 2 * third);
 }
 
 function frexp(value: number): Values {
@@ -100,7 +99,7 @@ export const MATH_LIBRARY: Record<string, Value | Native> = {
   rad: unary((value) => value * RADIANS_PER_DEGREE),
   random,
   randomseed: (args) => {
-    seedRandom(intAt(args, 0));
+    startRandom(intAt(args, 0));
     return NO_VALUES;
   },
 };

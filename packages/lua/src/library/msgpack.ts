@@ -2,10 +2,10 @@ import { badArgument, intAt, stringAt } from '../runtime/arguments.js';
 import { allocate } from '../runtime/budget.js';
 import { checkKey } from '../runtime/operations.js';
 import { ascend, descend, fail } from '../runtime/stack.js';
+import { TextBuilder } from '../runtime/text-builder.js';
 import { LuaTable, type Native, type Value, type Values } from '../runtime/values.js';
 import { MAX_RESULTS } from './base.js';
 import { packFloat, packInteger, unpackFloat, unpackInteger } from './binary.js';
-import { TextBuilder } from './text-builder.js';
 
 /** A table that is nested more deeply is packed as nil. */
 const MAX_NESTING = 16;
@@ -112,7 +112,7 @@ class Unpacker {
   }
 
   #table(count: number, isMap: boolean): LuaTable {
-    descend(2);
+    descend();
     const table = new LuaTable();
     for (let number = 1; number <= count; number++) {
       const key = isMap ? this.value() : number;
@@ -120,7 +120,7 @@ class Unpacker {
       checkKey(key);
       table.set(key, value);
     }
-    ascend(2);
+    ascend();
     return table;
   }
 }

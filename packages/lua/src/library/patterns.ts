@@ -1,9 +1,11 @@
 import { badArgument, intAt, integerAt, stringAt } from '../runtime/arguments.js';
-import { allocate, work } from '../runtime/budget.js';
+import { allocate } from '../runtime/budget.js';
 import { call } from '../runtime/call.js';
 import { isDigit, toText } from '../runtime/numbers.js';
 import { index } from '../runtime/operations.js';
 import { fail, NATIVE_SITE } from '../runtime/stack.js';
+import { byteSet, find, skip } from '../runtime/text.js';
+import { TextBuilder } from '../runtime/text-builder.js';
 import {
   first,
   isTrue,
@@ -17,25 +19,17 @@ import {
   type Values,
 } from '../runtime/values.js';
 import { Matcher } from './matcher.js';
-import { TextBuilder } from './text-builder.js';
 
-const SPECIAL = /^[^\0]*?[\^$*+?.([%-]/;
-/** `indexOf` gets needles of at most this length, because its worst case grows with it. */
-const MAX_NEEDLE = 16;
+const ORDINARY = byteSet(/[^\0^$*+?.([%-]/);
 
 /** Turns a position that counts from the end into one that counts from 1. */
 export function absolute(position: number, length: number): number {
   return position >= 0 ? position : Math.max(length + position + 1, 0);
 }
 
-function findPlain(text: string, needle: string, start: number): number {
-  const head = needle.slice(0, MAX_NEEDLE);
-  for (let from = start; ; ) {
-    const at = text.indexOf(head, from);
-    work(20 + ((at < 0 ? text.length : at) - from) * 2 + needle.length * 2);
-    if (at < 0 || text.startsWith(needle, at)) return at;
-    from = at + 1;
-  }
+/** Lua looks for special characters only up to a zero byte. */
+function isPlain(pattern: string): boolean {
+  return (pattern[skip(pattern, 0, ORDINARY)] ?? '\0') === '\0';
 }
 
 function search(args: Values, isFind: boolean): Results {
@@ -43,9 +37,8 @@ function search(args: Values, isFind: boolean): Results {
   const pattern = stringAt(args, 1);
   const given = absolute(integerAt(args, 2, 1), text.length);
   const from = Math.min(Math.max(given - 1, 0), text.length);
-  work(pattern.length * 2);
-  if (isFind && (isTrue(args[3]) || !SPECIAL.test(pattern))) {
-    const at = findPlain(text, pattern, from);
+  if (isFind && (isTrue(args[3]) || isPlain(pattern))) {
+    const at = find(text, pattern, from);
     return at < 0 ? undefined : [at + 1, at + pattern.length];
   }
   const matcher = new Matcher(text, pattern);
@@ -116,7 +109,7 @@ function replacerOf(args: Values, text: string): Replace {
   const template = stringAt(args, 2);
   return (result, matcher, start, end) => {
     let from = 0;
-    for (let at = template.indexOf('%'); at >= 0; at = template.indexOf('%', from)) {
+    for (let at = find(template, '%', 0); at >= 0; at = find(template, '%', from)) {
       result.add(template.slice(from, at));
       const code = template.charCodeAt(at + 1) || 0;
       if (!isDigit(code)) result.add(String.fromCharCode(code));

@@ -1,13 +1,21 @@
-const states = new Map<() => unknown, unknown>();
+const endings: (() => void)[] = [];
 
 /** Returns a getter of state that is made on first use, and that no later script sees. */
-export function perRun<State>(create: () => State): () => State {
+export function perRun<State>(create: () => State, end?: (state: State) => void): () => State {
+  let state: State | undefined;
+  const forget = () => {
+    end?.(state!);
+    state = undefined;
+  };
   return () => {
-    if (!states.has(create)) states.set(create, create());
-    return states.get(create) as State;
+    if (state === undefined) {
+      state = create();
+      endings.push(forget);
+    }
+    return state;
   };
 }
 
 export function forgetRun(): void {
-  if (states.size > 0) states.clear();
+  while (endings.length > 0) endings.pop()!();
 }

@@ -1,11 +1,12 @@
 import { badArgument, functionAt, intAt, integerAt, stringAt } from '../runtime/arguments.js';
-import { allocate, work } from '../runtime/budget.js';
+import { allocate, SLICE, settle, work } from '../runtime/budget.js';
+import { MAX_STRING } from '../runtime/operations.js';
 import { fail } from '../runtime/stack.js';
+import { allocateString, TextBuilder } from '../runtime/text-builder.js';
 import type { Native, Results, Value, Values } from '../runtime/values.js';
 import { MAX_RESULTS } from './base.js';
 import { format } from './format.js';
 import { absolute, PATTERN_FUNCTIONS } from './patterns.js';
-import { allocateString } from './text-builder.js';
 
 function byte(args: Values): Results {
   const text = stringAt(args, 0);
@@ -34,8 +35,12 @@ function char(args: Values): string {
 function rep(args: Values): string {
   const text = stringAt(args, 0);
   const count = Math.max(intAt(args, 1), 0);
-  allocateString(text.length * count);
-  return text.repeat(count);
+  const length = text.length * count;
+  if (length > MAX_STRING) allocateString(length);
+  // V8 repeats by doubling, and copies when the result is read.
+  allocate(32 * (33 - Math.clz32(count)));
+  work(Math.min(length, SLICE) >> 2);
+  return settle(text.repeat(count));
 }
 
 /** The result shares the bytes of the string. */
@@ -46,15 +51,21 @@ function sub(args: Values): string {
   return text.slice(from - 1, absolute(integerAt(args, 2, -1), text.length));
 }
 
-/** Makes a function that changes a copy of the bytes of its argument. */
-function onBytes(change: (bytes: Buffer) => void): Native {
+/** Makes a function that changes a copy of its argument, slice by slice. */
+function onBytes(change: (bytes: Buffer) => void, isBackwards = false): Native {
   return (args) => {
     const text = stringAt(args, 0);
-    work(150 + text.length * 3);
-    allocateString(text.length);
-    const bytes = Buffer.from(text, 'latin1');
-    change(bytes);
-    return bytes.toString('latin1');
+    const result = new TextBuilder();
+    for (let at = 0; at < text.length; at += SLICE) {
+      const end = isBackwards ? text.length - at : at + SLICE;
+      const slice = text.slice(Math.max(end - SLICE, 0), end);
+      work(150 + slice.length * 3);
+      allocate(slice.length);
+      const bytes = Buffer.from(slice, 'latin1');
+      change(bytes);
+      result.add(bytes.toString('latin1'));
+    }
+    return result.finish();
   };
 }
 
@@ -76,7 +87,7 @@ export const STRING_LIBRARY: Record<string, Native> = {
   len: (args) => (typeof args[0] === 'string' ? args[0] : stringAt(args, 0)).length,
   lower: switchCase(65),
   rep,
-  reverse: onBytes((bytes) => bytes.reverse()),
+  reverse: onBytes((bytes) => bytes.reverse(), true),
   sub,
   upper: switchCase(97),
 };

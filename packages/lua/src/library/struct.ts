@@ -2,10 +2,11 @@ import { badArgument, integerAt, numberAt, stringAt } from '../runtime/arguments
 import { allocate, work } from '../runtime/budget.js';
 import { isDigit, toInteger, toNumber } from '../runtime/numbers.js';
 import { fail } from '../runtime/stack.js';
+import { find } from '../runtime/text.js';
+import { TextBuilder } from '../runtime/text-builder.js';
 import type { Native, Value, Values } from '../runtime/values.js';
 import { MAX_RESULTS } from './base.js';
 import { packFloat, packInteger, unpackFloat, unpackInteger } from './binary.js';
-import { TextBuilder } from './text-builder.js';
 
 const MAX_INTEGER_SIZE = 32;
 const SIZES = new Map(
@@ -76,11 +77,11 @@ function pack(given: Values): string {
   // The first missing argument counts as nil.
   const args = [...given, undefined];
   const result = new TextBuilder();
-  for (let at = 1, length = 0; layout.next(); ) {
+  for (let at = 1; layout.next(); ) {
     const bytes = layout.option === 'x' ? '\0' : packOne(layout, args, at++);
-    const padded = '\0'.repeat(layout.padding(length)) + bytes;
-    result.add(padded);
-    length += padded.length;
+    result.add('\0'.repeat(layout.padding(result.length)));
+    result.add(bytes);
+    if (layout.option === 's') result.add('\0');
   }
   return result.finish();
 }
@@ -89,7 +90,6 @@ function packOne({ option, size, isLittle }: Layout, args: Values, at: number): 
   if (option === 'c' || option === 's') {
     const text = stringAt(args, at);
     if (text.length < size) badArgument(at + 1, 'string too short');
-    if (option === 's') return `${text}\0`;
     return size === 0 ? text : text.slice(0, size);
   }
   const value = numberAt(args, at);
@@ -121,8 +121,7 @@ function unpack(args: Values): Values {
       }
       values.push(text.slice(at, at + size));
     } else if (option === 's') {
-      size = text.indexOf('\0', at) + 1 - at;
-      work(size > 0 ? size : text.length);
+      size = find(text, '\0', at) + 1 - at;
       if (size <= 0) fail('unfinished string in data');
       values.push(text.slice(at, at + size - 1));
     } else if (option === 'f' || option === 'd') {

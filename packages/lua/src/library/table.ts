@@ -1,9 +1,11 @@
 import { functionAt, intAt, stringAt, tableAt } from '../runtime/arguments.js';
-import { work } from '../runtime/budget.js';
+import { SLICE, work } from '../runtime/budget.js';
 import { call } from '../runtime/call.js';
+import { positionAfter } from '../runtime/iterators.js';
 import { toText } from '../runtime/numbers.js';
 import { checkWritable, isLess } from '../runtime/operations.js';
 import { fail, NATIVE_SITE } from '../runtime/stack.js';
+import { TextBuilder } from '../runtime/text-builder.js';
 import {
   first,
   isTrue,
@@ -15,7 +17,6 @@ import {
   type Value,
   type Values,
 } from '../runtime/values.js';
-import { TextBuilder } from './text-builder.js';
 
 function concat(args: Values): string {
   const separator = stringAt(args, 1, '');
@@ -41,16 +42,16 @@ function insert(args: Values): Results {
   const end = table.length() + 1;
   const position = args.length === 2 ? end : intAt(args, 1);
   checkWritable(table);
-  if (position >= 1 && position < end) {
-    work((end - position) * 2);
-    table.set(end, table.get(end - 1));
+  for (let at = end; at > position; ) {
     const { array } = table;
-    for (let at = end - 2; at >= position; at--) array[at] = array[at - 1];
-  } else {
-    for (let at = end; at > position; at--) {
+    if (at > array.length || at < 2) {
       work(40);
-      table.set(at, table.get(at - 1));
+      table.set(at, table.get(--at));
+      continue;
     }
+    const last = Math.max(position, at - SLICE, 1);
+    work((at - last) * 2);
+    for (; at > last; at--) array[at - 1] = array[at - 2];
   }
   table.set(position, args[args.length - 1]);
   return NO_VALUES;
@@ -62,12 +63,19 @@ function remove(args: Values): Results {
   const position = intAt(args, 1, end);
   if (position < 1 || position > end) return NO_VALUES;
   checkWritable(table);
-  const { array } = table;
-  const removed = array[position - 1];
-  work((end - position) * 2);
-  for (let at = position; at < end; at++) array[at - 1] = array[at];
-  if (end === array.length) array.pop();
-  else array[end - 1] = undefined;
+  const removed = table.get(position);
+  for (let at = position; at < end; ) {
+    const { array } = table;
+    if (at >= array.length) {
+      work(40);
+      table.set(at, table.get(++at));
+      continue;
+    }
+    const last = Math.min(end, at + SLICE, array.length);
+    work((last - at) * 2);
+    for (; at < last; at++) array[at - 1] = array[at];
+  }
+  table.set(end, undefined);
   return removed;
 }
 
@@ -130,8 +138,10 @@ export const TABLE_LIBRARY: Record<string, Native> = {
   concat,
   foreach: (args) => {
     const [table, visit] = [tableAt(args, 0), functionAt(args, 1)];
-    for (let at = table.seek(0); at >= 0; at = table.seek(at + 1)) {
-      const result = first(call(visit, [table.keyAt(at), table.valueAt(at)]));
+    let key: Value;
+    for (let at = table.seek(0); at >= 0; at = positionAfter(table, key, at)) {
+      key = table.keyAt(at);
+      const result = first(call(visit, [key, table.valueAt(at)]));
       if (result !== undefined) return result;
     }
     return NO_VALUES;

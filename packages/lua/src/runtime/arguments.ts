@@ -1,11 +1,11 @@
-import { touch } from './budget.js';
+import { settle, touch } from './budget.js';
 import { toInteger, toNumber, toText } from './numbers.js';
 import { currentSite, fail } from './stack.js';
 import { LuaFunction, LuaTable, typeName, type Value, type Values } from './values.js';
 
 /** Fails for the argument at `at`, which counts from 0. */
 export function badArgument(at: number, problem: string): never {
-  const variable = currentSite().left ?? "'?'";
+  const variable = settle(currentSite().left ?? "'?'");
   const name = variable.slice(variable.indexOf("'"));
   if (!variable.startsWith('method')) fail(`bad argument #${at + 1} to ${name} (${problem})`);
   if (at === 0) fail(`calling ${name} on bad self (${problem})`);

@@ -1,3 +1,5 @@
+import { CHECKED_BYTES, MemoryLimit } from './memory.js';
+
 /**
  * Gets the work (about nanoseconds) and the allocated bytes since its last call. It stops a script
  * by throwing: no `pcall` catches that. Large amounts are reported before they are used.
@@ -8,35 +10,54 @@ export type Spend = (work: number, bytes: number) => void;
 const REPORTED_WORK = 50_000;
 /** Shorter strings cost the same whatever their length. */
 export const LONG_STRING = 256;
-
-const budget = { left: REPORTED_WORK, bytes: 0, total: 0, spend: undefined as Spend | undefined };
-
 /**
- * JavaScript joins strings without copying, and copies when the result is first read. This map
- * counts such copies that are still due, by length. A script thus pays once for a string that it
- * builds piece by piece, and cannot read one without paying.
+ * JavaScript joins strings without copying, and copies when the result is first read. From this
+ * length on, the copy is made at once, because it needs room that may be gone later.
  */
-const unpaidCopies = new Map<number, number>();
+const HUGE_STRING = 4 * 1024 * 1024;
+/** A loop over the bytes of a string reports its work after so many. */
+export const SLICE = 16_384;
 
-export function openBudget(spend: Spend): void {
+const budget = {
+  left: REPORTED_WORK,
+  bytes: 0,
+  total: 0,
+  /** What may have been allocated since the last look at the memory. */
+  unchecked: 0,
+  maxBytes: 0,
+  memory: undefined as MemoryLimit | undefined,
+  spend: undefined as Spend | undefined,
+  /** Keeps the optimizer from dropping a read. */
+  lastRead: 0,
+};
+
+export function openBudget(spend: Spend, maxBytes: number): void {
   budget.left = REPORTED_WORK;
   budget.bytes = 0;
   budget.total = 0;
+  budget.unchecked = 0;
+  budget.maxBytes = maxBytes;
   budget.spend = spend;
 }
 
 export function closeBudget(): void {
   budget.spend = undefined;
-  if (unpaidCopies.size > 0) unpaidCopies.clear();
+  budget.memory = undefined;
 }
 
-/** Reports what has been collected. */
-export function report(): void {
+/** Reports what has been collected. `coming` of its bytes are yet to be allocated. */
+export function report(coming = 0): void {
   const { left, bytes } = budget;
   budget.left = REPORTED_WORK;
   budget.bytes = 0;
   budget.total += bytes;
-  budget.spend?.(REPORTED_WORK - left, bytes);
+  budget.unchecked += bytes;
+  if (budget.spend === undefined) return;
+  budget.spend(REPORTED_WORK - left, bytes);
+  if (budget.unchecked < CHECKED_BYTES) return;
+  budget.unchecked = 0;
+  budget.memory ??= new MemoryLimit(budget.maxBytes);
+  budget.memory.check(coming);
 }
 
 export function work(amount: number): void {
@@ -44,10 +65,11 @@ export function work(amount: number): void {
   if (budget.left < 0) report();
 }
 
-/** Counts memory, and the work to fill it. */
+/** Must precede taking memory. It also counts the work to fill it. */
 export function allocate(bytes: number): void {
   budget.bytes += bytes;
-  work(bytes);
+  budget.left -= Math.ceil(bytes / 4);
+  if (budget.left < 0) report(bytes);
 }
 
 /** The bytes that the running script has allocated, whether it still uses them or not. */
@@ -56,28 +78,31 @@ export function allocatedBytes(): number {
 }
 
 export function joinStrings(left: string, right: string): string {
-  const length = left.length + right.length;
-  if (length < LONG_STRING) {
-    allocate(32 + (length >> 1));
-  } else {
-    allocate(96 + Math.min(left.length, right.length));
-    unpaidCopies.set(length, (unpaidCopies.get(length) ?? 0) + 1);
-  }
-  return left + right;
+  allocate(32);
+  return settle(left + right);
 }
 
-/** Must precede reading some characters of a string, unless all of it is paid for as memory. */
+/** Must get each string that JavaScript has joined, before a script gets it. */
+export function settle(joined: string): string {
+  if (joined.length < HUGE_STRING) return joined;
+  allocate(joined.length);
+  budget.lastRead = joined.charCodeAt(0);
+  return joined;
+}
+
+/** Must precede reading some characters of a string, which may copy all of them. */
 export function touch(text: string): void {
-  if (text.length < LONG_STRING) return;
-  const copies = unpaidCopies.get(text.length);
-  if (copies === undefined || copies === 0) return;
-  unpaidCopies.set(text.length, copies - 1);
-  allocate(text.length);
+  const { length } = text;
+  if (length < LONG_STRING || length >= HUGE_STRING) return;
+  budget.unchecked += length;
+  // Mostly nothing is copied, so this is just enough to have the clock read now and then.
+  budget.left -= length >> 10;
+  if (budget.unchecked >= CHECKED_BYTES) report();
 }
 
-/** Must precede comparing or hashing a string. */
+/** Must precede comparing a string. */
 export function scan(text: string): void {
   if (text.length < LONG_STRING) return;
   touch(text);
-  work(text.length);
+  work(text.length >> 2);
 }

@@ -1,20 +1,20 @@
 import { allocate, work } from './budget.js';
-import { ascend, calls, descend, fail, LuaError, NATIVE_SITE, type Site } from './stack.js';
+import { calls, Frame, fail, LuaError, NATIVE_SITE, type Site } from './stack.js';
 import {
-  FIRST_LOCAL,
-  type Frame,
-  FUNCTION_SLOT,
   isList,
   LuaFunction,
   LuaTable,
   NO_VALUES,
+  nils,
   type Results,
-  TAIL_CALL,
   typeName,
-  VARARGS_SLOT,
   type Value,
   type Values,
 } from './values.js';
+
+/** The limit of Lua for calls that go through libraries, metamethods and coroutines. */
+const MAX_NESTED = 200;
+const NO_SLOTS = nils(0);
 
 export function metatableOf(value: Value): LuaTable | undefined {
   if (value instanceof LuaTable) return value.metatable;
@@ -30,69 +30,84 @@ export function failOnType(action: string, value: Value, site: Site, variable?: 
   fail(`attempt to ${action} ${variable === undefined ? what : `${variable} (${what})`}`, site);
 }
 
+/** Returns the `__call` of a value that is no function. */
+export function callHandler(callee: Value, site: Site): LuaFunction {
+  const handler = metamethod(callee, '__call');
+  return handler instanceof LuaFunction ? handler : failOnType('call', callee, site, site.right);
+}
+
+export function prepend(value: Value, values: Values): Values {
+  allocate(32 + values.length * 8);
+  return [value, ...values];
+}
+
 /** Calls a function, or a value with `__call`. */
 export function call(callee: Value, args: Values, site: Site = NATIVE_SITE): Results {
   if (!(callee instanceof LuaFunction)) {
-    const handler = metamethod(callee, '__call');
-    if (!(handler instanceof LuaFunction)) failOnType('call', callee, site, site.left);
-    return call(handler, [callee, ...args], site);
+    return call(callHandler(callee, site), prepend(callee, args), site);
   }
-  const { native } = callee;
-  if (native === undefined) return enter(frameOf(callee, args), site);
-  work(30 + args.length * 8);
-  descend(site.frames, site);
-  calls.sites[++calls.top] = site;
-  const results = native(args);
-  calls.top--;
-  ascend(site.frames);
+  const { frame, site: outer } = calls;
+  nest(site);
+  const caller =
+    site === NATIVE_SITE ? new Frame(undefined, NO_SLOTS, NO_VALUES, frame, outer) : frame;
+  const { code } = callee;
+  let results: Results;
+  if (code === undefined) {
+    work(30 + args.length * 8);
+    calls.frame = caller;
+    calls.site = site;
+    results = callee.native!(args);
+  } else {
+    results = code.run(frameOf(callee, args, caller, site), code.start, undefined);
+  }
+  calls.frame = frame;
+  calls.site = outer;
+  calls.nested--;
   return results;
 }
 
+/** Counts a call that needs the stack of Node. */
+export function nest(site: Site): void {
+  if (++calls.nested > MAX_NESTED) fail('C stack overflow', site);
+}
+
 /** Prepares the call of a function that has code. */
-export function frameOf(callee: LuaFunction, args: Values): Frame {
-  const { frameSize, parameters, isVararg } = callee.code!;
-  const frame: Frame = new Array(frameSize);
-  frame[FUNCTION_SLOT] = callee;
+export function frameOf(
+  callee: LuaFunction,
+  args: Values,
+  caller: Frame | undefined,
+  site: Site,
+): Frame {
+  const { slots: size, parameters, isVararg, cost } = callee.code!;
+  work(cost);
+  allocate(128 + (isVararg ? size + args.length : size) * 8);
+  const slots = nils(size);
   const given = Math.min(parameters, args.length);
-  for (let at = 0; at < given; at++) frame[FIRST_LOCAL + at] = args[at];
-  if (isVararg) {
-    allocate(args.length * 8);
-    frame[VARARGS_SLOT] = parameters === 0 ? args : args.slice(parameters);
-  }
-  return frame;
+  for (let at = 0; at < given; at++) slots[at] = args[at];
+  const varargs = !isVararg ? NO_VALUES : parameters === 0 ? args : args.slice(parameters);
+  return new Frame(callee, slots, varargs, caller, site);
 }
 
-/** Runs a prepared call, and the tail calls that follow it. */
-export function enter(prepared: Frame, site: Site): Results {
-  descend(site.frames, site);
-  calls.sites[++calls.top] = site;
-  for (let frame = prepared; ; frame = calls.tail!) {
-    const code = (frame[FUNCTION_SLOT] as LuaFunction).code!;
-    work(code.cost);
-    const completion = code.body(frame);
-    if (completion !== TAIL_CALL) {
-      calls.top--;
-      ascend(site.frames);
-      return completion === undefined ? NO_VALUES : (completion as Results);
-    }
-    calls.sites[calls.top] = NATIVE_SITE;
-  }
-}
-
-/** Returns true and the results, or false and the value of a Lua error, as `pcall` does. */
-export function protectedCall(callee: Value, args: Values): Values {
-  const { top, frames } = calls;
+/** Returns true and the results of `task`, or false and the value of a Lua error. */
+export function protect(task: () => Results): Values {
+  const { frame, site, nested, levels } = calls;
   try {
-    const results = call(callee, args);
-    if (!isList(results)) return [true, results];
-    work(results.length * 8);
-    return [true, ...results];
+    const results = task();
+    return isList(results) ? prepend(true, results) : [true, results];
   } catch (error) {
     if (!(error instanceof LuaError)) throw error;
-    // Unwinding takes time for each frame.
-    work((calls.frames - frames) * 300);
-    calls.top = top;
-    calls.frames = frames;
+    // Unwinding takes time for each frame of JavaScript.
+    work((calls.nested - nested + calls.levels - levels) * 1_000);
     return [false, error.value];
+  } finally {
+    calls.frame = frame;
+    calls.site = site;
+    calls.nested = nested;
+    calls.levels = levels;
   }
+}
+
+/** Does the same as `pcall`. */
+export function protectedCall(callee: Value, args: Values): Values {
+  return protect(() => call(callee, args));
 }

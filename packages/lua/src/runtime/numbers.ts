@@ -1,8 +1,15 @@
 import { allocate, touch, work } from './budget.js';
+import { byteSet, skip } from './text.js';
 import type { Value } from './values.js';
 
-const DECIMAL = /[-+]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[-+]?\d+)?/iy;
-const HEXADECIMAL = /([-+]?)0x(?=\.?[\da-f])([\da-f]*)(?:\.([\da-f]*))?(?:p([-+]?\d+))?/iy;
+const DIGITS = byteSet(/\d/);
+const HEX_DIGITS = byteSet(/[\da-f]/i);
+const ZEROS = byteSet(/0/);
+const SPACES = byteSet(/[ \t-\r]/);
+const HEX_START = /0x\.?[\da-f]/iy;
+/** Further digits matter only as far as they are all zero or not. */
+const DECIMAL_DIGITS_KEPT = 800;
+const HEX_DIGITS_KEPT = 20;
 const NOT_FINITE = /([-+]?)(?:(inf(?:inity)?)|nan)/iy;
 
 export function isSpace(code: number): boolean {
@@ -16,18 +23,61 @@ export function isDigit(code: number): boolean {
 /** Reads the longest number at `start`, as `strtod` of C does. */
 export function readNumber(text: string, start: number): [value: number, end: number] | undefined {
   work(150);
-  DECIMAL.lastIndex = start;
-  if (DECIMAL.test(text)) {
-    const end = DECIMAL.lastIndex;
-    work((end - start) * 4);
-    HEXADECIMAL.lastIndex = start;
-    const parts = (text.charCodeAt(end) | 32) === 120 ? HEXADECIMAL.exec(text) : null;
-    if (parts === null) return [Number(text.slice(start, end)), end];
-    work(parts[0].length * 8);
-    const [, sign, whole, fraction = '', exponent = '0'] = parts;
-    const digits = Number.parseInt(`${sign}0${whole}${fraction}`, 16);
-    return [digits * 2 ** (Number(exponent) - fraction.length * 4), HEXADECIMAL.lastIndex];
-  }
+  const sign = text[start] === '-' ? -1 : 1;
+  const unsigned = sign < 0 || text[start] === '+' ? start + 1 : start;
+  HEX_START.lastIndex = unsigned;
+  const isHex = text[unsigned] === '0' && HEX_START.test(text);
+  const set = isHex ? HEX_DIGITS : DIGITS;
+  const from = isHex ? unsigned + 2 : unsigned;
+  const point = skip(text, from, set);
+  const to = text[point] === '.' ? skip(text, point + 1, set) : point;
+  if (point === from && to <= point + 1) return readNotFinite(text, start);
+  const [exponent, end] = readExponent(text, to, isHex ? 'p' : 'e');
+  if (!isHex && end - start < DECIMAL_DIGITS_KEPT) return [Number(text.slice(start, end)), end];
+  const kept = isHex ? HEX_DIGITS_KEPT : DECIMAL_DIGITS_KEPT;
+  const [digits, shift] = significant(text, from, point, to, kept);
+  if (!isHex) return [sign * Number(`${digits}e${exponent + shift}`), end];
+  return [sign * scale(Number.parseInt(digits, 16), exponent + shift * 4), end];
+}
+
+function readExponent(text: string, start: number, letter: string): [value: number, end: number] {
+  if (text[start]?.toLowerCase() !== letter) return [0, start];
+  const from = text[start + 1] === '-' || text[start + 1] === '+' ? start + 2 : start + 1;
+  const end = skip(text, from, DIGITS);
+  if (end === from) return [0, start];
+  const first = skip(text, from, ZEROS);
+  const size = Number(text.slice(first, Math.min(end, first + 12)));
+  return [text[start + 1] === '-' ? -size : size, end];
+}
+
+/** Returns a short integer that rounds like the digits, and by how many places it is too small. */
+function significant(
+  text: string,
+  from: number,
+  point: number,
+  to: number,
+  kept: number,
+): [digits: string, shift: number] {
+  work(kept * 10);
+  const afterZeros = (start: number) => {
+    const at = skip(text, start, ZEROS);
+    return at === point && to > point ? skip(text, point + 1, ZEROS) : at;
+  };
+  const first = afterZeros(from);
+  const last = Math.min(first + kept, to);
+  const digits = `0${text.slice(first, last).replace('.', '')}${afterZeros(last) < to ? 1 : 0}`;
+  return [digits, (last > point ? point + 1 - last : point - last) - 1];
+}
+
+/** `ldexp` of C. */
+export function scale(value: number, exponent: number): number {
+  // In three parts, because 2 ** exponent alone may be out of range.
+  const bounded = Math.max(-3_000, Math.min(exponent, 3_000));
+  const third = Math.trunc(bounded / 3);
+  return value * 2 ** third * 2 ** third * 2 ** (bounded - 2 * third);
+}
+
+function readNotFinite(text: string, start: number): [value: number, end: number] | undefined {
   NOT_FINITE.lastIndex = start;
   const parts = NOT_FINITE.exec(text);
   if (parts === null) return undefined;
@@ -36,10 +86,27 @@ export function readNumber(text: string, start: number): [value: number, end: nu
 }
 
 export function skipSpace(text: string, start: number): number {
-  let at = start;
-  while (at < text.length && isSpace(text.charCodeAt(at))) at++;
-  work((at - start) * 4);
-  return at;
+  return skip(text, start, SPACES);
+}
+
+/** `strtoul` of C, if the text has nothing else. Its result has 64 bits and no sign. */
+export function parseUnsigned(text: string, base: number): number | undefined {
+  work(200);
+  let at = skipSpace(text, 0);
+  const isNegated = text[at] === '-';
+  if (isNegated || text[at] === '+') at++;
+  if (base === 16 && text.slice(at, at + 2).toLowerCase() === '0x') at += 2;
+  const from = at;
+  let value = 0n;
+  for (; at < text.length; at++) {
+    work(60);
+    const digit = Number.parseInt(text[at]!, 36);
+    if (!(digit < base)) break;
+    if (value < 2n ** 64n) value = value * BigInt(base) + BigInt(digit);
+  }
+  const end = skipSpace(text, at);
+  if (at === from || (end < text.length && text[end] !== '\0')) return undefined;
+  return value >= 2n ** 64n ? 2 ** 64 : Number(isNegated ? BigInt.asUintN(64, -value) : value);
 }
 
 export function parseNumber(text: string): number | undefined {
@@ -85,6 +152,12 @@ export function formatNumber(value: number, precision = 14): string {
   allocate(48);
   const isShort = precision >= 14 && Math.abs(value) < 1e14;
   if (isShort && Number.isInteger(value) && !Object.is(value, -0)) return `${value}`;
+  if (precision <= 15 && Math.abs(value) >= 1e-4 && Math.abs(value) < 10 ** precision) {
+    // If the shortest digits that keep the number are few enough, rounding gives the same.
+    work(150);
+    const shortest = `${value}`;
+    if (shortest.length <= precision) return shortest;
+  }
   const sign = isNegative(value) ? '-' : '';
   if (Number.isFinite(value)) return sign + general(Math.abs(value), precision, false);
   return sign + (Number.isNaN(value) ? 'nan' : 'inf');

@@ -43,6 +43,8 @@ export function assign(start: Value, key: Value, value: Value, site: Site): void
         object.set(key, value);
         return;
       }
+      // Lua makes room for the key before it looks for the metamethod.
+      object.set(key, undefined);
     } else if (handler === undefined) {
       failOnType('index', object, site, step === 0 ? site.left : undefined);
     }
@@ -169,6 +171,6 @@ function failToCompare(left: Value, right: Value, site: Site): never {
 }
 
 /** The site as that of the call of a metamethod, which has no name. */
-function unnamed({ chunk, line, frames }: Site): Site {
-  return { chunk, line, frames: frames + 4, left: undefined, right: undefined };
+function unnamed({ chunk, line }: Site): Site {
+  return { chunk, line, left: undefined, right: undefined };
 }

@@ -1,5 +1,6 @@
-import { work } from './budget.js';
-import type { Frame, LuaTable, Value } from './values.js';
+import { settle, work } from './budget.js';
+import type { Instruction } from './instruction.js';
+import type { Coroutine, LuaFunction, LuaTable, Value, Values } from './values.js';
 
 /** A piece of source. */
 export interface Chunk {
@@ -14,8 +15,6 @@ export interface Site {
   readonly chunk: Chunk;
   /** -1 outside of Lua code. */
   readonly line: number;
-  /** The JavaScript frames between the start of the function and a function called from here. */
-  readonly frames: number;
   /** The variables that the operands come from, such as `local 'x'`. */
   readonly left: string | undefined;
   readonly right: string | undefined;
@@ -25,7 +24,6 @@ export interface Site {
 export const NATIVE_SITE: Site = {
   chunk: { source: '=[C]', label: '[C]' },
   line: -1,
-  frames: 8,
   left: undefined,
   right: undefined,
 };
@@ -39,47 +37,100 @@ export class LuaError {
 
   constructor(value: Value, site: Site = currentSite()) {
     work(3_000);
-    this.value = value;
+    this.value = typeof value === 'string' ? settle(value) : value;
     this.source = site.chunk.source;
     this.line = site.line;
   }
 }
 
-/** Fills about half of the stack of Node. The rest is for the host, the parser and patterns. */
-const MAX_FRAMES = 4_000;
+/** One call of a function. Frames are on the heap, so Lua's recursion needs no stack of Node. */
+export class Frame {
+  /** Undefined for a function of a library, which gets a frame only while it calls others. */
+  readonly callee: LuaFunction | undefined;
+  /** The variables, some of them in boxes, and then the intermediate values. */
+  readonly slots: Value[];
+  readonly varargs: Values;
+  readonly caller: Frame | undefined;
+  /** Where it was called. */
+  readonly site: Site;
+  readonly depth: number;
+  /** The call that gets its results. Without one, the machine returns them. */
+  returnsTo: Instruction | undefined = undefined;
+  /** The number of frames whose place it has taken. */
+  tailCalls = 0;
+
+  constructor(
+    callee: LuaFunction | undefined,
+    slots: Value[],
+    varargs: Values,
+    caller: Frame | undefined,
+    site: Site,
+  ) {
+    this.callee = callee;
+    this.slots = slots;
+    this.varargs = varargs;
+    this.caller = caller;
+    this.site = site;
+    this.depth = caller === undefined ? 0 : caller.depth + 1;
+  }
+}
+
+/** The deepest recursion of the decoders and encoders. It fills about half of the stack of Node. */
+const MAX_LEVELS = 2_000;
 
 interface Calls {
-  /** The site of each call in progress, up to `top`. */
-  readonly sites: Site[];
-  top: number;
-  /** The sum of their `frames`. */
-  frames: number;
-  tail: Frame | undefined;
+  /** The frame of the running Lua function, or of the caller of the running library function. */
+  frame: Frame | undefined;
+  /** Where the running library function was called. */
+  site: Site;
+  /** The calls in progress that libraries and operators have made. They need the stack of Node. */
+  nested: number;
+  /** The depth of the recursion inside a library. */
+  levels: number;
+  coroutine: Coroutine | undefined;
   stringMetatable: LuaTable | undefined;
 }
 
 /** One script runs at a time, and to its end, so all interpreters share this state. */
 export const calls: Calls = {
-  sites: [NATIVE_SITE],
-  top: 0,
-  frames: 0,
-  tail: undefined,
+  frame: undefined,
+  site: NATIVE_SITE,
+  nested: 0,
+  levels: 0,
+  coroutine: undefined,
   stringMetatable: undefined,
 };
 
-/** Where the running function was called. */
+/** Where the running library function was called. */
 export function currentSite(): Site {
-  return calls.sites[calls.top]!;
+  return calls.site;
 }
 
-/** Counts the frames of a recursion. After an error, whatever catches it restores the count. */
-export function descend(frames: number, site: Site = currentSite()): void {
-  calls.frames += frames;
-  if (calls.frames > MAX_FRAMES) fail(site.line < 0 ? 'C stack overflow' : 'stack overflow', site);
+/**
+ * Returns the function that is `level` calls below the running library function, and where it is.
+ * A tail call has left neither. Returns undefined if there are not so many.
+ */
+export function callAt(
+  level: number,
+): { callee?: LuaFunction | undefined; site?: Site } | undefined {
+  let { frame, site } = calls;
+  for (let left = level - 1; frame !== undefined; frame = frame.caller) {
+    if (left === 0) return { callee: frame.callee, site };
+    if (left <= frame.tailCalls) return {};
+    work(10);
+    left -= frame.tailCalls + 1;
+    site = frame.site;
+  }
+  return undefined;
 }
 
-export function ascend(frames: number): void {
-  calls.frames -= frames;
+/** Counts a level of recursion. After an error, whatever catches it restores the count. */
+export function descend(): void {
+  if (++calls.levels > MAX_LEVELS) fail('stack overflow');
+}
+
+export function ascend(): void {
+  calls.levels--;
 }
 
 /** The beginning of a message, such as `file:3: `. */

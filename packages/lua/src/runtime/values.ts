@@ -1,7 +1,12 @@
 import { allocate, scan, work } from './budget.js';
+import { hashOf } from './hash.js';
+import type { Code, Instruction } from './instruction.js';
+import type { Frame } from './stack.js';
 
 /** `undefined` is nil. Each character of a string is one byte. */
-export type Value = undefined | boolean | number | string | LuaTable | LuaFunction | Userdata;
+export type Value =
+  | (undefined | boolean | number | string)
+  | (LuaTable | LuaFunction | Userdata | Coroutine);
 export type Values = readonly Value[];
 /** What a function returns: one value, or any number of them. */
 export type Results = Value | Values;
@@ -15,9 +20,20 @@ export function first(results: Results): Value {
   return isList(results) ? results[0] : results;
 }
 
+/** Returns so many nils. All such arrays are of one kind for V8, whatever they come to hold. */
+export function nils(length: number): Value[] {
+  const values: Value[] = new Array(length);
+  if (length > 0) values[0] = undefined;
+  return values;
+}
+
+/** Objects have numbers in place of addresses. Each run begins with the same one. */
+export const ids = { next: 1 };
+
 /** A value without content, such as `cjson.null`. */
 export class Userdata {
   readonly isUserdata = true;
+  readonly id = 0;
 }
 
 /** Holds a variable that a closure shares and that is assigned after its declaration. */
@@ -29,63 +45,77 @@ export class Box {
   }
 }
 
-/** One call of a Lua function: the function, its `...`, and then its local variables. */
-export type Frame = (Value | Box | Values)[];
-export const FUNCTION_SLOT = 0;
-export const VARARGS_SLOT = 1;
-export const FIRST_LOCAL = 2;
-
-/** Leaves a loop. */
-export const BREAK: unique symbol = Symbol('break');
-/** Leaves a function, whose caller then runs the frame in `calls.tail`. */
-export const TAIL_CALL: unique symbol = Symbol('tail call');
-/** How a statement ends: `undefined` to go on. A returned nil is therefore a list. */
-export type Completion = Results | typeof BREAK | typeof TAIL_CALL;
-
-/** A compiled function. */
-export interface Code {
-  readonly frameSize: number;
-  readonly parameters: number;
-  readonly isVararg: boolean;
-  /** The work of one call, without its loops. */
-  readonly cost: number;
-  readonly body: (frame: Frame) => Completion;
-}
-
 /** Has either `native` or `code`. */
 export class LuaFunction {
+  readonly id: number = ids.next++;
   readonly native: Native | undefined;
   readonly code: Code | undefined;
-  readonly upvalues: Readonly<Frame>;
+  readonly upvalues: readonly (Value | Box)[];
+  /** The globals of its code. */
+  environment: LuaTable | undefined;
 
-  constructor(native: Native | undefined, code?: Code, upvalues: Readonly<Frame> = NO_VALUES) {
+  constructor(
+    native: Native | undefined,
+    code?: Code,
+    upvalues: readonly (Value | Box)[] = NO_VALUES,
+    environment: LuaTable | undefined = code?.globals,
+  ) {
     this.native = native;
     this.code = code;
     this.upvalues = upvalues;
+    this.environment = environment;
   }
 }
 
-/** Up to this length, searching `entries` is faster than a map. */
-const SEARCHED_ENTRIES = 16;
-/** A larger map does not fit the caches of the processor. */
-const CACHED_ENTRIES = 20_000;
-const NO_ENTRIES: Value[] = [];
+export class Coroutine {
+  readonly id: number = ids.next++;
+  readonly body: LuaFunction;
+  status: 'suspended' | 'running' | 'normal' | 'dead' = 'suspended';
+  /** `calls.nested` while its own code runs. */
+  nested = 0;
+  /** The call of `yield` that it waits in. */
+  pause: { readonly frame: Frame; readonly at: Instruction; readonly values: Values } | undefined;
 
-/** Its methods are raw: they ignore the metatable and `isReadOnly`. */
+  constructor(body: LuaFunction) {
+    this.body = body;
+  }
+}
+
+/** A node is four elements of `entries`: its key, and these. */
+const VALUE = 1;
+const NEXT = 2;
+const HASH = 3;
+const NODE = 4;
+/** Up to this length, searching `entries` is faster than hashing a string. */
+const SEARCHED_ENTRIES = 8 * NODE;
+/** Higher keys never go to the array. */
+const MAX_ARRAY_BITS = 26;
+const NO_ENTRIES: Value[] = nils(0);
+/** For each number of bits, how many keys of the table that is growing need just so many. */
+const keysByBits = new Int32Array(MAX_ARRAY_BITS + 1);
+
+/**
+ * A table that is laid out as in Lua 5.1, because scripts can see the layout: in the order of
+ * `next`, and in what `#` says if there are holes. Only a new key changes it.
+ *
+ * Its methods are raw: they ignore the metatable and `isReadOnly`.
+ */
 export class LuaTable {
-  /** The values of the keys from 1 on. It may contain nil. The next key is never in `entries`. */
-  readonly array: Value[];
-  /** The other keys and their values by turns, oldest first. A deleted key stays for `next`. */
+  readonly id: number = ids.next++;
+  /** The values of the keys from 1 on. It may contain nil, also at its end. */
+  array: Value[];
+  /** The nodes of the other keys, a power of two. A deleted key stays for `next`. */
   entries: Value[] = NO_ENTRIES;
   metatable: LuaTable | undefined = undefined;
   isReadOnly = false;
-  #positions: Map<Value, number> | undefined = undefined;
-  #deleted = 0;
+  /** No node from here on is free. */
+  #free = 0;
 
-  /** The table takes `array` over. */
-  constructor(array: Value[] = []) {
-    allocate(96 + array.length * 16);
+  /** The table takes `array` over, and has room for so many other keys. */
+  constructor(array: Value[] = NO_ENTRIES, otherKeys = 0) {
+    allocate(96 + array.length * 8);
     this.array = array;
+    if (otherKeys > 0) this.#makeNodes(otherKeys);
   }
 
   /** Makes a table of named values. JavaScript functions become Lua functions. */
@@ -97,36 +127,58 @@ export class LuaTable {
     return table;
   }
 
+  /** Makes a table with the room that it has after so many values were appended one by one. */
+  static forList(length: number): LuaTable {
+    const table = new LuaTable();
+    if (length > 0) table.#resizeArray(2 ** bitsOf(length));
+    return table;
+  }
+
   get(key: Value): Value {
     if (typeof key === 'number' && (key | 0) === key && key > 0 && key <= this.array.length) {
       return this.array[key - 1];
     }
     const at = this.#find(key);
-    return at < 0 ? undefined : this.entries[at + 1];
+    return at < 0 ? undefined : this.entries[at + VALUE];
   }
 
-  /** `key` is neither nil nor NaN. */
+  /** Does the same as `get`, for a short string whose hash is known. */
+  field(name: string, hash: number): Value {
+    const { entries } = this;
+    if (entries.length === 0) return undefined;
+    let at = (hash << 2) & (entries.length - 1);
+    while (entries[at + HASH] !== hash || entries[at] !== name) {
+      const next = entries[at + NEXT];
+      if (next === undefined) return undefined;
+      work(5);
+      at = next as number;
+    }
+    return entries[at + VALUE];
+  }
+
+  /** `key` is neither nil nor NaN. As in Lua, a new key takes a node even if its value is nil. */
   set(key: Value, value: Value): void {
-    if (typeof key === 'number' && (key | 0) === key && key > 0 && key <= this.array.length + 1) {
-      if (key <= this.array.length) this.array[key - 1] = value;
-      else if (value !== undefined) this.#append(value);
-      return;
+    if (typeof key === 'number' && (key | 0) === key && key > 0 && key <= this.array.length) {
+      this.array[key - 1] = value;
+    } else {
+      this.setHashed(key, hashOf(key), value);
     }
-    const at = this.#find(key);
-    if (at >= 0) {
-      if (this.entries[at + 1] === undefined) this.#deleted--;
-      if (value === undefined) this.#deleted++;
-      this.entries[at + 1] = value;
-    } else if (value !== undefined) {
-      this.#add(key, value);
-    }
+  }
+
+  /** Does the same as `set`, for a key that is not in the array and whose hash is known. */
+  setHashed(key: Value, hash: number, value: Value): void {
+    const at = this.#findHashed(key, hash);
+    if (at >= 0) this.entries[at + VALUE] = value;
+    else this.#add(key, hash, value);
   }
 
   /** The operator `#`: a key with a value whose successor has none, or 0. */
   length(): number {
     const { array } = this;
     let absent = array.length;
-    if (absent === 0 || array[absent - 1] !== undefined) return absent;
+    if (absent === 0 || array[absent - 1] !== undefined) {
+      return this.entries.length === 0 ? absent : this.#lengthBeyond(absent);
+    }
     let present = 0;
     while (absent - present > 1) {
       const middle = (present + absent) >>> 1;
@@ -144,80 +196,199 @@ export class LuaTable {
       work(4);
       if (array[position] !== undefined) return position;
     }
-    for (let at = (position - array.length) * 2; at < entries.length; at += 2, position++) {
+    for (let at = (position - array.length) * NODE; at < entries.length; at += NODE, position++) {
       work(4);
-      if (entries[at + 1] !== undefined) return position;
+      if (entries[at + VALUE] !== undefined) return position;
     }
     return -1;
   }
 
   keyAt(position: number): Value {
     const { length } = this.array;
-    return position < length ? position + 1 : this.entries[(position - length) * 2];
+    return position < length ? position + 1 : this.entries[(position - length) * NODE];
   }
 
   valueAt(position: number): Value {
-    const { length } = this.array;
-    return position < length ? this.array[position] : this.entries[(position - length) * 2 + 1];
+    const { array } = this;
+    if (position < array.length) return array[position];
+    return this.entries[(position - array.length) * NODE + VALUE];
   }
 
-  /** Returns -1 for a key that the table has never had. */
+  /** Returns -1 for a key that the table does not know. */
   positionOf(key: Value): number {
     const { length } = this.array;
     if (typeof key === 'number' && (key | 0) === key && key > 0 && key <= length) return key - 1;
     const at = this.#find(key);
-    return at < 0 ? -1 : length + at / 2;
+    return at < 0 ? -1 : length + at / NODE;
+  }
+
+  /** Gives the array this length, and makes new nodes for so many keys. */
+  resize(length: number, otherKeys: number = this.entries.length / NODE): void {
+    const { array, entries } = this;
+    if (length !== array.length) this.#resizeArray(length);
+    this.#makeNodes(otherKeys);
+    for (let at = length; at < array.length; at++) {
+      if (array[at] !== undefined) this.set(at + 1, array[at]);
+    }
+    for (let at = entries.length - NODE; at >= 0; at -= NODE) {
+      const value = entries[at + VALUE];
+      if (value !== undefined) this.#place(entries[at], entries[at + HASH] as number, value);
+    }
+  }
+
+  #resizeArray(length: number): void {
+    const old = this.array;
+    allocate(32 + length * 8);
+    const array = nils(length);
+    for (let at = Math.min(length, old.length) - 1; at >= 0; at--) array[at] = old[at];
+    this.array = array;
+  }
+
+  #makeNodes(keys: number): void {
+    const length = keys === 0 ? 0 : NODE << bitsOf(keys);
+    allocate(length * 8);
+    this.entries = length === 0 ? NO_ENTRIES : nils(length);
+    this.#free = length;
+  }
+
+  #lengthBeyond(start: number): number {
+    let present = start;
+    let absent = start + 1;
+    for (; this.get(absent) !== undefined; absent *= 2) {
+      present = absent;
+      if (absent < 2 ** 30) continue;
+      for (present = 0; this.get(present + 1) !== undefined; present++) work(10);
+      return present;
+    }
+    while (absent - present > 1) {
+      const middle = (present + absent) >>> 1;
+      if (this.get(middle) === undefined) absent = middle;
+      else present = middle;
+    }
+    return present;
   }
 
   #find(key: Value): number {
-    if (typeof key === 'string') scan(key);
-    if (this.#positions !== undefined) {
-      work(this.entries.length > CACHED_ENTRIES ? 200 : 20);
-      return this.#positions.get(key) ?? -1;
-    }
     const { entries } = this;
-    for (let at = 0; at < entries.length; at += 2) if (entries[at] === key) return at;
+    if (key === undefined || entries.length === 0) return -1;
+    if (entries.length > SEARCHED_ENTRIES) return this.#findHashed(key, hashOf(key));
+    if (typeof key === 'string') scan(key);
+    for (let at = 0; at < entries.length; at += NODE) if (entries[at] === key) return at;
     return -1;
   }
 
-  #append(value: Value): void {
-    const { array, entries } = this;
-    allocate(array.length === 0 ? 144 : 24);
-    array.push(value);
-    while (entries.length > 0) {
-      const at = this.#find(array.length + 1);
-      if (at < 0 || entries[at + 1] === undefined) return;
-      array.push(entries[at + 1]);
-      entries[at + 1] = undefined;
-      this.#deleted++;
+  #findHashed(key: Value, hash: number): number {
+    const { entries } = this;
+    if (entries.length === 0) return -1;
+    for (let at: Value = this.#home(key, hash); at !== undefined; ) {
+      const node = at as number;
+      work(20);
+      if (entries[node + HASH] === hash) {
+        if (typeof key === 'string') scan(key);
+        if (entries[node] === key) return node;
+      }
+      at = entries[node + NEXT];
+    }
+    return -1;
+  }
+
+  /** The node at which the chain of a key begins. */
+  #home(key: Value, hash: number): number {
+    const mask = (this.entries.length >> 2) - 1;
+    const isMixed = typeof key === 'string' || typeof key === 'boolean';
+    return (isMixed ? hash & mask : ((hash >>> 0) % (mask | 1)) | 0) << 2;
+  }
+
+  /** Stores a key that the table does not have. */
+  #place(key: Value, hash: number, value: Value): void {
+    if (typeof key === 'number' && (key | 0) === key && key > 0 && key <= this.array.length) {
+      this.array[key - 1] = value;
+    } else {
+      this.#add(key, hash, value);
     }
   }
 
-  #add(key: Value, value: Value): void {
-    allocate(96);
-    if (this.entries === NO_ENTRIES) {
-      this.entries = [key, value];
+  #add(key: Value, hash: number, value: Value): void {
+    // The key and the value may be numbers that V8 has to box.
+    allocate(32);
+    const at = this.entries.length === 0 ? -1 : this.#claim(this.#home(key, hash));
+    if (at < 0) {
+      this.#rehash(key);
+      this.#place(key, hash, value);
       return;
     }
-    if (this.#deleted * 4 > this.entries.length) this.#dropDeleted();
     const { entries } = this;
-    this.#positions?.set(key, entries.length);
-    entries.push(key, value);
-    if (this.#positions !== undefined || entries.length <= SEARCHED_ENTRIES) return;
-    this.#positions = new Map();
-    for (let at = 0; at < entries.length; at += 2) this.#positions.set(entries[at], at);
+    entries[at] = key;
+    entries[at + VALUE] = value;
+    entries[at + HASH] = hash;
   }
 
-  #dropDeleted(): void {
-    const old = this.entries;
-    work(old.length * 20);
-    this.entries = [];
-    for (let at = 0; at < old.length; at += 2) {
-      if (old[at + 1] !== undefined) this.entries.push(old[at], old[at + 1]);
+  /** Returns a node in the chain that begins at `home`, or -1 if there is no room. */
+  #claim(home: number): number {
+    const { entries } = this;
+    if (entries[home + VALUE] === undefined) return home;
+    let free = this.#free - NODE;
+    while (free >= 0 && entries[free] !== undefined) free -= NODE;
+    if (free < 0) return -1;
+    this.#free = free;
+    let before = this.#home(entries[home], entries[home + HASH] as number);
+    if (before === home) {
+      entries[free + NEXT] = entries[home + NEXT];
+      entries[home + NEXT] = free;
+      return free;
     }
-    this.#positions = undefined;
-    this.#deleted = 0;
+    // The key that is there belongs to another chain, and moves out.
+    for (; entries[before + NEXT] !== home; before = entries[before + NEXT] as number) work(20);
+    entries[before + NEXT] = free;
+    for (let part = 0; part < NODE; part++) entries[free + part] = entries[home + part];
+    entries[home + NEXT] = undefined;
+    return home;
   }
+
+  /** Makes room for `key`. The array becomes the longest one that is more than half full. */
+  #rehash(key: Value): void {
+    const { array, entries } = this;
+    work(50 + array.length * 2 + entries.length * 2);
+    let indexes = 0;
+    for (let bits = 0, at = 0; at < array.length; bits++) {
+      const before = indexes;
+      for (const end = Math.min(1 << bits, array.length); at < end; at++) {
+        if (array[at] !== undefined) indexes++;
+      }
+      keysByBits[bits] = indexes - before;
+    }
+    let keys = indexes + 1;
+    indexes += countIndex(key);
+    for (let at = 0; at < entries.length; at += NODE) {
+      if (entries[at + VALUE] === undefined) continue;
+      keys++;
+      indexes += countIndex(entries[at]);
+    }
+    let length = 0;
+    let inArray = 0;
+    for (let bits = 0, seen = 0; seen < indexes; bits++) {
+      const count = keysByBits[bits]!;
+      keysByBits[bits] = 0;
+      seen += count;
+      if (count === 0 || seen <= (1 << bits) >> 1) continue;
+      length = 1 << bits;
+      inArray = seen;
+    }
+    this.resize(length, keys - inArray);
+  }
+}
+
+/** The logarithm to the base 2, rounded up. */
+function bitsOf(count: number): number {
+  return 32 - Math.clz32(count - 1);
+}
+
+/** Counts a key if an array could hold it, and returns 1 then. */
+function countIndex(key: Value): number {
+  if (typeof key !== 'number' || (key | 0) !== key || key < 1 || key > 1 << MAX_ARRAY_BITS)
+    return 0;
+  keysByBits[bitsOf(key)]!++;
+  return 1;
 }
 
 export function isTrue(value: Value): boolean {
@@ -228,5 +399,6 @@ export function typeName(value: Value): string {
   if (value === undefined) return 'nil';
   if (typeof value !== 'object') return typeof value;
   if (value instanceof LuaTable) return 'table';
-  return value instanceof LuaFunction ? 'function' : 'userdata';
+  if (value instanceof LuaFunction) return 'function';
+  return value instanceof Coroutine ? 'thread' : 'userdata';
 }

@@ -1,6 +1,8 @@
-import { allocate, work } from '../runtime/budget.js';
+import { allocate, settle, work } from '../runtime/budget.js';
 import { isDigit, isSpace, parseNumber } from '../runtime/numbers.js';
 import { type Chunk, LuaError } from '../runtime/stack.js';
+import { type ByteSet, byteSet, skip, untilZero } from '../runtime/text.js';
+import { TextBuilder } from '../runtime/text-builder.js';
 
 const KEYWORDS = new Set(
   (
@@ -11,15 +13,16 @@ const KEYWORDS = new Set(
 const ESCAPES = new Map(
   Object.entries({ a: '\x07', b: '\b', f: '\f', n: '\n', r: '\r', t: '\t', v: '\v' }),
 );
-const NAME = /\w*/y;
-const NUMBER = /[\d.]*(?:[eE][-+]?)?\w*/y;
+const NAME = byteSet(/\w/);
+const MANTISSA = byteSet(/[\d.]/);
+const EXPONENT = /[eE][-+]?/y;
 const SYMBOL = /\.\.\.?|[=<>~]=|./sy;
-const REST_OF_LINE = /[^\r\n]*/y;
-const EQUAL_SIGNS = /=*/y;
-const PLAIN_TEXT = /[^\\\r\n'"]*/y;
-const PLAIN_LONG_TEXT = /[^\]\r\n]*/y;
-/** The memory of a token in the tree and as compiled code. */
-const TOKEN_BYTES = 200;
+const REST_OF_LINE = byteSet(/[^\r\n]/);
+const EQUAL_SIGNS = byteSet(/=/);
+const PLAIN_TEXT = byteSet(/[^\\\r\n'"]/);
+const PLAIN_LONG_TEXT = byteSet(/[^\]\r\n]/);
+/** The memory of a token in the tree. */
+const TOKEN_BYTES = 100;
 
 /** Splits source into tokens. Its fields describe the current one. */
 export class Lexer {
@@ -37,7 +40,7 @@ export class Lexer {
   #shown = '';
 
   constructor(source: string, chunk: Chunk) {
-    allocate(source.length * 2);
+    allocate(source.length);
     this.#source = source;
     this.#chunk = chunk;
     this.next();
@@ -63,7 +66,7 @@ export class Lexer {
 
   /** Fails with a message that names the current token. */
   failNear(message: string, shown: string = this.#shown): never {
-    this.fail(shown === '' ? message : `${message} near '${shown.split('\0', 1)[0]}'`);
+    this.fail(shown === '' ? message : `${message} near '${untilZero(settle(shown))}'`);
   }
 
   fail(message: string): never {
@@ -76,7 +79,11 @@ export class Lexer {
     if (this.#at >= source.length) return this.#symbol('<eof>');
     const code = source.charCodeAt(this.#at);
     if (isDigit(code) || (code === 46 && isDigit(source.charCodeAt(this.#at + 1)))) {
-      this.text = this.#shown = this.#take(NUMBER);
+      const start = this.#at;
+      this.#take(MANTISSA);
+      this.#match(EXPONENT);
+      this.#take(NAME);
+      this.text = this.#shown = source.slice(start, this.#at);
       if (parseNumber(this.text) === undefined) this.failNear('malformed number');
       return '<number>';
     }
@@ -85,7 +92,7 @@ export class Lexer {
       return KEYWORDS.has(this.text) ? this.text : '<name>';
     }
     if (code === 34 || code === 39) return this.#quoted(source[this.#at++]!);
-    if (code !== 91) return this.#symbol(this.#take(SYMBOL));
+    if (code !== 91) return this.#symbol(this.#match(SYMBOL));
     const level = this.#bracket();
     if (source[this.#at] === '[') {
       this.text = this.#long(level, 'string');
@@ -103,11 +110,18 @@ export class Lexer {
     return symbol;
   }
 
-  #take(pattern: RegExp): string {
+  #take(set: ByteSet): string {
+    const start = this.#at;
+    work(50);
+    this.#at = skip(this.#source, start, set);
+    return this.#source.slice(start, this.#at);
+  }
+
+  /** `pattern` matches only a few characters. */
+  #match(pattern: RegExp): string {
     const start = this.#at;
     pattern.lastIndex = start;
     if (pattern.test(this.#source)) this.#at = pattern.lastIndex;
-    work(50 + (this.#at - start) * 2);
     return this.#source.slice(start, this.#at);
   }
 
@@ -146,41 +160,41 @@ export class Lexer {
   #long(level: string, what: string): string {
     this.#at++;
     this.#skipLineBreak();
-    for (let text = ''; ; ) {
-      allocate(64);
-      text += this.#take(PLAIN_LONG_TEXT);
+    for (const text = new TextBuilder(); ; ) {
+      text.add(this.#take(PLAIN_LONG_TEXT));
       const found = this.#source[this.#at];
       if (found === undefined) this.failNear(`unfinished long ${what}`, '<eof>');
       if (this.#skipLineBreak()) {
-        text += '\n';
+        text.add('\n');
         continue;
       }
       const signs = this.#bracket();
       if (signs === level && this.#source[this.#at] === ']') {
         this.#at++;
-        return text;
+        return text.finish();
       }
-      text += found + signs;
+      text.add(found);
+      text.add(signs);
     }
   }
 
   #quoted(quote: string): string {
-    for (let text = ''; ; ) {
-      allocate(64);
-      text += this.#take(PLAIN_TEXT);
+    for (const text = new TextBuilder(); ; ) {
+      text.add(this.#take(PLAIN_TEXT));
       const found = this.#source[this.#at++];
       if (found === undefined) this.failNear('unfinished string', '<eof>');
-      if (found === '\n' || found === '\r') this.failNear('unfinished string', quote + text);
+      if (found === '\n' || found === '\r')
+        this.failNear('unfinished string', quote + text.finish());
       if (found === quote) {
-        this.text = text;
-        this.#shown = quote + text + quote;
+        this.text = text.finish();
+        this.#shown = quote + this.text + quote;
         return '<string>';
       }
-      text += found === '\\' ? this.#escape(quote + text) : found;
+      text.add(found === '\\' ? this.#escape(quote, text) : found);
     }
   }
 
-  #escape(before: string): string {
+  #escape(quote: string, before: TextBuilder): string {
     const source = this.#source;
     if (this.#skipLineBreak()) return '\n';
     if (!isDigit(source.charCodeAt(this.#at))) {
@@ -191,7 +205,7 @@ export class Lexer {
     for (let digits = 0; digits < 3 && isDigit(source.charCodeAt(this.#at)); digits++) {
       code = code * 10 + source.charCodeAt(this.#at++) - 48;
     }
-    if (code > 255) this.failNear('escape sequence too large', before);
+    if (code > 255) this.failNear('escape sequence too large', quote + before.finish());
     return String.fromCharCode(code);
   }
 }

@@ -46,7 +46,10 @@ class Parser extends ExpressionParser {
     const block = this.#statements();
     this.close('end', 'function', line);
     this.scope = scope.outer!;
-    if (arg !== undefined) block.unshift(declareArg(arg, scope.usesVarargs, line));
+    if (arg !== undefined) {
+      const values = scope.usesVarargs ? [] : [{ kind: 'arg' } as const];
+      block.unshift({ kind: 'declare', variables: [arg], values });
+    }
     const { isVararg, slots, upvalues } = scope;
     return { parameters, isVararg, slots, upvalues, block };
   }
@@ -196,22 +199,4 @@ class Parser extends ExpressionParser {
     const body = this.functionBody(isMethod, line);
     return { kind: 'assign', targets, values: [{ kind: 'function', body }], line };
   }
-}
-
-/** A function that declares `...` and does not use it has them in the table `arg`, with `n`. */
-function declareArg(arg: Variable, usesVarargs: boolean, line: number): Statement {
-  const varargs: Expression = { kind: 'varargs' };
-  const count: Expression = {
-    kind: 'call',
-    callee: { kind: 'global', name: 'select', line },
-    method: undefined,
-    args: [{ kind: 'constant', value: '#' }, varargs],
-    line,
-  };
-  const fields = [
-    { key: { kind: 'constant', value: 'n' }, value: count, line },
-    { key: undefined, value: varargs, line },
-  ] as const;
-  const values = usesVarargs ? [] : [{ kind: 'table', fields } as const];
-  return { kind: 'declare', variables: [arg], values };
 }

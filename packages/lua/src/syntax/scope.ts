@@ -39,7 +39,7 @@ export class Scope {
   }
 
   resolve(name: string, line: number): Target {
-    work(this.active.length * 5);
+    work(this.active.length * (5 + (name.length >> 3)));
     const variable = this.active.findLast((found) => found.name === name);
     if (variable !== undefined) return { kind: 'local', variable };
     const outside = this.outer?.resolve(name, line) ?? { kind: 'global', name, line };

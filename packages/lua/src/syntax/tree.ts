@@ -60,6 +60,8 @@ export type Expression =
   | Call
   | { readonly kind: 'constant'; readonly value: undefined | boolean | number | string }
   | { readonly kind: 'varargs' }
+  /** A function that declares `...` and does not use it has them in the table `arg`, with `n`. */
+  | { readonly kind: 'arg' }
   | { readonly kind: 'parentheses'; readonly inner: Expression }
   | { readonly kind: 'not' | '-' | '#'; readonly operand: Expression; readonly line: number }
   | { readonly kind: 'function'; readonly body: FunctionBody }

@@ -1,5 +1,5 @@
 import { DleError } from '@dle/common';
-import type { LuaTable, Value, Values } from '@dle/lua';
+import type { LuaTable, TextBuilder, Value, Values } from '@dle/lua';
 import type { Command, Protocol } from '../backend.js';
 import { errorMessage, integerReply, MAX_REPLY_BYTES } from '../protocol/replies.js';
 import { engine } from './engine.js';
@@ -40,17 +40,6 @@ function bytesOf(text: string): Uint8Array {
   return bytes;
 }
 
-/** What Redis keeps of a message: the text before a zero byte, on one line. */
-function oneLine(text: string): string {
-  return untilZero(text).replace(/[\r\n]/g, ' ');
-}
-
-export function untilZero(text: string): string {
-  engine().allocate(text.length);
-  engine().work(text.length * 20);
-  return text.split('\0', 1)[0]!;
-}
-
 /**
  * Turns the result of a script into the reply for a client with `protocol`. `scriptProtocol` is
  * what the script has chosen with `redis.setresp`.
@@ -64,12 +53,12 @@ export function replyFromLua(
 ): Uint8Array {
   if (Number.isSafeInteger(value)) return integerReply((value as number) + 0);
   const writer = new ReplyWriter(protocol, scriptProtocol);
-  return writer.value(value, 0) ? Buffer.from(writer.text, 'latin1') : TOO_DEEP;
+  return writer.value(value, 0) ? bytesOf(writer.text.finish()) : TOO_DEEP;
 }
 
 /** Its methods return false if the value is nested too deeply. */
 class ReplyWriter {
-  text = '';
+  readonly text: TextBuilder = new (engine().TextBuilder)();
   readonly #isResp3: boolean;
   readonly #hasBooleans: boolean;
 
@@ -93,24 +82,47 @@ class ReplyWriter {
     return this.#line(this.#isResp3 ? '_' : '$-1');
   }
 
+  /** `line` is short. */
   #line(line: string): true {
-    engine().allocate(96 + line.length);
-    this.text += `${line}\r\n`;
-    if (this.text.length <= MAX_REPLY_BYTES) return true;
-    const message = `a reply can have at most ${MAX_REPLY_BYTES} bytes: return less from the script`;
+    this.#needs(line.length + 2);
+    this.text.add(`${line}\r\n`);
+    return true;
+  }
+
+  #needs(length: number): void {
+    if (this.text.length + length <= MAX_REPLY_BYTES) return;
+    const message = `a reply can have at most ${MAX_REPLY_BYTES} bytes, and the script has changed nothing: return less`;
     throw new DleError('DLE_LIMIT', message);
   }
 
-  #bulk(text: string): true {
-    return this.#line(`$${text.length}\r\n${text}`);
+  #bulk(text: string, head = `$${text.length}\r\n`): true {
+    this.#needs(head.length + text.length + 2);
+    this.text.add(head);
+    this.text.add(text);
+    this.text.add('\r\n');
+    return true;
+  }
+
+  /** Writes a text with spaces in place of its line breaks. */
+  #oneLine(head: string, text: string): true {
+    const { SLICE, allocate, touch, work } = engine();
+    this.#needs(head.length + text.length + 2);
+    touch(text);
+    this.text.add(head);
+    for (let at = 0; at < text.length; at += SLICE) {
+      const slice = text.slice(at, at + SLICE);
+      allocate(slice.length);
+      work(slice.length * 4);
+      this.text.add(withoutLineBreaks(slice));
+    }
+    return this.#line('');
   }
 
   #table(table: LuaTable, depth: number): boolean {
     const special = table.entries.length === 0 ? undefined : this.#special(table, depth);
     if (special !== undefined) return special;
     let length = 0;
-    while (table.get(length + 1) !== undefined) length++;
-    engine().work(length * 4);
+    for (const { work } = engine(); table.get(length + 1) !== undefined; length++) work(10);
     this.#line(`*${length}`);
     for (let key = 1; key <= length; key++)
       if (!this.value(table.get(key), depth + 1)) return false;
@@ -119,26 +131,25 @@ class ReplyWriter {
 
   /** Returns undefined for a table that stands for an array. */
   #special(table: LuaTable, depth: number): boolean | undefined {
-    const { LuaTable, formatNumber, work } = engine();
+    const { LuaTable, formatNumber, untilZero } = engine();
     const error = table.get('err');
-    if (typeof error === 'string')
-      return this.#line(oneLine(trimLineBreaks(`-${untilZero(error)}`)));
+    if (typeof error === 'string') {
+      this.#needs(error.length);
+      return this.#oneLine('', trimLineBreaks(engine().joinStrings('-', untilZero(error))));
+    }
     const status = table.get('ok');
-    if (typeof status === 'string') return this.#line(`+${oneLine(status)}`);
+    if (typeof status === 'string') return this.#oneLine('+', untilZero(status));
     const double = table.get('double');
     if (typeof double === 'number') return this.#typed(',', formatNumber(double, DIGITS));
     const big = table.get('big_number');
-    if (typeof big === 'string') {
-      work(big.length * 20);
-      return this.#typed('(', big.replace(/[\r\n]/g, ' '));
-    }
+    if (typeof big === 'string') return this.#typed('(', big);
     const verbatim = table.get('verbatim_string');
     if (verbatim instanceof LuaTable) {
       const [format, text] = [verbatim.get('format'), verbatim.get('string')];
       if (typeof format === 'string' && typeof text === 'string') {
         if (!this.#isResp3) return this.#bulk(text);
         const name = untilZero(format).slice(0, 3).padEnd(3);
-        return this.#line(`=${text.length + 4}\r\n${name}:${text}`);
+        return this.#bulk(text, `=${text.length + 4}\r\n${name}:`);
       }
     }
     const map = table.get('map');
@@ -149,7 +160,7 @@ class ReplyWriter {
 
   /** RESP2 has only strings for these types. */
   #typed(type: string, text: string): true {
-    return this.#isResp3 ? this.#line(type + text) : this.#bulk(text);
+    return this.#oneLine(this.#isResp3 ? type : `$${text.length}\r\n`, text);
   }
 
   #members(table: LuaTable, isMap: boolean, depth: number): boolean {
@@ -163,4 +174,13 @@ class ReplyWriter {
     }
     return true;
   }
+}
+
+/** A `replace` makes a list of all its matches. */
+function withoutLineBreaks(text: string): string {
+  if (!/[\r\n]/.test(text)) return text;
+  const bytes = Buffer.from(text, 'latin1');
+  for (let at = 0; at < bytes.length; at++)
+    if (bytes[at] === 10 || bytes[at] === 13) bytes[at] = 32;
+  return bytes.toString('latin1');
 }

@@ -1,16 +1,13 @@
-import { DleError } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
 import type { Limits, Lua, LuaError, LuaFunction, LuaTable, Value } from '@dle/lua';
 import type { Command, Protocol } from '../backend.js';
 import type { Keyspace } from '../keyspace.js';
 import { errorMessage } from '../protocol/replies.js';
 import { engine } from './engine.js';
-import { replyFromLua, untilZero } from './from-lua.js';
+import { replyFromLua } from './from-lua.js';
 import { redisGlobals, type ScriptHost } from './redis-library.js';
 import { readShebang } from './shebang.js';
 
-/** What one run of a script may allocate in all. Memory that it no longer uses counts too. */
-const MAX_BYTES = 256 * 1024 * 1024;
 /** Longer messages of errors are cut. */
 const MAX_MESSAGE = 1024 * 1024;
 
@@ -41,23 +38,19 @@ function interpreter(): Lua {
   return lua;
 }
 
-/** Passes the work of the engine on to the step, and limits its memory. */
+/** Passes the work of the engine on to the step, whose random numbers the script gets. */
 class Meter implements Limits {
-  readonly seed: number;
+  readonly random: (() => number) | undefined;
   bytes = 0;
   readonly #keyspace: Keyspace;
 
-  constructor(keyspace: Keyspace, seed: number) {
+  constructor(keyspace: Keyspace) {
     this.#keyspace = keyspace;
-    this.seed = seed;
+    this.random = keyspace.random && (() => keyspace.random!());
   }
 
   readonly spend = (work: number, bytes: number): void => {
     this.bytes += bytes;
-    if (this.bytes > MAX_BYTES) {
-      const message = `the script allocates more than ${MAX_BYTES} bytes, and has changed nothing: give each call less to do`;
-      throw new DleError('DLE_LIMIT', message);
-    }
     this.#keyspace.spend?.(work);
   };
 }
@@ -71,7 +64,7 @@ export function compileScript(
   const shebang = readShebang(latin1(source));
   if (shebang instanceof Uint8Array) return shebang;
   const lua = interpreter();
-  const meter = new Meter(keyspace, 0);
+  const meter = new Meter(keyspace);
   try {
     const main = lua.run(meter, () => lua.compile(shebang.body, '@user_script'));
     return { sha, main, writes: shebang.writes, bytes: meter.bytes };
@@ -91,10 +84,9 @@ export function runScript(script: Script, request: ScriptCall): Uint8Array {
   const { LuaError, NO_VALUES, call, first } = engine();
   const { host, keyspace } = request;
   const lua = interpreter();
-  const seed = Math.floor((keyspace.random?.() ?? 0) * 2 ** 31);
   runningHost = host;
   try {
-    return lua.run(new Meter(keyspace, seed), () => {
+    return lua.run(new Meter(keyspace), () => {
       lua.setInput('KEYS', listOf(request.keys));
       lua.setInput('ARGV', listOf(request.args));
       let result: Value;
@@ -113,20 +105,20 @@ export function runScript(script: Script, request: ScriptCall): Uint8Array {
 
 function listOf(words: Command): LuaTable {
   const { LuaTable, allocate } = engine();
-  const items: Value[] = [];
-  for (const word of words) {
-    allocate(64 + word.length);
-    items.push(latin1(word));
+  const table = LuaTable.forList(words.length);
+  for (let at = 0; at < words.length; at++) {
+    allocate(64 + words[at]!.length);
+    table.array[at] = latin1(words[at]!);
   }
-  return new LuaTable(items);
+  return table;
 }
 
 function failureReply({ sha }: Script, { value, source, line }: LuaError): Uint8Array {
-  const { LuaTable, stringOf, toText } = engine();
-  const message =
+  const { LuaTable, stringOf, toText, untilZero } = engine();
+  const cut = (text: string) => untilZero(text.slice(0, MAX_MESSAGE));
+  const shown =
     value instanceof LuaTable
-      ? (toText(value.get('err')) ?? 'ERR unknown error')
-      : `ERR ${stringOf(value)}`;
-  const [shown, place] = [message, source].map((text) => untilZero(text.slice(0, MAX_MESSAGE)));
-  return errorMessage(`${shown} script: ${sha}, on ${place}:${line}.`);
+      ? cut(toText(value.get('err')) ?? 'ERR unknown error')
+      : `ERR ${cut(`${stringOf(value)}`)}`;
+  return errorMessage(`${shown} script: ${sha}, on ${cut(source)}:${line}.`);
 }

@@ -1,9 +1,10 @@
+import { createHash } from 'node:crypto';
 import type { LuaOptions, LuaTable, Native, Results, Value, Values } from '@dle/lua';
 import type { Command, Protocol } from '../backend.js';
 import { VERSION } from '../protocol/redis-version.js';
 import { engine } from './engine.js';
-import { untilZero, wordsFromLua } from './from-lua.js';
-import { sha1, sha1Work } from './sha1.js';
+import { wordsFromLua } from './from-lua.js';
+import { sha1Work } from './sha1.js';
 import { errorTable, replyToLua, tableWith } from './to-lua.js';
 
 /** What a running script can reach. */
@@ -25,7 +26,7 @@ const WRONG_WORDS = 'ERR Lua redis lib command arguments must be strings or inte
 
 /** The globals that Redis adds to Lua. `host` returns that of the running script. */
 export function redisGlobals(host: () => ScriptHost): LuaOptions {
-  const { LuaTable, fail, toText } = engine();
+  const { LuaTable, fail, toText, untilZero } = engine();
   return {
     globals: { redis: LuaTable.of({ ...functionsOf(host), ...constants() }), pcall },
     inputs: ['KEYS', 'ARGV'],
@@ -66,20 +67,33 @@ function fromText(make: (text: string) => LuaTable): Native {
     args.length === 1 && typeof args[0] === 'string' ? make(args[0]) : errorTable(WRONG_ARGUMENTS);
 }
 
+function sha1hex(text: string): string {
+  const { SLICE, allocate, touch, work } = engine();
+  allocate(256);
+  touch(text);
+  work(sha1Work(0));
+  const hash = createHash('sha1');
+  for (let at = 0; at < text.length; at += SLICE) {
+    const slice = text.slice(at, at + SLICE);
+    work(sha1Work(slice.length));
+    hash.update(slice, 'latin1');
+  }
+  return hash.digest('hex');
+}
+
 function functionsOf(host: () => ScriptHost): Record<string, Native> {
-  const { NO_VALUES, allocate, toNumber, toText, work } = engine();
+  const { NO_VALUES, toNumber, toText, untilZero } = engine();
   const integerOf = (value: Value) => Math.trunc(toNumber(value) ?? 0);
   return {
     call: (args) => callCommand(host(), args, true),
     pcall: (args) => callCommand(host(), args, false),
-    error_reply: fromText((text) => errorTable(untilZero(text).replace(/^-/, ''))),
+    error_reply: fromText((text) =>
+      errorTable(untilZero(text).slice(text.startsWith('-') ? 1 : 0)),
+    ),
     status_reply: fromText((text) => tableWith('ok', text)),
     sha1hex: (args) => {
       if (args.length !== 1) raise('ERR wrong number of arguments');
-      const text = toText(args[0]) ?? '';
-      allocate(64 + text.length);
-      work(sha1Work(text.length));
-      return sha1(Buffer.from(text, 'latin1'));
+      return sha1hex(toText(args[0]) ?? '');
     },
     setresp: (args) => {
       if (args.length !== 1) raise('ERR redis.setresp() requires one argument.');

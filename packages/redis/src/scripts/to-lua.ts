@@ -11,14 +11,18 @@ export function tableWith(field: string, value: Value): LuaTable {
 
 /** Returns `{ err = message }`. A message of one word gets the code `ERR`. */
 export function errorTable(message: string): LuaTable {
-  engine().allocate(message.length);
-  const space = message.indexOf(' ');
-  const code = space < 0 ? 'ERR' : message.slice(0, space);
-  return tableWith('err', `${code} ${trimLineBreaks(message.slice(space + 1))}`);
+  const { find, joinStrings } = engine();
+  const space = find(message, ' ', 0);
+  const code = space < 0 ? 'ERR ' : message.slice(0, space + 1);
+  return tableWith('err', joinStrings(code, trimLineBreaks(message.slice(space + 1))));
 }
 
 export function trimLineBreaks(text: string): string {
-  const isBreak = (at: number) => text[at] === '\r' || text[at] === '\n';
+  const { work } = engine();
+  const isBreak = (at: number) => {
+    work(5);
+    return text[at] === '\r' || text[at] === '\n';
+  };
   let start = 0;
   let end = text.length;
   while (start < end && isBreak(start)) start++;
@@ -49,10 +53,8 @@ class ReplyReader {
         return this.#bulk() ?? false;
       case ':':
         return Number(this.#line());
-      case '*': {
-        const items = this.#items(1);
-        return items === undefined ? false : new (engine().LuaTable)(items);
-      }
+      case '*':
+        return this.#list() ?? false;
       case '+':
         return tableWith('ok', this.#line());
       case '-': {
@@ -105,19 +107,25 @@ class ReplyReader {
     return this.#text.slice(this.#at - length - 2, this.#at - 2);
   }
 
-  #items(perEntry: number): Value[] | undefined {
-    const count = this.#length() * perEntry;
+  #list(): LuaTable | undefined {
+    const { LuaTable, allocate } = engine();
+    const count = this.#length();
     if (count < 0) return undefined;
-    engine().allocate(count * 32);
-    const items: Value[] = [];
-    while (items.length < count) items.push(this.value());
-    return items;
+    const table = LuaTable.forList(count);
+    for (let key = 1; key <= count; key++) {
+      allocate(64);
+      table.set(key, this.value());
+    }
+    return table;
   }
 
   #members(isMap: boolean): LuaTable {
-    const items = this.#items(isMap ? 2 : 1)!;
-    const table = new (engine().LuaTable)();
-    for (let at = 0; at < items.length; ) table.set(items[at++], isMap ? items[at++] : true);
+    const { LuaTable, allocate } = engine();
+    const table = new LuaTable();
+    for (let left = this.#length(); left > 0; left--) {
+      allocate(128);
+      table.set(this.value(), isMap ? this.value() : true);
+    }
     return table;
   }
 }

@@ -1,0 +1,131 @@
+import type { Chunk, Frame, Site } from './stack.js';
+import type { LuaTable, Results, Value } from './values.js';
+
+/**
+ * What an instruction does with `a`, `b` and `c`. `a` is mostly the slot for the result. An operand
+ * is a slot of the frame, or the complement of the number of a constant.
+ */
+export const Op = {
+  /** a = b */
+  move: 0,
+  /** a = a new box with b */
+  newBox: 1,
+  /** a = the content of the box in b */
+  getBox: 2,
+  /** The content of the box in a = b */
+  setBox: 3,
+  /** a = the upvalue number b */
+  getUpvalue: 4,
+  /** a = the content of the upvalue number b */
+  getUpvalueBox: 5,
+  /** The content of the upvalue number a = b */
+  setUpvalueBox: 6,
+  /** a = the global `name` */
+  getGlobal: 7,
+  /** a = `known`, which is the global `name` or its field b, unless `setfenv` has been used */
+  getKnown: 8,
+  /** The global `name` = b */
+  setGlobal: 9,
+  /** a = b[c] */
+  getIndex: 10,
+  /** a = b[`name`] */
+  getField: 11,
+  /** a[b] = c */
+  setIndex: 12,
+  /** a[`name`] = c */
+  setField: 13,
+  /** a = a table with room for b items and c other keys */
+  newTable: 14,
+  /** Stores the list in the table a, after b items. */
+  setList: 15,
+  /** a = the table `arg` */
+  argTable: 16,
+  add: 17,
+  subtract: 18,
+  multiply: 19,
+  divide: 20,
+  modulo: 21,
+  power: 22,
+  concatenate: 23,
+  negate: 24,
+  not: 25,
+  length: 26,
+  /** These go to `target` if their outcome is a: 1 for true, 0 for false. */
+  test: 27,
+  equal: 28,
+  /** The same, if c is a constant that needs neither work nor metamethods to compare. */
+  same: 29,
+  less: 30,
+  atMost: 31,
+  /** The compiler links the instructions around it, so it never runs. */
+  jump: 32,
+  /** Reports the work c of a pass, and goes to `target`. */
+  loop: 33,
+  /** The slots from a on have the start, the limit and the step. */
+  forStart: 34,
+  /** Begins a pass at `target` with the variable b, for the work c. */
+  forStep: 35,
+  /**
+   * The slots from a on have the iterator, its state, the last key and its position. For `pairs`
+   * and `ipairs`, it sets the c variables from b on, and skips the call that follows it.
+   */
+  iterate: 36,
+  /** Begins a pass at `target` for the work c, unless the variable b is nil. */
+  iterated: 37,
+  /** Calls b with the list. c results go to the slots from a on. */
+  call: 38,
+  /** The same, but a Lua function takes the place of the caller. */
+  tailCall: 39,
+  /** c values of `...` go to the slots from a on. */
+  varargs: 40,
+  /** Returns the list. */
+  return: 41,
+  /** a = a closure of `code`. The list has slots, and complements of the numbers of upvalues. */
+  closure: 42,
+} as const;
+export type Op = (typeof Op)[keyof typeof Op];
+
+const NO_OPERANDS: readonly number[] = [];
+
+/** All have the same fields, so that V8 reads them without asking for their kind. */
+export class Instruction implements Site {
+  readonly op: Op;
+  readonly a: number;
+  readonly b: number;
+  readonly c: number;
+  next: Instruction = this;
+  target: Instruction = this;
+  list: readonly number[] = NO_OPERANDS;
+  /** Whether the list goes on with all values of the instruction before. */
+  isOpen = false;
+  name = '';
+  hash = 0;
+  known: Value = undefined;
+  code: Code | undefined = undefined;
+  readonly chunk: Chunk;
+  line = 0;
+  left: string | undefined = undefined;
+  right: string | undefined = undefined;
+
+  constructor(chunk: Chunk, op: Op, a: number, b: number, c: number) {
+    this.chunk = chunk;
+    this.op = op;
+    this.a = a;
+    this.b = b;
+    this.c = c;
+  }
+}
+
+/** A compiled function. */
+export interface Code {
+  readonly start: Instruction;
+  readonly constants: readonly Value[];
+  readonly globals: LuaTable;
+  readonly slots: number;
+  readonly parameters: number;
+  readonly isVararg: boolean;
+  /** The work of one call, without its loops. */
+  readonly cost: number;
+  /** The machine. It needs the operators, which call functions, so they cannot import it. */
+  readonly run: (frame: Frame, start: Instruction, results: Results) => Results;
+}
