@@ -22,18 +22,27 @@ export interface WrittenChange {
   readonly value: Uint8Array | undefined;
 }
 
+/** Consecutive revisions that have taken effect together: a large Redis step. */
+export interface RevisionGroup {
+  readonly first: number;
+  readonly last: number;
+}
+
 /** The answer as a node creates it. */
 export interface WatchAnswer extends LeaderHint {
   /** The answer contains all changes after `after` up to this revision. */
   readonly through: number;
   /** Encoded by `writeChange`: complete revisions, in order. */
   readonly changes: readonly Uint8Array[];
+  /** The groups that have one of these revisions, in order. The last one may end after `through`. */
+  readonly groups?: readonly RevisionGroup[] | undefined;
 }
 
 /** The answer as a client reads it. Keys and values are views of the received message. */
 export interface WatchPage extends LeaderHint {
   readonly through: number;
   readonly changes: readonly WrittenChange[];
+  readonly groups?: readonly RevisionGroup[] | undefined;
 }
 
 export function watchRequest(range: KeyBounds, after: number, waitMs: number): Envelope {
@@ -48,15 +57,21 @@ export function watchRequests(range: KeyBounds): (after: number, waitMs: number)
   return (after, waitMs) => ({ control: { op: 'watch', after, waitMs }, raw });
 }
 
-export function watchResult({ through, changes, leader }: WatchAnswer): Envelope {
-  return { control: { through, leader }, raw: changes };
+export function watchResult({ through, changes, leader, groups }: WatchAnswer): Envelope {
+  const control = groups === undefined ? { through, leader } : { through, leader, groups };
+  return { control, raw: changes };
 }
 
 /** @throws DleError `DLE_FORMAT` */
 export function parseWatchPage(control: unknown, raw: Uint8Array): WatchPage {
   const fields = new FieldReader(control, badAnswer);
   const through = fields.integer('through');
-  return { through, changes: readChanges(raw), leader: readHint(fields) };
+  const page = { through, changes: readChanges(raw), leader: readHint(fields) };
+  if (!fields.has('groups')) return page;
+  const groups = fields
+    .maps('groups', Number.MAX_SAFE_INTEGER)
+    .map((group) => ({ first: group.integer('first'), last: group.integer('last') }));
+  return { ...page, groups };
 }
 
 export function writeChange(writer: ByteWriter, { revision, key, value }: WrittenChange): void {

@@ -49,6 +49,7 @@ export { RaftNode } from './driver/raft-node.js';
 export type { Settle } from './driver/waiting-calls.js';
 export { CommandMachine, type CommandMachineOptions, commandProposal } from './log/commands.js';
 export { encodeBaseState } from './log/configuration-codec.js';
+export { GroupProposal } from './log/group-proposal.js';
 export {
   HardState,
   /** @deprecated Use `HardState`. */

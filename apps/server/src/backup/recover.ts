@@ -75,9 +75,9 @@ export async function recover(
   const restored = await withCopy(directory, async (store) => {
     const survivor = await survivorOf(store, dataDir, id);
     await refuseIfOthersRun(components, survivor, id);
-    const { log } = store;
-    log.setCommit(log.lastIndex);
-    store.apply(log.lastIndex);
+    const last = await new RaftLog(store).lastWholeIndex();
+    store.log.setCommit(last);
+    store.apply(last);
     const base = store.exportSnapshot(EMPTY_BYTES);
     try {
       const latest = await new RaftLog(store).latestConfiguration();

@@ -100,6 +100,15 @@ const DESCRIBED: Readonly<Record<SettingName, Described>> = {
     isRare: true,
   },
   stepTimeoutMs: { describe: 'time limit of a Redis command, transaction or script' },
+  maxStepKeys: {
+    describe: 'how many keys a Redis command, transaction or script may change',
+    isRare: true,
+  },
+  maxStepBytes: {
+    describe: 'how much a Redis command, transaction or script may write',
+    isSize: true,
+    isRare: true,
+  },
   logLevel: {
     describe: 'how much to log on standard output: debug, info, warn or error',
     isReloaded: true,

@@ -11,6 +11,7 @@ import type { Busy } from '../shared/busy.js';
 import { unavailable } from '../shared/errors.js';
 import { levelOf } from '../shared/level.js';
 import type { Member } from '../shared/member.js';
+import type { StepLimits } from '../shared/step-limits.js';
 import type { SnapshotSender } from '../snapshots/snapshot-sender.js';
 import { LongPolls } from '../waiting/long-polls.js';
 import { Watches } from '../watches/watches.js';
@@ -67,9 +68,8 @@ export interface RaftRunnerOptions {
   readonly self: Member;
   readonly electionTimeoutMs: number;
   readonly heartbeatIntervalMs: number;
-  readonly stepTimeoutMs: number;
+  readonly stepLimits: StepLimits;
   readonly core?: CoreTuning | undefined;
-  readonly maxStepKeys?: number | undefined;
   /** Called with each new state, and when the term or the leader has changed. */
   readonly entered: (state: MemberState) => void;
   /** Called when the store could not be read for a request. */
@@ -135,12 +135,17 @@ export class RaftRunner {
         maxProposalBytes: MAX_PROPOSAL_BYTES,
       },
     );
-    const { failedToRead, maxStepKeys, stepTimeoutMs } = this.#options;
+    const { failedToRead, stepLimits } = this.#options;
     const drift = core?.maxClockDriftPercent ?? DEFAULT_RAFT_CONFIG.maxClockDriftPercent;
     const { store, counts } = replica;
     const polls = new LongPolls({ clock, turns, hasLeader: () => raft.core.leader !== 0 });
-    const parts = { clock, turns, busy, store, polls, maxStepKeys, stepTimeoutMs };
-    const watches = new Watches({ ...parts, random, retention: replica.retention });
+    const parts = { clock, turns, busy, store, polls, stepLimits };
+    const watches = new Watches({
+      ...parts,
+      random,
+      retention: replica.retention,
+      groups: raft.core.groups,
+    });
     const awaitChange = watches.awaitChange.bind(watches);
     const coordinator = new Coordinator(
       { ...parts, random, raft, counts, electionTimeoutMs, failed: failedToRead, awaitChange },

@@ -49,7 +49,6 @@ import { Jobs } from './jobs.js';
 import { Keyspace, type KeyspaceComponents, type KeyspaceOf, type KnownTime } from './keyspace.js';
 import { Lifetimes } from './lifetimes.js';
 import { Locks } from './locks.js';
-import { LongSteps } from './long-steps.js';
 import { PageSweeper } from './page-sweeper.js';
 import { endSession } from './session-end.js';
 import { Sessions } from './sessions.js';
@@ -67,8 +66,6 @@ export interface CoordinatorComponents extends WorkComponents {
   readonly polls: LongPolls;
   readonly raft: RaftNode<LogProposal>;
   readonly store: LogStore;
-  /** See `WriteParts`. */
-  readonly maxStepKeys?: number | undefined;
   /** Called when the store could not be read. */
   readonly failed: (error: DleError) => void;
   /** Calls `changed` once, after the next change in `range` or earlier. */
@@ -83,10 +80,6 @@ export interface WriteParts {
   readonly dayClock: DayClock;
   /** Evaluates the write, after those that wait already. */
   readonly push: (write: Write) => void;
-  readonly pushFirst: (write: Write) => void;
-  readonly longSteps: LongSteps;
-  /** The limit for the keys that a step changes, unless it is a long one. */
-  readonly maxStepKeys?: number | undefined;
 }
 
 /**
@@ -118,12 +111,12 @@ export class Coordinator {
 
   /** `maxDriftPercent`: how much the clocks of members may differ in speed. */
   constructor(components: CoordinatorComponents, maxDriftPercent: number) {
-    const { clock, turns, raft, store, counts, polls, failed } = components;
+    const { clock, store, counts, polls, random, failed } = components;
     this.#components = components;
     this.#state = new LatestState(store, counts);
     this.#applied = new AppliedState(store, counts);
     const isReady = (): boolean => this.#isReady();
-    this.#writes = new WriteQueue({ clock, turns, raft, state: this.#state, isReady });
+    this.#writes = new WriteQueue({ ...components, state: this.#state, isReady });
     const push = this.#writes.push.bind(this.#writes);
     this.clock = new ClusterClock(components, maxDriftPercent);
     const sessions = new Sessions(components, maxDriftPercent);
@@ -139,17 +132,7 @@ export class Coordinator {
     const time = (): KnownTime => this.#timeNow(false);
     const keyspaceOf: KeyspaceOf = (state) => new Keyspace(this.#keyspaceParts, state, time);
     const parts = { clock, sessions, lifetimes, keyspaceOf, push, failed };
-    const pushFirst = this.#writes.pushFirst.bind(this.#writes);
-    const longSteps = new LongSteps(components);
-    const { random, maxStepKeys } = components;
-    this.writeParts = {
-      ...parts,
-      random,
-      dayClock: this.clock.day,
-      pushFirst,
-      longSteps,
-      maxStepKeys,
-    };
+    this.writeParts = { ...parts, random, dayClock: this.clock.day };
     this.#sweeper = new PageSweeper({ store, counts, push });
     this.#locks = new Locks({ ...parts, polls });
     const appliedKeys = (): Keyspace => this.appliedKeys(this.#timeNow(true));
@@ -196,7 +179,7 @@ export class Coordinator {
     // Appends all waiting writes to the log, so that their keys are found too.
     this.#components.raft.submit();
     this.#writes.run();
-    if (!this.#writes.isEmpty) {
+    if (!this.#writes.isIdle) {
       throw unavailable('the leader is not ready yet; try again');
     }
     this.#state.readLogTail();
@@ -205,7 +188,7 @@ export class Coordinator {
 
   /** Whether the puts can go directly to the log: they overtake no write, and end no lifetime. */
   arePlain(puts: Puts): boolean {
-    return this.#writes.isEmpty && !endsLifetime(this.#state, puts);
+    return this.#writes.isIdle && !endsLifetime(this.#state, puts);
   }
 
   put(request: PutRequest, caller: Caller, settle: Settle): void {

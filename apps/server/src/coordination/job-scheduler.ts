@@ -116,7 +116,7 @@ export class JobScheduler {
     for (const owner of queue.unchecked) {
       if (++checked > MAX_PER_REVIEW) break;
       const key = Buffer.from(queue.keys.owner(owner.name));
-      applied.work.beginStep();
+      applied.work.beginCall();
       // The key of a timer without a job may belong to an application.
       const isIdleTimer = owner.jobs.size === 0 && !owner.name.startsWith(WORKER);
       if (isIdleTimer || isAlive(applied, key)) {

@@ -5,15 +5,18 @@ import {
   checkValueLength,
   type FoundEntry,
   type KeyBounds,
+  MAX_CALL_BYTES,
   MAX_CALL_KEYS,
 } from '@dle/protocol';
 import type { Collection, CollectionType } from '@dle/redis';
 import type { StoredValue } from '@dle/storage';
 import { unavailable } from '../shared/errors.js';
 import { LARGE_STEPS_LEVEL } from '../shared/level.js';
+import { type StepLimits, tooManyBytes, tooManyKeys } from '../shared/step-limits.js';
 import { KEY_WORK, LIST_WORK, Work, type WorkComponents } from '../shared/work.js';
 import { type Batch, EntryDraft, tooManyChanges } from '../state/batch.js';
-import { addEvents, type KeyEvent } from '../state/key-events.js';
+import { addEvents, type KeyEvent, wantsEvents } from '../state/key-events.js';
+import { LargeDraft } from '../state/large-draft.js';
 import { isWithin, type LatestState, successor } from '../state/latest-state.js';
 import {
   collectionIn,
@@ -101,7 +104,7 @@ export type KeyspaceOf = (state: LatestState) => Keyspace;
  * - An expired key is absent. Its delete is an entry of its own, before that of the request.
  * - A put replaces the lifetime of the key: its deadline, or its owner.
  * - A Redis collection is replaced, deleted and expired as a whole, with its pages.
- * - The changes are one entry, with limits for its size and for the time to make it.
+ * - The changes take effect as a whole, with limits for their size and for the time to make them.
  */
 export class Keyspace {
   readonly work: Work;
@@ -115,8 +118,16 @@ export class Keyspace {
   hasCounted = false;
   /** Whether the request may use the keys from `databaseKey`. */
   hasDatabases = false;
-  /** The limit for the changed keys. */
-  maxKeys: number = MAX_CALL_KEYS;
+  readonly stepLimits: StepLimits;
+  /** The limits for `changed` and `#valueBytes`. A call has its limit for bytes in its entry. */
+  #maxKeys: number = MAX_CALL_KEYS;
+  #maxBytes = Number.POSITIVE_INFINITY;
+  /** The size of the last value of each changed key, with the key. */
+  #valueBytes = 0;
+  /** The same for everything else, such as members. It is an estimate that can be twice too high. */
+  #otherBytes = 0;
+  /** The keys that the request has put and the state lacks. Undefined until it lists keys. */
+  #created: Map<string, Uint8Array> | undefined;
   readonly #clock: Clock;
   readonly #lifetimes: Lifetimes;
   readonly #state: KeyState;
@@ -144,6 +155,7 @@ export class Keyspace {
     this.#state = state;
     this.#time = time;
     this.work = new Work(components);
+    this.stepLimits = components.stepLimits;
     this.keepsOldFormats = components.level() < LARGE_STEPS_LEVEL;
   }
 
@@ -165,6 +177,23 @@ export class Keyspace {
   get scripts(): StoredScripts {
     this.#scripts ??= new StoredScripts(this.#state, !this.keepsOldFormats);
     return this.#scripts;
+  }
+
+  /** Whether Redis clients want to hear of changes. */
+  get wantsEvents(): boolean {
+    return wantsEvents(this.#state);
+  }
+
+  /** Begins a Redis step. It has its limits to itself, whatever the steps before it have changed. */
+  beginStep(): void {
+    this.work.beginStep();
+    this.#maxKeys = this.changed + this.stepLimits.maxStepKeys;
+    this.#maxBytes = this.#valueBytes + this.#otherBytes / 2 + this.stepLimits.maxStepBytes;
+  }
+
+  /** Returns the draft for the changes of Redis steps. */
+  draftOfSteps(batch: Batch): EntryDraft {
+    return this.keepsOldFormats ? new EntryDraft() : new LargeDraft(batch, this.stepLimits);
   }
 
   /** Number of changed keys. */
@@ -253,11 +282,15 @@ export class Keyspace {
     }
     this.work.spend(LIST_WORK + keys.length * KEY_WORK);
     if (this.#changes === undefined) return keys;
+    if (this.#created === undefined) {
+      this.#created = new Map();
+      for (const [text, change] of this.#changes) this.#noteCreated(text, change);
+    }
+    if (this.#created.size === 0) return keys;
     const listed = new Set(keys.map(latin1));
-    this.work.spend(this.#changes.size * KEY_WORK);
-    for (const [text, { key, value }] of this.#changes) {
-      if (value === undefined || listed.has(text)) continue;
-      if (ranges.some((range) => isWithin(range, key))) keys.push(key);
+    this.work.spend(this.#created.size * KEY_WORK);
+    for (const [text, key] of this.#created) {
+      if (!listed.has(text) && ranges.some((range) => isWithin(range, key))) keys.push(key);
     }
     return keys.sort(compareBytes).slice(0, limit);
   }
@@ -331,14 +364,15 @@ export class Keyspace {
     return true;
   }
 
-  /** To be called for each change of `scripts`. */
+  /** To be called for each change beside puts and deletes. @throws DleError `DLE_LIMIT` */
   noteChange(bytes: number): void {
-    this.bytes += bytes;
-    this.version++;
+    this.#otherBytes += bytes;
+    this.#grow(bytes);
   }
 
   forgetChanges(): void {
     this.#changes = undefined;
+    this.#created = undefined;
     this.bytes = 0;
   }
 
@@ -373,9 +407,12 @@ export class Keyspace {
   write(batch: Batch, draft: EntryDraft, events?: readonly KeyEvent[]): void {
     this.#scripts?.write(draft);
     if (this.#changes === undefined) return;
-    draft.maxKeys = this.maxKeys;
+    draft.maxKeys = this.#maxKeys;
     let replaced: StoredCollection[] | undefined;
-    for (const change of this.#changes.values()) {
+    const isLarge = this.bytes > MAX_CALL_BYTES && draft instanceof LargeDraft;
+    for (const [text, change] of this.#changes) {
+      // The draft encodes as it goes, and the memory must not hold everything twice.
+      if (isLarge) this.#changes.delete(text);
       const { key, value, lifetime, checksum, isStored, collection } = change;
       const record = change.record === null ? undefined : (change.record ?? this.#record(key));
       const before = record && collectionIn(record.value);
@@ -459,9 +496,32 @@ export class Keyspace {
 
   #change(change: Change): void {
     this.#changes ??= new Map();
-    this.#changes.set(this.#latin1(change.key), change);
-    this.noteChange(change.key.length + (change.value?.length ?? 0));
-    if (this.#changes.size > this.maxKeys) throw tooManyChanges(this.maxKeys);
+    const changes = this.#changes;
+    const [text, { size }] = [this.#latin1(change.key), changes];
+    const bytes = change.key.length + (change.value?.length ?? 0);
+    // Only large changes are worth a second lookup.
+    const before = this.bytes < MAX_CALL_BYTES ? undefined : changes.get(text);
+    changes.set(text, change);
+    if (changes.size > size) this.#valueBytes += bytes;
+    else if (before) this.#valueBytes += (change.value?.length ?? 0) - (before.value?.length ?? 0);
+    if (this.#created !== undefined) this.#noteCreated(text, change);
+    this.#grow(bytes);
+    if (changes.size <= this.#maxKeys) return;
+    const isStep = Number.isFinite(this.#maxBytes);
+    throw isStep ? tooManyKeys(this.stepLimits.maxStepKeys) : tooManyChanges(this.#maxKeys);
+  }
+
+  #grow(bytes: number): void {
+    this.bytes += bytes;
+    this.version++;
+    if (this.#valueBytes + this.#otherBytes / 2 <= this.#maxBytes) return;
+    throw tooManyBytes(this.stepLimits.maxStepBytes);
+  }
+
+  #noteCreated(text: string, { key, value }: Change): void {
+    this.work.spend(KEY_WORK);
+    if (value === undefined) this.#created!.delete(text);
+    else if (this.#state.view(key) === undefined) this.#created!.set(text, key);
   }
 
   /** A command usually names one key several times. */

@@ -90,7 +90,7 @@ export class Lifetimes {
     const { clock, sessions, deadlineSet } = this.#components;
     if ('due' in lifetime) {
       draft.put(deadlineKey(lifetime, key), EMPTY_BYTES);
-      draft.whenAccepted(() => deadlineSet(lifetime));
+      draft.noteDeadline(lifetime, deadlineSet);
       clock.stampDeadline(draft, lifetime.clock === 'real');
       return;
     }

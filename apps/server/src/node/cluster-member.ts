@@ -121,13 +121,12 @@ export class ClusterMember {
         self,
         electionTimeoutMs,
         heartbeatIntervalMs,
-        stepTimeoutMs: node.stepTimeoutMs,
+        stepLimits: { ...node, pieceBytes: tuning?.pieceBytes },
         core: {
           logRetentionBytes,
           maxLogBytes: Math.max(DEFAULT_RAFT_CONFIG.maxLogBytes, 4 * logRetentionBytes),
           ...tuning?.core,
         },
-        maxStepKeys: tuning?.maxStepKeys,
         entered: (state) => this.#entered(state),
         reconfigured: () => this.#updateConfiguration(),
         // Deferred, because a repair can stop Raft, which is in the middle of a step.

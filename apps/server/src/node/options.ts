@@ -16,6 +16,7 @@ import type { CoreTuning } from '../consensus/raft-runner.js';
 import { type CredentialOptions, type TlsMode, TOKEN_PATTERN } from '../security/credentials.js';
 import { isWildcard } from '../security/hosts.js';
 import type { PeerHint } from '../shared/member.js';
+import { DEFAULT_STEP_LIMITS } from '../shared/step-limits.js';
 
 /** For tests, which cannot afford to reach the real limits. */
 export interface LowerLimits {
@@ -80,6 +81,10 @@ export interface NodeOptions {
    * meanwhile. One that takes longer is stopped, and changes nothing. Default 10,000.
    */
   readonly stepTimeoutMs?: number;
+  /** How many keys it may change, 10,000 to 8,388,608. Default 1,048,576. */
+  readonly maxStepKeys?: number;
+  /** How many bytes it may write, 16 MiB to 1 GiB. It needs three times that memory. Default 256 MiB. */
+  readonly maxStepBytes?: number;
   /**
    * Whether connections are encrypted: `off`, `required`, or `optional`. `optional` accepts both
    * kinds while a cluster changes to TLS. Default `off`.
@@ -131,8 +136,8 @@ export interface NodeComponents {
     readonly store?: Omit<LogStoreOptions, 'segmentSize' | 'replicated'>;
     readonly core?: CoreTuning;
     readonly snapshotChunkBytes?: number;
-    /** A Redis step that changes more keys has to run as a long step. */
-    readonly maxStepKeys?: number;
+    /** A larger Redis step is written in pieces of this size. */
+    readonly pieceBytes?: number;
   };
 }
 
@@ -206,7 +211,9 @@ const schema = z.object({
   ),
   electionTimeoutMs: integerBetween(50, 60_000, MS).default(500),
   heartbeatIntervalMs: integerBetween(5, 10_000, MS).default(50),
-  stepTimeoutMs: integerBetween(10, 600_000, MS).default(10_000),
+  stepTimeoutMs: integerBetween(10, 600_000, MS).default(DEFAULT_STEP_LIMITS.stepTimeoutMs),
+  maxStepKeys: integerBetween(10_000, 2 ** 23, '').default(DEFAULT_STEP_LIMITS.maxStepKeys),
+  maxStepBytes: integerBetween(2 ** 24, 2 ** 30, BYTES).default(DEFAULT_STEP_LIMITS.maxStepBytes),
   tls: z.enum(['off', 'optional', 'required'], 'off, optional or required').default('off'),
   tlsCert: PATH,
   tlsKey: PATH,

@@ -10,7 +10,7 @@ import {
   type QuestionRequest,
 } from '@dle/protocol';
 import { decodeWords, encodeWords, errorReply, isReadOnly, type RedisPort } from '@dle/redis';
-import { isBasic, isListing, listingOf } from '@dle/redis/internal';
+import { isListing, listingOf } from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';
 import type { Permissions } from '../access/permissions.js';
 import type { ApiParts, MemberCommands } from '../api/client-api.js';
@@ -18,7 +18,6 @@ import { isLeaderOutdated, requireCoordination } from '../api/forwarded-requests
 import type { Consensus } from '../consensus/raft-runner.js';
 import { waitForReadIndex } from '../consensus/read-index.js';
 import type { Keyspace } from '../coordination/keyspace.js';
-import { LONG_STEP_TIMEOUTS } from '../coordination/long-steps.js';
 import { readReplies, readSteps, writeReplies, writeSteps } from '../redis-steps/encoding.js';
 import { NEEDS_LEADER, RedisKeyspace } from '../redis-steps/redis-keyspace.js';
 import {
@@ -31,7 +30,8 @@ import {
 } from '../redis-steps/steps-write.js';
 import { KeyWatch, WatchedKey } from '../redis-steps/watched-keys.js';
 import { unavailable } from '../shared/errors.js';
-import { REDIS_LEVEL } from '../shared/level.js';
+import { LARGE_STEPS_LEVEL, REDIS_LEVEL } from '../shared/level.js';
+import { waitsOf } from '../shared/waits.js';
 import type { Settle } from '../state/batch.js';
 import { isUnreadable } from '../state/latest-state.js';
 import { databaseKey } from '../state/system-keys.js';
@@ -51,12 +51,14 @@ export class Commands implements MemberCommands {
     this.subscribers.count(channel, isSharded, spend);
   readonly #components: ApiParts;
   readonly #listings: RedisListings;
+  readonly #oldLeaderMs: number;
 
   constructor(components: ApiParts) {
     this.#components = components;
     this.electionTimeoutMs = components.electionTimeoutMs;
     const { clock, runningConsensus: consensus } = components;
     this.subscribers = new SharedSubscribers({ clock, consensus });
+    this.#oldLeaderMs = waitsOf(components).oldLeaderMs;
     this.#listings = new RedisListings(components);
   }
 
@@ -204,18 +206,20 @@ export class Commands implements MemberCommands {
       this.#components.toClientError(error);
       this.#write(consensus, call, settle);
     };
-    const succeed = (run: Run): void => {
-      // Only the leader can ask the others to wait for it.
-      if (run.mayBeLong === true) this.#write(consensus, call, settle);
-      else settle(undefined, run);
-    };
+    const succeed = (run: Run): void => settle(undefined, run);
     const attempt = (): void => {
       let result: Run | Promise<Run>;
       try {
         // Steps that only read change nothing, so the same keyspace serves a second beginning.
-        result = this.#readKeys(consensus, call.caller, (keys, permissions) =>
-          runSteps(call, () => new RedisKeyspace(keys, permissions, this.#components.random)),
-        );
+        result = this.#readKeys(consensus, call.caller, (keys, permissions) => {
+          const { busy, random } = this.#components;
+          busy.begin();
+          try {
+            return runSteps(call, () => new RedisKeyspace(keys, permissions, random));
+          } finally {
+            busy.end();
+          }
+        });
       } catch (thrown) {
         fail(thrown);
         return;
@@ -293,7 +297,7 @@ export class Commands implements MemberCommands {
       from: isOutdated ? undefined : stepsCall.from,
       forwarded: false,
     };
-    const waitMs = steps.every(isBasic) ? 0 : LONG_STEP_TIMEOUTS * this.electionTimeoutMs;
+    const waitMs = isLeaderOutdated(consensus, LARGE_STEPS_LEVEL) ? this.#oldLeaderMs : 0;
     const { forwardedRequests } = this.#components;
     const answer = await forwardedRequests.forward(consensus, request, caller, waitMs);
     return {

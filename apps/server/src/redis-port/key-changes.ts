@@ -105,6 +105,10 @@ function changesIn({ entries }: Log, from: number, to: number): readonly KeyChan
   entries.visit(from, to, (batch, first, last) => {
     batch.slice(first, last).forEachRecord(({ kind, key, value, index: revision }) => {
       if (revision !== entry.index) entry = { index: revision, start: changes.length };
+      if (kind === RecordKind.opaque && revision !== named) {
+        // More entries of the same step follow, and the last ones name its events.
+        changes.length = entry.start;
+      }
       if (revision === named || (kind !== RecordKind.put && kind !== RecordKind.delete)) return;
       if (equalBytes(key, EVENTS_KEY)) {
         named = revision;

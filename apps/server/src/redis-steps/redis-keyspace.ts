@@ -33,6 +33,9 @@ const TOLERANCE_MS = 2_000;
 /** One entry of `clear` deletes keys of this size. With its lifetime, each is in three records. */
 const MAX_CLEARED_BYTES = MAX_CALL_BYTES / 4;
 
+/** What an event takes in memory beside its key. */
+const EVENT_MEMORY = 128;
+
 const ALL_KEYS: KeyBounds = { gte: EMPTY_BYTES, lt: undefined };
 
 /** Ends a step that has only read so far, and needs `LeaderParts` or has to store a script. */
@@ -66,6 +69,7 @@ export class RedisKeyspace implements CommandKeyspace, CollectionStore {
   readonly #random: Random;
   readonly #leader: LeaderParts | undefined;
   #now: number | undefined;
+  #wantsEvents: boolean | undefined;
   #messages: StepMessages | undefined;
 
   /** A role has the same permissions in all databases. */
@@ -167,7 +171,10 @@ export class RedisKeyspace implements CommandKeyspace, CollectionStore {
   }
 
   event(name: string, key: Uint8Array): void {
+    this.#wantsEvents ??= this.keys.wantsEvents;
+    if (!this.#wantsEvents) return;
     this.events.push({ name, key: databaseKey(this.database, key) });
+    this.keys.noteChange(EVENT_MEMORY + key.length);
   }
 
   spend(work: number): void {

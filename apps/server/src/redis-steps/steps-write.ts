@@ -8,14 +8,13 @@ import {
   type Protocol,
   type Step,
 } from '@dle/redis';
-import { isBasic } from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';
 import type { Permissions } from '../access/permissions.js';
 import type { WriteParts } from '../coordination/coordinator.js';
 import type { Keyspace } from '../coordination/keyspace.js';
-import type { LongTurn } from '../coordination/long-steps.js';
 import { keepBytes, type Slot, slotOf } from '../coordination/slots.js';
 import { type Batch, EntryDraft, type Write } from '../state/batch.js';
+import { needsUpgrade } from '../state/large-draft.js';
 import { isUnreadable, type LatestState } from '../state/latest-state.js';
 import { joinReplies, readReplies } from './encoding.js';
 import { type LeaderParts, RedisKeyspace } from './redis-keyspace.js';
@@ -24,8 +23,6 @@ import { watchedBy } from './watched-keys.js';
 /** An entry gets no further step when it changes so many bytes or keys. */
 const MAX_ENTRY_BYTES: number = 1024 * 1024;
 const MAX_ENTRY_KEYS = MAX_CALL_KEYS / 2;
-/** A long step may change so many keys. With their lifetimes, they nearly fill an entry. */
-const MAX_LONG_KEYS = 30_000;
 /** No further write joins replies of this size, because the slot would have to store them. */
 const MAX_EARLIER_REPLY_BYTES: number = 1024 * 1024;
 /** The replies in a slot are the value of a record. */
@@ -67,12 +64,10 @@ export interface Run extends StepsResult {
   readonly keyspace: RedisKeyspace | undefined;
   /** The number of steps up to the last one that has changed something. */
   readonly changing: number;
-  /** Whether the first step has passed a limit, and may succeed as a long step. */
-  readonly mayBeLong?: boolean;
 }
 
 /**
- * Runs the first of `steps`, at least one and as many as fit into one entry and one turn. A refused
+ * Runs the first of `steps`, at least one and as many as are worth one entry and one turn. A refused
  * step gets an error reply and does not concern the others. `begin` returns an unchanged keyspace.
  *
  * @throws DleError if the first step should be tried again, or at another node
@@ -93,8 +88,7 @@ export function runSteps(
     const at = replies.length;
     if (at > 0 && isFull(keys, bytes)) break;
     if (call.call !== undefined && bytes > MAX_EARLIER_REPLY_BYTES && !isReadOnly(step)) break;
-    const hasSecondAttempt = !isBasic(step);
-    keys.work.beginStep(hasSecondAttempt);
+    keys.beginStep();
     call.running?.(at);
     let reply: Uint8Array;
     try {
@@ -107,13 +101,16 @@ export function runSteps(
     } catch (thrown) {
       const error = DleError.from(thrown);
       const isPassing = error.retryable || isUnreadable(error);
-      const mayBeLong = error.code === 'DLE_LIMIT' && hasSecondAttempt;
       const isChanged = keys.version !== version || keyspace.clearsFrom !== undefined;
-      const isUndone = isPassing || mayBeLong || isChanged;
-      // The step begins the next run, where it has the limits of an entry to itself.
-      if (isUndone && at > 0) return runSteps({ ...call, steps: steps.slice(0, at) }, begin, state);
+      if ((isPassing || isChanged) && at > 0) {
+        // The changes of the step cannot be told from the others, which have taken little time.
+        const before = runSteps({ ...call, steps: steps.slice(0, at) }, begin, state);
+        const isFinal = !isPassing && keyspace.clearsFrom === undefined;
+        if (!isFinal || before.replies.length < at) return before;
+        return { ...before, replies: [...before.replies, errorReply(error)] };
+      }
       if (isPassing) throw error;
-      if (isUndone) return { ...refused(error), mayBeLong };
+      if (isChanged) return refused(error);
       reply = errorReply(error);
     }
     bytes += reply.length;
@@ -142,19 +139,12 @@ export function writeAtLeader(call: StepsCall, parts: WriteParts, settle: Settle
   parts.push(new StepsWrite(call, parts, settle));
 }
 
-/**
- * Runs the first steps of a call at the leader. They become one entry, with their replies. A
- * script or a command on collections that passes a limit runs once more, alone, as a long step.
- */
+/** Runs the first steps of a call at the leader. They take effect together with their slot. */
 class StepsWrite implements Write {
   readonly #components: WriteParts;
   readonly #settle: SettleSteps;
   #call: StepsCall;
-  /** Undefined after an evaluation if the step has to run as a long one. */
   #result: StepsResult | undefined;
-  #turn: LongTurn | undefined;
-  /** Why the step gets no turn. Like any reply, that has to reach the slot of a retried call. */
-  #refusal: DleError | undefined;
 
   constructor(call: StepsCall, components: WriteParts, settle: SettleSteps) {
     this.#call = call;
@@ -183,12 +173,6 @@ class StepsWrite implements Write {
 
   settle(error: DleError | undefined): void {
     const { steps, call } = this.#call;
-    this.#turn?.end();
-    this.#turn = undefined;
-    if (error === undefined && this.#result === undefined) {
-      this.#runAsLong();
-      return;
-    }
     const isDiskFull = error?.code === 'DLE_DISK_FULL' && error.effect === 'none';
     // The node of a call with a slot sends it again without one.
     if (!isDiskFull || call !== undefined) this.#settle(error, this.#result);
@@ -201,25 +185,22 @@ class StepsWrite implements Write {
   }
 
   #run(batch: Batch, slot: Slot | undefined, permissions: Permissions | undefined): void {
-    const { keyspaceOf, sessions, random, maxStepKeys = MAX_CALL_KEYS } = this.#components;
+    const { keyspaceOf, sessions, random } = this.#components;
     const { state } = batch;
     const { dayClock } = this.#components;
     const leader = { dayClock, countSubscribers: this.#call.countSubscribers };
     const begin = (): RedisKeyspace => {
       const keys = keyspaceOf(state);
       if (batch.isDiskFull) keys.scripts.isDiskFull = true;
-      if (this.#turn !== undefined) keys.work.allow(this.#turn.remainingMs());
-      keys.maxKeys = this.#turn === undefined ? maxStepKeys : MAX_LONG_KEYS;
       return new RedisKeyspace(keys, permissions, random, leader);
     };
-    let run = this.#refusal ? refused(this.#refusal) : runSteps(this.#call, begin, state);
-    this.#result = undefined;
-    if (run.mayBeLong === true && this.#turn === undefined) return;
-    let draft = new EntryDraft();
+    let run = runSteps(this.#call, begin, state);
+    const { keys, events } = run.keyspace ?? {};
+    let draft = keys?.draftOfSteps(batch) ?? new EntryDraft();
     try {
-      if (run.keyspace?.keepsOldFormats === false) dayClock.reserve(batch);
-      run.keyspace?.keys.deleteExpired(batch);
-      run.keyspace?.keys.write(batch, draft, run.keyspace.events);
+      if (keys?.keepsOldFormats === false) dayClock.reserve(batch);
+      keys?.deleteExpired(batch);
+      keys?.write(batch, draft, events);
     } catch (thrown) {
       const error = DleError.from(thrown);
       if (error.code !== 'DLE_LIMIT') throw error;
@@ -228,7 +209,10 @@ class StepsWrite implements Write {
         this.#run(batch, slot, permissions);
         return;
       }
-      [run, draft] = [refused(error), new EntryDraft()];
+      [run, draft] = [
+        refused(keys!.keepsOldFormats ? needsUpgrade(error) : error),
+        new EntryDraft(),
+      ];
     }
     const { call, isRetry } = this.#call;
     // Without a change, the slot only keeps an earlier copy of the call from running later.
@@ -237,19 +221,6 @@ class StepsWrite implements Write {
     }
     if (!draft.isEmpty) batch.add(draft);
     this.#result = { replies: run.replies, rest: run.rest };
-  }
-
-  #runAsLong(): void {
-    this.#keepFirstStep();
-    this.#components.longSteps.request((turn) => {
-      if (!(turn instanceof DleError)) this.#turn = turn;
-      else if (turn.code === 'DLE_LIMIT') this.#refusal = turn;
-      else {
-        this.#settle(turn);
-        return;
-      }
-      this.#components.pushFirst(this);
-    });
   }
 
   #keepFirstStep(): void {

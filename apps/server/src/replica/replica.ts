@@ -75,6 +75,7 @@ export class StoreMachine implements StateMachine {
   readonly #applied: (index: number) => void;
   readonly #counts: KeyCounts | undefined;
   readonly #retention: LogRetention | undefined;
+  readonly #busy: Busy | undefined;
 
   /** `applied` is called with the applied index after entries have been applied. */
   constructor(
@@ -82,7 +83,9 @@ export class StoreMachine implements StateMachine {
     applied: (index: number) => void,
     counts?: KeyCounts,
     retention?: LogRetention,
+    busy?: Busy,
   ) {
+    this.#busy = busy;
     this.#store = store;
     this.#counts = counts;
     this.#retention = retention;
@@ -98,9 +101,34 @@ export class StoreMachine implements StateMachine {
   }
 
   apply(index: number): void {
+    const { log, appliedIndex } = this.#store;
+    const hasMarks = (log.opaqueIndexes().at(-1) ?? 0) > appliedIndex;
+    if (hasMarks) this.#applyMarked(index);
+    else this.#applyUpTo(index);
+    this.#applied(index);
+  }
+
+  /**
+   * The entries may be the pieces of a large step. They are applied within one call, so that no
+   * reader sees a part, but one by one, so that the memory holds only one.
+   */
+  #applyMarked(index: number): void {
+    const store = this.#store;
+    this.#busy?.begin();
+    try {
+      this.#busy?.renew();
+      for (const marked of store.log.opaqueIndexes()) {
+        if (marked > store.appliedIndex && marked < index) this.#applyUpTo(marked);
+      }
+      this.#applyUpTo(index);
+    } finally {
+      this.#busy?.end();
+    }
+  }
+
+  #applyUpTo(index: number): void {
     this.#counts?.beforeApply(index);
     this.#store.apply(index);
-    this.#applied(index);
   }
 }
 
@@ -159,7 +187,13 @@ export class Replica {
     this.retention = options.isRetentionFixed
       ? undefined
       : new LogRetention({ ...components, store });
-    this.machine = new StoreMachine(store, options.applied, this.counts, this.retention);
+    this.machine = new StoreMachine(
+      store,
+      options.applied,
+      this.counts,
+      this.retention,
+      components.busy,
+    );
     this.ranges = new RangeCursors({ ...components, store });
     this.backups = new BackupExports({ ...components, store });
     store.log.onSubmitted(() => options.appended?.(store.log.lastIndex));

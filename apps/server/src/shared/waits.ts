@@ -29,6 +29,8 @@ export interface Waits {
   readonly forwardMs: number;
   /** The leader may begin a forwarded write after its node has last said that it waits for it. */
   readonly leaseMs: number;
+  /** A Redis command waits this much longer for a leader of 0.2.0, which queues its long steps. */
+  readonly oldLeaderMs: number;
   /** A write waits for a leader that cannot commit anything. */
   readonly commitMs: number;
 }
@@ -42,6 +44,7 @@ export function waitsOf({ electionTimeoutMs, stepTimeoutMs }: WaitSettings): Wai
     answerMs: Math.max(1_500, 3 * electionTimeoutMs),
     forwardMs: Math.max(5_000, 10 * electionTimeoutMs),
     leaseMs: Math.max(1_000, 2 * electionTimeoutMs),
+    oldLeaderMs: 18 * electionTimeoutMs,
     commitMs: 5_000,
   };
 }

@@ -1,10 +1,10 @@
 import { DleError, MAX_VALUE_BYTES } from '@dle/common';
 import type { Answer } from '@dle/net';
 import { MAX_CALL_BYTES, MAX_CALL_KEYS } from '@dle/protocol';
-import type { LogProposal } from '@dle/raft';
+import type { GroupProposal, LogProposal } from '@dle/raft';
 import { type EntryBatchBuilder, MAX_ENTRY_RECORDS, recordBytes } from '@dle/storage/internal';
 import type { LatestState } from './latest-state.js';
-import { isSystemKey } from './system-keys.js';
+import { type ClockName, type Deadline, isSystemKey } from './system-keys.js';
 
 const NONE: readonly never[] = [];
 /** The records of one call. The outcome in its slot needs one more. */
@@ -48,7 +48,7 @@ export interface PreparedEntries extends LogProposal {
   addTo(state: LatestState, firstIndex: number): void;
 }
 
-interface DraftRecord {
+export interface DraftRecord {
   readonly key: Uint8Array;
   /** Undefined for a delete. */
   readonly value: Uint8Array | undefined;
@@ -64,10 +64,15 @@ export class EntryDraft {
   isStamped = false;
   /** The limit for the keys of clients. */
   maxKeys: number = MAX_CALL_KEYS;
-  readonly #records: DraftRecord[] = [];
-  #isBounded: boolean;
+  /** The records that are not encoded yet. */
+  protected readonly open: DraftRecord[] = [];
+  /** Whether the next record counts against the limits of the call. */
+  protected isCounting = true;
+  readonly #isBounded: boolean;
+  #records = 0;
   #accepted: (() => void)[] | undefined;
   #next: Write[] | undefined;
+  #earliest: Partial<Record<ClockName, Deadline>> | undefined;
   #clientKeys = 0;
   #bytes = 0;
   #givesBack = true;
@@ -86,7 +91,7 @@ export class EntryDraft {
   }
 
   get isEmpty(): boolean {
-    return this.#records.length === 0;
+    return this.#records === 0;
   }
 
   get bytes(): number {
@@ -94,7 +99,7 @@ export class EntryDraft {
   }
 
   get records(): number {
-    return this.#records.length;
+    return this.#records;
   }
 
   /** Whether the entry only deletes keys, or members of collections. */
@@ -106,6 +111,15 @@ export class EntryDraft {
   whenAccepted(callback: () => void): void {
     this.#accepted ??= [];
     this.#accepted.push(callback);
+  }
+
+  /** Calls `set` with the earliest deadline of each clock when the entry is in the log. */
+  noteDeadline(deadline: Deadline, set: (deadline: Deadline) => void): void {
+    this.#earliest ??= {};
+    const earliest = this.#earliest;
+    const { clock, due } = deadline;
+    if (earliest[clock] === undefined) this.whenAccepted(() => set(earliest[clock]!));
+    if (due < (earliest[clock]?.due ?? Number.POSITIVE_INFINITY)) earliest[clock] = deadline;
   }
 
   /** Evaluates `write` directly after this entry. */
@@ -132,36 +146,58 @@ export class EntryDraft {
 
   /** Puts a record that does not count against the limits of the call: the outcome of the call. */
   putBeside(key: Uint8Array, value: Uint8Array): void {
-    this.#isBounded = false;
+    this.isCounting = false;
     this.put(key, value);
   }
 
   /** Adds the records to `state`, with the index of the entry. */
   addTo(state: LatestState, index: number): void {
-    for (const { key, value } of this.#records) state.addPending(key, value, index);
+    for (const { key, value } of this.open) state.addPending(key, value, index);
   }
 
   write(builder: EntryBatchBuilder): void {
-    for (const { key, value, checksum } of this.#records) {
-      if (value === undefined) builder.delete(key);
-      else builder.put(key, value, checksum);
-    }
+    writeRecords(builder, this.open);
   }
 
-  #add(record: DraftRecord): void {
-    this.#bytes += recordBytes(record.key.length, record.value?.length ?? 0);
-    if (!isSystemKey(record.key)) this.#clientKeys++;
-    if (this.#isBounded) this.#checkSize(record);
-    this.#records.push(record);
+  /** Puts the further records into another entry. @throws DleError `DLE_LIMIT` if there is only one */
+  endEntry(): void {
+    throw tooManyChanges(this.maxKeys);
   }
 
-  #checkSize({ value }: DraftRecord): void {
+  /** Returns the entries, if the records need several. To be called after the last record. */
+  finishGroup(): GroupProposal | undefined {
+    return undefined;
+  }
+
+  /** Called before a record of `bytes` bytes is added. @throws DleError `DLE_LIMIT` */
+  protected admit({ key }: DraftRecord, _bytes: number): void {
+    if (!this.#isBounded || !this.isCounting) return;
+    if (!isSystemKey(key)) this.#clientKeys++;
     if (this.#bytes > MAX_CALL_BYTES || this.#clientKeys > this.maxKeys) {
       throw tooManyChanges(this.maxKeys);
     }
-    if (this.#records.length < MAX_CALL_RECORDS && (value?.length ?? 0) <= MAX_VALUE_BYTES) return;
-    const message = `one call can write at most ${MAX_CALL_RECORDS} records of ${MAX_VALUE_BYTES} bytes: change fewer members at once`;
-    throw new DleError('DLE_LIMIT', message);
+    if (this.#records < MAX_CALL_RECORDS) return;
+    throw new DleError('DLE_LIMIT', `one call can write at most ${MAX_CALL_RECORDS} records`);
+  }
+
+  #add(record: DraftRecord): void {
+    const valueBytes = record.value?.length ?? 0;
+    if (valueBytes > MAX_VALUE_BYTES) {
+      const message = `a record can have at most ${MAX_VALUE_BYTES} bytes: use smaller members`;
+      throw new DleError('DLE_LIMIT', message);
+    }
+    const bytes = recordBytes(record.key.length, valueBytes);
+    this.#bytes += bytes;
+    this.admit(record, bytes);
+    this.#records++;
+    this.open.push(record);
+  }
+}
+
+export function writeRecords(builder: EntryBatchBuilder, records: readonly DraftRecord[]): void {
+  for (const { key, value, checksum } of records) {
+    if (value === undefined) builder.delete(key);
+    else builder.put(key, value, checksum);
   }
 }
 
@@ -170,6 +206,9 @@ export class Batch implements LogProposal {
   readonly state: LatestState;
   /** Whether the log is known to take only entries that delete. */
   readonly isDiskFull: boolean;
+  readonly term: number;
+  /** The entries of a large step, which are proposed after the others. They end the batch. */
+  group: { readonly proposal: GroupProposal; readonly draft: EntryDraft } | undefined;
   readonly #firstIndex: number;
   readonly #parts: Pick<LogProposal, 'write'>[] = [];
   readonly #sizes: number[] = [];
@@ -178,8 +217,9 @@ export class Batch implements LogProposal {
   #bytes = 0;
   #givesBack = true;
 
-  constructor(state: LatestState, firstIndex: number, isDiskFull: boolean) {
+  constructor(state: LatestState, firstIndex: number, term: number, isDiskFull: boolean) {
     this.state = state;
+    this.term = term;
     this.isDiskFull = isDiskFull;
     this.#firstIndex = firstIndex;
   }
@@ -208,6 +248,11 @@ export class Batch implements LogProposal {
   /** Adds an entry and returns its index. */
   add(draft: EntryDraft): number {
     const { index } = this;
+    const proposal = draft.finishGroup();
+    if (proposal !== undefined) {
+      this.group = { proposal, draft };
+      return index;
+    }
     draft.addTo(this.state, index);
     this.#parts.push(draft);
     this.#sizes.push(draft.bytes);

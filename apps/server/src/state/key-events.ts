@@ -1,4 +1,4 @@
-import { concatBytes, DleError, MAX_VALUE_BYTES, toBytes } from '@dle/common';
+import { MAX_VALUE_BYTES } from '@dle/common';
 import type { Batch, EntryDraft } from './batch.js';
 import type { LatestState } from './latest-state.js';
 import { EVENT_FLAGS_KEY, EVENTS_KEY } from './system-keys.js';
@@ -9,32 +9,47 @@ export interface KeyEvent {
   readonly key: Uint8Array;
 }
 
+/** An event takes so many bytes beside its name and its key. */
+const EVENT_BYTES = 3;
+
 /** Whether a Redis client has asked the cluster to report changes of keys. */
-function wantsEvents(state: Pick<LatestState, 'read'>): boolean {
+export function wantsEvents(state: Pick<LatestState, 'read'>): boolean {
   const flags = state.read(EVENT_FLAGS_KEY);
   return flags !== undefined && flags.value.length > 0;
 }
 
 /**
  * Stores the events of an entry in the entry, if clients want them: puts and deletes alone do not
- * tell them. Call it after the other records. A full disk takes deletes only without events.
+ * tell them. Call it after the other records. Many events take several entries. A full disk takes deletes only without events.
  *
  * @throws DleError `DLE_LIMIT`
  */
 export function addEvents(batch: Batch, draft: EntryDraft, events: readonly KeyEvent[]): void {
   if ((batch.isDiskFull && draft.givesBack) || !wantsEvents(batch.state)) return;
-  const parts = events.flatMap(({ name, key }) => {
-    const lengths = new Uint8Array(3);
-    new DataView(lengths.buffer).setUint16(1, key.length, true);
-    lengths[0] = name.length;
-    return [lengths, toBytes(name), key];
-  });
-  const value = concatBytes(parts);
-  if (value.length > MAX_VALUE_BYTES) {
-    const message = `the key-space events of one call can have at most ${MAX_VALUE_BYTES} bytes`;
-    throw new DleError('DLE_LIMIT', message);
+  let [first, bytes] = [0, 0];
+  for (const [at, { name, key }] of events.entries()) {
+    const eventBytes = EVENT_BYTES + name.length + key.length;
+    if (bytes + eventBytes > MAX_VALUE_BYTES) {
+      draft.put(EVENTS_KEY, encodeEvents(events.slice(first, at), bytes));
+      draft.endEntry();
+      [first, bytes] = [at, 0];
+    }
+    bytes += eventBytes;
   }
-  draft.put(EVENTS_KEY, value);
+  draft.put(EVENTS_KEY, encodeEvents(events.slice(first), bytes));
+}
+
+function encodeEvents(events: readonly KeyEvent[], bytes: number): Uint8Array {
+  const value = Buffer.allocUnsafe(bytes);
+  let at = 0;
+  for (const { name, key } of events) {
+    value[at] = name.length;
+    at = value.writeUInt16LE(key.length, at + 1);
+    at += value.write(name, at, 'latin1');
+    value.set(key, at);
+    at += key.length;
+  }
+  return value;
 }
 
 export function readEvents(value: Uint8Array): KeyEvent[] {

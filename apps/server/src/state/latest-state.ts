@@ -88,6 +88,15 @@ export class LatestState {
     else this.#firstKeys.added(key);
   }
 
+  /**
+   * Notes that the entries up to `index` are too many to keep as pending. No write may be evaluated
+   * until they are applied.
+   */
+  skipTo(index: number): void {
+    this.#firstKeys.clear();
+    this.#deletes = new RecentDeletes(index);
+  }
+
   /** To be called when more entries have been applied. The store contains their records. */
   applied(): void {
     this.#pending.removeUpTo(this.#store.appliedIndex);

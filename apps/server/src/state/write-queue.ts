@@ -1,6 +1,7 @@
 import { type Clock, DleError, isDleError } from '@dle/common';
 import type { FairTurns } from '@dle/net';
 import type { LogProposal, RaftNode } from '@dle/raft';
+import type { Busy } from '../shared/busy.js';
 import { unavailable } from '../shared/errors.js';
 import { Batch, type Write } from './batch.js';
 import type { LatestState } from './latest-state.js';
@@ -13,10 +14,16 @@ const MAX_BATCH_BYTES: number = 1024 * 1024;
  * milliseconds. Otherwise requests would arrive faster than they end.
  */
 const MIN_SLICE_MS = 10;
+/**
+ * A batch that took this long is answered before the next one is evaluated, in milliseconds. Its
+ * commit takes several turns, and each could otherwise have another long step.
+ */
+const LONG_BATCH_MS = 100;
 
 export interface WriteQueueComponents {
   readonly clock: Clock;
   readonly turns: Pick<FairTurns, 'hasTime'>;
+  readonly busy: Busy;
   readonly raft: RaftNode<LogProposal>;
   readonly state: LatestState;
   /** Whether this leader has applied an entry of its own term. Writes wait until then. */
@@ -52,6 +59,10 @@ export class WriteQueue {
   #isEvaluating = false;
   /** Until this time, the present run goes on without a look at the time budget. */
   #sliceEndsAt = 0;
+  /** No write is evaluated until the entry at this index is applied. */
+  #heldUntil = 0;
+  /** Whether a group of entries waits for its answer. Raft has a timeout for that. */
+  #hasGroup = false;
   /** Why the queue accepts no more writes. */
   #closed: DleError | undefined;
 
@@ -63,16 +74,15 @@ export class WriteQueue {
     return this.#queue.length === 0;
   }
 
+  /** Whether the latest state is complete, and no write waits. */
+  get isIdle(): boolean {
+    return this.#heldUntil === 0 && this.isEmpty;
+  }
+
   push(write: Write): void {
     if (this.isEmpty) this.#queuedSince = this.#components.clock.now();
     this.#queue.push(write);
     this.schedule();
-  }
-
-  /** Does the same as `push`, in front of the waiting writes. */
-  pushFirst(write: Write): void {
-    if (this.#isEvaluating || this.isEmpty) this.push(write);
-    else this.#queue.unshift(write);
   }
 
   /** Evaluates the queue at the end of this turn of the event loop. */
@@ -87,9 +97,14 @@ export class WriteQueue {
 
   /** To be called when more entries have been applied. */
   applied(): void {
-    this.#components.state.applied();
-    if (this.#readOnly.length === 0) return;
-    const { appliedIndex } = this.#components.state;
+    const { state, clock } = this.#components;
+    state.applied();
+    const { appliedIndex } = state;
+    if (this.#heldUntil > 0 && this.#heldUntil <= appliedIndex) {
+      this.#heldUntil = 0;
+      this.#queuedSince = clock.now();
+      this.schedule();
+    }
     while (this.#readOnly.length > 0 && this.#readOnly[0]!.index <= appliedIndex) {
       for (const write of this.#readOnly.shift()!.writes) write.settle(undefined);
     }
@@ -97,6 +112,7 @@ export class WriteQueue {
 
   /** Fails all writes that arrived before the time `before`. They have changed nothing. */
   expire(before: number): void {
+    if (this.#hasGroup) return;
     const error = unavailable('the leader could not commit an entry in time; try again');
     while (this.#readOnly.length > 0 && this.#readOnly[0]!.since < before) {
       for (const write of this.#readOnly.shift()!.writes) write.settle(error);
@@ -111,6 +127,7 @@ export class WriteQueue {
     const waiting = [...this.#readOnly.flatMap(({ writes }) => writes), ...this.#queue];
     this.#readOnly = [];
     this.#queue = [];
+    this.#heldUntil = 0;
     this.#components.state.reset();
     for (const write of waiting) write.settle(error);
   }
@@ -123,9 +140,10 @@ export class WriteQueue {
 
   /** Evaluates the queue at once, as far as the time of this turn allows. */
   run(): void {
-    const { raft, isReady, state, clock } = this.#components;
+    const { raft, isReady, state, clock, busy } = this.#components;
     if (this.#isEvaluating) return;
     this.#isEvaluating = true;
+    busy.begin();
     this.#sliceEndsAt = clock.now() + MIN_SLICE_MS;
     try {
       while (!this.isEmpty) {
@@ -137,13 +155,14 @@ export class WriteQueue {
           return;
         }
         try {
-          if (!isReady()) return;
+          if (this.#heldUntil > 0 || !isReady()) return;
           state.readLogTail();
         } catch (thrown) {
           this.fail(DleError.from(thrown));
           return;
         }
-        this.#propose(this.#nextBatch());
+        const evaluated = this.#nextBatch();
+        this.#propose(evaluated, clock.now() - this.#sliceEndsAt > LONG_BATCH_MS);
         if (this.#isTurnOver()) {
           this.#queuedSince = clock.now();
           this.schedule();
@@ -152,6 +171,7 @@ export class WriteQueue {
       }
     } finally {
       this.#isEvaluating = false;
+      busy.end();
     }
   }
 
@@ -166,7 +186,7 @@ export class WriteQueue {
     // On a full disk, each write gets its own batch. Deletes are then accepted while puts are
     // refused.
     const isAlone = raft.refusal !== undefined || raft.core.isClusterFull;
-    const batch = new Batch(state, raft.core.lastIndex + 1, isAlone);
+    const batch = new Batch(state, raft.core.lastIndex + 1, raft.core.term, isAlone);
     const writes: Write[] = [];
     const changing: boolean[] = [];
     let taken = 0;
@@ -183,40 +203,81 @@ export class WriteQueue {
       const next = batch.takeNext();
       if (next.length > 0) this.#queue.splice(taken, 0, ...next);
       const isFull = batch.bytes >= MAX_BATCH_BYTES || batch.sizes.length >= MAX_BATCH_ENTRIES;
-      if (isAlone || isFull || this.#isTurnOver()) break;
+      if (isAlone || isFull || batch.group !== undefined || this.#isTurnOver()) break;
     }
     this.#queue.splice(0, taken);
     return { batch, writes, changing };
   }
 
-  #propose({ batch, writes, changing }: Evaluated): void {
+  #propose({ batch, writes, changing }: Evaluated, isLong: boolean): void {
     const { raft, state } = this.#components;
-    if (batch.isEmpty) {
-      if (writes.length > 0) this.#confirm(writes);
-      return;
-    }
-    const fail = (error: DleError): void => {
-      for (const [place, write] of writes.entries()) {
-        const isOwnFailure = changing[place] || error.effect === 'none';
-        write.settle(isOwnFailure ? error : leaderChanged(error));
+    const { group } = batch;
+    const others = group === undefined ? writes : writes.slice(0, -1);
+    const settle = (error: DleError | undefined): void => {
+      for (let place = 0; place < others.length; place++) {
+        const isOwn = error === undefined || changing[place] || error.effect === 'none';
+        others[place]!.settle(isOwn ? error : leaderChanged(error));
       }
     };
+    if (batch.isEmpty) {
+      if (others.length > 0) this.#confirm(others, isLong && group === undefined);
+    } else {
+      const refusal = this.#submit(batch, settle);
+      if (refusal !== undefined) {
+        state.reset();
+        const goesAlone = isDleError(refusal, 'DLE_DISK_FULL') && writes.length > 1;
+        if (goesAlone) this.#queue.unshift(...writes);
+        else for (const write of writes) write.settle(refusal);
+        return;
+      }
+      batch.accepted();
+      if (isLong) this.#holdUntil(raft.core.lastIndex);
+    }
+    if (group !== undefined) this.#proposeGroup(group, writes.at(-1)!);
+  }
+
+  /** Writing and applying a group block the event loop for some time. */
+  #proposeGroup({ proposal, draft }: NonNullable<Batch['group']>, write: Write): void {
+    const { raft, state, busy } = this.#components;
+    const settle = (error: DleError | undefined): void => {
+      this.#hasGroup = false;
+      busy.end();
+      write.settle(error);
+    };
+    this.#hasGroup = true;
+    busy.begin();
+    busy.renew();
+    const isNext = proposal.firstIndex === raft.core.lastIndex + 1;
+    const refusal = isNext ? this.#submit(proposal, settle) : leaderChanged();
+    if (refusal !== undefined) {
+      settle(refusal);
+      return;
+    }
+    state.skipTo(raft.core.lastIndex);
+    this.#holdUntil(raft.core.lastIndex);
+    for (const callback of draft.accepted) callback();
+  }
+
+  /** Returns why the log has refused the entries. Otherwise `settle` is called later. */
+  #submit(
+    proposal: LogProposal,
+    settle: (error: DleError | undefined) => void,
+  ): DleError | undefined {
+    const { raft } = this.#components;
     let refusal: DleError | undefined;
     let isProposing = true;
-    raft.propose(batch, (error) => {
+    raft.propose(proposal, (error) => {
       if (isProposing) refusal = error;
-      else if (error !== undefined) fail(error);
-      else for (const write of writes) write.settle(undefined);
+      else settle(error);
     });
     raft.submit();
     isProposing = false;
-    if (refusal === undefined) {
-      batch.accepted();
-      return;
-    }
-    state.reset();
-    if (isDleError(refusal, 'DLE_DISK_FULL') && writes.length > 1) this.#queue.unshift(...writes);
-    else fail(refusal);
+    return refusal;
+  }
+
+  #holdUntil(index: number): void {
+    this.#heldUntil = index;
+    this.applied();
   }
 
   /**
@@ -225,10 +286,12 @@ export class WriteQueue {
    * 1. A majority has confirmed that this node led when they were evaluated.
    * 2. All entries that they have read are committed and applied.
    */
-  #confirm(writes: readonly Write[]): void {
+  #confirm(writes: readonly Write[], isLong: boolean): void {
     const { raft, clock } = this.#components;
     const index = raft.core.lastIndex;
+    if (isLong) this.#heldUntil = Number.POSITIVE_INFINITY;
     raft.read((error) => {
+      if (isLong && this.#heldUntil === Number.POSITIVE_INFINITY) this.#holdUntil(index);
       if (error !== undefined) {
         for (const write of writes) write.settle(error);
         return;

@@ -1,5 +1,5 @@
 import { DleError, EMPTY_BYTES, type Random } from '@dle/common';
-import { type KeyBounds, MAX_WAIT_MS, type WatchRequest } from '@dle/protocol';
+import { type KeyBounds, MAX_WAIT_MS, type RevisionGroup, type WatchRequest } from '@dle/protocol';
 import type { LogStore } from '@dle/storage';
 import type { EntryBatch } from '@dle/storage/internal';
 import { inTurns, type TurnComponents } from '../waiting/in-turns.js';
@@ -22,6 +22,8 @@ export interface WatchesComponents extends TurnComponents {
   readonly random: Random;
   readonly store: Pick<LogStore, 'log' | 'appliedIndex'>;
   readonly polls: LongPolls;
+  /** The entries that take effect together. Default: none. */
+  readonly groups?: { between(first: number, last: number): readonly RevisionGroup[] };
   /** Keeps more of the log for a watch that is far behind. */
   readonly retention?:
     | { readonly commonBytes: number; watched(revision: number): void }
@@ -61,6 +63,8 @@ export class Watches {
   /** The polls of `awaitChange`, which must not take the place of watches. */
   readonly #changes: PollKind<Poll> = { ...this.#watches, name: 'changes' };
   readonly #entryListeners = new Set<() => void>();
+  /** The groups at the beginning of a scan. The log may purge them while it pauses. */
+  #scannedGroups: readonly RevisionGroup[] | undefined;
   /** Whether a round of scans is scheduled or running. */
   #isScanning = false;
   /** The result of `#outdatedRevision`, until more entries are applied. */
@@ -128,12 +132,18 @@ export class Watches {
         polls.remove(poll);
         this.#arrived.delete(poll);
         for (const group of [this.#synced, this.#near, this.#behind]) group.remove(poll);
-        settle(error, answer);
+        const groups = answer && this.#groupsBetween(after + 1, answer.through);
+        settle(error, groups?.length ? { ...answer!, groups } : answer);
       },
     });
     polls.add(kind, poll, maxPolls);
     this.#arrived.add(poll);
     this.#schedule();
+  }
+
+  #groupsBetween(from: number, to: number): readonly RevisionGroup[] | undefined {
+    const all = this.#scannedGroups ?? this.#components.groups?.between(from, to);
+    return all?.filter(({ first, last }) => last >= from && first <= to);
   }
 
   /** To be called when more entries have been applied. */
@@ -199,6 +209,7 @@ export class Watches {
     const start = Math.max(from + 1, log.firstIndex);
     const to = this.#scanEnd(from, last);
     const batches: EntryBatch[] = [];
+    this.#scannedGroups = this.#components.groups?.between(0, log.lastIndex);
     try {
       if (start <= to) {
         log.entries.visit(start, to, (batch, ...part) => batches.push(batch.slice(...part)));
@@ -212,6 +223,8 @@ export class Watches {
       if (start <= to) return yield* group.scan(batches);
     } catch (thrown) {
       for (const poll of group) poll.fail(DleError.from(thrown));
+    } finally {
+      this.#scannedGroups = undefined;
     }
     return to;
   }

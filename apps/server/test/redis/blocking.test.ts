@@ -2,6 +2,7 @@ import { onVirtualTime, world } from '@dle/virtual/testing';
 import type { Redis } from 'ioredis';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { RequestMetrics } from '../../src/metrics/request-metrics.js';
+import * as stepsWrite from '../../src/redis-steps/steps-write.js';
 import type { VirtualCluster } from '../support/virtual-cluster.js';
 import { startRedisCluster } from './redis-cluster.js';
 
@@ -24,12 +25,12 @@ function outcomeOf<T>(reply: Promise<T>): Promise<T | string> {
 
 /** Calls `act` when node 1 has committed the next attempt of a woken waiter, before its reply. */
 function afterNextPop(cluster: VirtualCluster, act: (reply: () => void) => void): void {
-  const { coordinator } = cluster.node(1).internals.consensus!;
-  const run = coordinator.run.bind(coordinator);
-  const spy = vi.spyOn(coordinator, 'run').mockImplementation((call, settle) => {
-    if (!call.steps[0]!.isWoken) return run(call, settle);
+  const { writeParts } = cluster.node(1).internals.consensus!.coordinator;
+  const run = stepsWrite.writeAtLeader;
+  const spy = vi.spyOn(stepsWrite, 'writeAtLeader').mockImplementation((call, parts, settle) => {
+    if (parts !== writeParts || !call.steps[0]!.isWoken) return run(call, parts, settle);
     spy.mockRestore();
-    run(call, (...result) => act(() => settle(...result)));
+    run(call, parts, (...result) => act(() => settle(...result)));
   });
 }
 
@@ -168,7 +169,8 @@ it('idle waiters cause no attempts, and a push causes few', { tags: 'long' }, as
     void outcomeOf(connect(2).blpop('q', `own ${at}`, 0)).then((reply) => served.push(`${reply}`));
   }
   await untilBlocked(connect(2), 1_000);
-  const run = vi.spyOn(cluster.node(1).internals.consensus!.coordinator, 'run');
+  const run = vi.spyOn(stepsWrite, 'writeAtLeader');
+  onTestFinished(() => run.mockRestore());
   await cluster.client.put('other', 'x');
   await world.sleep(15_000);
   expect(run).not.toHaveBeenCalled();

@@ -47,8 +47,8 @@ it('10,000 APPENDs in one transaction take no longer than their bytes', async ()
   expect((await redis.get('log')) === parts.join('')).toBe(true);
 });
 
-it('each command of a pipeline has the limits of a call to itself', async () => {
-  const { connect } = await startRedisCluster(2);
+it('each command of a pipeline has the limits of a step to itself', async () => {
+  const { connect } = await startRedisCluster(2, { maxStepKeys: 10_000 });
   const redis = connect(2);
   const keys = (batch: number, count = 3_000) =>
     Array.from({ length: count }, (_, at) => `k${batch}:${at}`);
@@ -62,7 +62,7 @@ it('each command of a pipeline has the limits of a call to itself', async () => 
     ...['OK', 'OK', 'OK', 'OK', 1],
     expect.stringContaining('at most 4000 bytes'),
     2,
-    expect.stringContaining('at most 10000 keys'),
+    expect.stringMatching(/more than 10000 keys.*maxStepKeys/),
     ...[3, 12_001, 'OK', 0],
   ]);
 });

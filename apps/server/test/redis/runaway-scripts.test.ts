@@ -16,6 +16,7 @@ it('twenty scripts that run away, sent to all nodes, change nothing, and cause n
   timeout: 180_000,
 }, async () => {
   vi.stubEnv('DLE_ELECTION_TIMEOUT_MS', `${STEADY_ELECTION_MS}`);
+  vi.stubEnv('DLE_STEP_TIMEOUT_MS', '500');
   onTestFinished(() => void vi.unstubAllEnvs());
   const cluster = await ProcessCluster.create({ nodes: 3, redis: true });
   onTestFinished(() => cluster.destroy());

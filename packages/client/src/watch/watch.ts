@@ -60,7 +60,10 @@ export type Change = {
   | { readonly type: 'del'; readonly value: undefined }
 );
 
-/** All changes of one revision. An event without changes reports the progress of the watch. */
+/**
+ * All changes of one write. A large Redis step has several revisions, and its event has the last.
+ * An event without changes reports the progress of the watch.
+ */
 export interface WatchEvent {
   /** Another watch with this revision as `after` continues where this one stopped. */
   readonly revision: number;
@@ -153,7 +156,9 @@ export class Watches {
     let progressAt = clock.now() + PROGRESS_MS;
     // The cluster usually has the revision `until`, and then answers at once.
     let maxMs = until === undefined ? FIRST_WAIT_MS : 0;
-    const isOver = (): boolean => until !== undefined && after !== undefined && after >= until;
+    const unfinished: Change[] = [];
+    const isOver = (): boolean =>
+      until !== undefined && after !== undefined && after >= until && unfinished.length === 0;
     const polls = new WatchPolls(this.#calls, this.#nodes, range, signal);
     try {
       while (!isOver()) {
@@ -166,7 +171,7 @@ export class Watches {
           const remainingMs = Math.ceil(Math.max(0, progressAt - clock.now()));
           const waitMs = Math.min(maxMs, MAX_WAIT_MS, remainingMs);
           maxMs = maxMs * 2 || 1;
-          found = await changesOf(polls.ask({ after, waitMs }), initial);
+          found = await changesOf(polls.ask({ after, waitMs }), initial, unfinished);
         }
         const { events, through } = found;
         after = through;
@@ -176,6 +181,7 @@ export class Watches {
           progressAt = clock.now() + PROGRESS_MS;
           await PollTurns.of(clock).next();
         }
+        if (unfinished.length > 0) continue;
         if (through === undefined || (clock.now() < progressAt && !isOver())) continue;
         yield chunkOf([{ revision: through, reset: false, changes: [] }]);
         progressAt = clock.now() + PROGRESS_MS;
@@ -243,12 +249,17 @@ export class Watches {
 }
 
 /** With `initial`, missing changes are no error: the watch then continues with the state. */
-async function changesOf(page: Promise<WatchPage>, initial: boolean): Promise<Found> {
+async function changesOf(
+  page: Promise<WatchPage>,
+  initial: boolean,
+  unfinished: Change[],
+): Promise<Found> {
   try {
-    const { changes, through } = await page;
-    return { events: eventsOf(changes), through };
+    const found = await page;
+    return { events: eventsOf(found, unfinished), through: found.through };
   } catch (thrown) {
     if (!initial || !isDleError(thrown, 'DLE_HISTORY_GONE')) throw thrown;
+    unfinished.length = 0;
     return { events: [], through: undefined };
   }
 }
@@ -258,17 +269,24 @@ function chunkOf(events: WatchEvent[]): Chunk<WatchEvent> {
   return { next: () => events.pop() };
 }
 
-/** Groups the changes by revision. The last event comes first. */
-function eventsOf(changes: readonly WrittenChange[]): WatchEvent[] {
+/**
+ * Returns an event for each write, the last one first. `unfinished` has the changes of a large step
+ * from earlier pages, and keeps those of a step that goes on in the next one.
+ */
+function eventsOf({ changes, through, groups }: WatchPage, unfinished: Change[]): WatchEvent[] {
+  const endOf = (revision: number): number =>
+    groups?.find(({ first, last }) => first <= revision && revision <= last)?.last ?? revision;
   const events: WatchEvent[] = [];
-  let group: Change[] = [];
-  for (const [at, change] of changes.entries()) {
-    group.push(copyChange(change));
-    const { revision } = change;
-    if (changes[at + 1]?.revision === revision) continue;
-    events.push({ revision, reset: false, changes: group });
-    group = [];
+  const finish = (upTo: number): void => {
+    const revision = unfinished.length === 0 ? undefined : endOf(unfinished.at(-1)!.revision);
+    if (revision === undefined || revision > upTo) return;
+    events.push({ revision, reset: false, changes: unfinished.splice(0) });
+  };
+  for (const change of changes) {
+    if (change.revision !== unfinished.at(-1)?.revision) finish(change.revision - 1);
+    unfinished.push(copyChange(change));
   }
+  finish(through);
   return events.reverse();
 }
 

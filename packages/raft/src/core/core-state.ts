@@ -112,7 +112,7 @@ export class CoreState {
     const unretained = this.log.firstWithin(lastIndex, retainedBytes) - 1;
     const excess = this.log.firstWithin(lastIndex, this.options.maxLogBytes) - 1;
     const purgeable = Math.min(this.#reportedCommit, unretained, Math.max(neededAfter, excess));
-    return Math.max(baseIndex, purgeable);
+    return Math.max(baseIndex, this.log.groups.endAtOrBefore(purgeable));
   }
 
   /** Returns the status of the core. The arguments depend on its role. */
@@ -239,10 +239,10 @@ export class CoreState {
     else this.heldMessages.hold(write, message);
   }
 
-  /** Raises the commit index. A lower `index` has no effect. */
+  /** Raises the commit index, which never rests within a group. A lower `index` has no effect. */
   advanceCommit(index: number): void {
     assert(index <= this.log.lastIndex, `entry ${index} is committed but not in the log`);
-    this.#commit = Math.max(this.#commit, index);
+    this.#commit = Math.max(this.#commit, this.log.groups.endAtOrBefore(index));
   }
 
   /** Ends the step: saves the vote, reports the commit index, and returns the effects. */
@@ -258,7 +258,7 @@ export class CoreState {
   reportCommit(): void {
     // A committed entry may not be flushed on this node yet. Only flushed entries may be applied:
     // otherwise a crash could leave a state that is ahead of its log.
-    const index = Math.min(this.#commit, this.writes.durableIndex);
+    const index = this.log.groups.endAtOrBefore(Math.min(this.#commit, this.writes.durableIndex));
     if (index > this.#reportedCommit) {
       this.#reportedCommit = index;
       this.emit({ type: 'commit', index });

@@ -1,5 +1,6 @@
 import { assert } from '@dle/common';
 import type { CoreState } from './core-state.js';
+import { groupMs } from './entry-groups.js';
 import { LeadershipTransfer } from './leadership-transfer.js';
 import { Lease } from './lease.js';
 import { MembershipChanges } from './membership-changes.js';
@@ -60,21 +61,26 @@ export class Leader {
   /**
    * Appends an empty entry of the new term at once (paper section 8). Committing it also commits
    * all earlier entries and allows linearizable reads.
+   *
+   * The entry replaces an unfinished group. A leader has all committed entries, and a group is
+   * committed as a whole, so no part of that one is.
    */
   constructor(state: CoreState) {
     this.#state = state;
     this.#replication = new Replication(state);
     this.#reads = new ReadIndexRounds(state);
+    const { term, log, now, options } = state;
+    const index = log.groups.endAtOrBefore(log.lastIndex) + 1;
+    const replaces = index <= log.lastIndex;
+    if (replaces) log.truncate(index);
     this.#peers = new Peers(state);
     this.#changes = new MembershipChanges(state, this.#peers);
     this.#transfer = new LeadershipTransfer(state, this.#peers);
     this.#lease = new Lease(state, this.#peers);
-    const { term, log, now, options } = state;
     this.#nextHeartbeat = now + options.heartbeatIntervalMs;
-    const index = log.lastIndex + 1;
     const write = state.writeEntries(index, index);
     log.appendOne(term, NOOP_BYTES);
-    state.emit({ type: 'appendNoop', write, index, term });
+    state.emit({ type: 'appendNoop', write, index, term, ...(replaces && { replaces }) });
     this.#sendToAll();
   }
 
@@ -163,19 +169,24 @@ export class Leader {
    * Appends entries of these sizes. They are sent to the followers in the same step, in parallel
    * with the flush on this node.
    */
-  propose(sizes: readonly number[]): ProposalRefusal | undefined {
+  propose(sizes: readonly number[], isGroup: boolean): ProposalRefusal | undefined {
     // A removed leader accepts no proposals, so that its successor has all entries.
     if (this.#transfer.target !== 0 || this.#changes.isRemoved) return 'transferring';
     const { term, log, commit, options } = this.#state;
     const uncommitted = log.bytesBetween(commit + 1, log.lastIndex);
     const proposed = sizes.reduce((sum, bytes) => sum + bytes, 0);
-    const isTooMuch = uncommitted + proposed > options.maxUncommittedBytes;
+    // A group may be larger than the limit, and would never find a busy log empty.
+    const isTooMuch = uncommitted + (isGroup ? 0 : proposed) > options.maxUncommittedBytes;
     if (uncommitted > 0 && isTooMuch) return 'overloaded';
     assert(sizes.length > 0, 'a proposal needs at least one entry');
     const firstIndex = log.lastIndex + 1;
     const write = this.#state.writeEntries(firstIndex, log.lastIndex + sizes.length);
     for (const bytes of sizes) log.appendOne(term, bytes);
     const count = sizes.length;
+    if (isGroup) {
+      for (let index = firstIndex; index < log.lastIndex; index++) log.groups.continueAfter(index);
+      this.#state.writes.allowUntil(this.#state.now + groupMs(proposed));
+    }
     this.#state.emit({ type: 'appendProposed', write, firstIndex, count, term });
     this.#sendToAll();
     return undefined;
@@ -331,7 +342,8 @@ export class Leader {
    */
   #commitByQuorum(): void {
     const { log, term, writes } = this.#state;
-    const index = this.#peers.reachedByQuorum((peer) => peer.match, writes.durableIndex);
+    const flushed = this.#peers.reachedByQuorum((peer) => peer.match, writes.durableIndex);
+    const index = log.groups.endAtOrBefore(flushed);
     if (index <= this.#state.commit || log.termAt(index) !== term) return;
     this.#state.advanceCommit(index);
     this.#notifyRemoved();

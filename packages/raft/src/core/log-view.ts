@@ -1,5 +1,6 @@
 import { assert } from '@dle/common';
 import { NO_MEMBERS, votersOf } from './configuration.js';
+import { EntryGroups } from './entry-groups.js';
 import { EntrySizes } from './entry-sizes.js';
 import { TermRuns } from './term-runs.js';
 import type { Configuration, EntryBatch, IndexedConfiguration, LogBase, NodeId } from './types.js';
@@ -12,6 +13,7 @@ export const NO_BASE: LogBase = { index: 0, term: 0, configuration: undefined };
  * entries that are not flushed yet; `WriteTracker` knows which ones are.
  */
 export class LogView {
+  readonly groups: EntryGroups = new EntryGroups();
   readonly #terms: TermRuns;
   readonly #sizes: EntrySizes;
   /**
@@ -88,6 +90,7 @@ export class LogView {
     const base = this.baseAt(index);
     this.#terms.purge(index);
     this.#sizes.purge(index);
+    this.groups.purge(index);
     const kept = this.#configurations.indexOf(base.configuration!);
     if (kept > 0) this.#configurations.splice(0, kept);
     this.#baseIndex = index;
@@ -110,6 +113,9 @@ export class LogView {
         if (term !== lastTerm) term = batch.termAt(index);
         this.appendOne(term, batch.bytesAt(index));
       }
+    }
+    if (batch.continued !== undefined) {
+      for (const index of batch.continued) if (index >= fromIndex) this.groups.continueAfter(index);
     }
     for (const configuration of batch.configurations) {
       if (configuration.index < fromIndex) continue;
@@ -140,6 +146,7 @@ export class LogView {
     assert(isInLog, `entry ${index} is not in the log`);
     this.#terms.truncate(index);
     this.#sizes.truncate(index);
+    this.groups.truncate(index);
     while ((this.configuration?.index ?? 0) >= index) this.#configurations.pop();
   }
 

@@ -2,6 +2,7 @@ import { assert, type Random } from '@dle/common';
 import { validateCoreOptions } from './core-options.js';
 import { CoreState } from './core-state.js';
 import { Election } from './election.js';
+import type { EntryGroups } from './entry-groups.js';
 import { Follower } from './follower.js';
 import { FollowerReads } from './follower-reads.js';
 import { Leader } from './leader.js';
@@ -173,6 +174,11 @@ export class RaftCore {
     return this.canRebuild(id);
   }
 
+  /** The groups of entries in the log. See `Proposal.isGroup`. */
+  get groups(): Pick<EntryGroups, 'endAtOrAfter' | 'between'> {
+    return this.#state.log.groups;
+  }
+
   /** The log is flushed up to this index. */
   get durableIndex(): number {
     return this.#state.writes.durableIndex;
@@ -226,7 +232,7 @@ export class RaftCore {
         this.#onMessage(event.message, event.entries);
         break;
       case 'propose':
-        this.#propose(event.sizes);
+        this.#propose(event.sizes, event.isGroup === true);
         break;
       case 'read':
         this.#read(event.id, event.level ?? 'linearizable');
@@ -284,8 +290,8 @@ export class RaftCore {
     else this.#state.emit({ type: 'readRefused', ids: [id], reason: 'notLeader' });
   }
 
-  #propose(sizes: readonly number[]): void {
-    const reason = this.#leader === undefined ? 'notLeader' : this.#leader.propose(sizes);
+  #propose(sizes: readonly number[], isGroup: boolean): void {
+    const reason = this.#leader === undefined ? 'notLeader' : this.#leader.propose(sizes, isGroup);
     if (reason !== undefined) this.#state.emit({ type: 'proposalRefused', reason });
   }
 

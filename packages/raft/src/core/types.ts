@@ -29,6 +29,8 @@ export interface EntryBatch {
   bytesAt(index: number): number;
   /** The configurations in this batch. */
   readonly configurations: readonly IndexedConfiguration[];
+  /** The entries after which more of their group follow, in order. Default: none. */
+  readonly continued?: readonly number[] | undefined;
 }
 
 /**
@@ -97,9 +99,14 @@ export type Event =
     }
   /**
    * Appends new entries with these sizes in bytes. The same step returns `appendProposed` or
-   * `proposalRefused`.
+   * `proposalRefused`. `isGroup`: see `Proposal`.
    */
-  | { readonly type: 'propose'; readonly now: number; readonly sizes: readonly number[] }
+  | {
+      readonly type: 'propose';
+      readonly now: number;
+      readonly sizes: readonly number[];
+      readonly isGroup?: boolean | undefined;
+    }
   /**
    * Changes the members. The same step returns `appendConfiguration` or `changeRefused`. The change
    * is complete when a configuration that is not joint is committed.
@@ -185,12 +192,16 @@ export type CoreEffect =
       readonly count: number;
       readonly term: number;
     }
-  /** Appends the empty entry of a new leader (paper section 8). */
+  /**
+   * Appends the empty entry of a new leader (paper section 8). With `replaces`, it replaces the
+   * entries of an unfinished group.
+   */
   | {
       readonly type: 'appendNoop';
       readonly write: number;
       readonly index: number;
       readonly term: number;
+      readonly replaces?: true;
     }
   /** Appends a configuration. It is in force at once, until another one replaces it. */
   | {

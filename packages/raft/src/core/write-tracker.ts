@@ -14,6 +14,7 @@ interface EntryWrite {
 export class WriteTracker {
   #last = 0;
   #flushed = 0;
+  #allowedUntil = Number.NEGATIVE_INFINITY;
   #durableIndex: number;
   /** Unflushed writes of entries, in order. Their last indexes never fall. */
   #pending: EntryWrite[] = [];
@@ -32,7 +33,12 @@ export class WriteTracker {
   /** The time of the oldest unflushed write, or `Infinity` if there is none. */
   get pendingSince(): number {
     if (this.#flushed === this.#last) return Number.POSITIVE_INFINITY;
-    return this.#times[0]!.at;
+    return Math.max(this.#times[0]!.at, this.#allowedUntil);
+  }
+
+  /** No write counts as pending before `time`, because a large one has to be flushed first. */
+  allowUntil(time: number): void {
+    this.#allowedUntil = time;
   }
 
   /** Returns the number of a new write that contains no entries. */
@@ -80,7 +86,10 @@ export class WriteTracker {
   /** Keeps the time of the oldest unflushed write and of later ones. */
   #dropFlushedTimes(): void {
     const oldest = this.#flushed + 1;
-    if (oldest > this.#last) this.#times = [];
+    if (oldest > this.#last) {
+      this.#times = [];
+      this.#allowedUntil = Number.NEGATIVE_INFINITY;
+    }
     while (this.#times.length > 1 && this.#times[1]!.write <= oldest) this.#times.shift();
   }
 

@@ -1,4 +1,5 @@
 import { type Clock, DleError } from '@dle/common';
+import type { RaftCore } from '../core/raft-core.js';
 import type { StateMachine } from './ports.js';
 
 /** Number of entries that are applied in one event-loop turn. They take a few milliseconds. */
@@ -7,11 +8,12 @@ const MAX_ENTRIES_PER_TURN = 4_096;
 export interface ApplierComponents {
   readonly stateMachine: StateMachine;
   readonly clock: Clock;
+  readonly core: Pick<RaftCore, 'groups'>;
 }
 
 /**
  * Applies committed entries to the state machine. Many entries, as after a start, are applied over
- * several event-loop turns, so that heartbeats are not delayed.
+ * several event-loop turns, so that heartbeats are not delayed. A turn never ends within a group.
  */
 export class Applier {
   readonly #components: ApplierComponents;
@@ -52,9 +54,10 @@ export class Applier {
   }
 
   #apply(): void {
-    const { stateMachine } = this.#components;
+    const { stateMachine, core } = this.#components;
     if (stateMachine.appliedIndex >= this.#commit) return;
-    stateMachine.apply(Math.min(this.#commit, stateMachine.appliedIndex + MAX_ENTRIES_PER_TURN));
+    const last = Math.min(this.#commit, stateMachine.appliedIndex + MAX_ENTRIES_PER_TURN);
+    stateMachine.apply(core.groups.endAtOrAfter(last));
     this.#applied(stateMachine.appliedIndex);
     if (stateMachine.appliedIndex < this.#commit) this.#defer();
   }

@@ -60,7 +60,8 @@ export class BatchSubmitter<P extends Proposal> {
       // Space is reserved first: the core promises the entries to the followers in the same step.
       const error = space.reserveProposals(batch, isClusterFull);
       if (error === undefined) {
-        runner.step({ type: 'propose', now: clock.now(), sizes: batch.sizes });
+        const { isGroup } = batch.proposals[0]!;
+        runner.step({ type: 'propose', now: clock.now(), sizes: batch.sizes, isGroup });
       } else {
         calls.proposals.refused(error);
         fullLog.onRefusal();

@@ -48,7 +48,7 @@ export class EffectWriter<P extends Proposal> {
       case 'saveVote':
         return this.#log.saveVote(effect.term, effect.vote, effect.lostData);
       case 'appendNoop':
-        return this.#log.appendNoop(effect.index, effect.term);
+        return this.#log.appendNoop(effect.index, effect.term, effect.replaces);
       case 'appendConfiguration':
         return this.#log.appendConfiguration(effect.configuration, effect.index, effect.term);
       case 'appendProposed':

@@ -78,7 +78,10 @@ export class LogSpace<P extends Proposal> {
     { bytes, proposals }: { readonly bytes: number; readonly proposals: readonly P[] },
     isClusterFull: boolean,
   ): DleError | undefined {
-    const refusal = this.reserve(bytes, proposals);
+    // A disk without room for a group can still take many ordinary entries, and is not full.
+    const refusal = proposals[0]!.isGroup
+      ? this.#tryReserve(bytes, proposals)
+      : this.reserve(bytes, proposals);
     if (refusal !== undefined) return proposalError(refusal);
     if (!isClusterFull || proposals[0]!.givesBack) return undefined;
     const message = 'the disks of a majority are full: delete data and try again';

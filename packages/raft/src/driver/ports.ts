@@ -28,6 +28,12 @@ export interface Proposal {
    * even if the disk is full.
    */
   readonly givesBack?: boolean;
+  /**
+   * Whether the entries are a group: they are committed together or not at all, and the state
+   * machine gets them in one call. A group may exceed the limits for proposals. The log must report
+   * all of its entries but the last in `EntryBatch.continued`.
+   */
+  readonly isGroup?: boolean;
 }
 
 /**
@@ -89,8 +95,11 @@ export interface LogPort<P extends Proposal> {
    */
   appendProposed(proposals: readonly P[], firstIndex: number, term: number): number;
 
-  /** Appends an entry that the state machine ignores. Returns a ticket. */
-  appendNoop(index: number, term: number): number;
+  /**
+   * Appends an entry that the state machine ignores. If `replaces` is true, it replaces all entries
+   * from `index` on, which are an unfinished group. Returns a ticket.
+   */
+  appendNoop(index: number, term: number, replaces?: boolean): number;
 
   /**
    * Appends an entry that the state machine ignores. `decode` and `recover` must return it as a

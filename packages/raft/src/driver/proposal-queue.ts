@@ -1,11 +1,12 @@
 import { DleError } from '@dle/common';
+import { groupMs } from '../core/entry-groups.js';
 import { outcomeUnknown } from './errors.js';
 import type { Proposal } from './ports.js';
 import { CallsByIndex, type Settle } from './waiting-calls.js';
 
 /** A batch is full when it has this many entries. This bounds the work of one step. */
 const MAX_BATCH_ENTRIES = 4_096;
-/** Maximum size of a batch. A larger proposal forms a batch alone. */
+/** Maximum size of a batch. A larger proposal forms a batch alone, and so does a group. */
 const MAX_BATCH_BYTES = 4 * 1024 * 1024;
 
 export interface ProposalBatch<P> {
@@ -58,7 +59,7 @@ export class ProposalQueue<P extends Proposal> {
       return new DleError('DLE_UNAVAILABLE', message, { retryable: true });
     }
     const { bytes } = this;
-    if (bytes > 0 && bytes + proposal.bytes > this.#maxBytes) {
+    if (bytes > 0 && bytes + (proposal.isGroup ? 0 : proposal.bytes) > this.#maxBytes) {
       return new DleError(
         'DLE_OVERLOADED',
         `${bytes} bytes of writes are waiting for a majority; try again later`,
@@ -83,6 +84,7 @@ export class ProposalQueue<P extends Proposal> {
     while (offsets.length < this.#queued.length && sizes.length < MAX_BATCH_ENTRIES) {
       const next = this.#queued[offsets.length]!;
       if (offsets.length > 0 && bytes + next.bytes > MAX_BATCH_BYTES) break;
+      if (offsets.length > 0 && (next.isGroup || this.#queued[0]!.isGroup)) break;
       if (isUniform && next.givesBack !== this.#queued[0]!.givesBack) break;
       bytes += next.bytes;
       if (next.sizes === undefined) sizes.push(next.bytes);
@@ -100,7 +102,8 @@ export class ProposalQueue<P extends Proposal> {
   accepted(firstIndex: number, now: number): readonly P[] {
     const batch = this.#taken!;
     this.#taken = undefined;
-    this.#inLog.addRun(batch, firstIndex, now);
+    const since = batch.proposals[0]!.isGroup ? now + groupMs(batch.bytes) : now;
+    this.#inLog.addRun(batch, firstIndex, since);
     return batch.proposals;
   }
 

@@ -106,7 +106,7 @@ export class RaftNode<P extends Proposal> {
     this.#fullLog = new FullLogPolicy(parts, (error) => this.#fail(error));
     this.#submitter = new BatchSubmitter({ ...parts, calls: this.#calls, fullLog: this.#fullLog });
     this.#applier = new Applier(
-      components,
+      { stateMachine, clock, core },
       (index) => this.#calls.applied(index),
       (error) => this.#fail(error),
     );

@@ -6,16 +6,25 @@ import { decodeConfiguration } from './configuration-codec.js';
 /** Keys of the entries that consensus writes, in the namespace `consensus`. */
 export const NOOP_KEY = 'noop';
 export const CONFIGURATION_KEY = 'configuration';
+/** The key of the record that ends each entry of a group, except the last one. */
+export const MORE_KEY = 'more';
 
 /** Stored entries in the form that the core needs. The bytes are not copied. */
 export class LogBatch implements CoreBatch {
   readonly stored: EntryBatch;
-  readonly configurations: readonly IndexedConfiguration[];
+  readonly configurations: IndexedConfiguration[] = [];
+  readonly continued: number[] = [];
 
   /** @throws DleError `DLE_FORMAT` */
   constructor(stored: EntryBatch) {
     this.stored = stored;
-    this.configurations = configurationsIn(stored);
+    for (const { index, namespace, key, value } of stored.opaqueEntries()) {
+      const name = namespace === Namespace.consensus ? toText(key) : undefined;
+      if (name === MORE_KEY) this.continued.push(index);
+      else if (name === CONFIGURATION_KEY) {
+        this.configurations.push({ index, configuration: decodeConfiguration(value) });
+      }
+    }
   }
 
   get firstIndex(): number {
@@ -33,15 +42,4 @@ export class LogBatch implements CoreBatch {
   bytesAt(index: number): number {
     return this.stored.bytesAt(index);
   }
-}
-
-/** Returns the configurations among stored entries. */
-export function configurationsIn(stored: EntryBatch): IndexedConfiguration[] {
-  return stored
-    .opaqueEntries()
-    .filter(
-      ({ namespace, key }) =>
-        namespace === Namespace.consensus && toText(key) === CONFIGURATION_KEY,
-    )
-    .map(({ index, value }) => ({ index, configuration: decodeConfiguration(value) }));
 }

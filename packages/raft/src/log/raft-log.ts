@@ -11,8 +11,9 @@ import type {
 } from '../core/types.js';
 import type { LogPort, Proposal } from '../driver/ports.js';
 import { decodeBaseState, encodeBaseState, encodeConfiguration } from './configuration-codec.js';
+import { GroupProposal } from './group-proposal.js';
 import { HardState } from './hard-state.js';
-import { CONFIGURATION_KEY, configurationsIn, LogBatch, NOOP_KEY } from './log-batch.js';
+import { CONFIGURATION_KEY, LogBatch, NOOP_KEY } from './log-batch.js';
 
 /**
  * A proposal that writes its records into the format of the log. The state machine must understand
@@ -77,8 +78,12 @@ export class RaftLog implements LogPort<LogProposal> {
       count: log.lastIndex - base.index,
       termAt: (index) => log.termAt(index),
       bytesAt: (index) => log.bytesAt(index),
-      configurations: await this.#configurations(base.index),
+      ...(await this.#marksAfter(base.index)),
     };
+    // A store that has failed while it applied a group knows that a part is committed. So is the rest.
+    let { commit } = log;
+    for (const index of entries.continued!) if (index === commit) commit++;
+    log.setCommit(commit);
     return {
       // The entry of `bootstrap` and the last entry of a snapshot can have a higher term than the
       // saved vote.
@@ -87,7 +92,7 @@ export class RaftLog implements LogPort<LogProposal> {
       // A node saves the term of a leader before it acknowledges anything.
       restarted: term > 0,
       silentMs: log.takeTimeSinceLock(),
-      commit: log.commit,
+      commit,
       base,
       lostData,
       batches: entries.count === 0 ? [] : [entries],
@@ -97,7 +102,15 @@ export class RaftLog implements LogPort<LogProposal> {
   /** Returns the configuration in force: the last one in the log, committed or not. */
   async latestConfiguration(): Promise<IndexedConfiguration | undefined> {
     const base = this.#base;
-    return (await this.#configurations(base.index)).at(-1) ?? base.configuration;
+    return (await this.#marksAfter(base.index)).configurations.at(-1) ?? base.configuration;
+  }
+
+  /** Returns the last index of the log without an unfinished group. */
+  async lastWholeIndex(): Promise<number> {
+    const { continued } = await this.#marksAfter(this.#base.index);
+    let { lastIndex } = this.#log;
+    while (continued.pop() === lastIndex) lastIndex--;
+    return lastIndex;
   }
 
   /**
@@ -148,6 +161,7 @@ export class RaftLog implements LogPort<LogProposal> {
   }
 
   appendProposed(proposals: readonly LogProposal[], firstIndex: number, term: number): number {
+    if (proposals[0] instanceof GroupProposal) return this.#appendGroup(proposals[0], term);
     const bytes = proposals.reduce((sum, proposal) => sum + proposal.bytes, 0);
     const builder = new EntryBatchBuilder(firstIndex, term, bytes);
     for (const proposal of proposals) {
@@ -157,11 +171,11 @@ export class RaftLog implements LogPort<LogProposal> {
     return this.#log.append(builder.finish());
   }
 
-  appendNoop(index: number, term: number): number {
+  appendNoop(index: number, term: number, replaces: boolean = false): number {
     const builder = new EntryBatchBuilder(index, term);
     builder.opaque(Namespace.consensus, NOOP, EMPTY_BYTES);
     builder.endEntry();
-    return this.#log.append(builder.finish());
+    return this.#log.append(builder.finish(), { replaces });
   }
 
   appendConfiguration(configuration: Configuration, index: number, term: number): number {
@@ -225,14 +239,28 @@ export class RaftLog implements LogPort<LogProposal> {
     this.#purging = undefined;
   }
 
-  /** Returns the configurations after the entry `base`. */
-  async #configurations(base: number): Promise<IndexedConfiguration[]> {
-    const found: IndexedConfiguration[] = [];
+  #appendGroup(group: GroupProposal, term: number): number {
+    let ticket = 0;
+    for (let piece = group.take(); piece !== undefined; piece = group.take()) {
+      assert(piece.termAt(piece.firstIndex) === term, 'the group was made in another term');
+      ticket = this.#log.append(piece);
+    }
+    return ticket;
+  }
+
+  /** Returns what consensus has written into the entries after the entry `base`. */
+  async #marksAfter(base: number): Promise<Pick<LogBatch, 'configurations' | 'continued'>> {
+    const marks: Pick<LogBatch, 'configurations' | 'continued'> = {
+      configurations: [],
+      continued: [],
+    };
     for (const index of this.#log.opaqueIndexes()) {
       if (index <= base) continue;
-      found.push(...configurationsIn(await this.#log.read(index, index)));
+      const { configurations, continued } = new LogBatch(await this.#log.read(index, index));
+      marks.configurations.push(...configurations);
+      marks.continued.push(...continued);
     }
-    return found;
+    return marks;
   }
 }
 

@@ -1,6 +1,7 @@
 import { DleError } from '@dle/common';
 import { ManualClock } from '@dle/common/testing';
 import { expect, it } from 'vitest';
+import { EntryGroups } from '../../src/core/entry-groups.js';
 import { Applier } from '../../src/driver/applier.js';
 
 const BROKEN_AT = 10_000;
@@ -16,13 +17,21 @@ function setUp(brokenAt = Number.POSITIVE_INFINITY) {
       stateMachine.appliedIndex = index;
     },
   };
+  const groups = new EntryGroups();
   const applier = new Applier(
-    { stateMachine, clock },
+    { stateMachine, clock, core: { groups } },
     (index) => calls.push(index),
     (error) => failures.push(error),
   );
-  return { applier, calls, clock, failures, stateMachine };
+  return { applier, calls, clock, failures, groups, stateMachine };
 }
+
+it('ends no turn within a group', async () => {
+  const { applier, calls, groups } = setUp();
+  for (let index = 4_000; index < 5_000; index++) groups.continueAfter(index);
+  applier.applyUpTo(9_000);
+  expect(calls).toEqual([5_000]);
+});
 
 it('applies many entries over several event-loop turns', async () => {
   const { applier, calls, clock, failures } = setUp();

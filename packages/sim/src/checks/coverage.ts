@@ -105,7 +105,8 @@ const EVENTS = [
   'redis: element delivered',
   'redis: element lost with its reply',
   'redis: script run',
-  'redis: long step run',
+  'redis: script on many keys run',
+  'redis: step in pieces committed',
   'redis: tree of three levels',
   'redis: pages swept',
 ] as const;

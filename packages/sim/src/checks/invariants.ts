@@ -184,6 +184,10 @@ export class Invariants {
       this.#readable(machine, () => this.ledger.follow(store, commit, writtenAt));
     }
     const stopped = inside.consensus?.raft.stopped;
+    if (commit > committedBefore) this.#checkSteps(name, log, committedBefore, commit);
+    for (const index of stopped === undefined ? [snapshot, applied, commit] : [snapshot, commit]) {
+      check(!this.ledger.isWithinStep(index), () => `${name} rests at ${index}, within a step`);
+    }
     if (applied > known.applied) {
       this.#components.coverage.count('entries applied', applied - known.applied);
       // A node that has failed during `apply` has an incomplete state, and does not serve it.
@@ -311,6 +315,17 @@ export class Invariants {
     check(durableIndex === lastIndex, () => `${name} leads, its disk busy for ${busyMs} ms`);
     // Raft waits for none of the data that is being flushed.
     known.busySince = known.lookedAt;
+  }
+
+  /** The pieces of a step are of one term. Another leader cannot finish it. */
+  #checkSteps(name: string, log: Store['log'], from: number, commit: number): void {
+    for (let index = Math.max(from, log.firstIndex); index < commit; index++) {
+      if (!this.ledger.isWithinStep(index)) continue;
+      const isWhole = log.termAt(index + 1) === log.termAt(index);
+      check(isWhole, () => `${name} has committed the unfinished step that ends at ${index}`);
+      if (this.ledger.isWithinStep(index + 1)) continue;
+      this.#components.coverage.count('redis: step in pieces committed');
+    }
   }
 
   #checkLeader(machine: Machine, term: number, store: Store): void {

@@ -40,6 +40,8 @@ export class Ledger {
   readonly #writes: Write[] = [];
   readonly #entries: LedgerEntry[] = [];
   readonly #keys = new Set<string>();
+  /** The entries after which more of the same step follow. */
+  readonly #continued = new Set<number>();
   #index = 0;
 
   /** The highest index whose entry is known. */
@@ -77,6 +79,7 @@ export class Ledger {
     const entries: (LedgerEntry & { records: LedgerRecord[] })[] = [];
     log.entries.visit(from, commit, (batch, first, last) => {
       batch.slice(first, last).forEachRecord(({ index, kind, key, value }) => {
+        if (kind === RecordKind.opaque && latin1(key) === 'more') this.#continued.add(index);
         if (kind !== RecordKind.put && kind !== RecordKind.delete) return;
         if (entries.at(-1)?.index !== index) {
           entries.push({ index, writtenAt: writtenAt(index), records: [] });
@@ -87,6 +90,11 @@ export class Ledger {
     });
     for (const entry of entries) this.#add(entry);
     this.#index = commit;
+  }
+
+  /** Whether the entry at `index` is a piece of a step, and not its last one. */
+  isWithinStep(index: number): boolean {
+    return this.#continued.has(index);
   }
 
   /** Returns the keys of clients after the entry at `index`, without Redis collections. */

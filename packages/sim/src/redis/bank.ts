@@ -2,11 +2,10 @@ import { isDeepStrictEqual } from 'node:util';
 import { OF_REDIS } from '../checks/system-records.js';
 import { brief, Caller, type Outcome, type RedisRun } from './caller.js';
 import { errorIn, type Reply, type Words } from './connection.js';
-import { MAX_STEP_KEYS } from './redis-plan.js';
 
 const JOURNAL = `${OF_REDIS}journal`;
-const ACCOUNTS = Array.from({ length: MAX_STEP_KEYS + 2 }, (_, at) => `${OF_REDIS}account/${at}`);
-/** Probability that a transfer goes to all accounts, which makes it a long step. */
+const ACCOUNTS = Array.from({ length: 10 }, (_, at) => `${OF_REDIS}account/${at}`);
+/** Probability that a transfer goes to all accounts, which takes many pieces. */
 const TO_ALL = 0.15;
 
 /** Keys: the journal, the account that pays, and those that get the amount. */
@@ -57,7 +56,7 @@ export class Bank {
 
   async audit(): Promise<void> {
     const first = this.#tellers[0]!;
-    // Without faults, the leader must find a turn for a long step.
+    // Without faults, a step in pieces must succeed.
     while (!(await this.#move(first, true)));
     while (!(await this.#compare(first)));
     for (const teller of this.#tellers) teller.close();
@@ -84,7 +83,7 @@ export class Bank {
     transfer.outcome = outcome;
     if (outcome.kind !== 'done') return false;
     if (typeof outcome.reply !== 'number') teller.complain(`${id} got ${brief(outcome.reply)}`);
-    coverage.count(isToAll ? 'redis: long step run' : 'redis: script run');
+    coverage.count(isToAll ? 'redis: script on many keys run' : 'redis: script run');
     return true;
   }
 

@@ -1,9 +1,6 @@
 import type { Dice } from '@dle/common/testing';
 import type { Fault, OwnedType, Plan, Take } from '../plan.js';
 
-/** A script that changes more keys runs as a long step. In production, it needs over 10,000. */
-export const MAX_STEP_KEYS = 8;
-
 const OWNED_TYPES: readonly OwnedType[] = ['hash', 'list', 'zset'];
 const TAKES: readonly Take[] = ['BLPOP', 'BLMOVE', 'XREADGROUP'];
 
@@ -18,7 +15,7 @@ export function withRedisClients(plan: Plan, dice: Dice): Plan {
   const more: readonly Fault[] = dice.pick([[], ['changeLeaders'], ['fillDisk', 'fillDisk']]);
   return {
     ...plan,
-    tuning: { ...tuning, maxStepKeys: MAX_STEP_KEYS },
+    tuning: { ...tuning, pieceBytes: dice.pick([128, 512, 2_048]) },
     // The Redis protocol has no frames to shuffle, and no checksums.
     network: { ...network, doubled: 0, overtaken: 0 },
     faults: [...plan.faults.map((fault) => (fault === 'damagePackets' ? 'break' : fault)), ...more],

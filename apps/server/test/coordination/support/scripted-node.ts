@@ -31,6 +31,7 @@ import {
   writeAtLeader,
 } from '../../../src/redis-steps/steps-write.js';
 import { BusySections } from '../../../src/shared/busy.js';
+import { DEFAULT_STEP_LIMITS } from '../../../src/shared/step-limits.js';
 import { KeyCounts } from '../../../src/state/key-counts.js';
 import { PutEntries } from '../../../src/state/put-entries.js';
 import { isSystemKey } from '../../../src/state/system-keys.js';
@@ -374,7 +375,7 @@ export class ScriptedNode {
       counts,
       busy: new BusySections(),
       electionTimeoutMs: 500,
-      stepTimeoutMs: 10_000,
+      stepLimits: DEFAULT_STEP_LIMITS,
       failed,
       awaitChange,
     };

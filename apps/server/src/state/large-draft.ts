@@ -1,0 +1,91 @@
+import { DleError } from '@dle/common';
+import { MAX_CALL_BYTES } from '@dle/protocol';
+import { GroupProposal } from '@dle/raft';
+import { MAX_ENTRY_RECORDS, recordBytes } from '@dle/storage/internal';
+import { type StepLimits, tooManyBytes } from '../shared/step-limits.js';
+import { type Batch, type DraftRecord, EntryDraft, writeRecords } from './batch.js';
+import { isDeadlineKey, isLifetimeKey, isSystemKey } from './system-keys.js';
+
+/** A piece fills one append request. */
+const PIECE_BYTES = 1024 * 1024;
+/** Leaves room for the records that must stay with the last one. */
+const MAX_WHOLE_RECORDS = MAX_ENTRY_RECORDS - 8;
+/** Pages and the keys of databases take more bytes than the step has given them. */
+const PAYLOAD_FACTOR = 1.125;
+/** Headers, lifetimes and deadlines may take so much in all. */
+const RECORD_FACTOR = 2;
+/** A step may always have records of this size, whatever its limit for bytes. */
+const MIN_RECORD_BYTES = 16 * 1024 * 1024;
+
+/**
+ * The records of a Redis step, of any size. They are one entry if they fit. Otherwise they become
+ * a group of entries, which is committed and applied as a whole.
+ */
+export class LargeDraft extends EntryDraft {
+  readonly #batch: Batch;
+  readonly #limits: StepLimits;
+  #group: GroupProposal | undefined;
+  /** The size of the records that are in no piece yet. */
+  #openBytes = 0;
+  #payloadBytes = 0;
+
+  /** The draft must be the next one of `batch`. */
+  constructor(batch: Batch, limits: StepLimits) {
+    super(false);
+    this.#batch = batch;
+    this.#limits = limits;
+  }
+
+  override finishGroup(): GroupProposal | undefined {
+    if (this.#group === undefined) return undefined;
+    this.#addPieces();
+    this.#group.finish();
+    return this.#group;
+  }
+
+  override endEntry(): void {
+    this.#addPieces();
+  }
+
+  protected override admit({ key, value }: DraftRecord, bytes: number): void {
+    const { maxStepBytes, pieceBytes } = this.#limits;
+    const isLifetime = isSystemKey(key) && isLifetimeKey(key);
+    if (!isLifetime && !(isSystemKey(key) && isDeadlineKey(key))) {
+      this.#payloadBytes += key.length + (value?.length ?? 0);
+    }
+    const isTooLarge =
+      this.#payloadBytes > maxStepBytes * PAYLOAD_FACTOR ||
+      this.bytes > maxStepBytes * RECORD_FACTOR;
+    if (isTooLarge && this.bytes > MIN_RECORD_BYTES && this.isCounting) {
+      throw tooManyBytes(maxStepBytes);
+    }
+    const most = pieceBytes ?? (this.#group === undefined ? MAX_CALL_BYTES : PIECE_BYTES);
+    const isFull = this.#openBytes + bytes > most || this.open.length >= MAX_WHOLE_RECORDS;
+    if (isFull && !isLifetime) this.#addPieces();
+    this.#openBytes += bytes;
+  }
+
+  /** A lifetime counts only if one entry has written it and its key, so no piece begins with one. */
+  #addPieces(): void {
+    const { pieceBytes = PIECE_BYTES } = this.#limits;
+    const records = this.open.splice(0);
+    this.#openBytes = 0;
+    let [first, bytes] = [0, 0];
+    for (const [at, { key, value }] of records.entries()) {
+      bytes += recordBytes(key.length, value?.length ?? 0);
+      const next = records[at + 1]?.key;
+      const goesOn = next && (bytes < pieceBytes || (isSystemKey(next) && isLifetimeKey(next)));
+      if (goesOn) continue;
+      const piece = records.slice(first, at + 1);
+      this.#group ??= new GroupProposal(this.#batch.index, this.#batch.term);
+      const { givesBack } = this;
+      this.#group.add({ bytes, givesBack, write: (builder) => writeRecords(builder, piece) });
+      [first, bytes] = [at + 1, 0];
+    }
+  }
+}
+
+/** Returns the error for a step that does not fit into one entry, before the upgrade is finished. */
+export function needsUpgrade({ message }: DleError): DleError {
+  return new DleError('DLE_LIMIT', `${message}, until 'dle upgrade finish' has run`);
+}

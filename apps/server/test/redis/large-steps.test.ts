@@ -1,0 +1,205 @@
+// @module-tag long
+
+import { toText } from '@dle/common';
+import { onVirtualTime, world } from '@dle/virtual/testing';
+import type { Redis } from 'ioredis';
+import { describe, expect, it } from 'vitest';
+import type { ClusterOptions, VirtualCluster } from '../support/virtual-cluster.js';
+import { type RedisCluster, startRedisCluster } from './redis-cluster.js';
+
+onVirtualTime();
+
+/** Puts ARGV[1] keys of ARGV[2] bytes that expire, fills a list, and counts its runs. */
+const FILL = `local value = string.rep('v', ARGV[2])
+for at = 1, ARGV[1] do
+  redis.call('SET', 'key/' .. at, value, 'EX', 60)
+  redis.call('RPUSH', 'list', at)
+end
+return redis.call('INCR', 'runs')`;
+const KEYS = 300;
+
+/** Starts nodes whose steps take a piece for every few keys, and a request for every piece. */
+function startWithTinyPieces(options: ClusterOptions = {}): Promise<RedisCluster> {
+  const core = { maxAppendBytes: 2_048, maxInflightBytes: 4_096 };
+  return startRedisCluster(3, options, (cluster, id) =>
+    cluster.startNode(id, {}, { tuning: { pieceBytes: 2_048, core } }),
+  );
+}
+
+function fill(redis: Redis, keys: number = KEYS, bytes: number = 100): Promise<unknown> {
+  return redis.eval(FILL, 0, keys, bytes).catch((error: Error) => error.message);
+}
+
+function storeOf(cluster: VirtualCluster, id: number) {
+  return cluster.node(id).internals.consensus!.replica.store;
+}
+
+/** Returns how many keys of `FILL` a node has applied. */
+function keysAt(cluster: VirtualCluster, id: number): number {
+  const store = storeOf(cluster, id);
+  return Array.from({ length: KEYS }, (_, at) => store.has(`key/${at + 1}`)).filter(Boolean).length;
+}
+
+/** Resolves when node 2 has some pieces of the next step, but not all. */
+async function untilHalfSent(cluster: VirtualCluster): Promise<void> {
+  const { log } = storeOf(cluster, 2);
+  const before = log.lastIndex;
+  await world.until('some pieces', () => log.lastIndex > before + 10 || undefined);
+  expect(log.lastIndex).toBeLessThan(storeOf(cluster, 1).log.lastIndex);
+}
+
+describe('a step in many pieces', () => {
+  it('appears at once at every node, and its keys keep their expiry', async () => {
+    const { cluster, connect } = await startWithTinyPieces();
+    const filled = fill(connect(2));
+    const seen = new Set<number>();
+    await world.until('the step at all nodes', () => {
+      const counts = [1, 2, 3].map((id) => keysAt(cluster, id));
+      for (const count of counts) seen.add(count);
+      return counts.every((count) => count === KEYS) || undefined;
+    });
+    expect([...seen]).toEqual([0, KEYS]);
+    expect(await filled).toBe(1);
+    const redis = connect(3);
+    for (let at = 1; at <= KEYS; at++) expect(await redis.ttl(`key/${at}`)).toBeGreaterThan(30);
+    await world.sleep(61_000);
+    expect((await redis.keys('*')).sort()).toEqual(['list', 'runs']);
+  });
+
+  it('runs once if the leader dies between two pieces', async () => {
+    const { cluster, connect } = await startWithTinyPieces();
+    const redis = connect(2);
+    await redis.set('session', 'open');
+    const filled = fill(redis);
+    await untilHalfSent(cluster);
+    cluster.killNode(1);
+    expect(await filled).toBe(1);
+    await cluster.startNode(1);
+    await cluster.converged();
+    expect(await connect(1).llen('list')).toBe(KEYS);
+    expect([1, 2, 3].map((id) => keysAt(cluster, id))).toEqual([KEYS, KEYS, KEYS]);
+  });
+
+  it('leaves nothing if its leader and its client are lost, also after a restart', async () => {
+    const { cluster, redis, connect } = await startWithTinyPieces();
+    await redis.set('session', 'open');
+    void fill(redis);
+    await untilHalfSent(cluster);
+    for (const id of [1, 2, 3]) cluster.killNode(id);
+    await Promise.all([2, 3].map((id) => cluster.startNode(id)));
+    await cluster.leader();
+    expect(await connect(2).incr('runs')).toBe(1);
+    await cluster.startNode(1);
+    await cluster.converged();
+    expect([1, 2, 3].map((id) => keysAt(cluster, id))).toEqual([0, 0, 0]);
+    expect(await connect(1).exists('list')).toBe(0);
+  });
+
+  it('keeps its place among the writes of other clients', async () => {
+    const { cluster, connect } = await startWithTinyPieces();
+    const filled = fill(connect(2));
+    await untilHalfSent(cluster);
+    const [length] = await Promise.all([connect(3).rpush('list', 'last'), filled]);
+    expect(length).toBe(KEYS + 1);
+    const again = fill(connect(2));
+    await untilHalfSent(cluster);
+    await Promise.all([cluster.client.put('key/1', 'plain'), again]);
+    expect(await connect(3).ttl('key/1')).toBe(-1);
+  });
+
+  it('is one event of a watch, whatever its size', async () => {
+    const { cluster, redis } = await startWithTinyPieces();
+    const { revision: after } = await cluster.client.put('key/0', 'before');
+    await fill(redis, KEYS, 20_000);
+    const { revision: until } = await cluster.client.put('key/0', 'after');
+    const events = [];
+    for await (const event of cluster.client.watch({ prefix: 'key/' }, { after, until })) {
+      if (event.changes.length > 0) events.push(event);
+    }
+    expect(events.map(({ changes }) => changes.length)).toEqual([KEYS, 1]);
+    const [{ revision, changes }] = events as [(typeof events)[0]];
+    const { key, revision: own } = changes[0]!;
+    expect((await cluster.client.entry(key)).revision).toBe(own);
+    const later = [];
+    for await (const next of cluster.client.watch({ prefix: 'key/' }, { after: revision, until })) {
+      later.push(...next.changes.map(({ value }) => toText(value!)));
+    }
+    expect(later).toEqual(['after']);
+  });
+
+  it('reports each key-space event once, by its name', async () => {
+    const { redis, connect } = await startWithTinyPieces();
+    await redis.config('SET', 'notify-keyspace-events', 'EA');
+    const subscriber = connect(3);
+    const heard = new Map<string, number>();
+    subscriber.on('pmessage', (_, channel) => heard.set(channel, (heard.get(channel) ?? 0) + 1));
+    await subscriber.psubscribe('__keyevent@0__:*');
+    await fill(redis);
+    await world.sleep(1_000);
+    expect([...heard].map(([name, count]) => `${name.split(':')[1]} ${count}`)).toEqual([
+      `set ${KEYS}`,
+      `expire ${KEYS}`,
+      `rpush ${KEYS}`,
+      'incrby 1',
+    ]);
+  });
+
+  it('reaches a member that was away by a snapshot, whole', async () => {
+    const { cluster, redis } = await startWithTinyPieces({ logRetentionBytes: 8_192 });
+    cluster.killNode(3);
+    await world.sleep(30_000);
+    for (let round = 0; round < 3; round++) await fill(redis);
+    await cluster.startNode(3);
+    await cluster.converged();
+    expect(storeOf(cluster, 3).floor.index).toBeGreaterThan(100);
+    expect(keysAt(cluster, 3)).toBe(KEYS);
+  });
+
+  it('is refused as a whole by a disk that is too small, which still takes small writes', async () => {
+    const { cluster, redis } = await startWithTinyPieces({ segmentSize: 64 * 1024 });
+    await redis.set('session', 'open');
+    for (const { vfs } of cluster.disks) vfs.capacityBytes = vfs.usedBytes + 1_000_000;
+    const { term } = cluster.node(1).status();
+    expect(await fill(redis, KEYS, 20_000)).toMatch(/^OOM/);
+    await world.sleep(10_000);
+    expect(await redis.incr('runs')).toBe(1);
+    expect(cluster.node(1).status()).toMatchObject({ role: 'leader', term });
+    expect(keysAt(cluster, 1)).toBe(0);
+  });
+
+  it('leaves all or nothing if the disks of the followers fill up on the way', async () => {
+    const { cluster, connect } = await startWithTinyPieces({ segmentSize: 64 * 1024 });
+    const redis = connect(2);
+    await redis.set('session', 'open');
+    for (const { vfs } of cluster.disks.slice(1)) vfs.capacityBytes = vfs.usedBytes + 500_000;
+    const t=world.now; console.log(await fill(redis, KEYS, 10_000), world.now-t); for (const id of [1,2,3]) console.log(cluster.logOf(id).map(l=>l.message).slice(0,30).join('\n'));
+    expect(await redis.del('session')).toBe(1);
+    for (const { vfs } of cluster.disks) vfs.capacityBytes = Number.POSITIVE_INFINITY;
+    await world.until('room', () => redis.incr('runs').catch(() => undefined));
+    await cluster.converged();
+    expect([1, 2, 3].map((id) => keysAt(cluster, id))).toEqual([0, 0, 0]);
+  });
+});
+
+describe.each([0, 5])('the limits of a step in database %i', (database) => {
+  const limits = { maxStepKeys: 40_000, maxStepBytes: 32 * 1024 * 1024 };
+
+  it('let it change more than one entry holds, and are named beyond that', async () => {
+    const { redis } = await startRedisCluster(1, limits);
+    await redis.select(database);
+    expect(await fill(redis, 39_999, 1)).toMatch(/more than 40000 keys.*maxStepKeys/);
+    expect(await fill(redis, 33, 1024 * 1024)).toMatch(/more than 33554432 bytes.*maxStepBytes/);
+    expect(await redis.dbsize()).toBe(0);
+    expect(await fill(redis, 39_998, 1)).toBe(1);
+    expect(await fill(redis, 31, 1024 * 1024)).toBe(2);
+    expect(await redis.del(await redis.keys('*'))).toBe(40_000);
+  });
+
+  it('count a key that is written again and again once', async () => {
+    const { redis } = await startRedisCluster(1, limits);
+    await redis.select(database);
+    const source = "local v = ('v'):rep(2^20) for _ = 1, 100 do redis.call('SET', 'k', v) end";
+    await redis.eval(source, 0);
+    expect(await redis.strlen('k')).toBe(2 ** 20);
+  });
+});

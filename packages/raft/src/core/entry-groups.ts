@@ -1,0 +1,70 @@
+/** Consecutive entries that are committed together, or not at all. */
+export interface Group {
+  readonly first: number;
+  /** The entry that ends the group. It may not be in the log yet. */
+  last: number;
+}
+
+/** A disk or a network that is slower than this counts as hanging, in bytes per millisecond. */
+const MIN_BYTES_PER_MS = 8 * 1024;
+
+/** Returns how much longer than usual it may take to write or commit a group of this size. */
+export function groupMs(bytes: number): number {
+  return Math.floor(bytes / MIN_BYTES_PER_MS);
+}
+
+/**
+ * The groups of a log. Each entry of a group except the last one says that more follow.
+ *
+ *     … 14 │ 15 more  16 more  17 │ 18 │ 19 more  20 more
+ *          └─────── a group ──────┘    └─── unfinished ───
+ */
+export class EntryGroups {
+  /** In log order. */
+  readonly #groups: Group[] = [];
+
+  /** Notes that more entries of its group follow the one at `index`, the last in the log. */
+  continueAfter(index: number): void {
+    const newest = this.#groups.at(-1);
+    if (newest?.last === index) newest.last++;
+    else this.#groups.push({ first: index, last: index + 1 });
+  }
+
+  /** Returns the highest index up to `index` at which no group is open. */
+  endAtOrBefore(index: number): number {
+    const group = this.#openAt(index);
+    return group === undefined ? index : group.first - 1;
+  }
+
+  /** Returns the lowest index from `index` on at which no group is open. */
+  endAtOrAfter(index: number): number {
+    return this.#openAt(index)?.last ?? index;
+  }
+
+  /** Returns the groups that have an entry from `first` to `last`. */
+  between(first: number, last: number): readonly Readonly<Group>[] {
+    return this.#groups.filter((group) => group.last >= first && group.first <= last);
+  }
+
+  /** Forgets the entries from `index` on. */
+  truncate(index: number): void {
+    while ((this.#groups.at(-1)?.first ?? 0) >= index) this.#groups.pop();
+    const newest = this.#groups.at(-1);
+    if (newest !== undefined && newest.last > index) newest.last = index;
+  }
+
+  /** Forgets the groups that end at or before `index`. */
+  purge(index: number): void {
+    while ((this.#groups[0]?.last ?? Number.POSITIVE_INFINITY) <= index) this.#groups.shift();
+  }
+
+  /** Nearly all calls ask about the end of the log. */
+  #openAt(index: number): Group | undefined {
+    for (let at = this.#groups.length - 1; at >= 0; at--) {
+      const group = this.#groups[at]!;
+      if (group.last <= index) return undefined;
+      if (group.first <= index) return group;
+    }
+    return undefined;
+  }
+}

@@ -1,0 +1,58 @@
+import { assert, EMPTY_BYTES, toBytes } from '@dle/common';
+import { type EntryBatch, EntryBatchBuilder, Namespace, recordBytes } from '@dle/storage/internal';
+import { MORE_KEY } from './log-batch.js';
+import type { LogProposal } from './raft-log.js';
+
+const MORE = toBytes(MORE_KEY);
+const MORE_BYTES = recordBytes(MORE.length, 0);
+
+/**
+ * A proposal of any size: several entries, its pieces, that are committed together or not at all.
+ * Each piece is encoded when it is added, so the proposal must be submitted in the same turn.
+ */
+export class GroupProposal implements LogProposal {
+  readonly isGroup = true;
+  readonly sizes: number[] = [];
+  bytes = 0;
+  givesBack = true;
+  readonly firstIndex: number;
+  readonly #term: number;
+  readonly #pieces: EntryBatch[] = [];
+  /** The newest piece. It is not known yet whether more follow. */
+  #open: EntryBatchBuilder | undefined;
+
+  constructor(firstIndex: number, term: number) {
+    this.firstIndex = firstIndex;
+    this.#term = term;
+  }
+
+  /** Adds the records of one entry. */
+  add(piece: Pick<LogProposal, 'bytes' | 'givesBack' | 'write'>): void {
+    this.#open?.opaque(Namespace.consensus, MORE, EMPTY_BYTES);
+    this.finish();
+    const index = this.firstIndex + this.sizes.length;
+    this.#open = new EntryBatchBuilder(index, this.#term, piece.bytes + MORE_BYTES);
+    piece.write(this.#open);
+    this.givesBack &&= piece.givesBack === true;
+  }
+
+  /** To be called after the last piece. */
+  finish(): void {
+    const builder = this.#open;
+    if (builder === undefined) return;
+    this.#open = undefined;
+    builder.endEntry();
+    this.#pieces.push(builder.finish());
+    this.sizes.push(builder.length);
+    this.bytes += builder.length;
+  }
+
+  /** Returns the next piece, and frees its memory. */
+  take(): EntryBatch | undefined {
+    return this.#pieces.shift();
+  }
+
+  write(): void {
+    assert(false, 'the log takes the pieces of a group as they are');
+  }
+}
