@@ -17,6 +17,10 @@ export interface CommandsRequest extends Forwardable {
   readonly repeated?: boolean | undefined;
   /** The key from which the first command, a `FLUSHALL`, resumes. */
   readonly from?: Uint8Array | undefined;
+  /** The parcel at the leader that has the commands, if they are too large for `raw`. */
+  readonly parcel?: number | undefined;
+  /** Whether the leader has to run large reads too, because the member cannot read its data. */
+  readonly readsWhole?: boolean | undefined;
 }
 
 /** What the ports for Redis clients ask each other. `@dle/redis` encodes it. */
@@ -38,11 +42,12 @@ export function eventFlagsRequest(flags: string): Envelope {
 export function commandsRequest(
   raw: readonly Uint8Array[],
   resp3: boolean,
-  { call, repeated, from }: Pick<CommandsRequest, 'call' | 'repeated' | 'from'> = {},
+  { call, repeated, from, parcel, readsWhole }: Omit<Partial<CommandsRequest>, 'raw'> = {},
 ): Envelope {
   // Leaders below level 4 refuse the further fields, so they are absent unless they are needed.
   const more = { call: call && callBytes(call), repeated: repeated || undefined, from };
-  return { control: { op: 'commands', resp3, ...more }, raw };
+  const control = { op: 'commands', resp3, ...more };
+  return { control: parcel || readsWhole ? { ...control, parcel, readsWhole } : control, raw };
 }
 
 function callBytes(call: SessionCall): Uint8Array {
@@ -51,14 +56,34 @@ function callBytes(call: SessionCall): Uint8Array {
   return writer.finish();
 }
 
-/** `rest`: the key from which a `FLUSHALL` without a reply resumes. */
-export function commandsResult(replies: readonly Uint8Array[], rest?: Uint8Array): Envelope {
-  return { control: rest === undefined ? {} : { rest }, raw: replies };
+/** What the answer to `commands` has beside the replies. */
+export interface CommandsResult {
+  /** The key from which a `FLUSHALL` without a reply resumes. */
+  readonly rest?: Uint8Array | undefined;
+  /** Whether the first command is a large read, which the member has to run itself. */
+  readonly isLargeRead?: boolean | undefined;
+  /** The parcel at the leader that has the replies, if they are large. */
+  readonly parcel?: { readonly id: number; readonly bytes: number } | undefined;
+}
+
+export function commandsResult(
+  replies: readonly Uint8Array[],
+  rest?: Uint8Array,
+  { isLargeRead, parcel }: Omit<CommandsResult, 'rest'> = {},
+): Envelope {
+  const isPlain = rest === undefined && !isLargeRead && parcel === undefined;
+  return { control: isPlain ? {} : { rest, isLargeRead, parcel }, raw: replies };
 }
 
 /** @throws DleError `DLE_FORMAT` */
-export function parseCommandsResult(control: unknown): { readonly rest: Uint8Array | undefined } {
-  return { rest: new FieldReader(control, badAnswer).optionalBytes('rest') };
+export function parseCommandsResult(control: unknown): CommandsResult {
+  const fields = new FieldReader(control, badAnswer);
+  const parcel = fields.has('parcel') ? fields.map('parcel') : undefined;
+  return {
+    rest: fields.optionalBytes('rest'),
+    isLargeRead: fields.optionalFlag('isLargeRead'),
+    parcel: parcel && { id: parcel.integer('id'), bytes: parcel.integer('bytes') },
+  };
 }
 
 export function questionRequest(raw: Uint8Array): Envelope {

@@ -43,7 +43,17 @@ type MappedOp = Exclude<ClientRequest['op'], 'put'>;
 const FIELDS: Readonly<Record<MappedOp, ReadonlySet<string>>> = {
   txn: new Set(['op', 'repeated', 'forwarded', 'caller']),
   wait: new Set(['op', 'repeated', 'waitMs', 'forwarded', 'caller']),
-  commands: new Set(['op', 'resp3', 'call', 'repeated', 'from', 'forwarded', 'caller']),
+  commands: new Set([
+    'op',
+    'resp3',
+    'call',
+    'repeated',
+    'from',
+    'parcel',
+    'readsWhole',
+    'forwarded',
+    'caller',
+  ]),
   time: new Set(['op', 'forwarded', 'caller']),
   eventFlags: new Set(['op', 'flags', 'forwarded', 'caller']),
   question: new Set(['op', 'forwarded', 'caller']),
@@ -186,6 +196,8 @@ function parseCommands(fields: FieldReader, raw: Uint8Array): CommandsRequest {
     call: call && readCall(new ByteReader(call, badRequest)),
     repeated: fields.optionalFlag('repeated'),
     from: fields.optionalBytes('from'),
+    parcel: fields.optionalInteger('parcel'),
+    readsWhole: fields.optionalFlag('readsWhole'),
     ...readForwarding(fields),
   };
 }

@@ -66,18 +66,31 @@ export interface KeyChange {
   readonly revision: number;
 }
 
+/** The further bytes of a reply that is too large to make at once. */
+export interface ReplyRest {
+  /**
+   * Returns the next bytes after little work, or undefined at the end. They may be empty.
+   *
+   * @throws DleError if the reply cannot be finished
+   */
+  next(): Uint8Array | undefined;
+  /** To be called once, at the end or before it. */
+  close(): void;
+}
+
 /** The store behind the port, and the other nodes of its cluster. */
 export interface Backend {
   /**
    * Runs the steps in this order, each with `runStep` on the newest state. Other steps may run in
    * between. Calls `done` once, with the reply of each step, when all that they have written and
    * read is durable. A step that fails is answered with `errorReply`. When the replies reach
-   * `MAX_RUN_BYTES`, the other steps do not run and get no reply: the port sends them again.
+   * `MAX_RUN_BYTES`, the other steps do not run and get no reply: the port sends them again. With
+   * `rest`, the last reply is only the beginning of one.
    */
   run(
     steps: readonly Step[],
     options: RunOptions,
-    done: (replies: readonly Uint8Array[]) => void,
+    done: (replies: readonly Uint8Array[], rest?: ReplyRest) => void,
   ): void;
   /** Watches keys from now on. Later steps of the caller see a state that is at least as new. */
   watch(keys: readonly Uint8Array[], caller: Caller, database?: number): Promise<Watch>;

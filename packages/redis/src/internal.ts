@@ -7,3 +7,4 @@ export { isBasic, isOnMembers, visitKeys } from './commands/run-step.js';
 export { SubscriberCounts } from './port/subscriber-counts.js';
 export { copyBytes } from './protocol/copy-bytes.js';
 export { MAX_REPLY_BYTES } from './protocol/replies.js';
+export { withRest } from './protocol/reply-rest.js';

@@ -83,8 +83,7 @@ export interface ApiParts extends ClientApiComponents {
 
 /** Answers the requests that other members send for their Redis clients. */
 export interface MemberCommands {
-  /** `node`: the member that has sent the request. */
-  answer(request: CommandsRequest, caller: Caller, node: number | undefined): DeferredAnswer;
+  answer(request: CommandsRequest, caller: Caller, rpc: Rpc): DeferredAnswer;
   /** Handles a request that only members know. Undefined if it is none of these. */
   hear(control: Control, raw: Uint8Array, rpc: Rpc): Answer | undefined;
   answerMember(request: QuestionRequest): Answer | Promise<Answer>;
@@ -222,7 +221,7 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
           return this.#responder.defer((settle) => coordinator.wait(call, settle));
         });
       case 'commands':
-        return this.commands.answer(request, caller, rpc.hello.node);
+        return this.commands.answer(request, caller, rpc);
       case 'question':
         return this.commands.answerMember(request);
       case 'lock':

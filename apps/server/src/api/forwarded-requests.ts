@@ -1,6 +1,6 @@
 import { isUnknownRequest } from '@dle/client/internal';
 import { type Clock, DleError, type Random } from '@dle/common';
-import type { Answer, Reply, Rpc, Waiter } from '@dle/net';
+import type { Answer, Control, Reply, Rpc, Waiter } from '@dle/net';
 import {
   type ClientRequest,
   FIRST_LEVEL,
@@ -115,6 +115,24 @@ export class ForwardedRequests {
         throw failure;
       },
     );
+  }
+
+  /**
+   * Returns a function that sends requests without effect to the present leader, on the connection
+   * of `forward`. They fail with `DLE_UNAVAILABLE`.
+   */
+  askerOf({ raft, transport }: Consensus): (control: Control, raw?: Uint8Array) => Promise<Answer> {
+    const { leader } = raft.core;
+    const rpc = transport.peer(leader)?.rpc('forward');
+    const isLeading = (): boolean => raft.core.leader === leader;
+    return async (control, raw) => {
+      if (rpc === undefined) throw unavailable('the leader cannot be reached; try again');
+      const envelope = { control, raw: raw === undefined ? [] : [raw] };
+      return this.#send(rpc, envelope, isLeading, this.#timeoutMs, undefined).catch((thrown) => {
+        const cause = DleError.from(thrown);
+        throw unavailable(`the leader was lost (${cause.message}); try again`, cause);
+      });
+    };
   }
 
   /** Undefined if the release of the leader has no leases. @throws DleError of `Rpc.send` */

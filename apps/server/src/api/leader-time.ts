@@ -6,7 +6,7 @@ import type { Consensus } from '../consensus/raft-runner.js';
 import { waitForReadIndex } from '../consensus/read-index.js';
 import type { Seen } from '../coordination/cluster-clock.js';
 import type { SettledTime } from '../coordination/expiry.js';
-import type { Keyspace, KnownTime } from '../coordination/keyspace.js';
+import type { KeyState, Keyspace, KnownTime } from '../coordination/keyspace.js';
 import { unavailable } from '../shared/errors.js';
 import { REDIS_LEVEL } from '../shared/level.js';
 import { isUnreadable } from '../state/latest-state.js';
@@ -38,11 +38,16 @@ export class LeaderTime {
 
   /**
    * Returns what `read` returns for the applied keys. It may be called twice. The caller must have
-   * waited for a read index.
+   * waited for a read index. `stateOf` returns another view of the applied state, for each call.
    */
-  read<T>(consensus: Consensus, caller: Caller, read: (keys: Keyspace) => T): T | Promise<T> {
+  read<T>(
+    consensus: Consensus,
+    caller: Caller,
+    read: (keys: Keyspace) => T,
+    stateOf?: () => KeyState,
+  ): T | Promise<T> {
     const { coordinator } = consensus;
-    const keys = coordinator.appliedKeys(this.#knownTime(consensus));
+    const keys = coordinator.appliedKeys(this.#knownTime(consensus), stateOf?.());
     try {
       const result = read(keys);
       if (!keys.hasExpired && !(keys.hasCounted && this.mayHaveExpired(consensus))) return result;
@@ -50,7 +55,7 @@ export class LeaderTime {
       if (!keys.hasExpired) throw thrown;
     }
     return this.settle(consensus, caller).then(({ time }) =>
-      read(coordinator.appliedKeys({ now: time, latest: time, isSettled: true })),
+      read(coordinator.appliedKeys({ now: time, latest: time, isSettled: true }, stateOf?.())),
     );
   }
 

@@ -147,8 +147,18 @@ export class RaftRunner {
       groups: raft.core.groups,
     });
     const awaitChange = watches.awaitChange.bind(watches);
+    const freeBytesAt = (node: number) => transport.peer(node)?.report?.freeBytes;
     const coordinator = new Coordinator(
-      { ...parts, random, raft, counts, electionTimeoutMs, failed: failedToRead, awaitChange },
+      {
+        ...parts,
+        freeBytesAt,
+        random,
+        raft,
+        counts,
+        electionTimeoutMs,
+        failed: failedToRead,
+        awaitChange,
+      },
       drift,
     );
     const changes = new MemberChanges(

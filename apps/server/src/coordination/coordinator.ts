@@ -46,7 +46,13 @@ import { Evaluator } from './evaluator.js';
 import { Expiry, type SettledTime } from './expiry.js';
 import { JobScheduler } from './job-scheduler.js';
 import { Jobs } from './jobs.js';
-import { Keyspace, type KeyspaceComponents, type KeyspaceOf, type KnownTime } from './keyspace.js';
+import {
+  type KeyState,
+  Keyspace,
+  type KeyspaceComponents,
+  type KeyspaceOf,
+  type KnownTime,
+} from './keyspace.js';
 import { Lifetimes } from './lifetimes.js';
 import { Locks } from './locks.js';
 import { PageSweeper } from './page-sweeper.js';
@@ -66,6 +72,8 @@ export interface CoordinatorComponents extends WorkComponents {
   readonly polls: LongPolls;
   readonly raft: RaftNode<LogProposal>;
   readonly store: LogStore;
+  /** See `WriteQueueComponents`. */
+  readonly freeBytesAt?: (node: number) => number | undefined;
   /** Called when the store could not be read. */
   readonly failed: (error: DleError) => void;
   /** Calls `changed` once, after the next change in `range` or earlier. */
@@ -226,8 +234,8 @@ export class Coordinator {
   }
 
   /** Returns the applied keys for a request that only reads. */
-  appliedKeys(time: KnownTime): Keyspace {
-    return new Keyspace(this.#keyspaceParts, this.#applied, time);
+  appliedKeys(time: KnownTime, state: KeyState = this.#applied): Keyspace {
+    return new Keyspace(this.#keyspaceParts, state, time);
   }
 
   /** Whether this node leads, and has taken over the sessions and deadlines. */

@@ -141,6 +141,9 @@ export class NodeState {
     return `it waits for the leader of cluster ${member.cluster} to send it the log`;
   }
 
+  /** Returns the free space on the disk of this node, if it is known. */
+  freeBytes: () => number | undefined = () => undefined;
+
   /** What this node answers to `identify` requests. */
   get nodeInfo(): NodeInfo {
     const known = this.parts.formation?.known ?? { met: metOf(this.self) };
@@ -152,7 +155,17 @@ export class NodeState {
     const before = replaced.map((one) => one.cluster);
     const own = this.parts.member?.transport.ownReport;
     const reading = this.consensus?.coordinator.clock.reading;
-    return { ...info, ...own, reading, cluster, members: this.members, retired, replaced: before };
+    const freeBytes = this.freeBytes();
+    return {
+      ...info,
+      ...own,
+      freeBytes,
+      reading,
+      cluster,
+      members: this.members,
+      retired,
+      replaced: before,
+    };
   }
 
   /** For simulations and tests, which call this only while the node has a store. */

@@ -141,6 +141,7 @@ export class DleNode {
       connections: () => admission.ports.reduce((sum, port) => sum + port.connections, 0),
       diskFreeBytes: () => data.vfs.freeBytes(data.directory),
     });
+    state.freeBytes = () => usage.diskFreeBytes();
     const apiComponents: ClientApiComponents = {
       clock: components.clock,
       replica: () => state.completeReplica,

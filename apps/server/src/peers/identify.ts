@@ -55,6 +55,8 @@ export interface NodeInfo extends Member {
   readonly time?: number | undefined;
   /** What its monotonic clock shows. Only from a member. */
   readonly monotonic?: number | undefined;
+  /** Free space on its disk. Only from a member. */
+  readonly freeBytes?: number | undefined;
   readonly timing?: Timing | undefined;
   /** The time by which keys expire. Only from a member. */
   readonly reading?: ClockReading | undefined;
@@ -126,10 +128,10 @@ export async function identify(
  */
 export function answerIdentify(control: Control, info: NodeInfo): Answer {
   if (control.op === CLOCK) {
-    const { time = timeOfDay(), redisPort, redisAddress, http, timing, reading } = info;
+    const { time = timeOfDay(), redisPort, redisAddress, http, timing, reading, freeBytes } = info;
     const version = BUILD_VERSION;
     const clocks = { time, monotonic: info.monotonic, reading };
-    return { control: { ...clocks, version, redisPort, redisAddress, http, ...timing } };
+    return { control: { ...clocks, version, redisPort, redisAddress, http, freeBytes, ...timing } };
   }
   if (control.op === IDENTIFY) return { control: { ...info } };
   const message = `connections of the lane '${FORMING_LANE}' can only send '${IDENTIFY}' requests`;

@@ -25,6 +25,8 @@ export interface PeerReport extends Timing {
   /** The time by which keys expire, as it has read it. */
   readonly reading: ClockReading | undefined;
   readonly version: string | undefined;
+  /** Free space on its disk. */
+  readonly freeBytes: number | undefined;
   /** `host:port` of its console, metrics and health checks, if it serves them. */
   readonly http: string | undefined;
   /** Its port for Redis clients, if it has one. */
@@ -141,6 +143,7 @@ export class Probe {
       receivedAt: this.#components.clock.now(),
       reading: parseClockReading(answer.reading),
       version: textOf(version),
+      freeBytes: numberOf(answer.freeBytes),
       http: textOf(http),
       redisPort: numberOf(redisPort),
       redisAddress: textOf(redisAddress),

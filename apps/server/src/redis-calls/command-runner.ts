@@ -141,10 +141,10 @@ export class CommandRunner {
     }
   }
 
-  #succeed(run: Run, { replies, rest }: StepsResult): void {
+  #succeed(run: Run, { replies, rest, slices }: StepsResult): void {
     this.#release(run);
     if (replies.length > 0) {
-      run.done(replies);
+      run.done(replies, slices);
       return;
     }
     this.#attempt({ ...run, from: rest, isRetry: false, failedAt: undefined, doubt: undefined });

@@ -1,9 +1,10 @@
-import { concatBytes, DleError } from '@dle/common';
+import { concatBytes, DleError, EMPTY_BYTES } from '@dle/common';
 import { type Answer, type Control, DeferredAnswer, type Rpc } from '@dle/net';
 import {
   type CommandsRequest,
   commandsResult,
   encodeTransactions,
+  FIRST_LEVEL,
   type LeaderRequest,
   parseCommandsResult,
   parseTransactionsResult,
@@ -17,7 +18,7 @@ import type { ApiParts, MemberCommands } from '../api/client-api.js';
 import { isLeaderOutdated, requireCoordination } from '../api/forwarded-requests.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { waitForReadIndex } from '../consensus/read-index.js';
-import type { Keyspace } from '../coordination/keyspace.js';
+import type { KeyState, Keyspace } from '../coordination/keyspace.js';
 import { readReplies, readSteps, writeReplies, writeSteps } from '../redis-steps/encoding.js';
 import { NEEDS_LEADER, RedisKeyspace } from '../redis-steps/redis-keyspace.js';
 import {
@@ -29,16 +30,22 @@ import {
   writeAtLeader,
 } from '../redis-steps/steps-write.js';
 import { KeyWatch, WatchedKey } from '../redis-steps/watched-keys.js';
-import { unavailable } from '../shared/errors.js';
+import { unavailable, upgradeNotFinished } from '../shared/errors.js';
 import { LARGE_STEPS_LEVEL, REDIS_LEVEL } from '../shared/level.js';
 import { waitsOf } from '../shared/waits.js';
 import type { Settle } from '../state/batch.js';
 import { isUnreadable } from '../state/latest-state.js';
+import { PinnedState } from '../state/pinned-state.js';
 import { databaseKey } from '../state/system-keys.js';
 import type { Leave } from '../waiting/large-writes.js';
 import { RedisListings } from './listings.js';
+import { fetchParcel, PART_BYTES, Parcels, sendParcel } from './parcels.js';
 import { RUNNING, RunningSteps, reportTo } from './running-steps.js';
 import { SharedSubscribers, SUBSCRIBERS } from './shared-subscribers.js';
+import { SlicedRead } from './sliced-read.js';
+
+/** An older leader takes commands of this size in one frame. */
+const MAX_UNPARCELED_BYTES = 24 * 1024 * 1024;
 
 /** Runs the commands of Redis clients: reads at this node, and everything else at the leader. */
 export class Commands implements MemberCommands {
@@ -52,6 +59,7 @@ export class Commands implements MemberCommands {
   readonly #components: ApiParts;
   readonly #listings: RedisListings;
   readonly #oldLeaderMs: number;
+  readonly #parcels: Parcels;
 
   constructor(components: ApiParts) {
     this.#components = components;
@@ -59,6 +67,7 @@ export class Commands implements MemberCommands {
     const { clock, runningConsensus: consensus } = components;
     this.subscribers = new SharedSubscribers({ clock, consensus });
     this.#oldLeaderMs = waitsOf(components).oldLeaderMs;
+    this.#parcels = new Parcels(components);
     this.#listings = new RedisListings(components);
   }
 
@@ -70,7 +79,8 @@ export class Commands implements MemberCommands {
   run(whole: StepsCall, settle: SettleSteps): void {
     const consensus = this.#consensus();
     const settleMapped: SettleSteps = (error, result) => {
-      if (error === undefined) settle(undefined, result);
+      if (result?.isLargeRead) this.#readSlices(whole, settleMapped);
+      else if (error === undefined) settle(undefined, result);
       // Deferred as in `Responder.fail`.
       else queueMicrotask(() => settle(this.#components.toClientError(error)));
     };
@@ -82,25 +92,51 @@ export class Commands implements MemberCommands {
   }
 
   /** Runs commands that another member has forwarded to this one, as the leader. */
-  answer(request: CommandsRequest, caller: Caller, node: number | undefined): DeferredAnswer {
-    const { raw, resp3, call, repeated: isRetry = false, from } = request;
+  answer(request: CommandsRequest, caller: Caller, rpc: Rpc): DeferredAnswer {
+    const { resp3, call, repeated: isRetry = false, from, parcel } = request;
+    const { node, level = FIRST_LEVEL } = rpc.hello;
+    const isOutdated = node === undefined || level < LARGE_STEPS_LEVEL;
     const later = new DeferredAnswer();
-    const [steps, protocol] = [readSteps(raw), resp3 ? 3 : 2] as const;
+    const steps =
+      parcel === undefined
+        ? readSteps(request.raw)
+        : this.#whileBusy(() => readSteps(this.#parcels.take(rpc, parcel)));
     const settle: SettleSteps = (error, result) => {
-      if (error !== undefined) this.#components.responder.fail(later, error);
-      else later.answer(commandsResult(writeReplies(result!.replies), result!.rest));
+      if (result === undefined || error !== undefined) {
+        this.#components.responder.fail(later, error);
+        return;
+      }
+      const replies = writeReplies(result.replies);
+      let bytes = 0;
+      for (const { length } of replies) bytes += length;
+      if (bytes <= PART_BYTES || isOutdated) {
+        later.answer(commandsResult(replies, result.rest, result));
+        return;
+      }
+      const id = this.#parcels.offer(rpc, replies);
+      later.answer(commandsResult([], undefined, { parcel: { id, bytes } }));
     };
     const consensus = this.#consensus();
     const running = isRetry && call && node ? reportTo(consensus, node, call, steps) : undefined;
-    const { countSubscribers } = this;
-    const whole = { steps, protocol, caller, call, isRetry, from, countSubscribers, running };
+    const whole: StepsCall = {
+      steps,
+      protocol: resp3 ? 3 : 2,
+      caller,
+      call,
+      isRetry,
+      from,
+      readsWhole: request.readsWhole || isOutdated,
+      countSubscribers: this.countSubscribers,
+      running,
+    };
     writeAtLeader(whole, consensus.coordinator.writeParts, settle);
     return later;
   }
 
   hear(control: Control, raw: Uint8Array, rpc: Rpc): Answer | undefined {
     if (control.op === RUNNING) this.running.hear(control);
-    return control.op === SUBSCRIBERS ? this.subscribers.hear(raw, rpc) : undefined;
+    if (control.op === SUBSCRIBERS) return this.subscribers.hear(raw, rpc);
+    return this.#parcels.answer(control, raw, rpc);
   }
 
   /** Answers the port of another member. */
@@ -182,11 +218,7 @@ export class Commands implements MemberCommands {
   #list({ steps, caller }: StepsCall, settle: SettleSteps): void {
     this.#listings.run(listingOf(steps[0]!), caller, steps[0]!.database ?? 0).then(
       (reply) => settle(undefined, { replies: [reply] }),
-      (thrown: unknown) => {
-        const error = DleError.from(thrown);
-        if (error.retryable || isUnreadable(error)) settle(error);
-        else settle(undefined, { replies: [errorReply(error)] });
-      },
+      (thrown: unknown) => settleFailedRead(settle, thrown),
     );
   }
 
@@ -204,7 +236,7 @@ export class Commands implements MemberCommands {
       }
       // This node then repairs its data. Meanwhile, the leader answers.
       this.#components.toClientError(error);
-      this.#write(consensus, call, settle);
+      this.#write(consensus, { ...call, readsWhole: true }, settle);
     };
     const succeed = (run: Run): void => settle(undefined, run);
     const attempt = (): void => {
@@ -212,13 +244,8 @@ export class Commands implements MemberCommands {
       try {
         // Steps that only read change nothing, so the same keyspace serves a second beginning.
         result = this.#readKeys(consensus, call.caller, (keys, permissions) => {
-          const { busy, random } = this.#components;
-          busy.begin();
-          try {
-            return runSteps(call, () => new RedisKeyspace(keys, permissions, random));
-          } finally {
-            busy.end();
-          }
+          const begin = () => new RedisKeyspace(keys, permissions, this.#components.random);
+          return this.#whileBusy(() => runSteps(call, begin));
         });
       } catch (thrown) {
         fail(thrown);
@@ -236,19 +263,58 @@ export class Commands implements MemberCommands {
     );
   }
 
+  /** Runs the first step of a call, on the state of this moment. */
+  #readSlices({ steps, protocol, caller }: StepsCall, settle: SettleSteps): void {
+    let state: PinnedState | undefined;
+    const begin = async (): Promise<StepsResult> => {
+      const consensus = this.#consensus();
+      const { raft, replica } = consensus;
+      await waitForReadIndex(raft, raft.isLeader ? 'linearizable' : 'follower');
+      const pin = (): PinnedState => {
+        state?.close();
+        state = new PinnedState(replica.store, replica.counts);
+        return state;
+      };
+      const open = (keys: Keyspace, permissions: Permissions | undefined): SlicedRead => {
+        const keyspace = new RedisKeyspace(keys, permissions, this.#components.random);
+        return new SlicedRead(this.#components, state!, keyspace, { step: steps[0]!, protocol });
+      };
+      return (await this.#readKeys(consensus, caller, open, pin)).begin();
+    };
+    begin().then(
+      (result) => settle(undefined, result),
+      (thrown: unknown) => {
+        state?.close();
+        settleFailedRead(settle, thrown);
+      },
+    );
+  }
+
+  #whileBusy<T>(work: () => T): T {
+    const { busy } = this.#components;
+    busy.begin();
+    try {
+      return work();
+    } finally {
+      busy.end();
+    }
+  }
+
   #readKeys<T>(
     consensus: Consensus,
     caller: Caller,
     read: (keys: Keyspace, permissions: Permissions | undefined) => T,
+    stateOf?: () => KeyState,
   ): T | Promise<T> {
-    return this.#components.leaderTime.read(consensus, caller, (keys) => {
+    const checked = (keys: Keyspace): T => {
       if (!caller.isChecked) return read(keys, undefined);
       let result: T;
       caller.check(consensus.replica.state, (permissions) => {
         result = read(keys, permissions);
       });
       return result!;
-    });
+    };
+    return this.#components.leaderTime.read(consensus, caller, checked, stateOf);
   }
 
   /** A connection has one call at a time, so there is no order to keep. */
@@ -288,22 +354,30 @@ export class Commands implements MemberCommands {
   async #forward(consensus: Consensus, stepsCall: StepsCall): Promise<StepsResult> {
     const { steps, protocol, caller, call, isRetry } = stepsCall;
     const isOutdated = stepsCall.from !== undefined && isLeaderOutdated(consensus, REDIS_LEVEL);
+    const hasParcels = !isLeaderOutdated(consensus, LARGE_STEPS_LEVEL);
+    const { forwardedRequests } = this.#components;
+    const raw = this.#whileBusy(() => writeSteps(steps));
+    if (!hasParcels && raw.length > MAX_UNPARCELED_BYTES) throw upgradeNotFinished();
+    const isParcel = hasParcels && raw.length > PART_BYTES;
     const request: CommandsRequest = {
       op: 'commands',
-      raw: writeSteps(steps),
+      raw: isParcel ? EMPTY_BYTES : raw,
       resp3: protocol === 3,
       call,
       repeated: isRetry,
       from: isOutdated ? undefined : stepsCall.from,
+      parcel: isParcel ? await sendParcel(forwardedRequests.askerOf(consensus), raw) : undefined,
+      readsWhole: hasParcels ? stepsCall.readsWhole : undefined,
       forwarded: false,
     };
-    const waitMs = isLeaderOutdated(consensus, LARGE_STEPS_LEVEL) ? this.#oldLeaderMs : 0;
-    const { forwardedRequests } = this.#components;
+    const waitMs = hasParcels ? 0 : this.#oldLeaderMs;
     const answer = await forwardedRequests.forward(consensus, request, caller, waitMs);
-    return {
-      replies: readReplies(answer.raw as Uint8Array),
-      ...parseCommandsResult(answer.control),
-    };
+    const { rest, isLargeRead, parcel } = parseCommandsResult(answer.control);
+    const replies =
+      parcel === undefined
+        ? (answer.raw as Uint8Array)
+        : await fetchParcel(forwardedRequests.askerOf(consensus), parcel).catch(replyLost);
+    return { replies: readReplies(replies), rest, isLargeRead };
   }
 
   /** @throws DleError `DLE_UNSUPPORTED` until the upgrade of the cluster is finished */
@@ -312,6 +386,19 @@ export class Commands implements MemberCommands {
     requireCoordination(consensus);
     return consensus;
   }
+}
+
+/** The retry of the call then gets what its slot holds. */
+function replyLost(cause: unknown): never {
+  const message = 'the command has run, but the leader was lost while it sent the reply';
+  throw new DleError('DLE_OUTCOME_UNKNOWN', message, { effect: 'unknown', cause });
+}
+
+/** An error that lasts is the reply of the step. */
+function settleFailedRead(settle: SettleSteps, thrown: unknown): void {
+  const error = DleError.from(thrown);
+  if (error.retryable || isUnreadable(error)) settle(error);
+  else settle(undefined, { replies: [errorReply(error)] });
 }
 
 function bytesOf({ steps }: StepsCall): number {

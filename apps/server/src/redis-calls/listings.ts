@@ -13,7 +13,7 @@ const PAGE_BYTES = 64 * 1024;
 /** So many steps of pattern matching run without a look at the time budget: about a millisecond. */
 const STEPS_AT_ONCE = 256 * 1024;
 /** Maximum size of the replies that are being collected at this node, in bytes. */
-const MAX_BYTES = 2 * MAX_REPLY_BYTES;
+const MAX_BYTES = MAX_REPLY_BYTES;
 /** The range ends with the command, and not with a connection. */
 const HOLDER = { closedReason: undefined };
 

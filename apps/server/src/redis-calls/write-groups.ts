@@ -1,5 +1,5 @@
 import { type Clock, equalBytes } from '@dle/common';
-import type { Protocol, RunOptions, Step } from '@dle/redis';
+import { isReadOnly, type Protocol, type ReplyRest, type RunOptions, type Step } from '@dle/redis';
 import { isOnMembers, visitKeys } from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';
 import { LARGE_WRITE_BYTES } from '../waiting/large-writes.js';
@@ -19,7 +19,7 @@ export interface RedisWrite {
   /** See `RunOptions`. A group has neither. */
   readonly isGone?: RunOptions['isGone'];
   readonly late?: RunOptions['late'];
-  readonly done: (replies: readonly Uint8Array[]) => void;
+  readonly done: (replies: readonly Uint8Array[], rest?: ReplyRest) => void;
 }
 
 /**
@@ -55,7 +55,7 @@ export class WriteGroups {
     if (first !== undefined && !isAlike(first, write)) this.#flush();
     const bytes = this.#claimKeys(write);
     // The others must not wait with a large write.
-    if (bytes >= LARGE_WRITE_BYTES) {
+    if (bytes >= LARGE_WRITE_BYTES || mayBeginWithLargeRead(write)) {
       this.#send(write);
       return;
     }
@@ -116,6 +116,11 @@ export class WriteGroups {
     };
     this.#send({ steps, protocol: first.protocol, caller: first.caller, done }, parts);
   }
+}
+
+/** Only the first step of a call gets a reply in slices, and a group cannot pass that on. */
+function mayBeginWithLargeRead({ steps }: RedisWrite): boolean {
+  return steps.length > 1 && isReadOnly(steps[0]!);
 }
 
 function isAlike(one: RedisWrite, other: RedisWrite): boolean {

@@ -63,8 +63,11 @@ export class RedisKeyspace implements CommandKeyspace, CollectionStore {
   /** They name stored keys. */
   readonly events: KeyEvent[] = [];
   database = 0;
-  /** The stored key at which `clear` begins. Set to the next one if one entry cannot delete all. */
+  /** The stored key at which `clear` begins. Set to the next one if one step cannot delete all. */
   clearsFrom: Uint8Array | undefined;
+  /** Whether `clear` deletes only what one entry can, because the disk has no room for more. */
+  clearsLittle = false;
+  hasCleared = false;
   readonly #permissions: Permissions | undefined;
   readonly #random: Random;
   readonly #leader: LeaderParts | undefined;
@@ -232,6 +235,20 @@ export class RedisKeyspace implements CommandKeyspace, CollectionStore {
 
   #clear(ranges: readonly KeyBounds[], stays?: (key: Uint8Array) => boolean): void {
     this.#permissions?.requireRange('write', ALL_KEYS);
+    const { keys } = this;
+    const { maxStepKeys, maxStepBytes } = keys.stepLimits;
+    const [changed, bytes] = [keys.changed, keys.bytes];
+    const goesOn = (): boolean =>
+      !(this.clearsLittle || keys.keepsOldFormats || keys.work.isLate) &&
+      keys.changed - changed + MAX_CALL_KEYS <= maxStepKeys &&
+      keys.bytes - bytes < maxStepBytes / 4;
+    this.hasCleared = true;
+    do this.#clearSome(ranges, stays);
+    while (this.clearsFrom !== undefined && goesOn());
+  }
+
+  /** Deletes as many keys as one entry can. */
+  #clearSome(ranges: readonly KeyBounds[], stays?: (key: Uint8Array) => boolean): void {
     const from = this.clearsFrom ?? EMPTY_BYTES;
     const rest = ranges
       .filter(({ lt }) => lt === undefined || compareBytes(from, lt) < 0)

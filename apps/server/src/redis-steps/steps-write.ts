@@ -6,8 +6,10 @@ import {
   isReadOnly,
   MAX_RUN_BYTES,
   type Protocol,
+  type ReplyRest,
   type Step,
 } from '@dle/redis';
+import { readInSlices } from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';
 import type { Permissions } from '../access/permissions.js';
 import type { WriteParts } from '../coordination/coordinator.js';
@@ -32,6 +34,8 @@ const REPLY_LOST = errorReply(
   new DleError('DLE_LIMIT', 'the command has run, but its large reply was lost with the leader'),
 );
 
+const LARGE_READ = new DleError('DLE_INTERNAL', 'the step has to be read in slices');
+
 /** The commands that a Redis client has sent together. The watches of their steps are `KeyWatch`es. */
 export interface StepsCall {
   readonly steps: readonly Step[];
@@ -43,6 +47,8 @@ export interface StepsCall {
   readonly isRetry: boolean;
   /** The key from which the first step, a `FLUSHALL`, goes on. */
   readonly from: Uint8Array | undefined;
+  /** Whether a large read has to run here and at once, because its own node cannot slice it. */
+  readonly readsWhole?: boolean | undefined;
   readonly countSubscribers: LeaderParts['countSubscribers'];
   /** Called at the leader before each step, and with undefined after the last: see `RunningSteps`. */
   readonly running?: ((step: number | undefined) => void) | undefined;
@@ -53,6 +59,10 @@ export interface StepsResult {
   readonly replies: readonly Uint8Array[];
   /** Without a reply: the key from which `FLUSHALL` goes on in the next call. */
   readonly rest?: Uint8Array | undefined;
+  /** Without a reply: the first step is a large read, which the node of the client runs in slices. */
+  readonly isLargeRead?: boolean | undefined;
+  /** The rest of the reply of such a read. */
+  readonly slices?: ReplyRest | undefined;
 }
 
 /** Called once, with a result or with an error. */
@@ -73,7 +83,7 @@ export interface Run extends StepsResult {
  * @throws DleError if the first step should be tried again, or at another node
  */
 export function runSteps(
-  call: Pick<StepsCall, 'steps' | 'protocol' | 'call' | 'from' | 'running'>,
+  call: Pick<StepsCall, 'steps' | 'protocol' | 'call' | 'from' | 'readsWhole' | 'running'>,
   begin: () => RedisKeyspace,
   state?: LatestState,
 ): Run {
@@ -83,6 +93,10 @@ export function runSteps(
   const replies: Uint8Array[] = [];
   let [bytes, changing] = [0, 0];
   keyspace.clearsFrom = call.from;
+  keys.work.whenLong = () => {
+    if (!call.readsWhole && readInSlices(steps[replies.length]!, keyspace, protocol))
+      throw LARGE_READ;
+  };
   for (const step of steps) {
     const { version } = keys;
     const at = replies.length;
@@ -95,10 +109,14 @@ export function runSteps(
       const isAborted = state !== undefined && hasChanged(step, state, keys);
       reply = isAborted ? abortedReply(protocol) : keyspace.run(step, protocol);
       if (keyspace.clearsFrom !== undefined) {
-        if (at > 0 || step.isTransaction) throw tooManyKeys();
+        if (at > 0 || step.isTransaction) throw tooManyToClear();
+        keys.work.whenLong = undefined;
         return { replies, rest: keyspace.clearsFrom, keyspace, changing };
       }
     } catch (thrown) {
+      if (thrown === LARGE_READ && at > 0) break;
+      if (thrown === LARGE_READ)
+        return { replies, isLargeRead: true, keyspace: undefined, changing };
       const error = DleError.from(thrown);
       const isPassing = error.retryable || isUnreadable(error);
       const isChanged = keys.version !== version || keyspace.clearsFrom !== undefined;
@@ -117,6 +135,7 @@ export function runSteps(
     replies.push(reply);
     if (keys.version !== version) changing = replies.length;
   }
+  keys.work.whenLong = undefined;
   return { replies, keyspace, changing };
 }
 
@@ -145,6 +164,8 @@ class StepsWrite implements Write {
   readonly #settle: SettleSteps;
   #call: StepsCall;
   #result: StepsResult | undefined;
+  #hasCleared = false;
+  #clearsLittle = false;
 
   constructor(call: StepsCall, components: WriteParts, settle: SettleSteps) {
     this.#call = call;
@@ -176,9 +197,11 @@ class StepsWrite implements Write {
     const isDiskFull = error?.code === 'DLE_DISK_FULL' && error.effect === 'none';
     // The node of a call with a slot sends it again without one.
     if (!isDiskFull || call !== undefined) this.#settle(error, this.#result);
-    else if (steps.length === 1) this.#settle(undefined, refused(error));
-    else {
-      // A step that only deletes can still succeed.
+    else if (steps.length === 1 && (this.#clearsLittle || !this.#hasCleared)) {
+      this.#settle(undefined, refused(error));
+    } else {
+      // A step that only deletes can still succeed, and so can a part of a flush.
+      this.#clearsLittle = steps.length === 1;
       this.#keepFirstStep();
       this.#components.push(this);
     }
@@ -192,10 +215,13 @@ class StepsWrite implements Write {
     const begin = (): RedisKeyspace => {
       const keys = keyspaceOf(state);
       if (batch.isDiskFull) keys.scripts.isDiskFull = true;
-      return new RedisKeyspace(keys, permissions, random, leader);
+      const keyspace = new RedisKeyspace(keys, permissions, random, leader);
+      keyspace.clearsLittle = this.#clearsLittle || batch.isDiskFull;
+      return keyspace;
     };
     let run = runSteps(this.#call, begin, state);
-    const { keys, events } = run.keyspace ?? {};
+    const { keys, events, hasCleared = false } = run.keyspace ?? {};
+    this.#hasCleared = hasCleared;
     let draft = keys?.draftOfSteps(batch) ?? new EntryDraft();
     try {
       if (keys?.keepsOldFormats === false) dayClock.reserve(batch);
@@ -220,7 +246,7 @@ class StepsWrite implements Write {
       keepBytes(sessions, draft, slot, call!, keptOf(run));
     }
     if (!draft.isEmpty) batch.add(draft);
-    this.#result = { replies: run.replies, rest: run.rest };
+    this.#result = { replies: run.replies, rest: run.rest, isLargeRead: run.isLargeRead };
   }
 
   #keepFirstStep(): void {
@@ -237,7 +263,8 @@ function keptOf({ replies, changing }: Run): Uint8Array {
   return joinReplies(kept);
 }
 
-function tooManyKeys(): DleError {
-  const message = `a transaction can delete at most ${MAX_CALL_KEYS} short keys: send FLUSHALL alone`;
+function tooManyToClear(): DleError {
+  const message =
+    'the flush passes maxStepKeys, maxStepBytes or stepTimeoutMs, and has changed nothing: send it alone, outside of a transaction or script';
   return new DleError('DLE_LIMIT', message);
 }

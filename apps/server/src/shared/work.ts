@@ -36,6 +36,8 @@ export interface WorkComponents {
  * Between steps, the request can go on in the next turn of the event loop.
  */
 export class Work {
+  /** Called when a step turns out to be long. It may end the step with an error. */
+  whenLong: (() => void) | undefined;
   readonly #components: WorkComponents;
   #done = 0;
   #isStep = false;
@@ -78,6 +80,7 @@ export class Work {
     const { clock, busy, electionTimeoutMs, stepLimits } = this.#components;
     const now = clock.now();
     if (this.#beganAt === undefined) {
+      this.whenLong?.();
       this.#beganAt = now;
       busy.renew();
     }

@@ -26,6 +26,8 @@ export interface WriteQueueComponents {
   readonly busy: Busy;
   readonly raft: RaftNode<LogProposal>;
   readonly state: LatestState;
+  /** Returns the free space on the disk of another member, as far as it is known. */
+  readonly freeBytesAt?: (node: number) => number | undefined;
   /** Whether this leader has applied an entry of its own term. Writes wait until then. */
   readonly isReady: () => boolean;
 }
@@ -241,14 +243,16 @@ export class WriteQueue {
     const { raft, state, busy } = this.#components;
     const settle = (error: DleError | undefined): void => {
       this.#hasGroup = false;
-      busy.end();
       write.settle(error);
+      busy.end();
     };
     this.#hasGroup = true;
     busy.begin();
     busy.renew();
     const isNext = proposal.firstIndex === raft.core.lastIndex + 1;
-    const refusal = isNext ? this.#submit(proposal, settle) : leaderChanged();
+    const refusal = isNext
+      ? (this.#lackOfRoom(proposal) ?? this.#submit(proposal, settle))
+      : leaderChanged();
     if (refusal !== undefined) {
       settle(refusal);
       return;
@@ -256,6 +260,16 @@ export class WriteQueue {
     state.skipTo(raft.core.lastIndex);
     this.#holdUntil(raft.core.lastIndex);
     for (const callback of draft.accepted) callback();
+  }
+
+  /** The pieces would fill the disks of the followers, and could then not be committed. */
+  #lackOfRoom({ bytes }: LogProposal): DleError | undefined {
+    const { raft, freeBytesAt } = this.#components;
+    const { voters = [] } = raft.core.configuration?.configuration ?? {};
+    const short = voters.filter((node) => (freeBytesAt?.(node) ?? bytes) < bytes);
+    if (2 * short.length < voters.length) return undefined;
+    const message = `node ${short.join(' and node ')} cannot store ${bytes} more bytes: delete data and try again`;
+    return new DleError('DLE_DISK_FULL', message, { retryable: true });
   }
 
   /** Returns why the log has refused the entries. Otherwise `settle` is called later. */

@@ -313,13 +313,13 @@ describe('the time of a turn', () => {
     return keys;
   }
 
-  it('ends a transaction of either port that would endanger the leadership', async () => {
-    const keys = await slowValues(8, 2);
+  it('ends a transaction of either port at its limit for time', async () => {
+    const keys = await slowValues(8, 40);
     const many = Array.from({ length: 500 }, (_, at) => keys[at % 8]!);
     const began = node.clock.now();
     const [reply] = await node.redis([`SET k 1; EXISTS ${many.join(' ')}`]);
-    expect(reply).toMatch(/^-ERR DLE_LIMIT .*electionTimeoutMs/);
-    expect(node.clock.now() - began).toBeLessThan(250);
+    expect(reply).toMatch(/^-ERR DLE_LIMIT .*stepTimeoutMs/);
+    expect(node.clock.now() - began).toBeLessThan(10_250);
     const conditions = many.map((key) => ({ type: 'exists', key: toBytes(key) }) as const);
     await expect(node.txn({ if: conditions, do: [put('k', '1')] })).rejects.toThrow(
       'without yielding',

@@ -2,9 +2,7 @@ import { onVirtualTime, world } from '@dle/virtual/testing';
 import type { Redis } from 'ioredis';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { RequestMetrics } from '../../src/metrics/request-metrics.js';
-import * as stepsWrite from '../../src/redis-steps/steps-write.js';
-import type { VirtualCluster } from '../support/virtual-cluster.js';
-import { startRedisCluster } from './redis-cluster.js';
+import { interceptSteps, startRedisCluster } from './redis-cluster.js';
 
 onVirtualTime();
 
@@ -24,13 +22,11 @@ function outcomeOf<T>(reply: Promise<T>): Promise<T | string> {
 }
 
 /** Calls `act` when node 1 has committed the next attempt of a woken waiter, before its reply. */
-function afterNextPop(cluster: VirtualCluster, act: (reply: () => void) => void): void {
-  const { writeParts } = cluster.node(1).internals.consensus!.coordinator;
-  const run = stepsWrite.writeAtLeader;
-  const spy = vi.spyOn(stepsWrite, 'writeAtLeader').mockImplementation((call, parts, settle) => {
-    if (parts !== writeParts || !call.steps[0]!.isWoken) return run(call, parts, settle);
+function afterNextPop(act: (reply: () => void) => void): void {
+  const spy = interceptSteps((call, settle, run) => {
+    if (!call.steps[0]!.isWoken) return run(call, settle);
     spy.mockRestore();
-    run(call, parts, (...result) => act(() => settle(...result)));
+    run(call, (...result) => act(() => settle(...result)));
   });
 }
 
@@ -59,7 +55,7 @@ it.each(['killed', 'cut off'])('a leader is %s between a pop and its reply', asy
   const pops = [connect(2).blpop('q', 0), connect(2).blpop('q', 0)];
   const redis = connect(2);
   await untilBlocked(redis, 2);
-  afterNextPop(cluster, () => (fault === 'killed' ? cluster.killNode(1) : cluster.partition(1)));
+  afterNextPop(() => (fault === 'killed' ? cluster.killNode(1) : cluster.partition(1)));
   await redis.rpush('q', 'a', 'b', 'c');
   expect((await Promise.all(pops)).map((reply) => reply![1]).sort()).toEqual(['a', 'b']);
   expect(await redis.lrange('q', 0, -1)).toEqual(['c']);
@@ -70,7 +66,7 @@ it('an element is put back if its client leaves while the leader is lost with th
   const [leaving, redis] = [connect(2), connect(2)];
   const left = outcomeOf(leaving.blpop('q', 0));
   await untilBlocked(redis, 1);
-  afterNextPop(cluster, () => {
+  afterNextPop(() => {
     leaving.disconnect();
     cluster.killNode(1);
   });
@@ -148,7 +144,7 @@ it.each([1, 2])(
     const pops = [connect(id), connect(id)].map((waiter) => outcomeOf(waiter.blpop('q', 0)));
     await untilBlocked(connect(id), 2);
     const stopped = new Promise<void>((resolve) =>
-      afterNextPop(cluster, (reply) => {
+      afterNextPop((reply) => {
         resolve(cluster.stopNode(id));
         void world.sleep(300).then(reply);
       }),
@@ -169,8 +165,7 @@ it('idle waiters cause no attempts, and a push causes few', { tags: 'long' }, as
     void outcomeOf(connect(2).blpop('q', `own ${at}`, 0)).then((reply) => served.push(`${reply}`));
   }
   await untilBlocked(connect(2), 1_000);
-  const run = vi.spyOn(stepsWrite, 'writeAtLeader');
-  onTestFinished(() => run.mockRestore());
+  const run = interceptSteps();
   await cluster.client.put('other', 'x');
   await world.sleep(15_000);
   expect(run).not.toHaveBeenCalled();

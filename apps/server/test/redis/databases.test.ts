@@ -1,8 +1,7 @@
 import { onVirtualTime, world } from '@dle/virtual/testing';
-import { expect, it, onTestFinished, vi } from 'vitest';
-import * as stepsWrite from '../../src/redis-steps/steps-write.js';
+import { expect, it, vi } from 'vitest';
 import { REDIS_LEVEL } from '../../src/shared/level.js';
-import { startRedisCluster } from './redis-cluster.js';
+import { interceptSteps, startRedisCluster } from './redis-cluster.js';
 
 onVirtualTime();
 
@@ -69,8 +68,7 @@ it('a cluster with older nodes refuses other types and databases, and names the 
   const members = { ...(entry.configuration.members as object), level: REDIS_LEVEL - 1 };
   const older = { ...entry, configuration: { ...entry.configuration, members } };
   vi.spyOn(core, 'configuration', 'get').mockReturnValue(older);
-  const run = vi.spyOn(stepsWrite, 'writeAtLeader');
-  onTestFinished(() => run.mockRestore());
+  const run = interceptSteps();
   const redis = connect(2);
   const pipeline = redis.pipeline().incr('n').rpush('q', 'a').incr('n').llen('q').blpop('q', 0);
   const replies = await pipeline.select(1).incr('n').select(0).get('n').exec();

@@ -1,19 +1,17 @@
 import { DleError } from '@dle/common';
 import { onVirtualTime, world } from '@dle/virtual/testing';
-import { expect, it, vi } from 'vitest';
-import { startRedisCluster } from './redis-cluster.js';
+import { expect, it } from 'vitest';
+import { interceptSteps, startRedisCluster } from './redis-cluster.js';
 
 onVirtualTime();
 
 const lost = () => new DleError('DLE_OUTCOME_UNKNOWN', 'the answer is lost', { effect: 'unknown' });
 
 it.each([1, 2])('node %d retries a write whose answer is lost, and it counts once', async (id) => {
-  const { cluster, connect } = await startRedisCluster(2);
+  const { connect } = await startRedisCluster(2);
   const redis = connect(id);
-  const { coordinator } = cluster.node(1).internals.consensus!;
-  const run = coordinator.run.bind(coordinator);
   let attempts = 0;
-  vi.spyOn(coordinator, 'run').mockImplementation((call, settle) => {
+  interceptSteps((call, settle, run) => {
     run(call, attempts++ % 3 < 2 ? () => settle(lost()) : settle);
   });
   expect(await redis.incr('n')).toBe(1);
@@ -25,7 +23,7 @@ it.each([1, 2])('node %d retries a write whose answer is lost, and it counts onc
 it('a node whose session has ended opens another one', async () => {
   const { cluster, redis } = await startRedisCluster(1);
   const { coordinator } = cluster.node(1).internals.consensus!;
-  const run = vi.spyOn(coordinator, 'run');
+  const run = interceptSteps();
   await redis.incr('n');
   const call = { ...run.mock.calls[0]![0].call! };
   const { store } = cluster.node(1).internals;
@@ -71,10 +69,8 @@ it('writes of many connections share entries, and a watch still sees each value 
   const connections = Array.from({ length: 20 }, () => connect(2));
   await Promise.all(connections.map((redis) => redis.set('own', 0)));
   const { revision: after } = await cluster.client.entry('own');
-  const { coordinator } = cluster.node(1).internals.consensus!;
-  const run = coordinator.run.bind(coordinator);
   let attempts = 0;
-  vi.spyOn(coordinator, 'run').mockImplementation((call, settle) => {
+  interceptSteps((call, settle, run) => {
     run(call, attempts++ % 3 === 0 ? () => settle(lost()) : settle);
   });
   for (let round = 1; round <= 5; round++) {

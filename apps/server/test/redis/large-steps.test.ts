@@ -167,17 +167,16 @@ describe('a step in many pieces', () => {
     expect(keysAt(cluster, 1)).toBe(0);
   });
 
-  it('leaves all or nothing if the disks of the followers fill up on the way', async () => {
+  it('is refused before its first byte if the followers have no room for it', async () => {
     const { cluster, connect } = await startWithTinyPieces({ segmentSize: 64 * 1024 });
     const redis = connect(2);
     await redis.set('session', 'open');
     for (const { vfs } of cluster.disks.slice(1)) vfs.capacityBytes = vfs.usedBytes + 500_000;
-    const t=world.now; console.log(await fill(redis, KEYS, 10_000), world.now-t); for (const id of [1,2,3]) console.log(cluster.logOf(id).map(l=>l.message).slice(0,30).join('\n'));
-    expect(await redis.del('session')).toBe(1);
-    for (const { vfs } of cluster.disks) vfs.capacityBytes = Number.POSITIVE_INFINITY;
-    await world.until('room', () => redis.incr('runs').catch(() => undefined));
-    await cluster.converged();
-    expect([1, 2, 3].map((id) => keysAt(cluster, id))).toEqual([0, 0, 0]);
+    await world.sleep(1_000);
+    const { term } = cluster.node(1).status();
+    expect(await fill(redis, KEYS, 10_000)).toMatch(/^OOM.* node 2 and node 3/);
+    expect(await redis.incr('runs')).toBe(1);
+    expect(cluster.node(1).status()).toMatchObject({ role: 'leader', term });
   });
 });
 
@@ -201,5 +200,97 @@ describe.each([0, 5])('the limits of a step in database %i', (database) => {
     const source = "local v = ('v'):rep(2^20) for _ = 1, 100 do redis.call('SET', 'k', v) end";
     await redis.eval(source, 0);
     expect(await redis.strlen('k')).toBe(2 ** 20);
+  });
+});
+
+describe('a large reply or command', () => {
+  const value = 'v'.repeat(1_000_000);
+  const values = Array.from({ length: 12 }, (_, at) => `${at}${value}`);
+
+  it('passes between a follower and the leader in parts', async () => {
+    const { connect } = await startRedisCluster(2);
+    const redis = connect(2);
+    expect(await redis.rpush('list', ...values)).toBe(values.length);
+    const popped = await redis.lpop('list', values.length);
+    expect(popped!.join() === values.join()).toBe(true);
+  });
+
+  it('says that the command has run if its leader is lost on the way', async () => {
+    const { cluster, connect } = await startRedisCluster(3);
+    const redis = connect(2);
+    await redis.rpush('list', ...values);
+    const popped = redis.lpop('list', values.length).catch((error: Error) => error.message);
+    await world.until('the pop', () => !storeOf(cluster, 1).has('list') || undefined);
+    cluster.killNode(1);
+    expect(await popped).toMatch(/the command has run/);
+    expect(await redis.llen('list')).toBe(0);
+  });
+
+  it('runs a transaction of 80,000 commands', async () => {
+    const { connect } = await startRedisCluster(2);
+    const multi = connect(2).multi();
+    for (let at = 0; at < 80_000; at++) multi.set(`key/${at}`, at);
+    expect((await multi.dbsize().exec())!.at(-1)).toEqual([null, 80_000]);
+  });
+
+  it('flushes at one revision more keys than one entry holds', async () => {
+    const { cluster, redis } = await startRedisCluster(1);
+    await fill(redis, 30_000, 1);
+    const sizes = new Set<number>();
+    const flushed = redis.flushall();
+    await world.until('an empty store', () => {
+      const { keys } = cluster.node(1).internals.consensus!.replica.counts;
+      sizes.add(keys);
+      return keys === 0 || undefined;
+    });
+    expect([await flushed, ...sizes]).toEqual(['OK', 30_002, 0]);
+  });
+});
+
+describe('a large read', () => {
+  const FIELDS = 8_000;
+  const fillHash = (redis: Redis, letter: string): Promise<unknown> =>
+    redis.eval(
+      "local v = ARGV[2]:rep(1000) for at = 1, ARGV[1] do redis.call('HSET', 'hash', at, v) end",
+      0,
+      FIELDS,
+      letter,
+    );
+
+  it.each([
+    ['overwritten', (redis: Redis) => fillHash(redis, 'b')],
+    ['deleted', (redis: Redis) => redis.del('hash')],
+  ])('shows one moment while the hash is %s, and waits for its client', async (_, change) => {
+    const { connect, redis } = await startRedisCluster(2);
+    await fillHash(redis, 'a');
+    const reader = connect(2);
+    await reader.ping();
+    reader.stream.pause();
+    const read = reader.hgetall('hash');
+    await world.sleep(1_000);
+    await change(redis);
+    await world.sleep(5_000);
+    reader.stream.resume();
+    const all = Object.values(await read);
+    expect([all.length, ...new Set(all)]).toEqual([FIELDS, 'a'.repeat(1_000)]);
+  });
+
+  it.each([1, 2])('keeps its place in a pipeline with writes, at node %i', async (id) => {
+    const { connect, redis } = await startRedisCluster(2);
+    await fillHash(redis, 'a');
+    const pipeline = connect(id).pipeline().hset('hash', 'x', 1).hvals('hash').ping();
+    const replies = await pipeline.hset('hash', 'y', 1).hvals('hash').hlen('hash').echo('.').exec();
+    const lengths = replies!.map(([, reply]) => (Array.isArray(reply) ? reply.length : reply));
+    expect(lengths).toEqual([1, FIELDS + 1, 'PONG', 1, FIELDS + 2, FIELDS + 2, '.']);
+  });
+
+  it('is refused to a role that may not read the key', async () => {
+    const adminToken = 'a'.repeat(32);
+    const { cluster, connect, redis } = await startRedisCluster(1, { adminToken });
+    await fillHash(redis, 'a');
+    await using admin = cluster.newClient({ token: adminToken });
+    await admin.access.setRole('own', { read: ['own/'], write: [] });
+    const { token } = await admin.access.createToken({ role: 'own' });
+    await expect(connect(1, token).hgetall('hash')).rejects.toThrow('NOPERM');
   });
 });

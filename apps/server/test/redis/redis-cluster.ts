@@ -2,7 +2,8 @@ import type { Clock } from '@dle/common';
 import { addressOf } from '@dle/virtual';
 import { world } from '@dle/virtual/testing';
 import { AbstractConnector, Redis } from 'ioredis';
-import { onTestFinished } from 'vitest';
+import { type MockInstance, onTestFinished, vi } from 'vitest';
+import * as stepsWrite from '../../src/redis-steps/steps-write.js';
 import type { ClusterOptions } from '../support/virtual-cluster.js';
 import { VirtualCluster } from '../support/virtual-cluster.js';
 
@@ -50,6 +51,20 @@ export function startBusyRedisCluster(size: number): Promise<RedisCluster> {
     };
     return cluster.startNode(id, {}, { clock });
   });
+}
+
+type RunSteps = (call: stepsWrite.StepsCall, settle: stepsWrite.SettleSteps) => void;
+
+/** Passes each call of steps that reaches a leader to `intercept`, until the test ends. */
+export function interceptSteps(
+  intercept = (...[call, settle, run]: [...Parameters<RunSteps>, RunSteps]) => run(call, settle),
+): MockInstance<typeof stepsWrite.writeAtLeader> {
+  const write = stepsWrite.writeAtLeader;
+  const spy = vi.spyOn(stepsWrite, 'writeAtLeader').mockImplementation((call, parts, settle) => {
+    intercept(call, settle, (changed, done) => write(changed, parts, done));
+  });
+  onTestFinished(() => spy.mockRestore());
+  return spy;
 }
 
 function connect(id: number, password?: string): Redis {

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import { DleError } from '@dle/common';
 import { onVirtualTime, world } from '@dle/virtual/testing';
-import { expect, it, vi } from 'vitest';
-import { startBusyRedisCluster, startRedisCluster } from './redis-cluster.js';
+import { expect, it } from 'vitest';
+import { interceptSteps, startBusyRedisCluster, startRedisCluster } from './redis-cluster.js';
 
 onVirtualTime();
 
@@ -43,16 +43,14 @@ it('the writes of a script are one entry, and a script that only reads makes non
 });
 
 it('a script whose answer is lost counts once, and publishes once', async () => {
-  const { cluster, connect } = await startRedisCluster(2);
+  const { connect } = await startRedisCluster(2);
   const [redis, subscriber] = [connect(2), connect(1)];
   const heard: string[] = [];
   subscriber.on('message', (_channel, message) => heard.push(message));
   await subscriber.subscribe('counts');
-  const { coordinator } = cluster.node(1).internals.consensus!;
-  const run = coordinator.run.bind(coordinator);
   const lost = new DleError('DLE_OUTCOME_UNKNOWN', 'the answer is lost', { effect: 'unknown' });
   let attempts = 0;
-  vi.spyOn(coordinator, 'run').mockImplementation((call, settle) => {
+  interceptSteps((call, settle, run) => {
     run(call, attempts++ < 2 ? () => settle(lost) : settle);
   });
   const source = "local n = redis.call('incr', 'n') redis.call('publish', 'counts', n) return n";
@@ -64,10 +62,8 @@ it('a script whose answer is lost counts once, and publishes once', async () => 
 });
 
 it('a follower waits for a long script as long as the election timeout lets it run', async () => {
-  const { cluster, connect } = await startRedisCluster(2, { electionTimeoutMs: 3_000 });
-  const { coordinator } = cluster.node(1).internals.consensus!;
-  const run = coordinator.run.bind(coordinator);
-  const attempts = vi.spyOn(coordinator, 'run').mockImplementation((call, settle) => {
+  const { connect } = await startRedisCluster(2, { electionTimeoutMs: 3_000 });
+  const attempts = interceptSteps((call, settle, run) => {
     void world.sleep(9_000).then(() => run(call, settle));
   });
   expect(await connect(2).eval(COUNT, 1, 'n')).toBe(1);

@@ -1,6 +1,16 @@
 import { type Clock, EMPTY_BYTES } from '@dle/common';
-import type { Backend, Caller, Command, Protocol, Step, TopicKind, Watch } from '../backend.js';
+import type {
+  Backend,
+  Caller,
+  Command,
+  Protocol,
+  ReplyRest,
+  Step,
+  TopicKind,
+  Watch,
+} from '../backend.js';
 import { hasMessages } from '../protocol/messages.js';
+import { withRest } from '../protocol/reply-rest.js';
 import type { CommandKind, ConnectionMemory, PortHost } from './host.js';
 import { Names } from './names.js';
 import { publishAttached } from './publishing.js';
@@ -188,13 +198,22 @@ export class Client implements Subscriber {
     done: (replies: readonly Uint8Array[]) => void,
     isGone?: () => boolean,
   ): void {
+    this.runInSlices(steps, (replies, rest) => done(withRest(replies, rest)), isGone);
+  }
+
+  /** Does the same. With `rest`, the last reply is only the beginning of one. */
+  runInSlices(
+    steps: readonly Step[],
+    done: (replies: readonly Uint8Array[], rest?: ReplyRest) => void,
+    isGone?: () => boolean,
+  ): void {
     const { protocol, caller } = this;
-    this.port.backend.run(steps, { protocol, caller: caller!, isGone }, (replies) => {
+    this.port.backend.run(steps, { protocol, caller: caller!, isGone }, (replies, rest) => {
       for (let at = 0; at < replies.length; at++) {
         for (const watch of steps[at]!.watches) watch.close();
       }
       if (replies.some(hasMessages)) void publishAttached(this.port, replies).then(done);
-      else done(replies);
+      else done(replies, rest);
     });
   }
 

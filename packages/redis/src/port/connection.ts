@@ -1,6 +1,6 @@
 import { DleError, EMPTY_BYTES } from '@dle/common';
 import { pooledBytes } from '@dle/common/internal';
-import type { Command, Step } from '../backend.js';
+import type { Command, ReplyRest, Step } from '../backend.js';
 import { isReadOnly } from '../commands/run-step.js';
 import { errorReply } from '../protocol/errors.js';
 import { errorMessage } from '../protocol/replies.js';
@@ -48,6 +48,8 @@ const MAX_UNSENT_MESSAGES = 32 * 1024 * 1024;
 const MAX_STEPS = 256;
 /** The clock is read after so many bytes of commands, and of replies of the port. */
 const BYTES_BETWEEN_CHECKS = 4_096;
+/** A step that has so much memory may use the second half of the limit, as a first reply may. */
+const LARGE_STEP_BYTES = 128 * 1024 * 1024;
 /** Closing an idle connection with less memory is not worth it, in bytes. */
 const NEGLIGIBLE_BYTES = 4_096;
 
@@ -77,6 +79,8 @@ export class Connection implements HostedConnection, Link {
   #nextMessage: Message | undefined;
   /** A command that runs when all before it are answered. */
   #work: TaskWork | undefined;
+  /** The rest of a reply whose beginning is sent, and the messages that have to wait for its end. */
+  #rest: { readonly slices: ReplyRest; readonly messages: Uint8Array[]; bytes: number } | undefined;
 
   /** Words are views of the received bytes. From these positions on, they keep them in memory. */
   #runFrom = NOWHERE;
@@ -175,11 +179,17 @@ export class Connection implements HostedConnection, Link {
 
   push(message: Uint8Array): void {
     if (!this.#socket.writable) return;
-    const unsent = this.#socket.writableLength;
+    const rest = this.#rest;
+    const unsent = this.#socket.writableLength + (rest?.bytes ?? 0);
     const isBehind = unsent > MAX_UNSENT_BYTES && !this.memory.hasRoom(0, true);
     if (isBehind || unsent > MAX_UNSENT_MESSAGES) {
       const message = `the subscriber reads too slowly: ${unsent} bytes are queued for it`;
       this.fail(new DleError('DLE_OVERLOADED', message));
+      return;
+    }
+    if (rest !== undefined) {
+      rest.messages.push(message);
+      rest.bytes += message.length;
       return;
     }
     this.#output.writeShared(message);
@@ -195,12 +205,18 @@ export class Connection implements HostedConnection, Link {
   hangUp(): void {
     this.client.isLeaving = true;
     this.client.waiter?.interrupt(EMPTY_BYTES);
-    if (!this.#isBusy && this.#work === undefined) this.#socket.end();
+    if (!this.#isBusy && this.#work === undefined && !this.#rest) this.#socket.end();
   }
 
   /** Whether commands were taken from the parser and are not answered yet. */
   get #isRunning(): boolean {
-    return this.#replies.length > 0 || this.#work !== undefined || this.#nextMessage !== undefined;
+    const isAnswering = this.#replies.length > 0 || this.#rest !== undefined;
+    return isAnswering || this.#work !== undefined || this.#nextMessage !== undefined;
+  }
+
+  /** Whether the memory is that of one command or transaction, and not of a pipeline. */
+  get #isReceivingStep(): boolean {
+    return this.#socket.writableLength <= MAX_UNSENT_BYTES || this.client.transaction !== undefined;
   }
 
   /** Backpressure: whether the client reads its replies too slowly. */
@@ -239,12 +255,17 @@ export class Connection implements HostedConnection, Link {
   }
 
   #proceed(now: number): void {
+    if (this.#rest !== undefined) {
+      this.#sendSlice(this.#rest.slices);
+      return;
+    }
     if (this.#replies.length === 0 && this.#work === undefined) this.#collect(now);
     if (this.#messages.length > 0) {
       this.#wait(this.#sendMessages());
     } else if (this.#steps.length > 0) {
       this.#isBusy = true;
-      this.client.run(this.#steps, this.#finish);
+      if (this.client.replyMode === 'on') this.client.runInSlices(this.#steps, this.#finish);
+      else this.client.run(this.#steps, this.#finish);
     } else if (this.#replies.length > 0) {
       this.#send(this.#replies);
     } else if (this.#work !== undefined) {
@@ -290,7 +311,12 @@ export class Connection implements HostedConnection, Link {
   }
 
   #hasRoom(bytes: number, isFirst: boolean): boolean {
-    return this.#count() + bytes <= ALWAYS_ALLOWED_BYTES || this.memory.hasRoom(bytes, isFirst);
+    const used = this.#count();
+    if (used + bytes <= ALWAYS_ALLOWED_BYTES) return true;
+    return this.memory.hasRoom(
+      bytes,
+      isFirst || (used > LARGE_STEP_BYTES && this.#isReceivingStep),
+    );
   }
 
   /** Tells the host how much memory the connection uses, and returns that. */
@@ -318,6 +344,8 @@ export class Connection implements HostedConnection, Link {
   /** Frees what a closed connection has used. The backend keeps commands until it has answered. */
   #release(): void {
     if (this.#isBusy || this.#isPostponed) return;
+    this.#rest?.slices.close();
+    this.#rest = undefined;
     while (this.client.unsubscribeSome()) {
       if (this.host.hasTime(this.host.now())) continue;
       this.#postpone();
@@ -409,27 +437,54 @@ export class Connection implements HostedConnection, Link {
     if (this.#steps.length === 0) this.#send(this.#replies);
   }
 
-  readonly #finish = (results: readonly Uint8Array[]): void => {
+  readonly #finish = (results: readonly Uint8Array[], slices?: ReplyRest): void => {
     const replies = this.#replies;
     const steps = this.#steps;
     let next = 0;
-    for (let at = 0, size = 0; next < results.length; at++) {
+    let at = 0;
+    for (let size = 0; next < results.length; at++) {
       if (replies[at] !== PENDING) continue;
       const reply = results[next]!;
       size += reply.length;
-      const fits = reply.length <= NEGLIGIBLE_BYTES || this.#hasRoom(size, true);
+      const fits =
+        reply.length <= NEGLIGIBLE_BYTES || slices !== undefined || this.#hasRoom(size, true);
       replies[at] = fits ? reply : this.#inPlaceOfReply(steps[next]!);
       next++;
     }
     // The backend may leave steps. They run again when the client has read these replies.
     this.#steps = steps.slice(next);
-    const left = this.#steps.length > 0 ? replies.splice(replies.indexOf(PENDING)) : undefined;
+    let left = this.#steps.length > 0 ? replies.splice(replies.indexOf(PENDING)) : undefined;
+    if (slices !== undefined) {
+      left = [...replies.splice(at), ...(left ?? [])];
+      this.#rest = { slices, messages: [], bytes: 0 };
+    }
     this.#send(replies);
     if (left !== undefined) this.#replies = left;
     this.#isBusy = false;
     if (next === 0) this.#postpone();
     this.#advance();
   };
+
+  /** After the first byte of a reply, only the end of the connection can report an error. */
+  #sendSlice(slices: ReplyRest): void {
+    let slice: Uint8Array | undefined;
+    try {
+      slice = slices.next();
+    } catch (error) {
+      this.fail(DleError.from(error));
+      return;
+    }
+    this.memory.hasMoved = true;
+    if (slice !== undefined) {
+      this.#output.writeAll([slice]);
+      return;
+    }
+    const { messages } = this.#rest!;
+    this.#rest = undefined;
+    slices.close();
+    for (const message of messages) this.#output.writeShared(message);
+    if (this.#replies.length === 0) this.#send([]);
+  }
 
   /** Returns the error for a step that has run, and for whose reply there is no memory. */
   #inPlaceOfReply(step: Step): Uint8Array {
@@ -463,7 +518,7 @@ export class Connection implements HostedConnection, Link {
     this.memory.hasMoved = true;
     this.#output.writeAll(this.client.wanted(replies));
     // Anything that the client still sends is discarded.
-    if (this.client.isLeaving) socket.end(() => socket.destroy());
+    if (this.client.isLeaving && this.#rest === undefined) socket.end(() => socket.destroy());
   }
 }
 

@@ -1,15 +1,14 @@
 import type { Command } from '../backend.js';
 import { errorMessage, QUEUED } from '../protocol/replies.js';
-import { WORD_MEMORY } from '../protocol/request-parser.js';
+import { MAX_COMMAND_BYTES, WORD_MEMORY, WORD_OVERHEAD } from '../protocol/request-parser.js';
 import type { Answer } from './answers.js';
 
-/** All commands of a transaction together, in bytes. */
-const MAX_BYTES = 16 * 1024 * 1024;
-const MAX_WORDS = 500_000;
 /** What a command takes in memory in addition to its words. */
-const OVERHEAD = 256;
+const OVERHEAD = 96;
 
-const TOO_LARGE = errorMessage('ERR the transaction is too large: send fewer commands at once');
+const TOO_LARGE = errorMessage(
+  `ERR the transaction is too large: it can have ${MAX_COMMAND_BYTES} bytes, where each argument counts ${WORD_OVERHEAD} more`,
+);
 
 export interface Queued {
   readonly words: Command;
@@ -46,10 +45,9 @@ export class TransactionQueue {
   }
 
   add(queued: Queued): Uint8Array {
-    this.#size += OVERHEAD;
     this.#words += queued.words.length;
-    for (const word of queued.words) this.#size += word.length;
-    if (this.#size > MAX_BYTES || this.#words > MAX_WORDS) {
+    for (const word of queued.words) this.#size += word.length + WORD_OVERHEAD;
+    if (this.#size > MAX_COMMAND_BYTES) {
       this.break();
       return TOO_LARGE;
     }

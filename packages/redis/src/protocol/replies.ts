@@ -4,8 +4,8 @@ import { copyBytes } from './copy-bytes.js';
 
 /** A run of steps ends when its replies have this size, in bytes. */
 export const MAX_RUN_BYTES: number = 4 * 1024 * 1024;
-/** The longest reply of `MGET` or `EXEC`. With those before it, it fits one message of a leader. */
-export const MAX_REPLY_BYTES: number = 48 * 1024 * 1024;
+/** The longest reply that is made at once. One in slices can have any size. */
+export const MAX_REPLY_BYTES: number = 256 * 1024 * 1024;
 
 export const OK: Uint8Array = Buffer.from('+OK\r\n');
 export const QUEUED: Uint8Array = Buffer.from('+QUEUED\r\n');

@@ -14,12 +14,12 @@ const ZERO = 48;
 const MAX_LINE = 64 * 1024;
 const MAX_WORDS = 2 ** 31 - 1;
 const MAX_WORD_BYTES = 512 * 1024 * 1024;
-/** The words of a command together. */
-const MAX_COMMAND_BYTES = 16 * 1024 * 1024;
+/** The words of a command or transaction: 256 MiB, or a million keys with their values. */
+export const MAX_COMMAND_BYTES: number = 320 * 1024 * 1024;
 /** What a word adds to the size of its command, in addition to its bytes. */
-const WORD_OVERHEAD = 64;
+export const WORD_OVERHEAD = 64;
 /** What a word takes in memory in addition to its bytes. */
-export const WORD_MEMORY = 128;
+export const WORD_MEMORY = 112;
 /** One call reads at most so many words or empty lines. */
 const MAX_WORDS_AT_ONCE = 4_096;
 /** Longer than the name of every command. */

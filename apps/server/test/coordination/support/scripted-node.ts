@@ -286,7 +286,12 @@ export class ScriptedNode {
       return { commands, isTransaction: commands.length > 1, watches: [] };
     });
     const sent: { result?: StepsResult | DleError } = {};
-    const call = { protocol: 2, caller: ANONYMOUS, isRetry: false } as const;
+    const call = {
+      protocol: 2,
+      caller: ANONYMOUS,
+      isRetry: false,
+      countSubscribers: () => 0,
+    } as const;
     writeAtLeader(
       { ...call, call: undefined, from: undefined, steps, ...more },
       this.coordinator.writeParts,

@@ -1,0 +1,83 @@
+import { DleError, EMPTY_BYTES } from '@dle/common';
+import type { Protocol, ReplyRest, Step } from '@dle/redis';
+import { readInSlices } from '@dle/redis/internal';
+import type { ApiParts } from '../api/client-api.js';
+import type { RedisKeyspace } from '../redis-steps/redis-keyspace.js';
+import type { StepsResult } from '../redis-steps/steps-write.js';
+import type { PinnedState } from '../state/pinned-state.js';
+
+/**
+ * A read ends if its client takes nothing for one to two of these times, in milliseconds. Its state
+ * keeps files that compaction has replaced.
+ */
+const IDLE_MS = 300_000;
+
+type Components = Pick<ApiParts, 'clock' | 'responder' | 'toClientError'>;
+
+/** A read of many members. It sees one moment, and goes on only as fast as its client reads. */
+export class SlicedRead implements ReplyRest {
+  readonly #components: Components;
+  readonly #state: PinnedState;
+  readonly #keyspace: RedisKeyspace;
+  readonly #slices: Iterator<Uint8Array>;
+  readonly #first: Uint8Array | undefined;
+  #hasMoved = true;
+  #isClosed = false;
+  #cancelTimer: () => void = () => {};
+
+  /** Reads the keys of the step, and the first slice. `keyspace` shows `state`. */
+  constructor(
+    components: Components,
+    state: PinnedState,
+    keyspace: RedisKeyspace,
+    { step, protocol }: { readonly step: Step; readonly protocol: Protocol },
+  ) {
+    this.#components = components;
+    this.#state = state;
+    this.#keyspace = keyspace;
+    this.#slices = readInSlices(step, keyspace, protocol)!;
+    this.#first = this.#read();
+  }
+
+  /** Resolves with the first bytes of the reply. Until then, an error can take its place. */
+  async begin(): Promise<StepsResult> {
+    await this.#state.prepare();
+    let first = this.#first;
+    while (first?.length === 0) {
+      await new Promise<void>((resolve) => this.#components.responder.inTurn(resolve));
+      first = this.#read();
+    }
+    this.#review();
+    return { replies: [first ?? EMPTY_BYTES], slices: this };
+  }
+
+  next(): Uint8Array | undefined {
+    if (this.#isClosed) {
+      throw new DleError('DLE_TIMEOUT', `the client has not read its reply for ${IDLE_MS} ms`);
+    }
+    this.#hasMoved = true;
+    try {
+      return this.#read();
+    } catch (thrown) {
+      throw this.#components.toClientError(thrown);
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#cancelTimer();
+    this.#state.close();
+  }
+
+  #read(): Uint8Array | undefined {
+    this.#keyspace.keys.beginStep();
+    const { done, value } = this.#slices.next();
+    return done ? undefined : value;
+  }
+
+  #review(): void {
+    if (!this.#hasMoved) this.close();
+    else this.#cancelTimer = this.#components.clock.setTimer(() => this.#review(), IDLE_MS);
+    this.#hasMoved = false;
+  }
+}

@@ -1,0 +1,49 @@
+import type { LogStore, Snapshot, StoredValue } from '@dle/storage';
+import { AppliedState } from './applied-state.js';
+import type { AppliedCounts } from './latest-state.js';
+
+/** The keys of the applied state as they are now, for a read that takes many turns. */
+export class PinnedState extends AppliedState {
+  readonly #store: LogStore;
+  readonly #snapshot: Snapshot;
+  readonly #mayHaveLifetimes: boolean;
+
+  /** @throws DleError `DLE_CLOSED` */
+  constructor(store: LogStore, counts: AppliedCounts) {
+    super(store, counts);
+    this.#store = store;
+    this.#snapshot = store.snapshot();
+    this.#mayHaveLifetimes = counts.mayHaveLifetimes;
+  }
+
+  override get mayHaveLifetimes(): boolean {
+    return this.#mayHaveLifetimes;
+  }
+
+  /** The key index is much faster than the snapshot, and most records have not changed. */
+  override read(key: Uint8Array): StoredValue | undefined {
+    const store = this.#store;
+    const snapshot = this.#snapshot;
+    const found = store.getEntry(key);
+    if ((found?.index ?? store.appliedIndex) <= snapshot.index) return found;
+    const entries = store.entries({ gte: key, lte: key, snapshot });
+    try {
+      return entries.nextvSync(1)[0];
+    } finally {
+      void entries.close();
+    }
+  }
+
+  override view(key: Uint8Array): Uint8Array | undefined {
+    return this.read(key)?.value;
+  }
+
+  /** Lets the store sort its newest keys in slices. The first read would do it in one piece. */
+  async prepare(): Promise<void> {
+    await this.#store.keys({ limit: 1, snapshot: this.#snapshot }).all();
+  }
+
+  close(): void {
+    this.#snapshot.close();
+  }
+}

@@ -1,0 +1,26 @@
+import { concatBytes, DleError } from '@dle/common';
+import type { ReplyRest } from '../backend.js';
+import { errorReply } from './errors.js';
+import { checkReplyLength } from './reply-list.js';
+
+/** Returns the replies of a run with the whole last one, for a caller that cannot take it in slices. */
+export function withRest(
+  replies: readonly Uint8Array[],
+  rest: ReplyRest | undefined,
+): readonly Uint8Array[] {
+  if (rest === undefined) return replies;
+  const slices = replies.slice(-1);
+  try {
+    let length = slices[0]!.length;
+    for (let slice = rest.next(); slice !== undefined; slice = rest.next()) {
+      length += slice.length;
+      checkReplyLength(length);
+      slices.push(slice);
+    }
+    return replies.with(-1, concatBytes(slices));
+  } catch (thrown) {
+    return replies.with(-1, errorReply(DleError.from(thrown)));
+  } finally {
+    rest.close();
+  }
+}
