@@ -9,7 +9,7 @@ import { decodeWords, encodeWords } from './steps.js';
 /** No reply begins with this byte. The length of the messages follows, in four bytes. */
 const MARK = 0;
 const HEADER_BYTES = 5;
-const MAX_BYTES = 4 * 1024 * 1024;
+const MAX_BYTES = 64 * 1024 * 1024;
 /** A message takes about so much memory and time beside its bytes. */
 const MESSAGE_BYTES = 64;
 const SHARDED = Buffer.from('s');
