@@ -36,6 +36,7 @@ const INNER_ENTRIES = {
   'embedded-server': 'dist/modules/embedded-server.js',
   lua: `${PACKAGES}/lua/dist/index.js`,
   'background-worker': `${PACKAGES}/storage/dist/compaction/background-worker.js`,
+  'beat-worker': '../server/dist/peers/beats/beat-worker.js',
   'lock-watchdog': `${PACKAGES}/client/dist/cli/lock-watchdog.js`,
 };
 /**
@@ -56,7 +57,10 @@ const GROUPS = Object.entries({
   client: /\/packages\/(?:net|protocol|client)\/dist\/(?!cli\/)/,
   storage: /\/packages\/storage\/dist\/(?!cli\/|compaction\/background-worker)/,
   'cli-kit': /\/packages\/cli-kit\/dist\//,
-  server: /\/(?:packages\/(?:raft|redis|console)|apps\/server)\/dist\/(?!cli\/|main\.js)/,
+  // What the thread for beats loads must not bring the whole server with it.
+  beats: /\/apps\/server\/dist\/peers\/beats\/(?:beat-requests|message-port)\.js/,
+  server:
+    /\/(?:packages\/(?:raft|redis|console)|apps\/server)\/dist\/(?!cli\/|main\.js|peers\/beats\/beat(?:er|-worker))/,
 }).map(([name, pattern], place, all) => ({
   name,
   test: (/** @type {string} */ path) => pattern.test(path.replaceAll('\\', '/')),

@@ -60,7 +60,7 @@ const FIELDS: Readonly<Record<MappedOp, ReadonlySet<string>>> = {
   read: new Set(['op', 'level', 'forwarded', 'caller']),
   lock: new Set(['op', 'forwarded', 'caller']),
   locks: new Set(['op', 'forwarded', 'caller']),
-  keepAlive: new Set(['op', 'forwarded', 'caller']),
+  keepAlive: new Set(['op', 'ifBusy', 'forwarded', 'caller']),
   access: new Set(['op', 'change', 'forwarded', 'caller']),
   finishUpgrade: new Set(['op', 'forwarded', 'caller']),
   range: new Set(['op', 'cursor', 'maxBytes', 'level', 'limit', 'reverse', 'keysOnly']),
@@ -133,7 +133,12 @@ export function parseRequest(control: unknown, raw: Uint8Array): ClientRequest {
       return { op, range: parseBounds(raw), ...readForwarding(fields) };
     case 'keepAlive':
       if (raw.length !== SESSION_ID_BYTES) throw badRequest('the id of a session is invalid');
-      return { op, session: raw, ...readForwarding(fields) };
+      return {
+        op,
+        session: raw,
+        ...(fields.optionalFlag('ifBusy') && { ifBusy: true }),
+        ...readForwarding(fields),
+      };
     case 'time':
     case 'finishUpgrade':
       return { op, ...readForwarding(fields) };

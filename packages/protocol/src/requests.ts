@@ -99,7 +99,7 @@ function envelopeOf(request: Exclude<LeaderRequest, PutRequest>): Envelope {
     case 'locks':
       return locksRequest(request.range);
     case 'keepAlive':
-      return keepAliveRequest(request.session);
+      return keepAliveRequest(request.session, request.ifBusy);
     case 'finishUpgrade':
       return finishUpgradeRequest();
     case 'access':

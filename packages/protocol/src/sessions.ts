@@ -13,6 +13,8 @@ export interface KeepAliveRequest extends Forwardable {
   readonly op: 'keepAlive';
   /** Id of the session. */
   readonly session: Uint8Array;
+  /** The node refuses the request unless its leader is busy. */
+  readonly ifBusy?: true;
 }
 
 /**
@@ -44,8 +46,8 @@ export interface LockResult extends LeaderHint {
   readonly token?: number | undefined;
 }
 
-export function keepAliveRequest(session: Uint8Array): Envelope {
-  return { control: { op: 'keepAlive' }, raw: [session] };
+export function keepAliveRequest(session: Uint8Array, ifBusy = false): Envelope {
+  return { control: { op: 'keepAlive', ...(ifBusy && { ifBusy }) }, raw: [session] };
 }
 
 export function lockRequest({ call, key, value, holder }: LockCall): Envelope {

@@ -43,6 +43,8 @@ export interface MemberStatus {
   readonly caughtUp?: boolean | undefined;
   /** Whether the node that was asked is connected to the member. */
   readonly reachable?: boolean | undefined;
+  /** Whether the member has just said that a long Redis command or script blocks it. */
+  readonly busy?: boolean | undefined;
   /** The highest level that the member supports. Undefined while it is not reachable. */
   readonly level?: number | undefined;
   /** The version that the member has last reported. Members of version 0.1.0 report none. */
@@ -227,6 +229,7 @@ function readMember(fields: FieldReader): MemberStatus {
     lag: fields.optionalInteger('lag'),
     caughtUp: fields.optionalFlag('caughtUp'),
     reachable: fields.optionalFlag('reachable'),
+    busy: fields.optionalFlag('busy'),
     level: fields.optionalInteger('level'),
     version: fields.optionalText('version'),
   };

@@ -36,6 +36,7 @@ export type {
   VoteResponse,
 } from './core/types.js';
 export type {
+  BusyTime,
   LogPort,
   Proposal,
   RaftNodeComponents,

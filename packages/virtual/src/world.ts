@@ -41,6 +41,15 @@ export interface VirtualProcess {
   /** As SIGSTOP. Without a duration, it lasts until `resume`. */
   pause(forMs?: number): void;
   resume(): void;
+  /** As a long computation: the main thread handles no event for `forMs`, and other threads do. */
+  block(forMs: number): void;
+  /** Starts another thread. It is killed and paused with the process. */
+  thread(): VirtualThread;
+}
+
+export interface VirtualThread {
+  readonly components: VirtualProcess['components'];
+  end(): void;
 }
 
 type Missing = undefined | false;
@@ -99,16 +108,24 @@ export class World {
   process(host: number = this.#freeHost++): VirtualProcess {
     const life = this.#newLife();
     const random = new SeededRandom(this.#dice.random.nextUint32());
-    const sockets: Sockets = {
-      ...this.network.socketsOf(life, host),
+    const socketsOf = (thread: Life): Sockets => ({
+      ...this.network.socketsOf(thread, host),
       addressesOf: async (name) => this.names.get(name) ?? [name],
+    });
+    const end = (thread: Life): void => {
+      thread.end();
+      this.network.processEnded(thread);
     };
     return {
       host,
-      components: { clock: life.clock, random, sockets },
-      kill: () => {
-        life.end();
-        this.network.processEnded(life);
+      components: { clock: life.clock, random, sockets: socketsOf(life) },
+      kill: () => end(life),
+      block: (forMs) => life.block(forMs),
+      thread: () => {
+        const thread = life.thread();
+        const own = new SeededRandom(random.nextUint32());
+        const components = { clock: thread.clock, random: own, sockets: socketsOf(thread) };
+        return { components, end: () => end(thread) };
       },
       pause: (forMs = Number.POSITIVE_INFINITY) => {
         life.pausedUntil = this.now + forMs;

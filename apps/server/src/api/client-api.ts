@@ -1,4 +1,5 @@
 import { type Clock, DleError, EMPTY_BYTES, type Random } from '@dle/common';
+import { sleep } from '@dle/common/internal';
 import { type Answer, type Control, DeferredAnswer, type FairTurns, type Rpc } from '@dle/net';
 import {
   type ClientRequest,
@@ -15,6 +16,7 @@ import {
   type QuestionRequest,
   readLock,
   readTransactions,
+  type StatusRequest,
   transferResult,
   type WaitRequest,
 } from '@dle/protocol';
@@ -28,6 +30,7 @@ import type { Busy } from '../shared/busy.js';
 import { unavailable } from '../shared/errors.js';
 import { PutEntries } from '../state/put-entries.js';
 import { LargeWrites } from '../waiting/large-writes.js';
+import { renewAtBusyLeader, STATUS_DELAY_MS } from './busy-leader.js';
 import { changeAccess } from './change-access.js';
 import { LEASE, MemberLeases } from './forward-leases.js';
 import {
@@ -64,6 +67,10 @@ export interface ClientApiComponents {
   readonly random: Random;
   readonly turns: FairTurns;
   readonly busy: Busy;
+  /** See `PatientClock`. */
+  readonly patientClock: Clock;
+  /** Whether another node leads, and a step blocks it. */
+  readonly isLeaderBusy: () => boolean;
   readonly electionTimeoutMs: number;
   readonly stepTimeoutMs: number;
   readonly metrics: RequestMetrics;
@@ -234,6 +241,10 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
           listHeldLocks(consensus, request, caller),
         );
       case 'keepAlive':
+        if (this.#components.isLeaderBusy() && !request.forwarded) {
+          return renewAtBusyLeader(this.#consensus(), request, caller);
+        }
+        if (request.ifBusy) throw unavailable('the leader is not busy; ask it');
         return this.#coordinate(request, caller, (consensus) =>
           this.#keepAlive(consensus, request, caller),
         );
@@ -272,7 +283,7 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
           this.#transfer(consensus, request.target),
         );
       case 'status':
-        return this.#reads.status(request, caller);
+        return this.#status(request, rpc, caller);
       case 'usage':
         caller.authorize(this.#components.replica().state, request);
         return { control: this.#components.usage() };
@@ -286,6 +297,12 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
       case 'release':
         return this.#pagedReads.release(request);
     }
+  }
+
+  async #status(request: StatusRequest, { hello }: Rpc, caller: Caller): Promise<Answer> {
+    const { clock, isLeaderBusy } = this.#components;
+    if (isLeaderBusy() && hello.level === undefined) await sleep(clock, STATUS_DELAY_MS);
+    return this.#reads.status(request, caller);
   }
 
   /** Serves a request of an administrator at the leader. */

@@ -60,9 +60,9 @@ export class ForwardedRequests {
   #isCheckScheduled = false;
 
   constructor(components: { readonly clock: Clock; readonly random: Random } & WaitSettings) {
-    const { forwardMs, maxBusyMs, leaseMs } = waitsOf(components);
+    const { forwardMs, leaseMs } = waitsOf(components);
     this.#clock = components.clock;
-    this.#timeoutMs = forwardMs + maxBusyMs;
+    this.#timeoutMs = forwardMs;
     this.#leaseParts = { clock: components.clock, random: components.random, leaseMs };
   }
 

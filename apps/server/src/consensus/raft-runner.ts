@@ -11,7 +11,9 @@ import type { Busy } from '../shared/busy.js';
 import { unavailable } from '../shared/errors.js';
 import { levelOf } from '../shared/level.js';
 import type { Member } from '../shared/member.js';
+import type { PatientClock } from '../shared/patient-clock.js';
 import type { StepLimits } from '../shared/step-limits.js';
+import type { Waits } from '../shared/waits.js';
 import type { SnapshotSender } from '../snapshots/snapshot-sender.js';
 import { LongPolls } from '../waiting/long-polls.js';
 import { Watches } from '../watches/watches.js';
@@ -62,6 +64,8 @@ export interface RaftRunnerComponents extends IdentifyComponents {
   readonly snapshots: SnapshotSender;
   readonly turns: FairTurns;
   readonly busy: Busy;
+  readonly patientClock: PatientClock;
+  readonly waits: Waits;
 }
 
 export interface RaftRunnerOptions {
@@ -109,7 +113,7 @@ export class RaftRunner {
   /** Starts Raft on the replica. Rejects if its log cannot be recovered. */
   async start(): Promise<void> {
     const replica = this.#replica;
-    const { transport, clock, random, logger, turns, busy } = this.#components;
+    const { transport, clock, random, logger, turns, busy, patientClock } = this.#components;
     const snapshots = this.#components.snapshots.portOf(replica);
     const { self, electionTimeoutMs, heartbeatIntervalMs, core, entered } = this.#options;
     const raft = await RaftNode.start(
@@ -121,6 +125,7 @@ export class RaftRunner {
         clock,
         random,
         logger,
+        busyTime: patientClock,
       },
       {
         ...DEFAULT_RAFT_CONFIG,
@@ -152,6 +157,9 @@ export class RaftRunner {
       {
         ...parts,
         freeBytesAt,
+        patientClock,
+        waits: this.#components.waits,
+        mirror: transport.beats,
         random,
         raft,
         counts,

@@ -1,4 +1,4 @@
-import { DleError, type Random } from '@dle/common';
+import { type Clock, DleError, type Random } from '@dle/common';
 import {
   type DelRequest,
   type EventFlagsRequest,
@@ -17,6 +17,8 @@ import type { Caller } from '../access/access.js';
 import { AccessWrite, type AccessWriteOptions } from '../access/access-write.js';
 import { unavailable, upgradeNotFinished } from '../shared/errors.js';
 import { ACCESS_LEVEL, COORDINATION_LEVEL, levelOf, REDIS_LEVEL } from '../shared/level.js';
+import type { SessionMirror } from '../shared/session-mirror.js';
+import type { Waits } from '../shared/waits.js';
 import type { WorkComponents } from '../shared/work.js';
 import { AppliedState } from '../state/applied-state.js';
 import { type Batch, EntryDraft, type Settle, type Write } from '../state/batch.js';
@@ -63,12 +65,14 @@ import { type WaitingCall, WaitingTransactions } from './waiting-transactions.js
 
 /** Interval at which the leader looks for expired keys and sessions, in milliseconds. */
 const REVIEW_MS = 500;
-/** A waiting write fails if the leader cannot commit anything for this time, in milliseconds. */
-const COMMIT_TIMEOUT_MS = 5_000;
 
 export interface CoordinatorComponents extends WorkComponents {
   readonly random: Random;
   readonly counts: KeyCounts;
+  /** See `PatientClock`. */
+  readonly patientClock: Clock;
+  readonly waits: Pick<Waits, 'commitMs'>;
+  readonly mirror: SessionMirror;
   readonly polls: LongPolls;
   readonly raft: RaftNode<LogProposal>;
   readonly store: LogStore;
@@ -363,10 +367,10 @@ export class Coordinator {
   }
 
   #review(): void {
-    const { clock } = this.#components;
+    const { clock, patientClock } = this.#components;
     this.#cancelReview = clock.setTimer(() => this.#review(), REVIEW_MS);
     try {
-      this.#writes.expire(clock.now() - COMMIT_TIMEOUT_MS);
+      this.#writes.expire(patientClock.now() - this.#components.waits.commitMs);
       if (!this.isEnabled) return;
       if (this.#isReady()) this.#runLeaderTasks(this.#leadership!.signal);
       else this.clock.update();

@@ -61,7 +61,8 @@ export class Locks {
     isLeadersOnly: true,
     expire: (waiter) => {
       if (waiter.settle === undefined) this.#remove(waiter);
-      waiter.until += ABANDONED_AFTER_MS;
+      // From now on, because a step may have delayed this answer.
+      waiter.until = this.#components.clock.now() + ABANDONED_AFTER_MS;
       answer(waiter);
     },
     fail: (waiter, error) => {

@@ -4,6 +4,7 @@ import { MAX_CALL_BYTES, MAX_CALL_KEYS } from '@dle/protocol';
 import type { LogStore } from '@dle/storage';
 import { recordBytes } from '@dle/storage/internal';
 import { unavailable } from '../shared/errors.js';
+import type { SessionMirror } from '../shared/session-mirror.js';
 import {
   decodeNumber,
   lifetimeKey,
@@ -18,7 +19,8 @@ import {
 const MAX_SESSIONS = 10_000;
 /** Maximum number of slots of all sessions together. Each slot has a record in the store. */
 const MAX_SLOTS = 100_000;
-/** Maximum step of the session clock in milliseconds, so that a pause ends no session. */
+/** Maximum step of the session clock in milliseconds, so that a pause or a long step ends no
+ * session. Steady long steps still end that of a dead client. */
 const MAX_ADVANCE_MS = 1_000;
 
 const UNKNOWN_END: number = Number.POSITIVE_INFINITY;
@@ -28,6 +30,7 @@ interface LiveSession {
   readonly id: Uint8Array;
   /** By the session clock. `UNKNOWN_END` until the record of the session has been read. */
   endsAt: number;
+  ttlMs: number;
   slots: number;
   /** Number of keys that the session owns, and the bytes of the records that delete them. */
   keys: number;
@@ -41,6 +44,7 @@ interface LiveSession {
 export class Sessions {
   readonly #clock: Clock;
   readonly #store: LogStore;
+  readonly #mirror: SessionMirror;
   /** Factor by which the clocks of client and leader may differ in speed. */
   readonly #margin: number;
   readonly #live = new Map<string, LiveSession>();
@@ -54,11 +58,12 @@ export class Sessions {
   #hasLoadFailed = false;
 
   constructor(
-    components: { readonly clock: Clock; readonly store: LogStore },
+    components: { readonly clock: Clock; readonly store: LogStore; readonly mirror: SessionMirror },
     maxDriftPercent: number,
   ) {
     this.#clock = components.clock;
     this.#store = components.store;
+    this.#mirror = components.mirror;
     this.#margin = 100 / (100 - maxDriftPercent);
   }
 
@@ -102,6 +107,7 @@ export class Sessions {
   /** To be called when this node stops leading. */
   clear(): void {
     this.#live.clear();
+    this.#mirror.clear();
     this.#endedWhileLoading.clear();
     this.#slots = 0;
     this.#isLoaded = false;
@@ -113,16 +119,17 @@ export class Sessions {
     const text = latin1(id);
     if (this.#endedWhileLoading.has(text)) return;
     const endsAt = this.#time + ttlMs * this.#margin;
-    const session = this.#live.get(text);
-    if (session === undefined) this.#add(id, endsAt);
-    else
-      session.endsAt = session.endsAt === UNKNOWN_END ? endsAt : Math.max(session.endsAt, endsAt);
+    const session = this.#live.get(text) ?? this.#add(id);
+    session.ttlMs = ttlMs;
+    session.endsAt = session.endsAt === UNKNOWN_END ? endsAt : Math.max(session.endsAt, endsAt);
+    this.#mirror.add(text);
   }
 
   ended(id: Uint8Array): void {
     const text = latin1(id);
     this.#slots -= this.#live.get(text)?.slots ?? 0;
     this.#live.delete(text);
+    this.#mirror.delete(text);
     if (!this.#isLoaded) this.#endedWhileLoading.add(text);
   }
 
@@ -175,18 +182,34 @@ export class Sessions {
     );
   }
 
+  /** If the session is overdue, the thread for beats renews it no more. */
   isOverdue(id: Uint8Array): boolean {
-    const session = this.#live.get(latin1(id));
-    return session !== undefined && session.endsAt <= this.#now;
+    const text = latin1(id);
+    const session = this.#live.get(text);
+    if (session === undefined || session.endsAt > this.#now) return false;
+    // In this order, no renewal is missed: see `Beater`.
+    this.#mirror.delete(text);
+    this.#takeRenewals();
+    return session.endsAt <= this.#now;
   }
 
   /** Advances the session clock and returns the sessions whose time to live is over. */
   advance(): Uint8Array[] {
     this.#now = this.#time;
     this.#advancedAt = this.#clock.now();
+    this.#takeRenewals();
     const overdue: Uint8Array[] = [];
     for (const { id, endsAt } of this.#live.values()) if (endsAt <= this.#now) overdue.push(id);
     return overdue;
+  }
+
+  /** Counts the keep-alives that have arrived while this node was busy. */
+  #takeRenewals(): void {
+    for (const text of this.#mirror.takeRenewed()) {
+      const session = this.#live.get(text);
+      if (session?.endsAt === UNKNOWN_END || session === undefined) continue;
+      this.opened(session.id, session.ttlMs);
+    }
   }
 
   /** The current time of the session clock. */
@@ -206,11 +229,11 @@ export class Sessions {
     const text = latin1(id);
     const known = this.#live.get(text);
     if (known !== undefined || this.#isLoaded || this.#endedWhileLoading.has(text)) return known;
-    return this.#add(id, UNKNOWN_END);
+    return this.#add(id);
   }
 
-  #add(id: Uint8Array, endsAt: number): LiveSession {
-    const session = { id: id.slice(), endsAt, ...NO_USAGE };
+  #add(id: Uint8Array): LiveSession {
+    const session = { id: id.slice(), endsAt: UNKNOWN_END, ttlMs: 0, ...NO_USAGE };
     this.#live.set(latin1(id), session);
     return session;
   }

@@ -11,6 +11,8 @@ export interface HealthView {
   /** Why the node does not serve all requests. */
   readonly reason: string | undefined;
   readonly isStopping: boolean;
+  /** Whether another node leads, and a step blocks it. */
+  readonly isLeaderBusy: boolean;
 }
 
 /** Why a check has failed. Undefined if it has succeeded. */
@@ -27,8 +29,8 @@ export class Health {
   #hasCaughtUp = false;
   #pendingCheck: Promise<Problem> | undefined;
 
-  constructor(components: { readonly clock: Clock }, view: HealthView) {
-    this.#clock = components.clock;
+  constructor(components: { readonly patientClock: Clock }, view: HealthView) {
+    this.#clock = components.patientClock;
     this.#view = view;
   }
 
@@ -48,6 +50,8 @@ export class Health {
 
   /** Checks whether a majority answers and the leader accepts writes. */
   async writable(): Promise<Problem> {
+    // Writes wait for a step and do not fail. A check that waited too would time out at its caller.
+    if (this.#view.isLeaderBusy) return this.#localProblem();
     const problem = this.#localProblem() ?? (await this.catchUp());
     if (problem !== undefined) return problem;
     const { raft } = this.#view.running ?? {};

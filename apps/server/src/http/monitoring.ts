@@ -9,6 +9,7 @@ import type { IdentifyComponents } from '../peers/identify.js';
 import type { Peer } from '../peers/peer.js';
 import type { Replica } from '../replica/replica.js';
 import { isLoopback } from '../security/hosts.js';
+import type { PatientClock } from '../shared/patient-clock.js';
 import { bearerIn, isPrivate, NEEDS_TLS } from './channel.js';
 import { Console, type ConsoleOptions } from './console.js';
 import { Health, type HealthView } from './health.js';
@@ -29,6 +30,7 @@ const PATHS = ['/livez', '/readyz', '/writez', '/metrics', '/status'];
 export interface MonitoringComponents extends IdentifyComponents, HttpPortComponents {
   readonly metrics: NodeMetrics;
   readonly access: Access;
+  readonly patientClock: PatientClock;
 }
 
 /** The parts of a node that monitoring reads. */

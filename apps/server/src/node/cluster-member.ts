@@ -14,6 +14,7 @@ import type { OpenedReplica } from '../data/open-replica.js';
 import { membershipOf } from '../membership/membership.js';
 import type { Roster } from '../membership/roster.js';
 import type { NodeMetrics } from '../metrics/node-metrics.js';
+import type { CoreView } from '../peers/beats/beats.js';
 import type { NodeInfo } from '../peers/identify.js';
 import type { Peer } from '../peers/peer.js';
 import { PeerTransport } from '../peers/peer-transport.js';
@@ -22,9 +23,12 @@ import { RepairPermits } from '../repair/repair-permits.js';
 import { Repairs } from '../repair/repairs.js';
 import { ReplicaReopener } from '../repair/replica-reopener.js';
 import type { Replica } from '../replica/replica.js';
-import type { Busy } from '../shared/busy.js';
+import type { MemberTls } from '../security/credentials.js';
+import type { BusySections } from '../shared/busy.js';
 import { unavailable } from '../shared/errors.js';
 import type { Member } from '../shared/member.js';
+import type { PatientClock } from '../shared/patient-clock.js';
+import type { Waits } from '../shared/waits.js';
 import { type DiskShortage, SnapshotReceiver } from '../snapshots/snapshot-receiver.js';
 import { SnapshotSender } from '../snapshots/snapshot-sender.js';
 import type { NodeComponents, ResolvedOptions } from './options.js';
@@ -36,7 +40,11 @@ export interface ClusterMemberComponents extends NodeComponents {
   readonly vfs: Vfs;
   readonly metrics: NodeMetrics;
   readonly turns: FairTurns;
-  readonly busy: Busy;
+  readonly busy: BusySections;
+  readonly patientClock: PatientClock;
+  readonly waits: Waits;
+  /** See `BeatsComponents`. */
+  readonly tls: () => MemberTls | undefined;
   /** The members that this node knows. */
   readonly roster: Roster;
   /** Opens the replica in the data directory. */
@@ -93,18 +101,27 @@ export class ClusterMember {
       instance: self.instance,
       cluster,
     });
-    this.transport = new PeerTransport(components, {
-      self,
-      cluster,
-      hints: node.peers,
-      // Long enough for a busy machine. A node that is down usually refuses at once.
-      connectTimeoutMs: 2 * electionTimeoutMs,
-      removalNoticeMs: REMOVAL_NOTICE_TIMEOUTS * electionTimeoutMs,
-      nodeInfo: options.nodeInfo,
-      level: () => roster.level(this.commit),
-      replaced: () => roster.replaced,
-      refused: options.refused,
-    });
+    const core = (): CoreView | undefined => {
+      const raft = this.consensus?.raft;
+      return raft?.stopped === undefined ? raft?.core : undefined;
+    };
+    this.transport = new PeerTransport(
+      { ...components, core },
+      {
+        waits: components.waits,
+        hasRedisPort: node.redisPort !== undefined,
+        self,
+        cluster,
+        hints: node.peers,
+        // Long enough for a busy machine. A node that is down usually refuses at once.
+        connectTimeoutMs: 2 * electionTimeoutMs,
+        removalNoticeMs: REMOVAL_NOTICE_TIMEOUTS * electionTimeoutMs,
+        nodeInfo: options.nodeInfo,
+        level: () => roster.level(this.commit),
+        replaced: () => roster.replaced,
+        refused: options.refused,
+      },
+    );
     this.transport.onProbed((peer) => this.#setClockBy(peer));
     this.sender = new SnapshotSender(
       {
@@ -250,6 +267,7 @@ export class ClusterMember {
     // that was never committed. The roster must forget it before anything asks what is committed.
     const core = this.consensus?.raft.core;
     if (core !== undefined) roster.update(core.configuration, core.commit);
+    this.transport.beats.review();
     this.#options.entered(state);
     switch (state.name) {
       case 'following':

@@ -18,11 +18,14 @@ import { waitForReadIndex } from '../consensus/read-index.js';
 import { identityConflict } from '../membership/identity-conflicts.js';
 import { replacement } from '../membership/membership.js';
 import { answerIdentify, CLOCK, callerIn, FORMING_LANE, type NodeInfo } from '../peers/identify.js';
-import { SNAPSHOT_LANE } from '../peers/peer.js';
+import { BEAT_LANE, SNAPSHOT_LANE } from '../peers/peer.js';
 import { REPAIR_PERMIT } from '../repair/repair-permits.js';
 import type { Credentials } from '../security/credentials.js';
 import { outdated } from '../shared/level.js';
 import type { NodeState } from './node-state.js';
+
+/** So many addresses of other members are in a welcome, which has to be small. */
+const MAX_OTHERS = 4;
 
 export interface NodeAcceptorComponents {
   readonly node: NodeState;
@@ -60,7 +63,24 @@ export class NodeAcceptor implements Acceptor {
     const protocol = commonProtocol(hello.protocol);
     const { id, instance } = self;
     const welcome = { protocol, node: id, instance, level: NEWEST_LEVEL };
-    return cluster === undefined ? welcome : { ...welcome, cluster };
+    if (cluster === undefined) return welcome;
+    const others = hello.role === 'client' ? this.#othersFor(hello) : [];
+    return { ...welcome, cluster, ...(others.length > 0 && { others }) };
+  }
+
+  /** Returns whom a client can ask while this node is busy. Like the status, that needs a token. */
+  #othersFor({ level, token }: Hello): readonly string[] {
+    const { node, access } = this.#components;
+    if (level === undefined || node.parts.member?.transport.beats.isNeeded !== true) return [];
+    try {
+      const { hash } = access.callerWith(token);
+      if (access.isOn && !access.knows(hash, node.completeReplica.state)) return [];
+    } catch {
+      // The tokens cannot be read at the moment.
+      return [];
+    }
+    const others = node.roster.members.filter(({ id }) => id !== node.self.id);
+    return others.slice(0, MAX_OTHERS).map(({ address }) => address);
   }
 
   accepted(rpc: Rpc): RpcHandler {
@@ -79,14 +99,22 @@ export class NodeAcceptor implements Acceptor {
       return { closed: (_, reason) => formation.removeCaller(rpc, reason) };
     }
     this.#members.add(rpc);
-    const left = (): void => void this.#members.delete(rpc);
+    member?.transport.addInbound(rpc);
+    const left = (): void => {
+      this.#members.delete(rpc);
+      member?.transport.removeInbound(rpc);
+    };
     if (lane === SNAPSHOT_LANE) {
       if (member === undefined) return { closed: left };
       const { receiver } = member;
       return { request: (control, raw) => receiver.handle(control, raw, rpc), closed: left };
     }
-    member?.transport.addInbound(rpc);
     const toRaft = member?.transport.handler();
+    if (lane === BEAT_LANE && member !== undefined) {
+      const { transport } = member;
+      const request = (control: Control): Answer => transport.answerThread(control);
+      return { ...toRaft, request, closed: left };
+    }
     return {
       // The messages of Raft have no `op`.
       message: (control, raw, rpc) =>
@@ -97,10 +125,7 @@ export class NodeAcceptor implements Acceptor {
         control.op === CLOCK
           ? answerIdentify(control, node.nodeInfo)
           : api.handleForwarded(control, raw, rpc),
-      closed: () => {
-        left();
-        member?.transport.removeInbound(rpc);
-      },
+      closed: left,
     };
   }
 

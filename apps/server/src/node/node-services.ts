@@ -8,6 +8,8 @@ import type { IdentifyComponents } from '../peers/identify.js';
 import { Credentials } from '../security/credentials.js';
 import { isLoopback } from '../security/hosts.js';
 import { BusySections } from '../shared/busy.js';
+import { PatientClock } from '../shared/patient-clock.js';
+import { type Waits, waitsOf } from '../shared/waits.js';
 import type { LowerLimits, ResolvedOptions } from './options.js';
 
 /** The services that a node starts before it opens its data, and closes last. */
@@ -20,6 +22,8 @@ export interface NodeServices {
   /** The time that all work for clients may take of each turn of the event loop. */
   readonly turns: FairTurns;
   readonly busy: BusySections;
+  readonly patientClock: PatientClock;
+  readonly waits: Waits;
   readonly monitoring: Monitoring | undefined;
   close(): Promise<void>;
 }
@@ -41,9 +45,13 @@ export async function openServices(
     access.setAdminTokens(tokens),
   );
   const { clock, logger, sockets = credentials.sockets } = components;
+  const waits = waitsOf(options);
+  const busy = new BusySections({ clock }, waits);
+  const patientClock = new PatientClock(clock, busy);
   const admission = new Admission(
     {
       clock,
+      patientClock,
       logger,
       sockets,
       checkClient: (tls) => credentials.checkPeer({ role: 'client' }, tls, undefined),
@@ -51,11 +59,10 @@ export async function openServices(
     components.limits,
   );
   const { turns } = admission;
-  const busy = new BusySections();
   const metrics = new NodeMetrics({ clock, admission });
   let monitoring: Monitoring | undefined;
   try {
-    const parts = { ...components, metrics, access, sockets, admission, turns };
+    const parts = { ...components, metrics, access, sockets, admission, turns, patientClock };
     if (options.http !== undefined) monitoring = await Monitoring.open(parts, options.http);
   } catch (thrown) {
     credentials.close();
@@ -66,7 +73,18 @@ export async function openServices(
     await monitoring?.close();
     admission.close();
   };
-  return { access, metrics, credentials, admission, turns, busy, monitoring, close };
+  return {
+    access,
+    metrics,
+    credentials,
+    admission,
+    turns,
+    busy,
+    patientClock,
+    waits,
+    monitoring,
+    close,
+  };
 }
 
 /**

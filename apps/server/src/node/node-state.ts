@@ -7,6 +7,7 @@ import { metOf } from '../formation/decide.js';
 import type { Roster } from '../membership/roster.js';
 import type { NodeInfo } from '../peers/identify.js';
 import type { Replica } from '../replica/replica.js';
+import type { Busy } from '../shared/busy.js';
 import { unavailable } from '../shared/errors.js';
 import type { Member } from '../shared/member.js';
 import type { Life, Parts } from './life.js';
@@ -14,7 +15,7 @@ import type { Life, Parts } from './life.js';
 /** What simulations read about a node. */
 export type NodeInternals = Pick<
   NodeState,
-  'cluster' | 'consensus' | 'failure' | 'isWaiting' | 'store'
+  'busy' | 'cluster' | 'consensus' | 'failure' | 'isWaiting' | 'store'
 >;
 
 /** What the other parts of a node read about it. */
@@ -26,13 +27,15 @@ export class NodeState {
   /** `host:port` of the console, metrics and health checks, if the node serves them. */
   http: string | undefined;
   readonly life: Life;
+  readonly busy: Busy;
   /** The members that this node knows. */
   readonly roster: Roster;
   #self: Member;
   /** Resolves when the cluster and the members in the files of this node are known. */
   readonly stored: Resolvers<void> = withResolvers();
 
-  constructor(life: Life, roster: Roster, self: Member) {
+  constructor(life: Life, roster: Roster, self: Member, busy: Busy) {
+    this.busy = busy;
     this.life = life;
     this.roster = roster;
     this.#self = self;
@@ -67,6 +70,12 @@ export class NodeState {
   get running(): Consensus | undefined {
     const { state } = this.life;
     return state.name === 'following' || state.name === 'leading' ? state.consensus : undefined;
+  }
+
+  /** Whether another node leads, and a step blocks it. */
+  get isLeaderBusy(): boolean {
+    const { running } = this;
+    return running?.transport.peer(running.raft.core.leader)?.isBusy === true;
   }
 
   get isStopping(): boolean {

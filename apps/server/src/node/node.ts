@@ -14,6 +14,7 @@ import type { MonitoredNode } from '../http/monitoring.js';
 import { replacement } from '../membership/membership.js';
 import { Roster } from '../membership/roster.js';
 import { Usage } from '../metrics/usage.js';
+import { startBeatWorker } from '../peers/beats/start-worker.js';
 import type { NodeInfo } from '../peers/identify.js';
 import { CommandRunner } from '../redis-calls/command-runner.js';
 import { Commands } from '../redis-calls/commands.js';
@@ -91,7 +92,9 @@ export class DleNode {
     const roster = new Roster();
     const services = await openServices(components, options, () => roster.wantsTokens);
     const { sockets = services.credentials.sockets } = components;
-    const parts = sockets === undefined ? components : { ...components, sockets };
+    // A real thread cannot use another network than that of this machine.
+    const { startBeatThread = components.sockets ? undefined : startBeatWorker } = components;
+    const parts = { ...components, startBeatThread, ...(sockets && { sockets }) };
     const life = new Life(components);
     const stopping = new AbortController();
     const { metrics, busy } = services;
@@ -107,7 +110,7 @@ export class DleNode {
       throw thrown;
     });
     const self = { id, instance, address: advertise ?? formatAddress({ host, port }) };
-    const state = new NodeState(life, roster, self);
+    const state = new NodeState(life, roster, self, busy);
     state.http = services.monitoring?.address;
     const node = new DleNode(options, parts, data, services, state, stopping);
     try {
@@ -154,6 +157,8 @@ export class DleNode {
       access,
       turns,
       busy: services.busy,
+      patientClock: services.patientClock,
+      isLeaderBusy: () => state.isLeaderBusy,
       electionTimeoutMs: options.electionTimeoutMs,
       stepTimeoutMs: options.stepTimeoutMs,
       metrics: metrics.requests,
@@ -165,7 +170,12 @@ export class DleNode {
       }),
     };
     const api = new ClientApi(apiComponents, (parts) => new Commands(parts));
-    const runner = { ...components, commands: api.commands, consensus: () => state.consensus };
+    const runner = {
+      ...components,
+      ...services,
+      commands: api.commands,
+      consensus: () => state.consensus,
+    };
     this.#monitored = { usage, commands: new CommandRunner(runner) };
     this.#openRedisPort = () => openRedisPort(components, options, state, services, api.commands);
     const asked = (caller: NodeInfo, at: string): void => this.#handleCaller(caller, at);
@@ -334,9 +344,10 @@ export class DleNode {
   async #startMember(cluster: string, opened: OpenedReplica): Promise<void> {
     const { life, roster, self, parts } = this.#state;
     const { vfs, directory, open } = this.#data;
-    const { metrics, turns, busy } = this.#services;
+    const { metrics, turns, busy, patientClock, waits, credentials } = this.#services;
+    const tls = () => credentials.forMembers;
     const member = new ClusterMember(
-      { ...this.#components, vfs, metrics, turns, busy, roster, open },
+      { ...this.#components, vfs, metrics, turns, busy, patientClock, waits, tls, roster, open },
       {
         node: this.#options,
         self,

@@ -13,6 +13,7 @@ import type { LogStoreOptions } from '@dle/storage';
 import { absolutePath, type Vfs } from '@dle/storage/internal';
 import { z } from 'zod';
 import type { CoreTuning } from '../consensus/raft-runner.js';
+import type { StartBeatThread } from '../peers/beats/beat-thread.js';
 import { type CredentialOptions, type TlsMode, TOKEN_PATTERN } from '../security/credentials.js';
 import { isWildcard } from '../security/hosts.js';
 import type { PeerHint } from '../shared/member.js';
@@ -131,6 +132,8 @@ export interface NodeComponents {
   readonly vfs?: Vfs;
   /** Default: the network of this machine. */
   readonly sockets?: Sockets;
+  /** Internal. Default: a real thread, unless `sockets` is set. */
+  readonly startBeatThread?: StartBeatThread | undefined;
   /** Internal settings. The defaults suit every deployment; simulations draw unusual values. */
   readonly tuning?: {
     readonly store?: Omit<LogStoreOptions, 'segmentSize' | 'replicated'>;

@@ -43,10 +43,12 @@ export function nodeStatus(node: NodeState, uptimeMs: number): NodeStatus {
   const core = consensus?.raft.core.status();
   const watch = parts.member?.transport.leaderWatch;
   const figures = node.replica?.figures ?? NO_FIGURES;
-  const contactOf = ({ id }: Member): Pick<MemberStatus, 'reachable' | 'level' | 'version'> => {
+  const contactOf = ({
+    id,
+  }: Member): Pick<MemberStatus, 'reachable' | 'busy' | 'level' | 'version'> => {
     if (id === self.id) return { reachable: true, level: NEWEST_LEVEL, version: BUILD_VERSION };
-    const { reachable = false, level, report } = consensus?.transport.peer(id) ?? {};
-    return { reachable, level, version: report?.version };
+    const { reachable = false, isBusy, level, report } = consensus?.transport.peer(id) ?? {};
+    return { reachable, ...(isBusy && { busy: true }), level, version: report?.version };
   };
   return {
     node: self.id,

@@ -2,6 +2,7 @@ import { type Clock, DleError, type Logger } from '@dle/common';
 import { FaultLog } from '@dle/common/internal';
 import type { Message } from '@dle/raft';
 import type { NodeMetrics } from '../metrics/node-metrics.js';
+import type { BusySections } from '../shared/busy.js';
 import { Delays, longestSince, type Timing } from './delays.js';
 import { causesIn, LONG_PART, type MemberTiming, unknownCause } from './election-causes.js';
 import type { Peer } from './peer.js';
@@ -25,6 +26,8 @@ function periodsOf(timeoutMs: number) {
 export interface LeaderWatchComponents {
   readonly clock: Clock;
   readonly logger: Logger;
+  /** A step blocks the event loop too, but causes no election. */
+  readonly busy: Pick<BusySections, 'blockedMs'>;
   readonly metrics?: Pick<NodeMetrics, 'flushes'> | undefined;
   readonly peers: () => readonly Pick<Peer, 'member' | 'report' | 'isAnswering' | 'isSilent'>[];
 }
@@ -126,11 +129,11 @@ export class LeaderWatch {
   }
 
   #tickLater(): void {
-    const { clock } = this.#components;
-    const dueAt = clock.now() + this.#periods.tickMs;
+    const { clock, busy } = this.#components;
+    const dueAt = clock.now() - busy.blockedMs + this.#periods.tickMs;
     this.#cancelTimer = clock.setTimer(() => {
       const now = clock.now();
-      this.#pauses.note(now, now - dueAt);
+      this.#pauses.note(now, now - busy.blockedMs - dueAt);
       this.#flushes.note(now, this.#longestFlushMs());
       this.#forget(now);
       this.#review(now);

@@ -1,21 +1,43 @@
 import { DleError } from '@dle/common';
 import { FaultLog, Listeners, timeOfDayOn } from '@dle/common/internal';
-import { type Hello, PROTOCOL_RANGE, type Rpc, type RpcHandler } from '@dle/net';
+import {
+  type Answer,
+  type Control,
+  type Hello,
+  PROTOCOL_RANGE,
+  type Rpc,
+  type RpcHandler,
+} from '@dle/net';
 import { NEWEST_LEVEL } from '@dle/protocol';
 import { type Message, parseMessage, type Transport } from '@dle/raft';
 import type { ReplacedCluster } from '../membership/membership.js';
+import { unavailable } from '../shared/errors.js';
 import type { Member, PeerHint } from '../shared/member.js';
+import type { PatientClock } from '../shared/patient-clock.js';
+import type { Waits } from '../shared/waits.js';
+import { TERM } from './beats/beat-requests.js';
+import { Beats, type BeatsComponents } from './beats/beats.js';
+import { BusyMembers } from './beats/busy-members.js';
 import { answerIdentify, type IdentifyComponents, type NodeInfo } from './identify.js';
 import { LeaderWatch, type LeaderWatchComponents } from './leader-watch.js';
 import { MemberFinder } from './member-finder.js';
-import { type Lane, Peer } from './peer.js';
+import { BEAT_LANE, type Lane, Peer } from './peer.js';
 
 /**
  * A member that reconnects within this time, in milliseconds, has restarted. That is not logged.
  */
 const RESTART_MS = 3_000;
 
+export interface PeerTransportComponents
+  extends IdentifyComponents,
+    Pick<LeaderWatchComponents, 'metrics'>,
+    Pick<BeatsComponents, 'busy' | 'startBeatThread' | 'core' | 'tls'> {
+  readonly patientClock: PatientClock;
+}
+
 export interface PeerTransportOptions {
+  readonly waits: Waits;
+  readonly hasRedisPort: boolean;
   readonly self: Member;
   readonly cluster: string;
   readonly hints: readonly PeerHint[];
@@ -42,7 +64,9 @@ export interface PeerTransportOptions {
  */
 export class PeerTransport implements Transport {
   readonly leaderWatch: LeaderWatch;
-  readonly #components: IdentifyComponents;
+  readonly beats: Beats;
+  readonly #busyMembers: BusyMembers;
+  readonly #components: PeerTransportComponents;
   readonly #options: PeerTransportOptions;
   readonly #peers = new Map<number, Peer>();
   /** Functions that cancel the pending disconnect of a removed member, by its id. */
@@ -52,15 +76,14 @@ export class PeerTransport implements Transport {
    * addresses until it has received the configuration, and answers on these connections.
    */
   readonly #inbound = new Map<number, Rpc>();
+  /** The same for all lanes. */
+  readonly #allInbound = new Set<Rpc>();
   readonly #faults: FaultLog;
   readonly #memberFinder: MemberFinder;
   readonly #probed: Listeners<Peer>;
   #receive: (message: Message, entries: Uint8Array) => void = () => {};
 
-  constructor(
-    components: IdentifyComponents & Pick<LeaderWatchComponents, 'metrics'>,
-    options: PeerTransportOptions,
-  ) {
+  constructor(components: PeerTransportComponents, options: PeerTransportOptions) {
     this.#components = components;
     this.#options = options;
     this.#faults = new FaultLog(components, { lastingMs: RESTART_MS });
@@ -71,6 +94,9 @@ export class PeerTransport implements Transport {
       { ...components, peers },
       { self: options.self.id, electionTimeoutMs: options.connectTimeoutMs / 2 },
     );
+    this.beats = new Beats({ ...components, peers }, { ...options, hello: this.#hello(BEAT_LANE) });
+    this.#busyMembers = new BusyMembers({ ...components, peers: this.#peers }, options.waits);
+    this.onProbed(() => this.beats.review());
   }
 
   onMessage(receive: (message: Message, entries: Uint8Array) => void): void {
@@ -121,6 +147,7 @@ export class PeerTransport implements Transport {
       if (!this.#peers.has(id)) this.#peers.set(id, this.#connect(member));
     }
     this.#memberFinder.search();
+    this.beats.review();
   }
 
   /** Checks all connections again after the cluster version may have changed. */
@@ -130,6 +157,7 @@ export class PeerTransport implements Transport {
 
   send(message: Message, entries?: Uint8Array): void {
     this.leaderWatch.note(message);
+    if (message.type === 'heartbeatResponse') this.beats.responded(message);
     // All append requests use one lane, also those without entries. On another lane such a request
     // could overtake the entries before it. The follower would reject it, and the leader would send
     // all entries in flight again.
@@ -156,24 +184,47 @@ export class PeerTransport implements Transport {
     };
   }
 
+  /** Answers the thread of a busy leader. @throws DleError */
+  answerThread({ op }: Control): Answer {
+    if (op !== TERM) {
+      const message = `connections of the lane '${BEAT_LANE}' can only send '${TERM}' requests`;
+      throw new DleError('DLE_INVALID_ARGUMENT', message);
+    }
+    const core = this.#components.core();
+    if (core === undefined) throw unavailable('Raft does not run on this node at the moment');
+    return { control: { term: core.term } };
+  }
+
+  /** Returns the newest connection that the thread of member `id` has opened, if there is one. */
+  threadOf(id: number): Rpc | undefined {
+    return [...this.#allInbound].findLast(
+      ({ hello }) => hello.node === id && hello.lane === BEAT_LANE,
+    );
+  }
+
   /** Adds a connection that a member has opened to this node. */
   addInbound(rpc: Rpc): void {
+    this.#allInbound.add(rpc);
     const { node, lane } = rpc.hello;
     if (node !== undefined && lane === 'control') this.#inbound.set(node, rpc);
   }
 
   removeInbound(rpc: Rpc): void {
+    this.#allInbound.delete(rpc);
     const { node } = rpc.hello;
     if (node !== undefined && this.#inbound.get(node) === rpc) this.#inbound.delete(node);
   }
 
   async close(): Promise<void> {
     this.leaderWatch.close();
+    this.#busyMembers.close();
+    const stopped = this.beats.close();
     for (const cancel of this.#cancelDisconnect.values()) cancel();
     await this.#memberFinder.close();
     await Promise.all([...this.#peers.values()].map((peer) => peer.close()));
     this.#peers.clear();
     this.#faults.clear();
+    await stopped;
   }
 
   #disconnectLater(peer: Peer): void {
@@ -206,9 +257,9 @@ export class PeerTransport implements Transport {
     void peer.close();
   }
 
-  #connect(member: Member): Peer {
-    const { self, cluster, connectTimeoutMs, refused, level } = this.#options;
-    const hello = (lane: Lane): Hello => ({
+  #hello(lane: Lane): Hello {
+    const { self, cluster } = this.#options;
+    return {
       protocol: PROTOCOL_RANGE,
       role: 'member',
       lane,
@@ -216,14 +267,33 @@ export class PeerTransport implements Transport {
       node: self.id,
       instance: self.instance,
       level: NEWEST_LEVEL,
-    });
+    };
+  }
+
+  #connect(member: Member): Peer {
+    const {
+      connectTimeoutMs,
+      refused,
+      level,
+      waits: { beatValidMs },
+    } = this.#options;
+    const hello = (lane: Lane): Hello => this.#hello(lane);
     const components = { ...this.#components, handler: this.handler(), faults: this.#faults };
     const lost = (): void => {
       this.leaderWatch.explain();
       this.#memberFinder.search();
     };
     const probed = (peer: Peer): void => this.#probed.notify(peer);
-    return new Peer(components, { member, hello, connectTimeoutMs, refused, lost, probed, level });
+    return new Peer(components, {
+      member,
+      hello,
+      connectTimeoutMs,
+      beatValidMs,
+      refused,
+      lost,
+      probed,
+      level,
+    });
   }
 
   #onMessage(control: Readonly<Record<string, unknown>>, raw: Uint8Array, rpc: Rpc): void {
@@ -239,6 +309,13 @@ export class PeerTransport implements Transport {
     }
     this.leaderWatch.note(message);
     this.#receive(message, raw);
+    if (rpc.hello.lane === BEAT_LANE) this.#heardBeat(message.from);
+  }
+
+  #heardBeat(id: number): void {
+    for (const rpc of this.#allInbound) if (rpc.hello.node === id) rpc.markAlive();
+    const peer = this.#peers.get(id);
+    if (peer !== undefined) this.#busyMembers.heard(peer);
   }
 }
 

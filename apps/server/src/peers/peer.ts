@@ -1,4 +1,4 @@
-import { DleError, type Logger } from '@dle/common';
+import { type Clock, DleError, type Logger } from '@dle/common';
 import type { FaultLog } from '@dle/common/internal';
 import { type Hello, type Rpc, type RpcHandler, TcpClient } from '@dle/net';
 import { FIRST_LEVEL } from '@dle/protocol';
@@ -12,12 +12,15 @@ import { type PeerReport, Probe } from './probe.js';
  * A connection for one kind of traffic. Separate connections keep heartbeats and client requests
  * from waiting behind megabytes of log entries.
  */
-export type Lane = 'control' | 'log' | 'forward' | typeof SNAPSHOT_LANE;
+export type Lane = 'control' | 'log' | 'forward' | typeof SNAPSHOT_LANE | typeof BEAT_LANE;
 
 const LANES: readonly Lane[] = ['control', 'log', 'forward'];
 
 /** Lane that is open only during the transfer of a snapshot. */
 export const SNAPSHOT_LANE = 'snapshot';
+
+/** Lane that the thread for beats opens. Each message on it says that its sender is busy. */
+export const BEAT_LANE = 'beat';
 
 /** Short enough to reach a restarted member well within an election timeout. */
 const BACKOFF = { minMs: 20, maxMs: 400 };
@@ -36,7 +39,6 @@ const CHECK_MS = 1_000;
 export class Peer {
   readonly member: Member;
   readonly #lanes: ReadonlyMap<Lane, TcpClient>;
-  /** The last known address of the member comes first. */
   #addresses: readonly string[];
   readonly #newClient: (lane: Lane) => TcpClient;
   readonly #probe: Probe;
@@ -46,6 +48,12 @@ export class Peer {
   readonly #level: () => number;
   /** The member runs a release that is too old. Nothing is sent to it until it has restarted. */
   #isOutdated = false;
+  /** The client of the last snapshot. */
+  #snapshotClient: TcpClient | undefined;
+  readonly #clock: Clock;
+  readonly #beatValidMs: number;
+  #beatAt = Number.NEGATIVE_INFINITY;
+  #losses = 0;
 
   constructor(
     components: IdentifyComponents & {
@@ -60,6 +68,8 @@ export class Peer {
       readonly member: Member;
       readonly hello: (lane: Lane) => Hello;
       readonly connectTimeoutMs: number;
+      /** See `Waits`. */
+      readonly beatValidMs: number;
       /** Called with the reason each time the member refuses the connection of this node. */
       readonly refused: (reason: DleError) => void;
       /** Called when the connection of the lane `control` is lost. */
@@ -74,6 +84,8 @@ export class Peer {
     const { handler } = components;
     this.member = member;
     this.#refused = refused;
+    this.#clock = components.clock;
+    this.#beatValidMs = options.beatValidMs;
     this.#level = options.level;
     this.#logger = components.logger;
     this.#faults = components.faults;
@@ -114,6 +126,7 @@ export class Peer {
       client.onDisconnected(() => void this.#reportErrors(client));
       if (lane === 'control') {
         client.onConnected(() => this.#probe.ask());
+        client.onDisconnected(() => this.#losses++);
         client.onDisconnected(options.lost);
         client.onDisconnected(() => this.#probe.ask());
       }
@@ -136,7 +149,35 @@ export class Peer {
 
   /** Opens a separate connection for a snapshot. The caller closes it. */
   openForSnapshot(): TcpClient {
-    return this.#newClient(SNAPSHOT_LANE);
+    this.#snapshotClient = this.#newClient(SNAPSHOT_LANE);
+    return this.#snapshotClient;
+  }
+
+  /** To be called for each beat of the member. Its silence on the other lanes is explained. */
+  heardBeat(): void {
+    this.#beatAt = this.#clock.now();
+    for (const rpc of this.#rpcs()) rpc.markAlive();
+  }
+
+  /** Gives the pending requests more time, because a step has held them up for `ms`. */
+  extendTimeouts(ms: number): void {
+    this.#probe.excuse(ms);
+    for (const rpc of this.#rpcs()) rpc.extendTimeouts(ms);
+  }
+
+  /** Whether a step blocks the member, or has done so a moment ago. */
+  get isBusy(): boolean {
+    return this.#clock.now() - this.#beatAt < this.#beatValidMs;
+  }
+
+  /** The last known address of the member comes first. */
+  get addresses(): readonly string[] {
+    return this.#addresses;
+  }
+
+  /** How often the connection of the lane `control` was lost. */
+  get losses(): number {
+    return this.#losses;
   }
 
   /**
@@ -157,15 +198,18 @@ export class Peer {
     return this.rpc('control') !== undefined;
   }
 
-  /** Whether the member answers. A member that hangs is noticed within about a second. */
+  /**
+   * Whether the member answers, now or after its step. A member that hangs is noticed within about
+   * a second.
+   */
   get isAnswering(): boolean {
-    return this.reachable && this.#probe.isAnswering;
+    return this.reachable && (this.#probe.isAnswering || this.isBusy);
   }
 
   /** Whether it neither answers nor refuses connections: it hangs, or the network does. */
   get isSilent(): boolean {
     if (this.reachable) return !this.isAnswering;
-    return this.#lanes.get('control')?.lastError?.code === 'DLE_TIMEOUT';
+    return !this.isBusy && this.#lanes.get('control')?.lastError?.code === 'DLE_TIMEOUT';
   }
 
   /** The last answer of the member to the probe. It is kept while the member does not answer. */
@@ -196,6 +240,10 @@ export class Peer {
   async close(): Promise<void> {
     this.#probe.close();
     await Promise.all([...this.#lanes.values()].map((client) => client.close()));
+  }
+
+  #rpcs(): readonly Rpc[] {
+    return [...this.#lanes.values(), this.#snapshotClient].flatMap((client) => client?.rpc ?? []);
   }
 
   /** Reports why the connection fails, until it is open. The client reconnects by itself. */

@@ -56,6 +56,8 @@ export class Probe {
   #round = 0;
   #cancelTimer: () => void = () => {};
   #isClosed = false;
+  /** For how long steps may have delayed the pending request, in milliseconds. */
+  #excusedMs = 0;
 
   constructor(components: ProbeComponents) {
     this.#components = components;
@@ -82,6 +84,7 @@ export class Probe {
       return;
     }
     const askedAt = clock.now();
+    this.#excusedMs = 0;
     const settle = (answer: Control | undefined): void => {
       if (round !== this.#round) return;
       if (answer !== undefined) this.#read(answer, clock.now() - askedAt);
@@ -95,6 +98,11 @@ export class Probe {
     });
   }
 
+  /** A step has taken `ms`, here or at the member. That says nothing about the network. */
+  excuse(ms: number): void {
+    this.#excusedMs += ms;
+  }
+
   close(): void {
     this.#isClosed = true;
     this.#isAnswering = false;
@@ -106,9 +114,9 @@ export class Probe {
     return ++this.#round;
   }
 
-  #askLater(): void {
+  #askLater(delayMs: number = PROBE_EVERY_MS): void {
     this.#nextRound();
-    this.#cancelTimer = this.#components.clock.setTimer(() => this.ask(), PROBE_EVERY_MS);
+    this.#cancelTimer = this.#components.clock.setTimer(() => this.ask(), delayMs);
   }
 
   #expectAnswer(round: number, withinMs: number): void {
@@ -126,19 +134,24 @@ export class Probe {
 
   #finish(isAnswering: boolean): void {
     this.#isAnswering = isAnswering;
-    this.#askLater();
+    // The clock readings in an answer that has waited for a step may be old.
+    this.#askLater(isAnswering && this.#excusedMs > 0 ? 0 : PROBE_EVERY_MS);
     this.#components.probed();
   }
 
-  #read(answer: Control, roundTripMs: number): void {
+  #read(answer: Control, tookMs: number): void {
     const { time, version, http, redisPort, redisAddress } = answer;
+    // The last measurements stay if a step has spoiled this one.
+    const earlier = this.#excusedMs > 0 ? this.#report : undefined;
+    const roundTripMs = earlier?.roundTripMs ?? Math.max(0, tookMs - this.#excusedMs);
     if (this.#roundTrips.push(roundTripMs) > RECENT_ROUND_TRIPS) this.#roundTrips.shift();
     // Assumes that the member has read its clock halfway through the round trip.
     const ownTime = timeOfDayOn(this.#components.clock) - roundTripMs / 2;
+    const offsetMs = typeof time === 'number' && this.#excusedMs === 0 ? time - ownTime : undefined;
     this.#report = {
       roundTripMs,
       usualRoundTripMs: Math.min(...this.#roundTrips),
-      clockOffsetMs: typeof time === 'number' ? time - ownTime : undefined,
+      clockOffsetMs: offsetMs ?? earlier?.clockOffsetMs,
       monotonic: numberOf(answer.monotonic),
       receivedAt: this.#components.clock.now(),
       reading: parseClockReading(answer.reading),

@@ -8,17 +8,11 @@ import type { Consensus } from '../consensus/raft-runner.js';
 import type { StepsCall, StepsResult } from '../redis-steps/steps-write.js';
 import { unavailable, upgradeNotFinished } from '../shared/errors.js';
 import { levelOf, REDIS_LEVEL } from '../shared/level.js';
+import type { Waits } from '../shared/waits.js';
 import { type Commands, onlyReads } from './commands.js';
 import { NodeSession, SESSION_TTL_MS } from './node-session.js';
 import { type RedisWrite, WriteGroups } from './write-groups.js';
 
-/**
- * Commands wait this many election timeouts for a leader. That outlasts a split vote, and is less
- * than the three seconds after which many clients give up.
- */
-export const WAIT_TIMEOUTS = 5;
-/** While there is a leader, a write of unknown outcome is retried for this many election timeouts. */
-const UNKNOWN_TIMEOUTS = 40;
 export const RETRY_MS = 25;
 /** A step that changes nothing. Under the slot of a call, it keeps that call from running. */
 const FENCE: Step = { commands: [], isTransaction: true, watches: [] };
@@ -31,6 +25,9 @@ const TWO_LEADERS = errorReply(
 
 export interface CommandRunnerComponents {
   readonly clock: Clock;
+  /** See `PatientClock`. */
+  readonly patientClock: Clock;
+  readonly waits: Waits;
   readonly random: Random;
   readonly commands: Commands;
   readonly consensus: () => Consensus | undefined;
@@ -178,14 +175,13 @@ export class CommandRunner {
   }
 
   #retry(run: Run, error: DleError): void {
-    const { clock, commands, consensus } = this.#components;
-    const now = clock.now();
+    const { clock, patientClock, waits, consensus } = this.#components;
+    const now = patientClock.now();
     const hasLeader = (consensus()?.raft.core.leader ?? 0) !== 0;
     if (run.failedAt === undefined || (hasLeader && run.doubt !== undefined)) run.ledAt = now;
     run.failedAt ??= now;
     const isInTime =
-      now - run.ledAt < WAIT_TIMEOUTS * commands.electionTimeoutMs &&
-      now - run.failedAt < UNKNOWN_TIMEOUTS * commands.electionTimeoutMs;
+      now - run.ledAt < waits.leaderMs && now - run.failedAt < waits.unknownOutcomeMs;
     if (isInTime && isPassing(error)) clock.setTimer(() => this.#attempt(run), RETRY_MS);
     else this.#giveUp(run, error);
   }
@@ -201,7 +197,7 @@ export class CommandRunner {
 
   /** Ends a call whose step `fatal` would go to a third leader. Its other steps are sent again. */
   async #withhold(run: Run, fatal: Step): Promise<void> {
-    const waitMs = WAIT_TIMEOUTS * this.#components.commands.electionTimeoutMs;
+    const waitMs = this.#components.waits.leaderMs;
     const replies = await this.#outcomeOf(run, waitMs, RETRY_MS);
     if (replies === undefined) {
       this.#giveUp(run, run.doubt!);

@@ -9,7 +9,6 @@ import {
   CommandRunner,
   type CommandRunnerComponents,
   RETRY_MS,
-  WAIT_TIMEOUTS,
 } from '../redis-calls/command-runner.js';
 import type { Commands } from '../redis-calls/commands.js';
 import { unavailable, upgradeNotFinished } from '../shared/errors.js';
@@ -17,12 +16,6 @@ import { LARGE_STEPS_LEVEL, levelOf } from '../shared/level.js';
 import { databaseKey, EVENT_FLAGS_KEY } from '../state/system-keys.js';
 import { ObservedKeys } from './observed-keys.js';
 import { PeerQuestions } from './peer-questions.js';
-
-/** A node without a leader is cut off after so many election timeouts. An election takes fewer. */
-const CUT_OFF_TIMEOUTS = 6;
-/** So many election timeouts this node waits to catch up, or for the answer of another member. */
-const ANSWER_TIMEOUTS = 3;
-const MIN_WAIT_MS = 1_500;
 
 export interface NodeBackendComponents extends CommandRunnerComponents {
   readonly clock: Clock;
@@ -39,7 +32,6 @@ export interface NodeBackendOptions {
   readonly id: number;
   /** Where clients reach the Redis port of this node. */
   readonly own: Address;
-  readonly electionTimeoutMs: number;
   /** Called when `catchUp` is about to resolve. */
   readonly caughtUp: () => void;
 }
@@ -53,18 +45,18 @@ export class NodeBackend implements Backend {
   readonly #runner: CommandRunner;
   readonly #observed: ObservedKeys;
   readonly #questions: PeerQuestions;
-  /** When this node last had a leader, in monotonic milliseconds. */
+  /** When this node last had a leader, by the patient clock. */
   #ledAt: number;
 
   constructor(components: NodeBackendComponents, options: NodeBackendOptions) {
     this.#components = components;
     this.#options = options;
-    this.#waitMs = Math.max(MIN_WAIT_MS, ANSWER_TIMEOUTS * options.electionTimeoutMs);
+    this.#waitMs = components.waits.answerMs;
     this.#runner = new CommandRunner(components);
     this.#observed = new ObservedKeys({ ...components, turns: components.admission.turns });
     this.#questions = new PeerQuestions(() => components.consensus()?.transport, this.#waitMs);
     this.node = options.id;
-    this.#ledAt = components.clock.now();
+    this.#ledAt = components.patientClock.now();
   }
 
   get anonymous(): Caller | undefined {
@@ -74,10 +66,10 @@ export class NodeBackend implements Backend {
 
   /** It has to be read in each election timeout, to notice that there is a leader. */
   get isCutOff(): boolean {
-    const { clock, consensus } = this.#components;
+    const { patientClock: clock, waits, consensus } = this.#components;
     const raft = consensus()?.raft;
     if (raft?.stopped === undefined && (raft?.core.leader ?? 0) !== 0) this.#ledAt = clock.now();
-    return clock.now() - this.#ledAt > CUT_OFF_TIMEOUTS * this.#options.electionTimeoutMs;
+    return clock.now() - this.#ledAt > waits.cutOffMs;
   }
 
   run(...call: Parameters<Backend['run']>): void {
@@ -150,7 +142,7 @@ export class NodeBackend implements Backend {
       if (raft === undefined) throw unavailable('the node has not joined its cluster; try again');
       return waitForReadIndex(raft, raft.isLeader ? 'linearizable' : 'follower');
     }, this.#waitMs);
-    this.#ledAt = this.#components.clock.now();
+    this.#ledAt = this.#components.patientClock.now();
     this.#options.caughtUp();
     return revision;
   }
@@ -217,13 +209,13 @@ export class NodeBackend implements Backend {
   /** Retries a call that may safely run twice, until there is a leader or the time is over. */
   #withLeader<T>(
     call: () => Promise<T>,
-    waitMs: number = WAIT_TIMEOUTS * this.#options.electionTimeoutMs,
+    waitMs: number = this.#components.waits.leaderMs,
   ): Promise<T> {
-    const { clock } = this.#components;
+    const { clock, patientClock } = this.#components;
     return new Promise((resolve, reject) => {
       let failure: DleError | undefined;
       let isOver = false;
-      const cancel = clock.setTimer(() => {
+      const cancel = patientClock.setTimer(() => {
         isOver = true;
         reject(failure ?? unavailable('the leader does not answer; try again'));
       }, waitMs);

@@ -53,7 +53,7 @@ export class RedisService {
         ? { host: parseAddress(advertised).host, port: listening.port }
         : parseAddress(redisAdvertise);
     const caughtUp = (): void => this.#changes.begin();
-    const backend = new NodeBackend(components, { id, own, electionTimeoutMs, caughtUp });
+    const backend = new NodeBackend(components, { id, own, caughtUp });
     const port = new RedisPort(backend, { clock, turns: admission.turns });
     this.#port = port;
     commands.port = port;

@@ -48,6 +48,13 @@ interface NodeAddress {
   readonly peers: readonly { readonly address: string }[];
 }
 
+/** What another thread needs to connect to members. */
+export interface MemberTls {
+  readonly material: NodeTlsMaterial;
+  /** Whether members without TLS get connections without it. */
+  readonly isOptional: boolean;
+}
+
 /** The current content of the files. */
 interface Material {
   readonly tls: NodeTlsMaterial | undefined;
@@ -87,6 +94,7 @@ export class Credentials {
   readonly #changed: (tokens: readonly string[]) => void;
   readonly #warnings = new Set<string>();
   #material: Material;
+  #forMembers: MemberTls | undefined;
   #cancelTimer: () => void = () => {};
   #isClosed = false;
 
@@ -123,6 +131,7 @@ export class Credentials {
       );
     }
     this.sockets = this.#tls;
+    this.#forMembers = memberTlsOf(material, options);
     changed(material.tokens);
     this.#checkOwnCertificate();
     if (this.#hasFiles) this.#schedule();
@@ -131,6 +140,11 @@ export class Credentials {
   /** When the certificate of this node expires, in milliseconds since 1970. */
   get expiresAt(): number | undefined {
     return this.#material.expiresAt;
+  }
+
+  /** The same object until the files change. Undefined if connections are not encrypted. */
+  get forMembers(): MemberTls | undefined {
+    return this.#forMembers;
   }
 
   /** The token that this node uses when it is a client of other nodes. */
@@ -148,6 +162,7 @@ export class Credentials {
       if (hasChanged && material.tls !== undefined) this.#tls?.update(material.tls);
       this.#material = material;
       if (hasChanged) {
+        this.#forMembers = memberTlsOf(material, this.#options);
         this.#changed(material.tokens);
         const { expiresAt } = material;
         const until = expiresAt === undefined ? {} : { until: new Date(expiresAt).toISOString() };
@@ -260,6 +275,13 @@ export class Credentials {
       });
     }, RELOAD_MS);
   }
+}
+
+function memberTlsOf(
+  { tls: material }: Material,
+  { tls }: CredentialOptions,
+): MemberTls | undefined {
+  return material && { material, isOptional: tls === 'optional' };
 }
 
 function checkMember(

@@ -1,3 +1,7 @@
+import type { Clock } from '@dle/common';
+import { Listeners } from '@dle/common/internal';
+import type { Waits } from './waits.js';
+
 /**
  * Marks work that may block the event loop for longer than an election timeout. Meanwhile the other
  * members hear that this node is busy, and wait for it, up to `Waits.maxBusyMs`.
@@ -11,21 +15,83 @@ export interface Busy {
   renew(): void;
 }
 
-/** Counts the sections of a node. */
-export class BusySections implements Busy {
+/** What another thread sees of the sections. Each array has one counter, in shared memory. */
+export interface BusyCounters {
   /** Odd within a section. It changes whenever the limit is counted anew. */
-  readonly #mark = new Int32Array(new SharedArrayBuffer(4));
+  readonly mark: Int32Array;
+  /** Within a section, it changes twice between two beats unless the event loop is blocked. */
+  readonly turns: Int32Array;
+}
+
+/** Counts the sections of a node, and the time for which they block its event loop. */
+export class BusySections implements Busy {
+  readonly counters: BusyCounters = { mark: sharedCounter(), turns: sharedCounter() };
+  readonly #clock: Clock;
+  readonly #timerMs: number;
+  readonly #blocked = new Listeners<number>();
   #depth = 0;
+  /** The event loop is blocked if the timer is late. Undefined while no timer is set. */
+  #dueAt: number | undefined;
+  #countedAt = 0;
+  #blockedMs = 0;
+
+  constructor({ clock }: { readonly clock: Clock }, { beatMs }: Pick<Waits, 'beatMs'>) {
+    this.#clock = clock;
+    this.#timerMs = beatMs / 2;
+  }
+
+  /** How long sections have blocked the event loop in total. Short ones do not count. */
+  get blockedMs(): number {
+    if (this.#depth > 0) this.#count();
+    return this.#blockedMs;
+  }
+
+  /** Calls `listener` with each growth of `blockedMs`. Returns a function that removes it. */
+  onBlocked(listener: (ms: number) => void): () => void {
+    return this.#blocked.add(listener);
+  }
 
   begin(): void {
-    if (this.#depth++ === 0) Atomics.add(this.#mark, 0, 1);
+    if (this.#depth++ > 0) return;
+    Atomics.add(this.counters.mark, 0, 1);
+    this.#countedAt = this.#clock.now();
+    if (this.#dueAt === undefined) this.#setTimer();
   }
 
   end(): void {
-    if (--this.#depth === 0) Atomics.add(this.#mark, 0, 1);
+    this.#count();
+    if (--this.#depth === 0) Atomics.add(this.counters.mark, 0, 1);
   }
 
   renew(): void {
-    if (this.#depth > 0) Atomics.add(this.#mark, 0, 2);
+    if (this.#depth > 0) Atomics.add(this.counters.mark, 0, 2);
   }
+
+  #count(): void {
+    const now = this.#clock.now();
+    const ms = now - Math.max(this.#dueAt!, this.#countedAt);
+    this.#countedAt = now;
+    if (ms <= 0) return;
+    this.#blockedMs += ms;
+    this.#blocked.notify(ms);
+  }
+
+  #setTimer(): void {
+    this.#dueAt = this.#countedAt + this.#timerMs;
+    this.#clock.setTimer(this.#turned, this.#timerMs);
+  }
+
+  readonly #turned = (): void => {
+    Atomics.add(this.counters.turns, 0, 1);
+    if (this.#depth === 0) {
+      this.#dueAt = undefined;
+      return;
+    }
+    this.#count();
+    this.#setTimer();
+  };
+}
+
+function sharedCounter(): Int32Array {
+  return new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
 }

@@ -5,10 +5,14 @@ export interface WaitSettings {
 }
 
 /**
- * How long a node waits for other members, in milliseconds. The time in which the other member is
- * busy with a step, or this node itself, does not count: see `Busy`.
+ * How long a node waits for other members, in milliseconds. The time in which steps hold up the
+ * cluster does not count: see `PatientClock`.
  */
 export interface Waits {
+  /** From one beat of a busy node to the next. The first one leaves after at most three of these. */
+  readonly beatMs: number;
+  /** A member counts as busy for this time after its last beat. */
+  readonly beatValidMs: number;
   /**
    * A node is excused for this time from the beginning of a step, or of a phase of it. Beyond the
    * limit of the step, that leaves time for a native call that cannot be stopped.
@@ -37,6 +41,8 @@ export interface Waits {
 
 export function waitsOf({ electionTimeoutMs, stepTimeoutMs }: WaitSettings): Waits {
   return {
+    beatMs: Math.min(50, electionTimeoutMs / 10),
+    beatValidMs: 600,
     maxBusyMs: stepTimeoutMs + Math.max(stepTimeoutMs / 2, 10 * electionTimeoutMs),
     leaderMs: 5 * electionTimeoutMs,
     unknownOutcomeMs: 40 * electionTimeoutMs,

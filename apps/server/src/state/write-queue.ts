@@ -22,6 +22,8 @@ const LONG_BATCH_MS = 100;
 
 export interface WriteQueueComponents {
   readonly clock: Clock;
+  /** The clock of `expire`. */
+  readonly patientClock: Clock;
   readonly turns: Pick<FairTurns, 'hasTime'>;
   readonly busy: Busy;
   readonly raft: RaftNode<LogProposal>;
@@ -82,7 +84,7 @@ export class WriteQueue {
   }
 
   push(write: Write): void {
-    if (this.isEmpty) this.#queuedSince = this.#components.clock.now();
+    if (this.isEmpty) this.#queuedSince = this.#components.patientClock.now();
     this.#queue.push(write);
     this.schedule();
   }
@@ -99,12 +101,12 @@ export class WriteQueue {
 
   /** To be called when more entries have been applied. */
   applied(): void {
-    const { state, clock } = this.#components;
+    const { state } = this.#components;
     state.applied();
     const { appliedIndex } = state;
     if (this.#heldUntil > 0 && this.#heldUntil <= appliedIndex) {
       this.#heldUntil = 0;
-      this.#queuedSince = clock.now();
+      this.#queuedSince = this.#components.patientClock.now();
       this.schedule();
     }
     while (this.#readOnly.length > 0 && this.#readOnly[0]!.index <= appliedIndex) {
@@ -166,7 +168,7 @@ export class WriteQueue {
         const evaluated = this.#nextBatch();
         this.#propose(evaluated, clock.now() - this.#sliceEndsAt > LONG_BATCH_MS);
         if (this.#isTurnOver()) {
-          this.#queuedSince = clock.now();
+          this.#queuedSince = this.#components.patientClock.now();
           this.schedule();
           return;
         }
@@ -301,7 +303,7 @@ export class WriteQueue {
    * 2. All entries that they have read are committed and applied.
    */
   #confirm(writes: readonly Write[], isLong: boolean): void {
-    const { raft, clock } = this.#components;
+    const { raft, patientClock } = this.#components;
     const index = raft.core.lastIndex;
     if (isLong) this.#heldUntil = Number.POSITIVE_INFINITY;
     raft.read((error) => {
@@ -310,7 +312,7 @@ export class WriteQueue {
         for (const write of writes) write.settle(error);
         return;
       }
-      this.#readOnly.push({ index, writes, since: clock.now() });
+      this.#readOnly.push({ index, writes, since: patientClock.now() });
       this.applied();
     });
   }

@@ -12,3 +12,4 @@ export {
   type ProcessClusterOptions,
 } from './process-cluster.js';
 export { ServerProcess, type ServerProcessOptions } from './server-process.js';
+export { virtualBeatThread } from './virtual-beat-thread.js';

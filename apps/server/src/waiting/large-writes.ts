@@ -1,3 +1,4 @@
+import type { Clock } from '@dle/common';
 import { DleError } from '@dle/common';
 import { DEFAULT_RAFT_CONFIG } from '@dle/raft';
 import { inTurns, type TurnComponents } from './in-turns.js';
@@ -12,6 +13,11 @@ const STALL_MS = 5_000;
 
 /** Called once, when a write no longer needs its place in the window. */
 export type Leave = (hasSucceeded: boolean) => void;
+
+export interface LargeWritesComponents extends TurnComponents {
+  /** See `PatientClock`. */
+  readonly patientClock: Clock;
+}
 
 export interface PacedWrite {
   /** The size of the request. */
@@ -41,7 +47,7 @@ interface Line {
  * (fair queueing), so a write of 50 KiB does not wait for all those of 8 MiB either.
  */
 export class LargeWrites {
-  readonly #components: TurnComponents;
+  readonly #components: LargeWritesComponents;
   readonly #window = new WriteWindow();
   readonly #lines = new Map<object, Line>();
   /** The same lines. The last one is due first. */
@@ -54,7 +60,7 @@ export class LargeWrites {
   #isStarting = false;
   #cancelCheck: (() => void) | undefined;
 
-  constructor(components: TurnComponents) {
+  constructor(components: LargeWritesComponents) {
     this.#components = components;
   }
 
@@ -82,7 +88,7 @@ export class LargeWrites {
       return;
     }
     if (this.#lines.size === 0) {
-      this.#progressAt = this.#components.clock.now();
+      this.#progressAt = this.#components.patientClock.now();
       this.#checkLater(STALL_MS);
     }
     const begun = { connection, writes: [write], due: 0 };
@@ -105,8 +111,8 @@ export class LargeWrites {
       if (bytes === 0) return;
       this.#runningBytes -= bytes;
       if (hasSucceeded) {
-        this.#progressAt = clock.now();
-        this.#window.note(runningBytes, startedAt, this.#progressAt);
+        this.#progressAt = this.#components.patientClock.now();
+        this.#window.note(runningBytes, startedAt, clock.now());
       }
       this.#schedule();
     });
@@ -152,7 +158,7 @@ export class LargeWrites {
   }
 
   #check(): void {
-    const leftMs = this.#progressAt + STALL_MS - this.#components.clock.now();
+    const leftMs = this.#progressAt + STALL_MS - this.#components.patientClock.now();
     if (leftMs > 0) {
       this.#checkLater(Math.ceil(leftMs));
       return;

@@ -83,7 +83,7 @@ it('a leader accepts no writes while too few nodes have free disk space', async 
   const read = (done: (error: undefined, index: number) => void) => done(undefined, 1);
   const consensus = { raft: { isLeader: true, core, read } };
   const node = { running: consensus, isStopping: false } as unknown as HealthView;
-  const health = new Health({ clock: systemClock }, node);
+  const health = new Health({ patientClock: systemClock }, node);
   expect(await health.writable()).toBe('too few nodes have free disk space');
   expect(await health.ready()).toBeUndefined();
   core.isClusterFull = false;

@@ -24,7 +24,7 @@ function watching() {
     isSilent: false,
   }));
   const watch = new LeaderWatch(
-    { clock, logger, metrics: { flushes }, peers: () => peers },
+    { clock, logger, busy: { blockedMs: 0 }, metrics: { flushes }, peers: () => peers },
     { self: 1, electionTimeoutMs: 500 },
   );
   const note = (message: object): void => watch.note(message as Message);

@@ -7,6 +7,7 @@ import type { Peer } from '../../src/peers/peer.js';
 import { KeyChanges } from '../../src/redis-port/key-changes.js';
 import { NodeBackend, type NodeBackendComponents } from '../../src/redis-port/node-backend.js';
 import { PeerQuestions } from '../../src/redis-port/peer-questions.js';
+import { waitsOf } from '../../src/shared/waits.js';
 import { ANONYMOUS } from '../support/anonymous-caller.js';
 import { VirtualCluster } from '../support/virtual-cluster.js';
 
@@ -19,10 +20,12 @@ function startBackend(electionTimeoutMs: number) {
   const components = {
     admission: {},
     clock,
+    patientClock: clock,
+    waits: waitsOf({ electionTimeoutMs, stepTimeoutMs: 10_000 }),
     consensus: () => ({ raft }),
   } as unknown as NodeBackendComponents;
   const own = { host: '127.0.0.1', port: 1 };
-  const options = { id: 1, own, electionTimeoutMs, caughtUp: () => {} };
+  const options = { id: 1, own, caughtUp: () => {} };
   return { clock, raft, backend: new NodeBackend(components, options) };
 }
 

@@ -10,7 +10,7 @@ it('a damaged frame without needed entries is reported as harmless', async () =>
   const { vfs } = disk;
   const told: string[] = [];
   const replica = await Replica.open(
-    { ...disk, busy: new BusySections() },
+    { ...disk, busy: new BusySections(disk, { beatMs: 50 }) },
     {
       directory: '/replica',
       store: { segmentSize: 64 * 1024, scrub: { automatic: false } },

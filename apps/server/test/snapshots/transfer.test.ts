@@ -39,7 +39,7 @@ class Setup {
     const setup = new Setup();
     const { leaderDisk } = setup;
     setup.replica = await Replica.open(
-      { ...leaderDisk, busy: new BusySections() },
+      { ...leaderDisk, busy: new BusySections(leaderDisk, { beatMs: 50 }) },
       {
         directory: '/leader',
         store: { segmentSize: 64 * 1024 },

@@ -8,7 +8,10 @@ import {
 } from '@dle/net';
 import type { IdentifyComponents } from '../../src/peers/identify.js';
 import { PeerTransport } from '../../src/peers/peer-transport.js';
+import { BusySections } from '../../src/shared/busy.js';
 import type { Member } from '../../src/shared/member.js';
+import { PatientClock } from '../../src/shared/patient-clock.js';
+import { waitsOf } from '../../src/shared/waits.js';
 
 const CLUSTER = 'c1';
 
@@ -29,7 +32,13 @@ export async function startTransport(
   onAccepted: (rpc: Rpc) => void = () => {},
 ): Promise<TransportNode> {
   const self = { id, instance: `instance ${id}`, address };
-  const transport = new PeerTransport(components, {
+  const waits = waitsOf({ electionTimeoutMs: 1_000, stepTimeoutMs: 10_000 });
+  const busy = new BusySections(components, waits);
+  const patientClock = new PatientClock(components.clock, busy);
+  const parts = { ...components, busy, patientClock, core: () => undefined, tls: () => undefined };
+  const transport = new PeerTransport(parts, {
+    waits,
+    hasRedisPort: false,
     self,
     cluster: CLUSTER,
     hints: [],

@@ -15,6 +15,7 @@ import { onTestFinished } from 'vitest';
 import type { Consensus } from '../../src/consensus/raft-runner.js';
 import { createNode, type DleNode, type NodeOptions } from '../../src/index.js';
 import type { NodeComponents } from '../../src/node/options.js';
+import { virtualBeatThread } from '../../src/testing/virtual-beat-thread.js';
 
 const PORT = 9_001;
 const FAILURE_TIMEOUT_MS = 20_000;
@@ -90,7 +91,9 @@ export class VirtualCluster {
     const peers = this.addresses.filter((other) => other !== endpointOf(id));
     const common = { dataDir: '/data', ...given, id, host: addressOf(id), port: PORT, peers };
     const tuning = { core: maxLogBytes === undefined ? {} : { maxLogBytes } };
-    const parts = { ...process.components, vfs, tuning, logger: this.#loggerOf(id), ...components };
+    const startBeatThread = virtualBeatThread(process.components.clock, process.thread);
+    const logger = this.#loggerOf(id);
+    const parts = { ...process.components, vfs, tuning, logger, startBeatThread, ...components };
     const node = await createNode({ ...common, ...options }, parts);
     this.nodes[id - 1] = node;
     return node;
@@ -145,6 +148,16 @@ export class VirtualCluster {
   /** Returns the newest process of node `id`, for example to pause it. */
   processOf(id: number): VirtualProcess {
     return this.#processes[id - 1]!;
+  }
+
+  /** Blocks node `id` as a step of `ms` does. Resolves when the step is over. */
+  step(id: number, ms: number): Promise<void> {
+    const { busy } = this.node(id).internals;
+    const process = this.processOf(id);
+    busy.begin();
+    process.block(ms);
+    process.components.clock.defer(() => busy.end());
+    return world.sleep(ms);
   }
 
   killNode(id: number): void {

@@ -93,7 +93,8 @@ describe('a write that has only waited has no effect', () => {
     cluster.partition(1);
     expect(await putAll(rpc)).toEqual(['unknown', ...Array(5).fill('none')]);
     cluster.heal();
-    expect((await revisions(cluster)).size).toBe(0);
+    // The first write takes effect if the same node is elected again.
+    expect([...(await revisions(cluster)).keys()].filter((key) => key !== KEYS[0])).toEqual([]);
   });
 
   it('if its connection is closed', async () => {

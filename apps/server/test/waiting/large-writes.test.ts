@@ -12,7 +12,7 @@ const MIB = 1024 * KIB;
 /** A log that takes one write after the other, and whose answers then travel for `distanceMs`. */
 function logWith(msPerMib: number, distanceMs: number) {
   const { clock } = world;
-  const writes = new LargeWrites({ clock, turns: new FairTurns({ clock }) });
+  const writes = new LargeWrites({ clock, patientClock: clock, turns: new FairTurns({ clock }) });
   let freeAt = 0;
   /** Resolves with the duration of the write. */
   const write = (bytes: number, connection: object = {}): Promise<number> =>

@@ -1,10 +1,10 @@
 import { checkWriteOptions, DleError, isBytes, isDleError, type OptionNames } from '@dle/common';
 import { endOfTurn } from '@dle/common/internal';
-import { keepAliveRequest } from '@dle/protocol';
 import { CALL_OPTIONS, type CallLimits, type CallOptions } from '../base/client-options.js';
 import { BACKOFFS, retry } from '../base/retry.js';
-import { type CallComponents, perform } from '../transport/call.js';
+import type { CallComponents } from '../transport/call.js';
 import type { Calls } from '../transport/calls.js';
+import { keepAliveMs, sendKeepAlive } from './keep-alive.js';
 import { Session, sessionEndedError } from './session.js';
 import { closedError, notOpenedError, SharedSession } from './shared-session.js';
 import type { StateEvents } from './state-events.js';
@@ -12,10 +12,6 @@ import type { Transactions } from './transactions.js';
 
 /** Time to live of the client's own session. */
 const DEFAULT_TTL_MS = 30_000;
-/** Number of keep-alive requests within the time to live of a session, apart from an election. */
-const KEEP_ALIVES = 3;
-/** How long the cluster may take to elect a leader and answer again, in milliseconds. */
-const ELECTION_MS = 2_000;
 /**
  * Interval for checking all sessions, in milliseconds. One long timer per session would fire too
  * late after the machine has slept.
@@ -265,9 +261,9 @@ export class Sessions {
       if (renewedAt >= deadline) return undefined;
       try {
         // Over the connections of the calls, which keep the process running.
-        await sendKeepAlive(
+        renewedAt = await sendKeepAlive(
           this.#components.calls.components,
-          { id, signal },
+          { id, ttlMs, signal },
           deadline - renewedAt,
         );
       } catch (thrown) {
@@ -372,45 +368,16 @@ export class Sessions {
 
   /** A request that fails is sent again after the next check. */
   async #keepAlive(session: Session): Promise<void> {
-    const sentAt = this.#components.calls.components.clock.now();
+    const leftMs =
+      session.renewedAt + session.ttlMs - this.#components.calls.components.clock.now();
     this.#renewing.add(session);
     try {
       this.#connections ??= this.#components.openConnections();
-      await sendKeepAlive(this.#connections, session, session.renewedAt + session.ttlMs - sentAt);
-      session.renewedAt = sentAt;
+      session.renewedAt = await sendKeepAlive(this.#connections, session, leftMs);
     } catch (thrown) {
       if (isDleError(thrown, 'DLE_SESSION_ENDED')) session.markEnded(thrown);
     } finally {
       this.#renewing.delete(session);
     }
   }
-}
-
-/**
- * Interval of the keep-alive requests. It leaves time for an election, which matters for sessions
- * with a short time to live.
- */
-function keepAliveMs({ ttlMs }: Pick<Session, 'ttlMs'>): number {
-  return (ttlMs - ELECTION_MS) / KEEP_ALIVES;
-}
-
-function sendKeepAlive(
-  connections: CallComponents,
-  { id, signal }: { readonly id: Uint8Array; readonly signal: AbortSignal | undefined },
-  timeoutMs: number,
-): Promise<void> {
-  return perform(connections, {
-    name: 'keep-alive of a session',
-    envelope: keepAliveRequest(id),
-    idempotent: true,
-    route: connections.pool.leaderRoute,
-    parse: ({ control }, connection) => {
-      connections.pool.followLeader(
-        connection,
-        typeof control.leader === 'string' ? control.leader : undefined,
-      );
-    },
-    timeoutMs,
-    signal,
-  });
 }

@@ -73,6 +73,8 @@ export interface Call<Result> {
   readonly instead?: (spentMs: number) => Result;
   /** How much of `timeoutMs` an earlier call has used, in milliseconds. Default 0. */
   readonly spentMs?: number;
+  /** Timeout of the first attempt of an idempotent call, if it is shorter than usual. */
+  readonly firstAttemptMs?: number;
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
 }
@@ -257,11 +259,17 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
 
   #ask(connection: NodeConnection, now: number): void {
     const { envelope, renewed, retryEnvelope, idempotent, waitMs = 0 } = this.#call;
-    const { isBatched, anyNode = false, signal, late } = this.#call;
+    const {
+      isBatched,
+      anyNode = false,
+      signal,
+      late,
+      firstAttemptMs = FIRST_ATTEMPT_MS,
+    } = this.#call;
     const isMarkedRetry = this.#mayHaveEffect && retryEnvelope !== undefined;
     const remainingMs = this.#remainingMs(now);
     const patienceMs = idempotent
-      ? waitMs + FIRST_ATTEMPT_MS * 2 ** this.#failedAttempts
+      ? waitMs + Math.min(firstAttemptMs, FIRST_ATTEMPT_MS) * 2 ** this.#failedAttempts
       : remainingMs;
     this.#connection = connection;
     const options = {

@@ -6,6 +6,7 @@ import { ExpectedCluster, mixedEndpoints } from './expected-cluster.js';
 import { type ConnectionComponents, NodeConnection } from './node-connection.js';
 import type { Route } from './route.js';
 import { ASK_LEADER_MS, abandonIfReplaced } from './silent-node.js';
+import { Witnesses } from './witnesses.js';
 
 /** The events of `Client.on` that are about connections. */
 export type ConnectionState =
@@ -71,6 +72,7 @@ export class ConnectionPool {
   readonly #discovered = new Map<string, NodeConnection>();
   readonly #acquired = new Set<NodeConnection>();
   readonly expectedCluster: ExpectedCluster;
+  readonly witnesses: Witnesses;
   /** Set if the endpoints belong to two clusters, so that the intended one is unknown. */
   #mixedClusters: DleError | undefined;
   /** Notifies at every new connection, and when the client closes. */
@@ -99,6 +101,9 @@ export class ConnectionPool {
     this.expectedCluster = components.expectedCluster ?? new ExpectedCluster();
     this.connected = new Notifier(components.clock);
     this.closing = new Notifier(components.clock);
+    const { expectedCluster, connected } = this;
+    const isKnown = (address: string): boolean => this.#find(address) !== undefined;
+    this.witnesses = new Witnesses({ ...components, expectedCluster, connected, isKnown });
     this.#endpoints = endpoints.map((address) => this.#open(address, this.expectedCluster));
     this.#first = first;
     this.endpointRoute = {
@@ -195,7 +200,7 @@ export class ConnectionPool {
     this.closing.notify();
     this.connected.notify();
     const connections = [...this.leaderRoute.connections(), ...this.#acquired];
-    await Promise.all(connections.map((connection) => connection.close()));
+    await Promise.all([...connections, this.witnesses].map((one) => one.close()));
   }
 
   #start(): void {
@@ -205,6 +210,7 @@ export class ConnectionPool {
     this.#afterDelay(SECOND_ENDPOINT_MS, () => {
       const next = (this.#first + 1) % this.#endpoints.length;
       if (!this.#isResponsive()) this.#endpoints[next]!.start();
+      if (this.#endpoints[this.#first]!.isConnecting) this.#callWitnesses();
       const jitterMs = randomBelow(this.#components.random, MAX_CONNECT_ALL_MS);
       this.#afterDelay(MIN_CONNECT_ALL_MS + jitterMs, () => {
         this.#connectAll();
@@ -231,6 +237,11 @@ export class ConnectionPool {
     return !this.#closed && this.#endpoints.filter((connection) => connection.start()).length > 0;
   }
 
+  /** A client with several endpoints can ask those. */
+  #callWitnesses(): void {
+    if (this.#endpoints.length === 1 && !this.#closed) this.witnesses.connect();
+  }
+
   /** Closes unneeded connections at regular intervals. */
   #closeIdle(): void {
     const { clock } = this.#components;
@@ -238,6 +249,7 @@ export class ConnectionPool {
     const now = clock.now();
     const needed = this.#bestForLeader(now);
     if (needed?.isHealthy(now) !== true) return;
+    this.witnesses.closeIdle(IDLE_MS);
     for (const connection of this.leaderRoute.connections()) {
       if (connection !== needed && connection.isIdle(now, IDLE_MS)) connection.disconnect();
     }
@@ -285,6 +297,7 @@ export class ConnectionPool {
       refused: (reason, isFirst) => this.#refused(address, reason, isFirst),
       silent: (connection, rpc) => {
         this.#connectAll();
+        this.#callWitnesses();
         void abandonIfReplaced(this, connection, rpc, connection === this.#leader);
       },
     });

@@ -7,6 +7,8 @@ import { DleError } from '@dle/common';
  * cluster.
  */
 export class ExpectedCluster {
+  /** The addresses of some members, from the newest welcome. Empty if no member can be busy. */
+  members: readonly string[] = [];
   #cluster: string | undefined;
   #address = '';
 

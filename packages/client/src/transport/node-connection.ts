@@ -8,7 +8,13 @@ import {
   TcpClient,
   type Waiter,
 } from '@dle/net';
-import { type Envelope, type NodeStatus, parseStatus, statusRequest } from '@dle/protocol';
+import {
+  type Envelope,
+  NEWEST_LEVEL,
+  type NodeStatus,
+  parseStatus,
+  statusRequest,
+} from '@dle/protocol';
 import type { ExpectedCluster } from './expected-cluster.js';
 
 /**
@@ -209,12 +215,15 @@ export class NodeConnection {
     }
   }
 
-  /** Asks the node for the id and the address of the leader. */
-  async askForLeader(timeoutMs: number): Promise<{ id?: number; address?: string }> {
+  /** Asks the node for the id and the address of the leader, and for the ids of busy members. */
+  async askForLeader(
+    timeoutMs: number,
+  ): Promise<{ id?: number | undefined; address?: string | undefined; busy: number[] }> {
     const { rpc } = this;
     if (rpc === undefined) throw this.#notConnected();
     const { leader, members } = await askForStatus(rpc, timeoutMs);
-    return members.find(({ id }) => id === leader) ?? (leader === undefined ? {} : { id: leader });
+    const busy = members.flatMap((member) => (member.busy === true ? member.id : []));
+    return { id: leader, address: members.find(({ id }) => id === leader)?.address, busy };
   }
 
   /** Closes the connection until the next `start`. */
@@ -239,7 +248,12 @@ export class NodeConnection {
         hello: () => {
           this.#attempts++;
           const { token } = this.#components;
-          const hello = { protocol: PROTOCOL_RANGE, role: 'client', lane: 'client' } as const;
+          const hello = {
+            protocol: PROTOCOL_RANGE,
+            role: 'client',
+            lane: 'client',
+            level: NEWEST_LEVEL,
+          } as const;
           return token === undefined ? hello : { ...hello, token };
         },
         backoff: BACKOFF,
@@ -298,6 +312,11 @@ export class NodeConnection {
     this.#refusal = this.#components.expectedCluster?.check(this.address, cluster);
     if (this.#refusal === undefined) {
       this.#member = rpc;
+      const { expectedCluster } = this.#components;
+      const { others } = rpc.welcome;
+      if (expectedCluster !== undefined && others !== undefined) {
+        expectedCluster.members = [this.address, ...others];
+      }
       return;
     }
     this.#components.logger.warn({ address: this.address }, this.#refusal.message);

@@ -2,9 +2,13 @@ import { DleError } from '@dle/common';
 import type { Rpc } from '@dle/net';
 import type { Notifier } from '../base/notifier.js';
 import type { NodeConnection } from './node-connection.js';
+import type { Witnesses } from './witnesses.js';
 
 /** Interval for looking for a new leader while a node is silent, in milliseconds. */
 const CHECK_MS = 100;
+
+/** The same while the node is known to be busy. */
+const BUSY_CHECK_MS = 200;
 
 /** Timeout for asking another node for the leader, in milliseconds. */
 export const ASK_LEADER_MS = 500;
@@ -20,13 +24,15 @@ interface Connections {
   readonly closed: boolean;
   /** Notifies when the client closes. */
   readonly closing: Notifier;
+  readonly witnesses: Witnesses;
   findOther(connection: NodeConnection): NodeConnection | undefined;
   followLeader(connection: NodeConnection, hint: string | undefined): void;
 }
 
 /**
  * Fails the requests to a node that hangs, once another node leads. This matters for writes, which
- * are not retried at another node. A node that is only slow keeps its connection.
+ * are not retried at another node. A node that is only slow, or busy with a long Redis command or
+ * script, keeps its connection.
  */
 export async function abandonIfReplaced(
   pool: Connections,
@@ -34,29 +40,43 @@ export async function abandonIfReplaced(
   rpc: Rpc,
   wasLeader: boolean,
 ): Promise<void> {
+  // A node that has just been busy itself may not have read the first beats yet.
+  let wasDenied = false;
   while (!pool.closed && rpc.closedReason === undefined && rpc.silentMs > 0) {
-    const isReplaced = await hasOtherLeader(pool, connection, rpc);
-    if (isReplaced !== undefined && rpc.silentMs > 0) {
-      const isOver = (wasLeader && isReplaced) || rpc.unexplainedSilentMs >= ABANDON_MS;
-      if (isOver) rpc.abandon(silentError(connection, rpc));
+    const other = pool.findOther(connection);
+    const verdict = await askAbout(rpc, other ?? pool.witnesses.find());
+    if (verdict?.isBusy === true) rpc.markAlive();
+    if (other !== undefined && verdict !== undefined) {
+      const { isReplaced, isBusy, leader } = verdict;
+      if (isReplaced && leader !== undefined) pool.followLeader(other, leader);
+      const hangs = !isBusy && wasDenied && rpc.unexplainedSilentMs >= ABANDON_MS;
+      const isOver = (wasLeader && isReplaced) || hangs;
+      if (isOver && rpc.silentMs > 0) rpc.abandon(silentError(connection, rpc));
     }
-    await pool.closing.wait(CHECK_MS, undefined);
+    wasDenied = verdict?.isBusy === false;
+    await pool.closing.wait(verdict?.isBusy === true ? BUSY_CHECK_MS : CHECK_MS, undefined);
   }
 }
 
-/** Whether another node than that of `connection` leads. Undefined if no other node answers. */
-async function hasOtherLeader(
-  pool: Connections,
-  connection: NodeConnection,
+/** What another node knows about a silent one. */
+interface Verdict {
+  /** Whether a third node leads, or the one that was asked. */
+  readonly isReplaced: boolean;
+  readonly isBusy: boolean;
+  /** The address of the leader. */
+  readonly leader: string | undefined;
+}
+
+/** Asks `other` about the node of a connection. Undefined if it does not answer. */
+async function askAbout(
   { welcome }: Rpc,
-): Promise<boolean | undefined> {
-  const other = pool.findOther(connection);
+  other: NodeConnection | undefined,
+): Promise<Verdict | undefined> {
   if (other === undefined) return undefined;
   try {
-    const { id, address } = await other.askForLeader(ASK_LEADER_MS);
+    const { id, address, busy } = await other.askForLeader(ASK_LEADER_MS);
     const isReplaced = id !== undefined && id !== welcome.node;
-    if (isReplaced && address !== undefined) pool.followLeader(other, address);
-    return isReplaced;
+    return { isReplaced, isBusy: busy.includes(welcome.node), leader: address };
   } catch {
     // The next round asks again.
     return undefined;

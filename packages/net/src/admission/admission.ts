@@ -17,6 +17,11 @@ import { defaultMaxConnections, reserveFor } from './max-connections.js';
 
 export interface AdmissionComponents {
   readonly clock: Clock;
+  /**
+   * For the deadlines of clients. It may stand still while this process cannot serve them. Default:
+   * `clock`.
+   */
+  readonly patientClock?: Clock | undefined;
   readonly logger: Logger;
   /** Default: the network of this machine, without TLS. */
   readonly sockets?: Sockets | undefined;
@@ -91,7 +96,7 @@ export class Admission {
   #usedSlots = 0;
 
   constructor(components: AdmissionComponents, options: AdmissionOptions = {}) {
-    const { clock } = components;
+    const { patientClock: clock = components.clock } = components;
     const { maxSharedBytes: maxBytes = DEFAULT_MAX_SHARED_BYTES } = options;
     this.#components = components;
     this.maxConnections = options.maxConnections ?? defaultMaxConnections();
@@ -210,11 +215,13 @@ export class Admission {
       count(entry, 'timeout');
       served.timedOut();
     };
-    entry.cancelTimer = this.#components.clock.setTimer(() => {
+    const check = (): void => {
       const found = served.isAuthenticated();
       if (found instanceof Promise) void found.then(decide);
       else decide(found);
-    }, entry.port.listener.authenticateMs);
+    };
+    const { clock, patientClock = clock } = this.#components;
+    entry.cancelTimer = patientClock.setTimer(check, entry.port.listener.authenticateMs);
   }
 
   #admitClient(entry: Entry, socket: Socket): void {

@@ -149,6 +149,11 @@ export class Connection {
     if (this.#closedReason === undefined) this.#outbox.put(FrameKind.ping, 0);
   }
 
+  /** Counts for the keep-alive as if data had been received. */
+  markAlive(): void {
+    this.#keepalive.received();
+  }
+
   /** Whether a frame is partly received, and some of it arrived recently. */
   get isReceiving(): boolean {
     return !this.#frames.between && this.#clock.now() - this.#receivedAt < IN_TRANSIT_MS;

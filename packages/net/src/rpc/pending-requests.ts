@@ -61,6 +61,8 @@ export class PendingRequests {
   #lastPosition = 0;
   #cancelTimer: (() => void) | undefined;
   #timerAt = Number.POSITIVE_INFINITY;
+  /** The sum of all extensions. The times in this class are those of the clock, minus this. */
+  #extendedMs = 0;
 
   constructor(components: { readonly clock: Clock; readonly isReceiving: () => boolean }) {
     this.#clock = components.clock;
@@ -94,7 +96,7 @@ export class PendingRequests {
    * The waiter fails with DLE_TIMEOUT, DLE_ABORTED, or the error given to `fail` or `failAll`.
    */
   wait(id: number, waiter: Waiter, { frame, timeoutMs, patienceMs, signal }: PendingOptions): void {
-    const askedAt = this.#clock.now();
+    const askedAt = this.#now;
     const lastDeadline = askedAt + timeoutMs;
     const deadline = Math.min(askedAt + patienceMs, lastDeadline);
     const abort = signal && this.#failOnAbort(id, signal);
@@ -121,6 +123,15 @@ export class PendingRequests {
     const abort = (): void => this.fail(id, aborted(signal, 'unknown'));
     onAbort(signal, abort);
     return abort;
+  }
+
+  /** Moves the deadlines of all pending requests by `ms`. */
+  extend(ms: number): void {
+    this.#extendedMs += ms;
+  }
+
+  get #now(): number {
+    return this.#clock.now() - this.#extendedMs;
   }
 
   /** Whether request `id` still waits for its response. */
@@ -194,7 +205,7 @@ export class PendingRequests {
     if (deadline >= this.#timerAt) return;
     this.#cancelTimer?.();
     this.#timerAt = deadline;
-    const delayMs = Math.max(1, Math.ceil(deadline - this.#clock.now()));
+    const delayMs = Math.max(1, Math.ceil(deadline - this.#now));
     // After a delay of the event loop, the timer may fire before received responses are read.
     // Deferring reads them first.
     const readFirst = (): void => this.#clock.defer(() => this.#expire());
@@ -202,7 +213,7 @@ export class PendingRequests {
   }
 
   #expire(): void {
-    const now = this.#clock.now();
+    const now = this.#now;
     let next = Number.POSITIVE_INFINITY;
     const isReceiving = this.#isReceiving();
     for (const pending of this.#all()) {

@@ -224,6 +224,16 @@ export class Rpc {
     this.#connection.send(FrameKind.message, 0, control, raw);
   }
 
+  /** Gives the pending requests `ms` more milliseconds, because their delay has a known cause. */
+  extendTimeouts(ms: number): void {
+    this.#pending.extend(ms);
+  }
+
+  /** The other side is known to be alive and busy, so its silence does not close the connection. */
+  markAlive(): void {
+    this.#connection.markAlive();
+  }
+
   /** Sends the messages of this turn immediately, instead of at the end of the turn. */
   flush(): void {
     this.#connection.flush();

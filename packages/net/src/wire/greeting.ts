@@ -24,7 +24,7 @@ export function readHello(control: Control): Hello {
 
 /** Parses the control part of a welcome. Throws DLE_BAD_FRAME if it is invalid. */
 export function readWelcome(control: Control): Welcome {
-  const { protocol } = control;
+  const { protocol, others } = control;
   const node = optionalInteger(control.node, 'welcome', 'node');
   const instance = text(control.instance, 'welcome', 'instance');
   const cluster = text(control.cluster, 'welcome', 'cluster');
@@ -32,7 +32,15 @@ export function readWelcome(control: Control): Welcome {
   if (typeof protocol !== 'number') throw bad('welcome', 'protocol');
   if (node === undefined) throw bad('welcome', 'node');
   if (instance === undefined) throw bad('welcome', 'instance');
-  return withoutUndefined({ protocol, node, instance, cluster, level }) as unknown as Welcome;
+  if (others !== undefined && !isTextList(others)) throw bad('welcome', 'others');
+  return withoutUndefined({
+    protocol,
+    node,
+    instance,
+    cluster,
+    level,
+    others,
+  }) as unknown as Welcome;
 }
 
 /**
@@ -62,6 +70,10 @@ function isRange(value: unknown): value is readonly [number, number] {
   if (!Array.isArray(value) || value.length !== 2) return false;
   const [lowest, highest] = value;
   return Number.isSafeInteger(lowest) && Number.isSafeInteger(highest) && lowest <= highest;
+}
+
+function isTextList(value: unknown): boolean {
+  return Array.isArray(value) && value.every((one) => typeof one === 'string');
 }
 
 function text(value: unknown, frame: string, field: string): string | undefined {

@@ -16,7 +16,7 @@ export interface Hello {
   readonly instance?: string;
   /** The id of the node that the sender expects to reach, if it knows the id. */
   readonly target?: number;
-  /** The feature level of a member. Only the acceptor interprets it. */
+  /** The feature level of the sender. Only the acceptor interprets it. */
   readonly level?: number;
   /** The access token of a client. */
   readonly token?: string;
@@ -30,6 +30,8 @@ export interface Welcome {
   readonly cluster?: string;
   /** The feature level of the node, as in the hello of a member. */
   readonly level?: number;
+  /** For a client: the addresses of other members, which know whether this node is busy. */
+  readonly others?: readonly string[];
 }
 
 /**

@@ -57,6 +57,12 @@ export class Election {
     if (this.#state.now >= this.deadline) this.startPreVote();
   }
 
+  /** This node was blocked for `ms`. The promise to withhold its vote stays as it is. */
+  excuse(ms: number): void {
+    this.#deadline += ms;
+    this.#pausedUntil += ms;
+  }
+
   /** Draws a new timeout from [T, 2T), so that nodes rarely campaign at the same time. */
   resetTimeout(): void {
     const { now, random, options } = this.#state;

@@ -11,7 +11,7 @@ interface PendingRequest {
   readonly leader: NodeId;
   readonly term: number;
   /** When the follower gives up. */
-  readonly until: number;
+  until: number;
 }
 
 /**
@@ -61,6 +61,11 @@ export class FollowerReads {
     const { now, options } = this.#state;
     if (this.#pending === undefined || now < this.#sentAt + options.heartbeatIntervalMs) return;
     this.#send(this.#pending);
+  }
+
+  /** The leader could not answer for `ms`, and was known to be alive. */
+  excuse(ms: number): void {
+    if (this.#pending !== undefined) this.#pending.until += ms;
   }
 
   /** Refuses all reads if the leader has changed or has not answered in time. */

@@ -203,6 +203,11 @@ export class Leader {
     this.#sendHeartbeats();
   }
 
+  /** This node was blocked for `ms`. That extends no lease. */
+  excuse(ms: number): void {
+    for (const peer of this.#peers) peer.lastHeard = Math.min(peer.lastHeard + ms, this.#state.now);
+  }
+
   /** Steps down, and asks the most up-to-date voter to campaign. */
   resign(): void {
     this.#transfer.transferNow();

@@ -256,6 +256,9 @@ export class RaftCore {
       case 'pause':
         this.#leader?.pause(event.pauseMs);
         break;
+      case 'busy':
+        this.#excuse(event.blockedMs, event.heldUpMs);
+        break;
       case 'resign':
         this.#leader?.resign();
         break;
@@ -274,6 +277,13 @@ export class RaftCore {
     }
     this.#followerReads.checkLeader();
     return this.#state.takeEffects();
+  }
+
+  /** A node that was blocked could not hear the other members or its disk. */
+  #excuse(blockedMs: number, heldUpMs: number): void {
+    (this.#leader ?? this.#election).excuse(blockedMs);
+    this.#state.writes.excuse(blockedMs, this.#state.now);
+    this.#followerReads.excuse(heldUpMs);
   }
 
   /** Tells the leader at once, because it accepts entries that this node must store. */

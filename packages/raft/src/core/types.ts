@@ -127,6 +127,17 @@ export type Event =
    * Only timeouts change, so this cannot affect safety.
    */
   | { readonly type: 'pause'; readonly now: number; readonly pauseMs: number }
+  /**
+   * Long work has delayed messages since the last event: for `heldUpMs` here or at other members,
+   * of which this node was blocked for `blockedMs`. Only timeouts change, so this cannot affect
+   * safety.
+   */
+  | {
+      readonly type: 'busy';
+      readonly now: number;
+      readonly blockedMs: number;
+      readonly heldUpMs: number;
+    }
   /** All effects up to this `write` number are flushed. */
   | { readonly type: 'flushed'; readonly now: number; readonly write: number }
   /** The disk has become full, or has free space again. */

@@ -41,6 +41,11 @@ export class WriteTracker {
     this.#allowedUntil = time;
   }
 
+  /** Makes the unflushed writes `ms` younger: this node could not hear of their flush. */
+  excuse(ms: number, now: number): void {
+    this.#times = this.#times.map(({ write, at }) => ({ write, at: Math.min(at + ms, now) }));
+  }
+
   /** Returns the number of a new write that contains no entries. */
   add(now: number): number {
     const write = ++this.#last;

@@ -46,7 +46,7 @@ export class BatchSubmitter<P extends Proposal> {
 
   #submitReads(): void {
     const { calls, clock, runner } = this.#components;
-    for (const { id, level } of calls.reads.take(clock.now())) {
+    for (const { id, level } of calls.reads.take(runner.callTime)) {
       if (runner.isStopped) return;
       runner.step({ type: 'read', now: clock.now(), id, level });
     }

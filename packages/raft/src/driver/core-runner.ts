@@ -1,6 +1,9 @@
 import { assert, type Clock, DleError } from '@dle/common';
 import type { RaftCore } from '../core/raft-core.js';
 import type { CoreEffect, Event } from '../core/types.js';
+import type { BusyTime } from './ports.js';
+
+const NEVER_BUSY: BusyTime = { blockedMs: 0, heldUpMs: 0 };
 
 interface CoreRunnerHandlers {
   /** Executes one effect. Must not step the core. */
@@ -19,14 +22,29 @@ export class CoreRunner {
   readonly #core: RaftCore;
   readonly #clock: Clock;
   readonly #handlers: CoreRunnerHandlers;
+  readonly #busyTime: BusyTime;
+  /** The busy time that the core knows of. */
+  #told: BusyTime;
   #isStepping = false;
   #isStopped = false;
   #timer: { readonly due: number; readonly cancel: () => void } | undefined;
 
-  constructor(core: RaftCore, clock: Clock, handlers: CoreRunnerHandlers) {
+  constructor(
+    core: RaftCore,
+    clock: Clock,
+    handlers: CoreRunnerHandlers,
+    busyTime: BusyTime = NEVER_BUSY,
+  ) {
+    this.#busyTime = busyTime;
+    this.#told = { blockedMs: busyTime.blockedMs, heldUpMs: busyTime.heldUpMs };
     this.#core = core;
     this.#clock = clock;
     this.#handlers = handlers;
+  }
+
+  /** The time for the timeouts of calls. It stands still while the node is held up. */
+  get callTime(): number {
+    return this.#clock.now() - this.#busyTime.heldUpMs;
   }
 
   get isStepping(): boolean {
@@ -41,6 +59,7 @@ export class CoreRunner {
     assert(!this.#isStepping, 'an effect must not step the core');
     this.#isStepping = true;
     try {
+      if (this.#busyTime.heldUpMs !== this.#told.heldUpMs) this.#tellBusyTime(event.now);
       for (const effect of this.#core.step(event)) this.#handlers.execute(effect);
     } catch (thrown) {
       this.#handlers.failed(DleError.from(thrown));
@@ -68,6 +87,15 @@ export class CoreRunner {
     this.#isStopped = true;
     this.#timer?.cancel();
     this.#timer = undefined;
+  }
+
+  #tellBusyTime(now: number): void {
+    const before = this.#told;
+    this.#told = { blockedMs: this.#busyTime.blockedMs, heldUpMs: this.#busyTime.heldUpMs };
+    const blockedMs = this.#told.blockedMs - before.blockedMs;
+    const heldUpMs = this.#told.heldUpMs - before.heldUpMs;
+    const effects = this.#core.step({ type: 'busy', now, blockedMs, heldUpMs });
+    for (const effect of effects) this.#handlers.execute(effect);
   }
 
   /**

@@ -221,6 +221,14 @@ export interface StateMachine {
   apply(index: number): void;
 }
 
+/** How long work that cannot pause has delayed messages, in milliseconds. Both sums only grow. */
+export interface BusyTime {
+  /** The time for which it has blocked this node. No member or disk counts as silent in it. */
+  readonly blockedMs: number;
+  /** The same, and the time in which this node has waited for busy members. No call times out in it. */
+  readonly heldUpMs: number;
+}
+
 /** The components of a node. */
 export interface RaftNodeComponents<P extends Proposal> {
   readonly log: LogPort<P>;
@@ -228,6 +236,8 @@ export interface RaftNodeComponents<P extends Proposal> {
   readonly stateMachine: StateMachine;
   /** Optional. Without it, the log is never purged. */
   readonly snapshots?: SnapshotTransfer;
+  /** Optional. Without it, all time counts. */
+  readonly busyTime?: BusyTime;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;

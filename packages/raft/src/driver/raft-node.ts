@@ -91,11 +91,16 @@ export class RaftNode<P extends Proposal> {
       const message = `a log that starts after entry ${core.baseIndex} needs a SnapshotTransfer`;
       throw new DleError('DLE_INVALID_ARGUMENT', message);
     }
-    this.#runner = new CoreRunner(core, clock, {
-      execute: (effect) => this.#execute(effect),
-      stepped: (event) => this.#stepped(event),
-      failed: (error) => this.#fail(error),
-    });
+    this.#runner = new CoreRunner(
+      core,
+      clock,
+      {
+        execute: (effect) => this.#execute(effect),
+        stepped: (event) => this.#stepped(event),
+        failed: (error) => this.#fail(error),
+      },
+      components.busyTime,
+    );
     this.#calls = new PendingCalls(config);
     const isCurrent = (message: AppendRequest): boolean => this.#isCurrent(message);
     const sender = new AppendSender(components, isCurrent);
@@ -220,7 +225,7 @@ export class RaftNode<P extends Proposal> {
       unknownFieldError(change) ??
       this.#leaderError() ??
       this.#space.reserve(CONFIGURATION_RESERVE) ??
-      this.#calls.change.start(settle, this.#now);
+      this.#calls.change.start(settle, this.#runner.callTime);
     if (error !== undefined) {
       settle(error, 0);
       return;
@@ -237,7 +242,7 @@ export class RaftNode<P extends Proposal> {
    * Errors: `DLE_NOT_LEADER`, `DLE_UNAVAILABLE`, `DLE_TRANSFER_FAILED` (`details.reason` says why).
    */
   transfer(target: NodeId | undefined, settle: Settle): void {
-    const error = this.#leaderError() ?? this.#calls.transfer.start(settle, this.#now);
+    const error = this.#leaderError() ?? this.#calls.transfer.start(settle, this.#runner.callTime);
     if (error !== undefined) {
       settle(error, 0);
       return;
@@ -316,7 +321,8 @@ export class RaftNode<P extends Proposal> {
     if (purgeable !== undefined) {
       this.#runner.step({ type: 'purge', now: this.#now, index: purgeable });
     }
-    if (event.type === 'tick') this.#calls.expire(this.#now - this.#config.requestTimeoutMs);
+    if (event.type === 'tick')
+      this.#calls.expire(this.#runner.callTime - this.#config.requestTimeoutMs);
   }
 
   #execute(effect: CoreEffect): void {
@@ -329,7 +335,10 @@ export class RaftNode<P extends Proposal> {
         this.#writer.write(effect, []);
         break;
       case 'appendProposed':
-        this.#writer.write(effect, this.#calls.proposals.accepted(effect.firstIndex, this.#now));
+        this.#writer.write(
+          effect,
+          this.#calls.proposals.accepted(effect.firstIndex, this.#runner.callTime),
+        );
         break;
       case 'proposalRefused':
       case 'readRefused':
@@ -350,7 +359,7 @@ export class RaftNode<P extends Proposal> {
         else this.#applier.applySoon(effect.index);
         break;
       case 'readable':
-        this.#calls.reads.confirmed(effect.ids, effect.index, this.#now);
+        this.#calls.reads.confirmed(effect.ids, effect.index, this.#runner.callTime);
         this.#calls.reads.applied(this.#components.stateMachine.appliedIndex);
         break;
       case 'sendSnapshot':

@@ -90,6 +90,8 @@ export function describeEvent(event: Event): string {
       return event.isFull ? 'has a full disk' : 'has free disk space again';
     case 'pause':
       return `announces a pause of ${event.pauseMs} ms`;
+    case 'busy':
+      return `was blocked for ${event.blockedMs} ms, and held up for ${event.heldUpMs} ms`;
     case 'resign':
       return 'is told to resign';
     case 'transfer':

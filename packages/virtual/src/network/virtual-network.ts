@@ -107,7 +107,9 @@ export class VirtualNetwork implements SocketWire {
 
   /** Closes the connections of a process that has ended, as the kernel does. */
   processEnded(life: Life): void {
-    for (const socket of this.#sockets) if (socket.life === life) socket.abandon();
+    for (const socket of this.#sockets) {
+      if (socket.life === life || socket.life.process === life) socket.abandon();
+    }
   }
 
   cut(bytes: number): number {

@@ -22,7 +22,11 @@ export interface LifeOptions {
 export class Life implements Actor {
   readonly number: number;
   readonly clock: Clock;
-  pausedUntil = 0;
+  /** The process, if this is one of its further threads. */
+  readonly process: Life | undefined;
+  readonly #options: LifeOptions;
+  #frozenUntil = 0;
+  #blockedUntil = 0;
   readonly #time: VirtualTime;
   readonly #isDown: () => boolean;
   /**
@@ -32,7 +36,9 @@ export class Life implements Actor {
   #sleepsSince = Number.POSITIVE_INFINITY;
   #ended = false;
 
-  constructor(time: VirtualTime, options: LifeOptions) {
+  constructor(time: VirtualTime, options: LifeOptions, process?: Life) {
+    this.process = process;
+    this.#options = options;
     const { number, rate, startMs, isDown } = options;
     this.number = number;
     this.#time = time;
@@ -48,6 +54,26 @@ export class Life implements Actor {
       // Whole milliseconds, as of `Date.now`.
       timeOfDay: () => Math.floor(boot()),
     };
+  }
+
+  /** Setting it pauses all threads of the process. */
+  get pausedUntil(): number {
+    return Math.max((this.process ?? this).#frozenUntil, this.#blockedUntil);
+  }
+
+  set pausedUntil(time: number) {
+    this.#frozenUntil = time;
+  }
+
+  /** Lets this thread compute for `forMs`. The other threads go on. */
+  block(forMs: number): void {
+    this.#blockedUntil = this.#time.now + forMs;
+  }
+
+  /** Starts another thread of this process. */
+  thread(): Life {
+    const options = { ...this.#options, startMs: this.clock.now(), isDown: () => this.gone };
+    return new Life(this.#time, options, this);
   }
 
   get gone(): boolean {

@@ -1,0 +1,185 @@
+import { type Clock, DleError, type Random, silentLogger } from '@dle/common';
+import { latin1 } from '@dle/common/internal';
+import {
+  type Answer,
+  type Control,
+  nodeSockets,
+  type Rpc,
+  type Sockets,
+  TcpClient,
+  TlsSockets,
+} from '@dle/net';
+import type { MemberTls } from '../../security/credentials.js';
+import { RENEW, TERM } from './beat-requests.js';
+import type { BeatOrder, BeatSettings, BeatState, BeatTarget, ThreadPort } from './beat-thread.js';
+
+/** A member that starts during a step gets beats before its first election timeout. */
+const BACKOFF = { minMs: 20, maxMs: 400 };
+
+export interface BeaterComponents {
+  readonly clock: Clock;
+  readonly random: Random;
+  /** Default: the network of this machine. */
+  readonly sockets?: Sockets | undefined;
+  /** Takes the ids of renewed sessions. */
+  readonly port: ThreadPort<BeatOrder, string>;
+}
+
+/**
+ * Runs in a thread of its own, and speaks for a node whose main thread is blocked by a step. It
+ * sends beats to the other members, and renews sessions for a leader.
+ */
+export class Beater {
+  readonly #components: BeaterComponents;
+  readonly #settings: BeatSettings;
+  readonly #links = new Map<number, { readonly target: BeatTarget; readonly client: TcpClient }>();
+  /** The sessions that the main thread will not end before it has read this thread's messages. */
+  readonly #sessions = new Set<string>();
+  #state: BeatState = { targets: [], beat: undefined, voters: [] };
+  #tls: TlsSockets | undefined;
+  /** The counters at the last look, and since when the mark has had its value. */
+  #mark = 0;
+  #turns = 0;
+  #markedAt = 0;
+
+  constructor(components: BeaterComponents, settings: BeatSettings) {
+    this.#components = components;
+    this.#settings = settings;
+    components.port.listen((order) => this.#obey(order));
+    this.#look();
+  }
+
+  #obey(order: BeatOrder): void {
+    switch (order.type) {
+      case 'state':
+        this.#state = order.state;
+        this.#connect(order.state.targets);
+        break;
+      case 'tls':
+        this.#useTls(order.tls);
+        break;
+      case 'sessionsLive':
+        for (const id of order.ids) this.#sessions.add(id);
+        break;
+      case 'sessionOver':
+        this.#sessions.delete(order.id);
+        break;
+      case 'noSessions':
+        this.#sessions.clear();
+    }
+  }
+
+  readonly #look = (): void => {
+    const { clock } = this.#components;
+    const { beatMs, maxBusyMs } = this.#settings;
+    clock.setTimer(this.#look, beatMs);
+    const mark = Atomics.load(this.#settings.mark, 0);
+    const turns = Atomics.load(this.#settings.turns, 0);
+    const isBlocked = isInSection(mark) && isInSection(this.#mark) && turns === this.#turns;
+    if (mark !== this.#mark) this.#markedAt = clock.now();
+    this.#mark = mark;
+    this.#turns = turns;
+    if (isBlocked && clock.now() - this.#markedAt < maxBusyMs) this.#beat();
+  };
+
+  #beat(): void {
+    const { beat } = this.#state;
+    if (beat === undefined) return;
+    for (const to of this.#links.keys()) {
+      const rpc = this.#rpcOf(to);
+      // A member that does not read needs no more beats than it has.
+      if (rpc?.bufferedBytes === 0) rpc.send({ ...beat, to });
+    }
+  }
+
+  #rpcOf(id: number): Rpc | undefined {
+    const link = this.#links.get(id);
+    const rpc = link?.client.rpc;
+    return rpc?.welcome.instance === link?.target.instance ? rpc : undefined;
+  }
+
+  #useTls({ material, isOptional }: MemberTls): void {
+    if (this.#tls !== undefined) this.#tls.update(material);
+    else this.#tls = new TlsSockets(material, isOptional ? nodeSockets : undefined);
+  }
+
+  #connect(targets: readonly BeatTarget[]): void {
+    const wanted = new Set(targets.map((target) => JSON.stringify(target)));
+    for (const [id, { target, client }] of this.#links) {
+      if (wanted.has(JSON.stringify(target))) continue;
+      this.#links.delete(id);
+      void client.close();
+    }
+    for (const target of targets) {
+      if (!this.#links.has(target.id)) this.#links.set(target.id, this.#open(target));
+    }
+  }
+
+  #open(target: BeatTarget): { target: BeatTarget; client: TcpClient } {
+    const { clock, random, sockets = this.#tls } = this.#components;
+    const { hello, connectTimeoutMs, maxBusyMs } = this.#settings;
+    const handler = { request: (control: Control, raw: Uint8Array) => this.#answer(control, raw) };
+    const client = new TcpClient(
+      // The main thread meets the same faults on its own connections, and logs them.
+      { clock, random, sockets, handler, logger: silentLogger },
+      {
+        addresses: target.addresses,
+        hello: () => ({ ...hello, target: target.id }),
+        connectTimeoutMs,
+        // The member may be busy itself. The main thread notices a dead connection earlier.
+        keepaliveMs: maxBusyMs,
+        backoff: BACKOFF,
+      },
+    );
+    // The client goes on to connect after this call has timed out.
+    client.connect({ timeoutMs: 1 }).catch(() => {});
+    return { target, client };
+  }
+
+  /**
+   * Renews a session. After the answer, it lives for its time to live from the request on:
+   * - This leader does not end it earlier. The main thread first says that a session is over, and
+   *   then reads the renewals. This thread does the reverse, so one of them sees the other's message.
+   * - A later leader does not either. A quorum was still in this term after the request, and a new
+   *   leader gives each session its full time.
+   */
+  async #answer(control: Control, raw: Uint8Array): Promise<Answer> {
+    if (control.op !== RENEW) {
+      throw new DleError('DLE_INVALID_ARGUMENT', `this connection only takes '${RENEW}' requests`);
+    }
+    const { port } = this.#components;
+    const id = latin1(raw);
+    if (this.#sessions.has(id)) port.post(id);
+    else throw notRenewed();
+    port.drain();
+    if (!this.#sessions.has(id) || !(await this.#confirmTerm())) throw notRenewed();
+    return { control: {} };
+  }
+
+  /** Resolves with whether a quorum is still in the term of this node. */
+  #confirmTerm(): Promise<boolean> {
+    const { beat, voters } = this.#state;
+    const { hello, connectTimeoutMs: timeoutMs } = this.#settings;
+    const confirmed = new Set([hello.node]);
+    const isMajority = (ids: readonly number[]): boolean =>
+      2 * ids.filter((id) => confirmed.has(id)).length > ids.length;
+    return new Promise((resolve) => {
+      const asked = [...this.#links.keys()].map(async (id) => {
+        const reply = await this.#rpcOf(id)?.request({ op: TERM }, undefined, { timeoutMs });
+        if (beat === undefined || reply?.control.term !== beat.term) return;
+        confirmed.add(id);
+        if (voters.every(isMajority)) resolve(true);
+      });
+      void Promise.allSettled(asked).then(() => resolve(false));
+    });
+  }
+}
+
+function isInSection(mark: number): boolean {
+  return (mark & 1) === 1;
+}
+
+function notRenewed(): DleError {
+  const message = 'the leader is busy, and cannot renew the session at the moment; try again';
+  return new DleError('DLE_UNAVAILABLE', message, { retryable: true });
+}

@@ -1,0 +1,186 @@
+import { type Clock, DleError, type Logger } from '@dle/common';
+import { FaultLog } from '@dle/common/internal';
+import type { Hello } from '@dle/net';
+import type { RaftCore } from '@dle/raft';
+import type { MemberTls } from '../../security/credentials.js';
+import type { BusySections } from '../../shared/busy.js';
+import type { SessionMirror } from '../../shared/session-mirror.js';
+import type { Waits } from '../../shared/waits.js';
+import type { Peer } from '../peer.js';
+import type { BeatState, BeatThread, StartBeatThread } from './beat-thread.js';
+
+/** A thread that has failed is started again after this time, in milliseconds. */
+const RESTART_MS = 10_000;
+const SUBJECT = 'the thread for beats';
+
+/** What beats need to know of Raft. */
+export type CoreView = Pick<
+  RaftCore,
+  'id' | 'role' | 'term' | 'leader' | 'lostData' | 'isFull' | 'configuration'
+>;
+
+export interface BeatsComponents {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly busy: BusySections;
+  /** Undefined if there can be no thread. */
+  readonly startBeatThread?: StartBeatThread | undefined;
+  readonly peers: () => Iterable<Peer>;
+  /** Undefined while Raft does not run. */
+  readonly core: () => CoreView | undefined;
+  /** Returns the same object until the certificates change. Undefined without TLS. */
+  readonly tls: () => MemberTls | undefined;
+}
+
+export interface BeatsOptions {
+  readonly waits: Waits;
+  readonly hello: Hello;
+  readonly connectTimeoutMs: number;
+  readonly hasRedisPort: boolean;
+}
+
+/**
+ * Starts the thread that sends beats while a step blocks this node, and keeps it up to date. Only
+ * Redis clients bring long steps, and a node alone has nobody to tell.
+ */
+export class Beats implements SessionMirror {
+  readonly #components: BeatsComponents;
+  readonly #options: BeatsOptions;
+  readonly #faults: FaultLog;
+  readonly #sessions = new Set<string>();
+  readonly #renewed = new Set<string>();
+  readonly #stopListening: () => void;
+  #thread: BeatThread | undefined;
+  /** What the thread has been told. */
+  #told: { state?: BeatState; tls?: MemberTls | undefined } = {};
+  #notBefore = Number.NEGATIVE_INFINITY;
+  #isNeeded = false;
+
+  constructor(components: BeatsComponents, options: BeatsOptions) {
+    this.#components = components;
+    this.#options = options;
+    this.#faults = new FaultLog(components);
+    this.#stopListening = components.busy.onBlocked((ms) => this.#warnOfSilence(ms));
+  }
+
+  /** Whether a member of this cluster can be busy, and has others to tell. */
+  get isNeeded(): boolean {
+    return this.#isNeeded;
+  }
+
+  /**
+   * To be called regularly, and at once when the role, the term or the members have changed: the
+   * next step may begin in the same turn.
+   */
+  review(): void {
+    const { clock, core, tls: tlsOf } = this.#components;
+    const peers = [...this.#components.peers()];
+    const hasRedisPort = ({ report }: Peer): boolean => report?.redisPort !== undefined;
+    this.#isNeeded = peers.length > 0 && (this.#options.hasRedisPort || peers.some(hasRedisPort));
+    if (this.#thread === undefined && this.#isNeeded && clock.now() >= this.#notBefore) {
+      this.#start();
+    }
+    if (this.#thread === undefined) return;
+    const [state, tls] = [stateOf(core(), peers), tlsOf()];
+    if (tls !== undefined && tls !== this.#told.tls) this.#thread.post({ type: 'tls', tls });
+    if (JSON.stringify(state) !== JSON.stringify(this.#told.state)) {
+      this.#thread.post({ type: 'state', state });
+    }
+    this.#told = { state, tls };
+  }
+
+  /** To be called with each response to a heartbeat. A later beat must not contradict it. */
+  responded({ lostData, isFull }: Pick<CoreView, 'lostData' | 'isFull'>): void {
+    const beat = this.#told.state?.beat;
+    if (beat !== undefined && (beat.lostData !== lostData || beat.isFull !== isFull)) this.review();
+  }
+
+  add(id: string): void {
+    if (this.#sessions.has(id)) return;
+    this.#sessions.add(id);
+    this.#thread?.post({ type: 'sessionsLive', ids: [id] });
+  }
+
+  delete(id: string): void {
+    if (this.#sessions.delete(id)) this.#thread?.post({ type: 'sessionOver', id });
+  }
+
+  clear(): void {
+    if (this.#sessions.size > 0) this.#thread?.post({ type: 'noSessions' });
+    this.#sessions.clear();
+  }
+
+  takeRenewed(): readonly string[] {
+    this.#thread?.drain();
+    const ids = [...this.#renewed];
+    this.#renewed.clear();
+    return ids;
+  }
+
+  async close(): Promise<void> {
+    const thread = this.#thread;
+    this.#thread = undefined;
+    this.#notBefore = Number.POSITIVE_INFINITY;
+    this.#stopListening();
+    this.#faults.clear();
+    await thread?.stop();
+  }
+
+  #start(): void {
+    const { busy, startBeatThread } = this.#components;
+    const { waits, hello, connectTimeoutMs } = this.#options;
+    const { beatMs, maxBusyMs } = waits;
+    const settings = { ...busy.counters, beatMs, maxBusyMs, hello, connectTimeoutMs };
+    try {
+      this.#thread = startBeatThread?.(settings, (thrown) => this.#failed(thrown));
+    } catch (thrown) {
+      this.#failed(thrown);
+    }
+    this.#thread?.listen((id) => this.#renewed.add(id));
+    this.#thread?.post({ type: 'sessionsLive', ids: [...this.#sessions] });
+  }
+
+  #failed(thrown: unknown): void {
+    // Clients rely on the renewals that the thread has answered.
+    this.#thread?.drain();
+    void this.#thread?.stop();
+    this.#thread = undefined;
+    this.#told = {};
+    this.#notBefore = Math.max(this.#notBefore, this.#components.clock.now() + RESTART_MS);
+    const error = DleError.from(thrown);
+    const effect = 'Until it runs again, a long Redis command or script can cause an election';
+    this.#faults.report(SUBJECT, `${SUBJECT} has failed: ${error.message}. ${effect}`, error);
+  }
+
+  #warnOfSilence(blockedMs: number): void {
+    const canStart = this.#components.startBeatThread !== undefined;
+    if (canStart || !this.#isNeeded || blockedMs < this.#options.connectTimeoutMs / 2) return;
+    const message =
+      'a Redis command or script has blocked this node for longer than an election timeout, and ' +
+      `${SUBJECT} cannot start in a bundle: leave dle out of the bundle, or raise electionTimeoutMs`;
+    this.#faults.report(SUBJECT, message);
+  }
+}
+
+function stateOf(core: CoreView | undefined, peers: readonly Peer[]): BeatState {
+  const targets = peers.map(({ member: { id, instance }, addresses, losses }) => {
+    return { id, instance, addresses, losses };
+  });
+  return { targets, beat: core && beatOf(core), voters: votersOf(core) };
+}
+
+/** Returns the lists of voters of which a quorum needs a majority each. */
+export function votersOf(core: CoreView | undefined): readonly (readonly number[])[] {
+  const { voters = [], outgoing } = core?.configuration?.configuration ?? {};
+  return outgoing === undefined ? [voters] : [voters, outgoing];
+}
+
+/**
+ * A beat is a message that every release of Raft knows. Round 0 confirms no read and starts no
+ * lease, and commit 0 commits nothing.
+ */
+function beatOf({ id: from, role, term, lostData, isFull }: CoreView): BeatState['beat'] {
+  return role === 'leader'
+    ? { type: 'heartbeat', from, term, commit: 0, round: 0 }
+    : { type: 'heartbeatResponse', from, term, round: 0, lostData, isFull };
+}

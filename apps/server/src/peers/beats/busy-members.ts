@@ -1,0 +1,79 @@
+import type { Clock } from '@dle/common';
+import type { BusySections } from '../../shared/busy.js';
+import type { PatientClock } from '../../shared/patient-clock.js';
+import type { Waits } from '../../shared/waits.js';
+import type { Peer } from '../peer.js';
+import { type CoreView, votersOf } from './beats.js';
+
+export interface BusyMembersComponents {
+  readonly clock: Clock;
+  readonly busy: BusySections;
+  readonly patientClock: PatientClock;
+  readonly peers: ReadonlyMap<number, Peer>;
+  readonly core: () => CoreView | undefined;
+}
+
+/** Takes the time of steps, here and at other members, out of the timeouts of this node. */
+export class BusyMembers {
+  readonly #components: BusyMembersComponents;
+  readonly #waits: Waits;
+  /** Until when the timeouts of the requests to a member have been extended. See `#awakeNow`. */
+  readonly #extendedUntil = new WeakMap<Peer, number>();
+  #heldUpUntil: number | undefined;
+  /** Stops listening to the steps of this node. */
+  readonly close: () => void;
+
+  constructor(components: BusyMembersComponents, waits: Waits) {
+    this.#components = components;
+    this.#waits = waits;
+    this.close = components.busy.onBlocked((ms) => {
+      for (const peer of components.peers.values()) peer.extendTimeouts(ms);
+    });
+  }
+
+  /** To be called for each beat, after Raft has handled it. */
+  heard(sender: Peer): void {
+    const { peers, patientClock } = this.#components;
+    sender.heardBeat();
+    const now = this.#awakeNow;
+    const isHeldUp = this.#holdsUpCluster(sender);
+    for (const peer of isHeldUp ? peers.values() : [sender]) {
+      peer.extendTimeouts(this.#busyMs(this.#extendedUntil.get(peer), now));
+      this.#extendedUntil.set(peer, now);
+    }
+    if (!isHeldUp) return;
+    patientClock.holdUp(this.#busyMs(this.#heldUpUntil, now));
+    this.#heldUpUntil = now;
+  }
+
+  /** The time without the steps of this node, which have been counted already. */
+  get #awakeNow(): number {
+    const { clock, busy } = this.#components;
+    return clock.now() - busy.blockedMs;
+  }
+
+  /** Returns the time that a beat stands for: since the last one, or since the step began. */
+  #busyMs(lastAt: number | undefined, now: number): number {
+    const { beatMs, beatValidMs } = this.#waits;
+    const sinceMs = Math.max(0, now - (lastAt ?? Number.NEGATIVE_INFINITY));
+    return sinceMs < beatValidMs ? sinceMs : beatMs;
+  }
+
+  /** Whether the member leads, or a quorum is lacking only because members are busy. */
+  #holdsUpCluster({ member }: Peer): boolean {
+    const { peers } = this.#components;
+    const core = this.#components.core();
+    if (core === undefined) return false;
+    if (core.leader === member.id) return true;
+    const isQuorum = (counts: (peer: Peer) => boolean): boolean =>
+      votersOf(core).every((ids) => {
+        const counted = ids.filter(
+          (id) => id === core.id || (peers.has(id) && counts(peers.get(id)!)),
+        );
+        return 2 * counted.length > ids.length;
+      });
+    return (
+      isQuorum((peer) => peer.isAnswering) && !isQuorum((peer) => peer.isAnswering && !peer.isBusy)
+    );
+  }
+}

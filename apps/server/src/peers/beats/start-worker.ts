@@ -1,0 +1,45 @@
+import { MessageChannel, Worker } from 'node:worker_threads';
+import { DleError } from '@dle/common';
+import type { BeatOrder, StartBeatThread } from './beat-thread.js';
+import { threadPortOf } from './message-port.js';
+
+/** The thread allocates next to nothing. */
+const THREAD_LIMITS = { maxYoungGenerationSizeMb: 1 };
+
+/**
+ * Starts the real thread. Undefined if the code does not run from built modules: a CommonJS bundle
+ * has no `import.meta.url`.
+ */
+export const startBeatWorker: StartBeatThread | undefined =
+  import.meta.url?.endsWith('.js') === true ? start : undefined;
+
+function start(...[settings, failed]: Parameters<StartBeatThread>): ReturnType<StartBeatThread> {
+  const { port1: own, port2: port } = new MessageChannel();
+  const worker = new Worker(new URL('./beat-worker.js', import.meta.url), {
+    name: 'dle beats',
+    // The thread needs no loaders or inspectors of the application.
+    execArgv: [],
+    env: { ...process.env, NODE_OPTIONS: '' },
+    resourceLimits: THREAD_LIMITS,
+    workerData: { settings, port },
+    transferList: [port],
+  });
+  let hasEnded = false;
+  const end = (thrown: unknown): void => {
+    if (!hasEnded) failed(thrown);
+    hasEnded = true;
+  };
+  worker.on('error', end);
+  worker.on('exit', (code) => end(new DleError('DLE_INTERNAL', `it has ended with code ${code}`)));
+  const threadPort = threadPortOf<string, BeatOrder>(own);
+  // A process may end without closing its node. This must follow the listeners, because listening
+  // for messages keeps the process alive.
+  worker.unref();
+  own.unref();
+  const stop = async (): Promise<void> => {
+    hasEnded = true;
+    await worker.terminate();
+    own.close();
+  };
+  return { ...threadPort, stop };
+}

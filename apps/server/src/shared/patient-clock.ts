@@ -1,0 +1,55 @@
+import type { Clock } from '@dle/common';
+import type { BusySections } from './busy.js';
+
+const LEAST_TIMER_MS = 1;
+
+/**
+ * The clock for the timeouts of calls. It stands still while steps hold up the cluster: at this
+ * node, at the leader, or at so many members that the others are no majority. It must not decide
+ * anything that safety depends on, such as a lease or a time to live.
+ */
+export class PatientClock implements Clock {
+  readonly #clock: Clock;
+  readonly #busy: Pick<BusySections, 'blockedMs'>;
+  #othersMs = 0;
+
+  constructor(clock: Clock, busy: Pick<BusySections, 'blockedMs'>) {
+    this.#clock = clock;
+    this.#busy = busy;
+  }
+
+  /** How long the steps of this node have blocked it in total. */
+  get blockedMs(): number {
+    return this.#busy.blockedMs;
+  }
+
+  /** How long this clock has stood still in total. */
+  get heldUpMs(): number {
+    return this.#busy.blockedMs + this.#othersMs;
+  }
+
+  /** Steps of other members have held up the cluster for the last `ms`. */
+  holdUp(ms: number): void {
+    this.#othersMs += ms;
+  }
+
+  /** It can go back by the time between two beats. */
+  now(): number {
+    return this.#clock.now() - this.heldUpMs;
+  }
+
+  setTimer(callback: () => void, delayMs: number): () => void {
+    const dueAt = this.now() + delayMs;
+    const fire = (): void => {
+      const leftMs = dueAt - this.now();
+      if (leftMs >= LEAST_TIMER_MS) cancel = this.#clock.setTimer(fire, leftMs);
+      else callback();
+    };
+    let cancel = this.#clock.setTimer(fire, delayMs);
+    return () => cancel();
+  }
+
+  defer(callback: () => void): void {
+    this.#clock.defer(callback);
+  }
+}

@@ -1,0 +1,55 @@
+import type { Clock, Random } from '@dle/common';
+import type { Sockets } from '@dle/net';
+import type { BeatOrder, StartBeatThread, ThreadPort } from '../peers/beats/beat-thread.js';
+import { Beater } from '../peers/beats/beater.js';
+
+/** Another thread of a process on virtual time. */
+export interface VirtualThread {
+  readonly components: {
+    readonly clock: Clock;
+    readonly random: Random;
+    readonly sockets: Sockets;
+  };
+  end(): void;
+}
+
+/** Runs the thread for beats on virtual time. `clock` is that of the main thread. */
+export function virtualBeatThread(clock: Clock, newThread: () => VirtualThread): StartBeatThread {
+  return (settings) => {
+    const { components, end } = newThread();
+    const orders = new Inbox<BeatOrder>(components.clock);
+    const renewals = new Inbox<string>(clock);
+    new Beater({ ...components, port: portOf(orders, renewals) }, settings);
+    return { ...portOf(renewals, orders), stop: async () => end() };
+  };
+}
+
+function portOf<In, Out>(own: Inbox<In>, other: Inbox<Out>): ThreadPort<In, Out> {
+  return {
+    post: (message) => other.add(message),
+    listen: (listener) => {
+      own.listener = listener;
+    },
+    drain: () => own.drain(),
+  };
+}
+
+class Inbox<Message> {
+  listener: (message: Message) => void = () => {};
+  readonly #clock: Clock;
+  readonly #messages: Message[] = [];
+
+  /** `clock` is that of the receiver. */
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  add(message: Message): void {
+    // A timer, so that a real thread is not faster than this one.
+    if (this.#messages.push(message) === 1) this.#clock.setTimer(() => this.drain(), 1);
+  }
+
+  drain(): void {
+    for (const message of this.#messages.splice(0)) this.listener(message);
+  }
+}

@@ -1,0 +1,163 @@
+import type { Client } from '@dle/client';
+import { keepAliveRequest } from '@dle/protocol';
+import { onVirtualTime, world } from '@dle/virtual/testing';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { startRedisCluster } from '../redis/redis-cluster.js';
+import { endpointOf, type VirtualCluster } from '../support/virtual-cluster.js';
+
+onVirtualTime();
+
+const STEP_MS = 9_000;
+const TTL_MS = 5_000;
+
+/** Node 1 leads. */
+async function start(size = 3, options = {}): Promise<VirtualCluster> {
+  const { cluster } = await startRedisCluster(size, options);
+  await world.sleep(1_000);
+  return cluster;
+}
+
+function clientOf(cluster: VirtualCluster, ids: readonly number[], process = world.process()) {
+  return cluster.newClient({ endpoints: ids.map(endpointOf) }, process);
+}
+
+async function holdLock(client: Client) {
+  const session = await client.session({ ttlMs: TTL_MS });
+  return { session, lock: await client.lock('lock', { session }) };
+}
+
+const CLIENTS = [
+  ['all addresses', 3, [1, 2, 3]],
+  ['the address of the leader', 3, [1]],
+  ['the address of a follower', 3, [2]],
+  ['the address of the leader of five', 5, [1]],
+] as const;
+
+describe.each([...CLIENTS, ['the only node', 1, [1]] as const])(
+  'a client with %s',
+  (_, size, ids) => {
+    it.each(['connected', 'new'])('that is %s waits for a step', async (kind) => {
+      const cluster = await start(size);
+      await using client = clientOf(cluster, ids);
+      const { index } = await (kind === 'new' ? cluster.client : client).put('old', 'value');
+      const over = cluster.step(1, STEP_MS);
+      const callAll = (key: string) => [
+        client.put(key, 'value'),
+        client.put(`large ${key}`, new Uint8Array(2 ** 20)),
+        client.get('old'),
+        client.get('old', { level: 'follower' }),
+        client.increment('n'),
+        client.lock(`lock ${key}`).then((lock) => lock.release()),
+      ];
+      const watched = client.watch({ key: 'first' }, { after: index }).next();
+      const early = Promise.all(callAll('first'));
+      await world.sleep(3_000);
+      await Promise.all([over, early, watched, ...callAll('second')]);
+      expect((await client.increment('n')).value).toBe(3);
+    });
+  },
+);
+
+describe.each(CLIENTS)('a client with %s', (_, size, ids) => {
+  it.each([0, 1_400])('keeps its lock through steps that begin after %i ms', async (ms) => {
+    const cluster = await start(size);
+    await using client = clientOf(cluster, ids);
+    const { lock } = await holdLock(client);
+    await world.sleep(ms);
+    for (let step = 0; step < 6; step++) await cluster.step(1, STEP_MS).then(() => world.sleep(0));
+    await world.sleep(2 * TTL_MS);
+    expect(lock.signal.aborted).toBe(false);
+    await expect(cluster.client.lock('lock', { timeoutMs: 0 })).rejects.toThrow();
+  });
+
+  it('waits for a step of a minute if its timeout allows it', async () => {
+    const cluster = await start(size, { stepTimeoutMs: 60_000 });
+    await using client = clientOf(cluster, ids);
+    await client.put('old', 'value');
+    await Promise.all([cluster.step(1, 60_000), client.put('key', 'value', { timeoutMs: 70_000 })]);
+  });
+});
+
+it('a write waits for a follower that is busy', async () => {
+  const cluster = await start();
+  // It never learns the address of the leader.
+  await using client = clientOf(cluster, [2, 3]);
+  await client.get('old', { level: 'stale' });
+  await world.sleep(5_000);
+  const over = [cluster.step(2, STEP_MS), cluster.step(3, 3_000)];
+  await Promise.all([...over, client.put('key', 'value')]);
+});
+
+it('a client leaves a leader that freezes in a step', async () => {
+  const cluster = await start();
+  await using client = clientOf(cluster, [1, 2, 3]);
+  const { lock } = await holdLock(client);
+  void cluster.step(1, STEP_MS);
+  const counted = client.increment('n', 1, { timeoutMs: 20_000 });
+  await world.sleep(4_000);
+  cluster.processOf(1).pause(20_000);
+  const since = world.now;
+  expect((await counted).value).toBe(1);
+  expect(world.now - since).toBeLessThan(2_500);
+  await world.sleep(25_000);
+  expect(lock.signal.aborted).toBe(false);
+});
+
+it('a client of 0.2.0 gets the status too late to give up on a busy leader', async () => {
+  const cluster = await start();
+  const rpc = await cluster.connect(2);
+  const over = cluster.step(1, STEP_MS);
+  await world.sleep(500);
+  const since = world.now;
+  await rpc.request({ op: 'status' });
+  expect(world.now - since).toBeGreaterThan(500);
+  await over;
+});
+
+it('steady steps do not keep the lock of a dead client', async () => {
+  const cluster = await start();
+  const process = world.process();
+  await holdLock(clientOf(cluster, [1, 2, 3], process));
+  process.kill();
+  let isTaken = false;
+  void cluster.client.lock('lock').then(
+    () => (isTaken = true),
+    () => {},
+  );
+  for (let step = 0; step < 10; step++) await cluster.step(1, 3_000).then(() => world.sleep(20));
+  expect(isTaken).toBe(true);
+});
+
+describe('the thread of a busy leader', () => {
+  /** Returns a function that sends a keep-alive of a new session to node 2. */
+  async function openSession(cluster: VirtualCluster) {
+    const process = world.process();
+    const session = await clientOf(cluster, [1], process).session({ ttlMs: TTL_MS });
+    process.kill();
+    const rpc = await cluster.connect(2);
+    const { control, raw } = keepAliveRequest(session.id);
+    return () => rpc.request(control, raw, { timeoutMs: 3_000 });
+  }
+
+  it('renews no session that has ended', async () => {
+    const cluster = await start();
+    const keepAlive = await openSession(cluster);
+    await world.sleep(TTL_MS + 2_000);
+    const over = cluster.step(1, STEP_MS);
+    await world.sleep(500);
+    await expect(keepAlive()).rejects.toMatchObject({ code: 'DLE_UNAVAILABLE' });
+    await over;
+  });
+
+  it('renews no session without a majority, which may have another leader', async () => {
+    const cluster = await start(5);
+    const keepAlive = await openSession(cluster);
+    const over = cluster.step(1, STEP_MS);
+    await world.sleep(500);
+    expect((await keepAlive()).control).toEqual({ busy: true });
+    world.network.links.split([1, 2], [3, 4, 5]);
+    onTestFinished(() => cluster.heal());
+    await expect(keepAlive()).rejects.toMatchObject({ code: 'DLE_UNAVAILABLE' });
+    await over;
+  });
+});

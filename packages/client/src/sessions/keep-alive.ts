@@ -1,0 +1,62 @@
+import { keepAliveRequest } from '@dle/protocol';
+import { type CallComponents, perform } from '../transport/call.js';
+import type { NodeConnection } from '../transport/node-connection.js';
+
+/** Number of keep-alive requests within the time to live of a session, apart from an election. */
+const KEEP_ALIVES = 3;
+/** How long the cluster may take to elect a leader and answer again, in milliseconds. */
+const ELECTION_MS = 2_000;
+
+interface KeptSession {
+  readonly id: Uint8Array;
+  readonly ttlMs: number;
+  readonly signal: AbortSignal | undefined;
+}
+
+/**
+ * Interval of the keep-alive requests. It leaves time for an election, which matters for sessions
+ * with a short time to live.
+ */
+export function keepAliveMs({ ttlMs }: Pick<KeptSession, 'ttlMs'>): number {
+  return (ttlMs - ELECTION_MS) / KEEP_ALIVES;
+}
+
+/**
+ * Renews a session, and resolves with the time from which its time to live counts. While the leader
+ * is busy, another member can do that.
+ */
+export function sendKeepAlive(
+  connections: CallComponents,
+  { id, ttlMs, signal }: KeptSession,
+  timeoutMs: number,
+): Promise<number> {
+  const { clock, pool } = connections;
+  let sentAt = 0;
+  let witness: NodeConnection | undefined;
+  const pick = (now: number): NodeConnection | undefined => {
+    const usual = pool.leaderRoute.pick(now);
+    // A witness refuses unless the leader is busy, so the two take turns.
+    const isUsual = usual !== undefined && (usual.isHealthy(now) || witness !== undefined);
+    witness = isUsual ? undefined : pool.witnesses.find();
+    return witness ?? usual;
+  };
+  return perform(connections, {
+    name: 'keep-alive of a session',
+    envelope: keepAliveRequest(id),
+    renewed: () => {
+      sentAt = clock.now();
+      // A client that reaches only witnesses could not release its locks, so it must lose them.
+      return keepAliveRequest(id, witness !== undefined);
+    },
+    idempotent: true,
+    route: { ...pool.leaderRoute, pick },
+    parse: ({ control: { leader, busy } }, connection) => {
+      const hint = typeof leader === 'string' ? leader : undefined;
+      if (busy !== true) pool.followLeader(connection, hint);
+      return sentAt;
+    },
+    firstAttemptMs: keepAliveMs({ ttlMs }),
+    timeoutMs,
+    signal,
+  });
+}

@@ -1,0 +1,64 @@
+import { parseAddress } from '@dle/net';
+import type { Notifier } from '../base/notifier.js';
+import type { ExpectedCluster } from './expected-cluster.js';
+import { type ConnectionComponents, NodeConnection } from './node-connection.js';
+
+export interface WitnessesComponents extends ConnectionComponents {
+  readonly expectedCluster: ExpectedCluster;
+  /** Is notified of each new connection. */
+  readonly connected: Notifier;
+  /** Whether the client has a connection to the address for its calls. */
+  readonly isKnown: (address: string) => boolean;
+}
+
+/**
+ * Connections to members that the client was not given. While its node is silent, they tell it
+ * whether that node is busy, and renew its sessions. They get no other calls.
+ */
+export class Witnesses {
+  readonly #components: WitnessesComponents;
+  readonly #connections = new Map<string, NodeConnection>();
+
+  constructor(components: WitnessesComponents) {
+    this.#components = components;
+  }
+
+  connect(): void {
+    const { expectedCluster, connected, isKnown } = this.#components;
+    const events = { connected: () => connected.notify(), failed: () => {} };
+    for (const address of expectedCluster.members) {
+      if (this.#connections.has(address) || isKnown(address) || !isAddress(address)) continue;
+      const connection = new NodeConnection(this.#components, address, events);
+      this.#connections.set(address, connection);
+      connection.start();
+    }
+  }
+
+  /** Returns one that responds. */
+  find(): NodeConnection | undefined {
+    const now = this.#components.clock.now();
+    return [...this.#connections.values()].find((connection) => connection.isHealthy(now));
+  }
+
+  /** Closes those that were not used for `ms` milliseconds. */
+  closeIdle(ms: number): void {
+    for (const [address, connection] of this.#connections) {
+      if (!connection.isIdle(this.#components.clock.now(), ms)) continue;
+      this.#connections.delete(address);
+      void connection.close();
+    }
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([...this.#connections.values()].map((connection) => connection.close()));
+  }
+}
+
+function isAddress(text: string): boolean {
+  try {
+    parseAddress(text);
+    return true;
+  } catch {
+    return false;
+  }
+}
