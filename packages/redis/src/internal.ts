@@ -1,5 +1,6 @@
 /** Tools for the other packages of this repository. They may change in any release. */
 export type { TopicKind } from './backend.js';
+export type { Subtree } from './collections/pages.js';
 export { isPop } from './commands/give-back.js';
 export { isListing, type KeyListing, listingOf } from './commands/key-listing.js';
 export { readInSlices } from './commands/read-in-slices.js';

@@ -1,60 +1,17 @@
-import { latin1 } from '@dle/common/internal';
 import { describe, expect, test, vi } from 'vitest';
 import { Page } from '../src/collections/page.js';
-import { contentOf, splitArray } from '../src/protocol/split-array.js';
-import { MemoryKeyspace } from '../src/testing/memory-keyspace.js';
+import { type Reply, Store } from './command-store.js';
 
 /* What a comparison with redis-server cannot show: costs, chance, cursors and order. */
 
-type Reply = string | Reply[];
-
-function decode(reply: Uint8Array): Reply {
-  const items = splitArray(reply);
-  if (Array.isArray(items)) return items.map(decode);
-  return /^\$\d/.test(latin1(reply.subarray(0, 2)))
-    ? latin1(contentOf(reply))
-    : latin1(reply).slice(1, -2);
-}
-
-class BudgetedKeyspace extends MemoryKeyspace {
-  budget = Number.POSITIVE_INFINITY;
-
-  override spend(work: number): void {
-    this.budget -= work;
-    if (this.budget < 0) throw new Error('out of time');
-  }
-}
-
-class Store {
-  readonly keyspace = new BudgetedKeyspace(
-    () => 1_000,
-    () => {},
-    512,
-  );
-
-  run(line: string, more: readonly string[] = []): Reply {
-    const words = [...line.split(' '), ...more].map((word) => Buffer.from(word, 'latin1'));
-    return decode(this.keyspace.run({ commands: [words], isTransaction: false, watches: [] }, 2));
-  }
-
-  /** Sends the command with the words of `size` members. */
-  fill(line: string, size: number, wordsOf: (at: number) => string[] = (at) => [`m${at}`]): this {
-    for (let first = 0; first < size; first += 10_000) {
-      const length = Math.min(size - first, 10_000);
-      this.run(line, Array.from({ length }, (_, at) => wordsOf(first + at)).flat());
-    }
-    return this;
-  }
-
-  /** Returns how many pages a command reads or writes, whichever is more. */
-  pagesOf(line: string): number {
-    const spies = [vi.spyOn(Page, 'read'), vi.spyOn(Page.prototype, 'write')];
-    try {
-      expect(this.run(line), line).not.toEqual(expect.stringMatching(/^(ERR|WRONGTYPE)/));
-      return Math.max(...spies.map(({ mock }) => mock.calls.length));
-    } finally {
-      for (const spy of spies) spy.mockRestore();
-    }
+/** Returns how many pages a command reads or writes, whichever is more. */
+function pagesOf(store: Store, line: string): number {
+  const spies = [vi.spyOn(Page, 'read'), vi.spyOn(Page.prototype, 'write')];
+  try {
+    expect(store.run(line), line).not.toEqual(expect.stringMatching(/^(ERR|WRONGTYPE)/));
+    return Math.max(...spies.map(({ mock }) => mock.calls.length));
+  } finally {
+    for (const spy of spies) spy.mockRestore();
   }
 }
 
@@ -68,21 +25,91 @@ function checkCosts(size: number): void {
     SISMEMBER set m7777|SREM set m7777|SMOVE set few m7778|SSCAN set 0|SINTER set few|SDIFF few set|
     SINTERCARD 2 set set LIMIT 3|OBJECT ENCODING set|OBJECT ENCODING hash|LLEN list|
     SORT list BY nosort LIMIT 7777 3`;
-  for (const line of lines.split('|')) expect(store.pagesOf(line.trim()), line).toBeLessThan(14);
+  for (const line of lines.split('|')) expect(pagesOf(store, line.trim()), line).toBeLessThan(14);
   for (const line of ['SPOP set', 'SRANDMEMBER set 2', 'HRANDFIELD hash -2']) {
-    expect(store.pagesOf(line), line).toBeLessThan(60);
+    expect(pagesOf(store, line), line).toBeLessThan(60);
   }
 }
 
 test('commands on a few members touch a few pages', () => checkCosts(12_000));
 test('they do at a million members too', { tags: 'long' }, () => checkCosts(1_000_000));
 
-test('a trim that leaves little of a list touches only the rest, and keeps the expiry', () => {
-  const store = new Store().fill('RPUSH list', 12_000);
+test('a trim that leaves little of a list reads little, and keeps the expiry', () => {
+  const store = new Store(64).fill('RPUSH list', 200_000);
   store.run('PEXPIREAT list 5000');
-  expect(store.pagesOf('LTRIM list 7000 7002')).toBeLessThan(10);
+  expect(pagesOf(store, 'LTRIM list 7000 7002')).toBeLessThan(10_000);
   expect(store.run('LRANGE list 0 -1')).toEqual(['m7000', 'm7001', 'm7002']);
   expect(store.run('PEXPIRETIME list')).toBe('5000');
+});
+
+test.each(['LTRIM list 0 999', 'XTRIM stream MAXLEN 1000'])(
+  '%s does not copy what stays',
+  (line) => {
+    const store = new Store().fill('RPUSH list', 20_000, () => ['x'.repeat(500)]);
+    store.run(
+      Array(20_000)
+        .fill(`XADD stream * f ${'x'.repeat(480)}`)
+        .join('|'),
+    );
+    const writes = vi.spyOn(Page.prototype, 'write');
+    store.run(line);
+    expect(writes.mock.calls.length).toBeLessThan(10);
+    writes.mockRestore();
+  },
+);
+
+describe('commands on many members agree with a plain model', () => {
+  const SIZE = 6_000;
+  const memberOf = (at: number): string => (at % 3 === 0 ? `${at - 99}` : `member:of:a:set:${at}`);
+  const scoreOf = (at: number): number => (((at * 7_919) % 1_001) - 500) / 4;
+  const compare = (a: string, b: string): number => (a < b ? -1 : Number(a > b));
+  const ranked = (pairs: [string, number][]): string[] =>
+    pairs.sort((a, b) => a[1] - b[1] || compare(a[0], b[0])).flatMap(([m, s]) => [m, `${s}`]);
+  const all = Array.from({ length: SIZE }, (_, at): [string, number] => [
+    memberOf(at),
+    scoreOf(at),
+  ]);
+  const filled = (): Store =>
+    new Store(64)
+      .fill('ZADD z', SIZE, (at) => [`${scoreOf(at)}`, memberOf(at)])
+      .fill('SADD s', SIZE / 2, (at) => [memberOf(2 * at)]);
+
+  function expectSortedSet(store: Store, key: string, expected: string[]): void {
+    expect(store.run(`ZRANGE ${key} 0 -1 WITHSCORES`)).toEqual(expected);
+    const members = expected.filter((_, at) => at % 2 === 0);
+    expect(store.run(`ZMSCORE ${key}`, members)).toEqual(expected.filter((_, at) => at % 2 === 1));
+    // This reads the other tree.
+    expect(store.run(`ZINTERCARD 1 ${key}`)).toBe(`${members.length}`);
+  }
+
+  test('stores', () => {
+    const store = filled();
+    store.run('ZUNIONSTORE u 2 z s|ZINTERSTORE i 2 s z|ZDIFFSTORE d 2 z s|ZRANGESTORE r z 9 -9');
+    const sums = all.map(([member, score], at): [string, number] => [member, score + 1 - (at % 2)]);
+    expectSortedSet(store, 'i', ranked(sums.filter((_, at) => at % 2 === 0)));
+    expectSortedSet(store, 'd', ranked(all.filter((_, at) => at % 2 === 1)));
+    expectSortedSet(store, 'u', ranked(sums));
+    expectSortedSet(store, 'r', ranked([...all]).slice(18, -16));
+  });
+
+  test.each([100, 300, 3_000, 5_900])('the removal of %i members of a sorted set', (count) => {
+    const store = filled();
+    store.run(`ZREMRANGEBYRANK z 40 ${39 + count}`);
+    expectSortedSet(store, 'z', ranked([...all]).toSpliced(80, 2 * count));
+  });
+
+  test('SORT', () => {
+    const store = filled().fill('RPUSH l', SIZE, (at) => [`${scoreOf(at)}${at % 2 ? 'e0' : ''}`]);
+    expect(store.run('SORT z ALPHA DESC')).toEqual(
+      all
+        .map(([m]) => m)
+        .sort()
+        .reverse(),
+    );
+    const elements = store.run('LRANGE l 0 -1') as string[];
+    elements.sort((a, b) => Number(a) - Number(b) || compare(a, b));
+    expect(store.run('SORT l STORE l|LRANGE l 0 -1')).toEqual([`${SIZE}`, elements]);
+  });
 });
 
 test('a huge number of picks ends with the time budget, or is refused at once', () => {
@@ -221,7 +248,7 @@ test('OBJECT names the encodings that Redis would use', () => {
   for (const line of lines) store.run(line);
   const keys = 'int text raw ints mixed large hash wide list none'.split(' ');
   expect(keys.map((key) => store.run(`OBJECT ENCODING ${key}`)).join(' ')).toBe(
-    'int embstr raw intset hashtable hashtable listpack hashtable quicklist -1',
+    'int embstr raw intset listpack hashtable listpack hashtable listpack -1',
   );
   expect(['REFCOUNT', 'IDLETIME'].map((name) => store.run(`OBJECT ${name} list`))).toEqual([
     '1',

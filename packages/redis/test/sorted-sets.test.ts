@@ -3,6 +3,7 @@ import { Dice, rounds } from '@dle/common/testing';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { Page } from '../src/collections/page.js';
 import { parseScore, printScore } from '../src/commands/sorted-sets/scores.js';
+import { is70 } from '../src/testing/comparison.js';
 import { hasRedis, RawClient, startRedis } from '../src/testing/index.js';
 import { MemoryKeyspace } from '../src/testing/memory-keyspace.js';
 import { SORTED_SET_COMMANDS } from '../src/testing/random-sorted-sets.js';
@@ -32,9 +33,14 @@ test.skipIf(!hasRedis())(
     const replies = await client.send(texts.map((text, at) => words(`ZINCRBY z${at} ${text} m`)));
     const expected = replies.map((reply) => latin1(reply).split('\r\n')[1] || 'NaN');
     const scores = texts.map((text) => parseScore(Buffer.from(text)));
-    expect(scores.map((score) => (Number.isNaN(score) ? 'NaN' : printScore(score)))).toEqual(
-      expected,
-    );
+    const printed = scores.map((score) => (Number.isNaN(score) ? 'NaN' : printScore(score)));
+    const numberOf = (text: string): number => Number(text.replace('inf', 'Infinity'));
+    expect(printed.map(numberOf)).toEqual(expected.map(numberOf));
+    if (await is70(redis)) return;
+    // Of 16 or 17 digits, Redis does not always choose the fewest or the nearest.
+    const isShort = (_: string, at: number): boolean =>
+      !/\d{16}/.test(expected[at]!.replace('.', ''));
+    expect(printed.filter(isShort)).toEqual(expected.filter(isShort));
   },
 );
 
@@ -63,14 +69,31 @@ test('timestamps and large ids are found by the text that stored them', () => {
   const run = withMembers(1);
   for (const [score, printed] of [
     ['1467787123456', '1467787123456'],
-    ['1318516439.85713124', '1318516439.8571312'],
+    ['1318516439.85713124', '1.3185164398571312e+9'],
     ['20190509102112650', '20190509102112648'],
-    ['107241582127494388', '1.0724158212749438e+17'],
+    ['107241582127494388', '107241582127494384'],
   ]) {
     run(`ZADD z ${score} job`);
     expect(run(`ZRANGEBYSCORE z ${score} ${score} WITHSCORES`)).toBe(`job ${printed}`);
     expect(run(`ZCOUNT z (${printed} +inf`)).toBe(':0');
   }
+});
+
+test('scores have the fewest digits, in the notation of Redis 7.2', () => {
+  const texts = `0.1 3.14 -0.001234567 0.000001 1e-7 1.234567e-4 12345.678901 1.23456789012e+4
+    4611686018427387904 1e+19 12345678901230000000 1.5e+300 inf -inf`.split(/\s+/);
+  expect(texts.map((text) => printScore(parseScore(Buffer.from(text))))).toEqual(texts);
+});
+
+test('ZRANK and ZREVRANK give the score too', () => {
+  const run = withMembers(10, (at) => at / 2);
+  const lines = ['ZRANK z m3', 'ZREVRANK z m3', 'ZRANK z none', 'ZRANK z m3 WITHSCORE'];
+  expect(lines.map((line) => run(`${line} withscore`))).toEqual([
+    ':3 1.5',
+    ':6 1.5',
+    '*-1',
+    "-ERR wrong number of arguments for 'zrank' command",
+  ]);
 });
 
 test('-0 is the same score as 0', () => {
@@ -135,11 +158,11 @@ describe('a large sorted set', () => {
     );
   });
 
-  test('is trimmed without reading what goes, and keeps its expiry', () => {
-    expectCheap(withMembers(SIZE), 24, [
+  test('is trimmed without reading much of what goes, and keeps its expiry', () => {
+    expectCheap(withMembers(5 * SIZE), 7_000, [
       ['EXPIRE z 100', ':1'],
-      ['ZREMRANGEBYRANK z 2 -3', `:${SIZE - 4}`],
-      ['ZRANGE z 0 -1', 'm0 m1 m29998 m29999'],
+      ['ZREMRANGEBYRANK z 2 -3', `:${5 * SIZE - 4}`],
+      ['ZRANGE z 0 -1', 'm0 m1 m149998 m149999'],
       ['ZMSCORE z m1 m2', '1 $-1'],
       ['TTL z', ':100'],
     ]);

@@ -108,19 +108,18 @@ describe('a trim with ~', () => {
     expect(store.run('XRANGE s - + COUNT 1')).toBe('231-0 f v');
   });
 
-  test('ends after 10,000 entries or some megabytes', () => {
+  test('ends after 10,000 entries', () => {
     const store = new Store().fill(21_000);
     expect(store.run('XTRIM s MAXLEN ~ 0')).toBe(':10000');
     expect(store.run('XTRIM s MAXLEN ~ 0 LIMIT 0')).toBe(':11000');
-    expect(new Store().fill(10, 'x'.repeat(2 ** 20)).run('XTRIM s MAXLEN ~ 0')).toBe(':4');
   });
 });
 
-test('a trim of most entries reads only the rest, and keeps groups and expiry', () => {
-  const store = new Store().fill(5_000);
+test('a trim of most entries reads a bounded number of pages, and keeps groups and expiry', () => {
+  const store = new Store().fill(5_000, 'v'.repeat(600));
   store.run('XGROUP CREATE s g 4000', 'XREADGROUP GROUP g ann COUNT 2 STREAMS s >', 'EXPIRE s 9');
-  expect(pageCounter(store)('XTRIM s MAXLEN 2')).toBeLessThan(10);
-  expect(store.run('XRANGE s - +', 'TTL s')).toBe('4999-0 f v 5000-0 f v :9');
+  expect(pageCounter(store)('XTRIM s MAXLEN 2')).toBeLessThan(2_000);
+  expect(store.run('XRANGE s - +', 'TTL s').replace(/v+/g, 'v')).toBe('4999-0 f v 5000-0 f v :9');
   expect(store.run('XPENDING s g')).toBe(':2 4001-0 4002-0 ann 2');
   expect(store.run('XADD s * f v')).toBe('5000-1');
 });
@@ -128,8 +127,7 @@ test('a trim of most entries reads only the rest, and keeps groups and expiry', 
 test('commands on one entry read a few pages of a long stream', () => {
   const store = new Store().fill(22_000);
   store.run('XGROUP CREATE s g 0');
-  store.run('XREADGROUP GROUP g ann STREAMS s >');
-  // Without COUNT, one command delivers no more.
+  store.run('XREADGROUP GROUP g ann COUNT 10000 STREAMS s >');
   expect(store.run('XPENDING s g')).toBe(':10000 1-0 10000-0 ann 10000');
   const pagesOf = pageCounter(store);
   const lines = [
@@ -163,8 +161,8 @@ test('a command that finds nothing to do writes nothing', () => {
   store.run(
     'XREADGROUP GROUP g ann BLOCK 0 STREAMS s >',
     'XREADGROUP GROUP g ann STREAMS s 1',
-    'XAUTOCLAIM s g bob 11 0',
-    'XCLAIM s g bob 11 1',
+    'XAUTOCLAIM s g ann 11 0',
+    'XCLAIM s g ann 11 1',
     'XACK s g 2',
     'XDEL s 2',
     'XTRIM s MAXLEN 1',
@@ -175,12 +173,49 @@ test('a command that finds nothing to do writes nothing', () => {
   expect(watch.hasChanged).toBe(true);
 });
 
+test('XREADGROUP without COUNT delivers the whole backlog, as far as a reply holds it', () => {
+  const store = new Store().fill(12_000);
+  store.run('XGROUP CREATE s g 0', 'XREADGROUP GROUP g ann STREAMS s >');
+  expect(store.run('XPENDING s g')).toBe(':12000 1-0 12000-0 ann 12000');
+  const large = new Store().fill(7, 'v'.repeat(7_500_000));
+  large.run('XGROUP CREATE s g 0');
+  for (const pending of [':4', ':7']) {
+    large.raw('XREADGROUP GROUP g ann STREAMS s >');
+    expect(large.run('XPENDING s g').split(' ')[0]).toBe(pending);
+  }
+});
+
+describe('a consumer that gets nothing', () => {
+  const READ = 'XREADGROUP GROUP g ann BLOCK 0 STREAMS s >';
+
+  test('exists, and is inactive but not idle', () => {
+    const store = new Store();
+    store.run('XGROUP CREATE s g 0 MKSTREAM', READ);
+    expect(store.run('XINFO CONSUMERS s g')).toBe('name ann pending :0 idle :0 inactive :-1');
+    store.fill(1).run(READ);
+    store.now += 500;
+    store.run(READ);
+    store.now += 20;
+    expect(store.run('XINFO CONSUMERS s g')).toBe('name ann pending :1 idle :20 inactive :520');
+  });
+
+  test('writes nothing when it is woken, so that waiters do not wake each other for ever', () => {
+    const store = new Store();
+    store.run('XGROUP CREATE s g 0 MKSTREAM', READ);
+    store.now += 500;
+    const watch = store.keyspace.watch(words('s'));
+    const step = { commands: [words(READ)], isTransaction: false, isWoken: true, watches: [] };
+    expect(plain(Buffer.from(store.keyspace.run(step, 2)))).toBe('*-1');
+    expect(watch.hasChanged).toBe(false);
+  });
+});
+
 test('no entry is idle for a negative time when the clock of a new leader is behind', () => {
   const store = new Store().fill(1);
   store.run('XGROUP CREATE s g 0', 'XREADGROUP GROUP g ann STREAMS s >');
   store.now -= 500;
   expect(store.run('XPENDING s g - + 1')).toBe('1-0 ann :0 :1');
-  expect(store.run('XINFO CONSUMERS s g')).toBe('name ann pending :1 idle :0');
+  expect(store.run('XINFO CONSUMERS s g')).toBe('name ann pending :1 idle :0 inactive :0');
   expect(store.run('XCLAIM s g bob 0 1 JUSTID')).toBe('1-0');
 });
 

@@ -1,6 +1,7 @@
 import { Dice, rounds } from '@dle/common/testing';
-import { expect, test } from 'vitest';
+import { assert, expect, test } from 'vitest';
 import { Collection, type CollectionType } from '../src/collections/collection.js';
+import type { Subtree } from '../src/collections/pages.js';
 import type { Tree } from '../src/collections/tree.js';
 
 /** A collection that is encoded and decoded between its steps. */
@@ -8,6 +9,7 @@ class Stored {
   readonly pages = new Map<number, Uint8Array>();
   collection: Collection;
   reads = 0;
+  #isEstimated = false;
   readonly #host;
 
   constructor(type: CollectionType, pageBytes: number) {
@@ -15,7 +17,7 @@ class Stored {
       this.reads++;
       return this.pages.get(number);
     };
-    this.#host = { pageBytes, page, spend: () => {}, changing: () => {} };
+    this.#host = { pageBytes, sweeps: true, page, spend: () => {}, changing: () => {} };
     this.collection = Collection.create(type, this.#host);
   }
 
@@ -28,12 +30,28 @@ class Stored {
     const head = this.collection.head();
     const sizes = [head.length];
     this.collection.writePages((number, page) => {
-      if (page === undefined) expect(this.pages.delete(number)).toBe(true);
+      if (page === undefined) assert(this.pages.delete(number));
       else sizes.push(this.pages.set(number, page).get(number)!.length);
     });
-    expect(this.pages.size).toBe(this.collection.pageCount);
+    for (const subtree of this.collection.abandoned ?? []) this.#sweep(subtree);
+    if (!this.#isEstimated) expect(this.pages.size).toBe(this.collection.pageCount);
     this.collection = Collection.open(head, this.#host);
     return sizes;
+  }
+
+  replaceByCopy(): void {
+    const copy = Collection.create(this.collection.type, this.#host);
+    this.collection.copyTo(copy);
+    this.collection = copy;
+    this.pages.clear();
+    this.#isEstimated = false;
+    this.commit();
+  }
+
+  #sweep({ number, height }: Subtree): void {
+    this.#isEstimated = true;
+    for (const below of Collection.subtreesOf(this.pages.get(number)!, height)) this.#sweep(below);
+    this.pages.delete(number);
   }
 }
 
@@ -118,22 +136,56 @@ test.each(SEEDS)('a tree without keys behaves like an array (seed %i)', (seed) =
   expect(itemsOf(stored.tree).map(([, value]) => value)).toEqual(model);
 });
 
-test.each(SEEDS)('a scan misses no item that stays while others change (seed %i)', (seed) => {
+test.each(SEEDS)('bulk changes of a tree are like those of an array (seed %i)', (seed) => {
   const dice = new Dice(seed);
-  const stored = new Stored('set', 64);
-  const unseen = new Set(Array.from({ length: 200 }, () => `${dice.below(10_000)}`));
-  for (const key of unseen) stored.tree.set(key, dice.chance(0.1) ? 'x'.repeat(100) : '');
-  for (let leaf = 0, steps = 0; leaf !== 0 || steps === 0; steps++) {
-    const at = stored.tree.resume(leaf);
-    for (const first = at.leaf; at.isItem && at.leaf === first; at.next()) unseen.delete(at.key);
-    leaf = at.isItem ? at.leaf.number : 0;
-    for (let changes = 0; changes < 3; changes++) {
-      const key = `${dice.below(1_000)}+`;
-      if (stored.tree.delete(key) === undefined) stored.tree.set(key, randomValue(dice));
+  const stored = new Stored('list', dice.pick([16, 16, 64]));
+  const values = (): string[] =>
+    Array.from({ length: dice.magnitude(6_000) }, () => randomValue(dice));
+  let model = values();
+  stored.tree.build((builder) => {
+    for (const value of model) builder.add('', value);
+  });
+  for (let step = 0; step < 30; step++) {
+    const { tree } = stored;
+    const count = dice.pick([1, dice.below(model.length + 1), Math.max(model.length - 2, 0)]);
+    const from = dice.pick([0, model.length - count, dice.below(model.length - count + 1)]);
+    if (model.length < 100 || dice.chance(0.3)) {
+      const [more, isInFront] = [values(), dice.chance(0.5)];
+      tree.push(more, isInFront);
+      model = isInFront ? [...more.toReversed(), ...model] : [...model, ...more];
+    } else if (dice.chance(0.35)) {
+      const least = `${dice.below(10)}`;
+      tree.removeAt(from, count, (_key, value) => value >= least);
+      model = model.filter((value, at) => at < from || at >= from + count || value < least);
+    } else {
+      tree.removeAt(from, count);
+      model.splice(from, count);
     }
-    stored.commit();
+    if (dice.chance(0.6)) stored.commit();
+    else if (dice.chance(0.3)) stored.replaceByCopy();
+    for (const rank of [0, dice.below(model.length + 1), Math.max(model.length - 1, 0)]) {
+      const at = stored.tree.seekRank(rank);
+      expect([at.value, at.rank]).toEqual([model[rank], rank]);
+    }
   }
-  expect([...unseen]).toEqual([]);
+  expect(itemsOf(stored.tree).map(([, value]) => value)).toEqual(model);
+  stored.tree.removeAt(0, model.length);
+  stored.commit();
+  expect(stored.pages.size).toBe(0);
+});
+
+test('one step changes more pages than stay decoded', () => {
+  const stored = new Stored('zset', 16);
+  const keys = Array.from({ length: 50_000 }, (_, at) => `${(at * 7_919) % 50_000}`.padEnd(12));
+  for (const key of keys) stored.tree.set(key, 'v');
+  for (const key of keys.splice(0, 5_000)) stored.tree.delete(key);
+  expect(stored.collection.pageCount).toBeGreaterThan(40_000);
+  stored.commit();
+  keys.sort();
+  for (let rank = 0; rank < keys.length; rank += 7) {
+    if (stored.tree.rankOf(keys[rank]!) !== rank) expect.fail(`the rank ${rank} is wrong`);
+  }
+  expect(stored.tree.size).toBe(keys.length);
 });
 
 test('a push or pop writes one leaf and the head, and a lookup reads few pages', () => {

@@ -3,6 +3,7 @@ import { latin1 } from '@dle/common/internal';
 import { Collection, type CollectionHost, type CollectionType } from '@dle/redis';
 import type { Batch, EntryDraft } from '../state/batch.js';
 import { collectionId, droppedKey, pageKey, type StoredCollection } from '../state/system-keys.js';
+import { abandonedKey, encodeSubtrees } from './abandoned-pages.js';
 
 /** Smaller pages save bytes in the log, and cost more records. */
 const PAGE_BYTES = 512;
@@ -14,6 +15,8 @@ const MANY_RECORDS = 10_000;
 /** What collections need of the keys of a request. */
 export interface CollectionsHost extends Pick<CollectionHost, 'spend' | 'changing'> {
   view(key: Uint8Array): Uint8Array | undefined;
+  /** A leader of release 0.2.0 would misread the record of abandoned pages. */
+  readonly keepsOldFormats: boolean;
 }
 
 /**
@@ -56,6 +59,10 @@ export class Collections {
       if (page === undefined) draft.delete(pageKey(id, number));
       else draft.putFreeing(pageKey(id, number), page);
     });
+    const { abandoned } = collection;
+    if (abandoned !== undefined) {
+      draft.putFreeing(abandonedKey(id, batch.index), encodeSubtrees(abandoned));
+    }
     return { id, head: collection.head() };
   }
 
@@ -66,15 +73,10 @@ export class Collections {
   }
 
   #hostOf(id: Uint8Array | undefined): CollectionHost {
-    const { view, spend, changing } = this.#host;
+    const { view, spend, changing, keepsOldFormats } = this.#host;
     const page = (number: number): Uint8Array | undefined => id && view(pageKey(id, number));
-    return { pageBytes: PAGE_BYTES, page, spend, changing };
+    return { pageBytes: PAGE_BYTES, sweeps: !keepsOldFormats, page, spend, changing };
   }
-}
-
-/** Whether `collection` frees space if it replaces `stored`, as after a trim that has copied the rest. */
-export function isSmaller(collection: Collection, stored: StoredCollection): boolean {
-  return collection.bytes < Collection.summaryOf(stored.head).bytes;
 }
 
 /** Adds what frees the pages of a collection whose head the entry deletes. */

@@ -29,7 +29,7 @@ import {
   type StoredCollection,
   type StoredLifetime,
 } from '../state/system-keys.js';
-import { Collections, dropPages, isSmaller } from './collections.js';
+import { Collections, dropPages } from './collections.js';
 import { checkOwnedKey, type Lifetimes, lifetimeOf, lifetimeRecord } from './lifetimes.js';
 import { StoredScripts } from './stored-scripts.js';
 
@@ -418,10 +418,7 @@ export class Keyspace {
       const before = record && collectionIn(record.value);
       const after = collection && this.#collections!.write(batch, draft, collection);
       const isSame = before !== undefined && after !== undefined && equalBytes(before.id, after.id);
-      const shrinks = isSame
-        ? !collection!.hasGrown
-        : before && collection && isSmaller(collection, before);
-      if (shrinks) draft.putFreeing(key, value!);
+      if (isSame && !collection!.hasGrown) draft.putFreeing(key, value!);
       else if (value !== undefined) draft.put(key, value, checksum);
       else if (isStored || batch.state.has(key)) draft.delete(key);
       // The request has put the key and deleted it again.
@@ -443,6 +440,7 @@ export class Keyspace {
       view: (key) => this.#state.view(key),
       spend: (work) => this.work.spend(work),
       changing: (bytes) => this.noteChange(bytes),
+      keepsOldFormats: this.keepsOldFormats,
     });
     return this.#collections;
   }

@@ -72,7 +72,7 @@ const SCRIPT_AGE: Uint8Array = tag('v');
 /** The keys of the Redis databases 1 to 15 have their number in place of a letter. */
 const DATABASE_TAGS = Array.from({ length: DATABASES }, (_, at) => tag(String.fromCharCode(at)));
 const TAG_BYTES = SESSION.length;
-const ID_BYTES = 8;
+export const ID_BYTES = 8;
 /** A lifetime record with a collection is longer than all others. */
 const MIN_COLLECTION_BYTES = 18;
 const SLOT_NUMBER = new Uint8Array(2);

@@ -81,6 +81,31 @@ it('the next leader deletes the remaining pages, and not those of a new collecti
   await noRecordsAt(cluster, 3);
 });
 
+it('the next leader deletes the pages that a trim has cut off, and no others', async () => {
+  const { cluster, connect } = await startRedisCluster(3);
+  const redis = connect(2);
+  await redis.rpush('list', ...elements(30_000));
+  const all = await recordsAt(cluster, 1);
+  await redis.multi().lset('list', 25_000, 'changed').ltrim('list', 15_000, 15_049).exec();
+  const { store } = cluster.node(1).internals.consensus!.replica;
+  await world.until('the first deletes', () => store.stats().keys < all - 3_000 || undefined);
+  expect(store.stats().keys).toBeGreaterThan(500);
+  cluster.killNode(1);
+  await world.sleep(3_000);
+  expect(await recordsAt(cluster, 3)).toBeLessThan(20);
+  expect(await redis.lpop('list', 49)).toEqual(elements(15_049).slice(15_000));
+  // Without pages, the head alone is left.
+  expect(await recordsAt(cluster, 2)).toBe(1);
+});
+
+it('no record is left of a collection that is deleted just after a large trim', async () => {
+  const { cluster, redis } = await startRedisCluster(1);
+  await redis.rpush('list', ...elements(20_000));
+  await redis.ltrim('list', 0, 499);
+  await redis.del('list');
+  await noRecordsAt(cluster, 1);
+});
+
 it('a collection keeps its members and its expiry through the generic commands', async () => {
   const { redis, connect } = await startRedisCluster(2);
   await redis.rpush('a', ...elements(100));

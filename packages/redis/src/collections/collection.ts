@@ -1,5 +1,6 @@
 import { damaged, Reader, Writer } from './encoding.js';
-import { type CollectionHost, Pages } from './pages.js';
+import { Page } from './page.js';
+import { type CollectionHost, Pages, type Subtree } from './pages.js';
 import { Tree } from './tree.js';
 
 /** The types, as `TYPE` names them. A head stores the position in this list. */
@@ -73,12 +74,17 @@ export class Collection {
     return readSummary(new Reader(head));
   }
 
+  /** Returns the subtrees below a stored page of this height. @throws DleError `DLE_INTERNAL` */
+  static subtreesOf(page: Uint8Array, height: number): Subtree[] {
+    return Page.read(new Reader(page)).children.map((number) => ({ number, height: height - 1 }));
+  }
+
   /** The second tree. Sorted set: the scores by member. Stream: its consumer groups. */
   get index(): Tree {
     return this.#index!;
   }
 
-  /** A few bytes in the head, for what a type knows beside its trees: the last id of a stream. */
+  /** A few bytes in the head, for what a type knows beside its trees: the last id of a stream, or an order. */
   get facts(): string {
     return this.#facts;
   }
@@ -93,13 +99,19 @@ export class Collection {
     return LABELS[this.type];
   }
 
+  /** An estimate after a large removal, but 0 only without pages. */
   get pageCount(): number {
-    return this.#pages.count;
+    return this.items.hasPages || this.#index?.hasPages ? Math.max(this.#pages.count, 1) : 0;
   }
 
-  /** The size of all items in its trees. */
+  /** The size of all items in its trees. An estimate after a large removal. */
   get bytes(): number {
-    return this.#pages.bytes;
+    return Math.max(this.#pages.bytes, 0);
+  }
+
+  /** What large removals have cut off. The store frees these pages, after writing the others. */
+  get abandoned(): readonly Subtree[] | undefined {
+    return this.#pages.abandoned;
   }
 
   /** Whether a member was added or made longer. A full disk takes the other changes. */
@@ -110,8 +122,8 @@ export class Collection {
   head(): Uint8Array {
     writer.number(COLLECTION_TYPES.indexOf(this.type));
     writer.number(this.#pages.last);
-    writer.number(this.#pages.count);
-    writer.number(this.#pages.bytes);
+    writer.number(this.pageCount);
+    writer.number(this.bytes);
     writer.string(this.#facts);
     this.items.write(writer);
     this.#index?.write(writer);
@@ -120,18 +132,15 @@ export class Collection {
 
   /** Calls `store` for each page that has changed, and with undefined for each freed one. */
   writePages(store: (number: number, page: Uint8Array | undefined) => void): void {
-    this.#pages.write(writer, store);
+    this.#pages.write(store);
   }
 
   /** Adds everything to `empty`, a new collection of the same type. */
   copyTo(empty: Collection): void {
     empty.facts = this.#facts;
-    for (const at = this.items.first(); at.isItem; at.next()) {
-      if (this.type === 'list') empty.items.insertAt(empty.items.size, at.value);
-      else empty.items.set(at.key, at.value);
-    }
-    if (this.#index === undefined) return;
-    for (const at = this.#index.first(); at.isItem; at.next()) empty.index.set(at.key, at.value);
+    empty.#pages.bytes = this.bytes;
+    empty.items.copy(this.items);
+    if (this.#index !== undefined) empty.index.copy(this.#index);
   }
 }
 

@@ -1,4 +1,4 @@
-import type { Page } from './page.js';
+import { compareKeys, type Page } from './page.js';
 
 /** The work of visiting an item, without its bytes. See `Keyspace.spend`. */
 const ITEM_WORK = 150;
@@ -46,6 +46,11 @@ export class Cursor {
     return this.leaf.values[this.slot]!;
   }
 
+  /** The key of the leaf in its parent. The leaf must not be the root. */
+  get leafKey(): string {
+    return this.pages.at(-2)!.keys[this.slots.at(-2)!]!;
+  }
+
   /** The number of items in front of this place. Only in a tree with ranks. */
   get rank(): number {
     let rank = 0;
@@ -72,7 +77,7 @@ export class Cursor {
     const last = pages.length - 1;
     this.#branches.spend(ITEM_WORK + key.length);
     const { keys } = pages[last]!;
-    if (last > 0 && keys[keys.length - 1]! < key) {
+    if (last > 0 && compareKeys(keys[keys.length - 1]!, key) < 0) {
       for (let depth = 0, hasMoved = false; depth < last; depth++) {
         const slot = pages[depth]!.slotOf(key);
         hasMoved ||= slot !== slots[depth];
@@ -95,10 +100,17 @@ export class Cursor {
   }
 
   #move(by: 1 | -1): this {
-    this.#branches.spend(ITEM_WORK + (this.isItem ? this.leaf.bytesAt(this.slot) : 0));
-    const slot = Math.max(-1, Math.min(this.slot + by, this.leaf.length));
-    this.slots[this.slots.length - 1] = slot;
-    if (!this.isItem) this.#enterLeaf(by);
+    const last = this.slots.length - 1;
+    const leaf = this.pages[last]!;
+    const slot = this.slots[last]! + by;
+    if (slot >= 0 && slot < leaf.length) {
+      this.#branches.spend(ITEM_WORK + leaf.bytesAt(slot));
+      this.slots[last] = slot;
+    } else {
+      this.slots[last] = by > 0 ? leaf.length : -1;
+      this.#enterLeaf(by);
+      if (this.isItem) this.#branches.spend(ITEM_WORK + this.leaf.bytesAt(this.slot));
+    }
     return this;
   }
 

@@ -1,3 +1,5 @@
+import { compareKeys } from './page.js';
+
 /** Items in the order of their keys, such as a `Cursor`. */
 export interface Source {
   readonly isItem: boolean;
@@ -50,7 +52,6 @@ export class Merge {
   }
 
   #isBefore(a: number, b: number): boolean {
-    const keys = this.#keys;
-    return a < b ? keys[a]! <= keys[b]! : keys[a]! < keys[b]!;
+    return (compareKeys(this.#keys[a]!, this.#keys[b]!) || a - b) < 0;
   }
 }

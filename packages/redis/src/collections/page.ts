@@ -1,8 +1,15 @@
+import { DleError, MAX_VALUE_BYTES } from '@dle/common';
 import type { Reader, Writer } from './encoding.js';
 
+/** The key and the value of an item together. Its page must be the value of a record. */
+const MAX_ITEM_BYTES: number = MAX_VALUE_BYTES - 1024;
 /** About the bytes of an item, or of a reference to a child, beside its strings. */
 const ITEM_BYTES = 2;
 const CHILD_BYTES = 6;
+/** So many bytes of two keys are compared in a loop. */
+const LOOP_BYTES = 24;
+
+export type ItemTest = (key: string, value: string) => boolean;
 
 /**
  * A node of a `Tree`. A leaf has items: `keys` and `values`. An inner page has `children`, with the
@@ -19,6 +26,8 @@ export class Page {
   children: number[] = [];
   /** Only a tree with ranks keeps them up to date. */
   counts: number[] = [];
+  /** Negative until it is needed. */
+  #bytes = -1;
 
   constructor(isLeaf: boolean) {
     this.isLeaf = isLeaf;
@@ -61,8 +70,10 @@ export class Page {
   }
 
   get bytes(): number {
+    if (this.#bytes >= 0) return this.#bytes;
     let bytes = 0;
     for (let at = 0; at < this.keys.length; at++) bytes += this.bytesAt(at);
+    this.#bytes = bytes;
     return bytes;
   }
 
@@ -86,27 +97,73 @@ export class Page {
     let high = keys.length;
     while (low < high) {
       const middle = (low + high) >> 1;
-      if (isLeaf ? keys[middle]! < key : keys[middle]! <= key) low = middle + 1;
+      if (compareKeys(keys[middle]!, key) < (isLeaf ? 0 : 1)) low = middle + 1;
       else high = middle;
     }
     return isLeaf ? low : low - 1;
   }
 
-  insertChild(at: number, key: string, child: Page): void {
-    this.keys.splice(at, 0, key);
-    this.children.splice(at, 0, child.number);
-    this.counts.splice(at, 0, child.size);
+  insertItem(at: number, key: string, value: string): void {
+    insert(this.keys, at, key);
+    insert(this.values, at, value);
+    if (this.#bytes >= 0) this.#bytes += itemBytes(key, value);
+  }
+
+  setValue(at: number, value: string): void {
+    if (this.#bytes >= 0) this.#bytes += value.length - this.values[at]!.length;
+    this.values[at] = value;
+  }
+
+  /** Removes the items from `from` to below `to`, or those of them that go. Returns their bytes. */
+  removeItems(from: number, to: number, goes?: ItemTest): number {
+    const { keys, values } = this;
+    let bytes = 0;
+    let kept = from;
+    for (let at = from; at < to; at++) {
+      if (goes === undefined || goes(keys[at]!, values[at]!)) bytes += this.bytesAt(at);
+      else {
+        keys[kept] = keys[at]!;
+        values[kept++] = values[at]!;
+      }
+    }
+    keys.splice(kept, to - kept);
+    values.splice(kept, to - kept);
+    if (this.#bytes >= 0) this.#bytes -= bytes;
+    return bytes;
+  }
+
+  insertChild(at: number, key: string, number: number, count: number): void {
+    insert(this.keys, at, key);
+    insert(this.children, at, number);
+    insert(this.counts, at, count);
+    if (this.#bytes >= 0) this.#bytes += this.bytesAt(at);
+  }
+
+  setChildKey(at: number, key: string): void {
+    this.keys[at] = key;
+    this.#bytes = -1;
   }
 
   removeChild(at: number): void {
     this.keys.splice(at, 1);
     this.children.splice(at, 1);
     this.counts.splice(at, 1);
+    this.#bytes = -1;
+  }
+
+  copy(): Page {
+    const copy = new Page(this.isLeaf);
+    copy.keys = [...this.keys];
+    copy.values = [...this.values];
+    copy.children = [...this.children];
+    copy.counts = [...this.counts];
+    return copy;
   }
 
   /** Moves everything from `at` on into a new page. */
   splitOff(at: number): Page {
     const right = new Page(this.isLeaf);
+    this.#bytes = -1;
     right.keys = this.keys.splice(at);
     right.values = this.values.splice(at);
     right.children = this.children.splice(at);
@@ -115,6 +172,39 @@ export class Page {
   }
 }
 
+/** Faster than `splice`, which also makes an array. */
+function insert<T>(items: T[], at: number, item: T): void {
+  items.push(item);
+  for (let to = items.length - 1; to > at; to--) items[to] = items[to - 1]!;
+  items[at] = item;
+}
+
+/** Returns a negative number if `left` is less. `<` is slow for slices of another string. */
+export function compareKeys(left: string, right: string): number {
+  const length = Math.min(left.length, right.length, LOOP_BYTES);
+  for (let at = 0; at < length; at++) {
+    const difference = left.charCodeAt(at) - right.charCodeAt(at);
+    if (difference !== 0) return difference;
+  }
+  if (length < LOOP_BYTES) return left.length - right.length;
+  return left < right ? -1 : Number(left !== right);
+}
+
+/** Returns the shortest key that is greater than `left` and not greater than `right`. */
+export function separator(left: string, right: string): string {
+  let length = 0;
+  while (length < left.length && left.charCodeAt(length) === right.charCodeAt(length)) length++;
+  return right.slice(0, length + 1);
+}
+
 export function itemBytes(key: string, value: string): number {
   return key.length + value.length + ITEM_BYTES;
+}
+
+/** Does the same for a new item. @throws DleError `DLE_VALUE_TOO_LARGE` */
+export function checkedBytes(key: string, value: string): number {
+  const bytes = itemBytes(key, value);
+  if (bytes <= MAX_ITEM_BYTES) return bytes;
+  const message = `a member of a collection can have at most ${MAX_ITEM_BYTES} bytes`;
+  throw new DleError('DLE_VALUE_TOO_LARGE', message);
 }

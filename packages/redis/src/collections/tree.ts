@@ -1,11 +1,10 @@
-import { DleError, MAX_VALUE_BYTES } from '@dle/common';
+import { Builder } from './builder.js';
 import { Cursor } from './cursor.js';
 import type { Reader, Writer } from './encoding.js';
-import { itemBytes, Page } from './page.js';
+import { checkedBytes, type ItemTest, itemBytes, Page, separator } from './page.js';
 import type { Pages } from './pages.js';
+import { Removal } from './removal.js';
 
-/** The key and the value of an item together. Its page must be the value of a record. */
-const MAX_ITEM_BYTES: number = MAX_VALUE_BYTES - 1024;
 /** The work of finding a place, without reading pages. See `Keyspace.spend`. */
 const SEEK_WORK = 400;
 /** The usual and the highest number of attempts to pick an item of a tree without ranks. */
@@ -39,6 +38,7 @@ export class Tree {
     this.#hasRanks = hasRanks;
     if (reader === undefined) return;
     this.size = reader.number();
+    pages.items += this.size;
     for (let left = reader.number(); left > 0; left--) {
       this.#edgeCounts ??= new Map();
       this.#edgeCounts.set(reader.number(), reader.number());
@@ -56,7 +56,12 @@ export class Tree {
     this.#root.write(writer);
   }
 
+  get hasPages(): boolean {
+    return !this.#root.isLeaf;
+  }
+
   get(key: string): string | undefined {
+    this.#pages.makeRoom();
     this.spend(SEEK_WORK + key.length);
     let page = this.#root;
     while (!page.isLeaf) page = this.childOf(page, page.slotOf(key));
@@ -66,9 +71,14 @@ export class Tree {
     return page.values[at];
   }
 
+  /** Returns the place of `key` for `insert` or `replace`. It may be behind the end of a leaf. */
+  find(key: string): Cursor {
+    return this.#descend((page) => page.slotOf(key));
+  }
+
   /** Returns the first item whose key is not less than `key`. */
   seek(key: string): Cursor {
-    return this.#descend((page) => page.slotOf(key)).settle();
+    return this.find(key).settle();
   }
 
   first(): Cursor {
@@ -92,7 +102,7 @@ export class Tree {
 
   /** Returns the number of items whose keys are less than `key`. */
   rankOf(key: string): number {
-    return this.#descend((page) => page.slotOf(key)).rank;
+    return this.find(key).rank;
   }
 
   /**
@@ -112,26 +122,34 @@ export class Tree {
   }
 
   /**
-   * Continues a scan at the leaf whose `number` an earlier step has noted. A split leaves the first
-   * items of a leaf in place, so none is missed. If the leaf is gone, the scan begins again.
+   * Continues a scan at the `leafKey` of the leaf `number`, if that passes `isKey`. A key is a
+   * position in any tree, so the leaf may be another one than that of the earlier step.
    */
-  resume(number: number): Cursor {
-    const page = number > 0 ? this.#pages.find(number, true) : undefined;
-    return page?.isLeaf === true ? this.seek(page.keys[0]!) : this.first();
+  resume(number: number, isKey: (key: string) => boolean): Cursor | undefined {
+    const leaf = this.hasPages && number > 0 ? this.#pages.find(number, true) : undefined;
+    if (leaf?.isLeaf !== true) return undefined;
+    const { pages, slots } = this.find(leaf.keys[0]!);
+    const slot = slots.at(-2)!;
+    // A new leaf in front takes over the key.
+    const key = pages
+      .at(-2)!
+      .keys.slice(Math.max(slot - 1, 0), slot + 1)
+      .findLast(isKey);
+    return key === undefined ? undefined : this.seek(key);
   }
 
   /** Returns the old value. @throws DleError `DLE_VALUE_TOO_LARGE` */
   set(key: string, value: string): string | undefined {
-    const at = this.#descend((page) => page.slotOf(key));
+    const at = this.find(key);
     const old = at.key === key ? at.value : undefined;
-    if (old === undefined) this.#insert(at, key, value);
+    if (old === undefined) this.insert(at, key, value);
     else if (old !== value) this.replace(at, value);
     return old;
   }
 
   /** Returns the old value. */
   delete(key: string): string | undefined {
-    const at = this.#descend((page) => page.slotOf(key));
+    const at = this.find(key);
     if (at.key !== key) return undefined;
     const { value } = at;
     this.#remove(at, 1);
@@ -140,7 +158,65 @@ export class Tree {
 
   /** Adds an item to a tree without keys. @throws DleError `DLE_VALUE_TOO_LARGE` */
   insertAt(rank: number, value: string): void {
-    this.#insert(this.seekRank(rank), '', value);
+    this.insert(this.seekRank(rank), '', value);
+  }
+
+  /** Adds the values one by one at an end of a tree without keys, but mends it once for each leaf. */
+  push(values: readonly string[], isInFront: boolean): void {
+    const { pageBytes } = this.#pages.host;
+    for (let next = 0; next < values.length; ) {
+      this.insertAt(isInFront ? 0 : this.size, values[next++]!);
+      if (next === values.length) return;
+      const at = this.seekRank(isInFront ? 0 : this.size);
+      const { leaf } = at;
+      const first = next;
+      while (next < values.length && leaf.bytes + itemBytes('', values[next]!) <= pageBytes) {
+        this.#count(1, this.#beginChange('', values[next]!, true));
+        leaf.insertItem(isInFront ? 0 : leaf.length, '', values[next++]!);
+      }
+      if (next === first) continue;
+      this.#pages.touch(leaf);
+      this.#mend(at, next - first, false);
+    }
+  }
+
+  /** Adds an item at its place. @throws DleError `DLE_VALUE_TOO_LARGE` */
+  insert(at: Cursor, key: string, value: string): void {
+    const bytes = this.#beginChange(key, value, true);
+    this.#count(1, bytes);
+    if (this.#needsOwnLeaf(at, bytes)) {
+      this.#addLeaf(at, key, value);
+      return;
+    }
+    at.leaf.insertItem(at.slot, key, value);
+    this.#pages.touch(at.leaf);
+    this.#mend(at, 1, true);
+  }
+
+  /**
+   * Fills an empty tree from the leaves up. `fill` adds the items in their order. They do not count
+   * as growth. @throws DleError `DLE_VALUE_TOO_LARGE`
+   */
+  build(fill: (builder: Pick<Builder, 'add'>) => void): void {
+    this.#pages.host.changing(0);
+    const builder = new Builder(this.#pages);
+    fill(builder);
+    this.#count(builder.size, builder.bytes);
+    this.#root = builder.finish((root) => this.#isTooLarge(root));
+  }
+
+  /** Fills an empty tree of a new collection with the pages of a tree of another one. */
+  copy(source: Tree): void {
+    const copyBelow = ({ children }: Page, height: number): void => {
+      for (const number of children) {
+        this.#pages.addCopy(source.#pages, number);
+        if (height > 1) copyBelow(source.#pages.get(number, false), height - 1);
+      }
+    };
+    copyBelow(source.#root, source.#height);
+    this.#count(source.size, 0);
+    this.#root = source.#root.copy();
+    this.#edgeCounts = source.#edgeCounts && new Map(source.#edgeCounts);
   }
 
   /** Gives the item at the cursor another value. @throws DleError `DLE_VALUE_TOO_LARGE` */
@@ -149,20 +225,36 @@ export class Tree {
     const grows = value.length > at.value.length;
     this.#beginChange(at.key, value, grows);
     this.#pages.bytes += value.length - at.value.length;
-    leaf.values[slot] = value;
+    leaf.setValue(slot, value);
     this.#pages.touch(leaf);
     this.#mend(at, 0, grows);
   }
 
-  /** Removes `count` items from `rank` on. They must exist. */
-  removeAt(rank: number, count: number): void {
-    for (let left = count; left > 0; ) {
+  /**
+   * Removes `count` items from `rank` on, or those of them that go. They must exist. In a tree
+   * without ranks, the range must be all items.
+   */
+  removeAt(rank: number, count: number, goes?: ItemTest): void {
+    if (count <= 0) return;
+    if (rank + count > this.size) throw new RangeError(`the tree has no rank ${rank + count - 1}`);
+    if (goes === undefined && this.#hasRanks) {
       const at = this.seekRank(rank);
-      const some = Math.min(left, at.leaf.length - at.slot);
-      if (some <= 0) throw new RangeError(`the tree has no item of rank ${rank}`);
-      this.#remove(at, some);
-      left -= some;
+      if (at.slot + count <= at.leaf.length) {
+        this.#remove(at, count);
+        return;
+      }
     }
+    const branches = { childOf: this.childOf.bind(this), touch: this.#touch.bind(this) };
+    const removal = new Removal(this.#pages, branches, goes);
+    const end = count === this.size ? Number.POSITIVE_INFINITY : rank + count;
+    removal.run(this.#root, this.#height, rank, end);
+    this.#count(-removal.items, -removal.bytes);
+    if (removal.unread.length > 0) {
+      this.size -= count - removal.items;
+      this.#pages.abandon(removal.unread, count - removal.items);
+    }
+    this.#fitRoot(0);
+    this.#forgetLostEdges();
   }
 
   childOf(parent: Page, at: number, keeps: boolean = true): Page {
@@ -180,7 +272,12 @@ export class Tree {
     this.#pages.host.spend(work);
   }
 
+  get #height(): number {
+    return this.first().pages.length - 1;
+  }
+
   #descend(slotIn: (page: Page) => number): Cursor {
+    this.#pages.makeRoom();
     this.spend(SEEK_WORK);
     const cursor = new Cursor(this);
     for (let page = this.#root; ; page = this.childOf(page, cursor.slot)) {
@@ -190,30 +287,26 @@ export class Tree {
     }
   }
 
-  #beginChange(key: string, value: string, grows: boolean): void {
-    const bytes = itemBytes(key, value);
-    if (bytes > MAX_ITEM_BYTES) {
-      const message = `a member of a collection can have at most ${MAX_ITEM_BYTES} bytes`;
-      throw new DleError('DLE_VALUE_TOO_LARGE', message);
-    }
+  /** Returns the size of the item. */
+  #beginChange(key: string, value: string, grows: boolean): number {
+    const bytes = checkedBytes(key, value);
     this.#pages.host.changing(bytes);
     this.spend(SEEK_WORK + bytes);
     if (grows) this.#pages.hasGrown = true;
+    return bytes;
   }
 
-  #insert(at: Cursor, key: string, value: string): void {
-    this.#beginChange(key, value, true);
-    this.size++;
-    this.#pages.bytes += itemBytes(key, value);
-    const { leaf, slot } = at;
-    if (this.#needsOwnLeaf(at, itemBytes(key, value))) {
-      this.#addLeaf(at, key, value);
-      return;
-    }
-    leaf.keys.splice(slot, 0, key);
-    leaf.values.splice(slot, 0, value);
-    this.#pages.touch(leaf);
-    this.#mend(at, 1, true);
+  #count(items: number, bytes: number): void {
+    this.size += items;
+    this.#pages.items += items;
+    this.#pages.bytes += bytes;
+  }
+
+  #forgetLostEdges(): void {
+    const edges = this.#edgeCounts;
+    if (edges === undefined || edges.size === 0) return;
+    const ends = [...this.first().pages, ...this.last().pages].map(({ number }) => number);
+    for (const number of edges.keys()) if (!ends.includes(number)) edges.delete(number);
   }
 
   /**
@@ -233,14 +326,13 @@ export class Tree {
     const isInFront = at.slots.pop() === 0;
     const { leaf: parent, slot } = at;
     const added = this.#pages.add(new Page(true));
-    added.keys.push(key);
-    added.values.push(value);
+    added.insertItem(0, key, value);
     this.#touch(parent);
     if (isInFront) {
-      parent.insertChild(slot, parent.keys[slot]!, added);
-      parent.keys[slot + 1] = separator(key, neighbour.keys[0]!);
+      parent.insertChild(slot, parent.keys[slot]!, added.number, 1);
+      parent.setChildKey(slot + 1, separator(key, neighbour.keys[0]!));
     } else {
-      parent.insertChild(slot + 1, separator(neighbour.keys.at(-1)!, key), added);
+      parent.insertChild(slot + 1, separator(neighbour.keys.at(-1)!, key), added.number, 1);
       at.slots[at.slots.length - 1] = slot + 1;
     }
     this.#mend(at, 1, true);
@@ -249,10 +341,7 @@ export class Tree {
   #remove(at: Cursor, count: number): void {
     const { leaf, slot } = at;
     this.#pages.host.changing(0);
-    this.size -= count;
-    for (let item = slot; item < slot + count; item++) this.#pages.bytes -= leaf.bytesAt(item);
-    leaf.keys.splice(slot, count);
-    leaf.values.splice(slot, count);
+    this.#count(-count, -leaf.removeItems(slot, slot + count));
     this.#pages.touch(leaf);
     this.#mend(at, -count, false);
   }
@@ -297,7 +386,8 @@ export class Tree {
     cut = Math.min(Math.max(cut, least), length - least);
     const key = page.isLeaf ? separator(keys[cut - 1]!, keys[cut]!) : keys[cut]!;
     this.#touch(page);
-    parent.insertChild(at + 1, key, this.#pages.add(page.splitOff(cut)));
+    const right = this.#pages.add(page.splitOff(cut));
+    parent.insertChild(at + 1, key, right.number, right.size);
     this.#split(parent, at + 1, 0);
     this.#split(parent, at, 0);
   }
@@ -306,9 +396,9 @@ export class Tree {
   #fitRoot(side: Side): void {
     const root = this.#root;
     if (root.length === 0) this.#root = new Page(true);
-    else if (root.length > (root.isLeaf ? 0 : 3) && root.bytes > this.#rootBytes(root)) {
+    else if (this.#isTooLarge(root)) {
       this.#root = new Page(false);
-      this.#root.insertChild(0, '', this.#pages.add(root));
+      this.#root.insertChild(0, '', this.#pages.add(root).number, root.size);
       this.#split(this.#root, 0, side);
     } else if (root.length === 1 && !root.isLeaf) {
       const child = this.childOf(root, 0);
@@ -318,6 +408,10 @@ export class Tree {
       this.#root = child;
       this.#fitRoot(side);
     }
+  }
+
+  #isTooLarge(root: Page): boolean {
+    return root.length > (root.isLeaf ? 0 : 3) && root.bytes > this.#rootBytes(root);
   }
 
   /** The head is written with every change, so a root without items stays smaller than a page. */
@@ -343,11 +437,4 @@ function sideOf({ pages, slots }: Cursor): Side {
   }
   if (isFirst && isLast) return slots[slots.length - 1] === 0 ? -1 : 1;
   return isLast ? 1 : isFirst ? -1 : 0;
-}
-
-/** Returns the shortest key that is greater than `left` and not greater than `right`. */
-function separator(left: string, right: string): string {
-  let length = 0;
-  while (length < left.length && left.charCodeAt(length) === right.charCodeAt(length)) length++;
-  return right.slice(0, length + 1);
 }

@@ -70,21 +70,6 @@ export function save(
   if (isEmpty && keyspace.delete(key)) keyspace.event('del', key);
 }
 
-/**
- * Like `save`, for a new collection with what stays of the key's own. The key keeps its expiry, and
- * the store frees the old collection in the background.
- */
-export function saveRest(
-  keyspace: Keyspace,
-  key: Uint8Array,
-  rest: Collection,
-  event: string,
-): void {
-  const old = keyspace.get(key)!;
-  if (rest.items.size > 0) keyspace.collections!.put(key, rest, old.expiresAt, old);
-  save(keyspace, key, rest, event);
-}
-
 /** Puts a key with the value of `stored`, whatever its type. The rest is as in `Keyspace.set`. */
 export function putStored(
   keyspace: Keyspace,

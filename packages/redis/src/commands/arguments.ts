@@ -21,7 +21,12 @@ const BAD_POP_COUNT = refusal('count should be greater than 0');
 const BAD_KEY_COUNT = refusal('numkeys should be greater than 0');
 const BAD_TIMEOUT = refusal('timeout is not a float or out of range');
 const NEGATIVE_TIMEOUT = refusal('timeout is negative');
+const HUGE_TIMEOUT = refusal('timeout is out of range');
+const NO_MAGNITUDE = refusal(
+  'value is out of range, value must between -9223372036854775807 and 9223372036854775807',
+);
 
+const MIN_INT64 = '-9223372036854775808';
 const SECONDS = /^[+-]?(?:(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?|inf|infinity)$/i;
 const MAX_SECONDS_BYTES = 5_119;
 
@@ -30,6 +35,13 @@ export function integerIn(word: Uint8Array, wrong: Refusal = BAD_INTEGER): numbe
   const integer = parseInteger(word);
   if (Number.isNaN(integer)) throw wrong;
   return integer;
+}
+
+/** Reads an integer whose sign is a direction, as the count of `SRANDMEMBER`. */
+export function signedCountIn(word: Uint8Array): number {
+  const count = integerIn(word);
+  if (count === Number(MIN_INT64) && latin1(word) === MIN_INT64) throw NO_MAGNITUDE;
+  return count;
 }
 
 /** Reads an integer that is at least `least`. */
@@ -67,9 +79,13 @@ export function rankRange(start: number, stop: number, size: number): RankRange 
 export function timeoutIn(word: Uint8Array): number {
   const text = word.length > MAX_SECONDS_BYTES ? '' : latin1(word);
   if (!SECONDS.test(text)) throw BAD_TIMEOUT;
-  const timeoutMs = Math.ceil(Number(text) * 1_000);
-  // In Redis, more than 63 bits overflow to a negative number.
-  if (!(timeoutMs >= 0 && timeoutMs < 2 ** 63)) throw NEGATIVE_TIMEOUT;
+  return checkedTimeout(Math.ceil(Number(text.replace(/inf.*/i, 'Infinity')) * 1_000));
+}
+
+/** Returns `Infinity` for 0. */
+export function checkedTimeout(timeoutMs: number): number {
+  if (timeoutMs < 0) throw NEGATIVE_TIMEOUT;
+  if (timeoutMs >= 2 ** 63) throw HUGE_TIMEOUT;
   return timeoutMs === 0 ? Number.POSITIVE_INFINITY : timeoutMs;
 }
 

@@ -54,6 +54,8 @@ export interface Wait {
   readonly group?: Uint8Array;
   /** The reply that ends the wait when one of the keys is deleted. */
   readonly whenGone?: Uint8Array;
+  /** If false, a woken command does not run: it would write, and so wake the others in turn. */
+  readonly isReady?: (keyspace: Keyspace) => boolean;
   /** Returns the command that puts back what was popped. `reply`: the items of the reply. */
   readonly giveBack?: (reply: readonly Uint8Array[]) => Command;
   /**

@@ -1,53 +1,114 @@
-import { latin1 } from '@dle/common/internal';
 import type { Command } from '../backend.js';
-import type { CollectionType } from '../collections/collection.js';
+import type { Collection, CollectionType } from '../collections/collection.js';
+import type { Cursor } from '../collections/cursor.js';
+import type { Tree } from '../collections/tree.js';
 import type { Keyspace } from '../keyspace.js';
 import { bulkText, ReplyList, replyOf } from '../protocol/reply-list.js';
 import { findCollection } from './access.js';
 import { BAD_SYNTAX } from './arguments.js';
-import { fitsListpack } from './object.js';
-import { INVALID_CURSOR, matches, scanOptionsIn } from './scan-options.js';
+import type { Items } from './compact.js';
+import {
+  cursorAtHash,
+  cursorAtLeaf,
+  HASHES,
+  hashOf,
+  MAX_RESTARTS,
+  type Position,
+  positionIn,
+} from './member-cursors.js';
+import { matches, scanOptionsIn } from './scan-options.js';
 
-const CURSOR = /^[+-]?\d{0,20}$/;
+/*
+ * `HSCAN`, `SSCAN` and `ZSCAN` go through the members in order, in whole leaves. A cursor has no
+ * room for a member, so it names the next leaf, with a check of its key. If that leaf is gone,
+ * because it was emptied or the collection was replaced, the scan begins again with larger replies.
+ *
+ * Under steady replacement that would never end. So at last the scan goes by the hashes of the
+ * members, which depend on no tree. Each of these few calls reads the whole collection.
+ */
+
 /** A reply ends with the leaf that takes it above so many bytes, whatever the count. */
 const MAX_BYTES = 1024 * 1024;
+/** Each new beginning multiplies the count, up to a number that a script can still unpack. */
+const GROWTH = 4;
+const MAX_GROWN_COUNT = 1_000;
+/** A scan by hash takes at most so many calls. Their replies have at most about so many bytes. */
+const HASH_CALLS = 32;
+const HASH_REPLY_BYTES = 8 * 1024 * 1024;
 const NOTHING = replyOf('*2\r\n$1\r\n0\r\n*0\r\n');
 
-/**
- * `HSCAN`, `SSCAN` and `ZSCAN`. The cursor is the number of the next leaf, so it needs no state
- * and holds at every node. A reply has whole leaves. `add` puts an item into the reply; for a
- * sorted set, that is an item of its index. `memberOf` returns the member in the key of an item.
- */
-export function scanMembers(
-  words: Command,
-  keyspace: Keyspace,
-  type: CollectionType,
-  add: (reply: ReplyList, member: string, value: string) => void,
-  memberOf: (key: string) => string = (key) => key,
-): Uint8Array {
-  const cursor = cursorIn(words[2]!);
-  const collection = findCollection(keyspace, words[1]!, type);
-  if (collection === undefined) return NOTHING;
-  const { pattern, limit, type: wantedType } = scanOptionsIn(words, 3);
-  if (wantedType !== undefined) throw BAD_SYNTAX;
-  const tree = type === 'zset' ? collection.index : collection.items;
-  const reply = new ReplyList();
-  const at = tree.resume(cursor);
-  // Redis returns a small collection at once, and applications rely on it.
-  let left = fitsListpack(tree) ? tree.size : limit;
-  for (let bytes = 0; at.isItem; at.next(), left--) {
-    if (at.slot === 0 && (left <= 0 || bytes > MAX_BYTES)) break;
-    bytes += at.key.length + at.value.length;
-    const member = memberOf(at.key);
-    if (pattern === undefined || matches(pattern, Buffer.from(member, 'latin1'), keyspace)) {
-      add(reply, member, at.value);
-    }
-  }
-  return replyOf(`*2\r\n${bulkText(`${at.isItem ? at.leaf.number : 0}`)}${reply.array()}`);
+type Visit = (key: string, value: string) => void;
+
+/** What a scan needs to know of a type. */
+export interface Scanned {
+  readonly type: CollectionType;
+  /** Returns all items if Redis would have a compact encoding: programs rely on one ordered reply. */
+  readonly smallItems: (collection: Collection) => Items | undefined;
+  /** Returns the member in the key of an item. Default: the key. */
+  readonly memberOf?: (key: string) => string;
+  /** Returns what follows the member in the reply, for the value of its item. */
+  readonly detailOf?: (value: string) => string;
 }
 
-function cursorIn(word: Uint8Array): number {
-  const text = word.length > 21 ? '-' : latin1(word);
-  if (!CURSOR.test(text) || !(Math.abs(Number(text)) < 2 ** 64)) throw INVALID_CURSOR;
-  return Number(text);
+export function scanMembers(words: Command, keyspace: Keyspace, scanned: Scanned): Uint8Array {
+  const position = positionIn(words[2]!);
+  const collection = findCollection(keyspace, words[1]!, scanned.type);
+  if (collection === undefined) return NOTHING;
+  const { pattern, limit, type } = scanOptionsIn(words, 3);
+  if (type !== undefined) throw BAD_SYNTAX;
+  const { memberOf, detailOf } = scanned;
+  const reply = new ReplyList();
+  const visit: Visit = (key, value) => {
+    const member = memberOf === undefined ? key : memberOf(key);
+    if (pattern !== undefined && !matches(pattern, Buffer.from(member, 'latin1'), keyspace)) return;
+    reply.add(member);
+    if (detailOf !== undefined) reply.add(detailOf(value));
+  };
+  const small = scanned.smallItems(collection);
+  for (const [at, key] of small?.keys.entries() ?? []) visit(key, small!.values[at]!);
+  const cursor = small === undefined ? scanFrom(collection, position, limit, visit) : 0;
+  return replyOf(`*2\r\n${bulkText(`${cursor}`)}${reply.array()}`);
+}
+
+/** Visits the next items, and returns the cursor. For a sorted set, they are those of its index. */
+function scanFrom(collection: Collection, position: Position, count: number, visit: Visit): number {
+  const tree = collection.type === 'zset' ? collection.index : collection.items;
+  if (position === undefined) return scanLeaves(tree.first(), 0, count, visit);
+  if (typeof position !== 'number') {
+    const { leaf, isKey, restarts } = position;
+    const at = tree.resume(leaf, isKey);
+    if (at !== undefined) return scanLeaves(at, restarts, count, visit);
+    // No step can write a collection that is too large to read, so none replaces it steadily.
+    if (restarts < MAX_RESTARTS || collection.bytes > HASH_CALLS * HASH_REPLY_BYTES) {
+      return scanLeaves(tree.first(), Math.min(restarts + 1, MAX_RESTARTS), count, visit);
+    }
+  }
+  const wanted = Math.max(Math.max(count, MAX_GROWN_COUNT) / tree.size, 1 / HASH_CALLS);
+  const share = Math.min(wanted, HASH_REPLY_BYTES / (collection.bytes + 1));
+  return scanHashes(tree, typeof position === 'number' ? position : 0, share, visit);
+}
+
+function scanLeaves(at: Cursor, restarts: number, count: number, visit: Visit): number {
+  let left = Math.max(count, Math.min(count * GROWTH ** restarts, MAX_GROWN_COUNT));
+  for (let bytes = 0, last = ''; at.isItem; at.next(), left--) {
+    const { key, value } = at;
+    if (at.slot === 0 && (left <= 0 || bytes > MAX_BYTES)) {
+      // The first leaf of a parent can have members in front of its key.
+      const { leafKey } = at;
+      if (last < leafKey && leafKey <= key) return cursorAtLeaf(at.leaf.number, leafKey, restarts);
+    }
+    bytes += key.length + value.length;
+    last = key;
+    visit(key, value);
+  }
+  return 0;
+}
+
+function scanHashes(tree: Tree, from: number, share: number, visit: Visit): number {
+  const to = from + Math.ceil(share * HASHES);
+  for (const at = tree.first(); at.isItem; at.next()) {
+    const hash = hashOf(at.key);
+    if (hash >= from && hash < to) visit(at.key, at.value);
+  }
+  return to < HASHES ? cursorAtHash(to) : 0;
 }

@@ -1,6 +1,5 @@
 import type { Command, Protocol } from '../backend.js';
 import type { Collection } from '../collections/collection.js';
-import type { Tree } from '../collections/tree.js';
 import type { Keyspace, StoredString } from '../keyspace.js';
 import { unknownSubcommand, wrongArity } from '../protocol/errors.js';
 import { parseInt64 } from '../protocol/integers.js';
@@ -14,13 +13,13 @@ import {
 } from '../protocol/replies.js';
 import { isWord } from '../protocol/words.js';
 import { type KeyCommand, read } from './command.js';
-import { isIntegerKey } from './sets/member-keys.js';
+import { isSmallHash } from './hashes/hash.js';
+import { encodingOfSet } from './sets/set.js';
+import { isSmallSortedSet } from './sorted-sets/members.js';
 
 /** The default limits of the compact encodings of Redis. */
 const EMBEDDED_BYTES = 44;
-const LISTPACK_ITEMS = 128;
-const LISTPACK_BYTES = 64;
-const INTSET_ITEMS = 512;
+const LIST_BYTES = 8 * 1024;
 
 /** Redis begins with the same words unless it evicts keys by frequency. */
 const NO_FREQUENCY = errorMessage(
@@ -70,29 +69,16 @@ function encodingOf({ value, collection }: StoredString): string {
 }
 
 function collectionEncoding(collection: Collection): string {
-  const { type, items } = collection;
-  switch (type) {
+  switch (collection.type) {
     case 'hash':
-      return fitsListpack(items) ? 'listpack' : 'hashtable';
+      return isSmallHash(collection) ? 'listpack' : 'hashtable';
     case 'zset':
-      return fitsListpack(collection.index) ? 'listpack' : 'skiplist';
-    case 'set': {
-      // The keys of integers are next to each other.
-      const hasOnlyIntegers = isIntegerKey(items.first().key) && isIntegerKey(items.last().key);
-      return hasOnlyIntegers && items.size <= INTSET_ITEMS ? 'intset' : 'hashtable';
-    }
+      return isSmallSortedSet(collection) ? 'listpack' : 'skiplist';
+    case 'set':
+      return encodingOfSet(collection);
     case 'list':
-      return 'quicklist';
+      return collection.bytes <= LIST_BYTES ? 'listpack' : 'quicklist';
     case 'stream':
       return 'stream';
   }
-}
-
-/** Whether Redis would store so few and so short members in one piece. */
-export function fitsListpack(tree: Tree): boolean {
-  if (tree.size > LISTPACK_ITEMS) return false;
-  for (const at = tree.first(); at.isItem; at.next()) {
-    if (Math.max(at.key.length, at.value.length) > LISTPACK_BYTES) return false;
-  }
-  return true;
 }

@@ -1,10 +1,10 @@
 import { DleError } from '@dle/common';
-import { latin1 } from '@dle/common/internal';
-import type { Tree } from '../collections/tree.js';
+import type { Collection } from '../collections/collection.js';
 import type { Keyspace } from '../keyspace.js';
 import { MAX_REPLY_BYTES } from '../protocol/replies.js';
 import { random } from './access.js';
-import { integerIn, refusal } from './arguments.js';
+import { type Items, isListpack, itemsInOrder, withoutPlace } from './compact.js';
+import { HeldTexts } from './ordering.js';
 
 /** A pick costs about as much as reading so many items in order. */
 const PICK_COST = 32;
@@ -12,33 +12,35 @@ const PICK_COST = 32;
 const CHOICE_WORK = 150;
 /** More members do not fit into a reply: an empty one takes six bytes. */
 const MAX_PICKS = MAX_REPLY_BYTES / 6;
-const MIN_INT64 = '-9223372036854775808';
-const NO_MAGNITUDE = refusal(
-  'value is out of range, value must between -9223372036854775807 and 9223372036854775807',
-);
 
 type Visit = (key: string, value: string) => void;
 
-/** Reads the count of `SRANDMEMBER` and its like. @throws Refusal */
-export function randomCountIn(word: Uint8Array): number {
-  const count = integerIn(word);
-  if (count === Number(MIN_INT64) && latin1(word) === MIN_INT64) throw NO_MAGNITUDE;
-  return count;
-}
-
 /**
  * Visits `count` different items, or all if there are no more. With a negative count, it visits
- * exactly so many, and may choose an item again. The tree must not change meanwhile.
+ * exactly so many, and may choose an item again. The collection must not change meanwhile.
  *
  * @throws DleError `DLE_LIMIT`
  */
-export function visitRandom(tree: Tree, count: number, keyspace: Keyspace, visit: Visit): void {
+export function visitRandom(
+  collection: Collection,
+  count: number,
+  keyspace: Keyspace,
+  visit: Visit,
+): void {
   if (-count > MAX_PICKS) {
     throw new DleError('DLE_LIMIT', `a reply can have at most ${MAX_PICKS} random members`);
   }
   const next = (): number => random(keyspace);
+  const tree = collection.items;
+  if (count >= tree.size && !isListpack(collection)) {
+    // Redis goes through a sorted set from its highest score.
+    const isReversed = collection.type === 'zset';
+    const at = isReversed ? tree.last() : tree.first();
+    for (; at.isItem; isReversed ? at.previous() : at.next()) visit(at.key, at.value);
+    return;
+  }
   if (Math.abs(count) * PICK_COST >= tree.size) {
-    visitAmongAll(tree, count, next, visit);
+    visitAmongAll(collection, count, next, visit);
     return;
   }
   const seen = new Set<string>();
@@ -46,25 +48,40 @@ export function visitRandom(tree: Tree, count: number, keyspace: Keyspace, visit
     const { key, value } = tree.pick(next);
     if (seen.has(key)) continue;
     if (count > 0) seen.add(key);
-    visit(key, value);
+    visit(key, withoutPlace(collection, value));
     left--;
   }
 }
 
-function visitAmongAll(tree: Tree, count: number, next: () => number, visit: Visit): void {
-  const items: [key: string, value: string][] = [];
-  for (const at = tree.first(); at.isItem; at.next()) items.push([at.key, at.value]);
-  if (count >= items.length) {
-    for (const item of items) visit(...item);
+function visitAmongAll(
+  collection: Collection,
+  count: number,
+  next: () => number,
+  visit: Visit,
+): void {
+  const { keys, values } = allItemsOf(collection);
+  if (count >= keys.length) {
+    for (const [at, key] of keys.entries()) visit(key, values[at]!);
     return;
   }
-  for (let left = Math.abs(count); left > 0; left--) {
-    const at = Math.floor(next() * items.length);
-    const [key, value] = items[at]!;
-    tree.spend(CHOICE_WORK + key.length + value.length);
-    visit(key, value);
+  for (let left = Math.abs(count), size = keys.length; left > 0; left--) {
+    const at = Math.floor(next() * size);
+    collection.items.spend(CHOICE_WORK + keys[at]!.length + values[at]!.length);
+    visit(keys[at]!, values[at]!);
     if (count < 0) continue;
-    items[at] = items.at(-1)!;
-    items.pop();
+    size--;
+    keys[at] = keys[size]!;
+    values[at] = values[size]!;
   }
+}
+
+function allItemsOf(collection: Collection): Items {
+  if (isListpack(collection)) return itemsInOrder(collection);
+  const keys = new HeldTexts();
+  const values: string[] = [];
+  for (const at = collection.items.first(); at.isItem; at.next()) {
+    keys.add(at.key, at.value.length);
+    values.push(at.value);
+  }
+  return { keys: keys.texts, values };
 }

@@ -9,12 +9,14 @@ import { isWord } from '../protocol/words.js';
 import { findCollection, newCollection, save } from './access.js';
 import { BAD_SYNTAX, integerIn, refusal } from './arguments.js';
 import { type KeyCommand, NO_KEYS, read, write } from './command.js';
+import { isListpack, itemsInOrder } from './compact.js';
+import { getField } from './hashes/hash.js';
+import { HeldTexts, orderOfNumbers, sortByText, visitTies } from './ordering.js';
 import { memberOf } from './sets/member-keys.js';
 import { memberIn } from './sorted-sets/members.js';
-import { parseScoreBound } from './sorted-sets/scores.js';
+import { parseLeniently } from './sorted-sets/scores.js';
 
-/** The work of a comparison, and of a number or a lookup, without their bytes. */
-const COMPARISON_WORK = 50;
+/** The work of a number or a lookup, without its bytes. */
 const ELEMENT_WORK = 400;
 const NO_NUMBER = refusal("One or more scores can't be converted into double");
 
@@ -73,7 +75,7 @@ function sort(
     return replyOf(reply.array());
   }
   const list = newCollection(keyspace, 'list');
-  visitValues((value) => list.items.insertAt(list.items.size, value ?? ''));
+  list.items.build((builder) => visitValues((value) => builder.add('', value ?? '')));
   save(keyspace, target, list, list.items.size > 0 ? 'sortstore' : undefined);
   return integerReply(list.items.size);
 }
@@ -125,7 +127,7 @@ function lookupOf(pattern: string, keyspace: Keyspace): Lookup {
     const stored = keyspace.get(Buffer.from(key, 'latin1'));
     if (stored === undefined) return undefined;
     const { value, collection } = stored;
-    if (field !== '') return collection?.type === 'hash' ? collection.items.get(field) : undefined;
+    if (field !== '') return collection?.type === 'hash' ? getField(collection, field) : undefined;
     keyspace.spend?.(value.length);
     return collection === undefined ? latin1(value) : undefined;
   };
@@ -140,50 +142,59 @@ function select(source: Collection, options: SortOptions): string[] {
   if (!sorts && target === undefined) return elementsOf(source, offset, count, false);
   // A set has no order of its own, so Redis stores it in alphabetical order.
   const order = sorts ? options : { isAlpha: true, by: ITSELF, isDescending };
-  return sorted(source, order).slice(offset, offset + count);
+  return sorted(source, order, offset, count);
 }
 
 function elementsOf(
-  { type, items }: Collection,
+  source: Collection,
   offset: number,
   count: number,
   isReversed: boolean,
 ): string[] {
-  const elements: string[] = [];
-  if (offset >= items.size) return elements;
+  const { type, items } = source;
+  if (offset >= items.size) return [];
+  if (isListpack(source))
+    return itemsInOrder(source)
+      .keys.slice(offset, offset + count)
+      .map(memberOf);
+  const elements = new HeldTexts();
   const hasRanks = type !== 'set';
   const at = hasRanks
     ? items.seekRank(isReversed ? items.size - 1 - offset : offset)
     : items.first();
   if (!hasRanks) for (let left = offset; left > 0; left--) at.next();
-  for (; at.isItem && elements.length < count; isReversed ? at.previous() : at.next()) {
-    elements.push(type === 'list' ? at.value : (hasRanks ? memberIn : memberOf)(at.key));
+  for (let left = count; at.isItem && left > 0; left--, isReversed ? at.previous() : at.next()) {
+    elements.add(type === 'list' ? at.value : (hasRanks ? memberIn : memberOf)(at.key));
   }
-  return elements;
+  return elements.texts;
 }
 
 function sorted(
   source: Collection,
   { isAlpha, by, isDescending }: Pick<SortOptions, 'isAlpha' | 'by' | 'isDescending'>,
+  offset: number,
+  count: number,
 ): string[] {
   const { items } = source;
+  const elements = elementsOf(source, 0, items.size, false);
+  // Reversed twice, equal elements keep their order.
+  if (isDescending) elements.reverse();
   // Elements sort by number, and then by text. With `ALPHA`, those without a value come first.
-  const rows = elementsOf(source, 0, items.size, false).map((element) => {
+  const numbers = new Float64Array(elements.length);
+  const weights = isAlpha && by !== ITSELF ? new HeldTexts() : undefined;
+  for (let at = 0; at < elements.length; at++) {
     items.spend(ELEMENT_WORK);
-    const value = by(element);
-    if (isAlpha) return { element, number: value === undefined ? 0 : 1, text: value ?? '' };
-    const number = parseScoreBound(Buffer.from(value ?? '', 'latin1'));
+    const value = by(elements[at]!);
+    weights?.add(value ?? '', elements[at]!.length);
+    const number = isAlpha ? Number(value !== undefined) : parseLeniently(value ?? '');
     if (Number.isNaN(number)) throw NO_NUMBER;
-    return { element, number, text: element };
-  });
-  const sign = isDescending ? -1 : 1;
-  rows.sort((a, b) => {
-    items.spend(COMPARISON_WORK + Math.min(a.text.length, b.text.length));
-    return sign * (compare(a.number, b.number) || compare(a.text, b.text));
-  });
-  return rows.map(({ element }) => element);
-}
-
-function compare<T extends number | string>(a: T, b: T): number {
-  return a < b ? -1 : Number(a > b);
+    numbers[at] = number;
+  }
+  const texts = weights?.texts ?? elements;
+  const order = orderOfNumbers(numbers, items);
+  visitTies(order, numbers, (from, to) => sortByText(order.subarray(from, to), texts, items));
+  if (isDescending) order.reverse();
+  const selected: string[] = [];
+  for (const at of order.subarray(offset, offset + count)) selected.push(elements[at]!);
+  return selected;
 }

@@ -9,12 +9,12 @@ import type { Wait } from './command.js';
  */
 export function wordsWhenWoken(
   words: Command,
-  { keys, type, whenGone }: Wait,
+  { keys, type, whenGone, isReady }: Wait,
   keyspace: Keyspace,
   protocol: Protocol,
 ): Command | Uint8Array {
   const others = new Set(keys.filter((key) => keyspace.get(key)?.collection?.type !== type));
-  if (others.size === 0) return words;
+  if (others.size === 0) return isReady?.(keyspace) === false ? nullArrayReply(protocol) : words;
   const ready = keys.find((key) => !others.has(key));
   if (whenGone !== undefined || ready === undefined) return whenGone ?? nullArrayReply(protocol);
   // A pop takes from its first key that has something. Reads of streams take from all.

@@ -26,6 +26,10 @@ export class ReplyList {
   count = 0;
   #text = '';
 
+  get bytes(): number {
+    return this.#text.length;
+  }
+
   /** Adds a string of any bytes. */
   add(member: string): void {
     this.addEncoded(bulkText(member));

@@ -3,9 +3,10 @@ import { latin1 } from '@dle/common/internal';
 import type { Command, Endpoint } from '../backend.js';
 import { splitArray } from '../protocol/split-array.js';
 import { EventLog } from './event-log.js';
-import { FREE_REPLIES } from './free-replies.js';
+import { FREE_ORDERS, FREE_REPLIES } from './free-replies.js';
 import type { Batch, Scenario } from './random-commands.js';
 import { RawClient } from './raw-client.js';
+import { commandsFor70, commonWith70, partsFrom70 } from './redis-7-0.js';
 
 /** What two servers have answered differently. */
 export interface Difference {
@@ -24,8 +25,9 @@ export async function compareServers(
   actual: Endpoint,
   scenario: Scenario,
 ): Promise<Difference | undefined> {
+  const isOld = await is70(expected);
   const find = (batches: readonly Batch[]): Promise<Found | undefined> =>
-    findDifference(expected, actual, { ...scenario, batches });
+    findDifference(expected, actual, { ...scenario, batches }, isOld);
   let found = await find(scenario.batches);
   if (found === undefined) return undefined;
   const single = found.batches.flatMap(({ connection, commands }) =>
@@ -49,6 +51,13 @@ export async function compareServers(
   };
 }
 
+export async function is70(server: Endpoint): Promise<boolean> {
+  const client = await RawClient.connect(server);
+  const [info] = await client.send([[Buffer.from('INFO'), Buffer.from('server')]]);
+  client.close();
+  return latin1(info!).includes('redis_version:7.0.');
+}
+
 interface Found {
   /** The batches up to the difference. */
   readonly batches: readonly Batch[];
@@ -59,7 +68,8 @@ interface Found {
 async function findDifference(
   expected: Endpoint,
   actual: Endpoint,
-  { protocol, connections, batches, comparesEvents }: Scenario,
+  { protocol, connections, batches, comparesEvents, comparesOrder }: Scenario,
+  isOld: boolean,
 ): Promise<Found | undefined> {
   const pairs: Pair[] = [];
   const logs: EventLog[] = [];
@@ -69,9 +79,13 @@ async function findDifference(
     for (const pair of pairs) await pair.send([[Buffer.from('HELLO'), Buffer.from(`${protocol}`)]]);
     if (comparesEvents) logs.push(await EventLog.open(expected), await EventLog.open(actual));
     for (const [at, { connection, commands }] of batches.entries()) {
-      const different = (await pairs[connection]!.send(commands)).find(
-        ([command, left, right]) => !areEqual(command, left, right),
-      );
+      const sent = isOld ? commands.flatMap(commandsFor70) : commands;
+      const answered = await pairs[connection]!.send(sent);
+      if (isOld && answered.some(([, , reply]) => partsFrom70(reply))) return undefined;
+      const different = answered.find(([command, left, right]) => {
+        if (areEqual(command, left, right, comparesOrder)) return false;
+        return !isOld || !areEqual(command, commonWith70(left), commonWith70(right), comparesOrder);
+      });
       if (different === undefined) continue;
       return { batches: batches.slice(0, at + 1), expected: different[1], actual: different[2] };
     }
@@ -136,8 +150,10 @@ function nameOf(command: Command): string {
   return latin1(command[0]!).toLowerCase();
 }
 
-function areEqual(command: Command, left: Uint8Array, right: Uint8Array): boolean {
-  return equalBytes(left, right) || FREE_REPLIES[nameOf(command)]?.(left, right, command) === true;
+function areEqual(command: Command, left: Uint8Array, right: Uint8Array, inOrder = false): boolean {
+  const name = nameOf(command);
+  const areAlike = FREE_REPLIES[name] ?? (inOrder ? undefined : FREE_ORDERS[name]);
+  return equalBytes(left, right) || areAlike?.(left, right, command) === true;
 }
 
 function show(bytes: Uint8Array): string {

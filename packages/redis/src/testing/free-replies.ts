@@ -6,6 +6,8 @@ import { replyEnd } from '../protocol/split-array.js';
 /** Whether two replies to the command are as good as equal, although their bytes differ. */
 type AreAlike = (left: Uint8Array, right: Uint8Array, command: Command) => boolean;
 
+const TIMES = ['idle', 'inactive', 'seen-time', 'active-time'];
+
 /** The commands whose replies are free in their order or content, by name in lower case. */
 export const FREE_REPLIES: Readonly<Record<string, AreAlike>> = {
   // The number of a connection, and the version.
@@ -18,6 +20,12 @@ export const FREE_REPLIES: Readonly<Record<string, AreAlike>> = {
   keys: same(inAnyOrder(1)),
   scan: same(scanned(1)),
 
+  xpending: equalButForTimes,
+  xinfo: equalButForTimes,
+};
+
+/** The same for replies that have an order only if the collections are small. */
+export const FREE_ORDERS: Readonly<Record<string, AreAlike>> = {
   hgetall: same(inAnyOrder(2)),
   hkeys: same(inAnyOrder(1)),
   hvals: same(inAnyOrder(1)),
@@ -34,9 +42,6 @@ export const FREE_REPLIES: Readonly<Record<string, AreAlike>> = {
 
   zscan: same((reply) => scanned(2)(withPlainNumbers(reply))),
   zrandmember: same(shapeOf),
-
-  xpending: equalButForTimes,
-  xinfo: equalButForTimes,
 };
 
 /** Returns what must be equal in two replies. */
@@ -64,7 +69,8 @@ function equalButForTimes(left: Uint8Array, right: Uint8Array): boolean {
     const name = lines[at - 1] ?? '';
     if (line === others[at] || name.startsWith('radix-tree-')) return true;
     // The time of a pending entry is in front of its number of deliveries.
-    const isTime = name === 'idle' || name === 'seen-time' || lines[at + 1]?.[0] === ':';
+    const isTime = TIMES.includes(name) || lines[at + 1]?.[0] === ':';
+    if (line === ':-1' || others[at] === ':-1') return false;
     return isTime && Math.abs(Number(line.slice(1)) - Number(others[at]!.slice(1))) <= 60_000;
   };
   return lines.length === others.length && lines.every(isAlike);
@@ -86,9 +92,9 @@ function scanned(size: number): Essence {
   return (reply) => partsOf(reply).map(inAnyOrder(size)).join('');
 }
 
-/** Redis prints a score of 1e17 with an exponent, except in a scan of a small set. */
+/** In a scan of a large set, Redis prints 17 digits of a score. */
 function withPlainNumbers(reply: Uint8Array): Uint8Array {
-  const large = /\$\d+\r\n(-?(?:\d{18,19}|[\d.]+e\+1[78]))\r\n/g;
+  const large = /\$\d+\r\n(-?(?:\d{18,25}|\d+\.\d+|[\d.]+e[+-]\d+))\r\n/g;
   return replyOf(latin1(reply).replace(large, (_, number) => bulkText(`${Number(number)}`)));
 }
 

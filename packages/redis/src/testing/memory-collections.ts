@@ -1,10 +1,12 @@
 import { Collection, type CollectionType } from '../collections/collection.js';
-import type { CollectionHost } from '../collections/pages.js';
+import type { CollectionHost, Subtree } from '../collections/pages.js';
 
 /** The records of a collection. */
 export interface StoredCollection {
   head: Uint8Array | undefined;
   readonly pages: Map<number, Uint8Array>;
+  /** Whether its head may have the wrong number of pages. */
+  isEstimated?: boolean;
 }
 
 /**
@@ -47,7 +49,11 @@ export class MemoryCollections {
         if (page === undefined) stored.pages.delete(number);
         else stored.pages.set(number, page);
       });
-      if (stored.pages.size !== collection.pageCount) throw new Error('a page was left behind');
+      for (const subtree of collection.abandoned ?? []) sweep(stored, subtree);
+      const isExact = stored.isEstimated !== true || collection.pageCount === 0;
+      if (isExact && stored.pages.size !== collection.pageCount) {
+        throw new Error('a page was left behind');
+      }
     }
   }
 
@@ -66,6 +72,19 @@ export class MemoryCollections {
 
   #hostOf({ pages }: StoredCollection): CollectionHost {
     const page = (number: number): Uint8Array | undefined => pages.get(number);
-    return { pageBytes: this.#pageBytes, page, spend: this.#spend, changing: () => {} };
+    return {
+      pageBytes: this.#pageBytes,
+      sweeps: true,
+      page,
+      spend: this.#spend,
+      changing: () => {},
+    };
   }
+}
+
+function sweep(stored: StoredCollection, { number, height }: Subtree): void {
+  stored.isEstimated = true;
+  const below = height === 0 ? [] : Collection.subtreesOf(stored.pages.get(number)!, height);
+  for (const subtree of below) sweep(stored, subtree);
+  stored.pages.delete(number);
 }

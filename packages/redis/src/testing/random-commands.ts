@@ -9,6 +9,8 @@ export interface Batch {
 
 /** What clients do, one batch after the other. */
 export interface Scenario {
+  /** Whether all collections are so small that the order of their members must be equal. */
+  readonly comparesOrder?: boolean;
   readonly protocol: Protocol;
   readonly connections: number;
   readonly batches: readonly Batch[];

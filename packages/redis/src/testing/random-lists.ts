@@ -60,7 +60,8 @@ export const LIST_COMMANDS: RandomCommands = [
   [5, (dice) => ['LRANGE', key(dice), index(dice), index(dice)]],
   [6, (dice) => ['LRANGE', key(dice), '0', '-1']],
   [7, (dice) => ['LPOS', key(dice), element(dice), ...search(dice)]],
-  [4, (dice) => ['LSET', key(dice), index(dice), element(dice)]],
+  // Redis 7.2 cuts this index to 32 bits in a small list.
+  [4, (dice) => ['LSET', key(dice), index(dice).slice(0, 9), element(dice)]],
   [
     5,
     (dice) => [

@@ -9,6 +9,7 @@ import { findCollection, openCollection, save } from '../access.js';
 import { type KeyCommand, ONE_KEY, read, write } from '../command.js';
 import { addDecimals } from '../long-double.js';
 import { FLOAT_WORK, NO_NUMBER, OVERFLOW } from '../numbers.js';
+import { getField, setField } from './hash.js';
 
 const NO_INTEGER_VALUE = errorMessage('ERR hash value is not an integer');
 const NO_FLOAT_VALUE = errorMessage('ERR hash value is not a float');
@@ -44,7 +45,7 @@ export const FIELD_COMMANDS: readonly KeyCommand[] = [
 ];
 
 function findValue(words: Command, keyspace: Keyspace): string | undefined {
-  return findCollection(keyspace, words[1]!, 'hash')?.items.get(latin1(words[2]!));
+  return getField(findCollection(keyspace, words[1]!, 'hash'), latin1(words[2]!));
 }
 
 function getFields(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
@@ -52,7 +53,7 @@ function getFields(words: Command, keyspace: Keyspace, protocol: Protocol): Uint
   const absent = latin1(nullReply(protocol));
   const reply = new ReplyList();
   for (let at = 2; at < words.length; at++) {
-    const value = hash?.items.get(latin1(words[at]!));
+    const value = getField(hash, latin1(words[at]!));
     reply.addEncoded(value === undefined ? absent : bulkText(value));
   }
   return replyOf(reply.array());
@@ -63,8 +64,9 @@ function setFields(words: Command, keyspace: Keyspace): number {
   const hash = openCollection(keyspace, words[1]!, 'hash');
   const { items } = hash;
   const before = items.size;
-  for (let at = 2; at < words.length; at += 2)
-    items.set(latin1(words[at]!), latin1(words[at + 1]!));
+  for (let at = 2; at < words.length; at += 2) {
+    setField(keyspace, hash, latin1(words[at]!), latin1(words[at + 1]!));
+  }
   save(keyspace, words[1]!, hash, 'hset');
   return items.size - before;
 }
@@ -84,11 +86,11 @@ function addInteger(words: Command, keyspace: Keyspace): Uint8Array {
   if (increment === undefined) return NOT_AN_INTEGER;
   const hash = openCollection(keyspace, words[1]!, 'hash');
   const field = latin1(words[2]!);
-  const value = int64Of(hash.items.get(field) ?? '0');
+  const value = int64Of(getField(hash, field) ?? '0');
   if (value === undefined) return NO_INTEGER_VALUE;
   const sum = value + increment;
   if (!isInt64(sum)) return OVERFLOW;
-  hash.items.set(field, `${sum}`);
+  setField(keyspace, hash, field, `${sum}`);
   save(keyspace, words[1]!, hash, 'hincrby');
   return integerReply(sum);
 }
@@ -101,11 +103,11 @@ function addFloat(words: Command, keyspace: Keyspace): Uint8Array {
   if (alone === 'infinite') return INFINITE_INCREMENT;
   const hash = openCollection(keyspace, words[1]!, 'hash');
   const field = latin1(words[2]!);
-  const value = hash.items.get(field);
+  const value = getField(hash, field);
   const sum = value === undefined ? alone : addDecimals(value, increment);
   if (sum === undefined) return NO_FLOAT_VALUE;
   if (sum === 'infinite') return NO_NUMBER;
-  hash.items.set(field, sum);
+  setField(keyspace, hash, field, sum);
   save(keyspace, words[1]!, hash, 'hincrbyfloat');
   return replyOf(bulkText(sum));
 }

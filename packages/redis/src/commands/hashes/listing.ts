@@ -4,11 +4,13 @@ import { EMPTY_ARRAY, integerReply, nullReply } from '../../protocol/replies.js'
 import { bulkText, ReplyList, replyOf } from '../../protocol/reply-list.js';
 import { isWord } from '../../protocol/words.js';
 import { findCollection, random } from '../access.js';
-import { BAD_SYNTAX, refusal } from '../arguments.js';
+import { BAD_SYNTAX, refusal, signedCountIn } from '../arguments.js';
 import { type KeyCommand, ONE_KEY, read } from '../command.js';
-import { scanMembers } from '../member-scan.js';
-import { randomCountIn, visitRandom } from '../random-members.js';
+import { isListpack, itemsInOrder } from '../compact.js';
+import { type Scanned, scanMembers } from '../member-scan.js';
+import { visitRandom } from '../random-members.js';
 import { type ItemText, itemSlices, sliced } from '../slices.js';
+import { isSmallHash } from './hash.js';
 
 const TOO_MANY_PAIRS = refusal('value is out of range');
 
@@ -22,6 +24,12 @@ const addBoth: Add = (reply, field, value) => {
   reply.add(value);
 };
 
+const SCANNED: Scanned = {
+  type: 'hash',
+  smallItems: (hash) => (isSmallHash(hash) ? itemsInOrder(hash) : undefined),
+  detailOf: (value) => value,
+};
+
 /** Commands that count or list the fields of a hash. */
 export const HASH_LISTING_COMMANDS: readonly KeyCommand[] = [
   read('hlen', 2, ONE_KEY, (words, keyspace) =>
@@ -30,7 +38,7 @@ export const HASH_LISTING_COMMANDS: readonly KeyCommand[] = [
   listing('hkeys', 1, (field) => bulkText(field)),
   listing('hvals', 1, (_field, value) => bulkText(value)),
   listing('hgetall', 2, (field, value) => bulkText(field) + bulkText(value)),
-  read('hscan', -3, ONE_KEY, (words, keyspace) => scanMembers(words, keyspace, 'hash', addBoth)),
+  read('hscan', -3, ONE_KEY, (words, keyspace) => scanMembers(words, keyspace, SCANNED)),
   read('hrandfield', -2, ONE_KEY, (words, keyspace, protocol) =>
     (words.length === 2 ? randomField : randomFields)(words, keyspace, protocol),
   ),
@@ -39,10 +47,14 @@ export const HASH_LISTING_COMMANDS: readonly KeyCommand[] = [
 /** `width`: the number of items of the reply for each field. */
 function listing(name: string, width: 1 | 2, textOf: ItemText): KeyCommand {
   return sliced(name, 2, ONE_KEY, (words, keyspace, protocol) => {
-    const items = findCollection(keyspace, words[1]!, 'hash')?.items;
-    const size = items?.size ?? 0;
-    const head = width === 2 && protocol === 3 ? `%${size}\r\n` : `*${size * width}\r\n`;
-    return items === undefined ? [head] : itemSlices(head, items.first(), size, false, textOf);
+    const hash = findCollection(keyspace, words[1]!, 'hash');
+    const size = hash?.items.size ?? 0;
+    let text = width === 2 && protocol === 3 ? `%${size}\r\n` : `*${size * width}\r\n`;
+    if (hash === undefined) return [text];
+    if (!isListpack(hash)) return itemSlices(text, hash.items.first(), size, false, textOf);
+    const { keys, values } = itemsInOrder(hash);
+    for (let at = 0; at < size; at++) text += textOf(keys[at]!, values[at]!);
+    return [text];
   });
 }
 
@@ -52,7 +64,7 @@ function randomField(words: Command, keyspace: Keyspace, protocol: Protocol): Ui
 }
 
 function randomFields(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
-  const count = randomCountIn(words[2]!);
+  const count = signedCountIn(words[2]!);
   const withValues = words.length > 3;
   if (words.length > 4 || (withValues && !isWord(words[3]!, 'withvalues'))) throw BAD_SYNTAX;
   if (withValues && Math.abs(count) >= 2 ** 62) throw TOO_MANY_PAIRS;
@@ -61,6 +73,6 @@ function randomFields(words: Command, keyspace: Keyspace, protocol: Protocol): U
   const addWithValue = protocol === 2 ? addBoth : addPair;
   const add = withValues ? addWithValue : addField;
   const reply = new ReplyList();
-  visitRandom(hash.items, count, keyspace, (field, value) => add(reply, field, value));
+  visitRandom(hash, count, keyspace, (field, value) => add(reply, field, value));
   return replyOf(reply.array());
 }

@@ -6,11 +6,18 @@ import type { Keyspace } from '../../keyspace.js';
 import { NO_SUCH_KEY } from '../../protocol/errors.js';
 import { errorMessage, integerReply, nullReply, OK } from '../../protocol/replies.js';
 import { bulkText, replyOf } from '../../protocol/reply-list.js';
-import { findCollection, save } from '../access.js';
-import { BAD_SYNTAX, choiceIn, countIn, integerIn, rankRange, refusal } from '../arguments.js';
+import { findCollection, newCollection, save } from '../access.js';
+import {
+  BAD_SYNTAX,
+  choiceIn,
+  countIn,
+  integerIn,
+  rankRange,
+  refusal,
+  signedCountIn,
+} from '../arguments.js';
 import { type KeyCommand, ONE_KEY, read, write } from '../command.js';
 import { foundSlices, itemSlices, type Slices, sliced } from '../slices.js';
-import { removeRanges } from './removal.js';
 
 const OUT_OF_RANGE = errorMessage('ERR index out of range');
 const NEGATIVE_COUNT = refusal("COUNT can't be negative");
@@ -92,7 +99,7 @@ function searchIn(words: Command): Search {
     const option = choiceIn(words[at]!, ['rank', 'count', 'maxlen']);
     const value = words[at + 1];
     if (value === undefined) throw BAD_SYNTAX;
-    if (option === 0) search.rank = integerIn(value);
+    if (option === 0) search.rank = signedCountIn(value);
     else if (option === 1) search.count = countIn(value, 0, NEGATIVE_COUNT);
     else search.length = countIn(value, 0, NEGATIVE_LENGTH);
     if (search.rank === 0) throw ZERO_RANK;
@@ -141,9 +148,12 @@ function trim(words: Command, keyspace: Keyspace): Uint8Array {
   if (list === undefined) return OK;
   const { size } = list.items;
   const { first, count } = rankRange(start, stop, size);
-  const left = { first: 0, count: first };
-  const right = { first: first + count, count: size - first - count };
-  removeRanges(keyspace, words[1]!, list, [left, right], 'ltrim');
+  if (count > 0) {
+    list.items.removeAt(first + count, size - first - count);
+    list.items.removeAt(0, first);
+  }
+  // If all go, the store frees the pages later.
+  save(keyspace, words[1]!, count > 0 ? list : newCollection(keyspace, 'list'), 'ltrim');
   return OK;
 }
 
@@ -151,18 +161,21 @@ function removeEqual(words: Command, keyspace: Keyspace): Uint8Array {
   const most = integerIn(words[2]!);
   const list = findCollection(keyspace, words[1]!, 'list');
   if (list === undefined) return integerReply(0);
-  const ranks: number[] = [];
-  const search = { rank: most < 0 ? -1 : 1, count: Math.abs(most), length: 0 };
-  for (const rank of ranksOf(list.items, words[3]!, search)) {
-    if (rank !== undefined) ranks.push(rank);
+  const { items } = list;
+  const { size } = items;
+  let [low, high] = [0, size - 1];
+  if (most !== 0) {
+    [low, high] = [size, -1];
+    const search = { rank: Math.sign(most), count: Math.abs(most), length: 0 };
+    for (const rank of ranksOf(items, words[3]!, search)) {
+      if (rank === undefined) continue;
+      low = Math.min(low, rank);
+      high = Math.max(high, rank);
+    }
   }
-  if (most < 0) ranks.reverse();
-  const ranges: { first: number; count: number }[] = [];
-  for (const rank of ranks) {
-    const last = ranges.at(-1);
-    if (last !== undefined && last.first + last.count === rank) last.count++;
-    else ranges.push({ first: rank, count: 1 });
-  }
-  if (ranks.length > 0) removeRanges(keyspace, words[1]!, list, ranges, 'lrem');
-  return integerReply(ranks.length);
+  const element = latin1(words[3]!);
+  if (most !== 0 && low === high) items.removeAt(low, 1);
+  else items.removeAt(low, high - low + 1, (_key, value) => value === element);
+  if (items.size < size) save(keyspace, words[1]!, list, 'lrem');
+  return integerReply(size - items.size);
 }

@@ -4,7 +4,7 @@ import type { Collection } from '../../collections/collection.js';
 import type { Keyspace } from '../../keyspace.js';
 import { wrongArity } from '../../protocol/errors.js';
 import { integerReply, nullArrayReply, nullReply } from '../../protocol/replies.js';
-import { bulkText, ReplyList, replyOf } from '../../protocol/reply-list.js';
+import { bulkText, replyOf } from '../../protocol/reply-list.js';
 import { contentOf, splitArray } from '../../protocol/split-array.js';
 import { findCollection, openCollection, save } from '../access.js';
 import {
@@ -17,7 +17,7 @@ import {
   timeoutIn,
 } from '../arguments.js';
 import { type KeyCommand, NO_KEYS, ONE_KEY, TWO_KEYS, type Wait, write } from '../command.js';
-import { removeRanges } from './removal.js';
+import { itemSlices, wholeReply } from '../slices.js';
 
 /** An end of a list is its position in these tables. */
 const SIDES = ['left', 'right'];
@@ -70,32 +70,35 @@ function popOne({ items }: Collection, side: number): string {
   return value;
 }
 
-/** Saves the list, and returns the encoded array of the elements. */
+/** Saves the list, and replies with `head` and the array of the elements. */
 function popCount(
   keyspace: Keyspace,
   key: Uint8Array,
   list: Collection,
   side: number,
   most: number,
-): string {
+  head: string,
+): Uint8Array {
   const { items } = list;
   const count = Math.min(most, items.size);
-  const reply = new ReplyList();
-  for (const at = side === LEFT ? items.first() : items.last(); reply.count < count; ) {
-    reply.add(at.value);
-    if (side === LEFT) at.next();
-    else at.previous();
-  }
-  const first = side === LEFT ? 0 : items.size - count;
-  if (count > 0) removeRanges(keyspace, key, list, [{ first, count }], POPS[side]!);
-  return reply.array();
+  const at = side === LEFT ? items.first() : items.last();
+  const slices = itemSlices(`${head}*${count}\r\n`, at, count, side === RIGHT, elementText);
+  const reply = wholeReply(slices);
+  items.removeAt(side === LEFT ? 0 : items.size - count, count);
+  if (count > 0) save(keyspace, key, list, POPS[side]);
+  return reply;
+}
+
+function elementText(_key: string, element: string): string {
+  return bulkText(element);
 }
 
 function push(side: number, listOf: typeof findCollection): Run {
   return (words, keyspace) => {
     const list = listOf(keyspace, words[1]!, 'list');
     if (list === undefined) return integerReply(0);
-    for (let at = 2; at < words.length; at++) pushOne(list, side, latin1(words[at]!));
+    if (words.length === 3) pushOne(list, side, latin1(words[2]!));
+    else list.items.push(words.slice(2).map(latin1), side === LEFT);
     save(keyspace, words[1]!, list, PUSHES[side]);
     return integerReply(list.items.size);
   };
@@ -108,7 +111,7 @@ function pop(side: number): Run {
     const count = words[2] && countIn(words[2]);
     const list = findCollection(keyspace, key, 'list');
     if (list === undefined) return (count === undefined ? nullReply : nullArrayReply)(protocol);
-    if (count !== undefined) return replyOf(popCount(keyspace, key, list, side, count));
+    if (count !== undefined) return popCount(keyspace, key, list, side, count, '');
     const element = popOne(list, side);
     save(keyspace, key, list, POPS[side]);
     return replyOf(bulkText(element));
@@ -137,7 +140,7 @@ function popSeveral(
   for (const key of keys) {
     const list = findCollection(keyspace, key, 'list');
     if (list === undefined) continue;
-    return replyOf(`*2\r\n${bulkText(latin1(key))}${popCount(keyspace, key, list, side, count)}`);
+    return popCount(keyspace, key, list, side, count, `*2\r\n${bulkText(latin1(key))}`);
   }
   return nullArrayReply(protocol);
 }

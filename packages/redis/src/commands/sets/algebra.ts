@@ -1,6 +1,6 @@
 import type { Command, Protocol } from '../../backend.js';
+import type { Collection } from '../../collections/collection.js';
 import { Merge } from '../../collections/merge.js';
-import type { Tree } from '../../collections/tree.js';
 import type { Keyspace } from '../../keyspace.js';
 import { integerReply } from '../../protocol/replies.js';
 import { bulkText } from '../../protocol/reply-list.js';
@@ -8,17 +8,32 @@ import { isWord } from '../../protocol/words.js';
 import { findCollection, newCollection, save } from '../access.js';
 import { BAD_SYNTAX, countIn, keyCountIn, refusal } from '../arguments.js';
 import { ALL_KEYS, type KeyCommand, NO_KEYS, ONE_KEY, read, write } from '../command.js';
+import { isListpack, itemsInOrder, LISTPACK_MEMBERS, makeListpack } from '../compact.js';
 import { foundSlices, itemSlices, type Slices, sliced } from '../slices.js';
-import { memberOf } from './member-keys.js';
+import { isInt64Key, memberOf } from './member-keys.js';
+import { addMember } from './set.js';
 
 const TOO_FEW_KEYS = refusal("Number of keys can't be greater than number of args");
 const NEGATIVE_LIMIT = refusal("LIMIT can't be negative");
 
-/** The trees of sets. Undefined for a key that does not exist. */
-type Sets = readonly (Tree | undefined)[];
-/** The keys of a result, in order. Undefined stands for a key that was passed over. */
+/** Undefined for a key that does not exist. */
+type Sets = readonly (Collection | undefined)[];
+/** The keys of a result, in the order of the tree. Undefined stands for one that was passed over. */
 type Keys = Iterable<string | undefined>;
-type Operation = (sets: Sets) => Keys;
+
+/** The result for listpacks: few keys, in the order that Redis gives them. */
+class Ordered {
+  readonly keys: readonly string[];
+  /** Whether Redis would store them in an intset. */
+  readonly isIntset: boolean;
+
+  constructor(keys: readonly string[], isIntset: boolean = keys.every(isInt64Key)) {
+    this.keys = keys;
+    this.isIntset = isIntset;
+  }
+}
+
+type Operation = (sets: Sets) => Keys | Ordered;
 
 /** Commands that combine sets. */
 export const SET_ALGEBRA_COMMANDS: readonly KeyCommand[] = [
@@ -33,28 +48,62 @@ export const SET_ALGEBRA_COMMANDS: readonly KeyCommand[] = [
 ];
 
 function setsOf(keys: readonly Uint8Array[], keyspace: Keyspace): Sets {
-  return keys.map((key) => findCollection(keyspace, key, 'set')?.items);
+  return keys.map((key) => findCollection(keyspace, key, 'set'));
 }
 
-function existing(sets: Sets): Tree[] {
+function existing(sets: Sets): Collection[] {
   return [...new Set(sets)].filter((set) => set !== undefined);
 }
 
 /** Reads only the smallest set in full. */
-function intersection(sets: Sets): Keys {
+function intersection(sets: Sets): Keys | Ordered {
   if (sets.includes(undefined)) return [];
-  const [smallest, ...others] = existing(sets).sort((a, b) => a.size - b.size);
-  return filtered(smallest!, others, true);
+  const [smallest, ...others] = existing(sets).sort((a, b) => a.items.size - b.items.size);
+  const common = filtered(smallest!, others, true);
+  if (!isListpack(smallest!)) return common;
+  return new Ordered(among(itemsInOrder(smallest!).keys, common));
 }
 
-function difference([first, ...rest]: Sets): Keys {
-  return first === undefined ? [] : filtered(first, existing(rest), false);
+function difference([first, ...rest]: Sets): Keys | Ordered {
+  if (first === undefined) return [];
+  const left = filtered(first, existing(rest), false);
+  if (!isListpack(first)) return left;
+  const { keys } = itemsInOrder(first);
+  // Redis adds the members that stay, or adds all and removes the others if that is less work.
+  const sizes = [first, ...rest].flatMap((set) => set?.items.size ?? []);
+  const adds = Math.floor((keys.length * sizes.length) / 2) <= sizes.reduce((a, b) => a + b);
+  if (adds) return new Ordered(asAdded(among(keys, left)));
+  return new Ordered(among(asAdded(keys), left), keys.every(isInt64Key));
+}
+
+function union(sets: Sets): Keys | Ordered {
+  const all = existing(sets);
+  const areSmall = all.every(({ items }) => items.size <= LISTPACK_MEMBERS);
+  if (!areSmall || !all.some(isListpack)) return merged(all);
+  const keys = new Set<string>();
+  for (const set of all) {
+    for (const key of itemsInOrder(set).keys) keys.add(key);
+    if (keys.size > LISTPACK_MEMBERS) return merged(all);
+  }
+  return new Ordered(asAdded([...keys]));
+}
+
+/** Returns the order of a set to which these keys are added: it begins as an intset. */
+function asAdded(keys: readonly string[]): string[] {
+  let integers = 0;
+  while (integers < keys.length && isInt64Key(keys[integers]!)) integers++;
+  return [...keys.slice(0, integers).sort(), ...keys.slice(integers)];
+}
+
+function among(keys: readonly string[], wanted: Keys): string[] {
+  const set = new Set(wanted);
+  return keys.filter((key) => set.has(key));
 }
 
 /** Yields the keys of `set` that are in all of the others, or in none. */
-function* filtered(set: Tree, others: readonly Tree[], isInAll: boolean): Keys {
-  const cursors = others.map((other) => other.first());
-  for (const at = set.first(); at.isItem; at.next()) {
+function* filtered(set: Collection, others: readonly Collection[], isInAll: boolean): Keys {
+  const cursors = others.map(({ items }) => items.first());
+  for (const at = set.items.first(); at.isItem; at.next()) {
     const { key } = at;
     let passed = 0;
     while (passed < cursors.length && cursors[passed]!.advanceTo(key) === isInAll) passed++;
@@ -62,14 +111,17 @@ function* filtered(set: Tree, others: readonly Tree[], isInAll: boolean): Keys {
   }
 }
 
-function* union(sets: Sets): Keys {
+function* merged(sets: readonly Collection[]): Keys {
   let last: string | undefined;
-  const merge = new Merge(existing(sets).map((set) => set.first()));
-  for (; merge.isItem; merge.next()) {
-    const { key } = merge;
+  for (const at = new Merge(sets.map(({ items }) => items.first())); at.isItem; at.next()) {
+    const { key } = at;
     yield key === last ? undefined : key;
     last = key;
   }
+}
+
+function keysOf(result: Keys | Ordered): Keys {
+  return result instanceof Ordered ? result.keys : result;
 }
 
 function memberText(key: string): string {
@@ -77,23 +129,34 @@ function memberText(key: string): string {
 }
 
 function listMembers(words: Command, keyspace: Keyspace, protocol: Protocol): Slices {
-  const set = findCollection(keyspace, words[1]!, 'set')?.items;
-  const head = `${protocol === 2 ? '*' : '~'}${set?.size ?? 0}\r\n`;
-  return set === undefined ? [head] : itemSlices(head, set.first(), set.size, false, memberText);
+  const set = findCollection(keyspace, words[1]!, 'set');
+  let text = `${protocol === 2 ? '*' : '~'}${set?.items.size ?? 0}\r\n`;
+  if (set === undefined) return [text];
+  if (!isListpack(set))
+    return itemSlices(text, set.items.first(), set.items.size, false, memberText);
+  for (const key of itemsInOrder(set).keys) text += memberText(key);
+  return [text];
 }
 
 function listing(name: string, operation: Operation): KeyCommand {
   return sliced(name, -2, ALL_KEYS, (words, keyspace, protocol) => {
     const sets = setsOf(words.slice(1), keyspace);
-    return foundSlices(protocol === 2 ? '*' : '~', () => operation(sets), memberText);
+    return foundSlices(protocol === 2 ? '*' : '~', () => keysOf(operation(sets)), memberText);
   });
 }
 
 function storing(name: string, operation: Operation): KeyCommand {
   return write(name, -3, ALL_KEYS, (words, keyspace) => {
-    const sets = setsOf(words.slice(2), keyspace);
+    const found = operation(setsOf(words.slice(2), keyspace));
     const result = newCollection(keyspace, 'set');
-    for (const key of operation(sets)) if (key !== undefined) result.items.set(key, '');
+    if (found instanceof Ordered) {
+      if (!found.isIntset && !keyspace.keepsOldFormats) makeListpack(result);
+      for (const key of found.keys) addMember(keyspace, result, key);
+    } else {
+      result.items.build((builder) => {
+        for (const key of found) if (key !== undefined) builder.add(key, '');
+      });
+    }
     const { size } = result.items;
     save(keyspace, words[1]!, result, size > 0 ? name : undefined);
     return integerReply(size);
@@ -109,7 +172,7 @@ function countCommon(words: Command, keyspace: Keyspace): Uint8Array {
     limit = countIn(words[at + 1]!, 0, NEGATIVE_LIMIT);
   }
   let count = 0;
-  for (const key of intersection(setsOf(words.slice(2, end), keyspace))) {
+  for (const key of keysOf(intersection(setsOf(words.slice(2, end), keyspace)))) {
     if (key !== undefined && ++count === limit) break;
   }
   return integerReply(count);

@@ -15,8 +15,16 @@ const ESCAPE = '\0\xff';
 const ZERO_LENGTH = 64;
 const INTEGER = /^(?:0|-?[1-9]\d{0,18})$/;
 
+const MIN_INT64 = keyOfMember('-9223372036854775808');
+const MAX_INT64 = keyOfMember('9223372036854775807');
+
 export function keyOf(word: Uint8Array): string {
-  const member = latin1(word);
+  return keyOfMember(latin1(word));
+}
+
+export function keyOfMember(member: string): string {
+  // No integer begins behind the digits.
+  if (member.charCodeAt(0) > 57) return member;
   if (!INTEGER.test(member)) return member.startsWith(MARK) ? ESCAPE + member : member;
   if (!member.startsWith('-'))
     return MARK + String.fromCharCode(ZERO_LENGTH + member.length) + member;
@@ -24,12 +32,13 @@ export function keyOf(word: Uint8Array): string {
 }
 
 export function memberOf(key: string): string {
-  if (!key.startsWith(MARK)) return key;
+  if (key.charCodeAt(0) !== 0) return key;
   return key.charCodeAt(1) > ZERO_LENGTH ? key.slice(2) : `-${complement(key.slice(2))}`;
 }
 
-export function isIntegerKey(key: string): boolean {
-  return key.startsWith(MARK) && !key.startsWith(ESCAPE);
+/** Whether the member fits into an intset of Redis. */
+export function isInt64Key(key: string): boolean {
+  return key.charCodeAt(0) === 0 && key >= MIN_INT64 && key <= MAX_INT64;
 }
 
 function complement(digits: string): string {

@@ -5,11 +5,20 @@ import { SYNTAX_ERROR } from '../../protocol/errors.js';
 import { integerReply, nullReply } from '../../protocol/replies.js';
 import { bulkText, ReplyList, replyOf } from '../../protocol/reply-list.js';
 import { findCollection, newCollection, openCollection, random, save } from '../access.js';
-import { countIn } from '../arguments.js';
+import { countIn, signedCountIn } from '../arguments.js';
 import { type KeyCommand, ONE_KEY, read, TWO_KEYS, write } from '../command.js';
-import { scanMembers } from '../member-scan.js';
-import { randomCountIn, visitRandom } from '../random-members.js';
+import { itemsInOrder } from '../compact.js';
+import { type Scanned, scanMembers } from '../member-scan.js';
+import { orderOfTexts } from '../ordering.js';
+import { visitRandom } from '../random-members.js';
 import { keyOf, memberOf } from './member-keys.js';
+import { addMember, encodingOfSet } from './set.js';
+
+const SCANNED: Scanned = {
+  type: 'set',
+  smallItems: (set) => (encodingOfSet(set) === 'hashtable' ? undefined : itemsInOrder(set)),
+  memberOf,
+};
 
 /** Commands on the members of one set. */
 export const SET_MEMBER_COMMANDS: readonly KeyCommand[] = [
@@ -25,9 +34,7 @@ export const SET_MEMBER_COMMANDS: readonly KeyCommand[] = [
   ),
   read('smismember', -3, ONE_KEY, areMembers),
   read('srandmember', -2, ONE_KEY, pick),
-  read('sscan', -3, ONE_KEY, (words, keyspace) =>
-    scanMembers(words, keyspace, 'set', (reply, member) => reply.add(member), memberOf),
-  ),
+  read('sscan', -3, ONE_KEY, (words, keyspace) => scanMembers(words, keyspace, SCANNED)),
 ];
 
 /** Returns 1 for a member, and otherwise 0. */
@@ -46,7 +53,7 @@ function add(words: Command, keyspace: Keyspace): Uint8Array {
   const set = openCollection(keyspace, words[1]!, 'set');
   const { items } = set;
   const before = items.size;
-  for (let at = 2; at < words.length; at++) items.set(keyOf(words[at]!), '');
+  for (let at = 2; at < words.length; at++) addMember(keyspace, set, keyOf(words[at]!));
   if (items.size > before) save(keyspace, words[1]!, set, 'sadd');
   return integerReply(items.size - before);
 }
@@ -74,14 +81,14 @@ function move(words: Command, keyspace: Keyspace): Uint8Array {
 
 function pick(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
   if (words.length > 3) return SYNTAX_ERROR;
-  const count = words[2] && randomCountIn(words[2]);
+  const count = words[2] && signedCountIn(words[2]);
   const set = findCollection(keyspace, words[1]!, 'set');
   if (count === undefined) {
     const at = set?.items.pick(() => random(keyspace));
     return at === undefined ? nullReply(protocol) : replyOf(bulkText(memberOf(at.key)));
   }
   const reply = new ReplyList();
-  if (set !== undefined) visitRandom(set.items, count, keyspace, (key) => reply.add(memberOf(key)));
+  if (set !== undefined) visitRandom(set, count, keyspace, (key) => reply.add(memberOf(key)));
   return replyOf(reply.array());
 }
 
@@ -101,12 +108,16 @@ function popSeveral(words: Command, keyspace: Keyspace): ReplyList {
   const set = findCollection(keyspace, words[1]!, 'set');
   const reply = new ReplyList();
   if (set === undefined || count === 0) return reply;
-  const keys: string[] = [];
-  visitRandom(set.items, count, keyspace, (key) => keys.push(key));
-  for (const key of keys) reply.add(memberOf(key));
+  const { items } = set;
   // If all go, the store frees the pages later.
-  const isAll = keys.length === set.items.size;
-  if (!isAll) for (const key of keys) set.items.delete(key);
+  const isAll = count >= items.size;
+  const keys: string[] = [];
+  visitRandom(set, count, keyspace, (key) => {
+    reply.add(memberOf(key));
+    if (!isAll) keys.push(key);
+  });
+  // In order, each leaf is decoded once.
+  for (const at of orderOfTexts(keys, keyspace)) items.delete(keys[at]!);
   save(keyspace, words[1]!, isAll ? newCollection(keyspace, 'set') : set, 'spop');
   return reply;
 }

@@ -7,7 +7,7 @@ import { replyOf } from '../../protocol/reply-list.js';
 import { isWord } from '../../protocol/words.js';
 import { openCollection, save } from '../access.js';
 import { type KeyCommand, ONE_KEY, write } from '../command.js';
-import { putMember, scoreOf } from './members.js';
+import { putMember, scoreIn } from './members.js';
 import { parseScore, scoreText } from './scores.js';
 
 const NX_AND_XX = errorMessage('ERR XX and NX options at the same time are not compatible');
@@ -41,13 +41,14 @@ function add(words: Command, keyspace: Keyspace, protocol: Protocol, incr: boole
   let score = 0;
   for (let pair = 0; pair < scores.length; pair++) {
     const member = latin1(words[first + 2 * pair + 1]!);
-    const old = scoreOf(set, member);
+    const at = set.index.find(member);
+    const old = at.key === member ? scoreIn(at.value) : undefined;
     score = flags.incr && old !== undefined ? old + scores[pair]! : scores[pair]!;
     if (isRuledOut(flags, old, score)) {
       if (flags.incr) return nullReply(protocol);
     } else if (Number.isNaN(score)) return NO_NUMBER;
     else if (score !== old) {
-      putMember(set, member, score);
+      putMember(set, at, member, score);
       changed++;
     }
   }

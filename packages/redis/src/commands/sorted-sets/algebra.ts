@@ -1,5 +1,6 @@
-import type { Command, Protocol } from '../../backend.js';
+import type { Command } from '../../backend.js';
 import type { Collection } from '../../collections/collection.js';
+import { Merge } from '../../collections/merge.js';
 import type { Keyspace } from '../../keyspace.js';
 import { integerReply } from '../../protocol/replies.js';
 import { replyOf } from '../../protocol/reply-list.js';
@@ -7,8 +8,9 @@ import { isWord } from '../../protocol/words.js';
 import { findCollection } from '../access.js';
 import { BAD_SYNTAX, choiceIn, countIn, integerIn, refusal } from '../arguments.js';
 import { type KeyCommand, NO_KEYS, read, write } from '../command.js';
-import { keyOf, memberOf } from '../sets/member-keys.js';
-import { addEntry, encodeScore, memberIn, scoreIn, scoreOf, storeResult } from './members.js';
+import { HeldTexts, orderOfNumbers } from '../ordering.js';
+import { lookupIn, membersOf } from './inputs.js';
+import { encodeScore, storeResult } from './members.js';
 import { layoutOf, ScoredList } from './scored-list.js';
 import { parseScore } from './scores.js';
 
@@ -17,9 +19,8 @@ import { parseScore } from './scores.js';
 const BAD_WEIGHT = refusal('weight value is not a float');
 const BAD_LIMIT = refusal("LIMIT can't be negative");
 
-/** The work of one member in a result, and of one comparison. See `Keyspace.spend`. */
-const MEMBER_WORK = 1_000;
-const COMPARISON_WORK = 100;
+/** The work of one member in a reply. See `Keyspace.spend`. */
+const MEMBER_WORK = 300;
 
 type Aggregate = (sofar: number, score: number) => number;
 
@@ -43,17 +44,22 @@ interface Request {
   limit: number;
 }
 
-/** Returns the scores of the result, by member. */
-type Combine = (request: Request) => Map<string, number>;
+/** Returns whether to go on. */
+type Visit = (member: string, score: number) => boolean;
+/** Visits the members of the result in the order of their bytes. */
+type Combine = (request: Request, visit: Visit) => void;
 type Option = 'weights' | 'aggregate' | 'withscores' | 'limit';
 
 export const ALGEBRA_COMMANDS: readonly KeyCommand[] = [
   ...listingAndStoring('zunion', union, ['weights', 'aggregate']),
   ...listingAndStoring('zinter', intersection, ['weights', 'aggregate']),
   ...listingAndStoring('zdiff', difference, []),
-  read('zintercard', -3, NO_KEYS, (words, keyspace) =>
-    integerReply(intersection(requestIn(words, 1, keyspace, 'zintercard', ['limit'])).size),
-  ),
+  read('zintercard', -3, NO_KEYS, (words, keyspace) => {
+    const request = requestIn(words, 1, keyspace, 'zintercard', ['limit']);
+    let count = 0;
+    intersection(request, () => ++count !== request.limit);
+    return integerReply(count);
+  }),
 ];
 
 function listingAndStoring(name: string, combine: Combine, options: Option[]): KeyCommand[] {
@@ -61,102 +67,86 @@ function listingAndStoring(name: string, combine: Combine, options: Option[]): K
   return [
     read(name, -3, NO_KEYS, (words, keyspace, protocol) => {
       const request = requestIn(words, 1, keyspace, name, [...options, 'withscores']);
-      return list(combine(request), request.withScores, keyspace, protocol);
+      const { members, scores } = collect(combine, request);
+      const reply = new ScoredList(layoutOf(request.withScores, protocol), protocol);
+      for (const at of orderOfNumbers(scores, keyspace)) {
+        keyspace.spend?.(MEMBER_WORK + members[at]!.length);
+        reply.addScored(members[at]!, scores[at]!);
+      }
+      return replyOf(reply.array());
     }),
     write(storing, -4, NO_KEYS, (words, keyspace) => {
-      const scores = combine(requestIn(words, 2, keyspace, storing, options));
-      return storeResult(keyspace, words[1]!, storing, (result) => {
-        for (const entry of sortedEntries(scores, keyspace)) addEntry(result, entry);
+      const { members, scores } = collect(combine, requestIn(words, 2, keyspace, storing, options));
+      return storeResult(keyspace, words[1]!, storing, ({ items, index }) => {
+        index.build((builder) => {
+          for (let at = 0; at < members.length; at++) {
+            builder.add(members[at]!, encodeScore(scores[at]!));
+          }
+        });
+        items.build((builder) => {
+          for (const at of orderOfNumbers(scores, keyspace)) {
+            builder.add(encodeScore(scores[at]!) + members[at]!, '');
+          }
+        });
       });
     }),
   ];
 }
 
-function list(
-  scores: Map<string, number>,
-  withScores: boolean,
-  keyspace: Keyspace,
-  protocol: Protocol,
-): Uint8Array {
-  const reply = new ScoredList(layoutOf(withScores, protocol), protocol);
-  for (const entry of sortedEntries(scores, keyspace)) {
-    keyspace.spend?.(MEMBER_WORK + entry.length);
-    // The entry has lost the sign of a zero.
-    reply.addScored(memberIn(entry), scores.get(memberIn(entry))!);
-  }
-  return replyOf(reply.array());
-}
-
-function sortedEntries(scores: Map<string, number>, keyspace: Keyspace): string[] {
-  const entries: string[] = [];
-  for (const [member, score] of scores) {
-    keyspace.spend?.(MEMBER_WORK + member.length);
-    entries.push(encodeScore(score) + member);
-  }
-  return entries.sort((left, right) => {
-    keyspace.spend?.(COMPARISON_WORK + Math.min(left.length, right.length));
-    return left < right ? -1 : 1;
-  });
-}
-
-function union({ inputs, aggregate }: Request): Map<string, number> {
-  const scores = new Map<string, number>();
-  for (const { set, weight } of smallestFirst(inputs)) {
-    visitMembers(set, (member, score) => {
-      const weighted = zeroIfNaN(score * weight);
-      const sofar = scores.get(member);
-      scores.set(member, sofar === undefined ? weighted : aggregate(sofar, weighted));
-      return true;
-    });
-  }
-  return scores;
-}
-
-function intersection({ inputs, aggregate, limit }: Request): Map<string, number> {
-  const scores = new Map<string, number>();
-  const [smallest, ...others] = smallestFirst(inputs);
-  visitMembers(smallest!.set, (member, first) => {
-    let sofar = zeroIfNaN(first * smallest!.weight);
-    for (const { set, weight } of others) {
-      const score = findScore(set!, member);
-      if (score === undefined) return true;
-      sofar = aggregate(sofar, score * weight);
-    }
-    return scores.set(member, sofar).size !== limit;
-  });
-  return scores;
-}
-
-function difference({ inputs }: Request): Map<string, number> {
-  const scores = new Map<string, number>();
-  const others = inputs.slice(1).flatMap(({ set }) => set ?? []);
-  visitMembers(inputs[0]!.set, (member, score) => {
-    if (others.every((set) => findScore(set, member) === undefined)) scores.set(member, score);
+/** Returns the result by member. So a stable sort by score gives the order of a sorted set. */
+function collect(combine: Combine, request: Request): { members: string[]; scores: number[] } {
+  const members = new HeldTexts();
+  const scores: number[] = [];
+  combine(request, (member, score) => {
+    members.add(member);
+    scores.push(score);
     return true;
   });
-  return scores;
+  return { members: members.texts, scores };
+}
+
+function union({ inputs, aggregate }: Request, visit: Visit): void {
+  const existing = smallestFirst(inputs).filter(({ set }) => set !== undefined);
+  const sources = existing.map(({ set }) => membersOf(set!));
+  const at = new Merge(sources);
+  const weighted = (): number => zeroIfNaN(sources[at.source]!.score * existing[at.source]!.weight);
+  while (at.isItem) {
+    const member = at.key;
+    let score = weighted();
+    for (at.next(); at.isItem && at.key === member; at.next()) score = aggregate(score, weighted());
+    visit(member, score);
+  }
+}
+
+function intersection({ inputs, aggregate }: Request, visit: Visit): void {
+  const [smallest, ...others] = smallestFirst(inputs);
+  if (smallest!.set === undefined) return;
+  const lookups = others.map(({ set }) => lookupIn(set!));
+  for (const at = membersOf(smallest!.set); at.isItem; at.next()) {
+    const member = at.key;
+    let sofar = zeroIfNaN(at.score * smallest!.weight);
+    let found = 0;
+    for (; found < lookups.length; found++) {
+      const score = lookups[found]!(member);
+      if (score === undefined) break;
+      sofar = aggregate(sofar, score * others[found]!.weight);
+    }
+    if (found === lookups.length && !visit(member, sofar)) return;
+  }
+}
+
+function difference({ inputs: [first, ...others] }: Request, visit: Visit): void {
+  if (first!.set === undefined) return;
+  const lookups = others.flatMap(({ set }) => (set === undefined ? [] : lookupIn(set)));
+  for (const at = membersOf(first!.set); at.isItem; at.next()) {
+    const member = at.key;
+    if (lookups.every((scoreOf) => scoreOf(member) === undefined)) visit(member, at.score);
+  }
 }
 
 /** This is also the order in which Redis adds scores, and it shows in their last digits. */
 function smallestFirst(inputs: readonly Input[]): Input[] {
   return inputs.toSorted((a, b) => (a.set?.items.size ?? 0) - (b.set?.items.size ?? 0));
-}
-
-/** Visits the members until `visit` returns false. */
-function visitMembers(
-  set: Collection | undefined,
-  visit: (member: string, score: number) => boolean,
-): void {
-  if (set === undefined) return;
-  const isPlain = set.type === 'set';
-  const at = (isPlain ? set.items : set.index).first();
-  while (at.isItem && (isPlain ? visit(memberOf(at.key), 1) : visit(at.key, scoreIn(at.value))))
-    at.next();
-}
-
-function findScore(set: Collection, member: string): number | undefined {
-  if (set.type === 'zset') return scoreOf(set, member);
-  return set.items.get(keyOf(Buffer.from(member, 'latin1'))) === undefined ? undefined : 1;
 }
 
 /** Infinity minus infinity, and infinity times 0. */

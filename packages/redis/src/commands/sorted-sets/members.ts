@@ -1,7 +1,10 @@
 import type { Collection } from '../../collections/collection.js';
+import type { Cursor } from '../../collections/cursor.js';
 import type { Keyspace } from '../../keyspace.js';
 import { integerReply } from '../../protocol/replies.js';
 import { newCollection, save } from '../access.js';
+import { fitsListpack, LISTPACK_MEMBERS } from '../compact.js';
+import { HeldTexts, orderOfTexts } from '../ordering.js';
 
 /*
  * How a sorted set uses its two trees. A key of `items` is an entry: the encoded score, followed by
@@ -61,11 +64,20 @@ export function scoreOf(set: Collection | undefined, member: string): number | u
   return encoded === undefined ? undefined : scoreIn(encoded);
 }
 
-/** Adds a member, or changes its score. */
-export function putMember(set: Collection, member: string, score: number): void {
+/** Whether Redis would keep the set in a listpack. */
+export function isSmallSortedSet(set: Collection): boolean {
+  return fitsListpack(set.index, LISTPACK_MEMBERS);
+}
+
+/** Adds a member, or changes its score. `at`: its place in the index. */
+export function putMember(set: Collection, at: Cursor, member: string, score: number): void {
   const encoded = encodeScore(score);
-  const old = set.index.set(member, encoded);
-  if (old !== undefined) set.items.delete(old + member);
+  const old = at.key === member ? at.value : undefined;
+  if (old === undefined) set.index.insert(at, member, encoded);
+  else {
+    set.index.replace(at, encoded);
+    set.items.delete(old + member);
+  }
   set.items.set(encoded + member, '');
 }
 
@@ -91,10 +103,18 @@ export function visitSpan(
   }
 }
 
-/** Adds an entry whose member is not in the set. */
-export function addEntry(set: Collection, entry: string): void {
-  set.items.set(entry, '');
-  set.index.set(memberIn(entry), entry.slice(0, SCORE_BYTES));
+/** Fills the empty index of a set from its entries. */
+export function buildIndex({ items, index }: Collection): void {
+  const members = new HeldTexts();
+  const scores: number[] = [];
+  for (const at = items.first(); at.isItem; at.next()) {
+    members.add(memberIn(at.key));
+    scores.push(scoreIn(at.key));
+  }
+  const { texts } = members;
+  index.build((builder) => {
+    for (const at of orderOfTexts(texts, index)) builder.add(texts[at]!, encodeScore(scores[at]!));
+  });
 }
 
 /** Replaces the key with a new set, or deletes it if the set is empty. Replies with the size. */

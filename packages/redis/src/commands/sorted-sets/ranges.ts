@@ -7,7 +7,7 @@ import { findCollection } from '../access.js';
 import { BAD_SYNTAX, integerIn, refusal } from '../arguments.js';
 import { type KeyCommand, ONE_KEY, read, TWO_KEYS, write } from '../command.js';
 import { itemSlices, type Slices, sliced } from '../slices.js';
-import { addEntry, type Span, storeResult, visitSpan } from './members.js';
+import { buildIndex, type Span, storeResult, visitSpan } from './members.js';
 import { entryTextOf, headOf, layoutOf } from './scored-list.js';
 import { byMember, byRank, byScore, type Range, type RangeParser } from './spans.js';
 
@@ -65,7 +65,10 @@ function store(words: Command, keyspace: Keyspace): Uint8Array {
   const [set, query] = findQueried(words, 2, keyspace, { stores: true });
   return storeResult(keyspace, words[1]!, 'zrangestore', (result) => {
     if (set === undefined) return;
-    visitSpan(set, spanOf(set, query), false, (entry) => addEntry(result, entry));
+    result.items.build((builder) => {
+      visitSpan(set, spanOf(set, query), false, (entry) => builder.add(entry, ''));
+    });
+    buildIndex(result);
   });
 }
 

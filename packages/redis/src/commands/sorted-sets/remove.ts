@@ -1,15 +1,27 @@
 import { latin1 } from '@dle/common/internal';
 import type { Command } from '../../backend.js';
 import type { Collection } from '../../collections/collection.js';
+import { compareKeys, type ItemTest } from '../../collections/page.js';
 import type { Keyspace } from '../../keyspace.js';
 import { integerReply } from '../../protocol/replies.js';
-import { findCollection, newCollection, save, saveRest } from '../access.js';
+import { findCollection, newCollection, save } from '../access.js';
 import { type KeyCommand, ONE_KEY, write } from '../command.js';
-import { addEntry, memberIn, removeMember, type Span, visitSpan } from './members.js';
+import {
+  buildIndex,
+  memberIn,
+  removeMember,
+  SCORE_BYTES,
+  type Span,
+  visitSpan,
+} from './members.js';
 import { byMember, byRank, byScore, type RangeParser } from './spans.js';
 
-/** So many members are always removed in place, which a full disk accepts. */
-const IN_PLACE_MEMBERS = 1_000;
+/** So many members are always removed from the index one by one. */
+const FEW_MEMBERS = 128;
+/** Finding a member in the index costs about as much as testing so many in order. */
+const LOOKUP_COST = 16;
+/** If so many members go for each one that stays, few leaves of the index would be left. */
+const REBUILD_RATIO = 8;
 
 export const REMOVE_COMMANDS: readonly KeyCommand[] = [
   write('zrem', -3, ONE_KEY, remove),
@@ -39,7 +51,7 @@ function removing(name: string, by: RangeParser): KeyCommand {
   });
 }
 
-/** Removes a span that is not empty, and saves the set. The work follows the smaller part. */
+/** Removes a span that is not empty, and saves the set. */
 export function removeSpan(
   keyspace: Keyspace,
   key: Uint8Array,
@@ -47,16 +59,31 @@ export function removeSpan(
   span: Span,
   event: string,
 ): void {
-  const { size } = set.items;
+  const { items, index } = set;
+  const { size } = items;
   const count = span.end - span.start;
-  if (count <= IN_PLACE_MEMBERS || count <= size - count) {
-    visitSpan(set, span, false, (entry) => set.index.delete(memberIn(entry)));
-    set.items.removeAt(span.start, count);
-    save(keyspace, key, set, event);
+  if (count === size) {
+    // The store frees the pages later.
+    save(keyspace, key, newCollection(keyspace, 'zset'), event);
     return;
   }
-  const rest = newCollection(keyspace, 'zset');
-  visitSpan(set, { start: 0, end: span.start }, false, (entry) => addEntry(rest, entry));
-  visitSpan(set, { start: span.end, end: size }, false, (entry) => addEntry(rest, entry));
-  saveRest(keyspace, key, rest, event);
+  const isRebuilt = count > FEW_MEMBERS && count >= (size - count) * REBUILD_RATIO;
+  if (isRebuilt) index.removeAt(0, size);
+  else if (count > FEW_MEMBERS && count * LOOKUP_COST >= size) {
+    index.removeAt(0, size, isWithin(set, span));
+  } else visitSpan(set, span, false, (entry) => index.delete(memberIn(entry)));
+  items.removeAt(span.start, count);
+  if (isRebuilt) buildIndex(set);
+  save(keyspace, key, set, event);
+}
+
+/** Returns the test whether an item of the index belongs to the span. */
+function isWithin({ items }: Collection, { start, end }: Span): ItemTest {
+  const comparing = (rank: number): ((member: string, score: string) => number) => {
+    const { key } = items.seekRank(rank);
+    const [edgeScore, edgeMember] = [key.slice(0, SCORE_BYTES), memberIn(key)];
+    return (member, score) => compareKeys(score, edgeScore) || compareKeys(member, edgeMember);
+  };
+  const [toFirst, toLast] = [comparing(start), comparing(end - 1)];
+  return (member, score) => toFirst(member, score) >= 0 && toLast(member, score) <= 0;
 }

@@ -3,9 +3,10 @@ import type { Protocol } from '../../backend.js';
 import { parseSmallInteger } from '../../protocol/integers.js';
 import { bulkText } from '../../protocol/reply-list.js';
 
-/* Scores as text. Redis 7.0 reads them with `strtod` of C, and prints them with `%.17g`. */
+/* Scores as text. Redis reads them with `strtod` of C, and prints the fewest digits that suffice. */
 
-const DIGITS = 17;
+/** Redis prints all digits of an integer up to here. */
+const MAX_PLAIN_INTEGER = 2 ** 62;
 
 const DECIMAL = /^[+-]?(\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/i;
 const HEXADECIMAL = /^[+-]?0x([\da-f]+(?:\.[\da-f]*)?|\.[\da-f]+)(?:p([+-]?\d+))?$/i;
@@ -30,8 +31,13 @@ export function parseScore(word: Uint8Array): number {
  */
 export function parseScoreBound(word: Uint8Array): number {
   const small = parseSmallInteger(word);
-  if (!Number.isNaN(small)) return small;
-  const text = latin1(word).split('\0', 1)[0]!;
+  return Number.isNaN(small) ? parseLeniently(latin1(word)) : small;
+}
+
+/** Does the same for a text. */
+export function parseLeniently(word: string): number {
+  if (DECIMAL.test(word)) return Number(word);
+  const text = word.split('\0', 1)[0]!;
   return text === '' ? 0 : parseDouble(text.replace(/^[ \t-\r]+/, ''));
 }
 
@@ -59,20 +65,23 @@ export function printScore(score: number): string {
   if (Number.isSafeInteger(score)) return Object.is(score, -0) ? '-0' : `${score}`;
   if (score < 0) return `-${printScore(-score)}`;
   if (score === Number.POSITIVE_INFINITY) return 'inf';
-  const [mantissa, power] = roundHalfToEven(score).split('e');
-  const exponent = Number(power);
-  const digits = mantissa!.replace('.', '').replace(/0+$/, '');
-  if (exponent < -4 || exponent >= DIGITS) {
-    return `${withPoint(digits, 1)}e${power![0]}${power!.slice(1).padStart(2, '0')}`;
-  }
+  if (score <= MAX_PLAIN_INTEGER && Number.isInteger(score)) return `${BigInt(score)}`;
+  const scientific = shortest(score);
+  const mark = scientific.indexOf('e');
+  const exponent = Number(scientific.slice(mark + 1));
+  const digits = scientific[0] + scientific.slice(2, Math.max(mark, 2));
+  // The zeros behind the digits or, if negative, the places behind the point.
+  const zeros = exponent + 1 - digits.length;
+  if (zeros > 7 || (zeros < -6 && Math.abs(exponent) > 3)) return scientific;
   return exponent < 0 ? `0.${'0'.repeat(-exponent - 1)}${digits}` : withPoint(digits, exponent + 1);
 }
 
-/** Returns 17 digits with an exponent. JavaScript rounds a tie up, and C to the even digit. */
-function roundHalfToEven(score: number): string {
-  const longer = score.toExponential(DIGITS);
-  const isTie = /[02468]5e/.test(longer) && /^.{18}50+e/.test(score.toExponential(100));
-  return isTie ? longer.replace('5e', 'e') : score.toExponential(DIGITS - 1);
+function shortest(score: number): string {
+  const text = score.toExponential();
+  if (text.length < 18 || !Number.isInteger(score * 2 ** 18)) return text;
+  // Between two that are equally near, JavaScript takes the even one, and Redis the greater one.
+  const roundedUp = score.toExponential(text.indexOf('e') - 2);
+  return Number(roundedUp) === score ? roundedUp : text;
 }
 
 function withPoint(digits: string, inFront: number): string {

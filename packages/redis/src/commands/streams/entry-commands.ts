@@ -40,6 +40,9 @@ const NEGATIVE_ADDED = errorMessage('ERR entries_added must be positive');
 const BELOW_DELETED = errorMessage(
   'ERR The ID specified in XSETID is smaller than the provided max_deleted_entry_id',
 );
+const BELOW_OLD_DELETED = errorMessage(
+  'ERR The ID specified in XSETID is smaller than current max_deleted_entry_id',
+);
 const BELOW_TOP = errorMessage(
   'ERR The ID specified in XSETID is smaller than the target stream top item',
 );
@@ -151,6 +154,7 @@ function setLastId(words: Command, keyspace: Keyspace): Uint8Array {
   }
   const stream = Stream.find(keyspace, words[1]!);
   if (stream === undefined) return NO_SUCH_KEY;
+  if (id < stream.maxDeletedId) return BELOW_OLD_DELETED;
   if (id < stream.topId) return BELOW_TOP;
   if (entriesAdded !== undefined && entriesAdded < stream.entries.size) return BELOW_LENGTH;
   stream.lastId = id;

@@ -95,7 +95,7 @@ function createConsumer(words: Command, keyspace: Keyspace): Uint8Array {
   const group = groupOf(streamOf(words, keyspace), words);
   const consumer = latin1(words[4]!);
   if (group.hasConsumer(consumer)) return integerReply(0);
-  group.see(consumer);
+  group.see(consumer, false);
   group.stream.save();
   return integerReply(1);
 }

@@ -11,13 +11,24 @@ import { counterOf } from './words.js';
  *
  *     key                          value
  *     g, group                     last delivered id, entries read
- *     c, group, consumer           when it was last seen
+ *     c, group, consumer           when it was last seen, space, when it last got an entry
  *     p, group, id                 time of delivery, space, deliveries, space, consumer
  *     o, group, consumer, id       nothing: the pending entries of one consumer
  */
 const GROUPS = 'g';
 /** Greater than any byte. */
 const BEHIND_ALL = '\u0100';
+
+/** A consumer that gets nothing is noted at most so often: each time, that is a write. */
+const SEEN_EVERY_MS = 100;
+
+export interface Consumer {
+  readonly name: string;
+  /** When it last asked for entries. */
+  readonly seenAt: number;
+  /** When it last got a pending entry, or `UNKNOWN`. */
+  readonly activeAt: number;
+}
 
 /** An entry that was delivered and not acknowledged. */
 export interface Pending {
@@ -77,7 +88,10 @@ export class Group {
   /** The number of entries that wait for delivery. Undefined if gaps hide it. */
   get lag(): number | undefined {
     const { stream } = this;
-    if (stream.entriesAdded === 0) return 0;
+    const { entries, firstId, maxDeletedId } = stream;
+    if (entries.size === 0) return 0;
+    // A trim may have removed entries that the group has not read.
+    if (this.#lastId < firstId && maxDeletedId < firstId) return entries.size;
     const isCounted = this.#entriesRead !== UNKNOWN && !stream.hasGapFrom(this.#lastId);
     const read = isCounted ? this.#entriesRead : stream.addedUpTo(this.#lastId);
     return read === UNKNOWN ? undefined : stream.entriesAdded - read;
@@ -98,9 +112,9 @@ export class Group {
     return countUnder(this.#index, `c${this.#part}`);
   }
 
-  *consumers(): Generator<readonly [name: string, seenAt: number]> {
-    for (const [name, time] of itemsUnder(this.#index, `c${this.#part}`)) {
-      yield [name, Number(time)];
+  *consumers(): Generator<Consumer> {
+    for (const [name, value] of itemsUnder(this.#index, `c${this.#part}`)) {
+      yield consumerOf(name, value);
     }
   }
 
@@ -108,11 +122,21 @@ export class Group {
     return this.#index.get(`c${this.#part}${consumer}`) !== undefined;
   }
 
-  /** Notes that the consumer is active, and creates it if it is new. */
-  see(consumer: string): void {
+  /**
+   * Notes that the consumer has asked for entries, and creates it if it is new. `isActive`: it has
+   * got a pending entry. Returns whether the group has changed.
+   */
+  see(consumer: string, isActive: boolean): boolean {
     const { keyspace, key } = this.stream;
-    const old = this.#index.set(`c${this.#part}${consumer}`, `${keyspace.now}`);
-    if (old === undefined) keyspace.event('xgroup-createconsumer', key);
+    const { now } = keyspace;
+    const item = `c${this.#part}${consumer}`;
+    const value = isActive ? undefined : this.#index.get(item);
+    const old = value === undefined ? undefined : consumerOf(consumer, value);
+    if (old !== undefined && Math.abs(now - old.seenAt) < SEEN_EVERY_MS) return false;
+    const activeAt = isActive ? now : (old?.activeAt ?? UNKNOWN);
+    const times = keyspace.keepsOldFormats ? `${now}` : `${now} ${activeAt}`;
+    if (this.#index.set(item, times) === undefined) keyspace.event('xgroup-createconsumer', key);
+    return true;
   }
 
   /** Returns the number of its pending entries, which are dropped. */
@@ -170,6 +194,13 @@ export class Group {
   #ownedBy(consumer: string): string {
     return `o${this.#part}${withLength(consumer)}`;
   }
+}
+
+/** Release 0.2.0 stores one time for both. */
+function consumerOf(name: string, value: string): Consumer {
+  const space = value.indexOf(' ');
+  const activeAt = Number(value.slice(space + 1));
+  return { name, seenAt: space < 0 ? activeAt : Number(value.slice(0, space)), activeAt };
 }
 
 function pendingOf(id: Id, value: string): Pending {

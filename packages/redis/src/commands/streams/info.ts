@@ -87,9 +87,14 @@ function fullGroupText(group: Group, count: number, protocol: Protocol): string 
       count,
     ),
   });
-  const consumers = listText(group.consumers(), ([name, seenAt]) =>
+  const consumers = listText(group.consumers(), ({ name, seenAt, activeAt }) =>
     mapText(
-      { name: bulkText(name), 'seen-time': integerText(seenAt), ...pendingOf(name) },
+      {
+        name: bulkText(name),
+        'seen-time': integerText(seenAt),
+        'active-time': integerText(activeAt),
+        ...pendingOf(name),
+      },
       protocol,
     ),
   );
@@ -110,10 +115,13 @@ function describeGroups(words: Command, keyspace: Keyspace, protocol: Protocol):
 function describeConsumers(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
   const group = groupOf(streamOf(words, keyspace), words);
   return replyOf(
-    listText(group.consumers(), ([name, seenAt]) => {
+    listText(group.consumers(), ({ name, seenAt, activeAt }) => {
       const pending = integerText(group.pendingCount(name));
       const idle = integerText(Math.max(0, keyspace.now - seenAt));
-      return mapText({ name: bulkText(name), pending, idle }, protocol);
+      const inactive = integerText(
+        activeAt === UNKNOWN ? UNKNOWN : Math.max(0, keyspace.now - activeAt),
+      );
+      return mapText({ name: bulkText(name), pending, idle, inactive }, protocol);
     }),
   );
 }

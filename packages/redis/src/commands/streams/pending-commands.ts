@@ -77,7 +77,7 @@ function summaryOf(group: Group, protocol: Protocol): string {
     return arrayText(integerText(0), none, none, nullArrayText(protocol));
   }
   const owners = new ReplyList();
-  for (const [consumer] of group.consumers()) {
+  for (const { name: consumer } of group.consumers()) {
     const count = group.pendingCount(consumer);
     if (count > 0) owners.addEncoded(arrayText(bulkText(consumer), bulkText(`${count}`)));
   }
@@ -107,6 +107,12 @@ class Claim {
     return this.claimed.count + this.dropped.count;
   }
 
+  /** `hasChanged`: whether the command has changed the group in another way. */
+  finish(group: Group, hasChanged: boolean): void {
+    const isNoted = group.see(this.#consumer, this.claimed.count > 0);
+    if (isNoted || hasChanged || this.changes > 0) group.stream.save();
+  }
+
   take(group: Group, id: Id, pending: Pending | undefined): void {
     const { entries, keyspace } = group.stream;
     const fields = entries.get(id);
@@ -116,7 +122,6 @@ class Claim {
     }
     if (pending === undefined ? !this.isForced : idleMs(pending, keyspace) < this.minIdleMs) return;
     const consumer = this.#consumer;
-    if (this.claimed.count === 0) group.see(consumer);
     const counted = (pending?.deliveries ?? 1) + (this.isOnlyIds ? 0 : 1);
     const deliveries = this.deliveries < 0 ? counted : this.deliveries;
     group.assign({ id, consumer, deliveredAt: this.deliveredAt, deliveries });
@@ -156,7 +161,7 @@ function claim(words: Command, keyspace: Keyspace): Uint8Array {
   const moves = lastId > group.lastId;
   if (moves) group.moveTo(lastId, group.entriesRead);
   for (const id of ids) claiming.take(group, id, group.pending(id));
-  if (moves || claiming.changes > 0) group.stream.save();
+  claiming.finish(group, moves);
   return replyOf(claiming.claimed.array());
 }
 
@@ -180,7 +185,7 @@ function claimIdle(words: Command, keyspace: Keyspace): Uint8Array {
     claiming.take(group, next.id, pending);
     next = following;
   }
-  if (claiming.changes > 0) group.stream.save();
+  claiming.finish(group, false);
   const { claimed, dropped } = claiming;
   return replyOf(arrayText(bulkId(next?.id ?? MIN_ID), claimed.array(), dropped.array()));
 }

@@ -1,7 +1,7 @@
 import { latin1 } from '@dle/common/internal';
 import type { Command, Protocol } from '../../backend.js';
 import type { Keyspace } from '../../keyspace.js';
-import { errorMessage, nullArrayReply } from '../../protocol/replies.js';
+import { errorMessage, MAX_REPLY_BYTES, nullArrayReply } from '../../protocol/replies.js';
 import { bulkText, ReplyList, replyOf } from '../../protocol/reply-list.js';
 import { blocking, refusal } from '../arguments.js';
 import { type KeyCommand, NO_KEYS, type Wait, write } from '../command.js';
@@ -13,8 +13,13 @@ import { readWordsOf } from './read-words.js';
 import { Stream, UNKNOWN } from './stream.js';
 import { arrayText, noGroup, nullArrayText, shown } from './words.js';
 
-/** Each delivery is a write. Without this bound, a long backlog would never fit one command. */
-const DEFAULT_DELIVERIES = 10_000;
+/** Without `COUNT`, a reply ends above this size. Otherwise a long backlog could never be read. */
+const DEFAULT_BYTES = MAX_REPLY_BYTES / 2;
+/** The same for the entries of a stream, while the changes must fit into one entry of the log. */
+const OLD_DEFAULT_COUNT = 10_000;
+
+/** Returns whether a stream has delivered enough. */
+type IsFull = (entries: ReplyList) => boolean;
 
 const ONLY_FOR_GROUPS = refusal(
   'The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.',
@@ -52,7 +57,7 @@ function* readStreams(words: Command, keyspace: Keyspace, protocol: Protocol): S
 }
 
 function readAsMember(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
-  const { keys, ids, count = DEFAULT_DELIVERIES, member, needsAck } = readWordsOf(words, true);
+  const { keys, ids, count, member, needsAck } = readWordsOf(words, true);
   const [name, reader] = member!;
   const afters = keys.map((key, at) => {
     if (Group.find(Stream.find(keyspace, key), name) === undefined) {
@@ -64,37 +69,44 @@ function readAsMember(words: Command, keyspace: Keyspace, protocol: Protocol): U
   });
   const consumer = latin1(reader);
   const found = new ReplyList();
+  const isFull: IsFull = (entries) => {
+    if (count !== undefined) return entries.count >= count;
+    if (keyspace.keepsOldFormats && entries.count >= OLD_DEFAULT_COUNT) return true;
+    return found.bytes + entries.bytes >= DEFAULT_BYTES;
+  };
   for (const [at, after] of afters.entries()) {
     // Found anew, because a key may be named twice.
     const stream = Stream.find(keyspace, keys[at]!)!;
     const group = Group.find(stream, name)!;
-    if (after === MAX_ID && !stream.hasEntryAfter(group.lastId)) continue;
+    if (after === MAX_ID && !stream.hasEntryAfter(group.lastId)) {
+      if (group.see(consumer, false)) stream.save();
+      continue;
+    }
     const entries =
       after === MAX_ID
-        ? deliver(group, needsAck ? consumer : undefined, count)
-        : redeliver(group, consumer, after, count, protocol);
-    if (entries.count > 0 || !group.hasConsumer(consumer)) {
-      group.see(consumer);
-      stream.save();
-    }
+        ? deliver(group, needsAck ? consumer : undefined, isFull)
+        : redeliver(group, consumer, after, isFull, protocol);
+    if (group.see(consumer, after === MAX_ID && needsAck) || entries.count > 0) stream.save();
     found.addEncoded(nameText(stream, protocol) + entries.array());
   }
   return streamsReply(found, protocol);
 }
 
 /** Returns the next entries of the group. With a consumer, they become pending. */
-function deliver(group: Group, consumer: string | undefined, count: number): ReplyList {
+function deliver(group: Group, consumer: string | undefined, isFull: IsFull): ReplyList {
   const { stream } = group;
   const deliveredAt = stream.keyspace.now;
   const list = new ReplyList();
+  const { firstId } = stream;
   let { lastId, entriesRead } = group;
   for (const at = stream.entries.seek(nextId(lastId)!); at.isItem; at.next()) {
+    const isCounted = entriesRead !== UNKNOWN && lastId >= firstId && !stream.hasGapFrom(lastId);
     lastId = at.key;
-    if (entriesRead !== UNKNOWN && !stream.hasGapFrom(lastId)) entriesRead++;
+    if (isCounted) entriesRead++;
     else if (stream.entriesAdded > 0) entriesRead = stream.addedUpTo(lastId);
     if (consumer !== undefined) group.assign({ id: lastId, consumer, deliveredAt, deliveries: 1 });
     list.addEncoded(entryText(lastId, at.value));
-    if (list.count >= count) break;
+    if (isFull(list)) break;
   }
   group.moveTo(lastId, entriesRead);
   return list;
@@ -105,23 +117,24 @@ function redeliver(
   group: Group,
   consumer: string,
   after: Id,
-  count: number,
+  isFull: IsFull,
   protocol: Protocol,
 ): ReplyList {
   const { entries, keyspace } = group.stream;
-  const owned: Pending[] = [];
-  for (const pending of group.pendingFrom(nextId(after)!, consumer)) {
-    if (owned.push(pending) >= count) break;
-  }
+  const delivered: Pending[] = [];
   const list = new ReplyList();
-  for (const { id, deliveries } of owned) {
+  for (const pending of group.pendingFrom(nextId(after)!, consumer)) {
+    const { id } = pending;
     const fields = entries.get(id);
-    if (fields === undefined) {
-      list.addEncoded(arrayText(bulkId(id), nullArrayText(protocol)));
-      continue;
+    if (fields === undefined) list.addEncoded(arrayText(bulkId(id), nullArrayText(protocol)));
+    else {
+      delivered.push(pending);
+      list.addEncoded(entryText(id, fields));
     }
+    if (isFull(list)) break;
+  }
+  for (const { id, deliveries } of delivered) {
     group.assign({ id, consumer, deliveredAt: keyspace.now, deliveries: deliveries + 1 });
-    list.addEncoded(entryText(id, fields));
   }
   return list;
 }
@@ -141,7 +154,12 @@ function waitOf(words: Command, isGroup: boolean): Wait | undefined {
   const { keys, ids, timeoutMs, member } = readWordsOf(words, isGroup);
   if (timeoutMs === undefined) return undefined;
   const type = 'stream';
-  if (isGroup) return { keys, type, timeoutMs, group: member![0], whenGone: STREAM_GONE };
+  if (isGroup) {
+    const [group] = member!;
+    const isReady = (keyspace: Keyspace): boolean =>
+      keys.some((key) => hasNews(keyspace, key, group));
+    return { keys, type, timeoutMs, group, whenGone: STREAM_GONE, isReady };
+  }
   const wait: Wait = { keys, type, timeoutMs, wakesAll: true };
   const open = [...ids.keys()].filter((at) => isSign(ids[at]!, '$'));
   if (open.length === 0) return wait;
@@ -153,6 +171,12 @@ function waitOf(words: Command, isGroup: boolean): Wait | undefined {
     return fixed;
   };
   return { ...wait, pin: { commands, words: pinned } };
+}
+
+/** Whether the group has an entry to deliver, or is gone. */
+function hasNews(keyspace: Keyspace, key: Uint8Array, name: Uint8Array): boolean {
+  const group = Group.find(Stream.find(keyspace, key), name);
+  return group === undefined || group.stream.hasEntryAfter(group.lastId);
 }
 
 /** Returns the id of the one entry in a reply. If there is none, every later entry is new. */

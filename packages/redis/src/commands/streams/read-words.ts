@@ -1,12 +1,9 @@
 import type { Command } from '../../backend.js';
 import { isWord } from '../../protocol/words.js';
 import type { Refusal } from '../access.js';
-import { BAD_SYNTAX, integerIn, refusal } from '../arguments.js';
+import { BAD_SYNTAX, checkedTimeout, integerIn, refusal } from '../arguments.js';
 
 const BAD_TIMEOUT = refusal('timeout is not an integer or out of range');
-const UNBALANCED = refusal(
-  "Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified.",
-);
 
 /** The words of `XREAD` or `XREADGROUP`. */
 export interface ReadWords {
@@ -32,12 +29,13 @@ export function readWordsOf(words: Command, isGroup: boolean): ReadWords {
     const word = words[at]!;
     const left = words.length - at - 1;
     if (left > 0 && isWord(word, 'streams')) {
-      if (left % 2 === 1) throw UNBALANCED;
+      if (left % 2 === 1) throw unbalanced(isGroup);
       if (isGroup && member === undefined) throw refusal('Missing GROUP option for XREADGROUP');
       const keys = words.slice(at + 1, -left / 2);
       return { keys, ids: words.slice(-left / 2), count, timeoutMs, member, needsAck };
     }
-    if (left > 0 && isWord(word, 'block')) timeoutMs = timeoutIn(words[++at]!);
+    if (left > 0 && isWord(word, 'block'))
+      timeoutMs = checkedTimeout(integerIn(words[++at]!, BAD_TIMEOUT));
     else if (left > 0 && isWord(word, 'count')) {
       count = Math.max(0, integerIn(words[++at]!)) || undefined;
     } else if (left > 1 && isWord(word, 'group')) {
@@ -51,10 +49,11 @@ export function readWordsOf(words: Command, isGroup: boolean): ReadWords {
   throw BAD_SYNTAX;
 }
 
-function timeoutIn(word: Uint8Array): number {
-  const timeoutMs = integerIn(word, BAD_TIMEOUT);
-  if (timeoutMs < 0) throw refusal('timeout is negative');
-  return timeoutMs || Number.POSITIVE_INFINITY;
+function unbalanced(isGroup: boolean): Refusal {
+  const [name, sign] = isGroup ? ['xreadgroup', '>'] : ['xread', '$'];
+  return refusal(
+    `Unbalanced '${name}' list of streams: for each stream key an ID or '${sign}' must be specified.`,
+  );
 }
 
 function onlyForGroups(option: string): Refusal {

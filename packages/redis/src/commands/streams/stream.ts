@@ -16,7 +16,7 @@ export const UNKNOWN = -1;
 export class Stream {
   readonly keyspace: Keyspace;
   readonly key: Uint8Array;
-  collection: Collection;
+  readonly collection: Collection;
   /** New ids are greater, also if its entry is gone. */
   lastId: Id = MIN_ID;
   /** Only `XDEL` counts: a trim leaves no gap. */
@@ -78,11 +78,9 @@ export class Stream {
     return itemSlices(`*${count}\r\n`, at, count, isReversed, entryText);
   }
 
-  /** Whether `XDEL` has left a gap between the entries, at `id` or behind it. */
+  /** Whether `XDEL` has left a gap at `id` or behind it. */
   hasGapFrom(id: Id): boolean {
-    const deleted = this.maxDeletedId;
-    if (deleted === MIN_ID || deleted < id) return false;
-    return this.entries.size > 0 && this.firstId <= deleted;
+    return this.maxDeletedId !== MIN_ID && this.maxDeletedId >= id && this.entries.size > 0;
   }
 
   /** Returns how many entries were ever added up to `id`, or `UNKNOWN` where Redis cannot tell. */
@@ -91,7 +89,9 @@ export class Stream {
     const { size } = this.entries;
     if (entriesAdded === 0) return 0;
     if (id > lastId) return UNKNOWN;
-    if (id === lastId || size === 0) return entriesAdded;
+    if (size === 0) return entriesAdded;
+    if (id !== MIN_ID && id < maxDeletedId) return UNKNOWN;
+    if (id === lastId) return entriesAdded;
     const { firstId } = this;
     if (maxDeletedId >= firstId || id > firstId) return UNKNOWN;
     return entriesAdded - size + (id === firstId ? 1 : 0);

@@ -1,15 +1,13 @@
 import type { Command } from '../../backend.js';
 import { isWord } from '../../protocol/words.js';
-import { newCollection, putStored } from '../access.js';
 import { integerIn, refusal } from '../arguments.js';
 import { type Id, idIn, isSign } from './ids.js';
 import type { Stream } from './stream.js';
 
 /** A trim with `~` waits until it can remove this many entries, or a quarter of those that stay. */
 const BATCH_ENTRIES = 100;
-/** A trim with `~` ends after so many entries, unless it has a `LIMIT`, or so many bytes. */
+/** A trim with `~` ends after so many entries, unless it has a `LIMIT`. */
 const DEFAULT_LIMIT = 10_000;
-const MAX_BYTES = 4 * 1024 * 1024;
 
 const TWO_STRATEGIES = refusal(
   'syntax error, MAXLEN and MINID options at the same time are not compatible',
@@ -64,40 +62,13 @@ export class Trim {
     const { entries } = stream;
     const excess = typeof keeps === 'number' ? entries.size - keeps : entries.rankOf(keeps);
     if (excess <= 0) return 0;
-    const kept = entries.size - excess;
+    let count = excess;
     if (this.#isApproximate) {
-      const batch = Math.max(1, Math.min(BATCH_ENTRIES, Math.floor(kept / 4)));
+      const batch = Math.max(1, Math.min(BATCH_ENTRIES, Math.floor((entries.size - excess) / 4)));
       const limit = this.#limit === 0 ? excess : (this.#limit ?? DEFAULT_LIMIT);
-      return removeSome(stream, Math.min(excess - (excess % batch), limit));
+      count = Math.min(excess - (excess % batch), limit);
     }
-    if (excess > BATCH_ENTRIES && excess > 4 * (kept + stream.collection.index.size)) {
-      keepFrom(stream, excess);
-    } else entries.removeAt(0, excess);
-    return excess;
+    entries.removeAt(0, count);
+    return count;
   }
-}
-
-function removeSome({ entries }: Stream, count: number): number {
-  let removed = 0;
-  for (let bytes = 0; removed < count && bytes < MAX_BYTES; ) {
-    const { leaf } = entries.first();
-    const some = Math.min(count - removed, leaf.length);
-    bytes += leaf.bytes;
-    entries.removeAt(0, some);
-    removed += some;
-  }
-  return removed;
-}
-
-/** Moves what stays into a new collection. The store frees the old one in the background. */
-function keepFrom(stream: Stream, rank: number): void {
-  const { keyspace, key, collection: old } = stream;
-  const collection = newCollection(keyspace, 'stream');
-  for (const at = old.items.seekRank(rank); at.isItem; at.next()) {
-    collection.items.set(at.key, at.value);
-  }
-  for (const at = old.index.first(); at.isItem; at.next()) collection.index.set(at.key, at.value);
-  const stored = keyspace.get(key)!;
-  putStored(keyspace, key, { value: stored.value, collection }, stored.expiresAt, stored);
-  stream.collection = collection;
 }

@@ -1,0 +1,111 @@
+import type { Collection } from '../collections/collection.js';
+import type { Cursor } from '../collections/cursor.js';
+import type { Tree } from '../collections/tree.js';
+
+/*
+ * Redis keeps a small hash or set in a listpack, in the order of insertion, and programs rely on
+ * that order. Here, each value of such a collection begins with its place, in two bytes. The facts
+ * of a hash or set name the encoding that Redis would use:
+ *
+ *     two bytes     a listpack, and the place of its next item
+ *     I             an intset, whose order is that of the tree
+ *     T             a hash table, which has no order, and never becomes compact again
+ *     nothing       not known: written in the format of release 0.2.0
+ */
+
+export const UNKNOWN_ENCODING = '';
+export const INTSET = 'I';
+export const TABLE = 'T';
+
+/** The default limits of Redis 7.2. */
+export const LISTPACK_BYTES = 64;
+export const LISTPACK_MEMBERS = 128;
+export const LISTPACK_FIELDS = 512;
+export const INTSET_MEMBERS = 512;
+
+const PLACE_BYTES = 2;
+
+/** The keys of some items, and their values without places. */
+export interface Items {
+  readonly keys: string[];
+  readonly values: string[];
+}
+
+export function isListpack({ type, facts }: Collection): boolean {
+  return facts.length === PLACE_BYTES && type !== 'stream';
+}
+
+/** Returns the value of a field, for that of its item. */
+export function withoutPlace(collection: Collection, value: string): string {
+  return isListpack(collection) ? value.slice(PLACE_BYTES) : value;
+}
+
+/** Whether the tree has at most `most` items, and Redis would put each into a listpack. */
+export function fitsListpack(tree: Tree, most: number): boolean {
+  if (tree.size > most) return false;
+  for (const at = tree.first(); at.isItem; at.next()) {
+    if (Math.max(at.key.length, at.value.length) > LISTPACK_BYTES) return false;
+  }
+  return true;
+}
+
+/** Returns all items of a small collection: those of a listpack by place, and others by key. */
+export function itemsInOrder(collection: Collection): Items {
+  const hasPlaces = isListpack(collection);
+  const length = hasPlaces ? placeIn(collection.facts) : collection.items.size;
+  const keys = new Array<string>(length);
+  const values = new Array<string>(length);
+  let count = 0;
+  for (const at = collection.items.first(); at.isItem; at.next(), count++) {
+    const { value } = at;
+    const place = hasPlaces ? placeIn(value) : count;
+    keys[place] = at.key;
+    values[place] = hasPlaces ? value.slice(PLACE_BYTES) : value;
+  }
+  // `filter` passes over the places of deleted items.
+  if (count === length) return { keys, values };
+  return { keys: keys.filter(() => true), values: values.filter(() => true) };
+}
+
+/** Numbers the items of a small collection from 0, in their present order. */
+export function makeListpack(collection: Collection): void {
+  const { items } = collection;
+  if (items.size > 0) {
+    const { keys, values } = itemsInOrder(collection);
+    for (const [place, key] of keys.entries()) items.set(key, placeText(place) + values[place]!);
+  }
+  collection.facts = placeText(items.size);
+}
+
+export function makeTable(collection: Collection): void {
+  if (isListpack(collection)) {
+    const { keys, values } = itemsInOrder(collection);
+    for (const [place, key] of keys.entries()) collection.items.set(key, values[place]!);
+  }
+  collection.facts = TABLE;
+}
+
+/** Adds an item to a listpack, as its last one. `at`: its place in the tree. */
+export function append(listpack: Collection, at: Cursor, key: string, value: string): void {
+  const { items, facts } = listpack;
+  items.insert(at, key, facts + value);
+  const next = placeIn(facts) + 1;
+  listpack.facts = placeText(next);
+  // Deleted items leave gaps.
+  if (next > 8 * items.size + 256) makeListpack(listpack);
+}
+
+/** Gives the item of a listpack another value. It keeps its place. */
+export function replaceValue({ items }: Collection, at: Cursor, value: string): void {
+  const old = at.value;
+  if (old.length === PLACE_BYTES + value.length && old.endsWith(value)) return;
+  items.replace(at, old.slice(0, PLACE_BYTES) + value);
+}
+
+function placeIn(text: string): number {
+  return text.charCodeAt(0) * 256 + text.charCodeAt(1);
+}
+
+function placeText(place: number): string {
+  return String.fromCharCode(place >> 8, place & 255);
+}

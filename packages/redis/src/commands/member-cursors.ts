@@ -1,0 +1,67 @@
+import { latin1 } from '@dle/common/internal';
+import { INVALID_CURSOR } from './scan-options.js';
+
+/*
+ * The cursors of `HSCAN`, `SSCAN` and `ZSCAN`. They need no state, so they hold at every node. They
+ * are below 2^53, so they survive as doubles. The last decimal digit says what the others are:
+ *
+ *     0 to 3    the number of a leaf, and 24 bits of the hash of its key
+ *     5 to 8    the same with 8 bits, for a number that hardly any other collection has
+ *     4         2^32, plus the least hash of a member that is still to come
+ *
+ * In the first two, the digit also counts how often the scan has begun again.
+ */
+
+const CURSOR = /^[+-]?\d{0,20}$/;
+const MARKS = 2 ** 24;
+const SHORT_MARKS = 2 ** 8;
+const FIRST_HIGH_LEAF = 2 ** 25;
+const HIGH_LEAF = 5;
+const BY_HASH = 4;
+
+export const MAX_RESTARTS = 3;
+export const HASHES: number = 2 ** 32;
+
+/** All members in front of the key of a leaf have been returned. */
+export interface LeafPosition {
+  readonly leaf: number;
+  readonly isKey: (key: string) => boolean;
+  readonly restarts: number;
+}
+
+/** A number is a hash: all members with lower ones have been returned. Undefined is the start. */
+export type Position = LeafPosition | number | undefined;
+
+/** @throws Refusal */
+export function positionIn(word: Uint8Array): Position {
+  const text = word.length > 21 ? '-' : latin1(word);
+  const cursor = Number(text);
+  if (!CURSOR.test(text) || !(Math.abs(cursor) < 2 ** 64)) throw INVALID_CURSOR;
+  // A node of release 0.2.0 gives small cursors.
+  if (cursor < 10 * MARKS || cursor > Number.MAX_SAFE_INTEGER) return undefined;
+  const digit = cursor % 10;
+  const rest = (cursor - digit) / 10;
+  if (digit === BY_HASH) return rest >= HASHES ? rest - HASHES : undefined;
+  const marks = digit < HIGH_LEAF ? MARKS : SHORT_MARKS;
+  const isKey = (key: string): boolean => hashOf(key) % marks === rest % marks;
+  return { leaf: Math.floor(rest / marks), isKey, restarts: digit % HIGH_LEAF };
+}
+
+export function cursorAtLeaf(leaf: number, key: string, restarts: number): number {
+  const isHigh = leaf >= FIRST_HIGH_LEAF;
+  const marks = isHigh ? SHORT_MARKS : MARKS;
+  return (leaf * marks + (hashOf(key) % marks)) * 10 + (isHigh ? HIGH_LEAF : 0) + restarts;
+}
+
+export function cursorAtHash(hash: number): number {
+  return (HASHES + hash) * 10 + BY_HASH;
+}
+
+/** FNV-1a, with a last mix so that each bit depends on each byte. All releases must agree on it. */
+export function hashOf(key: string): number {
+  let hash = 0x811c_9dc5;
+  for (let at = 0; at < key.length; at++) hash = Math.imul(hash ^ key.charCodeAt(at), 0x100_0193);
+  hash = Math.imul(hash ^ (hash >>> 16), 0x85eb_ca6b);
+  hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2_ae35);
+  return (hash ^ (hash >>> 16)) >>> 0;
+}
