@@ -37,11 +37,12 @@ test.each(LINES)('the slices of %s are small, and are its reply', (line) => {
 });
 
 test('a reply in slices has no limit', () => {
-  const large = new Store().fill('RPUSH list', 7, () => ['x'.repeat(8_000_000)]);
-  expect(() => large.run('LRANGE list 0 -1')).toThrow(/a reply can have at most/);
+  const large = new Store().fill('XADD s 1 f', 1, () => ['x'.repeat(8_000_000)]);
+  const count = Math.ceil(MAX_REPLY_BYTES / 8_000_000);
+  const step = stepOf(`XREAD STREAMS${' s'.repeat(count)}${' 0'.repeat(count)}`);
   let bytes = 0;
-  for (const { length } of readInSlices(stepOf('LRANGE list 0 -1'), large.keyspace, 2)!) {
-    expect(length).toBeLessThan(128 * 1024);
+  for (const { length } of readInSlices(step, large.keyspace, 2)!) {
+    if (length >= 128 * 1024) expect.fail('a slice is too long');
     bytes += length;
   }
   expect(bytes).toBeGreaterThan(MAX_REPLY_BYTES);

@@ -179,7 +179,7 @@ test('XREADGROUP without COUNT delivers the whole backlog, as far as a reply hol
   expect(store.run('XPENDING s g')).toBe(':12000 1-0 12000-0 ann 12000');
   const large = new Store().fill(7, 'v'.repeat(7_500_000));
   large.run('XGROUP CREATE s g 0');
-  for (const pending of [':4', ':7']) {
+  for (const pending of [':5', ':7']) {
     large.raw('XREADGROUP GROUP g ann STREAMS s >');
     expect(large.run('XPENDING s g').split(' ')[0]).toBe(pending);
   }

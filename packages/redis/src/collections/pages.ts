@@ -114,7 +114,8 @@ export class Pages {
     page.isDirty = true;
     this.#open ??= new Map();
     this.#open.set(page.number, page);
-    this.host.changing(this.host.pageBytes);
+    // The items of a new page are counted one by one.
+    this.host.changing(page.number > this.#lastStored ? 0 : this.host.pageBytes);
     this.host.spend(PAGE_WORK);
   }
 

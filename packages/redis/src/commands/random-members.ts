@@ -11,7 +11,7 @@ const PICK_COST = 32;
 /** The work of choosing an item that was read already. See `Keyspace.spend`. */
 const CHOICE_WORK = 150;
 /** More members do not fit into a reply: an empty one takes six bytes. */
-const MAX_PICKS = MAX_REPLY_BYTES / 6;
+const MAX_PICKS = Math.floor(MAX_REPLY_BYTES / 6);
 
 type Visit = (key: string, value: string) => void;
 

@@ -1,8 +1,11 @@
 import { DleError } from '@dle/common';
+import { latin1 } from '@dle/common/internal';
 import type { Protocol } from '../backend.js';
 import { MAX_REPLY_BYTES } from './replies.js';
 
 /* Members of collections are strings with one character for each byte. So are replies here. */
+
+const PIECE_BYTES = 64 * 1024;
 
 /** Returns the encoding of a string of any bytes. */
 export function bulkText(member: string): string {
@@ -24,10 +27,12 @@ export function checkReplyLength(length: number): void {
 /** Collects the items of a reply of any length. Its methods throw `DLE_LIMIT` if it is too long. */
 export class ReplyList {
   count = 0;
-  #text = '';
+  /** The first items, in a few flat strings. Each `+` leaves an object until a string is flattened. */
+  #flat = '';
+  #rest = '';
 
   get bytes(): number {
-    return this.#text.length;
+    return this.#flat.length + this.#rest.length;
   }
 
   /** Adds a string of any bytes. */
@@ -38,20 +43,23 @@ export class ReplyList {
   /** Adds one item, such as a nested array. */
   addEncoded(encoded: string): void {
     this.count++;
-    this.#text += encoded;
-    checkReplyLength(this.#text.length);
+    this.#rest += encoded;
+    if (this.#rest.length < PIECE_BYTES) return;
+    checkReplyLength(this.bytes);
+    this.#flat += latin1(replyOf(this.#rest));
+    this.#rest = '';
   }
 
   array(): string {
-    return `*${this.count}\r\n${this.#text}`;
+    return `*${this.count}\r\n${this.#flat}${this.#rest}`;
   }
 
   set(protocol: Protocol): string {
-    return protocol === 2 ? this.array() : `~${this.count}\r\n${this.#text}`;
+    return protocol === 2 ? this.array() : `~${this.count}\r\n${this.#flat}${this.#rest}`;
   }
 
   /** The items are keys and values by turns. */
   map(protocol: Protocol): string {
-    return protocol === 2 ? this.array() : `%${this.count / 2}\r\n${this.#text}`;
+    return protocol === 2 ? this.array() : `%${this.count / 2}\r\n${this.#flat}${this.#rest}`;
   }
 }

@@ -1,7 +1,7 @@
 import { latin1 } from '@dle/common/internal';
 import type { Command, Protocol } from '../../backend.js';
 import type { Keyspace } from '../../keyspace.js';
-import { errorMessage, MAX_REPLY_BYTES, nullArrayReply } from '../../protocol/replies.js';
+import { errorMessage, nullArrayReply } from '../../protocol/replies.js';
 import { bulkText, ReplyList, replyOf } from '../../protocol/reply-list.js';
 import { blocking, refusal } from '../arguments.js';
 import { type KeyCommand, NO_KEYS, type Wait, write } from '../command.js';
@@ -14,7 +14,7 @@ import { Stream, UNKNOWN } from './stream.js';
 import { arrayText, noGroup, nullArrayText, shown } from './words.js';
 
 /** Without `COUNT`, a reply ends above this size. Otherwise a long backlog could never be read. */
-const DEFAULT_BYTES = MAX_REPLY_BYTES / 2;
+const DEFAULT_BYTES = 32 * 1024 * 1024;
 /** The same for the entries of a stream, while the changes must fit into one entry of the log. */
 const OLD_DEFAULT_COUNT = 10_000;
 
