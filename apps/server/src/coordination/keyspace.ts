@@ -29,8 +29,10 @@ import {
   type StoredCollection,
   type StoredLifetime,
 } from '../state/system-keys.js';
+import { Changes, type Packing } from './changes.js';
 import { Collections, dropPages } from './collections.js';
 import { checkOwnedKey, type Lifetimes, lifetimeOf, lifetimeRecord } from './lifetimes.js';
+import type { PlainChange } from './packed-changes.js';
 import { StoredScripts } from './stored-scripts.js';
 
 /** Maximum number of expired keys that one entry deletes. Millions may expire in the same second. */
@@ -87,6 +89,26 @@ interface Put extends KeyEntry {
 /** A put, or a delete without a value. */
 type Change = Put | (Omit<Put, 'value'> & { readonly value: undefined });
 
+const PACKING: Packing<Change> = {
+  plainOf: (change) => {
+    const { lifetime, collection, checksum } = change;
+    const isPlain = (collection ?? checksum) === undefined && !(lifetime && 'session' in lifetime);
+    const isPaged = 'paged' in change && change.paged !== undefined;
+    return isPlain && !isPaged ? (change as PlainChange) : undefined;
+  },
+  changeOf: ({ key, value, lifetime, isStored }) =>
+    ({
+      key,
+      value,
+      index: 0,
+      lifetime,
+      collection: undefined,
+      checksum: undefined,
+      isStored,
+      record: undefined,
+    }) as Change,
+};
+
 export interface KeyspaceComponents extends WorkComponents {
   readonly lifetimes: Lifetimes;
   /** Returns the cluster version. */
@@ -132,8 +154,8 @@ export class Keyspace {
   readonly #lifetimes: Lifetimes;
   readonly #state: KeyState;
   #time: KnownTime | (() => KnownTime);
+  #changes: Changes<Change> | undefined;
   /** These maps are by `latin1` the key. Most requests need none of them. */
-  #changes: Map<string, Change> | undefined;
   #large: Map<string, StoredValue> | undefined;
   /** Keys that were taken as expired, although the time is not settled. */
   #expired: Map<string, Uint8Array> | undefined;
@@ -193,7 +215,9 @@ export class Keyspace {
 
   /** Returns the draft for the changes of Redis steps. */
   draftOfSteps(batch: Batch): EntryDraft {
-    return this.keepsOldFormats ? new EntryDraft() : new LargeDraft(batch, this.stepLimits);
+    return this.keepsOldFormats
+      ? new EntryDraft()
+      : new LargeDraft(batch, this.stepLimits, () => this.work.renew());
   }
 
   /** Number of changed keys. */
@@ -202,7 +226,7 @@ export class Keyspace {
   }
 
   hasChanged(key: Uint8Array): boolean {
-    return this.#changes?.has(this.#latin1(key)) === true;
+    return this.#changeOf(key) !== undefined;
   }
 
   /** Reads a key as it was before the changes of this request. */
@@ -212,7 +236,7 @@ export class Keyspace {
 
   /** Reads a key with the changes of this request. The index may be 0. */
   get(key: Uint8Array): KeyEntry | undefined {
-    const change = this.#changes?.get(this.#latin1(key));
+    const change = this.#changeOf(key);
     if (change !== undefined) {
       this.work.spend(KEY_WORK + (change.value?.length ?? 0));
       return change.value === undefined ? undefined : change;
@@ -284,7 +308,7 @@ export class Keyspace {
     if (this.#changes === undefined) return keys;
     if (this.#created === undefined) {
       this.#created = new Map();
-      for (const [text, change] of this.#changes) this.#noteCreated(text, change);
+      for (const change of this.#changes.values()) this.#noteCreated(change);
     }
     if (this.#created.size === 0) return keys;
     const listed = new Set(keys.map(latin1));
@@ -298,7 +322,7 @@ export class Keyspace {
   /** Whether a key from a list of the state exists. Its value is not read. */
   exists(listed: Uint8Array): boolean {
     this.work.spend(KEY_WORK);
-    const change = this.#changes?.get(this.#latin1(listed));
+    const change = this.#changeOf(listed);
     if (change !== undefined) return change.value !== undefined;
     return !this.#state.isDeleted(listed) && !this.isExpired(listed);
   }
@@ -325,7 +349,7 @@ export class Keyspace {
       if (value !== undefined) keyCount++;
     }
     for (const [text, key] of this.#expired ?? []) {
-      if (databaseOf(key) === database && !this.#changes?.has(text)) keyCount--;
+      if (databaseOf(key) === database && !this.#changes?.get(text, key)) keyCount--;
     }
     return keyCount;
   }
@@ -352,6 +376,11 @@ export class Keyspace {
 
   /** Returns whether the key existed. @throws DleError `DLE_LIMIT` */
   delete(key: Uint8Array): boolean {
+    // `get` would keep each collection open, and a million of them take much memory.
+    const isAmongMany = this.changed > MAX_CALL_KEYS && !this.hasChanged(key);
+    if (isAmongMany && !this.#isHidden(key)) {
+      return this.#state.view(key) !== undefined && this.deleteListed(key);
+    }
     if (this.get(key) === undefined) return false;
     this.#remove(key);
     return true;
@@ -379,7 +408,8 @@ export class Keyspace {
   /** Adds the entries that delete the expired keys which the request has met, if there are any. */
   deleteExpired(batch: Batch): boolean {
     if (this.#changes !== undefined && this.#state.mayHaveLifetimes) {
-      for (const [text, change] of this.#changes) {
+      for (const { key, isStored } of this.#changes.packed()) if (!isStored) this.isExpired(key);
+      for (const [text, change] of this.#changes.objects) {
         const opened = this.#opened?.get(text);
         change.record = opened?.record ?? this.#record(change.key) ?? null;
         if (opened === undefined && change.record) this.isExpired(change.key, change.record);
@@ -389,7 +419,7 @@ export class Keyspace {
     const keys = [...this.#expired.values()];
     this.#expired = undefined;
     this.#large = undefined;
-    for (const change of this.#changes?.values() ?? []) change.record = undefined;
+    for (const change of this.#changes?.objects.values() ?? []) change.record = undefined;
     for (let at = 0; at < keys.length; at += MAX_EXPIRED_PER_ENTRY) {
       const draft = new EntryDraft();
       deleteExpired(this.#lifetimes, batch, draft, keys.slice(at, at + MAX_EXPIRED_PER_ENTRY));
@@ -410,9 +440,8 @@ export class Keyspace {
     draft.maxKeys = this.#maxKeys;
     let replaced: StoredCollection[] | undefined;
     const isLarge = this.bytes > MAX_CALL_BYTES && draft instanceof LargeDraft;
-    for (const [text, change] of this.#changes) {
-      // The draft encodes as it goes, and the memory must not hold everything twice.
-      if (isLarge) this.#changes.delete(text);
+    // The draft encodes as it goes, and the memory must not hold everything twice.
+    for (const change of isLarge ? this.#changes.drain() : this.#changes.values()) {
       const { key, value, lifetime, checksum, isStored, collection } = change;
       const record = change.record === null ? undefined : (change.record ?? this.#record(key));
       const before = record && collectionIn(record.value);
@@ -479,7 +508,7 @@ export class Keyspace {
   }
 
   #remove(key: Uint8Array): void {
-    const isStored = this.#changes?.get(this.#latin1(key))?.isStored ?? true;
+    const isStored = this.#changeOf(key)?.isStored ?? true;
     this.#change({
       key,
       value: undefined,
@@ -493,16 +522,12 @@ export class Keyspace {
   }
 
   #change(change: Change): void {
-    this.#changes ??= new Map();
+    this.#changes ??= new Changes(PACKING);
     const changes = this.#changes;
-    const [text, { size }] = [this.#latin1(change.key), changes];
     const bytes = change.key.length + (change.value?.length ?? 0);
-    // Only large changes are worth a second lookup.
-    const before = this.bytes < MAX_CALL_BYTES ? undefined : changes.get(text);
-    changes.set(text, change);
-    if (changes.size > size) this.#valueBytes += bytes;
-    else if (before) this.#valueBytes += (change.value?.length ?? 0) - (before.value?.length ?? 0);
-    if (this.#created !== undefined) this.#noteCreated(text, change);
+    const before = changes.set(this.#latin1(change.key), change);
+    this.#valueBytes += before ? bytes - before.key.length - (before.value?.length ?? 0) : bytes;
+    if (this.#created !== undefined) this.#noteCreated(change);
     this.#grow(bytes);
     if (changes.size <= this.#maxKeys) return;
     const isStep = Number.isFinite(this.#maxBytes);
@@ -516,10 +541,15 @@ export class Keyspace {
     throw tooManyBytes(this.stepLimits.maxStepBytes);
   }
 
-  #noteCreated(text: string, { key, value }: Change): void {
+  #noteCreated({ key, value }: Change): void {
+    const text = this.#latin1(key);
     this.work.spend(KEY_WORK);
     if (value === undefined) this.#created!.delete(text);
     else if (this.#state.view(key) === undefined) this.#created!.set(text, key);
+  }
+
+  #changeOf(key: Uint8Array): Change | undefined {
+    return this.#changes?.get(this.#latin1(key), key);
   }
 
   /** A command usually names one key several times. */

@@ -116,9 +116,10 @@ export class StoreMachine implements StateMachine {
     const store = this.#store;
     this.#busy?.begin();
     try {
-      this.#busy?.renew();
       for (const marked of store.log.opaqueIndexes()) {
-        if (marked > store.appliedIndex && marked < index) this.#applyUpTo(marked);
+        if (marked <= store.appliedIndex || marked >= index) continue;
+        this.#busy?.renew();
+        this.#applyUpTo(marked);
       }
       this.#applyUpTo(index);
     } finally {

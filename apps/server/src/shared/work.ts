@@ -65,6 +65,11 @@ export class Work {
     this.#beganAt = undefined;
   }
 
+  /** Says that work without a limit for time, such as encoding a large step, makes progress. */
+  renew(): void {
+    this.#components.busy.renew();
+  }
+
   /** Whether the step has used up a part of its time. Work that can end anywhere should end then. */
   get isLate(): boolean {
     const { clock, stepLimits } = this.#components;

@@ -24,14 +24,16 @@ const MIN_RECORD_BYTES = 16 * 1024 * 1024;
 export class LargeDraft extends EntryDraft {
   readonly #batch: Batch;
   readonly #limits: StepLimits;
+  readonly #progressed: () => void;
   #group: GroupProposal | undefined;
   /** The size of the records that are in no piece yet. */
   #openBytes = 0;
   #payloadBytes = 0;
 
-  /** The draft must be the next one of `batch`. */
-  constructor(batch: Batch, limits: StepLimits) {
+  /** The draft must be the next one of `batch`. `progressed` is called for each piece. */
+  constructor(batch: Batch, limits: StepLimits, progressed: () => void) {
     super(false);
+    this.#progressed = progressed;
     this.#batch = batch;
     this.#limits = limits;
   }
@@ -80,6 +82,7 @@ export class LargeDraft extends EntryDraft {
       this.#group ??= new GroupProposal(this.#batch.index, this.#batch.term);
       const { givesBack } = this;
       this.#group.add({ bytes, givesBack, write: (builder) => writeRecords(builder, piece) });
+      this.#progressed();
       [first, bytes] = [at + 1, 0];
     }
   }

@@ -115,7 +115,7 @@ function emptyBuckets(count: number): undefined[] {
   return new Array(count).fill(undefined);
 }
 
-function hashOf(key: Uint8Array): number {
+export function hashOf(key: Uint8Array): number {
   let hash = SEED;
   for (let at = 0; at < key.length; at++) {
     hash = Math.imul(hash ^ key[at]!, 0x5bd1_e995);

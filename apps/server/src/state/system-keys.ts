@@ -268,8 +268,8 @@ export function deadlinesFrom({ clock, due }: Deadline): KeyBounds {
 
 /** Returns the deadline and the expiring key in a key from `deadlineKey`. */
 export function deadlineIn(key: Uint8Array): Deadline & { readonly key: Uint8Array } {
-  const view = new DataView(key.buffer, key.byteOffset + TAG_BYTES);
-  const due = view.getUint32(0) * 2 ** 32 + view.getUint32(4);
+  let due = 0;
+  for (let at = TAG_BYTES; at < TAG_BYTES + 8; at++) due = due * 256 + key[at]!;
   const clock = key[TAG_BYTES - 1] === DEADLINES.real[TAG_BYTES - 1] ? 'real' : 'slow';
   return { clock, due, key: key.subarray(TAG_BYTES + 8) };
 }
@@ -434,9 +434,8 @@ export function decodeNumber(value: Uint8Array): number {
 
 function bigEndian(number: number): Uint8Array {
   const bytes = new Uint8Array(8);
-  const view = new DataView(bytes.buffer);
-  view.setUint32(0, Math.floor(number / 2 ** 32));
-  view.setUint32(4, number >>> 0);
+  // A `DataView` would move the array out of the heap, which takes ten times as long.
+  for (let at = 7, rest = number; rest > 0; at--, rest = Math.floor(rest / 256)) bytes[at] = rest;
   return bytes;
 }
 

@@ -1,0 +1,85 @@
+import { MAX_PACKED_VALUE_BYTES, PackedChanges, type PlainChange } from './packed-changes.js';
+
+/** So many changes stay objects. Nearly all requests have fewer. */
+const MAX_OBJECTS = 4_096;
+/** Removed changes are dropped when they take more than this, and more than the others. */
+const MAX_REMOVED_BYTES = 32 * 1024 * 1024;
+
+/** How changes become bytes, and objects again. */
+export interface Packing<Change> {
+  /** Returns undefined if the change has more than a `PlainChange` can hold. */
+  plainOf(change: Change): PlainChange | undefined;
+  changeOf(plain: PlainChange): Change;
+}
+
+/** The last change of each key in one request. `text` is always `latin1` of the key. */
+export class Changes<Change extends { readonly key: Uint8Array }> {
+  /** The newest changes, and those that cannot be packed. */
+  readonly objects: Map<string, Change> = new Map();
+  readonly #packing: Packing<Change>;
+  #packed: PackedChanges | undefined;
+  #packsAt = MAX_OBJECTS;
+
+  constructor(packing: Packing<Change>) {
+    this.#packing = packing;
+  }
+
+  get size(): number {
+    return this.objects.size + (this.#packed?.size ?? 0);
+  }
+
+  get(text: string, key: Uint8Array): Change | undefined {
+    const change = this.objects.get(text);
+    if (change !== undefined || this.#packed === undefined) return change;
+    const plain = this.#packed.get(key);
+    return plain && this.#packing.changeOf(plain);
+  }
+
+  /** Returns the change that it has replaced. */
+  set(text: string, change: Change): PlainChange | Change | undefined {
+    const before = this.objects.get(text) ?? this.#packed?.remove(change.key);
+    this.objects.set(text, change);
+    if (this.objects.size >= this.#packsAt) this.#pack();
+    return before;
+  }
+
+  /** Changing one of these objects has no effect. */
+  *packed(isLast: boolean = false): Generator<Change> {
+    for (const plain of this.#packed?.values(isLast) ?? []) yield this.#packing.changeOf(plain);
+  }
+
+  values(): Iterable<Change> {
+    return this.#packed === undefined ? this.objects.values() : this.#all(false);
+  }
+
+  /** Does the same, and frees the memory as it goes. Nothing else may be called afterwards. */
+  drain(): Iterable<Change> {
+    return this.#all(true);
+  }
+
+  *#all(isLast: boolean): Generator<Change> {
+    yield* this.packed(isLast);
+    for (const [text, change] of this.objects) {
+      if (isLast) this.objects.delete(text);
+      yield change;
+    }
+  }
+
+  #pack(): void {
+    let packed = this.#packed ?? new PackedChanges();
+    if (packed.removedBytes > Math.max(MAX_REMOVED_BYTES, packed.liveBytes)) {
+      const old = packed.values(true);
+      packed = new PackedChanges();
+      for (const plain of old) packed.add(plain);
+    }
+    this.#packed = packed;
+    for (const [text, change] of this.objects) {
+      const plain = this.#packing.plainOf(change);
+      if (plain === undefined || (plain.value?.length ?? 0) > MAX_PACKED_VALUE_BYTES) continue;
+      packed.add(plain);
+      this.objects.delete(text);
+    }
+    // Each call looks at the objects that stay, so the calls become rarer as these grow.
+    this.#packsAt = 1.25 * this.objects.size + MAX_OBJECTS;
+  }
+}
