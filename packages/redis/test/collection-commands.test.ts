@@ -1,3 +1,4 @@
+import { Dice } from '@dle/common/testing';
 import { describe, expect, test, vi } from 'vitest';
 import { Page } from '../src/collections/page.js';
 import { type Reply, Store } from './command-store.js';
@@ -96,6 +97,29 @@ describe('commands on many members agree with a plain model', () => {
     const store = filled();
     store.run(`ZREMRANGEBYRANK z 40 ${39 + count}`);
     expectSortedSet(store, 'z', ranked([...all]).toSpliced(80, 2 * count));
+  });
+
+  test.each([
+    ['ZADD k', 'ZREM k', 'ZRANGE k 0 -1 WITHSCORES|ZINTER 1 k|ZCOUNT k 3 40'],
+    ['ZADD k GT CH', 'ZREM k', 'ZRANGE k 0 -1 WITHSCORES|ZINTER 1 k|ZCOUNT k 3 40'],
+    ['HSET k', 'HDEL k', 'HGETALL k|HLEN k'],
+    ['SADD k', 'SREM k', 'SMEMBERS k|SCARD k'],
+  ])('%s and %s do the same as for one member at a time', (add, remove, reads) => {
+    const dice = new Dice(1);
+    const [bulk, single] = [new Store(64), new Store(64)];
+    const pair = (): string[] => {
+      const [member, number] = [memberOf(dice.below(2_000)), `${dice.magnitude(1e6)}`];
+      return { Z: [number, member], H: [member, number], S: [member] }[add[0]!]!;
+    };
+    for (let round = 0; round < 6; round++) {
+      const line = round % 3 === 2 ? remove : add;
+      const wordsOf = line === add ? pair : () => [memberOf(dice.below(2_000))];
+      const groups = Array.from({ length: 1_500 }, wordsOf);
+      const each = single.run(groups.map((words) => `${line} ${words.join(' ')}`).join('|'));
+      const sum = (each as string[]).reduce((total, reply) => total + Number(reply), 0);
+      expect(bulk.run(line, groups.flat())).toBe(`${sum}`);
+      expect(bulk.run(reads)).toEqual(single.run(reads));
+    }
   });
 
   test('SORT', () => {

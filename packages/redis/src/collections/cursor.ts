@@ -1,4 +1,4 @@
-import { compareKeys, type Page } from './page.js';
+import type { Page } from './page.js';
 
 /** The work of visiting an item, without its bytes. See `Keyspace.spend`. */
 const ITEM_WORK = 150;
@@ -51,6 +51,15 @@ export class Cursor {
     return this.pages.at(-2)!.keys[this.slots.at(-2)!]!;
   }
 
+  /** The least key that belongs into a later leaf. Undefined in the last one. */
+  get nextLeafKey(): string | undefined {
+    for (let depth = this.pages.length - 2; depth >= 0; depth--) {
+      const key = this.pages[depth]!.keys[this.slots[depth]! + 1];
+      if (key !== undefined) return key;
+    }
+    return undefined;
+  }
+
   /** The number of items in front of this place. Only in a tree with ranks. */
   get rank(): number {
     let rank = 0;
@@ -77,7 +86,7 @@ export class Cursor {
     const last = pages.length - 1;
     this.#branches.spend(ITEM_WORK + key.length);
     const { keys } = pages[last]!;
-    if (last > 0 && compareKeys(keys[keys.length - 1]!, key) < 0) {
+    if (last > 0 && keys[keys.length - 1]! < key) {
       for (let depth = 0, hasMoved = false; depth < last; depth++) {
         const slot = pages[depth]!.slotOf(key);
         hasMoved ||= slot !== slots[depth];

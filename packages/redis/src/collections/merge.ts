@@ -1,5 +1,3 @@
-import { compareKeys } from './page.js';
-
 /** Items in the order of their keys, such as a `Cursor`. */
 export interface Source {
   readonly isItem: boolean;
@@ -52,6 +50,7 @@ export class Merge {
   }
 
   #isBefore(a: number, b: number): boolean {
-    return (compareKeys(this.#keys[a]!, this.#keys[b]!) || a - b) < 0;
+    const keys = this.#keys;
+    return a < b ? keys[a]! <= keys[b]! : keys[a]! < keys[b]!;
   }
 }

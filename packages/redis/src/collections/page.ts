@@ -6,8 +6,6 @@ const MAX_ITEM_BYTES: number = MAX_VALUE_BYTES - 1024;
 /** About the bytes of an item, or of a reference to a child, beside its strings. */
 const ITEM_BYTES = 2;
 const CHILD_BYTES = 6;
-/** So many bytes of two keys are compared in a loop. */
-const LOOP_BYTES = 24;
 
 export type ItemTest = (key: string, value: string) => boolean;
 
@@ -97,7 +95,7 @@ export class Page {
     let high = keys.length;
     while (low < high) {
       const middle = (low + high) >> 1;
-      if (compareKeys(keys[middle]!, key) < (isLeaf ? 0 : 1)) low = middle + 1;
+      if (isLeaf ? keys[middle]! < key : keys[middle]! <= key) low = middle + 1;
       else high = middle;
     }
     return isLeaf ? low : low - 1;
@@ -179,14 +177,8 @@ function insert<T>(items: T[], at: number, item: T): void {
   items[at] = item;
 }
 
-/** Returns a negative number if `left` is less. `<` is slow for slices of another string. */
+/** Returns a negative number if `left` is less, and 0 if they are equal. */
 export function compareKeys(left: string, right: string): number {
-  const length = Math.min(left.length, right.length, LOOP_BYTES);
-  for (let at = 0; at < length; at++) {
-    const difference = left.charCodeAt(at) - right.charCodeAt(at);
-    if (difference !== 0) return difference;
-  }
-  if (length < LOOP_BYTES) return left.length - right.length;
   return left < right ? -1 : Number(left !== right);
 }
 

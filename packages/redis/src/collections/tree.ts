@@ -11,6 +11,9 @@ const SEEK_WORK = 400;
 const PICKS = 3;
 const MAX_PICKS = 64;
 
+/** Returns the value for the key at a position. Undefined stands for no item. */
+export type Change = (position: number, old: string | undefined) => string | undefined;
+
 /** Whether a change is in the first leaf (-1), the last one (1), or between them. */
 type Side = -1 | 0 | 1;
 
@@ -156,6 +159,36 @@ export class Tree {
     return value;
   }
 
+  /**
+   * Does the same as `set` or `delete` for many keys, but finds and mends each leaf once. `order`
+   * has the positions of the keys, so that they rise. @throws DleError `DLE_VALUE_TOO_LARGE`
+   */
+  update(keys: readonly string[], order: Uint32Array, change: Change): void {
+    for (let next = 0; next < order.length; ) {
+      const at = this.find(keys[order[next]!]!);
+      const { leaf, nextLeafKey } = at;
+      const { length } = leaf;
+      let hasChanged = false;
+      let tooLarge: [key: string, value: string] | undefined;
+      for (; next < order.length && tooLarge === undefined; next++) {
+        const key = keys[order[next]!]!;
+        if (nextLeafKey !== undefined && key >= nextLeafKey) break;
+        this.spend(SEEK_WORK + key.length);
+        const slot = leaf.slotOf(key);
+        const old = leaf.keys[slot] === key ? leaf.values[slot] : undefined;
+        const value = change(order[next]!, old);
+        if (value === old) continue;
+        if (this.#changeWithin(leaf, slot, key, old, value)) hasChanged = true;
+        else tooLarge = [key, value!];
+      }
+      if (hasChanged) {
+        this.#pages.touch(leaf);
+        this.#mend(at, leaf.length - length, false);
+      }
+      if (tooLarge !== undefined) this.set(...tooLarge);
+    }
+  }
+
   /** Adds an item to a tree without keys. @throws DleError `DLE_VALUE_TOO_LARGE` */
   insertAt(rank: number, value: string): void {
     this.insert(this.seekRank(rank), '', value);
@@ -163,16 +196,15 @@ export class Tree {
 
   /** Adds the values one by one at an end of a tree without keys, but mends it once for each leaf. */
   push(values: readonly string[], isInFront: boolean): void {
-    const { pageBytes } = this.#pages.host;
     for (let next = 0; next < values.length; ) {
       this.insertAt(isInFront ? 0 : this.size, values[next++]!);
       if (next === values.length) return;
       const at = this.seekRank(isInFront ? 0 : this.size);
       const { leaf } = at;
       const first = next;
-      while (next < values.length && leaf.bytes + itemBytes('', values[next]!) <= pageBytes) {
-        this.#count(1, this.#beginChange('', values[next]!, true));
-        leaf.insertItem(isInFront ? 0 : leaf.length, '', values[next++]!);
+      for (; next < values.length; next++) {
+        const slot = isInFront ? 0 : leaf.length;
+        if (!this.#changeWithin(leaf, slot, '', undefined, values[next])) break;
       }
       if (next === first) continue;
       this.#pages.touch(leaf);
@@ -294,6 +326,22 @@ export class Tree {
     this.spend(SEEK_WORK + bytes);
     if (grows) this.#pages.hasGrown = true;
     return bytes;
+  }
+
+  /** Changes only the leaf, and leaves the rest to the caller. Returns false if it has no room. */
+  #changeWithin(leaf: Page, slot: number, key: string, old?: string, value?: string): boolean {
+    if (value === undefined) {
+      this.#pages.host.changing(0);
+      this.#count(-1, -leaf.removeItems(slot, slot + 1));
+      return true;
+    }
+    const growth = old === undefined ? itemBytes(key, value) : value.length - old.length;
+    if (growth > 0 && leaf.bytes + growth > this.#pages.host.pageBytes) return false;
+    this.#beginChange(key, value, growth > 0);
+    this.#count(old === undefined ? 1 : 0, growth);
+    if (old === undefined) leaf.insertItem(slot, key, value);
+    else leaf.setValue(slot, value);
+    return true;
   }
 
   #count(items: number, bytes: number): void {

@@ -1,6 +1,7 @@
 import type { Collection } from '../collections/collection.js';
 import type { Cursor } from '../collections/cursor.js';
 import type { Tree } from '../collections/tree.js';
+import type { Keyspace } from '../keyspace.js';
 
 /*
  * Redis keeps a small hash or set in a listpack, in the order of insertion, and programs rely on
@@ -33,6 +34,11 @@ export interface Items {
 
 export function isListpack({ type, facts }: Collection): boolean {
   return facts.length === PLACE_BYTES && type !== 'stream';
+}
+
+/** Whether the encoding stays, whatever is added. The values then have no places. */
+export function isFinal({ facts }: Collection, { keepsOldFormats }: Keyspace): boolean {
+  return facts === UNKNOWN_ENCODING ? keepsOldFormats === true : facts === TABLE;
 }
 
 /** Returns the value of a field, for that of its item. */

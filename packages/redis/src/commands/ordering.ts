@@ -1,5 +1,6 @@
 import { DleError } from '@dle/common';
 import { compareKeys } from '../collections/page.js';
+import type { Change, Tree } from '../collections/tree.js';
 import type { Keyspace } from '../keyspace.js';
 
 /* Sorts positions in an array, so that a million members need no objects. The sorts are stable. */
@@ -16,6 +17,9 @@ const ITEM_WORK = 100;
 const MAX_HELD_BYTES = 512 * 1024 * 1024;
 const HELD_MEMBER_BYTES = 96;
 
+/** From so many members on, a command is faster with `updateAll` than with one change for each. */
+export const MANY_MEMBERS = 256;
+
 type Spender = Pick<Keyspace, 'spend'>;
 
 /** Texts that a command needs all at once. It is refused before they exhaust the memory. */
@@ -31,6 +35,16 @@ export class HeldTexts {
     const message = `a command can sort or shuffle at most ${MAX_HELD_BYTES} bytes, where each member counts ${HELD_MEMBER_BYTES} more: work on parts`;
     throw new DleError('DLE_LIMIT', message);
   }
+}
+
+/** Changes the items with these keys. The changes of one key keep their order. */
+export function updateAll(tree: Tree, keys: readonly string[], change: Change): void {
+  tree.update(keys, orderOfTexts(keys, tree), change);
+}
+
+export function deleteAll(tree: Tree, keys: readonly string[]): void {
+  if (keys.length >= MANY_MEMBERS) updateAll(tree, keys, () => undefined);
+  else for (const key of keys) tree.delete(key);
 }
 
 /** Returns the positions of the numbers, from that of the least one. None may be NaN. */

@@ -1,5 +1,6 @@
 import { latin1 } from '@dle/common/internal';
 import type { Command, Protocol } from '../../backend.js';
+import type { Collection } from '../../collections/collection.js';
 import type { Keyspace } from '../../keyspace.js';
 import { NOT_A_FLOAT, NOT_AN_INTEGER, wrongArity } from '../../protocol/errors.js';
 import { int64Of, isInt64, parseInt64 } from '../../protocol/integers.js';
@@ -7,8 +8,10 @@ import { errorMessage, integerReply, nullReply, OK } from '../../protocol/replie
 import { bulkText, ReplyList, replyOf } from '../../protocol/reply-list.js';
 import { findCollection, openCollection, save } from '../access.js';
 import { type KeyCommand, ONE_KEY, read, write } from '../command.js';
+import { isFinal } from '../compact.js';
 import { addDecimals } from '../long-double.js';
 import { FLOAT_WORK, NO_NUMBER, OVERFLOW } from '../numbers.js';
+import { deleteAll, MANY_MEMBERS, updateAll } from '../ordering.js';
 import { getField, setField } from './hash.js';
 
 const NO_INTEGER_VALUE = errorMessage('ERR hash value is not an integer');
@@ -64,11 +67,19 @@ function setFields(words: Command, keyspace: Keyspace): number {
   const hash = openCollection(keyspace, words[1]!, 'hash');
   const { items } = hash;
   const before = items.size;
-  for (let at = 2; at < words.length; at += 2) {
+  let at = 2;
+  for (; at < words.length; at += 2) {
+    if (words.length - at >= 2 * MANY_MEMBERS && isFinal(hash, keyspace)) break;
     setField(keyspace, hash, latin1(words[at]!), latin1(words[at + 1]!));
   }
+  if (at < words.length) setMany(hash, words.slice(at));
   save(keyspace, words[1]!, hash, 'hset');
   return items.size - before;
+}
+
+function setMany({ items }: Collection, pairs: Command): void {
+  const fields = pairs.filter((_, at) => at % 2 === 0).map(latin1);
+  updateAll(items, fields, (at) => latin1(pairs[2 * at + 1]!));
 }
 
 function deleteFields(words: Command, keyspace: Keyspace): Uint8Array {
@@ -76,7 +87,7 @@ function deleteFields(words: Command, keyspace: Keyspace): Uint8Array {
   if (hash === undefined) return integerReply(0);
   const { items } = hash;
   const before = items.size;
-  for (let at = 2; at < words.length; at++) items.delete(latin1(words[at]!));
+  deleteAll(items, words.slice(2).map(latin1));
   if (items.size < before) save(keyspace, words[1]!, hash, 'hdel');
   return integerReply(before - items.size);
 }

@@ -7,9 +7,9 @@ import { bulkText, ReplyList, replyOf } from '../../protocol/reply-list.js';
 import { findCollection, newCollection, openCollection, random, save } from '../access.js';
 import { countIn, signedCountIn } from '../arguments.js';
 import { type KeyCommand, ONE_KEY, read, TWO_KEYS, write } from '../command.js';
-import { itemsInOrder } from '../compact.js';
+import { isFinal, itemsInOrder } from '../compact.js';
 import { type Scanned, scanMembers } from '../member-scan.js';
-import { orderOfTexts } from '../ordering.js';
+import { deleteAll, MANY_MEMBERS, updateAll } from '../ordering.js';
 import { visitRandom } from '../random-members.js';
 import { keyOf, memberOf } from './member-keys.js';
 import { addMember, encodingOfSet } from './set.js';
@@ -53,7 +53,11 @@ function add(words: Command, keyspace: Keyspace): Uint8Array {
   const set = openCollection(keyspace, words[1]!, 'set');
   const { items } = set;
   const before = items.size;
-  for (let at = 2; at < words.length; at++) addMember(keyspace, set, keyOf(words[at]!));
+  let at = 2;
+  while (at < words.length && (words.length - at < MANY_MEMBERS || !isFinal(set, keyspace))) {
+    addMember(keyspace, set, keyOf(words[at++]!));
+  }
+  if (at < words.length) updateAll(items, words.slice(at).map(keyOf), () => '');
   if (items.size > before) save(keyspace, words[1]!, set, 'sadd');
   return integerReply(items.size - before);
 }
@@ -63,7 +67,7 @@ function remove(words: Command, keyspace: Keyspace): Uint8Array {
   if (set === undefined) return integerReply(0);
   const { items } = set;
   const before = items.size;
-  for (let at = 2; at < words.length; at++) items.delete(keyOf(words[at]!));
+  deleteAll(items, words.slice(2).map(keyOf));
   if (items.size < before) save(keyspace, words[1]!, set, 'srem');
   return integerReply(before - items.size);
 }
@@ -116,8 +120,7 @@ function popSeveral(words: Command, keyspace: Keyspace): ReplyList {
     reply.add(memberOf(key));
     if (!isAll) keys.push(key);
   });
-  // In order, each leaf is decoded once.
-  for (const at of orderOfTexts(keys, keyspace)) items.delete(keys[at]!);
+  deleteAll(items, keys);
   save(keyspace, words[1]!, isAll ? newCollection(keyspace, 'set') : set, 'spop');
   return reply;
 }

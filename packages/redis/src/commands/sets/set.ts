@@ -5,13 +5,13 @@ import {
   fitsListpack,
   INTSET,
   INTSET_MEMBERS,
+  isFinal,
   isListpack,
   LISTPACK_BYTES,
   LISTPACK_MEMBERS,
   makeListpack,
   makeTable,
   TABLE,
-  UNKNOWN_ENCODING,
 } from '../compact.js';
 import { isInt64Key, memberOf } from './member-keys.js';
 
@@ -22,8 +22,7 @@ export function addMember(keyspace: Keyspace, set: Collection, key: string): voi
   const { items } = set;
   let at = items.find(key);
   if (at.key === key) return;
-  const isAsItIs = set.facts === UNKNOWN_ENCODING ? keyspace.keepsOldFormats : set.facts === TABLE;
-  if (!isAsItIs) {
+  if (!isFinal(set, keyspace)) {
     const encoding = encodingOfSet(set);
     if (encoding === 'intset' && isInt64Key(key) && items.size < INTSET_MEMBERS) {
       if (set.facts !== INTSET) set.facts = INTSET;

@@ -7,7 +7,8 @@ import { replyOf } from '../../protocol/reply-list.js';
 import { isWord } from '../../protocol/words.js';
 import { openCollection, save } from '../access.js';
 import { type KeyCommand, ONE_KEY, write } from '../command.js';
-import { putMember, scoreIn } from './members.js';
+import { MANY_MEMBERS } from '../ordering.js';
+import { changeMembers, putMember, scoreIn } from './members.js';
 import { parseScore, scoreText } from './scores.js';
 
 const NX_AND_XX = errorMessage('ERR XX and NX options at the same time are not compatible');
@@ -39,7 +40,14 @@ function add(words: Command, keyspace: Keyspace, protocol: Protocol, incr: boole
   const oldSize = set.items.size;
   let changed = 0;
   let score = 0;
-  for (let pair = 0; pair < scores.length; pair++) {
+  const areMany = scores.length >= MANY_MEMBERS;
+  if (areMany) {
+    const members = scores.map((_, pair) => latin1(words[first + 2 * pair + 1]!));
+    changed = changeMembers(set, members, (pair, old) =>
+      isRuledOut(flags, old, scores[pair]!) ? old : scores[pair],
+    );
+  }
+  for (let pair = 0; pair < scores.length && !areMany; pair++) {
     const member = latin1(words[first + 2 * pair + 1]!);
     const at = set.index.find(member);
     const old = at.key === member ? scoreIn(at.value) : undefined;

@@ -4,7 +4,7 @@ import type { Keyspace } from '../../keyspace.js';
 import { integerReply } from '../../protocol/replies.js';
 import { newCollection, save } from '../access.js';
 import { fitsListpack, LISTPACK_MEMBERS } from '../compact.js';
-import { HeldTexts, orderOfTexts } from '../ordering.js';
+import { HeldTexts, orderOfTexts, updateAll } from '../ordering.js';
 
 /*
  * How a sorted set uses its two trees. A key of `items` is an entry: the encoded score, followed by
@@ -79,6 +79,31 @@ export function putMember(set: Collection, at: Cursor, member: string, score: nu
     set.items.delete(old + member);
   }
   set.items.set(encoded + member, '');
+}
+
+/**
+ * Adds, changes or removes many members. `change` returns the new score for the member at a
+ * position, or undefined for none. Returns the number of changes.
+ */
+export function changeMembers(
+  { items, index }: Collection,
+  members: readonly string[],
+  change: (position: number, old: number | undefined) => number | undefined,
+): number {
+  const entries: string[] = [];
+  const values: (string | undefined)[] = [];
+  let changes = 0;
+  updateAll(index, members, (at, old) => {
+    const score = change(at, old === undefined ? undefined : scoreIn(old));
+    const encoded = score === undefined ? undefined : encodeScore(score);
+    if (encoded === old) return old;
+    changes++;
+    if (old !== undefined) values[entries.push(old + members[at]!) - 1] = undefined;
+    if (encoded !== undefined) values[entries.push(encoded + members[at]!) - 1] = '';
+    return encoded;
+  });
+  updateAll(items, entries, (at) => values[at]);
+  return changes;
 }
 
 /** Returns whether it was a member. */

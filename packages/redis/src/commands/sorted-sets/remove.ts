@@ -6,8 +6,10 @@ import type { Keyspace } from '../../keyspace.js';
 import { integerReply } from '../../protocol/replies.js';
 import { findCollection, newCollection, save } from '../access.js';
 import { type KeyCommand, ONE_KEY, write } from '../command.js';
+import { deleteAll, HeldTexts, MANY_MEMBERS } from '../ordering.js';
 import {
   buildIndex,
+  changeMembers,
   memberIn,
   removeMember,
   SCORE_BYTES,
@@ -16,10 +18,8 @@ import {
 } from './members.js';
 import { byMember, byRank, byScore, type RangeParser } from './spans.js';
 
-/** So many members are always removed from the index one by one. */
-const FEW_MEMBERS = 128;
 /** Finding a member in the index costs about as much as testing so many in order. */
-const LOOKUP_COST = 16;
+const LOOKUP_COST = 8;
 /** If so many members go for each one that stays, few leaves of the index would be left. */
 const REBUILD_RATIO = 8;
 
@@ -34,7 +34,9 @@ function remove(words: Command, keyspace: Keyspace): Uint8Array {
   const set = findCollection(keyspace, words[1]!, 'zset');
   if (set === undefined) return integerReply(0);
   let removed = 0;
-  for (let at = 2; at < words.length; at++) if (removeMember(set, latin1(words[at]!))) removed++;
+  const members = words.slice(2).map(latin1);
+  if (members.length >= MANY_MEMBERS) removed = changeMembers(set, members, () => undefined);
+  else for (const member of members) if (removeMember(set, member)) removed++;
   if (removed > 0) save(keyspace, words[1]!, set, 'zrem');
   return integerReply(removed);
 }
@@ -67,11 +69,15 @@ export function removeSpan(
     save(keyspace, key, newCollection(keyspace, 'zset'), event);
     return;
   }
-  const isRebuilt = count > FEW_MEMBERS && count >= (size - count) * REBUILD_RATIO;
+  const isRebuilt = count >= MANY_MEMBERS && count >= (size - count) * REBUILD_RATIO;
   if (isRebuilt) index.removeAt(0, size);
-  else if (count > FEW_MEMBERS && count * LOOKUP_COST >= size) {
+  else if (count >= MANY_MEMBERS && count * LOOKUP_COST >= size) {
     index.removeAt(0, size, isWithin(set, span));
-  } else visitSpan(set, span, false, (entry) => index.delete(memberIn(entry)));
+  } else {
+    const members = new HeldTexts();
+    visitSpan(set, span, false, (entry) => members.add(memberIn(entry)));
+    deleteAll(index, members.texts);
+  }
   items.removeAt(span.start, count);
   if (isRebuilt) buildIndex(set);
   save(keyspace, key, set, event);
