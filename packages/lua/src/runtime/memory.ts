@@ -15,7 +15,7 @@ export const DEFAULT_MAX_BYTES: number = 352 * MIB;
 /** So much garbage is not worth a collection. */
 const SLACK = 48 * MIB;
 /** The part of V8's limit that is left for the young generation, and for the host. */
-const HEAP_RESERVE = 128 * MIB;
+const HEAP_RESERVE = 80 * MIB;
 /** V8 has no strings of twice this size, and its larger arrays are slow. */
 const MAX_BLOCK = 257 * MIB;
 
@@ -23,7 +23,8 @@ interface Usage {
   readonly heap: number;
   /** With buffers, and with the long strings that Node keeps outside the heap. */
   readonly total: number;
-  readonly heapLimit: number;
+  /** What V8 can still take for its heap. Pages count whole, however little is in them. */
+  readonly room: number;
 }
 
 let collector: (() => void) | undefined;
@@ -31,8 +32,11 @@ let collector: (() => void) | undefined;
 let floor: number | undefined;
 
 function usage(): Usage {
-  const { used_heap_size: heap, external_memory, heap_size_limit } = getHeapStatistics();
-  return { heap, total: heap + external_memory, heapLimit: heap_size_limit };
+  const found = getHeapStatistics();
+  const { used_heap_size: heap, heap_size_limit: limit } = found;
+  // V8 gives up before its limit, when collections free too little.
+  const reach = Math.max(Math.min(limit - HEAP_RESERVE, limit * 0.85), limit / 2);
+  return { heap, total: heap + found.external_memory, room: reach - found.total_heap_size };
 }
 
 function usageWithoutGarbage(): Usage {
@@ -78,18 +82,17 @@ export class MemoryLimit {
       this.#slack = Math.min(SLACK, this.#maxBytes / 8);
       return;
     }
-    const { heap, heapLimit } = usage();
     this.#refuse(
-      heap + bytes > roomIn(heapLimit)
+      bytes > usage().room
         ? "more memory than is left in Node's heap (--max-old-space-size)"
         : `more than ${this.#maxBytes} bytes of memory`,
     );
   }
 
-  #fits({ heap, total, heapLimit }: Usage, bytes: number, slack: number): boolean {
+  #fits({ heap, total, room }: Usage, bytes: number, slack: number): boolean {
     return (
-      heap + bytes <=
-        Math.min(this.#start.heap + this.#maxBytes + slack, roomIn(heapLimit) + slack / 2) &&
+      bytes <= room + slack / 4 &&
+      heap + bytes <= this.#start.heap + this.#maxBytes + slack &&
       total + bytes <= this.#start.total + 2 * this.#maxBytes + slack
     );
   }
@@ -98,9 +101,4 @@ export class MemoryLimit {
     const message = `the script needs ${what}, and has changed nothing: give each call less to do`;
     throw new DleError('DLE_LIMIT', message);
   }
-}
-
-/** V8 gives up before its limit, when collections free too little. */
-function roomIn(heapLimit: number): number {
-  return Math.max(Math.min(heapLimit - HEAP_RESERVE, heapLimit * 0.72), heapLimit / 3);
 }
