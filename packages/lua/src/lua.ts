@@ -33,8 +33,8 @@ export interface Limits {
   /** Takes the place of `seed`: gives `math.random` numbers from 0 to below 1. */
   readonly random?: (() => number) | undefined;
   /**
-   * The memory that the run may keep on the heap, and half of what it may keep with buffers.
-   * Garbage does not count. Default 352 MiB, or what the heap has room for.
+   * The memory that the run may keep, of which 70 % on the heap. Garbage does not count.
+   * Default 640 MiB. A run also ends before the heap is full.
    */
   readonly maxBytes?: number;
 }

@@ -100,6 +100,29 @@ test('a script leaves nothing for the next one', () => {
   expect(evaluate(random)).not.toBe(evaluate(random));
 });
 
+test('a script gets a reply of more than a client can, in pieces', () => {
+  const { send, evaluate } = start();
+  send('SET', 'text', 'x');
+  const source = `
+    local item = ('x'):rep(5e5)
+    for i = 1, 110 do redis.call('rpush', 'list', i .. item, '') end
+    local all = redis.call('lrange', 'list', 0, -1)
+    for i = 1, 110 do assert(all[2 * i - 1] == i .. item and all[2 * i] == '') end
+    return {#all, redis.pcall('lrange', 'text', 0, -1), pcall(redis.call, 'lrange', 'text', 0, -1)}`;
+  expect(evaluate(source)).toMatch(/^:220 -WRONGTYPE .* \$-1 WRONGTYPE/);
+});
+
+test('math.random takes each number from the keyspace, until the script sets a seed', () => {
+  const { keyspace, evaluate } = start();
+  let draws = 0;
+  keyspace.random = () => (++draws + 0.5) / 100;
+  const two = 'return {math.random(0, 99), math.random(0, 99)}';
+  expect(evaluate(two)).toBe(':1 :2');
+  // As in Redis.
+  expect(evaluate(`math.randomseed(0) ${two}`)).toBe(':17 :74');
+  expect(evaluate(two)).toBe(':3 :4');
+});
+
 test('SELECT holds until the script ends', () => {
   const { keyspace, send } = start();
   const script = "redis.call('select', 3) return redis.call('incr', 'n')";

@@ -11,7 +11,9 @@ import { DleError } from '@dle/common';
 const MIB = 1024 * 1024;
 /** The heap is looked at whenever so much may have been allocated. Most scripts end before. */
 export const CHECKED_BYTES: number = 16 * MIB;
-export const DEFAULT_MAX_BYTES: number = 352 * MIB;
+export const DEFAULT_MAX_BYTES: number = 640 * MIB;
+/** The part of it that may be on the heap, for which V8 needs more memory than it counts. */
+const HEAP_SHARE = 0.7;
 /** So much garbage is not worth a collection. */
 const SLACK = 48 * MIB;
 /** The part of V8's limit that is left for the young generation, and for the host. */
@@ -55,7 +57,7 @@ function findCollector(): () => void {
   return found;
 }
 
-/** Limits the memory of one run: `maxBytes` on the heap, and twice that with buffers. */
+/** Limits the memory of one run: heap and buffers. */
 export class MemoryLimit {
   readonly #maxBytes: number;
   readonly #start: Usage;
@@ -85,15 +87,15 @@ export class MemoryLimit {
     this.#refuse(
       bytes > usage().room
         ? "more memory than is left in Node's heap (--max-old-space-size)"
-        : `more than ${this.#maxBytes} bytes of memory`,
+        : `more memory than ${this.#maxBytes} bytes, or than ${HEAP_SHARE * 100} % of them on the heap`,
     );
   }
 
   #fits({ heap, total, room }: Usage, bytes: number, slack: number): boolean {
     return (
       bytes <= room + slack / 4 &&
-      heap + bytes <= this.#start.heap + this.#maxBytes + slack &&
-      total + bytes <= this.#start.total + 2 * this.#maxBytes + slack
+      heap + bytes <= this.#start.heap + this.#maxBytes * HEAP_SHARE + slack &&
+      total + bytes <= this.#start.total + this.#maxBytes + slack
     );
   }
 

@@ -20,6 +20,7 @@ import { sha1 } from '../scripts/sha1.js';
 import { Refusal, unsupported } from './access.js';
 import { hasArity, type KeyCommand, NO_KEYS, read, write } from './command.js';
 import { SCAN_START } from './scan.js';
+import type { Slices } from './slices.js';
 import { CommandTable } from './table.js';
 import { TIME_COMMAND, timeIn } from './time.js';
 
@@ -69,7 +70,7 @@ export class ScriptCalls implements ScriptHost {
     this.#mayWrite = mayWrite;
   }
 
-  call(words: Command): Uint8Array {
+  call(words: Command): Uint8Array | Slices {
     const command = this.#find(words);
     if (command === undefined) return UNKNOWN;
     if (!hasArity(command, words)) return WRONG_ARITY;
@@ -77,6 +78,7 @@ export class ScriptCalls implements ScriptHost {
     const refusal = command.waits && refusalOfBlocking(command, words);
     if (refusal !== undefined) return refusal;
     if (command.isWrite && !this.#mayWrite) return READ_ONLY;
+    if (command.slices !== undefined) return this.#slices(command, words);
     try {
       if (command === TIME_COMMAND) return this.#readTime();
       if (command.hasCursor) return this.#scan(command, words);
@@ -89,6 +91,16 @@ export class ScriptCalls implements ScriptHost {
 
   allows(words: Command): boolean | undefined {
     return this.#find(words) && true;
+  }
+
+  /** Such a reply is limited only by the memory of the script. */
+  *#slices(command: KeyCommand, words: Command): Slices {
+    try {
+      yield* command.slices!(words, this.#keyspace, this.protocol);
+    } catch (thrown) {
+      if (!(thrown instanceof Refusal)) throw thrown;
+      yield latin1(thrown.reply);
+    }
   }
 
   #readTime(): Uint8Array {

@@ -11,15 +11,14 @@ import { errorTable, replyToLua, tableWith } from './to-lua.js';
 export interface ScriptHost {
   /** The protocol of the replies that the script gets. */
   protocol: Protocol;
-  /** Runs a command, and returns its reply. @throws DleError, which ends the step */
-  call(words: Command): Uint8Array;
+  /** Runs a command. Returns its reply, or the pieces of it. @throws DleError, which ends the step */
+  call(words: Command): Uint8Array | Iterable<string>;
   /** Whether the script may run the command. Undefined if there is no such command. */
   allows(words: Command): boolean | undefined;
 }
 
 /** The work of a command, beside what it reports itself. */
 const CALL_WORK = 500;
-const ERROR_REPLY = 45;
 const WRONG_ARGUMENTS = 'ERR wrong number or type of arguments';
 const NO_WORDS = 'ERR Please specify at least one argument for this redis lib call';
 const WRONG_WORDS = 'ERR Lua redis lib command arguments must be strings or integers';
@@ -57,9 +56,7 @@ function callCommand(host: ScriptHost, args: Values, raisesErrors: boolean): Val
     return raisesErrors ? raise(error) : error;
   }
   engine().work(CALL_WORK);
-  const reply = host.call(words);
-  const value = replyToLua(reply);
-  return raisesErrors && reply[0] === ERROR_REPLY ? raise(value) : value;
+  return replyToLua(host.call(words), raisesErrors);
 }
 
 function fromText(make: (text: string) => LuaTable): Native {

@@ -1,6 +1,9 @@
+import { DleError } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
 import type { LuaTable, Value } from '@dle/lua';
 import { engine } from './engine.js';
+
+const COLON = 58;
 
 /** Returns a table with one field, such as `{ ok = 'OK' }`. */
 export function tableWith(field: string, value: Value): LuaTable {
@@ -30,23 +33,42 @@ export function trimLineBreaks(text: string): string {
   return text.slice(start, end);
 }
 
-/** Turns the reply of a command, in either protocol, into what `redis.call` returns. */
-export function replyToLua(reply: Uint8Array): Value {
-  // Most replies are the integer 0 or 1.
-  if (reply.length === 4 && reply[0] === 58) return reply[1]! - 48;
-  engine().allocate(32 + reply.length);
-  return new ReplyReader(latin1(reply)).value();
+/**
+ * Turns the reply of a command, in either protocol, into what `redis.call` returns.
+ *
+ * @throws LuaError for an error reply, if `raisesErrors`
+ */
+export function replyToLua(reply: Uint8Array | Iterable<string>, raisesErrors: boolean): Value {
+  let reader: ReplyReader;
+  if (reply instanceof Uint8Array) {
+    // Most replies are the integer 0 or 1.
+    if (reply.length === 4 && reply[0] === COLON) return reply[1]! - 48;
+    engine().allocate(32 + reply.length);
+    reader = new ReplyReader(latin1(reply), undefined);
+  } else {
+    reader = new ReplyReader('', reply[Symbol.iterator]());
+  }
+  if (raisesErrors && reader.isError()) throw new (engine().LuaError)(reader.value());
+  return reader.value();
 }
 
 class ReplyReader {
-  readonly #text: string;
+  #text: string;
   #at = 0;
+  readonly #rest: Iterator<string> | undefined;
 
-  constructor(text: string) {
+  constructor(text: string, rest: Iterator<string> | undefined) {
     this.#text = text;
+    this.#rest = rest;
+  }
+
+  isError(): boolean {
+    this.#needs(1);
+    return this.#text[this.#at] === '-';
   }
 
   value(): Value {
+    this.#needs(1);
     const type = this.#text[this.#at++];
     switch (type) {
       case '$':
@@ -82,29 +104,54 @@ class ReplyReader {
     }
   }
 
+  /** Takes further pieces until so many characters are there. */
+  #needs(length: number): void {
+    if (this.#at + length <= this.#text.length) return;
+    let text = this.#text.slice(this.#at);
+    while (text.length < length) {
+      const piece = this.#rest?.next();
+      if (piece?.done !== false) throw new DleError('DLE_INTERNAL', 'a reply ends too early');
+      engine().allocate(64 + piece.value.length);
+      text += piece.value;
+    }
+    this.#text = text;
+    this.#at = 0;
+  }
+
+  /** Returns where the line ends. */
+  #lineEnd(): number {
+    for (let length = 0; ; length++) {
+      this.#needs(length + 2);
+      if (this.#text.charCodeAt(this.#at + length) === 13) return this.#at + length;
+    }
+  }
+
   #line(): string {
-    const start = this.#at;
-    this.#at = this.#text.indexOf('\r', start) + 2;
-    return this.#text.slice(start, this.#at - 2);
+    return this.#take(this.#lineEnd() - this.#at);
+  }
+
+  /** Skips the line break after the characters too. */
+  #take(length: number): string {
+    this.#needs(length + 2);
+    this.#at += length + 2;
+    return this.#text.slice(this.#at - length - 2, this.#at - 2);
   }
 
   /** Returns -1 for a null. */
   #length(): number {
+    const end = this.#lineEnd();
     const text = this.#text;
-    if (text[this.#at] === '-') return Number(this.#line());
+    const start = this.#at;
+    this.#at = end + 2;
+    if (text[start] === '-') return -1;
     let length = 0;
-    for (; text[this.#at] !== '\r'; this.#at++) {
-      length = length * 10 + text.charCodeAt(this.#at) - 48;
-    }
-    this.#at += 2;
+    for (let at = start; at < end; at++) length = length * 10 + text.charCodeAt(at) - 48;
     return length;
   }
 
   #bulk(): string | undefined {
     const length = this.#length();
-    if (length < 0) return undefined;
-    this.#at += length + 2;
-    return this.#text.slice(this.#at - length - 2, this.#at - 2);
+    return length < 0 ? undefined : this.#take(length);
   }
 
   #list(): LuaTable | undefined {
