@@ -60,6 +60,28 @@ describe('the budget', () => {
   });
 });
 
+describe('the limit of memory', { tags: 'long' }, () => {
+  const lua = new Lua();
+  const within = (source: string) =>
+    lua.run({ spend() {}, maxBytes: 64e6 }, () => call(lua.compile(source, '@test'), []));
+
+  test.each([
+    'local t = {} for i = 1, 3e6 do t[i] = {} end',
+    'local s, t = ("a"):rep(1e5), {} for i = 1, 3e3 do t[i] = s .. i end for i = 1, #t do t[i]:byte() end',
+    'local t = {} for i = 1, 300 do t[i] = (("a"):rep(1e6) .. i):sub(1, 20) end',
+  ])('counts what is kept: %s', (source) => {
+    expect(() => within(source)).toThrow(expect.objectContaining({ code: 'DLE_LIMIT' }));
+  });
+
+  test.each([
+    'local s = ("a"):rep(5e6) for i = 1, 60 do local _ = s .. i end',
+    'for i = 1, 3e6 do local _ = {i} end',
+    'local s, t = ("a"):rep(1e6), {} for i = 1, 1e5 do t[i] = s end',
+  ])('does not count garbage, or one string twice: %s', (source) => {
+    expect(within(`${source} return 1`)).toBe(1);
+  });
+});
+
 describe('deep nesting is an error of Lua', () => {
   const recursions = [
     'local function f() return 1 + f() end f()',

@@ -74,6 +74,10 @@ export interface Keyspace {
   database?: number;
   /** Deletes the keys of all databases. Default: `clear`. @throws DleError */
   clearAll?(): void;
+  /** Whether the caller may use a key, or all keys if there is none. Default: true. */
+  allows?(access: 'read' | 'write', key: Uint8Array | undefined): boolean;
+  /** Writes what a script says to the log of the server. */
+  log?(level: 'debug' | 'info' | 'warn', text: string): void;
   /** Returns a number from 0 to below 1. */
   random?(): number;
   /** Returns the source of a script. `sha`: its SHA-1 in lower-case hexadecimal digits. */

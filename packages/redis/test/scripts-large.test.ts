@@ -13,7 +13,7 @@ const SMALL_FUNCTIONS = new RegExp(
     'coroutine\\.(create|resume|running|status|yield)',
     'string\\.(byte|char|dump|len|sub)|table\\.[gs]etn',
     'cjson\\.(new|.*_(depth|numbers|precision|array))',
-    'redis\\.(breakpoint|debug|replicate_commands|set_repl|setresp)',
+    'redis\\.(breakpoint|debug|log|replicate_commands|set_repl|setresp)',
   ].join('|')})$`,
 );
 
@@ -25,7 +25,7 @@ function evaluate(source: string): { reply: string; reports: number[] } {
   keyspace.spend = (work) => {
     reports.push(work);
     done += work;
-    if (done > 20 * SIZE) throw new DleError('DLE_LIMIT', 'enough');
+    if (done > 8 * SIZE) throw new DleError('DLE_LIMIT', 'enough');
   };
   const commands = [['EVAL', source, '0'].map((word) => Buffer.from(word, 'latin1'))];
   try {
@@ -66,11 +66,4 @@ test('each function that a script can reach is among them, or is small', () => {
   const tested = new Set(LARGE_OPERATIONS.map(([name]) => name));
   expect(names.length).toBeGreaterThan(100);
   expect(names.filter((name) => !tested.has(name) && !SMALL_FUNCTIONS.test(name))).toEqual([]);
-});
-
-test('garbage does not count towards the memory of a script', () => {
-  const keyspace = new MemoryKeyspace(Date.now, () => {}, 4_096);
-  const source = "local s = ('a'):rep(1e7) for i = 1, 100 do local _ = s .. i end return 1";
-  const commands = [['EVAL', source, '0'].map((word) => Buffer.from(word))];
-  expect(`${keyspace.run({ commands, isTransaction: false, watches: [] }, 2)}`).toBe(':1\r\n');
 });

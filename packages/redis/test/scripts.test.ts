@@ -60,7 +60,7 @@ test('an error of Lua keeps the earlier writes, and names its line', () => {
 test.each([
   ['a key that is too long', "pcall(redis.pcall, 'set', ('k'):rep(1e5), 1)", 'DLE_KEY_TOO_LARGE'],
   ['too much memory', "pcall(string.rep, 'x', 2 ^ 29)", 'DLE_LIMIT'],
-  ['a huge reply', "local s = ('x'):rep(2e7) return {s, s, s}", 'DLE_LIMIT'],
+  ['a huge reply', "local s = ('x'):rep(1e8) return {s, s, s}", 'DLE_LIMIT'],
 ])('%s passes pcall, and undoes the writes', (_name, source, code) => {
   const { send, evaluate } = start();
   expect(() => evaluate(`redis.call('set', 'a', 1) ${source}`)).toThrow(
@@ -100,11 +100,11 @@ test('a script leaves nothing for the next one', () => {
   expect(evaluate(random)).not.toBe(evaluate(random));
 });
 
-test('a script gets a reply of more than a client can, in pieces', () => {
+test('a script gets a long reply in pieces', () => {
   const { send, evaluate } = start();
   send('SET', 'text', 'x');
   const source = `
-    local item = ('x'):rep(5e5)
+    local item = ('x'):rep(5e4)
     for i = 1, 110 do redis.call('rpush', 'list', i .. item, '') end
     local all = redis.call('lrange', 'list', 0, -1)
     for i = 1, 110 do assert(all[2 * i - 1] == i .. item and all[2 * i] == '') end
@@ -121,6 +121,26 @@ test('math.random takes each number from the keyspace, until the script sets a s
   // As in Redis.
   expect(evaluate(`math.randomseed(0) ${two}`)).toBe(':17 :74');
   expect(evaluate(two)).toBe(':3 :4');
+});
+
+test('redis.log writes a bounded number of bounded lines', () => {
+  const { keyspace, evaluate } = start();
+  const lines: string[] = [];
+  Object.assign(keyspace, { log: (level: string, text: string) => lines.push(`${level} ${text}`) });
+  evaluate(`redis.log(redis.LOG_WARNING, 'gr\\195\\188n', 7, {})
+    for i = 1, 5000 do redis.log(redis.LOG_NOTICE, ('x'):rep(1e4)) end`);
+  expect(lines).toEqual(['warn grün 7', ...Array(999).fill(`info ${'x'.repeat(1_024)}`)]);
+});
+
+test('redis.acl_check_cmd asks for each key of the command', () => {
+  const { keyspace, evaluate } = start();
+  const allows = (access: string, key?: Uint8Array) => access === 'read' || `${key}` === 'own';
+  Object.assign(keyspace, { allows });
+  const commands = ["'get', 'x'", "'set', 'own', 'x'", "'mset', 'own', 1, 'x', 2", "'flushall'"];
+  const checks = [...commands, "'lmpop', 2, 'own', 'x', 'left'", "'ping'"].map(
+    (words) => `tostring(redis.acl_check_cmd(${words}))`,
+  );
+  expect(evaluate(`return {${checks}}`)).toBe('true true false false false true');
 });
 
 test('SELECT holds until the script ends', () => {

@@ -1,4 +1,4 @@
-import { type Clock, DleError, EMPTY_BYTES, type Random } from '@dle/common';
+import { type Clock, DleError, EMPTY_BYTES, type Logger, type Random } from '@dle/common';
 import { sleep } from '@dle/common/internal';
 import { type Answer, type Control, DeferredAnswer, type FairTurns, type Rpc } from '@dle/net';
 import {
@@ -65,6 +65,8 @@ export interface ClientApiComponents {
   readonly errorMapper: Pick<ErrorMapper, 'toClientError'>;
   readonly access: Access;
   readonly random: Random;
+  /** For `redis.log`. */
+  readonly logger?: Logger | undefined;
   readonly turns: FairTurns;
   readonly busy: Busy;
   /** See `PatientClock`. */

@@ -161,6 +161,7 @@ export class RaftRunner {
         waits: this.#components.waits,
         mirror: transport.beats,
         random,
+        logger,
         raft,
         counts,
         electionTimeoutMs,

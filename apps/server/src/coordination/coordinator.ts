@@ -1,4 +1,4 @@
-import { type Clock, DleError, type Random } from '@dle/common';
+import { type Clock, DleError, type Logger, type Random } from '@dle/common';
 import {
   type DelRequest,
   type EventFlagsRequest,
@@ -68,6 +68,9 @@ const REVIEW_MS = 500;
 
 export interface CoordinatorComponents extends WorkComponents {
   readonly random: Random;
+  /** For `redis.log`. */
+  readonly logger?: Logger | undefined;
+  readonly logger?: Logger;
   readonly counts: KeyCounts;
   /** See `PatientClock`. */
   readonly patientClock: Clock;
@@ -88,6 +91,8 @@ export interface CoordinatorComponents extends WorkComponents {
 export interface WriteParts {
   readonly sessions: Sessions;
   readonly random: Random;
+  /** For `redis.log`. */
+  readonly logger?: Logger | undefined;
   readonly keyspaceOf: KeyspaceOf;
   readonly dayClock: DayClock;
   /** Evaluates the write, after those that wait already. */
@@ -144,7 +149,7 @@ export class Coordinator {
     const time = (): KnownTime => this.#timeNow(false);
     const keyspaceOf: KeyspaceOf = (state) => new Keyspace(this.#keyspaceParts, state, time);
     const parts = { clock, sessions, lifetimes, keyspaceOf, push, failed };
-    this.writeParts = { ...parts, random, dayClock: this.clock.day };
+    this.writeParts = { ...parts, random, logger: components.logger, dayClock: this.clock.day };
     this.#sweeper = new PageSweeper({ store, counts, push });
     this.#locks = new Locks({ ...parts, polls });
     const appliedKeys = (): Keyspace => this.appliedKeys(this.#timeNow(true));

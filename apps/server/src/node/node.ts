@@ -154,6 +154,7 @@ export class DleNode {
       status: () => ({ ...this.status() }),
       usage: () => ({ ...usage.report() }),
       random: components.random,
+      logger: components.logger,
       access,
       turns,
       busy: services.busy,

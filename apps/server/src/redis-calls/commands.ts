@@ -244,7 +244,7 @@ export class Commands implements MemberCommands {
       try {
         // Steps that only read change nothing, so the same keyspace serves a second beginning.
         result = this.#readKeys(consensus, call.caller, (keys, permissions) => {
-          const begin = () => new RedisKeyspace(keys, permissions, this.#components.random);
+          const begin = () => new RedisKeyspace(keys, permissions, this.#components);
           return this.#whileBusy(() => runSteps(call, begin));
         });
       } catch (thrown) {
@@ -276,7 +276,7 @@ export class Commands implements MemberCommands {
         return state;
       };
       const open = (keys: Keyspace, permissions: Permissions | undefined): SlicedRead => {
-        const keyspace = new RedisKeyspace(keys, permissions, this.#components.random);
+        const keyspace = new RedisKeyspace(keys, permissions, this.#components);
         return new SlicedRead(this.#components, state!, keyspace, { step: steps[0]!, protocol });
       };
       return (await this.#readKeys(consensus, caller, open, pin)).begin();

@@ -1,4 +1,11 @@
-import { compareBytes, DleError, EMPTY_BYTES, prefixEnd, type Random } from '@dle/common';
+import {
+  compareBytes,
+  DleError,
+  EMPTY_BYTES,
+  type Logger,
+  prefixEnd,
+  type Random,
+} from '@dle/common';
 import { type KeyBounds, MAX_CALL_BYTES, MAX_CALL_KEYS } from '@dle/protocol';
 import {
   type Collection,
@@ -53,6 +60,12 @@ export interface LeaderParts {
   ) => number;
 }
 
+export interface RedisKeyspaceComponents {
+  readonly random: Random;
+  /** For `redis.log`. */
+  readonly logger?: Logger | undefined;
+}
+
 interface LivingString extends StoredString {
   readonly lifetime: StoredLifetime | undefined;
 }
@@ -69,7 +82,7 @@ export class RedisKeyspace implements CommandKeyspace, CollectionStore {
   clearsLittle = false;
   hasCleared = false;
   readonly #permissions: Permissions | undefined;
-  readonly #random: Random;
+  readonly #components: RedisKeyspaceComponents;
   readonly #leader: LeaderParts | undefined;
   #now: number | undefined;
   #wantsEvents: boolean | undefined;
@@ -79,13 +92,13 @@ export class RedisKeyspace implements CommandKeyspace, CollectionStore {
   constructor(
     keys: Keyspace,
     permissions: Permissions | undefined,
-    random: Random,
+    components: RedisKeyspaceComponents,
     leader?: LeaderParts,
   ) {
     this.keys = keys;
     this.#leader = leader;
     this.#permissions = permissions;
-    this.#random = random;
+    this.#components = components;
     keys.hasDatabases = true;
   }
 
@@ -184,8 +197,17 @@ export class RedisKeyspace implements CommandKeyspace, CollectionStore {
     this.keys.work.spend(work);
   }
 
+  allows(access: 'read' | 'write', key: Uint8Array = EMPTY_BYTES): boolean {
+    // Only a grant for all keys covers the empty one.
+    return this.#permissions?.allowsKey(access, key, 0, key.length) ?? true;
+  }
+
+  log(level: 'debug' | 'info' | 'warn', text: string): void {
+    this.#components.logger?.[level]({ text }, 'a script has called redis.log');
+  }
+
   random(): number {
-    return this.#random.nextUint32() / 2 ** 32;
+    return this.#components.random.nextUint32() / 2 ** 32;
   }
 
   script(sha: string): Uint8Array | undefined {

@@ -208,14 +208,14 @@ class StepsWrite implements Write {
   }
 
   #run(batch: Batch, slot: Slot | undefined, permissions: Permissions | undefined): void {
-    const { keyspaceOf, sessions, random } = this.#components;
+    const { keyspaceOf, sessions } = this.#components;
     const { state } = batch;
     const { dayClock } = this.#components;
     const leader = { dayClock, countSubscribers: this.#call.countSubscribers };
     const begin = (): RedisKeyspace => {
       const keys = keyspaceOf(state);
       if (batch.isDiskFull) keys.scripts.isDiskFull = true;
-      const keyspace = new RedisKeyspace(keys, permissions, random, leader);
+      const keyspace = new RedisKeyspace(keys, permissions, this.#components, leader);
       keyspace.clearsLittle = this.#clearsLittle || batch.isDiskFull;
       return keyspace;
     };

@@ -62,7 +62,7 @@ export class Emitter {
   protected withName(instruction: Instruction, name: string): Instruction {
     instruction.name = name;
     instruction.hash = hashOfString(name);
-    if (name.length >= LONG_STRING) this.cost += name.length;
+    if (name.length >= LONG_STRING) this.cost += name.length >> 2;
     return instruction;
   }
 

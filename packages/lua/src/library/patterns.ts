@@ -121,11 +121,13 @@ function replacerOf(args: Values, text: string): Replace {
   };
 }
 
+const GMATCH = new LuaFunction(gmatch);
+
 /** The functions of `string` that take patterns. */
-export const PATTERN_FUNCTIONS: Record<string, Native> = {
+export const PATTERN_FUNCTIONS: Record<string, Native | LuaFunction> = {
   find: (args) => search(args, true),
   match: (args) => search(args, false),
-  gmatch,
-  gfind: gmatch,
+  gmatch: GMATCH,
+  gfind: GMATCH,
   gsub,
 };

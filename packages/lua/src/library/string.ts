@@ -78,7 +78,7 @@ function switchCase(a: number): Native {
   });
 }
 
-export const STRING_LIBRARY: Record<string, Native> = {
+export const STRING_LIBRARY: Record<string, Native | Value> = {
   ...PATTERN_FUNCTIONS,
   byte,
   char,

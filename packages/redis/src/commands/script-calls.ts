@@ -19,6 +19,7 @@ import type { ScriptHost } from '../scripts/redis-library.js';
 import { sha1 } from '../scripts/sha1.js';
 import { Refusal, unsupported } from './access.js';
 import { hasArity, type KeyCommand, NO_KEYS, read, write } from './command.js';
+import { keysOf } from './command-keys.js';
 import { SCAN_START } from './scan.js';
 import type { Slices } from './slices.js';
 import { CommandTable } from './table.js';
@@ -50,6 +51,11 @@ const PORT_COMMANDS = new CommandTable<KeyCommand>([
   ...CONNECTION_COMMANDS.split(' ').map((name) => read(name, -1, NO_KEYS, () => NOT_ALLOWED)),
 ]);
 
+const ON_ALL_KEYS = new Set(['dbsize', 'flushall', 'flushdb', 'randomkey']);
+const LOG_LEVELS = ['debug', 'debug', 'info', 'warn'] as const;
+/** The lines that one run may add to the log of the node. */
+const MAX_LOGGED = 1_000;
+
 /** The positions behind the cursors that scripts have got at this node. */
 const positions = new BoundedCache<Uint8Array>(4 * 1024 * 1024);
 /** So many hexadecimal digits make a number that Lua shows without an exponent. */
@@ -61,6 +67,7 @@ export class ScriptCalls implements ScriptHost {
   readonly #commands: CommandTable<KeyCommand>;
   readonly #keyspace: Keyspace;
   readonly #mayWrite: boolean;
+  #logged = 0;
   /** The time stands still: some scripts take the seconds and the microseconds from two calls. */
   #time: Uint8Array | undefined;
 
@@ -90,7 +97,15 @@ export class ScriptCalls implements ScriptHost {
   }
 
   allows(words: Command): boolean | undefined {
-    return this.#find(words) && true;
+    const command = this.#find(words);
+    if (command === undefined) return undefined;
+    const access = command.isWrite ? 'write' : 'read';
+    const keys = ON_ALL_KEYS.has(command.name) ? [undefined] : (keysOf(command, words) ?? []);
+    return keys.every((key) => this.#keyspace.allows?.(access, key) ?? true);
+  }
+
+  log(level: number, text: string): void {
+    if (++this.#logged <= MAX_LOGGED) this.#keyspace.log?.(LOG_LEVELS[level]!, text);
   }
 
   /** Such a reply is limited only by the memory of the script. */

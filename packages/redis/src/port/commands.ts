@@ -1,4 +1,5 @@
 import type { Command, Protocol } from '../backend.js';
+import { keysReply } from '../commands/command-keys.js';
 import { SELECT_COMMAND } from '../commands/databases.js';
 import { KEY_COMMANDS } from '../commands/run-step.js';
 import { CommandTable } from '../commands/table.js';
@@ -13,7 +14,6 @@ import {
   textReply,
 } from '../protocol/replies.js';
 import { CLIENT_COMMAND } from './client-commands.js';
-import { keysReply } from './command-keys.js';
 import { CONFIG_COMMAND } from './config.js';
 import { DATABASE_COMMANDS } from './database-commands.js';
 import { GREETING_COMMANDS } from './greeting.js';

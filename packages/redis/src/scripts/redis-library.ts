@@ -15,10 +15,14 @@ export interface ScriptHost {
   call(words: Command): Uint8Array | Iterable<string>;
   /** Whether the script may run the command. Undefined if there is no such command. */
   allows(words: Command): boolean | undefined;
+  /** `level` is from 0, for debugging, to 3, for a warning. */
+  log(level: number, text: string): void;
 }
 
 /** The work of a command, beside what it reports itself. */
 const CALL_WORK = 500;
+/** As in Redis, longer texts for the log are cut. */
+const MAX_LOG_TEXT = 1_024;
 const WRONG_ARGUMENTS = 'ERR wrong number or type of arguments';
 const NO_WORDS = 'ERR Please specify at least one argument for this redis lib call';
 const WRONG_WORDS = 'ERR Lua redis lib command arguments must be strings or integers';
@@ -64,6 +68,19 @@ function fromText(make: (text: string) => LuaTable): Native {
     args.length === 1 && typeof args[0] === 'string' ? make(args[0]) : errorTable(WRONG_ARGUMENTS);
 }
 
+function logText(args: Values): string {
+  const { toText, touch, work } = engine();
+  work(10_000);
+  let text = '';
+  for (let at = 0; at < args.length && text.length < MAX_LOG_TEXT; at++) {
+    const piece = toText(args[at]);
+    if (piece === undefined) continue;
+    touch(piece);
+    text += (at > 0 ? ' ' : '') + piece.slice(0, MAX_LOG_TEXT);
+  }
+  return Buffer.from(text.slice(0, MAX_LOG_TEXT), 'latin1').toString();
+}
+
 function sha1hex(text: string): string {
   const { SLICE, allocate, touch, work } = engine();
   allocate(256);
@@ -104,13 +121,14 @@ function functionsOf(host: () => ScriptHost): Record<string, Native> {
         args.length === 0 ? raise(NO_WORDS) : (wordsFromLua(args) ?? raise(WRONG_WORDS));
       return host().allows(words) ?? raise('ERR Invalid command passed to redis.acl_check_cmd()');
     },
-    // The log of a node is for its operator: the text is dropped.
     log: (args) => {
       if (args.length < 2) raise('ERR redis.log() requires two arguments or more.');
       if (toNumber(args[0]) === undefined)
         raise('ERR First argument must be a number (log level).');
       const level = integerOf(args[0]);
-      return level >= 0 && level <= 3 ? NO_VALUES : raise('ERR Invalid debug level.');
+      if (!(level >= 0 && level <= 3)) raise('ERR Invalid debug level.');
+      host().log(level, logText(args.slice(1)));
+      return NO_VALUES;
     },
     // All effects of a script are replicated, whatever it asks for.
     replicate_commands: () => true,

@@ -1,5 +1,6 @@
 export { compareServers, type Difference } from './comparison.js';
 export { collectEvents, converse, DIALOGUES } from './dialogues.js';
+export { GREEDY_SCRIPTS } from './large-scripts.js';
 export { MemoryBackend, type MemoryBackendOptions } from './memory-backend.js';
 export {
   type MemoryServer,

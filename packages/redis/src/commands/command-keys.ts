@@ -1,8 +1,8 @@
 import type { Command } from '../backend.js';
-import { type CommandFacts, hasArity, NO_KEYS } from '../commands/command.js';
 import { parseInteger } from '../protocol/integers.js';
 import { arrayReply, bulkReply, errorMessage } from '../protocol/replies.js';
 import { isWord } from '../protocol/words.js';
+import { type CommandFacts, hasArity, NO_KEYS } from './command.js';
 
 const NO_COMMAND = errorMessage('ERR Invalid command specified');
 const NONE = errorMessage('ERR The command has no key arguments');
@@ -28,15 +28,20 @@ const FINDERS = new Map<string, Finder>(
 /** Answers `COMMAND GETKEYS`. */
 export function keysReply(command: CommandFacts | undefined, words: Command): Uint8Array {
   if (command === undefined) return NO_COMMAND;
-  const find = FINDERS.get(command.name);
-  if (find === undefined && command.keys === NO_KEYS) return NONE;
+  if (!FINDERS.has(command.name) && command.keys === NO_KEYS) return NONE;
   if (!hasArity(command, words)) return WRONG_COUNT;
+  const keys = keysOf(command, words);
+  return keys === undefined ? WRONG_ARGUMENTS : arrayReply(keys.map(bulkReply));
+}
+
+/** Returns the keys that a command names, or undefined if its words are wrong. */
+export function keysOf(command: CommandFacts, words: Command): Command | undefined {
+  const find = FINDERS.get(command.name);
+  if (find !== undefined) return hasArity(command, words) ? find(words) : undefined;
+  if (command.keys === NO_KEYS) return [];
   const [first, last, step] = command.keys;
   const end = last < 0 ? words.length + last : last;
-  const isKey = (_: unknown, at: number): boolean =>
-    at >= first && at <= end && (at - first) % step === 0;
-  const keys = find === undefined ? words.filter(isKey) : find(words);
-  return keys === undefined ? WRONG_ARGUMENTS : arrayReply(keys.map(bulkReply));
+  return words.filter((_, at) => at >= first && at <= end && (at - first) % step === 0);
 }
 
 /** The word at `at` is the number of keys that follow it. */
