@@ -70,7 +70,6 @@ export interface CoordinatorComponents extends WorkComponents {
   readonly random: Random;
   /** For `redis.log`. */
   readonly logger?: Logger | undefined;
-  readonly logger?: Logger;
   readonly counts: KeyCounts;
   /** See `PatientClock`. */
   readonly patientClock: Clock;
