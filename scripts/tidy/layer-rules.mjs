@@ -74,7 +74,7 @@ const ROWS = {
     ['cli'],
   ],
   'packages/lua': [['runtime'], ['syntax', 'library'], ['compiler']],
-  'packages/redis': [['protocol', 'collections'], ['scripts'], ['commands'], ['port']],
+  'packages/redis': [['protocol', 'collections', 'strings'], ['scripts'], ['commands'], ['port']],
   'apps/server': [
     ['shared', 'metrics', 'security'],
     ['membership', 'state'],

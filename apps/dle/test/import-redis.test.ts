@@ -200,11 +200,24 @@ describe.skipIf(!hasRedis())('dle import-redis (needs redis-server)', () => {
     await expectSame(source, target, ['LRANGE list 0 -1', 'TTL list']);
   });
 
+  test('copies a bitmap of more than 8 MiB, without its holes', async () => {
+    const [source, target] = [await startSource(), await startTarget()];
+    await source.send('SETBIT bits 5 1', 'SETBIT bits 30000000 1', 'SETBIT bits 100000000 0');
+    await copy(source.url, target.url);
+    await expectSame(source, target, [
+      'STRLEN bits',
+      'BITCOUNT bits',
+      'BITPOS bits 1 1',
+      'TTL bits',
+    ]);
+  });
+
   test('says what it could not take, copies the rest, and exits with 1', async () => {
     const [source, target] = [await startSource('--databases', '32'), await startTarget()];
     const tooLarge = 'x'.repeat(8 * 2 ** 20 + 1);
     await source.send(
-      ['MSET', 'fine', '1', 'k'.repeat(4_096), '1', 'k'.repeat(4_097), '1', BINARY, tooLarge],
+      ['MSET', 'fine', '1', 'k'.repeat(4_096), '1', 'k'.repeat(4_097), '1'],
+      ['SADD', BINARY, tooLarge],
       ['RPUSH', 'members', 'small', tooLarge],
       'PFADD visitors a',
       'GEOADD places 13 52 berlin',
@@ -216,7 +229,7 @@ describe.skipIf(!hasRedis())('dle import-redis (needs redis-server)', () => {
     expect(out).toMatch(/^4 keys copied\n1 key of HyperLogLog copied as strings/);
     expect(out).toMatch(/1 key NOT copied: dle has no database 20/);
     expect(out).toMatch(/1 key NOT copied: the key has more than 4096 bytes\n {2}"k{100}…" in/);
-    expect(out).toContain('2 keys NOT copied: a value or member has more than 8 MiB');
+    expect(out).toContain('2 keys NOT copied: a member has more than 8 MiB');
     expect(out).toContain('  "\\x00\\xff\\x0d\\x0a \\xc3" in database 0');
     expect(out).toContain('that dle does not have: GEOADD, PFADD');
     expect(await target.send('DBSIZE')).toEqual([':4\r\n']);

@@ -1,4 +1,5 @@
 import type { Collection, CollectionType } from './collections/collection.js';
+import type { PagedString } from './strings/paged-string.js';
 
 /** The value of a key. */
 export interface StoredString {
@@ -9,6 +10,18 @@ export interface StoredString {
   readonly ttlMs?: number | undefined;
   /** Set if the key is a collection. `value` is then its label. */
   readonly collection?: Collection | undefined;
+  /** Set if the key is a string with pages. `value` then means nothing. */
+  readonly paged?: PagedString | undefined;
+}
+
+/** The part of a keyspace that stores large strings in pages. It treats them as collections. */
+export interface StringStore {
+  /** A string up to this length is written whole for each change. */
+  readonly plainBytes: number;
+  /** Returns a string for `key` with `value`, its present one. Undefined if it can have no pages. */
+  create(key: Uint8Array, value: Uint8Array | undefined): PagedString | undefined;
+  /** Does the same as `Keyspace.set`, for a paged string. @throws DleError */
+  put(key: Uint8Array, string: PagedString, expiresAt?: number, like?: StoredString): void;
 }
 
 /**
@@ -68,6 +81,7 @@ export interface Keyspace {
    */
   spend?(work: number): void;
   readonly collections?: CollectionStore;
+  readonly strings?: StringStore;
   /** True while nodes of 0.2.0 may read the data or lead: nothing newer may be written. */
   readonly keepsOldFormats?: boolean;
   /** The database that all keys are in. `runStep` sets it. Undefined if there is only one. */

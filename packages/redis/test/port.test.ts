@@ -207,9 +207,9 @@ test('the longest value is stored and returned', async () => {
   expect(found!.subarray(10, -2).equals(value)).toBe(true);
 });
 
-test('a value that is too long is refused, and the connection goes on', async () => {
+test('a member that is too long is refused, and the connection goes on', async () => {
   const client = await open(await start());
-  const long = [Buffer.from('SET'), Buffer.from('a'), Buffer.alloc(9 * 1024 * 1024)];
+  const long = [...words('RPUSH a'), Buffer.alloc(9 * 1024 * 1024)];
   const replies = await client.send([long, words('GET a')]);
   expect(replies.map(String)).toEqual([
     '-ERR string exceeds maximum allowed size (proto-max-bulk-len)\r\n',

@@ -13,12 +13,14 @@ const store = new Store()
   .fill('RPUSH list', SIZE, (at) => [name(at % 7)])
   .fill('ZADD zset', SIZE, (at) => [`${at / 4}`, name(at)]);
 store.run(Array.from({ length: 3_000 }, (_, at) => `XADD stream * f ${name(at)}`).join('|'));
+store.run('SETBIT bits 3 1|SETBIT bits 4000000 1');
 
 const LINES = `HGETALL hash,HKEYS hash,HVALS hash,SMEMBERS set,SUNION set even none,SINTER set even,
   SDIFF set even,SDIFF set set,LRANGE list 1 -2,LPOS list ${name(3)} COUNT 0,LPOS list none,
   ZRANGE zset 0 -1 WITHSCORES,ZREVRANGEBYSCORE zset +inf (7 LIMIT 5 9000,ZRANGEBYLEX zset - +,
   XRANGE stream - +,XREVRANGE stream + - COUNT 2000,XREAD STREAMS stream none stream 0 0 1000-9,
-  HGETALL none,HGETALL set,LRANGE list a b,XREAD STREAMS stream >`.split(/,\s*/);
+  HGETALL none,HGETALL set,LRANGE list a b,XREAD STREAMS stream >,GET bits,GET none,
+  GET set,GETRANGE bits 5 -7,GETRANGE bits 9 1,BITCOUNT bits,BITPOS bits 1 9`.split(/,\s*/);
 
 test.each(LINES)('the slices of %s are small, and are its reply', (line) => {
   for (const protocol of [2, 3] as const) {
@@ -48,6 +50,9 @@ test('a reply in slices has no limit', () => {
   expect(bytes).toBeGreaterThan(MAX_REPLY_BYTES);
 });
 
-test.each(['GET a', 'HGETALL', 'LPOP list 9', 'HGETALL hash|HKEYS hash'])('%s has none', (line) => {
-  expect(readInSlices(stepOf(line), store.keyspace, 2)).toBeUndefined();
-});
+test.each(['STRLEN a', 'HGETALL', 'LPOP list 9', 'HGETALL hash|HKEYS hash'])(
+  '%s has none',
+  (line) => {
+    expect(readInSlices(stepOf(line), store.keyspace, 2)).toBeUndefined();
+  },
+);

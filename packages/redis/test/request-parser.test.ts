@@ -81,7 +81,7 @@ test('damaged commands in pieces give the same commands and the same error', () 
 test('a command that is too large is dropped, and the next one is found', () => {
   const parser = new RequestParser();
   parser.isTrusted = true;
-  const large = encode([Buffer.from('SET'), Buffer.from('k'), Buffer.alloc(9 * 1024 * 1024)]);
+  const large = encode([Buffer.from('RPUSH'), Buffer.from('k'), Buffer.alloc(9 * 1024 * 1024)]);
   for (let at = 0; at < large.length; at += 65_536) {
     expect(parser.next()).toBeUndefined();
     parser.push(large.subarray(at, at + 65_536));

@@ -1,6 +1,6 @@
 import { MAX_VALUE_BYTES } from '@dle/common';
 import type { Connection, Words } from './connection.js';
-import { accepted, Refused, type Reply, TOO_LARGE } from './replies.js';
+import { accepted, Refused, type Reply } from './replies.js';
 import type { Report } from './report.js';
 import { readStream } from './source-stream.js';
 import { PART_BYTES, partsOf, type Take, type Write } from './writes.js';
@@ -116,13 +116,15 @@ export class Source {
     return typed.flatMap(({ key, type }) => {
       const length = sizes[next++] as number | Refused;
       const usage = type === STRING ? length : sizes[next++];
-      if (length instanceof Refused || (type === STRING && length > MAX_VALUE_BYTES)) {
-        this.#report.add(key, length instanceof Refused ? length : TOO_LARGE);
+      if (length instanceof Refused) {
+        this.#report.add(key, length);
         return [];
       }
       const bytes = typeof usage === 'number' ? usage : length * ASSUMED_BYTES;
       const fits = type !== STREAM && length <= WHOLE_MEMBERS && bytes <= PART_BYTES;
-      return [{ key, type, length, bytes, isSmall: type === STRING || fits }];
+      return [
+        { key, type, length, bytes, isSmall: type === STRING ? length <= MAX_VALUE_BYTES : fits },
+      ];
     });
   }
 
@@ -159,9 +161,19 @@ export class Source {
     return deadlineOf(accepted(ttlMs));
   }
 
+  /** Parts that have only zeros are left out, except the last one, which sets the length. */
+  async #readLongString(key: string, length: number, take: Take): Promise<void> {
+    for (let start = 0; start < length; start += PART_BYTES) {
+      const end = start + PART_BYTES;
+      const part = await this.#server.call<string>(['GETRANGE', key, `${start}`, `${end - 1}`]);
+      if (end >= length || /[^\0]/.test(part)) await take([['SETRANGE', `${start}`, part]]);
+    }
+  }
+
   async #readParts({ key, type, length, bytes }: Found, take: Take): Promise<void> {
     const server = this.#server;
     const count = Math.min(PAGE, Math.ceil((PART_BYTES * length) / bytes) || PAGE);
+    if (type === STRING) return await this.#readLongString(key, length, take);
     if (type === STREAM) return await readStream(server, key, count, take);
     if (type.scan === undefined) {
       for (let first = 0; ; first += count) {

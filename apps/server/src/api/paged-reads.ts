@@ -45,12 +45,15 @@ export class PagedReads {
     return pageAnswer(request, await this.open(request, rpc, caller), this.#otherKeys);
   }
 
-  /** Returns the first page. The range ends soon after `rpc` has closed. */
+  /**
+   * Returns the first page. The range ends soon after `rpc` has closed. With a Redis `database`,
+   * only the keys are right: paged strings lack their values and revisions.
+   */
   async open(
     request: RangeRequest,
     rpc: Holder,
     caller: Caller,
-    database: number = 0,
+    database?: number,
   ): Promise<UndoablePage> {
     const { level } = request;
     const { leaderTime } = this.#components;
@@ -137,6 +140,9 @@ export class PagedReads {
     const range = pagedRangeOf(request, levelOf(configuration?.configuration));
     const omitsCollections =
       request.op === 'dump' && range.hasSystemKeys && counts.mayHaveLifetimes;
-    return ranges.first({ ...range, ...query, omitsCollections, authorize }, request.maxBytes, rpc);
+    const hasPagedStrings =
+      query.database === undefined && range.hasSystemKeys && counts.mayHavePagedStrings;
+    const all = { ...range, ...query, omitsCollections, hasPagedStrings, authorize };
+    return ranges.first(all, request.maxBytes, rpc);
   }
 }

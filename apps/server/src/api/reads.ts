@@ -29,6 +29,7 @@ import { isNodeFailure } from '../repair/error-mapper.js';
 import type { Replica } from '../replica/replica.js';
 import { unavailable } from '../shared/errors.js';
 import { COORDINATION_LEVEL } from '../shared/level.js';
+import { mayHavePages, pagedValueOf } from '../state/string-records.js';
 import { isSystemKey, lifetimeKey, NOOP_KEY } from '../state/system-keys.js';
 import { MAX_POLLS } from '../waiting/long-polls.js';
 import type { SettlePoll } from '../watches/poll.js';
@@ -102,7 +103,7 @@ export class Reads {
         ? coordinator.appliedKeys(coordinator.ownTime())
         : undefined;
       const isHidden = isReserved(request.key, consensus) || keys?.isExpired(request.key);
-      return getResult({ value: isHidden ? undefined : store.getSync(request.key) });
+      return getResult({ value: isHidden ? undefined : valueOfKey(store, request.key) });
     }
     // A leader of the first release does not know `read` requests. It can still confirm a read
     // index, so this node reads the keys itself.
@@ -285,7 +286,7 @@ function readAnswer(
   const isHidden = (key: Uint8Array): boolean => isReserved(key, () => consensus);
   if (request.op === 'get') {
     const isAbsent = isHidden(request.key) || keys?.isExpired(request.key);
-    return getResult({ value: isAbsent ? undefined : store.getSync(request.key) });
+    return getResult({ value: isAbsent ? undefined : valueOfKey(store, request.key) });
   }
   const entries: FoundEntry[] = [];
   let bytes = 0;
@@ -300,6 +301,11 @@ function readAnswer(
   return readResult({ index, entries });
 }
 
+function valueOfKey(store: LogStore, key: Uint8Array): Uint8Array | undefined {
+  const value = store.getSync(key);
+  return (value && mayHavePages(value) && pagedValueOf(store, key)?.value) || value;
+}
+
 /** Reads keys with their lifetimes in one call of the store. */
 function entriesOf(
   store: LogStore,
@@ -307,11 +313,11 @@ function entriesOf(
   asked: readonly Uint8Array[],
 ): FoundEntry[] {
   if (keys === undefined) {
-    return store
-      .getManyEntries(asked)
-      .map((found) =>
-        found ? { value: found.value, revision: found.index, ttlMs: undefined } : ABSENT,
-      );
+    return store.getManyEntries(asked).map((plain, at) => {
+      if (plain === undefined) return ABSENT;
+      const found = (mayHavePages(plain.value) && pagedValueOf(store, asked[at]!)) || plain;
+      return { value: found.value, revision: found.index, ttlMs: undefined };
+    });
   }
   const lifetimeKeys = asked.map((key) =>
     key.length > MAX_OWNED_KEY_BYTES ? NOOP_KEY : lifetimeKey(key),

@@ -149,7 +149,7 @@ export class Coordinator {
     const keyspaceOf: KeyspaceOf = (state) => new Keyspace(this.#keyspaceParts, state, time);
     const parts = { clock, sessions, lifetimes, keyspaceOf, push, failed };
     this.writeParts = { ...parts, random, logger: components.logger, dayClock: this.clock.day };
-    this.#sweeper = new PageSweeper({ store, counts, push });
+    this.#sweeper = new PageSweeper({ clock, raft: components.raft, store, counts, push });
     this.#locks = new Locks({ ...parts, polls });
     const appliedKeys = (): Keyspace => this.appliedKeys(this.#timeNow(true));
     this.#scheduler = new JobScheduler({ clock, store, counts, keyspaceOf, appliedKeys, push });
@@ -420,7 +420,7 @@ export class Coordinator {
       return;
     }
     const draft = new EntryDraft(false);
-    endSession({ sessions: this.#sessions, locks: this.#locks }, batch.state, draft, id);
+    endSession({ sessions: this.#sessions, locks: this.#locks }, batch, draft, id);
     batch.add(draft);
   }
 

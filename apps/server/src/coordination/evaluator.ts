@@ -250,7 +250,7 @@ export class Evaluator {
         return this.#openSession(operation.ttlMs, operation.random, evaluation);
       case 'closeSession':
         if (call === undefined) throw sessionEnded();
-        endSession(this.#components, batch.state, draft, call.session);
+        endSession(this.#components, batch, draft, call.session);
         return undefined;
       case 'release':
         if (call === undefined) throw sessionEnded();
@@ -319,12 +319,13 @@ export class Evaluator {
     const first = firstKeyIn(batch.state, keys, { gte: from, lt: prefixEnd(from) });
     if (first === undefined) return undefined;
     const entry = this.#get(first, evaluation);
-    const { collection } = keys.stored(first)!;
+    const { collection, paged } = keys.stored(first)!;
     const key = Buffer.concat([to, first.subarray(from.length)]);
     refuseRepeat(keys, first);
     keys.deleteListed(first);
     refuseRepeat(keys, key);
-    if (collection === undefined) keys.put(key, entry.value!);
+    if (paged !== undefined) keys.putString(key, paged);
+    else if (collection === undefined) keys.put(key, entry.value!);
     else keys.putCollection(key, collection);
     return { ...entry, key };
   }

@@ -7,8 +7,10 @@ import {
   type KeyBounds,
   MAX_CALL_BYTES,
   MAX_CALL_KEYS,
+  MAX_OWNED_KEY_BYTES,
 } from '@dle/protocol';
 import type { Collection, CollectionType } from '@dle/redis';
+import type { PagedString } from '@dle/redis/internal';
 import type { StoredValue } from '@dle/storage';
 import { unavailable } from '../shared/errors.js';
 import { LARGE_STEPS_LEVEL } from '../shared/level.js';
@@ -18,11 +20,13 @@ import { type Batch, EntryDraft, tooManyChanges } from '../state/batch.js';
 import { addEvents, type KeyEvent, wantsEvents } from '../state/key-events.js';
 import { LargeDraft } from '../state/large-draft.js';
 import { isWithin, type LatestState, successor } from '../state/latest-state.js';
+import { keyIndexOf, STRING_LABEL, stringIn } from '../state/string-records.js';
 import {
   collectionIn,
   databaseOf,
   decodeLifetime,
   isDue,
+  isStringRecord,
   isSystemKey,
   type Moment,
   refuseSystemKey,
@@ -30,10 +34,11 @@ import {
   type StoredLifetime,
 } from '../state/system-keys.js';
 import { Changes, type Packing } from './changes.js';
-import { Collections, dropPages } from './collections.js';
+import { Collections, type CollectionsHost, dropPages } from './collections.js';
 import { checkOwnedKey, type Lifetimes, lifetimeOf, lifetimeRecord } from './lifetimes.js';
 import type { PlainChange } from './packed-changes.js';
 import { StoredScripts } from './stored-scripts.js';
+import { endString, PagedEntry, Strings } from './strings.js';
 
 /** Maximum number of expired keys that one entry deletes. Millions may expire in the same second. */
 export const MAX_EXPIRED_PER_ENTRY = 500;
@@ -75,6 +80,8 @@ export interface KeyEntry {
   readonly lifetime: StoredLifetime | undefined;
   /** Set if the key is a Redis collection. `value` is then its label. */
   readonly collection: Collection | undefined;
+  /** Set if the key is a string with pages. Reading `value` then assembles it. */
+  readonly paged?: PagedString | undefined;
 }
 
 interface Put extends KeyEntry {
@@ -93,8 +100,7 @@ const PACKING: Packing<Change> = {
   plainOf: (change) => {
     const { lifetime, collection, checksum } = change;
     const isPlain = (collection ?? checksum) === undefined && !(lifetime && 'session' in lifetime);
-    const isPaged = 'paged' in change && change.paged !== undefined;
-    return isPlain && !isPaged ? (change as PlainChange) : undefined;
+    return isPlain && change.paged === undefined ? (change as PlainChange) : undefined;
   },
   changeOf: ({ key, value, lifetime, isStored }) =>
     ({
@@ -103,6 +109,7 @@ const PACKING: Packing<Change> = {
       index: 0,
       lifetime,
       collection: undefined,
+      paged: undefined,
       checksum: undefined,
       isStored,
       record: undefined,
@@ -159,9 +166,10 @@ export class Keyspace {
   #large: Map<string, StoredValue> | undefined;
   /** Keys that were taken as expired, although the time is not settled. */
   #expired: Map<string, Uint8Array> | undefined;
-  /** The stored collections that the request has read, with their lifetime records. */
+  /** The stored collections and paged strings that it has read, with their lifetime records. */
   #opened: Map<string, KeyEntry & { readonly record: StoredValue }> | undefined;
   #collections: Collections | undefined;
+  #strings: Strings | undefined;
   #scripts: StoredScripts | undefined;
   #lastKey: Uint8Array | undefined;
   #lastText = '';
@@ -247,7 +255,7 @@ export class Keyspace {
     const record = this.#record(key);
     if (record !== undefined || this.#large !== undefined) return this.#stored(key, record);
     const value = this.#state.view(key);
-    this.work.spend(KEY_WORK + (value?.length ?? 0));
+    this.work.spendOnValue(value);
     if (value === undefined) return undefined;
     if (value.length > LARGE_BYTES) this.#large = new Map();
     return { value, index: 0, lifetime: undefined, collection: undefined };
@@ -374,6 +382,19 @@ export class Keyspace {
     this.#put(key, collection.label, lifetime, undefined, collection);
   }
 
+  /** Returns a string for `key` with `value`, its present one. Undefined if it can have no pages. */
+  createString(key: Uint8Array, value: Uint8Array): PagedString | undefined {
+    if (this.keepsOldFormats || key.length > MAX_OWNED_KEY_BYTES) return undefined;
+    const index = value.length === 0 || this.hasChanged(key) ? 0 : this.stored(key)!.index;
+    return this.#openStrings.create(key, value, index);
+  }
+
+  /** Does the same as `put`. A paged string can be under one key only. */
+  putString(key: Uint8Array, string: PagedString, lifetime?: StoredLifetime): void {
+    checkOwnedKey(key);
+    this.#put(key, STRING_LABEL, lifetime, undefined, undefined, string);
+  }
+
   /** Returns whether the key existed. @throws DleError `DLE_LIMIT` */
   delete(key: Uint8Array): boolean {
     // `get` would keep each collection open, and a million of them take much memory.
@@ -439,24 +460,35 @@ export class Keyspace {
     if (this.#changes === undefined) return;
     draft.maxKeys = this.#maxKeys;
     let replaced: StoredCollection[] | undefined;
+    let ended: [Uint8Array, StoredValue][] | undefined;
     const isLarge = this.bytes > MAX_CALL_BYTES && draft instanceof LargeDraft;
     // The draft encodes as it goes, and the memory must not hold everything twice.
     for (const change of isLarge ? this.#changes.drain() : this.#changes.values()) {
-      const { key, value, lifetime, checksum, isStored, collection } = change;
+      const { key, value, lifetime, checksum, isStored, collection, paged } = change;
       const record = change.record === null ? undefined : (change.record ?? this.#record(key));
       const before = record && collectionIn(record.value);
       const after = collection && this.#collections!.write(batch, draft, collection);
       const isSame = before !== undefined && after !== undefined && equalBytes(before.id, after.id);
-      if (isSame && !collection!.hasGrown) draft.putFreeing(key, value!);
+      const string = paged && this.#strings!.write(batch, draft, key, paged);
+      if (record && isStringRecord(record.value) && string?.baseIndex !== keyIndexOf(record)) {
+        ended ??= [];
+        ended.push([key, record]);
+      }
+      if (paged !== undefined) {
+        // `Strings` has written the key.
+      } else if (isSame && !collection!.hasGrown) draft.putFreeing(key, value!);
       else if (value !== undefined) draft.put(key, value, checksum);
       else if (isStored || batch.state.has(key)) draft.delete(key);
       // The request has put the key and deleted it again.
       else batch.state.noteDelete(key, batch.index);
-      if (record === undefined && lifetime === undefined && after === undefined) continue;
-      this.#lifetimes.replace(draft, key, record, lifetime, after);
+      if ((record ?? lifetime ?? after ?? string) === undefined) continue;
+      this.#lifetimes.replace(draft, key, record, lifetime, after, string);
       if (before === undefined || isSame) continue;
       replaced ??= [];
       replaced.push(before);
+    }
+    for (const [key, record] of ended ?? []) {
+      endString(batch, draft, key, record, this.#strings?.isWritten(stringIn(record.value)!));
     }
     for (const stored of replaced ?? []) {
       if (this.#collections?.isWritten(stored) !== true) dropPages(batch, draft, stored);
@@ -465,13 +497,22 @@ export class Keyspace {
   }
 
   get #openCollections(): Collections {
-    this.#collections ??= new Collections({
+    this.#collections ??= new Collections(this.#pagesHost);
+    return this.#collections;
+  }
+
+  get #openStrings(): Strings {
+    this.#strings ??= new Strings(this.#pagesHost);
+    return this.#strings;
+  }
+
+  get #pagesHost(): CollectionsHost {
+    return {
       view: (key) => this.#state.view(key),
       spend: (work) => this.work.spend(work),
       changing: (bytes) => this.noteChange(bytes),
       keepsOldFormats: this.keepsOldFormats,
-    });
-    return this.#collections;
+    };
   }
 
   #isHidden(key: Uint8Array): boolean {
@@ -489,6 +530,7 @@ export class Keyspace {
     lifetime: StoredLifetime | undefined,
     checksum: number | undefined,
     collection: Collection | undefined,
+    paged?: PagedString,
   ): void {
     checkKeyLength(key.length);
     checkValueLength(value.length);
@@ -501,6 +543,7 @@ export class Keyspace {
       index: 0,
       lifetime,
       collection,
+      paged,
       checksum,
       isStored: false,
       record: undefined,
@@ -515,6 +558,7 @@ export class Keyspace {
       index: 0,
       lifetime: undefined,
       collection: undefined,
+      paged: undefined,
       checksum: undefined,
       isStored,
       record: undefined,
@@ -567,7 +611,7 @@ export class Keyspace {
 
   #stored(key: Uint8Array, record: StoredValue | undefined): KeyEntry | undefined {
     const found = this.#large?.get(this.#latin1(key)) ?? this.#state.read(key);
-    this.work.spend(KEY_WORK + (found?.value.length ?? 0));
+    this.work.spendOnValue(found?.value);
     if (found === undefined) return undefined;
     if (found.value.length > LARGE_BYTES) {
       this.#large ??= new Map();
@@ -585,10 +629,16 @@ export class Keyspace {
       return undefined;
     }
     const { value, index } = found;
-    const stored = record?.index === index ? collectionIn(record.value) : undefined;
-    if (stored === undefined) return { value, index, lifetime, collection: undefined };
-    const collection = this.#openCollections.open(stored);
-    const entry = { value, index, lifetime, collection, record: record! };
+    const head = record && keyIndexOf(record) === index ? record.value : undefined;
+    const stored = head && collectionIn(head);
+    const string = head && stringIn(head);
+    const collection = stored && this.#openCollections.open(stored);
+    if (collection === undefined && string === undefined) {
+      return { value, index, lifetime, collection };
+    }
+    const entry = string
+      ? new PagedEntry(this.#openStrings.open(key, value, string), lifetime, record!)
+      : { value, index, lifetime, collection, record: record! };
     this.#opened ??= new Map();
     this.#opened.set(this.#latin1(key), entry);
     return entry;
@@ -614,11 +664,12 @@ export function deleteExpired(
   const events: KeyEvent[] = [];
   for (const key of keys) {
     const record = lifetimeRecord(batch.state, key)!;
+    endString(batch, draft, key, record);
     lifetimes.replace(draft, key, record, undefined);
     const collection = collectionIn(record.value);
     if (collection !== undefined) dropPages(batch, draft, collection);
     // A later plain put has replaced the value and does not expire.
-    const isSame = batch.state.read(key)?.index === record.index;
+    const isSame = batch.state.read(key)?.index === keyIndexOf(record);
     if (!isSame) continue;
     draft.delete(key);
     events.push({ name: 'expired', key });

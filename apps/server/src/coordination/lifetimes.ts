@@ -3,15 +3,18 @@ import { MAX_OWNED_KEY_BYTES, MAX_TTL_MS } from '@dle/protocol';
 import type { StoredValue } from '@dle/storage';
 import type { EntryDraft } from '../state/batch.js';
 import type { LatestState } from '../state/latest-state.js';
+import { encodeString, keyIndexOf, type StoredPages } from '../state/string-records.js';
 import {
   type Deadline,
   deadlineKey,
   decodeLifetime,
   encodeCollection,
   encodeLifetime,
+  isStringRecord,
   lifetimeKey,
   type Moment,
   ownedKey,
+  pagedKey,
   type StoredCollection,
   type StoredLifetime,
 } from '../state/system-keys.js';
@@ -65,7 +68,7 @@ export class Lifetimes {
 
   /**
    * Adds the lifetime `after` to the entry that puts or deletes `key`, and removes the stored one.
-   * `collection`: what the entry makes of the key, if it is a Redis collection.
+   * `collection`, `string`: what the entry makes of the key, if it is one of these.
    *
    * @throws DleError `DLE_LIMIT`, `DLE_UNAVAILABLE`
    */
@@ -75,11 +78,16 @@ export class Lifetimes {
     record: StoredValue | undefined,
     after: StoredLifetime | undefined,
     collection?: StoredCollection,
+    string?: StoredPages,
   ): void {
     const recordKey = lifetimeKey(key);
     if (collection !== undefined) draft.putFreeing(recordKey, encodeCollection(after, collection));
+    else if (string !== undefined) draft.put(recordKey, encodeString(after, string));
     else if (after !== undefined) draft.put(recordKey, encodeLifetime(after));
     else if (record !== undefined) draft.delete(recordKey);
+    if (record === undefined || !isStringRecord(record.value)) {
+      if (string !== undefined) draft.put(pagedKey(key), EMPTY_BYTES);
+    } else if (string === undefined) draft.delete(pagedKey(key));
     const before = record && decodeLifetime(record.value);
     if (before !== undefined && after !== undefined && isEqual(before, after)) return;
     if (before !== undefined) this.#deleteIndexRecord(draft, key, before);
@@ -119,12 +127,12 @@ export function lifetimeRecord(
   return key.length > MAX_OWNED_KEY_BYTES ? undefined : state.read(lifetimeKey(key));
 }
 
-/** A stored lifetime applies only to the value that was written by the same entry. */
+/** A stored lifetime applies only to the value that was written by the same entry, or to its base. */
 export function lifetimeOf(
   found: Pick<StoredValue, 'index'>,
   record: StoredValue | undefined,
 ): StoredLifetime | undefined {
-  return record?.index === found.index ? decodeLifetime(record.value) : undefined;
+  return record && keyIndexOf(record) === found.index ? decodeLifetime(record.value) : undefined;
 }
 
 /** @throws DleError `DLE_LIMIT` */

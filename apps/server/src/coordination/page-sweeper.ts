@@ -1,9 +1,17 @@
+import type { Clock } from '@dle/common';
+import type { LogProposal, RaftNode } from '@dle/raft';
 import { Collection } from '@dle/redis';
 import type { LogStore } from '@dle/storage';
 import { type Batch, EntryDraft, evaluated, type Write } from '../state/batch.js';
 import type { KeyCounts } from '../state/key-counts.js';
 import { successor } from '../state/latest-state.js';
-import { DROPPED, pageKey, pagesOfDropped } from '../state/system-keys.js';
+import {
+  DROPPED,
+  pageKey,
+  pagesOfDropped,
+  pagesOfEnded,
+  stringsEndedBefore,
+} from '../state/system-keys.js';
 import {
   decodeSubtrees,
   encodeSubtrees,
@@ -13,20 +21,32 @@ import {
 
 /** One entry deletes at most so many records. */
 const RECORDS_PER_ENTRY = 1_000;
+/** Interval at which the leader looks for deleted strings that no watch needs, in milliseconds. */
+const STRINGS_MS = 5_000;
+/** Watches get the last revisions of a deleted string for this time or twice that, in milliseconds. */
+const HISTORY_MS = 300_000;
+
+type Range = { gte: Uint8Array; lt: Uint8Array };
 
 export interface PageSweeperComponents {
+  readonly clock: Clock;
+  readonly raft: Pick<RaftNode<LogProposal>, 'refusal' | 'core'>;
   readonly store: LogStore;
-  readonly counts: Pick<KeyCounts, 'dropped'>;
+  readonly counts: Pick<KeyCounts, 'dropped' | 'endedStrings'>;
   readonly push: (write: Write) => void;
 }
 
 /**
- * Deletes the pages of deleted collections, and those that trims have cut off, one entry at a time.
- * Runs on the leader. The record that names them is deleted last, so the next leader goes on with it.
+ * Deletes the pages of deleted collections and strings, and those that trims have cut off, one entry
+ * at a time. Runs on the leader. The record that names them is deleted last, so the next leader goes
+ * on with it.
  */
 export class PageSweeper {
   readonly #components: PageSweeperComponents;
   #isSweeping = false;
+  #stringsAt = 0;
+  /** The revisions below `old` are older than `HISTORY_MS`. Those below `next` will be so at `at`. */
+  #ages = { old: 0, next: 0, at: 0 };
 
   constructor(components: PageSweeperComponents) {
     this.#components = components;
@@ -34,21 +54,16 @@ export class PageSweeper {
 
   /** After a failure, the next call tries again. */
   async review(signal: AbortSignal): Promise<void> {
-    const { store, counts } = this.#components;
-    if (this.#isSweeping || counts.dropped <= 0) return;
+    const { clock, counts } = this.#components;
+    const hasStrings = counts.endedStrings > 0 && clock.now() >= this.#stringsAt;
+    if (this.#isSweeping || (counts.dropped <= 0 && !hasStrings)) return;
     this.#isSweeping = true;
     try {
       const keys: Uint8Array[] = [];
-      // No iterator stays open during a write: it would keep compacted files on a full disk.
-      for (let gte = DROPPED.gte; ; ) {
-        const range = { gte, lt: DROPPED.lt, limit: RECORDS_PER_ENTRY, signal };
-        const dropped = await store.keys(range).all();
-        if (dropped.length === 0) break;
-        for (const record of dropped) {
-          if (isAbandonedKey(record)) await this.#sweepSubtrees(record, signal);
-          else await this.#sweep(record, keys, signal);
-        }
-        gte = successor(dropped.at(-1)!);
+      if (counts.dropped > 0) await this.#sweepAll(DROPPED, pagesOfDropped, keys, signal);
+      if (hasStrings) {
+        this.#stringsAt = clock.now() + STRINGS_MS;
+        await this.#sweepAll(stringsEndedBefore(this.#firstWatched()), pagesOfEnded, keys, signal);
       }
       if (keys.length > 0) await this.#delete(keys, signal);
     } finally {
@@ -56,10 +71,44 @@ export class PageSweeper {
     }
   }
 
+  /** Returns the first revision for which watches get a deleted string. A full disk keeps none. */
+  #firstWatched(): number {
+    const { clock, raft, store } = this.#components;
+    const [now, next] = [clock.now(), store.appliedIndex + 1];
+    if (raft.refusal !== undefined || raft.core.isClusterFull) return next;
+    if (now >= this.#ages.at) this.#ages = { old: this.#ages.next, next, at: now + HISTORY_MS };
+    return Math.max(this.#ages.old, store.log.firstIndex, 1);
+  }
+
+  async #sweepAll(
+    records: Range,
+    pagesOf: (record: Uint8Array) => Range,
+    keys: Uint8Array[],
+    signal: AbortSignal,
+  ): Promise<void> {
+    // No iterator stays open during a write: it would keep compacted files on a full disk.
+    for (let gte = records.gte; ; ) {
+      const range = { gte, lt: records.lt, limit: RECORDS_PER_ENTRY, signal };
+      const dropped = await this.#components.store.keys(range).all();
+      if (dropped.length === 0) return;
+      for (const record of dropped) {
+        const isAbandoned = records === DROPPED && isAbandonedKey(record);
+        if (isAbandoned) await this.#sweepSubtrees(record, signal);
+        else await this.#sweep(record, pagesOf(record), keys, signal);
+      }
+      gte = successor(dropped.at(-1)!);
+    }
+  }
+
   /** Adds the pages and then the record to `keys`, which are deleted whenever they fill an entry. */
-  async #sweep(record: Uint8Array, keys: Uint8Array[], signal: AbortSignal): Promise<void> {
+  async #sweep(
+    record: Uint8Array,
+    all: Range,
+    keys: Uint8Array[],
+    signal: AbortSignal,
+  ): Promise<void> {
     const { store } = this.#components;
-    const range = { ...pagesOfDropped(record), signal };
+    const range = { ...all, signal };
     for (let isDone = false; !isDone; ) {
       const limit = RECORDS_PER_ENTRY - keys.length;
       const pages = await store.keys({ ...range, limit }).all();

@@ -1,26 +1,30 @@
 import { equalBytes } from '@dle/common';
-import type { EntryDraft } from '../state/batch.js';
-import type { LatestState } from '../state/latest-state.js';
+import type { Batch, EntryDraft } from '../state/batch.js';
+import { keyIndexOf } from '../state/string-records.js';
 import {
   decodeLifetime,
   decodeLock,
+  isStringRecord,
   lifetimeKey,
   lockNameIn,
   ownedBy,
   ownershipIn,
+  pagedKey,
   sessionKey,
   slotsOf,
 } from '../state/system-keys.js';
 import type { Locks } from './locks.js';
 import type { Sessions } from './sessions.js';
+import { endString } from './strings.js';
 
 /** Adds to `draft` the deletes that end a session: its keys, its locks and its slots. */
 export function endSession(
   { sessions, locks }: { readonly sessions: Sessions; readonly locks: Locks },
-  state: LatestState,
+  batch: Batch,
   draft: EntryDraft,
   session: Uint8Array,
 ): void {
+  const { state } = batch;
   for (const owned of state.keysIn(ownedBy(session), Number.POSITIVE_INFINITY)) {
     draft.delete(owned);
     const key = ownershipIn(owned).owned;
@@ -36,9 +40,11 @@ export function endSession(
     const owner = lifetime && decodeLifetime(lifetime.value);
     const isOwned = owner !== undefined && 'session' in owner && equalBytes(owner.session, session);
     if (!isOwned) continue;
+    if (isStringRecord(lifetime!.value)) draft.delete(pagedKey(key));
+    endString(batch, draft, key, lifetime!);
     draft.delete(lifetimeKey(key));
     // A value that was put later without the session stays.
-    if (found !== undefined && found.index === lifetime?.index) draft.delete(key);
+    if (found !== undefined && found.index === keyIndexOf(lifetime!)) draft.delete(key);
   }
   for (const slot of state.keysIn(slotsOf(session), Number.POSITIVE_INFINITY)) draft.delete(slot);
   draft.delete(sessionKey(session));

@@ -10,6 +10,7 @@ import { unavailable, upgradeNotFinished } from '../shared/errors.js';
 import { levelOf, REDIS_LEVEL } from '../shared/level.js';
 import type { Waits } from '../shared/waits.js';
 import { type Commands, onlyReads } from './commands.js';
+import { LongStrings } from './long-strings.js';
 import { NodeSession, SESSION_TTL_MS } from './node-session.js';
 import { type RedisWrite, WriteGroups } from './write-groups.js';
 
@@ -73,8 +74,11 @@ export class CommandRunner {
   constructor(components: CommandRunnerComponents) {
     this.#components = components;
     this.#session = new NodeSession(components);
-    this.#groups = new WriteGroups(components.clock, (write, parts) =>
-      this.#attempt(this.#runOf(write, true, parts)),
+    const strings = new LongStrings(() => components.consensus()?.replica);
+    this.#groups = new WriteGroups(
+      components.clock,
+      (write, parts) => this.#attempt(this.#runOf(write, true, parts)),
+      (step) => strings.isChangedBy(step),
     );
   }
 

@@ -26,11 +26,12 @@ export interface RedisWrite {
  * Joins the writes that several connections send in one turn of the event loop. They then share a
  * slot, a request to the leader and an entry. Writes to the same key are not joined, because an
  * entry has only the last value of a key, and watches must see each. Commands on members are
- * joined all the same: the value of a collection stays its label.
+ * joined all the same: the value of a collection stays its label. So does that of a long string.
  */
 export class WriteGroups {
   readonly #clock: Clock;
   readonly #send: (write: RedisWrite, parts?: readonly RedisWrite[]) => void;
+  readonly #isOnLongString: ((step: Step) => boolean) | undefined;
   #parts: RedisWrite[] = [];
   #steps = 0;
   #bytes = 0;
@@ -45,7 +46,12 @@ export class WriteGroups {
   #isScheduled = false;
 
   /** `send` gets the `parts` of a write that is a group. */
-  constructor(clock: Clock, send: (write: RedisWrite, parts?: readonly RedisWrite[]) => void) {
+  constructor(
+    clock: Clock,
+    send: (write: RedisWrite, parts?: readonly RedisWrite[]) => void,
+    isOnLongString?: (step: Step) => boolean,
+  ) {
+    this.#isOnLongString = isOnLongString;
     this.#clock = clock;
     this.#send = send;
   }
@@ -80,7 +86,7 @@ export class WriteGroups {
     if (this.#parts.length === 0) this.#firstWrite = this.#write;
     let bytes = 0;
     for (const step of steps) {
-      this.#isOnMembers = isOnMembers(step);
+      this.#isOnMembers = isOnMembers(step) || this.#isOnLongString?.(step) === true;
       if (!visitKeys(step, this.#claim)) return Number.POSITIVE_INFINITY;
       const words = step.commands[0]!;
       for (let at = 1; at < words.length; at++) bytes += words[at]!.length;

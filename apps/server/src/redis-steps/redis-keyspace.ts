@@ -3,6 +3,7 @@ import {
   DleError,
   EMPTY_BYTES,
   type Logger,
+  MAX_VALUE_BYTES,
   prefixEnd,
   type Random,
 } from '@dle/common';
@@ -17,11 +18,13 @@ import {
   type Step,
   StepMessages,
   type StoredString,
+  type StringStore,
 } from '@dle/redis';
 import type { Permissions } from '../access/permissions.js';
 import type { DayClock } from '../coordination/day-clock.js';
 import type { Keyspace } from '../coordination/keyspace.js';
 import type { KeyEvent } from '../state/key-events.js';
+import { PLAIN_BYTES } from '../state/string-records.js';
 import {
   DATABASE_KEYS,
   databaseKey,
@@ -87,6 +90,7 @@ export class RedisKeyspace implements CommandKeyspace, CollectionStore {
   #now: number | undefined;
   #wantsEvents: boolean | undefined;
   #messages: StepMessages | undefined;
+  #strings: StringStore | undefined;
 
   /** A role has the same permissions in all databases. */
   constructor(
@@ -119,6 +123,17 @@ export class RedisKeyspace implements CommandKeyspace, CollectionStore {
     return this;
   }
 
+  get strings(): StringStore {
+    this.#strings ??= {
+      plainBytes: PLAIN_BYTES,
+      create: (key, value = EMPTY_BYTES) =>
+        this.keys.createString(this.#storedKey('write', key), value),
+      put: (key, string, expiresAt, like) =>
+        this.keys.putString(this.#storedKey('write', key), string, this.#lifetime(expiresAt, like)),
+    };
+    return this.#strings;
+  }
+
   /** Runs a step, and returns its reply with the messages that it has published. */
   run(step: Step, protocol: Protocol): Uint8Array {
     this.#messages = undefined;
@@ -129,16 +144,32 @@ export class RedisKeyspace implements CommandKeyspace, CollectionStore {
   get(key: Uint8Array): LivingString | undefined {
     const entry = this.keys.get(this.#storedKey('read', key));
     if (entry === undefined) return undefined;
-    const { value, lifetime, collection } = entry;
+    const { lifetime, collection, paged } = entry;
+    const value = paged === undefined ? entry.value : EMPTY_BYTES;
     const ttlMs = this.keys.ttlMs(entry);
-    if (ttlMs === undefined) return { value, collection, lifetime, ttlMs, expiresAt: undefined };
+    if (ttlMs === undefined)
+      return { value, collection, paged, lifetime, ttlMs, expiresAt: undefined };
     const asked = lifetime !== undefined && 'due' in lifetime ? lifetime.expiresAt : undefined;
     const isOnTime = asked !== undefined && Math.abs(asked - this.now - ttlMs) <= TOLERANCE_MS;
-    return { value, collection, lifetime, ttlMs, expiresAt: isOnTime ? asked : this.now + ttlMs };
+    return {
+      value,
+      collection,
+      paged,
+      lifetime,
+      ttlMs,
+      expiresAt: isOnTime ? asked : this.now + ttlMs,
+    };
   }
 
   set(key: Uint8Array, value: Uint8Array, expiresAt?: number, like?: StoredString): void {
-    this.keys.put(this.#storedKey('write', key), value, this.#lifetime(expiresAt, like));
+    const paged = value.length > MAX_VALUE_BYTES ? this.strings.create(key, undefined) : undefined;
+    if (paged === undefined) {
+      this.keys.put(this.#storedKey('write', key), value, this.#lifetime(expiresAt, like));
+      return;
+    }
+    paged.grow(value.length);
+    paged.write(0, value);
+    this.strings.put(key, paged, expiresAt, like);
   }
 
   create(type: CollectionType): Collection {

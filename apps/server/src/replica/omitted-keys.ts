@@ -1,6 +1,7 @@
-import { compareBytes, concatBytes } from '@dle/common';
+import { concatBytes, MAX_VALUE_BYTES } from '@dle/common';
 import { latin1, type PackedPage, PackedReader } from '@dle/common/internal';
 import type { LogStore, Snapshot } from '@dle/storage';
+import { keyIndexOf, stringIn } from '../state/string-records.js';
 import {
   collectionIn,
   decodeLifetime,
@@ -9,13 +10,14 @@ import {
   lifetimeKey,
   type Moment,
 } from '../state/system-keys.js';
+import { boundsOf } from './range-strings.js';
 
 const LISTED_AT_ONCE = 1_024;
 
 export interface Omissions {
   /** Keys that have expired by this time are left out. Undefined if the store has none. */
   readonly expiredAt?: Moment | undefined;
-  /** Whether Redis collections are left out. Only for a range in ascending order. */
+  /** Whether Redis collections and long strings are left out. Only for a range in ascending order. */
   readonly omitsCollections?: boolean;
 }
 
@@ -52,21 +54,16 @@ export class OmittedKeys {
 
   /** Returns the index of each omitted value between the first and the last key, by its key. */
   async #omittedIn(bytes: Uint8Array): Promise<Map<string, number>> {
-    const reader = new PackedReader(bytes);
-    const keyNow = (): Uint8Array =>
-      lifetimeKey(bytes.subarray(reader.keyStart, reader.valueStart));
-    reader.next();
-    const first = keyNow();
-    while (reader.next());
-    const [gte, lte] = [first, keyNow()].sort(compareBytes) as [Uint8Array, Uint8Array];
+    const [gte, lte] = boundsOf(bytes, lifetimeKey);
     const lifetimes = this.#store.entries({ gte, lte, snapshot: this.#snapshot });
     const omitted = new Map<string, number>();
     try {
       for (;;) {
         const some = await lifetimes.nextv(LISTED_AT_ONCE);
         if (some.length === 0) return omitted;
-        for (const { key, value, index } of some) {
-          if (this.#omits(key, value)) omitted.set(latin1(keyInLifetime(key)), index);
+        for (const record of some) {
+          if (!this.#omits(record.key, record.value)) continue;
+          omitted.set(latin1(keyInLifetime(record.key)), keyIndexOf(record));
         }
       }
     } finally {
@@ -77,7 +74,9 @@ export class OmittedKeys {
   #omits(key: Uint8Array, record: Uint8Array): boolean {
     const { expiredAt, omitsCollections } = this.#omissions;
     if (expiredAt !== undefined && isDue(decodeLifetime(record), expiredAt)) return true;
-    if (omitsCollections !== true || collectionIn(record) === undefined) return false;
+    if (omitsCollections !== true) return false;
+    const isLong = (stringIn(record)?.head.length ?? 0) > MAX_VALUE_BYTES;
+    if (!isLong && collectionIn(record) === undefined) return false;
     if (this.#counted === undefined || latin1(key) > this.#counted) {
       this.#counted = latin1(key);
       this.collections++;

@@ -3,6 +3,7 @@ import type { KeyBounds } from '@dle/protocol';
 import type { LogStore, StoredKey, StoreIterator } from '@dle/storage';
 import { databaseRanges } from '../state/system-keys.js';
 import { type Omissions, OmittedKeys } from './omitted-keys.js';
+import { type RangePage, RangeStrings } from './range-strings.js';
 
 export interface RangeQuery extends Omissions {
   readonly range: KeyBounds;
@@ -12,8 +13,10 @@ export interface RangeQuery extends Omissions {
   readonly limit: number;
   /** Whether the store contains records of the cluster itself, which are left out. */
   readonly hasSystemKeys: boolean;
+  /** Whether a key may be a paged string. */
+  readonly hasPagedStrings?: boolean;
   /** The Redis database of the range. The entries have stored keys. Default: 0. */
-  readonly database?: number;
+  readonly database?: number | undefined;
 }
 
 export interface ReadEntries {
@@ -36,7 +39,8 @@ export class RangeReader {
   /** Number of entries that may still be returned. */
   #limit: number;
   /** Entries that were read and not returned yet. */
-  #read: PackedPage[] = [];
+  #read: RangePage[] = [];
+  readonly #strings: RangeStrings | undefined;
   readonly #omitted: OmittedKeys | undefined;
   /** Whether a page may be empty. Otherwise it waits for entries behind all omitted keys. */
   readonly #mayBeEmpty: boolean;
@@ -53,6 +57,7 @@ export class RangeReader {
     this.#limit = limit;
     this.#mayBeEmpty = query.omitsCollections === true;
     if (expiredAt !== undefined || this.#mayBeEmpty) this.#omitted = new OmittedKeys(store, query);
+    if (query.hasPagedStrings === true) this.#strings = new RangeStrings(store);
   }
 
   /** How many collections were left out so far. */
@@ -68,6 +73,14 @@ export class RangeReader {
       if (this.#read.length === 0) await this.#readMore(remainingBytes);
       const [page] = this.#read;
       if (page === undefined) return { entries, hasMore: this.#parts.length > 0 };
+      if (page.paged !== undefined) {
+        if (entries.length > 0 && page.paged.bytes > remainingBytes) {
+          this.#dropLarge();
+          return { entries, hasMore: true };
+        }
+        this.#read[0] = page.paged.assemble();
+        continue;
+      }
       if (page.bytes.length > remainingBytes) {
         const { fitting, rest } = split(page, remainingBytes, entries.length === 0);
         if (fitting.count > 0) entries.push(fitting.bytes);
@@ -91,6 +104,7 @@ export class RangeReader {
   close(): void {
     for (const part of this.#parts) void part.close();
     this.#omitted?.close();
+    this.#strings?.close();
   }
 
   /** Reads about `maxBytes` of entries into `#read`. At the end, no part is left. */
@@ -99,6 +113,7 @@ export class RangeReader {
       const maxEntries = Math.min(this.#limit, MAX_ENTRIES_PER_READ);
       const { pages } = await part.nextPacked(maxEntries, Math.max(maxBytes, 1));
       this.#read = this.#omitted === undefined ? [...pages] : await this.#omitted.without(pages);
+      if (this.#strings !== undefined) this.#read = await this.#strings.separate(this.#read);
       if (this.#read.length > 0 || (pages.length > 0 && this.#mayBeEmpty)) return;
       if (pages.length > 0) continue;
       void part.close();

@@ -41,6 +41,7 @@ export class Work {
   readonly #components: WorkComponents;
   #done = 0;
   #isStep = false;
+  #hasFreeValue = false;
   /** `spend` reads the clock when this much work is done. */
   #looksAt = FREE_WORK;
   #beganAt: number | undefined;
@@ -61,6 +62,7 @@ export class Work {
   /** Begins a Redis step. */
   beginStep(): void {
     this.#isStep = true;
+    this.#hasFreeValue = true;
     this.#looksAt = this.#done + UNTIMED_WORK;
     this.#beganAt = undefined;
   }
@@ -91,6 +93,16 @@ export class Work {
     }
     const maxMs = this.#isStep ? stepLimits.stepTimeoutMs : electionTimeoutMs * CALL_SHARE;
     if (now - this.#beganAt > maxMs) throw this.#isStep ? tooSlow(maxMs) : tooLong(maxMs);
+  }
+
+  /** Spends the work of reading a key. One large value makes no step long: it cannot be sliced. */
+  spendOnValue(value: Uint8Array | undefined): void {
+    const bytes = value?.length ?? 0;
+    if (bytes > LOOK_WORK && this.#hasFreeValue) {
+      this.#hasFreeValue = false;
+      this.#looksAt += bytes;
+    }
+    this.spend(KEY_WORK + bytes);
   }
 
   /** Whether the next step has to wait for the next turn. */

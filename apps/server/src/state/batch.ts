@@ -164,6 +164,9 @@ export class EntryDraft {
     throw tooManyChanges(this.maxKeys);
   }
 
+  /** Notes that watches get `bytes` more than the next records have: the value of a paged string. */
+  noteWatched(_bytes: number): void {}
+
   /** Returns the entries, if the records need several. To be called after the last record. */
   finishGroup(): GroupProposal | undefined {
     return undefined;

@@ -99,6 +99,15 @@ export class KeyCounts {
     return this.#tally.kinds[KINDS.dropped]!;
   }
 
+  /** Number of deleted strings that still have pages. */
+  get endedStrings(): number {
+    return this.#tally.kinds[KINDS.ended]!;
+  }
+
+  get mayHavePagedStrings(): boolean {
+    return this.#tally.kinds[KINDS.paged]! > 0 || !this.#isComplete;
+  }
+
   get isComplete(): boolean {
     return this.#isComplete;
   }

@@ -28,6 +28,9 @@ export class LargeDraft extends EntryDraft {
   #group: GroupProposal | undefined;
   /** The size of the records that are in no piece yet. */
   #openBytes = 0;
+  /** What watches get beside these records. An answer cannot end within an entry. */
+  #watchedBytes = 0;
+  #keepsNext = false;
   #payloadBytes = 0;
 
   /** The draft must be the next one of `batch`. `progressed` is called for each piece. */
@@ -49,6 +52,12 @@ export class LargeDraft extends EntryDraft {
     this.#addPieces();
   }
 
+  override noteWatched(bytes: number): void {
+    if (this.#openBytes + this.#watchedBytes + bytes > MAX_CALL_BYTES) this.#addPieces();
+    this.#watchedBytes += bytes;
+    this.#keepsNext = true;
+  }
+
   protected override admit({ key, value }: DraftRecord, bytes: number): void {
     const { maxStepBytes, pieceBytes } = this.#limits;
     const isLifetime = isSystemKey(key) && isLifetimeKey(key);
@@ -62,8 +71,11 @@ export class LargeDraft extends EntryDraft {
       throw tooManyBytes(maxStepBytes);
     }
     const most = pieceBytes ?? (this.#group === undefined ? MAX_CALL_BYTES : PIECE_BYTES);
-    const isFull = this.#openBytes + bytes > most || this.open.length >= MAX_WHOLE_RECORDS;
-    if (isFull && !isLifetime) this.#addPieces();
+    const isFull =
+      this.#openBytes + bytes > Math.min(most, MAX_CALL_BYTES - this.#watchedBytes) ||
+      this.open.length >= MAX_WHOLE_RECORDS;
+    if (isFull && !isLifetime && !this.#keepsNext) this.#addPieces();
+    this.#keepsNext = false;
     this.#openBytes += bytes;
   }
 
@@ -72,6 +84,7 @@ export class LargeDraft extends EntryDraft {
     const { pieceBytes = PIECE_BYTES } = this.#limits;
     const records = this.open.splice(0);
     this.#openBytes = 0;
+    this.#watchedBytes = 0;
     let [first, bytes] = [0, 0];
     for (const [at, { key, value }] of records.entries()) {
       bytes += recordBytes(key.length, value?.length ?? 0);

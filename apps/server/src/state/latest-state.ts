@@ -123,6 +123,13 @@ export class LatestState {
     return this.#counts.mayHaveLifetimes || this.#lifetimeIndex > this.#store.appliedIndex;
   }
 
+  /** Returns the size of the entries after `index`. Infinite if the log has purged that one. */
+  logBytesAfter(index: number): number {
+    const { log } = this.#store;
+    if (index < log.firstIndex) return Number.POSITIVE_INFINITY;
+    return index < log.lastIndex ? log.bytesFrom(index + 1) : 0;
+  }
+
   /** Number of applied Lua scripts. */
   get scriptCount(): number {
     return this.#counts.scripts;

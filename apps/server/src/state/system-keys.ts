@@ -67,6 +67,9 @@ const TOKEN: Uint8Array = tag('k');
 const LOGOUTS: Uint8Array = tag('u');
 const PAGE: Uint8Array = tag('p');
 const DROPPED_COLLECTION: Uint8Array = tag('z');
+const STRING_PAGE: Uint8Array = tag('q');
+const PAGED_STRING: Uint8Array = tag('P');
+const ENDED_STRING: Uint8Array = tag('Z');
 const SCRIPT: Uint8Array = tag('y');
 const SCRIPT_AGE: Uint8Array = tag('v');
 /** The keys of the Redis databases 1 to 15 have their number in place of a letter. */
@@ -75,6 +78,10 @@ const TAG_BYTES = SESSION.length;
 export const ID_BYTES = 8;
 /** A lifetime record with a collection is longer than all others. */
 const MIN_COLLECTION_BYTES = 18;
+/** In the first byte of the lifetime record of a paged string, which is as long. */
+export const STRING_FLAG = 128;
+export const STRING_ID_BYTES = 9;
+const STRING_PAGE_KEY_BYTES = TAG_BYTES + STRING_ID_BYTES + 3;
 const SLOT_NUMBER = new Uint8Array(2);
 
 /** The newest stamp of the cluster clock, in milliseconds. */
@@ -116,14 +123,18 @@ export const DATABASE_KEYS: KeyBounds = {
 };
 
 /** Returns the byte that says what a record of the cluster is. */
-export function kindOf(key: Uint8Array): number {
-  return key[TAG_BYTES - 1] ?? 0;
+export function kindOf(key: Uint8Array, start: number = 0): number {
+  return key[start + TAG_BYTES - 1] ?? 0;
 }
 
-export const KINDS: Readonly<Record<'lifetime' | 'script' | 'dropped', number>> = {
+export const KINDS: Readonly<
+  Record<'lifetime' | 'script' | 'dropped' | 'paged' | 'ended', number>
+> = {
   lifetime: kindOf(LIFETIME),
   script: kindOf(SCRIPT),
   dropped: kindOf(DROPPED_COLLECTION),
+  paged: kindOf(PAGED_STRING),
+  ended: kindOf(ENDED_STRING),
 };
 
 /**
@@ -185,6 +196,58 @@ export function pagesOfDropped(key: Uint8Array): { gte: Uint8Array; lt: Uint8Arr
   return prefixRange(joinKey(PAGE, key.subarray(TAG_BYTES)));
 }
 
+/** Returns the id of the paged string that the entry `index` writes after `place` others. */
+export function stringId(index: number, place: number): Uint8Array {
+  const id = Buffer.allocUnsafe(STRING_ID_BYTES);
+  id.writeUIntBE(index, 0, 6);
+  id.writeUIntBE(place, 6, 3);
+  return id;
+}
+
+export function stringPageKey(id: Uint8Array, number: number): Uint8Array {
+  const key = pooledBytes(STRING_PAGE_KEY_BYTES);
+  for (let at = 0; at < TAG_BYTES; at++) key[at] = STRING_PAGE[at]!;
+  for (let at = 0; at < STRING_ID_BYTES; at++) key[TAG_BYTES + at] = id[at]!;
+  key[STRING_PAGE_KEY_BYTES - 3] = number >> 16;
+  key[STRING_PAGE_KEY_BYTES - 2] = number >> 8;
+  key[STRING_PAGE_KEY_BYTES - 1] = number;
+  return key;
+}
+
+/** Returns the number in a key from `stringPageKey` with `id`, or -1 for any other key. */
+export function stringPageIn(
+  bytes: Uint8Array,
+  start: number,
+  length: number,
+  id: Uint8Array,
+): number {
+  if (length !== STRING_PAGE_KEY_BYTES) return -1;
+  for (let at = 0; at < TAG_BYTES; at++) if (bytes[start + at] !== STRING_PAGE[at]) return -1;
+  for (let at = 0; at < id.length; at++) if (bytes[start + TAG_BYTES + at] !== id[at]) return -1;
+  const end = start + length;
+  return (bytes[end - 3]! << 16) | (bytes[end - 2]! << 8) | bytes[end - 1]!;
+}
+
+/** Key of the record that says that `key` is a paged string. */
+export function pagedKey(key: Uint8Array): Uint8Array {
+  return joinKey(PAGED_STRING, key);
+}
+
+/** `revision`: the last one that a watch can ask for. The keys are ordered by it. */
+export function endedStringKey(revision: number, id: Uint8Array): Uint8Array {
+  return joinKey(ENDED_STRING, bigEndian(revision), id);
+}
+
+/** Returns the keys of the deleted strings whose last revision is below `revision`. */
+export function stringsEndedBefore(revision: number): { gte: Uint8Array; lt: Uint8Array } {
+  return { gte: ENDED_STRING, lt: joinKey(ENDED_STRING, bigEndian(revision)) };
+}
+
+/** Returns the keys of the pages for a key from `endedStringKey`. */
+export function pagesOfEnded(key: Uint8Array): { gte: Uint8Array; lt: Uint8Array } {
+  return prefixRange(joinKey(STRING_PAGE, key.subarray(-STRING_ID_BYTES)));
+}
+
 /** `sha`: the SHA-1 of the script, in hexadecimal digits. */
 export function scriptKey(sha: string): Uint8Array {
   return joinKey(SCRIPT, Buffer.from(sha, 'latin1'));
@@ -239,7 +302,7 @@ export function lifetimeKey(key: Uint8Array): Uint8Array {
   return joinKey(LIFETIME, key);
 }
 
-/** Returns the key in a key from `lifetimeKey`. */
+/** Returns the key in a key from `lifetimeKey` or `pagedKey`. */
 export function keyInLifetime(key: Uint8Array): Uint8Array {
   return key.subarray(TAG_BYTES);
 }
@@ -352,16 +415,21 @@ export function encodeLifetime(lifetime: StoredLifetime): Uint8Array {
   return value;
 }
 
-/** Undefined for the record of a collection that does not expire. */
+/** Undefined for the record of a collection or a paged string that does not expire. */
 export function decodeLifetime(value: Uint8Array): StoredLifetime | undefined {
   if (value.length >= MIN_COLLECTION_BYTES) {
-    const length = value[0]!;
+    const length = value[0]! % STRING_FLAG;
     return length === 0 ? undefined : decodeLifetime(value.subarray(1, 1 + length));
   }
   if (value.length === SESSION_ID_BYTES) return { session: value };
   const view = new DataView(value.buffer, value.byteOffset, value.length);
   const expiresAt = value.length === 8 ? undefined : readUint64(view, 8);
   return { clock: value.length === 17 ? 'real' : 'slow', due: readUint64(view, 0), expiresAt };
+}
+
+/** Whether a lifetime record has the head of a paged string. See `string-records.ts`. */
+export function isStringRecord(value: Uint8Array): boolean {
+  return value.length >= MIN_COLLECTION_BYTES && value[0]! >= STRING_FLAG;
 }
 
 /** The part of a lifetime record that makes its key a Redis collection. */
@@ -389,7 +457,7 @@ export function encodeCollection(
 
 /** Returns the collection in a lifetime record, if it has one. */
 export function collectionIn(value: Uint8Array): StoredCollection | undefined {
-  if (value.length < MIN_COLLECTION_BYTES) return undefined;
+  if (value.length < MIN_COLLECTION_BYTES || isStringRecord(value)) return undefined;
   const start = 1 + value[0]!;
   return { id: value.subarray(start, start + ID_BYTES), head: value.subarray(start + ID_BYTES) };
 }

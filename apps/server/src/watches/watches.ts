@@ -6,6 +6,7 @@ import { inTurns, type TurnComponents } from '../waiting/in-turns.js';
 import { type LongPolls, type PollKind, SWEEP_MS } from '../waiting/long-polls.js';
 import { Poll, type SettlePoll } from './poll.js';
 import { PollGroup } from './poll-group.js';
+import { type HistoryStore, StringHistory } from './string-history.js';
 
 /** Bytes of entries that one scan reads. This takes a few milliseconds. */
 const SCAN_BYTES = 512 * 1024;
@@ -20,7 +21,7 @@ const MIN_OUTDATED_BYTES = 1024 * 1024;
 
 export interface WatchesComponents extends TurnComponents {
   readonly random: Random;
-  readonly store: Pick<LogStore, 'log' | 'appliedIndex'>;
+  readonly store: Pick<LogStore, 'appliedIndex'> & HistoryStore;
   readonly polls: LongPolls;
   /** The entries that take effect together. Default: none. */
   readonly groups?: { between(first: number, last: number): readonly RevisionGroup[] };
@@ -62,6 +63,7 @@ export class Watches {
   };
   /** The polls of `awaitChange`, which must not take the place of watches. */
   readonly #changes: PollKind<Poll> = { ...this.#watches, name: 'changes' };
+  readonly #history: StringHistory;
   readonly #entryListeners = new Set<() => void>();
   /** The groups at the beginning of a scan. The log may purge them while it pauses. */
   #scannedGroups: readonly RevisionGroup[] | undefined;
@@ -76,6 +78,7 @@ export class Watches {
 
   constructor(components: WatchesComponents) {
     this.#components = components;
+    this.#history = new StringHistory(components.store);
     this.#synced = new PollGroup(components);
     this.#near = new PollGroup(components);
     this.#behind = new PollGroup(components);
@@ -220,7 +223,7 @@ export class Watches {
         if (position + 1 < start) poll.fail(historyGone(position, start));
         yield;
       }
-      if (start <= to) return yield* group.scan(batches);
+      if (start <= to) return yield* group.scan(batches, this.#history);
     } catch (thrown) {
       for (const poll of group) poll.fail(DleError.from(thrown));
     } finally {

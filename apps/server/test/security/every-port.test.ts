@@ -198,7 +198,9 @@ const RULES: Readonly<Record<string, Rule>> = {
       expect(await visitor.put('k'.repeat(4_097), 'x')).toMatch(tooLarge);
       // The console takes less.
       const refusal = port === 'http' ? /has more than/ : tooLarge;
-      expect(await visitor.put('key', 'x'.repeat(8 * MIB + 1))).toMatch(refusal);
+      // Redis strings can be longer, but not under the longest keys.
+      const key = port === 'redis' ? 'k'.repeat(4_096) : 'key';
+      expect(await visitor.put(key, 'x'.repeat(8 * MIB + 1))).toMatch(refusal);
     },
   },
 

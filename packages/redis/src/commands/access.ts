@@ -74,11 +74,12 @@ export function save(
 export function putStored(
   keyspace: Keyspace,
   key: Uint8Array,
-  { value, collection }: Pick<StoredString, 'value' | 'collection'>,
+  { value, collection, paged }: Pick<StoredString, 'value' | 'collection' | 'paged'>,
   expiresAt?: number,
   like?: StoredString,
 ): void {
-  if (collection === undefined) keyspace.set(key, value, expiresAt, like);
+  if (paged !== undefined) keyspace.strings!.put(key, paged, expiresAt, like);
+  else if (collection === undefined) keyspace.set(key, value, expiresAt, like);
   else keyspace.collections!.put(key, collection, expiresAt, like);
 }
 

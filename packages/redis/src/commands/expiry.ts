@@ -1,3 +1,4 @@
+import { EMPTY_BYTES } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
 import type { Command } from '../backend.js';
 import type { Keyspace, StoredString } from '../keyspace.js';
@@ -106,7 +107,7 @@ export function allows(
 export function putUntil(
   keyspace: Keyspace,
   key: Uint8Array,
-  stored: Pick<StoredString, 'value' | 'collection'>,
+  stored: Pick<StoredString, 'value' | 'collection' | 'paged'>,
   expiresAt: number,
 ): boolean {
   if (expiresAt > keyspace.now) {
@@ -114,7 +115,7 @@ export function putUntil(
     return true;
   }
   // A client that watches the key must notice, even if it did not exist before.
-  keyspace.set(key, stored.value);
+  keyspace.set(key, EMPTY_BYTES);
   keyspace.delete(key);
   return false;
 }

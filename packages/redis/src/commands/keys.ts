@@ -17,6 +17,7 @@ import {
   UNIX_MILLISECONDS,
   UNIX_SECONDS,
 } from './expiry.js';
+import { copyOfString, forNewExpiry, saveString } from './string-content.js';
 
 /** What a record has beside its key and value. */
 const RECORD_BYTES = 36;
@@ -80,8 +81,10 @@ function memoryUsage(words: Command, keyspace: Keyspace, protocol: Protocol): Ui
   const key = words[2]!;
   const found = keyspace.get(key);
   if (found === undefined) return nullReply(protocol);
-  const { bytes = 0, pageCount = 0 } = found.collection ?? {};
-  return integerReply((1 + pageCount) * RECORD_BYTES + key.length + found.value.length + bytes);
+  const { value, collection, paged } = found;
+  const bytes = paged?.storedBytes ?? value.length + (collection?.bytes ?? 0);
+  const pageCount = (paged ?? collection)?.pageCount ?? 0;
+  return integerReply((1 + pageCount) * RECORD_BYTES + key.length + bytes);
 }
 
 function countExisting(words: Command, keyspace: Keyspace): Uint8Array {
@@ -156,9 +159,13 @@ function copy(words: Command, keyspace: Keyspace): Uint8Array {
   if (stored === undefined) return integerReply(0);
   return inDatabase(keyspace, target, () => {
     if (!replaces && keyspace.get(to) !== undefined) return integerReply(0);
-    const collection = stored.collection && newCollection(keyspace, stored.collection.type);
-    stored.collection?.copyTo(collection!);
-    putStored(keyspace, to, { value: stored.value, collection }, stored.expiresAt, stored);
+    if (stored.paged !== undefined) {
+      saveString(keyspace, to, copyOfString(keyspace, to, stored.paged), stored);
+    } else {
+      const collection = stored.collection && newCollection(keyspace, stored.collection.type);
+      stored.collection?.copyTo(collection!);
+      putStored(keyspace, to, { value: stored.value, collection }, stored.expiresAt, stored);
+    }
     keyspace.event('copy_to', to);
     return integerReply(1);
   });
@@ -174,14 +181,15 @@ function expire(words: Command, keyspace: Keyspace, unit: TimeUnit, name: string
   if (stored === undefined || !allows(conditions, stored.expiresAt, expiresAt)) {
     return integerReply(0);
   }
-  keyspace.event(putUntil(keyspace, key, stored, expiresAt) ? 'expire' : 'del', key);
+  const remains = putUntil(keyspace, key, forNewExpiry(keyspace, key, stored), expiresAt);
+  keyspace.event(remains ? 'expire' : 'del', key);
   return integerReply(1);
 }
 
 function persist(words: Command, keyspace: Keyspace): Uint8Array {
   const stored = keyspace.get(words[1]!);
   if (stored?.expiresAt === undefined) return integerReply(0);
-  putStored(keyspace, words[1]!, stored);
+  putStored(keyspace, words[1]!, forNewExpiry(keyspace, words[1]!, stored));
   keyspace.event('persist', words[1]!);
   return integerReply(1);
 }

@@ -1,10 +1,11 @@
-import { EMPTY_BYTES } from '@dle/common';
 import type { Command, Protocol } from '../backend.js';
 import type { Keyspace } from '../keyspace.js';
 import { arrayReply, bulkReply, integerReply, mapReply, textReply } from '../protocol/replies.js';
 import { isWord } from '../protocol/words.js';
+import type { Content } from '../strings/content.js';
 import { BAD_SYNTAX, integerIn, refusal } from './arguments.js';
 import { type KeyCommand, read, TWO_KEYS } from './command.js';
+import { contentOf } from './string-content.js';
 
 const NO_STRINGS = refusal('The specified keys must contain string values');
 const LENGTH_AND_INDEXES = refusal('If you want both the length and indexes, please just use IDX.');
@@ -28,8 +29,8 @@ interface Match {
 export const LCS_COMMAND: KeyCommand = read('lcs', -3, TWO_KEYS, run);
 
 function run(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
-  const a = stringAt(keyspace, words[1]!);
-  const b = stringAt(keyspace, words[2]!);
+  const first = stringAt(keyspace, words[1]!);
+  const second = stringAt(keyspace, words[2]!);
   let wantsLength = false;
   let wantsIndexes = false;
   let withLengths = false;
@@ -43,7 +44,8 @@ function run(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array
     else throw BAD_SYNTAX;
   }
   if (wantsLength && wantsIndexes) throw LENGTH_AND_INDEXES;
-  if ((a.length + 1) * (b.length + 1) > MAX_CELLS) throw TOO_LARGE;
+  if ((first.length + 1) * (second.length + 1) > MAX_CELLS) throw TOO_LARGE;
+  const [a, b] = [first.read(0, first.length), second.read(0, second.length)];
   const matches = findMatches(a, b, keyspace);
   const total = integerReply(matches.reduce((sum, { length }) => sum + length, 0));
   if (wantsLength) return total;
@@ -56,10 +58,10 @@ function run(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array
   return mapReply([textReply('matches'), list, textReply('len'), total], protocol);
 }
 
-function stringAt(keyspace: Keyspace, key: Uint8Array): Uint8Array {
+function stringAt(keyspace: Keyspace, key: Uint8Array): Content {
   const stored = keyspace.get(key);
   if (stored?.collection !== undefined) throw NO_STRINGS;
-  return stored?.value ?? EMPTY_BYTES;
+  return contentOf(stored);
 }
 
 function matchReply({ inA, inB, length }: Match, withLength: boolean): Uint8Array {

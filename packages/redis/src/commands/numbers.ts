@@ -1,3 +1,4 @@
+import { EMPTY_BYTES } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
 import type { Command } from '../backend.js';
 import type { Keyspace, StoredString } from '../keyspace.js';
@@ -7,6 +8,7 @@ import { bulkReply, errorMessage, integerReply } from '../protocol/replies.js';
 import { findString } from './access.js';
 import { type KeyCommand, ONE_KEY, write } from './command.js';
 import { addDecimals } from './long-double.js';
+import { bytesOf } from './string-content.js';
 
 export const OVERFLOW: Uint8Array = errorMessage('ERR increment or decrement would overflow');
 const DECREMENT_OVERFLOW = errorMessage('ERR decrement would overflow');
@@ -15,6 +17,8 @@ export const NO_NUMBER: Uint8Array = errorMessage('ERR increment would produce N
 /** Numbers with large exponents take up to a millisecond. */
 export const FLOAT_WORK: number = 1024 * 1024;
 
+/** Redis takes no longer text for a number. */
+const MAX_NUMBER_BYTES = 5 * 1024;
 const MIN_INT64 = -(2n ** 63n);
 
 /** Commands that read a value as a number. */
@@ -44,17 +48,22 @@ function decrementBy(words: Command, keyspace: Keyspace): Uint8Array {
 /** Adds a small integer, without BigInt if the value is small too: BigInt is slow. */
 function add(key: Uint8Array, increment: number, keyspace: Keyspace): Uint8Array {
   const stored = findString(keyspace, key);
-  const value = stored === undefined ? 0 : parseSmallInteger(stored.value);
+  const value = stored === undefined ? 0 : parseSmallInteger(digitsOf(stored));
   if (Number.isNaN(value)) return addLarge(key, BigInt(increment), keyspace);
   return putSum(key, value + increment, stored, keyspace);
 }
 
 function addLarge(key: Uint8Array, increment: bigint, keyspace: Keyspace): Uint8Array {
   const stored = findString(keyspace, key);
-  const value = stored === undefined ? 0n : parseInt64(stored.value);
+  const value = stored === undefined ? 0n : parseInt64(digitsOf(stored));
   if (value === undefined) return NOT_AN_INTEGER;
   const sum = value + increment;
   return isInt64(sum) ? putSum(key, sum, stored, keyspace) : OVERFLOW;
+}
+
+/** Does not read a long string: it is no number. */
+function digitsOf(stored: StoredString): Uint8Array {
+  return (stored.paged?.length ?? 0) > MAX_NUMBER_BYTES ? EMPTY_BYTES : bytesOf(stored);
 }
 
 function putSum(
@@ -74,7 +83,7 @@ function addFloat(words: Command, keyspace: Keyspace): Uint8Array {
   const key = words[1]!;
   const stored = findString(keyspace, key);
   keyspace.spend?.(FLOAT_WORK);
-  const sum = addDecimals(stored === undefined ? '0' : latin1(stored.value), latin1(words[2]!));
+  const sum = addDecimals(stored === undefined ? '0' : latin1(digitsOf(stored)), latin1(words[2]!));
   if (sum === undefined) return NOT_A_FLOAT;
   if (sum === 'infinite') return NO_NUMBER;
   const value = Buffer.from(sum);

@@ -62,8 +62,9 @@ function describe(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8
   return stored === undefined ? nullReply(protocol) : reply(stored);
 }
 
-function encodingOf({ value, collection }: StoredString): string {
+function encodingOf({ value, collection, paged }: StoredString): string {
   if (collection !== undefined) return collectionEncoding(collection);
+  if (paged !== undefined) return 'raw';
   if (parseInt64(value) !== undefined) return 'int';
   return value.length <= EMBEDDED_BYTES ? 'embstr' : 'raw';
 }

@@ -115,6 +115,13 @@ export function isOnMembers({ commands, isTransaction }: Step): boolean {
   return !isTransaction && MEMBER_COMMANDS.find(commands[0]![0]!) !== undefined;
 }
 
+const PATCHING_COMMANDS = new Set(['setbit', 'bitfield', 'setrange', 'append']);
+
+/** Whether the step is a single command that changes a part of the string under its first key. */
+export function isOnPart({ commands, isTransaction }: Step): boolean {
+  return !isTransaction && PATCHING_COMMANDS.has(KEY_COMMANDS.find(commands[0]![0]!)?.name ?? '');
+}
+
 /** Whether no command of the step can change anything. */
 export function isReadOnly(step: Step): boolean {
   for (const command of step.commands) if (KEY_COMMANDS.find(command[0]!)?.isWrite) return false;

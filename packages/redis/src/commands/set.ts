@@ -1,4 +1,3 @@
-import { equalBytes } from '@dle/common';
 import type { Command, Protocol } from '../backend.js';
 import type { Keyspace, StoredString } from '../keyspace.js';
 import { SYNTAX_ERROR } from '../protocol/errors.js';
@@ -6,6 +5,7 @@ import { bulkReply, nullReply, OK } from '../protocol/replies.js';
 import { isWord } from '../protocol/words.js';
 import { findString } from './access.js';
 import { findUnit, positiveExpiryOf, putUntil, type TimeUnit } from './expiry.js';
+import { bytesOf, hasValue } from './string-content.js';
 
 interface SetOptions {
   onlyNew: boolean;
@@ -50,7 +50,7 @@ export function set(words: Command, keyspace: Keyspace, protocol: Protocol): Uin
 
 /** The value of a key, or null. */
 export function valueReply(stored: StoredString | undefined, protocol: Protocol): Uint8Array {
-  return stored === undefined ? nullReply(protocol) : bulkReply(stored.value);
+  return stored === undefined ? nullReply(protocol) : bulkReply(bytesOf(stored));
 }
 
 function isAllowed(
@@ -59,7 +59,7 @@ function isAllowed(
 ): boolean {
   if (onlyNew) return old === undefined;
   if (onlyExisting) return old !== undefined;
-  return expected === undefined || (old !== undefined && equalBytes(old.value, expected));
+  return expected === undefined || (old !== undefined && hasValue(old, expected));
 }
 
 /** Returns undefined if the options are wrong. */

@@ -15,6 +15,7 @@ import { HeldTexts, orderOfNumbers, sortByText, visitTies } from './ordering.js'
 import { memberOf } from './sets/member-keys.js';
 import { memberIn } from './sorted-sets/members.js';
 import { parseLeniently } from './sorted-sets/scores.js';
+import { bytesOf } from './string-content.js';
 
 /** The work of a number or a lookup, without its bytes. */
 const ELEMENT_WORK = 400;
@@ -126,8 +127,9 @@ function lookupOf(pattern: string, keyspace: Keyspace): Lookup {
     if (key.length > MAX_KEY_BYTES) return undefined;
     const stored = keyspace.get(Buffer.from(key, 'latin1'));
     if (stored === undefined) return undefined;
-    const { value, collection } = stored;
+    const { collection } = stored;
     if (field !== '') return collection?.type === 'hash' ? getField(collection, field) : undefined;
+    const value = bytesOf(stored);
     keyspace.spend?.(value.length);
     return collection === undefined ? latin1(value) : undefined;
   };

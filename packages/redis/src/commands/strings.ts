@@ -1,7 +1,8 @@
-import { EMPTY_BYTES, equalBytes, MAX_VALUE_BYTES } from '@dle/common';
+import { EMPTY_BYTES, MAX_VALUE_BYTES } from '@dle/common';
+import { latin1 } from '@dle/common/internal';
 import type { Command, Protocol } from '../backend.js';
 import type { Keyspace } from '../keyspace.js';
-import { NOT_AN_INTEGER, SYNTAX_ERROR, TOO_LONG, wrongArity } from '../protocol/errors.js';
+import { NOT_AN_INTEGER, SYNTAX_ERROR, wrongArity } from '../protocol/errors.js';
 import { parseInteger } from '../protocol/integers.js';
 import {
   arrayReply,
@@ -12,8 +13,10 @@ import {
   OK,
 } from '../protocol/replies.js';
 import { isWord } from '../protocol/words.js';
-import { findString } from './access.js';
+import type { Content } from '../strings/content.js';
+import { findString, putStored } from './access.js';
 import { appended } from './appended.js';
+import { integerIn } from './arguments.js';
 import { ALL_KEYS, KEYS_AND_VALUES, type KeyCommand, ONE_KEY, read, write } from './command.js';
 import {
   findUnit,
@@ -24,19 +27,30 @@ import {
   type TimeUnit,
 } from './expiry.js';
 import { set, valueReply } from './set.js';
+import { SLICE_BYTES, type Slices } from './slices.js';
+import {
+  bytesOf,
+  contentOf,
+  forNewExpiry,
+  hasValue,
+  openString,
+  pagedForChange,
+  readForReply,
+  saveString,
+} from './string-content.js';
 
 const OUT_OF_RANGE = errorMessage('ERR offset is out of range');
 const TOO_LARGE_REPLY = errorMessage('ERR the reply would be too large: ask for fewer keys');
 const EMPTY = bulkReply(EMPTY_BYTES);
 
 export const STRING_COMMANDS: readonly KeyCommand[] = [
-  read('get', 2, ONE_KEY, get),
+  { ...read('get', 2, ONE_KEY, get), slices: getSlices },
   read('mget', -2, ALL_KEYS, getAll),
   read('strlen', 2, ONE_KEY, (words, keyspace) =>
-    integerReply(findString(keyspace, words[1]!)?.value.length ?? 0),
+    integerReply(contentOf(findString(keyspace, words[1]!)).length),
   ),
-  read('getrange', 4, ONE_KEY, getRange),
-  read('substr', 4, ONE_KEY, getRange),
+  { ...read('getrange', 4, ONE_KEY, getRange), slices: rangeSlices },
+  { ...read('substr', 4, ONE_KEY, getRange), slices: rangeSlices },
   write('set', -3, ONE_KEY, set),
   write('setnx', 3, ONE_KEY, setNew),
   write('setex', 4, ONE_KEY, (words, keyspace) => setFor(words, keyspace, SECONDS, 'setex')),
@@ -52,7 +66,14 @@ export const STRING_COMMANDS: readonly KeyCommand[] = [
 ];
 
 function get(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
-  return valueReply(findString(keyspace, words[1]!), protocol);
+  const stored = findString(keyspace, words[1]!);
+  if (stored?.paged !== undefined) announce(keyspace, stored.paged.length);
+  return valueReply(stored, protocol);
+}
+
+/** Reports the work of a long reply before it is made, so that the store can ask for slices. */
+function announce(keyspace: Keyspace, length: number): void {
+  if (length > MAX_VALUE_BYTES) keyspace.spend?.(length);
 }
 
 function getAll(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
@@ -69,14 +90,40 @@ function getAll(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Ar
 }
 
 function getRange(words: Command, keyspace: Keyspace): Uint8Array {
-  const first = parseInteger(words[2]!);
-  const last = parseInteger(words[3]!);
-  if (Number.isNaN(first) || Number.isNaN(last)) return NOT_AN_INTEGER;
-  const value = findString(keyspace, words[1]!)?.value ?? EMPTY_BYTES;
-  if (first < 0 && last < 0 && first > last) return EMPTY;
-  const start = Math.max(0, first < 0 ? value.length + first : first);
-  const end = Math.max(0, last < 0 ? value.length + last : last) + 1;
-  return start < end ? bulkReply(value.subarray(start, end)) : EMPTY;
+  const [content, start, end] = rangeIn(words, keyspace);
+  announce(keyspace, end - start);
+  return start < end ? bulkReply(readForReply(content, start, end)) : EMPTY;
+}
+
+/** Returns the string of `GETRANGE`, and the range within it. @throws Refusal */
+function rangeIn(words: Command, keyspace: Keyspace): [Content, number, number] {
+  const first = integerIn(words[2]!);
+  const last = integerIn(words[3]!);
+  const content = contentOf(findString(keyspace, words[1]!));
+  const { length } = content;
+  if (first < 0 && last < 0 && first > last) return [content, 0, 0];
+  const start = Math.max(0, first < 0 ? length + first : first);
+  const end = Math.min(Math.max(0, last < 0 ? length + last : last) + 1, length);
+  return [content, Math.min(start, end), end];
+}
+
+function getSlices(words: Command, keyspace: Keyspace, protocol: Protocol): Slices {
+  const stored = findString(keyspace, words[1]!);
+  if (stored === undefined) return [latin1(valueReply(stored, protocol))];
+  const content = contentOf(stored);
+  return bulkSlices(content, 0, content.length);
+}
+
+function rangeSlices(words: Command, keyspace: Keyspace): Slices {
+  return bulkSlices(...rangeIn(words, keyspace));
+}
+
+function* bulkSlices(content: Content, start: number, end: number): Slices {
+  yield `$${end - start}\r\n`;
+  for (let at = start; at < end; at += SLICE_BYTES) {
+    yield latin1(content.read(at, Math.min(at + SLICE_BYTES, end)));
+  }
+  yield '\r\n';
 }
 
 function setNew(words: Command, keyspace: Keyspace): Uint8Array {
@@ -140,7 +187,7 @@ function deleteIf(words: Command, keyspace: Keyspace): Uint8Array {
     if (expected === undefined || words.length > 4) return SYNTAX_ERROR;
     if (!isEqual && !isWord(option, 'ifne')) return SYNTAX_ERROR;
     const stored = findString(keyspace, key);
-    if (stored === undefined || equalBytes(stored.value, expected) !== isEqual) {
+    if (stored === undefined || hasValue(stored, expected) !== isEqual) {
       return integerReply(0);
     }
   }
@@ -157,16 +204,17 @@ function getAndExpire(words: Command, keyspace: Keyspace, protocol: Protocol): U
   if (words.length !== (unit === undefined ? (persists ? 3 : 2) : 4)) return SYNTAX_ERROR;
   const stored = findString(keyspace, key);
   if (stored === undefined || option === undefined) return valueReply(stored, protocol);
-  const reply = bulkReply(stored.value);
+  const reply = bulkReply(bytesOf(stored));
   if (unit === undefined) {
     if (stored.expiresAt === undefined) return reply;
-    keyspace.set(key, stored.value);
+    putStored(keyspace, key, forNewExpiry(keyspace, key, stored));
     keyspace.event('persist', key);
     return reply;
   }
   const expiresAt = positiveExpiryOf(words[3]!, unit, keyspace.now, 'getex');
   if (typeof expiresAt !== 'number') return expiresAt;
-  keyspace.event(putUntil(keyspace, key, stored, expiresAt) ? 'expire' : 'del', key);
+  const remains = putUntil(keyspace, key, forNewExpiry(keyspace, key, stored), expiresAt);
+  keyspace.event(remains ? 'expire' : 'del', key);
   return reply;
 }
 
@@ -175,9 +223,13 @@ function append(words: Command, keyspace: Keyspace): Uint8Array {
   const added = words[2]!;
   const stored = findString(keyspace, key);
   const old = stored?.value ?? EMPTY_BYTES;
-  const length = old.length + added.length;
-  if (length > MAX_VALUE_BYTES) return TOO_LONG;
-  keyspace.set(key, appended(old, added), stored?.expiresAt, stored);
+  const length = (stored?.paged ?? old).length + added.length;
+  const paged = pagedForChange(keyspace, key, stored, length, added.length);
+  if (paged === undefined) keyspace.set(key, appended(old, added), stored?.expiresAt, stored);
+  else {
+    paged.write(length - added.length, added);
+    saveString(keyspace, key, paged, stored);
+  }
   keyspace.event('append', key);
   return integerReply(length);
 }
@@ -189,14 +241,10 @@ function setRange(words: Command, keyspace: Keyspace): Uint8Array {
   if (Number.isNaN(offset)) return NOT_AN_INTEGER;
   if (offset < 0) return OUT_OF_RANGE;
   const stored = findString(keyspace, key);
-  const old = stored?.value ?? EMPTY_BYTES;
-  if (patch.length === 0) return integerReply(old.length);
-  const length = Math.max(old.length, offset + patch.length);
-  if (length > MAX_VALUE_BYTES) return TOO_LONG;
-  const value = Buffer.alloc(length);
-  value.set(old);
-  value.set(patch, offset);
-  keyspace.set(key, value, stored?.expiresAt, stored);
+  if (patch.length === 0) return integerReply(contentOf(stored).length);
+  const string = openString(keyspace, key, stored, offset + patch.length, patch.length);
+  string.write(offset, patch);
+  saveString(keyspace, key, string, stored);
   keyspace.event('setrange', key);
-  return integerReply(length);
+  return integerReply(string.length);
 }

@@ -1,4 +1,3 @@
-import { MAX_VALUE_BYTES } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
 import { type Command, DATABASES } from '../backend.js';
 import { matchesGlob } from '../commands/glob.js';
@@ -6,6 +5,7 @@ import { CommandTable } from '../commands/table.js';
 import { SYNTAX_ERROR } from '../protocol/errors.js';
 import { parseInteger } from '../protocol/integers.js';
 import { errorMessage, mapReply, OK, textReply } from '../protocol/replies.js';
+import { MAX_STRING_BYTES } from '../strings/content.js';
 import { type Answer, Task, type TaskWork } from './answers.js';
 import type { Client, PortState } from './client.js';
 import { normalizeFlags } from './event-flags.js';
@@ -58,7 +58,7 @@ function settingsOf({ backend, encodings }: PortState): Readonly<Record<string, 
     ...(limits && { 'maxmemory-clients': `${limits.clientBytes}` }),
     'maxmemory-policy': 'noeviction',
     [EVENTS]: eventFlags,
-    'proto-max-bulk-len': `${MAX_VALUE_BYTES}`,
+    'proto-max-bulk-len': `${MAX_STRING_BYTES}`,
     save: '',
     timeout: '0',
   };

@@ -3,6 +3,7 @@ import type { Command } from '../backend.js';
 import { ByteQueue } from './byte-queue.js';
 import { parseInteger } from './integers.js';
 import { splitLine } from './split-line.js';
+import { isWord } from './words.js';
 
 const LF = 10;
 const CR = 13;
@@ -24,6 +25,8 @@ export const WORD_MEMORY = 112;
 const MAX_WORDS_AT_ONCE = 4_096;
 /** Longer than the name of every command. */
 const MAX_NAME_BYTES = 32;
+/** Only strings can be longer than a value of the store. */
+const STRING_SETTERS = 'set setex psetex setnx mset msetnx getset append setrange'.split(' ');
 /** What a client may send before it has given its password. */
 const STRANGER_WORDS = 10;
 const STRANGER_WORD_BYTES = 16_384;
@@ -190,7 +193,8 @@ export class RequestParser {
       throw new ProtocolError('unauthenticated bulk length');
     }
     this.#wordLength = length;
-    this.#size += length > MAX_VALUE_BYTES ? MAX_COMMAND_BYTES + 1 : length + WORD_OVERHEAD;
+    const isTooLong = length > MAX_VALUE_BYTES && !setsString(this.#words[0]);
+    this.#size += isTooLong ? MAX_COMMAND_BYTES + 1 : length + WORD_OVERHEAD;
     this.#unwanted = length + 2;
     if (this.#size <= MAX_COMMAND_BYTES) return true;
     if (this.#dropped === undefined) this.#drop(true);
@@ -248,4 +252,8 @@ export class RequestParser {
     if (input.length > MAX_LINE) throw new ProtocolError(`too big ${what}`);
     return undefined;
   }
+}
+
+function setsString(name: Uint8Array | undefined): boolean {
+  return name !== undefined && STRING_SETTERS.some((setter) => isWord(name, setter));
 }

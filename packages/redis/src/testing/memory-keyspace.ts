@@ -1,10 +1,11 @@
-import { DleError, MAX_KEY_BYTES, MAX_VALUE_BYTES, SeededRandom } from '@dle/common';
+import { DleError, EMPTY_BYTES, MAX_KEY_BYTES, SeededRandom } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
 import type { Protocol, Step, Watch } from '../backend.js';
 import { runStep } from '../commands/run-step.js';
-import type { CollectionStore, Keyspace, StoredString } from '../keyspace.js';
+import type { CollectionStore, Keyspace, StoredString, StringStore } from '../keyspace.js';
 import { StepMessages } from '../protocol/messages.js';
 import { MemoryCollections, type StoredCollection } from './memory-collections.js';
+import { MemoryStrings, type StringRecords } from './memory-strings.js';
 
 /** Returns Unix time in milliseconds. */
 export type Now = () => number;
@@ -17,6 +18,7 @@ interface Value {
   readonly value: Uint8Array;
   readonly expiresAt: number | undefined;
   readonly stored?: StoredCollection;
+  readonly records?: StringRecords;
 }
 
 /** Keys in the memory of this process. */
@@ -24,11 +26,13 @@ export class MemoryKeyspace implements Keyspace {
   now = 0;
   database = 0;
   readonly collections: CollectionStore;
+  readonly strings: StringStore;
   readonly #now: Now;
   readonly #onEvent: OnEvent;
   /** By `nameOf` the key. */
   readonly #values = new Map<string, Value>();
   readonly #collections: MemoryCollections;
+  readonly #strings: MemoryStrings;
   readonly #scripts = new Map<string, Uint8Array>();
   readonly #random = new SeededRandom(1);
   /** The keys that expire. */
@@ -45,6 +49,15 @@ export class MemoryKeyspace implements Keyspace {
     this.#onEvent = onEvent;
     const collections = new MemoryCollections(pageBytes, (work) => this.spend(work));
     this.#collections = collections;
+    // Tests of small strings meet several pages as well.
+    const strings = new MemoryStrings(Math.ceil(pageBytes / 8), (work) => this.spend(work));
+    this.#strings = strings;
+    this.strings = {
+      plainBytes: pageBytes / 4,
+      create: (_key, value = EMPTY_BYTES) => strings.create(value),
+      put: (key, string, expiresAt) =>
+        this.#set(key, { value: EMPTY_BYTES, expiresAt, records: strings.saved(string) }),
+    };
     this.collections = {
       create: (type) => collections.create(type),
       put: (key, collection, expiresAt) => {
@@ -78,6 +91,7 @@ export class MemoryKeyspace implements Keyspace {
     try {
       const reply = runStep(step, this, protocol);
       this.#collections.write(this.#changes.map(([name]) => this.#values.get(name)?.stored));
+      this.#strings.write(this.#changes.map(([name]) => this.#values.get(name)?.records));
       return this.#messages?.attachTo(reply) ?? reply;
     } catch (error) {
       for (const [name, before] of this.#changes.reverse()) this.#put(name, before);
@@ -85,6 +99,7 @@ export class MemoryKeyspace implements Keyspace {
     } finally {
       this.#messages = undefined;
       this.#collections.close();
+      this.#strings.close();
     }
   }
 
@@ -111,13 +126,11 @@ export class MemoryKeyspace implements Keyspace {
       this.#expire(name);
       return undefined;
     }
+    if (found?.records) return { ...found, paged: this.#strings.open(found.records) };
     return found?.stored ? { ...found, collection: this.#collections.open(found.stored) } : found;
   }
 
   set(key: Uint8Array, value: Uint8Array, expiresAt?: number): void {
-    if (value.length > MAX_VALUE_BYTES) {
-      throw new DleError('DLE_VALUE_TOO_LARGE', 'the value is too long');
-    }
     this.#set(key, { value: Buffer.from(value), expiresAt });
   }
 

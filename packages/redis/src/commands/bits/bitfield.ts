@@ -1,4 +1,3 @@
-import { EMPTY_BYTES } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
 import type { Command, Protocol } from '../../backend.js';
 import type { Keyspace } from '../../keyspace.js';
@@ -6,9 +5,11 @@ import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../../protocol/errors.js';
 import { parseInt64, parseSmallInteger } from '../../protocol/integers.js';
 import { arrayReply, errorMessage, integerReply, nullReply } from '../../protocol/replies.js';
 import { isWord } from '../../protocol/words.js';
+import { type Content, PlainString } from '../../strings/content.js';
 import { findString, Refusal } from '../access.js';
 import { type KeyCommand, ONE_KEY, read, write } from '../command.js';
-import { bitAt, copyWithRoom, offsetIn, putBit } from './bit-strings.js';
+import { contentOf, openString, saveString } from '../string-content.js';
+import { bitAt, offsetIn, putBit } from './bit-strings.js';
 
 const BAD_TYPE = errorMessage(
   'ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.',
@@ -53,14 +54,17 @@ function run(
   protocol: Protocol,
 ): Uint8Array {
   const stored = findString(keyspace, key);
-  const old = stored?.value ?? EMPTY_BYTES;
+  const old = contentOf(stored);
+  const { length } = old;
   let writtenBits = 0;
   for (const { action, offset, width } of operations) {
     if (action !== 'get') writtenBits = Math.max(writtenBits, offset + width);
   }
-  const value = writtenBits === 0 ? old : copyWithRoom(old, writtenBits);
-  if (value !== old) keyspace.spend?.(value.length);
-  const hasGrown = value.length > old.length;
+  const end = Math.ceil(writtenBits / 8);
+  const opened = end === 0 ? undefined : openString(keyspace, key, stored, end, 1);
+  const value = opened ?? old;
+  if (opened instanceof PlainString) keyspace.spend?.(opened.length);
+  const hasGrown = value.length > length;
   let hasChanged = false;
   const replies = operations.map((operation) => {
     keyspace.spend?.(operation.width * BIT_WORK);
@@ -73,7 +77,7 @@ function run(
     return integerReply(operation.action === 'set' ? before : after);
   });
   // As in Redis, the string also grows for an operation that fails, but without an event.
-  if (hasChanged || hasGrown) keyspace.set(key, value, stored?.expiresAt, stored);
+  if (hasChanged || hasGrown) saveString(keyspace, key, opened!, stored);
   if (hasChanged) keyspace.event('setbit', key);
   return arrayReply(replies);
 }
@@ -91,13 +95,13 @@ function resultOf(operation: Operation, before: bigint): bigint | undefined {
   return isSigned ? -limit : 0n;
 }
 
-function readField(value: Uint8Array, { isSigned, width, offset }: Field): bigint {
+function readField(value: Content, { isSigned, width, offset }: Field): bigint {
   let bits = 0n;
   for (let at = 0; at < width; at++) bits = (bits << 1n) | BigInt(bitAt(value, offset + at));
   return isSigned ? BigInt.asIntN(width, bits) : bits;
 }
 
-function writeField(value: Uint8Array, { width, offset }: Field, number: bigint): void {
+function writeField(value: Content, { width, offset }: Field, number: bigint): void {
   let rest = number;
   for (let at = width - 1; at >= 0; at--, rest >>= 1n)
     putBit(value, offset + at, Number(rest & 1n));

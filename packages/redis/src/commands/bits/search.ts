@@ -1,13 +1,17 @@
 import type { Command } from '../../backend.js';
 import type { Keyspace } from '../../keyspace.js';
-import { SYNTAX_ERROR } from '../../protocol/errors.js';
-import { errorMessage, integerReply } from '../../protocol/replies.js';
-import { findString } from '../access.js';
-import { choiceIn, integerIn } from '../arguments.js';
-import { type KeyCommand, ONE_KEY, read } from '../command.js';
-import { BYTE_WORK, bitAt } from './bit-strings.js';
+import { errorMessage } from '../../protocol/replies.js';
+import type { Content } from '../../strings/content.js';
+import { findString, Refusal } from '../access.js';
+import { BAD_SYNTAX, choiceIn, integerIn } from '../arguments.js';
+import { type KeyCommand, ONE_KEY } from '../command.js';
+import { SLICE_BYTES, type Slices, sliced } from '../slices.js';
+import { contentOf } from '../string-content.js';
+import { BYTE_WORK, bitAt, byteOf } from './bit-strings.js';
 
-const NO_BIT = errorMessage('ERR The bit argument must be 1 or 0.');
+const NO_BIT = new Refusal(errorMessage('ERR The bit argument must be 1 or 0.'));
+/** A part of a string takes as long as this many more bytes. */
+const PART_BYTES = 512;
 
 /** The number of set bits, by byte. */
 const ONES = Uint8Array.from(
@@ -17,43 +21,100 @@ const ONES = Uint8Array.from(
 
 /** Commands that look through a range of bits. */
 export const SEARCH_COMMANDS: readonly KeyCommand[] = [
-  read('bitcount', -2, ONE_KEY, count),
-  read('bitpos', -3, ONE_KEY, position),
+  sliced('bitcount', -2, ONE_KEY, count),
+  sliced('bitpos', -3, ONE_KEY, position),
 ];
 
-function count(words: Command, keyspace: Keyspace): Uint8Array {
-  const value = findString(keyspace, words[1]!)?.value;
-  if (value === undefined) return integerReply(0);
-  if (words.length === 3 || words.length > 5) return SYNTAX_ERROR;
+function* count(words: Command, keyspace: Keyspace): Slices {
+  const stored = findString(keyspace, words[1]!);
+  if (stored === undefined) return yield integerText(0);
+  if (words.length === 3 || words.length > 5) throw BAD_SYNTAX;
   const first = words.length > 2 ? integerIn(words[2]!) : 0;
   const last = words.length > 2 ? integerIn(words[3]!) : -1;
-  if (first < 0 && last < 0 && first > last) return integerReply(0);
-  const [start, end] = bitsOf(value, first, last, unitIn(words[4]), keyspace);
+  if (first < 0 && last < 0 && first > last) return yield integerText(0);
+  const value = contentOf(stored);
+  const [start, end] = bitsOf(value, first, last, unitIn(words[4]));
+  if (start >= end) return yield integerText(0);
   let ones = 0;
-  let at = start;
-  for (; at < end && at % 8 !== 0; at++) ones += bitAt(value, at);
-  for (; at + 8 <= end; at += 8) ones += ONES[value[at >> 3]!]!;
-  for (; at < end; at++) ones += bitAt(value, at);
-  return integerReply(ones);
+  yield* visitParts(value, byteOf(start), Math.ceil(end / 8), keyspace, (_start, bytes) => {
+    ones += onesIn(bytes);
+    return true;
+  });
+  for (let at = start - (start % 8); at < start; at++) ones -= bitAt(value, at);
+  for (let at = end; at % 8 !== 0; at++) ones -= bitAt(value, at);
+  yield integerText(ones);
 }
 
-function position(words: Command, keyspace: Keyspace): Uint8Array {
+function onesIn(bytes: Uint8Array): number {
+  let ones = 0;
+  for (let at = 0; at < bytes.length; at++) ones += ONES[bytes[at]!]!;
+  return ones;
+}
+
+function* position(words: Command, keyspace: Keyspace): Slices {
   const bit = integerIn(words[2]!);
-  if (bit !== 0 && bit !== 1) return NO_BIT;
-  const value = findString(keyspace, words[1]!)?.value;
-  if (value === undefined) return integerReply(bit === 1 ? -1 : 0);
-  if (words.length > 6) return SYNTAX_ERROR;
+  if (bit !== 0 && bit !== 1) throw NO_BIT;
+  const stored = findString(keyspace, words[1]!);
+  if (stored === undefined) return yield integerText(bit === 1 ? -1 : 0);
+  if (words.length > 6) throw BAD_SYNTAX;
   const first = words.length > 3 ? integerIn(words[3]!) : 0;
   const unit = unitIn(words[5]);
   const hasLast = words.length > 4;
-  const [start, end] = bitsOf(value, first, hasLast ? integerIn(words[4]!) : -1, unit, keyspace);
-  const without = bit === 1 ? 0 : 255;
+  const value = contentOf(stored);
+  const [start, end] = bitsOf(value, first, hasLast ? integerIn(words[4]!) : -1, unit);
   for (let at = start; at < end; at++) {
-    if (value[at >> 3] === without) at |= 7;
-    else if (bitAt(value, at) === bit) return integerReply(at);
+    if (at % 8 === 0) at = 8 * (yield* findByte(bit, value, at / 8, Math.ceil(end / 8), keyspace));
+    if (at < end && bitAt(value, at) === bit) return yield integerText(at);
   }
   // A range without an end goes on with zeros.
-  return integerReply(bit === 0 && !hasLast && start < end ? end : -1);
+  yield integerText(bit === 0 && !hasLast && start < end ? end : -1);
+}
+
+/** Returns the first byte of a range that has such a bit, or `end`. */
+function* findByte(
+  bit: number,
+  value: Content,
+  from: number,
+  end: number,
+  keyspace: Keyspace,
+): Generator<string, number> {
+  const without = bit === 1 ? 0 : 255;
+  let next = from;
+  const isAtEnd = yield* visitParts(value, from, end, keyspace, (start, bytes) => {
+    if (bit === 0 && start > next) return false;
+    let at = 0;
+    while (at < bytes.length && bytes[at] === without) at++;
+    next = start + at;
+    return at === bytes.length;
+  });
+  return bit === 1 && isAtEnd ? end : next;
+}
+
+/** Visits a range without its holes, with pauses, until `visit` returns false. Returns whether it has not. */
+function* visitParts(
+  value: Content,
+  from: number,
+  end: number,
+  keyspace: Keyspace,
+  visit: (start: number, bytes: Uint8Array) => boolean,
+): Generator<string, boolean> {
+  let sincePause = 0;
+  for (const { start, bytes } of value.parts(from, end)) {
+    for (let at = 0; at < bytes.length; at += SLICE_BYTES) {
+      const piece = bytes.length <= SLICE_BYTES ? bytes : bytes.subarray(at, at + SLICE_BYTES);
+      keyspace.spend?.(piece.length * BYTE_WORK);
+      if (!visit(start + at, piece)) return false;
+      sincePause += PART_BYTES + piece.length;
+      if (sincePause < SLICE_BYTES) continue;
+      sincePause = 0;
+      yield '';
+    }
+  }
+  return true;
+}
+
+function integerText(value: number): string {
+  return `:${value}\r\n`;
 }
 
 /** Returns the number of bits in `BYTE` or `BIT`. @throws Refusal */
@@ -63,15 +124,13 @@ function unitIn(word: Uint8Array | undefined): number {
 
 /** Returns the first bit of a range, and the one behind it. Negative ends count from the end. */
 function bitsOf(
-  value: Uint8Array,
+  value: Content,
   first: number,
   last: number,
   unit: number,
-  keyspace: Keyspace,
 ): readonly [start: number, end: number] {
   const length = (value.length * 8) / unit;
   const start = Math.min(Math.max(first < 0 ? length + first : first, 0), length) * unit;
   const end = Math.min(Math.max(last < 0 ? length + last : last, 0) + 1, length) * unit;
-  keyspace.spend?.((Math.max(end - start, 0) >> 3) * BYTE_WORK);
   return [start, end];
 }

@@ -1,0 +1,175 @@
+import { EMPTY_BYTES, equalBytes, MAX_VALUE_BYTES } from '@dle/common';
+import { latin1 } from '@dle/common/internal';
+import { PagedString, type StringHost } from '@dle/redis/internal';
+import type { StoredValue } from '@dle/storage';
+import type { Batch, EntryDraft } from '../state/batch.js';
+import {
+  KEPT_BASE,
+  PLAIN_BYTES,
+  STRING_LABEL,
+  type StoredPages,
+  stringIn,
+  valueOfString,
+} from '../state/string-records.js';
+import {
+  endedStringKey,
+  isSystemKey,
+  type StoredLifetime,
+  stringId,
+  stringPageKey,
+} from '../state/system-keys.js';
+
+/** Smaller pages save bytes in the log, and cost more records. */
+const PAGE_BYTES = 512;
+/** Every member has so much of the log, unless it was told otherwise: see `LogRetention`. */
+const RECENT_BYTES: number = 32 * 1024 * 1024;
+/** An entry of this size keeps no further base. */
+const MAX_KEEPING_BYTES: number = 12 * 1024 * 1024;
+
+/** What strings need of the keys of a request. */
+export interface StringsHost extends Pick<StringHost, 'spend' | 'changing'> {
+  view(key: Uint8Array): Uint8Array | undefined;
+}
+
+interface Place {
+  /** Undefined until the string is stored. */
+  readonly id: Uint8Array | undefined;
+  /** The record that is the base. Its index is 0 if there is none, or if it is not stored. */
+  readonly baseKey: Uint8Array;
+  readonly baseIndex: number;
+}
+
+/** A stored key that is a paged string. Most commands need only a part of its value. */
+export class PagedEntry {
+  readonly collection = undefined;
+  readonly paged: PagedString;
+  readonly lifetime: StoredLifetime | undefined;
+  readonly record: StoredValue;
+  readonly index: number;
+
+  constructor(paged: PagedString, lifetime: StoredLifetime | undefined, record: StoredValue) {
+    this.paged = paged;
+    this.lifetime = lifetime;
+    this.record = record;
+    this.index = record.index;
+  }
+
+  get value(): Uint8Array {
+    return valueOfString(this.paged);
+  }
+}
+
+/** The paged strings that one request has opened or created. */
+export class Strings {
+  readonly #host: StringsHost;
+  /** By `latin1` the id. */
+  readonly #open = new Map<string, PagedString>();
+  readonly #places = new Map<PagedString, Place>();
+  readonly #written = new Set<PagedString>();
+
+  constructor(host: StringsHost) {
+    this.#host = host;
+  }
+
+  /** Returns a string with the present value of `key`. `index` is 0 if that is not stored. */
+  create(key: Uint8Array, value: Uint8Array, index: number): PagedString {
+    const string = PagedString.create(PAGE_BYTES, value.length, this.#hostOf(undefined, value));
+    if (value.length <= PLAIN_BYTES) string.absorbBase();
+    const baseIndex = string.baseBytes > 0 ? index : 0;
+    this.#places.set(string, { id: undefined, baseKey: key, baseIndex });
+    return string;
+  }
+
+  /** Returns the same object each time. `value`: that of the record of the key. */
+  open(key: Uint8Array, value: Uint8Array, { id, baseIndex, head }: StoredPages): PagedString {
+    const name = latin1(id);
+    let string = this.#open.get(name);
+    if (string === undefined) {
+      string = new PagedString(head, this.#hostOf(id, value));
+      this.#open.set(name, string);
+      this.#places.set(string, { id, baseKey: key, baseIndex });
+    }
+    return string;
+  }
+
+  /**
+   * Adds the changed pages and the record of the key to `draft`, the next entry of `batch`. The
+   * lifetime record must follow directly. Returns undefined if the key has become a plain value.
+   *
+   * @throws DleError `DLE_LIMIT`
+   */
+  write(
+    batch: Batch,
+    draft: EntryDraft,
+    key: Uint8Array,
+    string: PagedString,
+  ): StoredPages | undefined {
+    const place = this.#places.get(string)!;
+    const baseIndex = equalBytes(place.baseKey, key) ? place.baseIndex : 0;
+    if (baseIndex === 0 && string.baseBytes > 0) {
+      // The base has to be written anyway.
+      if (string.length <= Math.min(MAX_VALUE_BYTES, 2 * string.baseBytes)) {
+        draft.put(key, string.read(0, string.length));
+        return undefined;
+      }
+      string.absorbBase();
+    }
+    const id = place.id ?? stringId(batch.index, this.#written.size);
+    this.#written.add(string);
+    const head = string.save((number, record) => draft.put(stringPageKey(id, number), record));
+    draft.noteWatched(string.length > MAX_VALUE_BYTES || isSystemKey(key) ? 0 : string.length);
+    if (baseIndex === 0) draft.put(key, STRING_LABEL);
+    return { id, baseIndex, firstIndex: batch.index, head };
+  }
+
+  /** Whether the request has written a stored string, under any key. */
+  isWritten({ id }: StoredPages): boolean {
+    const string = this.#open.get(latin1(id));
+    return string !== undefined && this.#written.has(string);
+  }
+
+  #hostOf(id: Uint8Array | undefined, base: Uint8Array): StringHost {
+    const { view, spend, changing } = this.#host;
+    const record = (number: number): Uint8Array | undefined =>
+      id && view(stringPageKey(id, number));
+    return { record, base, spend, changing };
+  }
+}
+
+/**
+ * Adds what frees the paged string in `record`, the lifetime record of a key that the entry
+ * replaces or deletes. Watches may still ask for its last revisions, so its pages stay for a while,
+ * and its base is copied unless they find it in the log. `goesOn`: the string has another key now.
+ */
+export function endString(
+  batch: Batch,
+  draft: EntryDraft,
+  key: Uint8Array,
+  record: StoredValue,
+  goesOn: boolean = false,
+): void {
+  const stored = stringIn(record.value);
+  if (stored === undefined) return;
+  const { id, head } = stored;
+  const base = baseToKeep(batch, draft, key, stored, record.index);
+  if (base !== undefined) draft.putBeside(stringPageKey(id, KEPT_BASE), base);
+  const isEmpty = head.pageCount === 0 && !batch.state.has(stringPageKey(id, KEPT_BASE));
+  if (goesOn || (isEmpty && base === undefined)) return;
+  draft.putFreeing(endedStringKey(head.hasHistory ? record.index : 0, id), EMPTY_BYTES);
+}
+
+function baseToKeep(
+  { state, isDiskFull }: Batch,
+  draft: EntryDraft,
+  key: Uint8Array,
+  { baseIndex, head }: StoredPages,
+  revision: number,
+): Uint8Array | undefined {
+  if (baseIndex === 0 || !head.hasHistory || isDiskFull) return undefined;
+  if (draft.bytes > MAX_KEEPING_BYTES || state.logBytesAfter(revision) > RECENT_BYTES) {
+    return undefined;
+  }
+  if (state.logBytesAfter(baseIndex) <= RECENT_BYTES / 2) return undefined;
+  const found = state.read(key);
+  return found?.index === baseIndex ? found.value : undefined;
+}

@@ -1,0 +1,39 @@
+import { equalBytes, MAX_VALUE_BYTES } from '@dle/common';
+import type { Step } from '@dle/redis';
+import { isOnPart } from '@dle/redis/internal';
+import { lifetimeRecord } from '../coordination/lifetimes.js';
+import type { Replica } from '../replica/replica.js';
+import { stringIn } from '../state/string-records.js';
+import { databaseKey } from '../state/system-keys.js';
+
+/** Knows from the applied state which strings are too long for watches, which see only a label. */
+export class LongStrings {
+  readonly #replica: () => Replica | undefined;
+  /** The last answer. A pipeline usually names one key again and again. */
+  #last: { key: Uint8Array; index: number; isLong: boolean } | undefined;
+
+  constructor(replica: () => Replica | undefined) {
+    this.#replica = replica;
+  }
+
+  /** Whether the step changes a part of a long string, and nothing else. */
+  isChangedBy(step: Step): boolean {
+    const replica = this.#replica();
+    if (replica?.counts.mayHavePagedStrings !== true || !isOnPart(step)) return false;
+    const word = step.commands[0]![1];
+    if (word === undefined) return false;
+    const key = databaseKey(step.database ?? 0, word);
+    try {
+      const index = replica.store.appliedIndex;
+      if (this.#last?.index !== index || !equalBytes(this.#last.key, key)) {
+        const record = lifetimeRecord(replica.state, key);
+        const length = (record && stringIn(record.value))?.head.length ?? 0;
+        this.#last = { key: Uint8Array.from(key), index, isLong: length > MAX_VALUE_BYTES };
+      }
+      return this.#last.isLong;
+    } catch {
+      // The leader reads the key again, and reports the error.
+      return false;
+    }
+  }
+}

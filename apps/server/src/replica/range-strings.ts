@@ -1,0 +1,97 @@
+import { compareBytes, MAX_VALUE_BYTES } from '@dle/common';
+import { latin1, PackedEntries, type PackedPage, PackedReader } from '@dle/common/internal';
+import type { LogStore, Snapshot, StoredValue } from '@dle/storage';
+import { keyIndexOf, readString, stringIn, valueOfString } from '../state/string-records.js';
+import { keyInLifetime, lifetimeKey, pagedKey } from '../state/system-keys.js';
+
+/** Entries of a range. One that is a paged string has to be assembled first, and is alone. */
+export interface RangePage extends PackedPage {
+  readonly paged?: {
+    /** About the size of the assembled entry. */
+    readonly bytes: number;
+    assemble(): PackedPage;
+  };
+}
+
+/** Gives the paged strings of a range their values and revisions, in the state at its creation. */
+export class RangeStrings {
+  readonly #store: LogStore;
+  readonly #snapshot: Snapshot;
+
+  constructor(store: LogStore) {
+    this.#store = store;
+    this.#snapshot = store.snapshot();
+  }
+
+  /** Returns the same entries. A page can name many large strings, so it assembles none yet. */
+  async separate(pages: readonly PackedPage[]): Promise<RangePage[]> {
+    const parts: RangePage[] = [];
+    for (const page of pages) {
+      const { bytes } = page;
+      const records = await this.#recordsIn(bytes);
+      let [start, count] = [0, records.size === 0 ? page.count : 0];
+      for (const reader = new PackedReader(bytes); records.size > 0 && reader.next(); ) {
+        const record = records.get(latin1(bytes.subarray(reader.keyStart, reader.valueStart)));
+        if (record === undefined || keyIndexOf(record) !== reader.index) {
+          count++;
+          continue;
+        }
+        if (count > 0) parts.push({ bytes: bytes.subarray(start, reader.start), count });
+        parts.push(this.#pageOf(bytes, reader, record));
+        [start, count] = [reader.end, 0];
+      }
+      if (count > 0) parts.push({ bytes: bytes.subarray(start), count });
+    }
+    return parts;
+  }
+
+  close(): void {
+    void this.#snapshot.close();
+  }
+
+  #pageOf(bytes: Uint8Array, reader: PackedReader, record: StoredValue): RangePage {
+    const key = bytes.subarray(reader.keyStart, reader.valueStart);
+    const base = reader.hasValue ? bytes.subarray(reader.valueStart, reader.end) : undefined;
+    const stored = stringIn(record.value)!;
+    const options = { snapshot: this.#snapshot };
+    const assemble = (): PackedPage => {
+      const string = base && readString(stored, base, (page) => this.#store.getSync(page, options));
+      const entries = new PackedEntries();
+      entries.push({ key, value: string && valueOfString(string), index: record.index });
+      const [page] = entries.pages as [PackedPage];
+      // A small entry must not keep the memory of a page.
+      return page.bytes.length < 1_024 ? { bytes: page.bytes.slice(), count: 1 } : page;
+    };
+    const { length } = stored.head;
+    const size = key.length + (base === undefined || length > MAX_VALUE_BYTES ? 0 : length);
+    const own = bytes.subarray(reader.start, reader.end);
+    return { bytes: own, count: 1, paged: { bytes: size, assemble } };
+  }
+
+  /** Returns the lifetime records of the paged strings between the first and the last key. */
+  async #recordsIn(bytes: Uint8Array): Promise<Map<string, StoredValue>> {
+    const snapshot = this.#snapshot;
+    const [gte, lte] = boundsOf(bytes, pagedKey);
+    const records = new Map<string, StoredValue>();
+    for (const mark of await this.#store.keys({ gte, lte, snapshot }).all()) {
+      const key = keyInLifetime(mark);
+      const range = { gte: lifetimeKey(key), lte: lifetimeKey(key), snapshot };
+      const [record] = await this.#store.entries(range).all();
+      if (record !== undefined && stringIn(record.value)) records.set(latin1(key), record);
+    }
+    return records;
+  }
+}
+
+/** Returns the lowest and the highest key of some packed entries, as `keyOf` turns them. */
+export function boundsOf(
+  bytes: Uint8Array,
+  keyOf: (key: Uint8Array) => Uint8Array,
+): [Uint8Array, Uint8Array] {
+  const reader = new PackedReader(bytes);
+  const keyNow = (): Uint8Array => keyOf(bytes.subarray(reader.keyStart, reader.valueStart));
+  reader.next();
+  const first = keyNow();
+  while (reader.next());
+  return [first, keyNow()].sort(compareBytes) as [Uint8Array, Uint8Array];
+}

@@ -1,0 +1,170 @@
+import { equalBytes, MAX_VALUE_BYTES } from '@dle/common';
+import { latin1 } from '@dle/common/internal';
+import { recordOfPage, StringPage } from '@dle/redis/internal';
+import type { LogStore } from '@dle/storage';
+import { RecordKind, type RecordView } from '@dle/storage/internal';
+import { KEPT_BASE, readString, STRING_LABEL, type StoredPages } from '../state/string-records.js';
+import { stringPageIn, stringPageKey } from '../state/system-keys.js';
+
+/** The newest values that were rebuilt stay in memory, up to this size in all. */
+const KEPT_BYTES: number = 32 * 1024 * 1024;
+/** The work can pause after so many pages, or so many bytes of the log. */
+const STEP_PAGES = 256;
+const STEP_BYTES = 256 * 1024;
+
+export type HistoryStore = Pick<LogStore, 'log' | 'getEntry' | 'getView'>;
+
+/** One revision of a paged string. */
+export interface StringChange {
+  readonly key: Uint8Array;
+  readonly revision: number;
+  readonly stored: StoredPages;
+}
+
+/**
+ * Finds the value that a paged string had at an applied revision, whatever has happened to it since.
+ * A page that is not newer than the revision is in the store. For a newer one, the first record
+ * after the revision is in the log, and has the bytes that it has replaced.
+ */
+export class StringHistory {
+  readonly #store: HistoryStore;
+  /** By id and version, the oldest first. The next version needs only the pages of its entries. */
+  readonly #values = new Map<string, Uint8Array>();
+  #bytes = 0;
+
+  constructor(store: HistoryStore) {
+    this.#store = store;
+  }
+
+  /** Returns undefined if the history is gone. The value is valid until the next call. */
+  *valueAt(change: StringChange): Generator<void, Uint8Array | undefined> {
+    const { id, head } = change.stored;
+    if (head.length > MAX_VALUE_BYTES) return STRING_LABEL;
+    const nameOf = (version: number): string => latin1(id) + (version >>> 0);
+    const value =
+      this.#take(nameOf(head.version)) ??
+      (yield* this.#advance(change, this.#take(nameOf(head.version - 1)))) ??
+      (yield* this.#rebuild(change));
+    if (value === undefined) return undefined;
+    this.#values.set(nameOf(head.version), value);
+    this.#bytes += value.length;
+    for (const name of this.#values.keys()) {
+      if (this.#bytes <= KEPT_BYTES) break;
+      this.#take(name);
+    }
+    return value;
+  }
+
+  #take(name: string): Uint8Array | undefined {
+    const value = this.#values.get(name);
+    if (this.#values.delete(name)) this.#bytes -= value!.length;
+    return value;
+  }
+
+  *#advance(
+    { revision, stored }: StringChange,
+    before: Uint8Array | undefined,
+  ): Generator<void, Uint8Array | undefined> {
+    if (before === undefined) return undefined;
+    const { length, pageBytes } = stored.head;
+    const value = before.length === length ? before : withLength(before, length);
+    const isRead = yield* this.#scan(stored.firstIndex, revision, (record) => {
+      const number = pageIn(record, stored);
+      if (number >= 0) lay(value, number * pageBytes, pageBytes, StringPage.read(record.value));
+      return true;
+    });
+    return isRead ? value : undefined;
+  }
+
+  *#rebuild(change: StringChange): Generator<void, Uint8Array | undefined> {
+    const { revision, stored } = change;
+    const { length, pageBytes, pageCount } = stored.head;
+    const store = this.#store;
+    const base = yield* this.#baseOf(change);
+    if (base === undefined) return undefined;
+    const value = withLength(base, length);
+    // The directory only grows, so today's has all pages of the revision.
+    const string = readString(stored, base, (key) => store.getView(key));
+    const end = Math.ceil(length / pageBytes);
+    const newer = new Set<number>();
+    let [found, last] = [0, revision];
+    for (let at = string.nextPage(0, end); at < end; at = string.nextPage(at + 1, end)) {
+      const record = store.getEntry(stringPageKey(stored.id, recordOfPage(at)));
+      if (record === undefined) return undefined;
+      last = Math.max(last, record.index);
+      if (record.index > revision) newer.add(at);
+      else {
+        lay(value, at * pageBytes, pageBytes, StringPage.read(record.value));
+        found++;
+      }
+      if ((found + newer.size) % STEP_PAGES === 0) yield;
+    }
+    yield* this.#scan(revision + 1, last, (record) => {
+      const number = pageIn(record, stored);
+      const page = newer.delete(number) ? StringPage.before(record.value, pageBytes) : undefined;
+      if (page !== undefined) {
+        lay(value, number * pageBytes, pageBytes, page);
+        found++;
+      }
+      return newer.size > 0;
+    });
+    // The pages of a deleted string may be swept already.
+    return found === pageCount ? value : undefined;
+  }
+
+  *#baseOf({ key, stored }: StringChange): Generator<void, Uint8Array | undefined> {
+    const { id, baseIndex } = stored;
+    if (baseIndex === 0) return new Uint8Array(0);
+    const present = this.#store.getEntry(key);
+    if (present?.index === baseIndex) return present.value;
+    let base: Uint8Array | undefined = this.#store.getView(stringPageKey(id, KEPT_BASE));
+    if (base !== undefined) return base;
+    yield* this.#scan(baseIndex, baseIndex, (record) => {
+      if (equalBytes(record.key, key)) base = record.value;
+      return true;
+    });
+    return base;
+  }
+
+  /** Visits the puts of entries for about as long as `visit` returns true. Returns false if they are gone. */
+  *#scan(
+    first: number,
+    last: number,
+    visit: (record: RecordView) => boolean,
+  ): Generator<void, boolean> {
+    const { log } = this.#store;
+    let goesOn = true;
+    for (let from = first; from <= last && goesOn; ) {
+      if (from < log.firstIndex) return false;
+      const rest = log.bytesFrom(from) - STEP_BYTES;
+      let to = last;
+      while (to > from && log.bytesFrom(to + 1) < rest) to = from + Math.floor((to - from) / 2);
+      log.entries.visit(from, to, (batch, ...part) => {
+        batch.slice(...part).forEachRecord((record) => {
+          if (record.kind === RecordKind.put) goesOn = visit(record);
+        });
+      });
+      from = to + 1;
+      yield;
+    }
+    return true;
+  }
+}
+
+/** Returns the number of the page in a record, or -1 if it is no page of the string. */
+function pageIn({ bytes, keyStart, keyLength }: RecordView, { id }: StoredPages): number {
+  const number = stringPageIn(bytes, keyStart, keyLength, id);
+  return number % 2 === 1 && number !== KEPT_BASE ? (number - 1) / 2 : -1;
+}
+
+function withLength(bytes: Uint8Array, length: number): Uint8Array {
+  const value = new Uint8Array(length);
+  value.set(bytes);
+  return value;
+}
+
+function lay(value: Uint8Array, offset: number, size: number, page: StringPage): void {
+  value.fill(0, offset, offset + size);
+  const room = value.length - offset - page.start;
+  if (room > 0) value.set(page.bytes.subarray(0, room), offset + page.start);
+}

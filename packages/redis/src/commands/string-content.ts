@@ -1,0 +1,124 @@
+import { DleError, EMPTY_BYTES, equalBytes, MAX_VALUE_BYTES } from '@dle/common';
+import type { Keyspace, StoredString } from '../keyspace.js';
+import { TOO_LONG } from '../protocol/errors.js';
+import { MAX_REPLY_BYTES } from '../protocol/replies.js';
+import { type Content, MAX_STRING_BYTES, PlainString } from '../strings/content.js';
+import type { PagedString } from '../strings/paged-string.js';
+import { Refusal } from './access.js';
+
+/* How commands read and change parts of a string, whether it is plain or has pages. */
+
+const TOO_MANY_BYTES = new Refusal(TOO_LONG);
+const NOTHING = new PlainString(EMPTY_BYTES);
+/** A result with less content than this part of its length gets pages. */
+const SPARSE_PART = 1 / 4;
+
+export type Changeable = PlainString | PagedString;
+
+/** An absent key is empty. */
+export function contentOf(stored: StoredString | undefined): Content {
+  return stored === undefined ? NOTHING : (stored.paged ?? new PlainString(stored.value));
+}
+
+/** Returns a range of a string for a reply. @throws DleError `DLE_LIMIT` */
+export function readForReply(content: Content, start: number, end: number): Uint8Array {
+  if (end - start <= MAX_REPLY_BYTES) return content.read(start, end);
+  const message = `a script or a write can read at most ${MAX_REPLY_BYTES} bytes of a string: use GETRANGE`;
+  throw new DleError('DLE_LIMIT', message);
+}
+
+/** Returns the whole string. @throws DleError `DLE_LIMIT` */
+export function bytesOf({ value, paged }: StoredString): Uint8Array {
+  return paged === undefined ? value : readForReply(paged, 0, paged.length);
+}
+
+export function hasValue(stored: StoredString, expected: Uint8Array): boolean {
+  return contentOf(stored).length === expected.length && equalBytes(bytesOf(stored), expected);
+}
+
+/**
+ * Returns the string of a key with pages and at least `length` bytes. Returns undefined if a change
+ * of `changed` bytes is better written as a whole value.
+ *
+ * @throws Refusal if the string cannot be so long
+ */
+export function pagedForChange(
+  keyspace: Keyspace,
+  key: Uint8Array,
+  stored: StoredString | undefined,
+  length: number,
+  changed: number,
+): PagedString | undefined {
+  if (length > MAX_STRING_BYTES) throw TOO_MANY_BYTES;
+  let paged = stored?.paged;
+  if (paged === undefined) {
+    const { strings } = keyspace;
+    const isLong = length > MAX_VALUE_BYTES;
+    const isSmall = strings !== undefined && length > strings.plainBytes && 2 * changed < length;
+    if (isLong || isSmall) paged = strings?.create(key, stored?.value);
+    if (isLong && paged === undefined) throw TOO_MANY_BYTES;
+  }
+  paged?.grow(length);
+  return paged;
+}
+
+/**
+ * Returns the string of a key with at least `end` bytes, to change `changed` of them. Call
+ * `saveString` afterwards.
+ *
+ * @throws Refusal if the string cannot be so long
+ */
+export function openString(
+  keyspace: Keyspace,
+  key: Uint8Array,
+  stored: StoredString | undefined,
+  end: number,
+  changed: number,
+): Changeable {
+  const old = stored?.value ?? EMPTY_BYTES;
+  const length = Math.max((stored?.paged ?? old).length, end);
+  const paged = pagedForChange(keyspace, key, stored, length, changed);
+  if (paged !== undefined) return paged;
+  const copy = Buffer.allocUnsafe(length).fill(0, old.length);
+  copy.set(old);
+  return new PlainString(copy);
+}
+
+/** Returns `length` zeros for `key`, of which about `filled` will change. @throws Refusal */
+export function newString(
+  keyspace: Keyspace,
+  key: Uint8Array,
+  length: number,
+  filled: number,
+): Changeable {
+  return openString(keyspace, key, undefined, length, filled < length * SPARSE_PART ? 0 : length);
+}
+
+/** Puts a key. It lives as long as `like`, or else until it is deleted. */
+export function saveString(
+  keyspace: Keyspace,
+  key: Uint8Array,
+  string: Changeable,
+  like: StoredString | undefined,
+): void {
+  if (string instanceof PlainString) keyspace.set(key, string.bytes, like?.expiresAt, like);
+  else keyspace.strings!.put(key, string, like?.expiresAt, like);
+}
+
+/** Returns a copy for `key`. @throws Refusal */
+export function copyOfString(keyspace: Keyspace, key: Uint8Array, source: Content): Changeable {
+  const copy = newString(keyspace, key, source.length, source.storedBytes);
+  for (const { start, bytes } of source.parts(0, source.length)) copy.write(start, bytes);
+  return copy;
+}
+
+/** Returns what to put under a key for a new expiry, so that a large value is not written again. */
+export function forNewExpiry(
+  keyspace: Keyspace,
+  key: Uint8Array,
+  stored: StoredString,
+): StoredString {
+  if (stored.collection !== undefined || stored.paged !== undefined) return stored;
+  const paged = pagedForChange(keyspace, key, stored, stored.value.length, 0);
+  return paged === undefined ? stored : { ...stored, paged };
+}

@@ -1,0 +1,56 @@
+/** The longest string of Redis: 2^32 bits. */
+export const MAX_STRING_BYTES: number = 512 * 1024 * 1024;
+
+/** Some bytes of a string, from the offset `start` on. */
+export interface Part {
+  readonly start: number;
+  readonly bytes: Uint8Array;
+}
+
+/** The bytes of a string, in one piece or in pages. What it returns is valid until its next change. */
+export interface Content {
+  readonly length: number;
+  /** About the room that it takes: holes take none. */
+  readonly storedBytes: number;
+  /** Returns 0 behind the end. */
+  byteAt(offset: number): number;
+  /** The range must be within the string. */
+  read(start: number, end: number): Uint8Array;
+  /** Returns the parts of a range in order. The bytes between them are zeros. */
+  parts(start: number, end: number): Iterable<Part>;
+  /** The bytes must be within the string. */
+  write(offset: number, bytes: Uint8Array): void;
+}
+
+/** A string in one piece. Only the owner of `bytes` may write. */
+export class PlainString implements Content {
+  readonly bytes: Uint8Array;
+
+  constructor(bytes: Uint8Array) {
+    this.bytes = bytes;
+  }
+
+  get length(): number {
+    return this.bytes.length;
+  }
+
+  get storedBytes(): number {
+    return this.bytes.length;
+  }
+
+  byteAt(offset: number): number {
+    return offset < this.bytes.length ? this.bytes[offset]! : 0;
+  }
+
+  read(start: number, end: number): Uint8Array {
+    return this.bytes.subarray(start, end);
+  }
+
+  parts(start: number, end: number): Part[] {
+    return start < end ? [{ start, bytes: this.read(start, end) }] : [];
+  }
+
+  write(offset: number, bytes: Uint8Array): void {
+    this.bytes.set(bytes, offset);
+  }
+}
