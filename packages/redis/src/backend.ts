@@ -52,8 +52,11 @@ export type TopicKind = 'channels' | 'patterns' | 'shardChannels';
 export interface Endpoint {
   readonly host: string;
   readonly port: number;
-  /** Its `Backend.node`. Without it, clients are not told when this node is lost. */
+  /** Its `Backend.node`. Without it, the node is never named as the master. */
   readonly node?: number;
+  readonly isLeader?: boolean;
+  /** Whether its release names itself as the master. */
+  readonly isOutdated?: boolean;
 }
 
 /** A change of a key, with the name that Redis gives it, such as `incrby`. */
@@ -147,6 +150,10 @@ export interface Backend {
   setEventFlags(flags: string, caller: Caller): Promise<void>;
   /** Whether this node can serve nothing, so that clients have to go to another one. */
   readonly isCutOff: boolean;
+  /** False during an election, and before the node is cut off. */
+  readonly hasLeader?: boolean;
+  /** Whether another node has ended or was removed, and is not merely silent. */
+  isDown?(node: number): boolean;
   /** This node, and the others that answer, as clients reach them. */
   endpoints(): { readonly own: Endpoint; readonly others: readonly Endpoint[] };
 }

@@ -4,7 +4,7 @@ export type { Subtree } from './collections/pages.js';
 export { isPop } from './commands/give-back.js';
 export { isListing, type KeyListing, listingOf } from './commands/key-listing.js';
 export { readInSlices } from './commands/read-in-slices.js';
-export { isBasic, isOnMembers, isOnPart, visitKeys } from './commands/run-step.js';
+export { isBasic, isOnMembers, isOnPart, mayRunLong, visitKeys } from './commands/run-step.js';
 export { SubscriberCounts } from './port/subscriber-counts.js';
 export { copyBytes } from './protocol/copy-bytes.js';
 export { MAX_REPLY_BYTES } from './protocol/replies.js';

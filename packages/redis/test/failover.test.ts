@@ -26,9 +26,15 @@ async function startCluster() {
       },
       endpoints: () => ({
         own: { host: 'host', port: id },
-        others: othersOf(id).map(([node]) => ({ host: 'host', port: node, node })),
+        others: othersOf(id).map(([node]) => ({
+          host: 'host',
+          port: node,
+          node,
+          isOutdated: old.has(node),
+        })),
       }),
     });
+    Object.defineProperty(started.backend, 'hasLeader', { get: () => !leaderless.has(id) });
     nodes.set(id, started);
   };
   for (const id of [1, 2, 3]) await start(id);
@@ -54,21 +60,24 @@ async function startCluster() {
 
 const ASK = 'SENTINEL GET-MASTER-ADDR-BY-NAME';
 
-test('clients hear once that their master is lost, under its names, and then of the next', async () => {
+const masterAt = async (call: (id: number, line: string) => Promise<string>, ...ids: number[]) =>
+  (await Promise.all(ids.map((id) => call(id, `${ASK} dle`)))).join();
+
+test('clients hear once that the master is lost, under its names, and it does not move back', async () => {
   const { down, call, review } = await startCluster();
+  expect(await masterAt(call, 3, 2, 1)).toBe('host 1,host 1,host 1');
   await call(1, `${ASK} mine`);
-  await call(1, 'SENTINEL MASTERS');
   down.add(1);
   expect(await review(2)).toEqual([]);
-  expect(await review(1)).toEqual(['mine host 1 host 2', 'dle host 1 host 2']);
-  expect(await review(20)).toEqual([]);
+  expect(await review(1)).toEqual(['dle host 1 host 2', 'mine host 1 host 2']);
   down.clear();
   expect(await review(20)).toEqual([]);
+  expect(await masterAt(call, 1, 2, 3)).toBe('host 2,host 2,host 2');
   down.add(2);
-  expect(await review(20)).toEqual(['mine host 2 host 1', 'dle host 2 host 1']);
+  expect((await review(20)).sort()).toEqual(['dle host 2 host 1', 'mine host 2 host 1']);
 });
 
-test('no client moves for a short pause, nor for a node that was never its master', async () => {
+test('no client moves for a short pause, nor for a node that is not the master', async () => {
   const { down, call, review } = await startCluster();
   await call(1, `${ASK} dle`);
   for (let round = 0; round < 3; round++) {
@@ -81,15 +90,15 @@ test('no client moves for a short pause, nor for a node that was never its maste
   expect(await review(20)).toEqual([]);
 });
 
-test('a node without a leader is not named as a master', async () => {
+test('a node without a leader chooses no master', async () => {
   const { down, leaderless, call, review } = await startCluster();
   await call(1, `${ASK} dle`);
   down.add(1);
   leaderless.add(2).add(3);
-  expect(await call(2, `${ASK} dle`)).toBe('*-1');
   expect(await review(20)).toEqual([]);
-  leaderless.delete(3);
-  expect(await review(20)).toEqual(['dle host 1 host 3']);
+  expect(await call(2, `${ASK} dle`)).toBe('*-1');
+  leaderless.clear();
+  expect(await review(20)).toEqual(['dle host 1 host 2']);
 });
 
 test('clients leave a node that answers the others but is cut off from the leader', async () => {
@@ -99,22 +108,26 @@ test('clients leave a node that answers the others but is cut off from the leade
   expect(await review(20)).toEqual(['dle host 1 host 2']);
 });
 
-test('clients hear of a loss although their master and its successor have restarted', async () => {
+test('clients hear of a loss although the master and its successor have restarted', async () => {
   const { down, start, call, review } = await startCluster();
   await call(1, `${ASK} mine`);
   await start(1);
   expect(await review(2)).toEqual([]);
   down.add(1);
   await start(2);
-  expect(await review(20)).toEqual(['mine host 1 host 3']);
+  expect(await review(20)).toEqual(['mine host 1 host 2']);
 });
 
-test('clients leave a lost node of an older release, which reports no names', async () => {
-  const { down, old, call, review } = await startCluster();
-  old.add(1).add(2);
-  await call(3, `${ASK} dle`);
+test('a node of an older release names itself, so the others name it too', async () => {
+  const { nodes, down, old, call, review } = await startCluster();
+  old.add(2);
+  // It has a client, and the other nodes have none.
+  const answer = nodes.get(3)!.port.answer(words('masters 2 0 dle'));
+  expect(answer.map(String)).toEqual(['3', '0']);
+  expect(await review(2)).toEqual([]);
   down.add(2);
-  expect(await review(3)).toEqual(['dle host 2 host 3']);
+  expect(await review(3)).toEqual(['dle host 2 host 1']);
+  expect(await masterAt(call, 1, 3)).toBe('host 1,host 1');
 });
 
 test('a SCAN goes on after the loss of its node, also at a node that has started since', async () => {

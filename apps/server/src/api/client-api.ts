@@ -1,4 +1,4 @@
-import { type Clock, DleError, EMPTY_BYTES, type Logger, type Random } from '@dle/common';
+import { type Clock, DleError, type Logger, type Random } from '@dle/common';
 import { sleep } from '@dle/common/internal';
 import { type Answer, type Control, DeferredAnswer, type FairTurns, type Rpc } from '@dle/net';
 import {
@@ -174,10 +174,14 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
     }
   }
 
+  /** See `ForwardedRequests.finish`. */
+  finishForwarded(): Promise<void> {
+    return this.#forwardedRequests.finish();
+  }
+
   /** Handles a message of another member that is not for Raft. */
   handleMessage(control: Control, rpc: Rpc): void {
     if (control.op === LEASE) this.#leases.hear(control, rpc);
-    else this.commands.hear(control, EMPTY_BYTES, rpc);
   }
 
   #toClientError(thrown: unknown): DleError {

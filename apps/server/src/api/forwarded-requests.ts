@@ -1,5 +1,6 @@
 import { isUnknownRequest } from '@dle/client/internal';
 import { type Clock, DleError, type Random } from '@dle/common';
+import { type Resolvers, withResolvers } from '@dle/common/internal';
 import type { Answer, Control, Reply, Rpc, Waiter } from '@dle/net';
 import {
   type ClientRequest,
@@ -58,6 +59,9 @@ export class ForwardedRequests {
   /** The lease of the next writes. Others are not renewed. */
   #lease: OwnLease | undefined;
   #isCheckScheduled = false;
+  /** The writes that have no outcome yet, without long polls. */
+  #writes = 0;
+  #finished: Resolvers<void> | undefined;
 
   constructor(components: { readonly clock: Clock; readonly random: Random } & WaitSettings) {
     const { forwardMs, leaseMs } = waitsOf(components);
@@ -69,6 +73,13 @@ export class ForwardedRequests {
   /** Whether `error` is the result of a forwarded request, and not a failure of this node. */
   isRemote(error: DleError): boolean {
     return this.#remoteErrors.has(error);
+  }
+
+  /** Refuses further requests. Resolves when the writes in progress have their outcomes. */
+  finish(): Promise<void> {
+    this.#finished ??= withResolvers();
+    if (this.#writes === 0) this.#finished.resolve();
+    return this.#finished.promise;
   }
 
   /**
@@ -91,6 +102,7 @@ export class ForwardedRequests {
     }
     const { address } = peer.member;
     if (request.forwarded) throw notLeader(address);
+    if (this.#finished !== undefined) throw notLeader(address);
     const rpc = peer.rpc('forward');
     if (rpc === undefined) {
       throw unavailable(`the leader, node ${leader}, cannot be reached at ${address}; try again`);
@@ -102,11 +114,16 @@ export class ForwardedRequests {
     const timeoutMs = this.#timeoutMs + waitMs;
     const isLeading = (): boolean => raft.core.leader === leader;
     // A long poll is meant to take effect later. Its client ends it through its slot.
-    const needsLease = !READS.has(request.op) && waitMsOf(request) === 0;
-    const lease = needsLease ? this.#leaseFor(raft, peer, rpc) : undefined;
+    const isWrite = !READS.has(request.op) && waitMsOf(request) === 0;
+    const lease = isWrite ? this.#leaseFor(raft, peer, rpc) : undefined;
+    if (isWrite) this.#writes++;
     return this.#send(rpc, envelope, isLeading, timeoutMs, lease).then(
-      ({ control, raw }) => ({ control: { [LEADER_HINT]: address, ...control }, raw }),
+      ({ control, raw }) => {
+        if (isWrite) this.#endWrite();
+        return { control: { [LEADER_HINT]: address, ...control }, raw };
+      },
       (thrown: unknown) => {
+        if (isWrite) this.#endWrite();
         const error = DleError.from(thrown);
         const failure = isUnknownRequest(error)
           ? leaderTooOld(peer.member)
@@ -133,6 +150,10 @@ export class ForwardedRequests {
         throw unavailable(`the leader was lost (${cause.message}); try again`, cause);
       });
     };
+  }
+
+  #endWrite(): void {
+    if (--this.#writes === 0) this.#finished?.resolve();
   }
 
   /** Undefined if the release of the leader has no leases. @throws DleError of `Rpc.send` */

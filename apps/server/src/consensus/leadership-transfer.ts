@@ -14,10 +14,10 @@ const RESTART_MS = 10_000;
  */
 const REDIRECT_MS = 100;
 /**
- * How long a leader without a successor completes accepted writes, in milliseconds. It refuses new
- * writes, because a write that reaches a closing connection has an unknown outcome.
+ * How long a leader without a successor completes accepted writes, in milliseconds, at most. It
+ * refuses new writes.
  */
-const DRAIN_MS = 200;
+const DRAIN_MS = 5_000;
 
 /**
  * Transfers leadership to another voter before this node stops, so that no write waits for an
@@ -39,7 +39,10 @@ export async function transferBeforeStop(clock: Clock, consensus: Consensus): Pr
   }
   if (!isLeading() || !otherVoters(consensus).formQuorumWithLeader) return;
   raft.refuseProposals();
-  await sleep(clock, DRAIN_MS);
+  const end = clock.now() + DRAIN_MS;
+  const { store } = consensus.replica;
+  do await sleep(clock, RETRY_MS);
+  while (isLeading() && store.appliedIndex < raft.core.lastIndex && clock.now() < end);
 }
 
 /** Resolves to whether another node leads. */

@@ -41,10 +41,10 @@ export type StateName = LifeState['name'];
 
 /** What a node does when it stops, in this order. */
 export const CLOSING_STEPS = [
-  'endBlockingCommands',
+  'answerRedisClients',
   'handOverLeadership',
   'endWaitingRequests',
-  'finishWritesIfAlone',
+  'finishWrites',
   'stopRaft',
   'closeServer',
   'endSnapshotsAndRepairs',

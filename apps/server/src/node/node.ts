@@ -64,6 +64,7 @@ export class DleNode {
   readonly #services: NodeServices;
   readonly #state: NodeState;
   readonly #acceptor: NodeAcceptor;
+  readonly #api: ClientApi;
   readonly #server: TcpServer;
   readonly #openRedisPort: () => Promise<RedisService | undefined>;
   readonly #monitored: Pick<MonitoredNode, 'usage' | 'commands'>;
@@ -171,6 +172,7 @@ export class DleNode {
       }),
     };
     const api = new ClientApi(apiComponents, (parts) => new Commands(parts));
+    this.#api = api;
     const runner = {
       ...components,
       ...services,
@@ -189,7 +191,7 @@ export class DleNode {
     this.#server = server;
     const isStopping = unavailable('this node is stopping; ask another node');
     this.#closingSteps = {
-      endBlockingCommands: () => this.#redis?.endWaits(),
+      answerRedisClients: () => this.#redis?.finish(),
       handOverLeadership: () =>
         state.consensus && transferBeforeStop(components.clock, state.consensus),
       endWaitingRequests: () => {
@@ -198,7 +200,7 @@ export class DleNode {
         state.consensus?.polls.close(isStopping);
       },
       // A leader without other voters can still commit the writes that it has accepted.
-      finishWritesIfAlone: () => isAlone(state.consensus) && server.close(),
+      finishWrites: () => (isAlone(state.consensus) ? server.close() : api.finishForwarded()),
       stopRaft: () => state.parts.member?.raftRunner.stop(),
       closeServer: async () => {
         // Joining uses the log, so the log is closed after it.
@@ -396,7 +398,15 @@ export class DleNode {
     const refusal = new DleError('DLE_MEMBER_REMOVED', message, { retryable: true });
     life.enter({ name: 'removed', refusal });
     this.#components.logger.warn({ code: refusal.code }, message);
-    void life.parts.member?.close();
+    void this.#closeRemoved();
+  }
+
+  /** The other members still answer for a moment, so the calls in progress get their outcomes. */
+  async #closeRemoved(): Promise<void> {
+    const { member } = this.#state.parts;
+    member?.raftRunner.stop();
+    await Promise.all([this.#redis?.finish(), this.#api.finishForwarded()]);
+    if (!this.#state.isStopping) await member?.close();
   }
 }
 

@@ -2,7 +2,7 @@ import { type Clock, DleError, isDleError, type Random } from '@dle/common';
 import { sleep } from '@dle/common/internal';
 import type { SessionCall } from '@dle/protocol';
 import { errorReply, type RunOptions, type Step } from '@dle/redis';
-import { isBasic, isPop } from '@dle/redis/internal';
+import { isBasic, isPop, mayRunLong } from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import type { StepsCall, StepsResult } from '../redis-steps/steps-write.js';
@@ -17,6 +17,8 @@ import { type RedisWrite, WriteGroups } from './write-groups.js';
 export const RETRY_MS = 25;
 /** A step that changes nothing. Under the slot of a call, it keeps that call from running. */
 const FENCE: Step = { commands: [], isTransaction: true, watches: [] };
+/** Stands for a step that has not taken effect, and during which two leaders were lost. */
+const FATAL = -1;
 const TWO_LEADERS = errorReply(
   new DleError(
     'DLE_LIMIT',
@@ -49,8 +51,10 @@ interface Run extends StepsCall {
   ledAt: number;
   /** The error of an attempt that may have taken effect. */
   doubt: DleError | undefined;
-  /** The term of the last attempt, or of the first one that may have taken effect. */
+  /** The term of the last attempt. */
   term: number;
+  /** The term of the first leader that was lost with the steps. */
+  lostTerm: number | undefined;
   readonly done: Done;
   readonly isGone: RedisWrite['isGone'];
   readonly late: RedisWrite['late'];
@@ -67,8 +71,8 @@ export class CommandRunner {
   readonly #components: CommandRunnerComponents;
   readonly #session: NodeSession;
   readonly #groups: WriteGroups;
-  /** The steps that have not taken effect, and during which two leaders were lost. */
-  #fatal: WeakSet<Step> | undefined;
+  /** The `lostTerm` of steps that the port has to send again, or `FATAL`. */
+  #suspects: WeakMap<Step, number> | undefined;
   #isClosed = false;
 
   constructor(components: CommandRunnerComponents) {
@@ -88,13 +92,15 @@ export class CommandRunner {
     return configuration !== undefined && levelOf(configuration) < REDIS_LEVEL;
   }
 
-  run(all: readonly Step[], { protocol, caller, isGone, late }: RunOptions, done: Done): void {
-    const end = this.#fatal === undefined ? -1 : all.findIndex((step) => this.#fatal!.has(step));
-    const steps = end < 0 ? all : all.slice(0, end);
+  run(steps: readonly Step[], { protocol, caller, isGone, late }: RunOptions, done: Done): void {
     const sent = { steps, protocol, caller: caller as Caller, isGone, late, done };
-    if (end === 0) done([TWO_LEADERS]);
+    const suspects = this.#suspects;
+    const suspect = suspects && steps.find((step) => suspects.has(step));
+    const lostTerm = suspect && suspects.get(suspect);
+    if (lostTerm === FATAL) done([TWO_LEADERS]);
     else if (onlyReads(sent)) this.#send(this.#runOf(sent, false));
-    else this.#groups.add(sent);
+    else if (lostTerm === undefined) this.#groups.add(sent);
+    else this.#attempt({ ...this.#runOf(sent, true), isRetry: true, lostTerm });
   }
 
   /** Stops asking for the outcomes of calls that have failed. */
@@ -125,11 +131,10 @@ export class CommandRunner {
       return;
     }
     const { commands, consensus } = this.#components;
-    const term = consensus()?.raft.core.term ?? 0;
-    if (run.doubt === undefined) run.term = term;
-    const running = run.doubt && run.call && commands.running.find(run.call, run.term);
-    if (running !== undefined && running.term < term) {
-      void this.#withhold(run, run.steps[running.step]!);
+    run.term = consensus()?.raft.core.term ?? 0;
+    const { call, lostTerm, term } = run;
+    if (call && lostTerm !== undefined && commands.running.wasLostIn(call, lostTerm, term)) {
+      void this.#withhold(run);
       return;
     }
     try {
@@ -144,6 +149,7 @@ export class CommandRunner {
 
   #succeed(run: Run, { replies, rest, slices }: StepsResult): void {
     this.#release(run);
+    if (run.lostTerm !== undefined) this.#suspect(run.steps.slice(replies.length), run.lostTerm);
     if (replies.length > 0) {
       run.done(replies, slices);
       return;
@@ -155,6 +161,7 @@ export class CommandRunner {
     const hasSlot = run.call !== undefined;
     if (error.effect === 'unknown') {
       if (run.wantsSlot) run.doubt = error;
+      run.lostTerm ??= run.term;
       run.isRetry = hasSlot;
       if (hasSlot || !run.wantsSlot) this.#retry(run, error);
       else this.#giveUp(run, error);
@@ -199,18 +206,25 @@ export class CommandRunner {
     run.done(run.doubt !== undefined || isPassing(error) ? run.steps.map(() => reply) : [reply]);
   }
 
-  /** Ends a call whose step `fatal` would go to a third leader. Its other steps are sent again. */
-  async #withhold(run: Run, fatal: Step): Promise<void> {
+  /** Ends a call whose first step would go to a third leader. Its other steps are sent again. */
+  async #withhold(run: Run): Promise<void> {
     const waitMs = this.#components.waits.leaderMs;
     const replies = await this.#outcomeOf(run, waitMs, RETRY_MS);
     if (replies === undefined) {
-      this.#giveUp(run, run.doubt!);
+      this.#giveUp(run, run.doubt ?? unavailable('there is no leader at the moment; try again'));
       return;
     }
-    this.#fatal ??= new WeakSet();
-    this.#fatal.add(fatal);
+    this.#suspect(run.steps, run.lostTerm!);
+    if (replies.length === 0) this.#suspect(run.steps.slice(0, 1), FATAL);
     this.#release(run);
     run.done(replies);
+  }
+
+  #suspect(steps: readonly Step[], term: number): void {
+    for (const step of steps.filter(mayRunLong)) {
+      this.#suspects ??= new WeakMap();
+      this.#suspects.set(step, term);
+    }
   }
 
   /** The clients get an error now. The slot still tells what their pops have taken. */
@@ -284,6 +298,7 @@ export class CommandRunner {
       ledAt: 0,
       doubt: undefined,
       term: 0,
+      lostTerm: undefined,
       countSubscribers: this.#components.commands.countSubscribers,
       done,
       isGone,

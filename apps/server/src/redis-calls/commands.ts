@@ -27,7 +27,6 @@ import {
   type SettleSteps,
   type StepsCall,
   type StepsResult,
-  writeAtLeader,
 } from '../redis-steps/steps-write.js';
 import { KeyWatch, WatchedKey } from '../redis-steps/watched-keys.js';
 import { unavailable, upgradeNotFinished } from '../shared/errors.js';
@@ -40,7 +39,7 @@ import { databaseKey } from '../state/system-keys.js';
 import type { Leave } from '../waiting/large-writes.js';
 import { RedisListings } from './listings.js';
 import { fetchParcel, PART_BYTES, Parcels, sendParcel } from './parcels.js';
-import { RUNNING, RunningSteps, reportTo } from './running-steps.js';
+import { RUNNING, RunningSteps } from './running-steps.js';
 import { SharedSubscribers, SUBSCRIBERS } from './shared-subscribers.js';
 import { SlicedRead } from './sliced-read.js';
 
@@ -52,7 +51,7 @@ export class Commands implements MemberCommands {
   /** Undefined if this node has no port for Redis clients. */
   port: Pick<RedisPort, 'answerInTurns'> | undefined;
   readonly electionTimeoutMs: number;
-  readonly running: RunningSteps = new RunningSteps();
+  readonly running: RunningSteps;
   readonly subscribers: SharedSubscribers;
   readonly countSubscribers: StepsCall['countSubscribers'] = (channel, isSharded, spend) =>
     this.subscribers.count(channel, isSharded, spend);
@@ -68,6 +67,7 @@ export class Commands implements MemberCommands {
     this.subscribers = new SharedSubscribers({ clock, consensus });
     this.#oldLeaderMs = waitsOf(components).oldLeaderMs;
     this.#parcels = new Parcels(components);
+    this.running = new RunningSteps(components);
     this.#listings = new RedisListings(components);
   }
 
@@ -117,7 +117,6 @@ export class Commands implements MemberCommands {
       later.answer(commandsResult([], undefined, { parcel: { id, bytes } }));
     };
     const consensus = this.#consensus();
-    const running = isRetry && call && node ? reportTo(consensus, node, call, steps) : undefined;
     const whole: StepsCall = {
       steps,
       protocol: resp3 ? 3 : 2,
@@ -127,14 +126,13 @@ export class Commands implements MemberCommands {
       from,
       readsWhole: request.readsWhole || isOutdated,
       countSubscribers: this.countSubscribers,
-      running,
     };
-    writeAtLeader(whole, consensus.coordinator.writeParts, settle);
+    this.running.write(consensus, whole, settle, node);
     return later;
   }
 
   hear(control: Control, raw: Uint8Array, rpc: Rpc): Answer | undefined {
-    if (control.op === RUNNING) this.running.hear(control);
+    if (control.op === RUNNING) return this.running.hear(control);
     if (control.op === SUBSCRIBERS) return this.subscribers.hear(raw, rpc);
     return this.#parcels.answer(control, raw, rpc);
   }
@@ -340,9 +338,9 @@ export class Commands implements MemberCommands {
   }
 
   #write(consensus: Consensus, call: StepsCall, settle: SettleSteps): void {
-    const { raft, coordinator } = consensus;
+    const { raft } = consensus;
     if (raft.stopped !== undefined) settle(raft.stopped);
-    else if (raft.isLeader) writeAtLeader(call, coordinator.writeParts, settle);
+    else if (raft.isLeader) this.running.write(consensus, call, settle);
     else {
       this.#forward(consensus, call).then(
         (result) => settle(undefined, result),

@@ -1,68 +1,90 @@
-import { equalBytes } from '@dle/common';
-import type { Control } from '@dle/net';
+import { type Clock, equalBytes } from '@dle/common';
+import { sleep } from '@dle/common/internal';
+import type { Answer, Control, Rpc } from '@dle/net';
 import type { SessionCall } from '@dle/protocol';
-import type { Step } from '@dle/redis';
-import { isBasic } from '@dle/redis/internal';
+import { mayRunLong } from '@dle/redis/internal';
 import type { Consensus } from '../consensus/raft-runner.js';
+import { type SettleSteps, type StepsCall, writeAtLeader } from '../redis-steps/steps-write.js';
 import { LARGE_STEPS_LEVEL } from '../shared/level.js';
 
-/** The message in which a leader says which step it runs. */
+/** The request in which a leader says which call it runs, or that it has run it. */
 export const RUNNING = 'running';
 /** So many terms are remembered. */
 const MAX_TERMS = 8;
 
-/** The step of a call that a leader has begun and not ended. */
-export interface RunningStep {
-  readonly term: number;
-  readonly step: number;
+export interface RunningStepsComponents {
+  readonly clock: Clock;
+  readonly electionTimeoutMs: number;
 }
 
 /**
- * Tells a step that ends a leader from those that only wait there. Before and after each step of a
- * retried call, the leader sends a message to the node of the call.
+ * Tells a step that ends a leader from those that only wait there. After a leader was lost, the
+ * next one runs the retried steps that may be long one at a time, and tells the node of each when
+ * it begins and ends.
  */
 export class RunningSteps {
-  /** A leader runs one step at a time. */
-  readonly #byTerm = new Map<number, RunningStep & { readonly call: SessionCall }>();
+  readonly #components: RunningStepsComponents;
+  /** The call of this node that the leader of a term has begun and not ended. */
+  readonly #byTerm = new Map<number, Pick<SessionCall, 'session' | 'sequence'>>();
+  /** At the leader: resolves when the last of these steps has run. */
+  #last: Promise<void> = Promise.resolve();
 
-  hear({ term, session, sequence, step }: Control): void {
+  constructor(components: RunningStepsComponents) {
+    this.#components = components;
+  }
+
+  /** Does the same as `writeAtLeader`. `node`: the member that has forwarded the call. */
+  write(consensus: Consensus, call: StepsCall, settle: SettleSteps, node?: number): void {
+    const end = call.isRetry && call.call ? call.steps.findIndex(mayRunLong) : -1;
+    const part = end < 0 ? call : { ...call, steps: call.steps.slice(0, Math.max(end, 1)) };
+    if (end !== 0) writeAtLeader(part, consensus.coordinator.writeParts, settle);
+    else this.#last = this.#last.then(() => this.#writeAlone(consensus, part, settle, node));
+  }
+
+  hear({ term, session, sequence }: Control): Answer {
     this.#byTerm.delete(Number(term));
-    if (step === undefined) return;
-    const call = { session: Uint8Array.from(session as Uint8Array), sequence } as SessionCall;
-    this.#byTerm.set(Number(term), { term: Number(term), step: Number(step), call });
+    if (session instanceof Uint8Array) {
+      const call = { session: Uint8Array.from(session), sequence: Number(sequence) };
+      this.#byTerm.set(Number(term), call);
+    }
     if (this.#byTerm.size > MAX_TERMS) this.#byTerm.delete(this.#byTerm.keys().next().value!);
+    return { control: {} };
   }
 
-  /** Returns the step of `call` that the leader of a term after `term` has not ended. */
-  find({ session, sequence }: SessionCall, term: number): RunningStep | undefined {
-    for (const one of this.#byTerm.values()) {
-      const isOfCall = one.call.sequence === sequence && equalBytes(one.call.session, session);
-      if (isOfCall && one.term > term) return one;
+  /** Whether the leader of a term between `after` and `before` was lost in the first step of `call`. */
+  wasLostIn({ session, sequence }: SessionCall, after: number, before: number): boolean {
+    for (const [term, call] of this.#byTerm) {
+      const isSame = call.sequence === sequence && equalBytes(call.session, session);
+      if (isSame && after < term && term < before) return true;
     }
-    return undefined;
+    return false;
   }
-}
 
-/** Returns `StepsCall.running` for a call of the member `node`. */
-export function reportTo(
-  { raft, transport }: Consensus,
-  node: number,
-  { session, sequence }: SessionCall,
-  steps: readonly Step[],
-): (step: number | undefined) => void {
-  let reported: number | undefined;
-  return (at) => {
-    // A command on strings has too little to do to end a leader.
-    const step = at === undefined || isBasic(steps[at]!) ? undefined : at;
-    const rpc = transport.peer(node)?.rpc('control');
-    if (step === reported || rpc === undefined) return;
-    if ((rpc.welcome.level ?? 0) < LARGE_STEPS_LEVEL) return;
-    reported = step;
-    try {
-      rpc.send({ op: RUNNING, term: raft.core.term, session, sequence, step });
-      rpc.flush();
-    } catch {
-      // The connection is lost. The step then counts as one that has only waited.
-    }
-  };
+  async #writeAlone(
+    { raft, transport, coordinator }: Consensus,
+    call: StepsCall,
+    settle: SettleSteps,
+    node: number | undefined,
+  ): Promise<void> {
+    const peer = transport.peer(node ?? 0);
+    const knowsIt = peer?.isAnswering === true && (peer.level ?? 0) >= LARGE_STEPS_LEVEL;
+    const rpc = knowsIt && raft.isLeader ? peer.rpc('control') : undefined;
+    const control = { op: RUNNING, term: raft.core.term };
+    const { session, sequence } = call.call!;
+    // In this time, the word that the step before has ended leaves as well.
+    await (this.#tell(rpc, { ...control, session, sequence }) ?? sleep(this.#components.clock, 1));
+    await new Promise<void>((evaluated) =>
+      writeAtLeader({ ...call, evaluated }, coordinator.writeParts, (error, result) => {
+        evaluated();
+        settle(error, result);
+      }),
+    );
+    void this.#tell(rpc, control);
+  }
+
+  #tell(rpc: Rpc | undefined, control: Control): Promise<unknown> | undefined {
+    const timeoutMs = this.#components.electionTimeoutMs;
+    // A step that its node does not hear of counts as one that has only waited.
+    return rpc?.request(control, undefined, { timeoutMs }).catch(() => {});
+  }
 }

@@ -66,10 +66,14 @@ export class NodeBackend implements Backend {
 
   /** It has to be read in each election timeout, to notice that there is a leader. */
   get isCutOff(): boolean {
-    const { patientClock: clock, waits, consensus } = this.#components;
-    const raft = consensus()?.raft;
-    if (raft?.stopped === undefined && (raft?.core.leader ?? 0) !== 0) this.#ledAt = clock.now();
+    const { patientClock: clock, waits } = this.#components;
+    if (this.hasLeader) this.#ledAt = clock.now();
     return clock.now() - this.#ledAt > waits.cutOffMs;
+  }
+
+  get hasLeader(): boolean {
+    const raft = this.#components.consensus()?.raft;
+    return raft?.stopped === undefined && (raft?.core.leader ?? 0) !== 0;
   }
 
   run(...call: Parameters<Backend['run']>): void {
@@ -202,8 +206,15 @@ export class NodeBackend implements Backend {
   }
 
   endpoints(): { readonly own: Endpoint; readonly others: readonly Endpoint[] } {
-    const peers = [...(this.#components.consensus()?.transport.peers ?? [])];
-    return { own: this.#options.own, others: peers.flatMap((peer) => endpointOf(peer) ?? []) };
+    const { raft, transport } = this.#components.consensus() ?? {};
+    const leader = raft?.core.leader;
+    const others = [...(transport?.peers ?? [])].flatMap((peer) => endpointOf(peer, leader) ?? []);
+    return { own: { ...this.#options.own, isLeader: leader === this.node }, others };
+  }
+
+  isDown(node: number): boolean {
+    const peer = this.#components.consensus()?.transport.peer(node);
+    return peer === undefined || (!peer.reachable && !peer.isSilent);
   }
 
   /** Retries a call that may safely run twice, until there is a leader or the time is over. */
@@ -240,9 +251,14 @@ export class NodeBackend implements Backend {
 }
 
 /** Undefined if the member has no Redis port, or does not answer: no client should be sent there. */
-function endpointOf({ member, report, isAnswering }: Peer): Endpoint | undefined {
-  if (!isAnswering || report?.redisPort === undefined) return undefined;
+function endpointOf(peer: Peer, leader: number | undefined): Endpoint | undefined {
+  const { member, report, level = LARGE_STEPS_LEVEL } = peer;
+  const isLeader = member.id === leader;
+  // A leader that hangs is replaced. Until then it may be busy.
+  const answers = peer.isAnswering || (isLeader && peer.reachable);
+  if (!answers || report?.redisPort === undefined) return undefined;
   const { redisAddress, redisPort } = report;
   const { host, port } = parseAddress(redisAddress ?? member.address);
-  return { host, port: redisAddress === undefined ? redisPort : port, node: member.id };
+  const facts = { node: member.id, isLeader, isOutdated: level < LARGE_STEPS_LEVEL };
+  return { host, port: redisAddress === undefined ? redisPort : port, ...facts };
 }

@@ -16,12 +16,15 @@ import {
   type PortHost,
   type RedisPort,
 } from '@dle/redis';
+import type { Caller } from '../access/access.js';
 import type { NodeMetrics } from '../metrics/node-metrics.js';
 
 /** How long a client has for `AUTH` if the cluster requires tokens, in milliseconds. */
 const AUTHENTICATE_MS = 10_000;
 /** Libraries recognize this text. */
 const TOO_MANY = Buffer.from('-ERR max number of clients reached\r\n');
+/** The id of a token is the beginning of its hash. */
+const ID_BYTES = 6;
 const OPS = { read: 'redisRead', write: 'redisWrite', other: 'redisOther' } as const;
 
 export interface RedisListenerComponents {
@@ -101,6 +104,13 @@ class NodeHost implements PortHost, Served {
   logClosed(remote: string, reason: DleError): void {
     const message = `closed the connection with the Redis client ${remote}: ${reason.message}`;
     this.#components.admission.faults.report('redis clients', message, reason, { remote });
+  }
+
+  logFlush(remote: string, caller: object, command: string): void {
+    const { hash, isChecked } = caller as Caller;
+    const token = isChecked ? hash && Buffer.from(hash).toString('hex', 0, ID_BYTES) : undefined;
+    const who = `the Redis client ${remote}${token === undefined ? '' : ` with the token ${token}`}`;
+    this.#components.logger.info({ remote, token, command }, `${who} has sent ${command}`);
   }
 
   isAuthenticated(): boolean {

@@ -1,14 +1,13 @@
 import type { Clock } from '@dle/common';
 import { type Address, formatAddress, type Listening, parseAddress } from '@dle/net';
 import { RedisPort } from '@dle/redis';
+import type { Waits } from '../shared/waits.js';
 import { KeyChanges } from './key-changes.js';
 import { NodeBackend, type NodeBackendComponents } from './node-backend.js';
 import { listenForRedis, type RedisListenerComponents } from './redis-listener.js';
 
-/** A node that stops waits so long for the attempts of blocking commands, in milliseconds. */
-const LAST_ATTEMPTS_MS = 2_000;
-
 export interface RedisServiceOptions {
+  readonly electionTimeoutMs: number;
   readonly id: number;
   /** Where the node listens for Redis clients. */
   readonly address: Address;
@@ -16,7 +15,6 @@ export interface RedisServiceOptions {
   readonly advertised: string;
   /** `host:port` at which clients reach the Redis port, if that is another than its own. */
   readonly redisAdvertise?: string | undefined;
-  readonly electionTimeoutMs: number;
 }
 
 type Components = NodeBackendComponents & RedisListenerComponents;
@@ -29,6 +27,11 @@ export class RedisService {
   readonly #port: RedisPort;
   readonly #changes: KeyChanges;
   readonly #clock: Clock;
+  readonly #backend: NodeBackend;
+  readonly #waits: Waits;
+  #finishing: Promise<void> | undefined;
+  /** Resolves when the port does not listen, and has no connections. */
+  #closed: Promise<void> | undefined;
   #cancelTimer: () => void = () => {};
 
   /** @throws DleError `DLE_ADDRESS_IN_USE`, `DLE_INVALID_ARGUMENT` */
@@ -47,6 +50,7 @@ export class RedisService {
     const { id, advertised, redisAdvertise, electionTimeoutMs } = options;
     this.port = listening.port;
     this.#clock = clock;
+    this.#waits = components.waits;
     this.#listening = listening;
     const own =
       redisAdvertise === undefined
@@ -54,7 +58,12 @@ export class RedisService {
         : parseAddress(redisAdvertise);
     const caughtUp = (): void => this.#changes.begin();
     const backend = new NodeBackend(components, { id, own, caughtUp });
-    const port = new RedisPort(backend, { clock, turns: admission.turns });
+    const port = new RedisPort(backend, {
+      clock,
+      turns: admission.turns,
+      reviewMs: electionTimeoutMs,
+    });
+    this.#backend = backend;
     this.#port = port;
     commands.port = port;
     this.#changes = new KeyChanges({ ...components, port });
@@ -67,19 +76,41 @@ export class RedisService {
     review();
   }
 
-  /** Call it while the node can still write: an element that is being popped must not be lost. */
-  endWaits(): Promise<void> {
-    return new Promise((resolve) => {
-      const cancel = this.#clock.setTimer(resolve, LAST_ATTEMPTS_MS);
-      void this.#port.endWaits().then(cancel).then(resolve);
-    });
+  /**
+   * Answers the commands that have begun, hands over the role of the master, and ends the
+   * connections. Call it while the node can still write. Idempotent.
+   */
+  finish(): Promise<void> {
+    this.#finishing ??= this.#finish();
+    return this.#finishing;
   }
 
+  /** Resolves when the clients have their last replies, and all connections are closed. */
   async close(): Promise<void> {
-    const closed = this.#listening.close();
+    await this.finish();
     this.#changes.close();
     this.#cancelTimer();
+    this.#backend.close();
+    await this.#within(this.#waits.forwardMs, this.#closed!);
     this.#port.close();
-    await closed;
+    await this.#closed;
+  }
+
+  async #finish(): Promise<void> {
+    const port = this.#port;
+    const { maxBusyMs, leaderMs, answerMs } = this.#waits;
+    this.#closed = this.#listening.close();
+    // Some clients drop their connections when they hear of a new master, so that comes second.
+    await this.#within(maxBusyMs + leaderMs, port.finish());
+    await this.#within(answerMs, port.handOver());
+    port.hangUp();
+    await this.#within(leaderMs, port.whenReturned());
+  }
+
+  #within(ms: number, work: Promise<void>): Promise<void> {
+    return new Promise((resolve) => {
+      const cancel = this.#clock.setTimer(resolve, ms);
+      void work.then(cancel).then(resolve);
+    });
   }
 }

@@ -50,8 +50,8 @@ export interface StepsCall {
   /** Whether a large read has to run here and at once, because its own node cannot slice it. */
   readonly readsWhole?: boolean | undefined;
   readonly countSubscribers: LeaderParts['countSubscribers'];
-  /** Called at the leader before each step, and with undefined after the last: see `RunningSteps`. */
-  readonly running?: ((step: number | undefined) => void) | undefined;
+  /** Called at the leader when the steps have run, before their entry is committed. */
+  readonly evaluated?: (() => void) | undefined;
 }
 
 export interface StepsResult {
@@ -83,7 +83,7 @@ export interface Run extends StepsResult {
  * @throws DleError if the first step should be tried again, or at another node
  */
 export function runSteps(
-  call: Pick<StepsCall, 'steps' | 'protocol' | 'call' | 'from' | 'readsWhole' | 'running'>,
+  call: Pick<StepsCall, 'steps' | 'protocol' | 'call' | 'from' | 'readsWhole'>,
   begin: () => RedisKeyspace,
   state?: LatestState,
 ): Run {
@@ -103,7 +103,6 @@ export function runSteps(
     if (at > 0 && isFull(keys, bytes)) break;
     if (call.call !== undefined && bytes > MAX_EARLIER_REPLY_BYTES && !isReadOnly(step)) break;
     keys.beginStep();
-    call.running?.(at);
     let reply: Uint8Array;
     try {
       const isAborted = state !== undefined && hasChanged(step, state, keys);
@@ -188,7 +187,7 @@ class StepsWrite implements Write {
       if (!caller.isChecked) this.#run(batch, slot, undefined);
       else caller.check(batch.state, (permissions) => this.#run(batch, slot, permissions));
     } finally {
-      this.#call.running?.(undefined);
+      this.#call.evaluated?.();
     }
   }
 

@@ -106,10 +106,10 @@ describe('a node of a cluster', () => {
     const start = ['opening', 'opened', 'forming', 'starting', 'following', 'leading'];
     expect(states).toEqual([...start, ...CLOSING_STEPS]);
     expect(seen).toEqual([
-      ['endBlockingCommands', 'runs', false],
+      ['answerRedisClients', 'runs', false],
       ['handOverLeadership', 'runs', false],
       ['endWaitingRequests', 'runs', false],
-      ['finishWritesIfAlone', 'runs', false],
+      ['finishWrites', 'runs', false],
       ['stopRaft', 'runs', false],
       ['closeServer', 'stopped', false],
       ['endSnapshotsAndRepairs', 'stopped', false],

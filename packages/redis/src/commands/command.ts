@@ -56,8 +56,6 @@ export interface Wait {
   readonly whenGone?: Uint8Array;
   /** If false, a woken command does not run: it would write, and so wake the others in turn. */
   readonly isReady?: (keyspace: Keyspace) => boolean;
-  /** Returns the command that puts back what was popped. `reply`: the items of the reply. */
-  readonly giveBack?: (reply: readonly Uint8Array[]) => Command;
   /**
    * For words whose meaning must be fixed when the command begins, such as the id `$`: commands
    * that only read, and a function from their replies to the words to wait with.

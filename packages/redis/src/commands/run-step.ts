@@ -5,7 +5,7 @@ import { unknownCommand, wrongArity } from '../protocol/errors.js';
 import { arrayReply, MAX_REPLY_BYTES } from '../protocol/replies.js';
 import { Refusal } from './access.js';
 import { BIT_COMMANDS } from './bits/commands.js';
-import { hasArity, type KeyCommand, NO_KEYS } from './command.js';
+import { hasArity, type KeyCommand, NO_KEYS, ONE_KEY } from './command.js';
 import { SELECT_COMMAND, useDatabase } from './databases.js';
 import { FIELD_COMMANDS } from './hashes/fields.js';
 import { HASH_LISTING_COMMANDS } from './hashes/listing.js';
@@ -108,6 +108,13 @@ export function isBasic({ commands, database = 0 }: Step): boolean {
     if (found === undefined || (found.name === 'copy' && copiesToDatabase(words))) return false;
   }
   return database === 0;
+}
+
+/** Whether the step can take any time or memory: a script, or a command on several collections. */
+export function mayRunLong(step: Step): boolean {
+  if (isBasic(step) || step.isWoken) return false;
+  const found = step.isTransaction ? undefined : KEY_COMMANDS.find(step.commands[0]![0]!);
+  return found === undefined || found.name === 'sort' || (found.keys !== ONE_KEY && !found.waits);
 }
 
 /** Whether the step is a single command on the members of collections. */

@@ -1,4 +1,4 @@
-import { DleError, EMPTY_BYTES } from '@dle/common';
+import { EMPTY_BYTES } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
 import type { Command, Step } from '../backend.js';
 import type { Wait } from '../commands/command.js';
@@ -7,19 +7,17 @@ import { splitArray } from '../protocol/split-array.js';
 import type { Answer } from './answers.js';
 import { type Client, stepOf } from './client.js';
 import { NAME_OVERHEAD } from './names.js';
+import { BACKOFF_MS, isPassing } from './returns.js';
 import { Waiter } from './waiters.js';
 
 /** All keys of a command are noted in one turn of the event loop. */
 const MAX_KEYS = 10_000;
 const TOO_MANY_KEYS = errorMessage(`ERR DLE_LIMIT a command can wait for ${MAX_KEYS} keys at most`);
 const NOT_SUPPORTED = errorMessage('ERR DLE_UNSUPPORTED this store has no blocking commands');
-/** The backoff after an attempt that the cluster could not serve, in milliseconds. */
-const BACKOFF_MS = 250;
 /** Timers cannot be longer than about 24 days. */
 const MAX_TIMER_MS = 2 ** 30;
 
 const NULL = /^(\*-1|\$-1|_)\r/;
-const MINUS = 45;
 
 /** Answers a blocking command outside a transaction. */
 export function block(words: Command, wait: Wait, client: Client): Answer {
@@ -56,7 +54,6 @@ class BlockingCall {
     const client = this.#client;
     const waiter = this.#waiter;
     const { waiters, clock } = client.port;
-    if (waiters.isClosed) client.isLeaving = true;
     if (client.isLeaving || client.link.isGone) return this.#leave();
     client.waiter = waiter;
     try {
@@ -64,7 +61,7 @@ class BlockingCall {
       waiters.add(waiter, client.database);
       const reply = await this.#attemptUntilEnd(words);
       if (!client.link.isGone) return reply;
-      if (reply !== waiter.end) await this.#giveBack(reply);
+      await client.giveBack([stepOf(words, client.database)], client.caller!, [reply]);
       return this.#leave();
     } finally {
       client.waiter = undefined;
@@ -104,34 +101,14 @@ class BlockingCall {
     return replies instanceof Uint8Array ? replies : words(replies);
   }
 
-  async #attempt(
-    step: Step,
-    isGone = (): boolean => this.#client.link.isGone,
-  ): Promise<Uint8Array> {
+  async #attempt(step: Step): Promise<Uint8Array> {
     for (;;) {
       const [reply] = await new Promise<readonly Uint8Array[]>((resolve) =>
-        this.#client.run([step], resolve, isGone),
+        this.#client.run([step], resolve),
       );
       if (reply !== undefined) return reply;
       await this.#nextTurn();
     }
-  }
-
-  /** Puts back what an attempt has taken for a client that left while the attempt was in flight. */
-  async #giveBack(taken: Uint8Array): Promise<void> {
-    const { link, port, database, addresses } = this.#client;
-    const { giveBack } = this.#waiter.wait;
-    if (giveBack === undefined || taken[0] === MINUS) return;
-    const step = stepOf(giveBack(splitArray(taken) as Uint8Array[]), database);
-    let reply = await this.#attempt(step, () => false);
-    while (isPassing(reply) && !port.waiters.isClosed) {
-      await new Promise<void>((resolve) => port.clock.setTimer(resolve, BACKOFF_MS));
-      reply = await this.#attempt(step, () => false);
-    }
-    if (reply[0] !== MINUS) return;
-    const error = latin1(reply.subarray(1, -2));
-    const message = `it left during a blocking pop, whose elements could not be put back: ${error}`;
-    link.host.logClosed(addresses.remote, new DleError('DLE_CONNECTION_LOST', message));
   }
 
   /** The commands behind this one must not run, because it gets no reply. */
@@ -158,9 +135,4 @@ class BlockingCall {
 
 function isNull(reply: Uint8Array): boolean {
   return reply.length <= 5 && NULL.test(latin1(reply));
-}
-
-/** Whether the step has had no effect, and may succeed later. */
-function isPassing(reply: Uint8Array): boolean {
-  return reply[0] === MINUS && latin1(reply.subarray(1, 9)) === 'LOADING ';
 }

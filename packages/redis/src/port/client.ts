@@ -1,4 +1,5 @@
-import { type Clock, EMPTY_BYTES } from '@dle/common';
+import { type Clock, DleError, EMPTY_BYTES } from '@dle/common';
+import { latin1 } from '@dle/common/internal';
 import type {
   Backend,
   Caller,
@@ -11,9 +12,12 @@ import type {
 } from '../backend.js';
 import { hasMessages } from '../protocol/messages.js';
 import { withRest } from '../protocol/reply-rest.js';
+import { isWord } from '../protocol/words.js';
 import type { CommandKind, ConnectionMemory, PortHost } from './host.js';
+import type { Masters } from './masters.js';
 import { Names } from './names.js';
 import { publishAttached } from './publishing.js';
+import type { Returns } from './returns.js';
 import type { ScanCursors } from './scan-cursors.js';
 import type { Subscriber, Subscriptions } from './subscriptions.js';
 import type { Totals } from './tally.js';
@@ -27,6 +31,8 @@ export interface PortState {
   readonly waiters: Waiters;
   readonly clients: Map<number, Client>;
   readonly subscriptions: Subscriptions;
+  readonly masters: Masters;
+  readonly returns: Returns;
   readonly cursors: ScanCursors;
   /** What clients have set for the encodings of Redis. */
   readonly encodings: Map<string, string>;
@@ -192,25 +198,40 @@ export class Client implements Subscriber {
     this.caller = this.port.backend.anonymous;
   }
 
-  /** Runs steps, closes their watches, and calls `done` with the replies. Some may be left. */
-  run(
+  /** Puts back what steps have popped. The client does not get their replies. */
+  readonly giveBack = (
     steps: readonly Step[],
-    done: (replies: readonly Uint8Array[]) => void,
-    isGone?: () => boolean,
-  ): void {
-    this.runInSlices(steps, (replies, rest) => done(withRest(replies, rest)), isGone);
+    caller: Caller,
+    outcome: Parameters<Returns['add']>[2],
+  ): Promise<void> =>
+    this.port.returns.add(steps, caller, outcome, (why) => {
+      const message = `it has not got the reply of a pop, whose elements could not be put back: ${why}`;
+      this.link.host.logClosed(this.addresses.remote, new DleError('DLE_CONNECTION_LOST', message));
+    });
+
+  readonly #isGone = (): boolean => this.link.isGone;
+
+  /** Runs steps, closes their watches, and calls `done` with the replies. Some may be left. */
+  run(steps: readonly Step[], done: (replies: readonly Uint8Array[]) => void): void {
+    this.runInSlices(steps, (replies, rest) => done(withRest(replies, rest)));
   }
 
   /** Does the same. With `rest`, the last reply is only the beginning of one. */
   runInSlices(
     steps: readonly Step[],
     done: (replies: readonly Uint8Array[], rest?: ReplyRest) => void,
-    isGone?: () => boolean,
   ): void {
     const { protocol, caller } = this;
-    this.port.backend.run(steps, { protocol, caller: caller!, isGone }, (replies, rest) => {
+    const options = { protocol, caller: caller!, isGone: this.#isGone, late: this.giveBack };
+    this.port.backend.run(steps, options, (replies, rest) => {
       for (let at = 0; at < replies.length; at++) {
-        for (const watch of steps[at]!.watches) watch.close();
+        const { watches, commands } = steps[at]!;
+        for (const watch of watches) watch.close();
+        for (const words of commands) {
+          if (!isFlush(words[0]!) || hasFailed(replies[at]!)) continue;
+          const name = latin1(words[0]!).toUpperCase();
+          this.link.host.logFlush?.(this.addresses.remote, caller!, name);
+        }
       }
       if (replies.some(hasMessages)) void publishAttached(this.port, replies).then(done);
       else done(replies, rest);
@@ -232,6 +253,16 @@ export class Client implements Subscriber {
       attempt();
     });
   }
+}
+
+function isFlush(name: Uint8Array): boolean {
+  return name.length >= 7 && (isWord(name, 'flushdb') || isWord(name, 'flushall'));
+}
+
+/** Whether a step was refused or aborted. */
+function hasFailed(reply: Uint8Array): boolean {
+  const text = latin1(reply.subarray(0, 24));
+  return /^(-|\*-1|_)/.test(text) && !text.includes('DLE_OUTCOME_UNKNOWN');
 }
 
 const NO_WATCHES: readonly Watch[] = [];

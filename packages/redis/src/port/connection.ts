@@ -1,6 +1,7 @@
 import { DleError, EMPTY_BYTES } from '@dle/common';
-import { pooledBytes } from '@dle/common/internal';
+import { pooledBytes, sleep } from '@dle/common/internal';
 import type { Command, ReplyRest, Step } from '../backend.js';
+import { isPop } from '../commands/give-back.js';
 import { isReadOnly } from '../commands/run-step.js';
 import { errorReply } from '../protocol/errors.js';
 import { errorMessage } from '../protocol/replies.js';
@@ -53,6 +54,12 @@ const LARGE_STEP_BYTES = 128 * 1024 * 1024;
 /** Closing an idle connection with less memory is not worth it, in bytes. */
 const NEGLIGIBLE_BYTES = 4_096;
 
+/** After its last reply, a connection stays open until it was idle for so long, in milliseconds. */
+const LINGER_MS = 1_000;
+const MAX_LINGER_MS = 5_000;
+/** A client that has closed its socket answers data with a reset within this time, in milliseconds. */
+const RESET_MS = 50;
+
 /** Takes the place of a reply that the backend will give. */
 const PENDING = new Uint8Array(0);
 const NOWHERE = Number.POSITIVE_INFINITY;
@@ -99,6 +106,17 @@ export class Connection implements HostedConnection, Link {
   /** Whether the client has sent its last command. */
   #hasEnded = false;
   #isClosed = false;
+  /** Set by `finish`. It is called when the commands that had begun are answered. */
+  #finished: (() => void) | undefined;
+  #finishing: Promise<void> | undefined;
+  /** Whether these are answered. No further command runs. */
+  #isFinished = false;
+  #isHungUp = false;
+  #hasDiscarded = false;
+  /** So many bytes of the next reply are written already. */
+  #sentBytes = 0;
+  /** The replies of pops that an error has replaced. Their elements have gone back. */
+  #replaced: WeakSet<Uint8Array> | undefined;
 
   constructor(socket: PortSocket, host: PortHost, clientOf: (link: Link) => Client) {
     this.#socket = socket;
@@ -178,7 +196,7 @@ export class Connection implements HostedConnection, Link {
   }
 
   push(message: Uint8Array): void {
-    if (!this.#socket.writable) return;
+    if (!this.#socket.writable || this.#sentBytes > 0) return;
     const rest = this.#rest;
     const unsent = this.#socket.writableLength + (rest?.bytes ?? 0);
     const isBehind = unsent > MAX_UNSENT_BYTES && !this.memory.hasRoom(0, true);
@@ -201,11 +219,41 @@ export class Connection implements HostedConnection, Link {
     return this.#hasRoom(bytes, false) ? undefined : errorReply(this.memory.shortage());
   }
 
-  /** Ends the connection when the commands that are running have their replies. */
+  /** Begins no further command, and ends a wait. Resolves when the others have their replies. */
+  finish(): Promise<void> {
+    this.#finishing ??= new Promise((resolve) => {
+      this.#finished = resolve;
+      this.client.isLeaving = true;
+      this.client.waiter?.interrupt(EMPTY_BYTES);
+      if (!this.#isBusy && (!this.#isRunning || !this.#socket.writable)) this.#endCommands();
+    });
+    return this.#finishing;
+  }
+
+  /** Does the same as `finish`, and then ends the connection. */
   hangUp(): void {
-    this.client.isLeaving = true;
-    this.client.waiter?.interrupt(EMPTY_BYTES);
-    if (!this.#isBusy && this.#work === undefined && !this.#rest) this.#socket.end();
+    if (this.#isHungUp) return;
+    this.#isHungUp = true;
+    void this.finish().then(() => this.#linger());
+  }
+
+  #endCommands(): void {
+    this.#isFinished = true;
+    this.#finished!();
+    this.#socket.resume();
+  }
+
+  /** Closing a socket that gets data resets the connection, and the client loses its last replies. */
+  async #linger(): Promise<void> {
+    const socket = this.#socket;
+    if (socket.writable) socket.end();
+    for (let ms = 0; ms < MAX_LINGER_MS && !socket.destroyed; ms += LINGER_MS) {
+      this.#hasDiscarded = false;
+      const isSending = socket.writableLength > 0;
+      await sleep(this.client.port.clock, LINGER_MS);
+      if (!this.#hasDiscarded && !isSending) break;
+    }
+    socket.destroy();
   }
 
   /** Whether commands were taken from the parser and are not answered yet. */
@@ -228,7 +276,8 @@ export class Connection implements HostedConnection, Link {
   }
 
   #receive(chunk: Buffer): void {
-    if (!this.#socket.writable) return;
+    this.#hasDiscarded = this.#isFinished || !this.#socket.writable;
+    if (this.#hasDiscarded) return;
     this.memory.hasMoved = true;
     this.#hasInput = true;
     this.#parser.push(chunk);
@@ -241,6 +290,7 @@ export class Connection implements HostedConnection, Link {
     this.#isAdvancing = true;
     // Without a connection, the commands that are left must not run: `MULTI` is forgotten already.
     while (!this.#isBusy && !this.#isPostponed && this.#socket.writable && !this.#isFull) {
+      if (this.#isFinished) break;
       if (!this.#hasInput && !this.#isRunning) {
         if (this.#hasEnded) this.#socket.end();
         break;
@@ -264,8 +314,8 @@ export class Connection implements HostedConnection, Link {
       this.#wait(this.#sendMessages());
     } else if (this.#steps.length > 0) {
       this.#isBusy = true;
-      if (this.client.replyMode === 'on') this.client.runInSlices(this.#steps, this.#finish);
-      else this.client.run(this.#steps, this.#finish);
+      if (this.client.replyMode === 'on') this.client.runInSlices(this.#steps, this.#takeResults);
+      else this.client.run(this.#steps, this.#takeResults);
     } else if (this.#replies.length > 0) {
       this.#send(this.#replies);
     } else if (this.#work !== undefined) {
@@ -293,6 +343,7 @@ export class Connection implements HostedConnection, Link {
   #regulate(): void {
     const parser = this.#parser;
     const hasRoom = this.#hasRoom(0, false);
+    if (this.#isFinished) return;
     let reads = true;
     const { waiter } = this.client;
     if (waiter?.isBlocked) {
@@ -346,6 +397,7 @@ export class Connection implements HostedConnection, Link {
     if (this.#isBusy || this.#isPostponed) return;
     this.#rest?.slices.close();
     this.#rest = undefined;
+    this.#finished?.();
     while (this.client.unsubscribeSome()) {
       if (this.host.hasTime(this.host.now())) continue;
       this.#postpone();
@@ -437,7 +489,8 @@ export class Connection implements HostedConnection, Link {
     if (this.#steps.length === 0) this.#send(this.#replies);
   }
 
-  readonly #finish = (results: readonly Uint8Array[], slices?: ReplyRest): void => {
+  readonly #takeResults = (results: readonly Uint8Array[], slices?: ReplyRest): void => {
+    const { client } = this;
     const replies = this.#replies;
     const steps = this.#steps;
     let next = 0;
@@ -448,7 +501,7 @@ export class Connection implements HostedConnection, Link {
       size += reply.length;
       const fits =
         reply.length <= NEGLIGIBLE_BYTES || slices !== undefined || this.#hasRoom(size, true);
-      replies[at] = fits ? reply : this.#inPlaceOfReply(steps[next]!);
+      replies[at] = fits ? reply : this.#inPlaceOfReply(steps[next]!, reply);
       next++;
     }
     // The backend may leave steps. They run again when the client has read these replies.
@@ -458,12 +511,38 @@ export class Connection implements HostedConnection, Link {
       left = [...replies.splice(at), ...(left ?? [])];
       this.#rest = { slices, messages: [], bytes: 0 };
     }
+    if (!this.isGone || client.replyMode !== 'on' || next === 0 || !steps.some(isPop)) {
+      this.#endSteps(replies, left, next);
+      return;
+    }
+    void this.#beginReply(replies).then((isReceived) => {
+      const sent = results.map((reply) => (this.#replaced?.has(reply) ? EMPTY_BYTES : reply));
+      if (!isReceived) void client.giveBack(steps, client.caller!, sent);
+      this.#endSteps(replies, left, next);
+    });
+  };
+
+  #endSteps(replies: readonly Uint8Array[], left: Uint8Array[] | undefined, count: number): void {
     this.#send(replies);
     if (left !== undefined) this.#replies = left;
     this.#isBusy = false;
-    if (next === 0) this.#postpone();
+    if (count === 0) this.#postpone();
     this.#advance();
-  };
+  }
+
+  /**
+   * Resolves with whether a client that has ended its side still reads. Only a write tells: after
+   * the first byte, the second one fails if it has closed its socket. `#send` writes the rest.
+   */
+  async #beginReply([first]: readonly Uint8Array[]): Promise<boolean> {
+    const socket = this.#socket;
+    for (const waitMs of [RESET_MS, 1]) {
+      if (!socket.writable) return false;
+      this.#output.write(first!.subarray(this.#sentBytes, ++this.#sentBytes));
+      await sleep(this.client.port.clock, waitMs);
+    }
+    return socket.writable;
+  }
 
   /** After the first byte of a reply, only the end of the connection can report an error. */
   #sendSlice(slices: ReplyRest): void {
@@ -487,7 +566,12 @@ export class Connection implements HostedConnection, Link {
   }
 
   /** Returns the error for a step that has run, and for whose reply there is no memory. */
-  #inPlaceOfReply(step: Step): Uint8Array {
+  #inPlaceOfReply(step: Step, reply: Uint8Array): Uint8Array {
+    if (isPop(step)) {
+      void this.client.giveBack([step], this.client.caller!, [reply]);
+      this.#replaced ??= new WeakSet();
+      this.#replaced.add(reply);
+    }
     const { code, message } = this.memory.shortage();
     const effect = isReadOnly(step) ? 'none' : 'unknown';
     return errorReply(new DleError(code, message, { effect }));
@@ -516,9 +600,14 @@ export class Connection implements HostedConnection, Link {
     const socket = this.#socket;
     if (!socket.writable) return;
     this.memory.hasMoved = true;
-    this.#output.writeAll(this.client.wanted(replies));
+    const sent = this.#sentBytes;
+    this.#sentBytes = 0;
+    const wanted = this.client.wanted(replies);
+    this.#output.writeAll(sent === 0 ? wanted : wanted.with(0, wanted[0]!.subarray(sent)));
     // Anything that the client still sends is discarded.
-    if (this.client.isLeaving && this.#rest === undefined) socket.end(() => socket.destroy());
+    if (this.#rest !== undefined) return;
+    if (this.#finished !== undefined) this.#endCommands();
+    else if (this.client.isLeaving) socket.end(() => socket.destroy());
   }
 }
 

@@ -1,4 +1,5 @@
 import { DleError, systemClock } from '@dle/common';
+import type { Caller } from '../backend.js';
 
 /** Commands that read keys, those that change them, and all others. `EXEC` counts as a write. */
 export type CommandKind = 'read' | 'write' | 'other';
@@ -22,6 +23,8 @@ export interface PortHost {
   countAuthFailure(): void;
   /** Logs why the port has closed the connection with `remote`. */
   logClosed(remote: string, reason: DleError): void;
+  /** Logs that a client has deleted all keys, with `FLUSHDB` or `FLUSHALL`. */
+  logFlush?(remote: string, caller: Caller, command: string): void;
 }
 
 /** A connection, as its host sees it. */

@@ -1,151 +1,232 @@
-import { latin1 } from '@dle/common/internal';
+import type { Clock } from '@dle/common';
+import { latin1, timeOfDayOn } from '@dle/common/internal';
 import type { Backend, Command, Endpoint } from '../backend.js';
 import { bytesOf, numberIn, numberWord, peerRequest, tell } from './peer-request-words.js';
 
 const CHANNEL = bytesOf('+switch-master');
-/** A node is lost if it is missing in so many reviews in a row. A short pause moves no client. */
+/** A silent master is lost if it is missing in so many reviews in a row. A pause moves no client. */
 const MISSED_REVIEWS = 3;
-/** A node leaves so many reviews to each node with a lower number, which may not know of the loss. */
-const REVIEWS_PER_NODE = 6;
 /** How many names of masters a port remembers, and how long they may be. */
 const MAX_NAMES = 64;
 const MAX_NAME_BYTES = 256;
 
-interface Other {
-  /** Undefined until the node serves clients, and after they were told to move. */
-  endpoint: Endpoint | undefined;
-  /** Undefined if it has not reported any: older releases do not. */
-  names: readonly string[] | undefined;
-  isCutOff: boolean;
-  missed: number;
+/** The node to which the sentinels send clients. */
+export interface Master extends Endpoint {
+  readonly node: number;
+  /** Rises with each change of the master. */
+  readonly epoch: number;
+  /** The time of day. It decides only between two nodes that have chosen in the same epoch. */
+  readonly chosenAt: number;
+}
+
+export interface MastersComponents {
+  readonly backend: Backend;
+  readonly clock: Clock;
+  /** The time between two reviews, in milliseconds. */
+  readonly reviewMs: number;
+  /** Sends a message to the subscribers of this node. */
+  readonly publish: (channel: Uint8Array, message: Uint8Array) => unknown;
 }
 
 /**
- * Publishes `+switch-master` when a node is lost that clients know as their master.
+ * Agrees with the other ports on one master, and publishes `+switch-master` when it changes.
  *
- * Each node names itself as the master, and reports to the others under which names it has done so.
- * Clients react to every message, so there is none for a node that was never named, and only one
- * node publishes: that with the lowest number. It names itself, after it has reached its cluster.
+ * Every node takes every command, so no data depends on the master, and it is not in the log. The
+ * ports tell each other their newest choice. A port chooses only after it has reached the leader,
+ * and if no other port sees the master. Nothing happens until a client asks for a master.
  */
 export class Masters {
+  readonly #components: MastersComponents;
   readonly #backend: Backend;
-  readonly #publish: (channel: Uint8Array, message: Uint8Array) => unknown;
   readonly #names = new Set<string>();
-  readonly #others = new Map<number, Other>();
-  #isSwitching = false;
+  /** The other nodes that have said that they are cut off or stop. */
+  readonly #absent = new Set<number>();
+  #master: Master | undefined;
+  /** False if the others may have chosen while this node did not listen. */
+  #isCurrent = false;
+  #reviewedAt: number;
+  #missed = 0;
+  #isStopping = false;
+  #agreeing: Promise<boolean> | undefined;
 
-  constructor(backend: Backend, publish: (channel: Uint8Array, message: Uint8Array) => unknown) {
-    this.#backend = backend;
-    this.#publish = publish;
+  constructor(components: MastersComponents) {
+    this.#components = components;
+    this.#backend = components.backend;
+    this.#reviewedAt = components.clock.now();
   }
 
-  /** Call it before a client is told that this node is the master `name`. */
-  named(name: string): void {
-    if (name.length > MAX_NAME_BYTES) return;
-    const isKnown = this.#names.delete(name);
-    this.#names.add(name);
-    if (isKnown) return;
-    if (this.#names.size > MAX_NAMES) this.#names.delete(this.#names.values().next().value!);
-    tell(this.#backend, peerRequest('masters', this.report()));
-  }
-
-  /** The number of this node, 1 if it is cut off or else 0, and its names. */
-  report(): Command {
-    const { node, isCutOff } = this.#backend;
-    return [numberWord(node), numberWord(isCutOff ? 1 : 0), ...[...this.#names].map(bytesOf)];
-  }
-
-  /** Takes the `report` of another node. */
-  hear([node, isCutOff, ...names]: Command): void {
-    if (node === undefined) return;
-    const other = this.#other(numberIn(node));
-    // Clients keep their master when it restarts, and forgets their names.
-    other.names = [...new Set([...(other.names ?? []), ...names.map(latin1)])].slice(-MAX_NAMES);
-    other.isCutOff = numberIn(isCutOff) === 1;
-    this.#noteEndpoints();
-  }
-
-  /** The clients of this node have been told to move. */
-  forget(node: number): void {
-    const other = this.#other(node);
-    other.endpoint = undefined;
-    other.names &&= [];
+  /** Returns the master for a client that calls it `name`. A node that is cut off knows none. */
+  async find(name: string): Promise<Master | undefined> {
+    if (!this.#serves(this.#backend.node)) return undefined;
+    const isNew = this.#addName(name);
+    if (this.#isInDoubt) return (await this.#agree()) ? this.#master : undefined;
+    if (isNew) tell(this.#backend, this.#request);
+    return this.#master;
   }
 
   async review(): Promise<void> {
-    const backend = this.#backend;
-    const serving = this.#noteEndpoints();
-    const others = [...this.#others];
-    for (const [node, other] of others) other.missed = serving.has(node) ? 0 : other.missed + 1;
-    const allNames = [...this.#names, ...others.flatMap(([, { names }]) => names ?? [])];
-    const before = others.filter(
-      ([node, { missed, names }]) => node < backend.node && missed === 0 && names !== undefined,
-    );
-    const limit = MISSED_REVIEWS + before.length * REVIEWS_PER_NODE;
-    const lost = others.filter(([, { missed, endpoint }]) => endpoint && missed >= limit);
-    // No client uses this cluster as its sentinels.
-    if (allNames.length === 0) {
-      for (const [node] of lost) this.forget(node);
-      return;
-    }
-    await Promise.all([this.#exchange(), lost.length > 0 && this.#switchFrom(lost, allNames)]);
+    const isInDoubt = this.#isInDoubt;
+    this.#reviewedAt = this.#components.clock.now();
+    if (this.#names.size === 0 && this.#master === undefined) return;
+    tell(this.#backend, this.#request);
+    this.#missed = this.#master && !this.#serves(this.#master.node) ? this.#missed + 1 : 0;
+    const isDue = isInDoubt || this.#missed >= MISSED_REVIEWS;
+    if (isDue && this.#serves(this.#backend.node)) await this.#agree();
   }
 
-  async #exchange(): Promise<void> {
-    const reports = await this.#backend.ask(peerRequest('masters', this.report()));
-    for (const report of reports) this.hear(report);
+  /** Tells the others that this node stops, and names a successor if it is the master. */
+  async handOver(): Promise<void> {
+    const isMaster = this.#master?.node === this.#backend.node && !this.#backend.isCutOff;
+    this.#isStopping = true;
+    if (isMaster) await Promise.all([this.#choose(), this.#exchange()]);
+    else tell(this.#backend, this.#request);
   }
 
-  async #switchFrom(lost: readonly [number, Other][], allNames: readonly string[]): Promise<void> {
-    const backend = this.#backend;
-    if (this.#isSwitching || backend.isCutOff) return;
-    this.#isSwitching = true;
+  /** What this node tells the other ports. */
+  report(): Command {
+    const { node } = this.#backend;
+    const { epoch = 0, chosenAt = 0, node: master = 0, host = '', port = 0 } = this.#master ?? {};
+    const seen = [this.#serves(node), epoch > 0 && this.#serves(master)].map(Number);
+    const numbers = [node, ...seen, epoch, chosenAt, master, port].map(numberWord);
+    return [...numbers, ...[host, ...this.#names].map(bytesOf)];
+  }
+
+  /** Takes the `report` of another node. Returns whether that node serves, and sees the master. */
+  hear(report: Command): boolean {
+    const [host, ...names] = report.slice(7).map(latin1);
+    if (host === undefined) return false;
+    const [from, serves, sees, epoch, chosenAt, node, port] = report.slice(0, 7).map(numberIn);
+    this.#note(from!, serves === 1, names);
+    const master = { epoch: epoch!, chosenAt: chosenAt!, node: node!, host, port: port! };
+    if (master.epoch > 0 && isNewer(master, this.#master)) void this.#adopt(master);
+    return serves === 1 && sees === 1 && node === this.#master?.node;
+  }
+
+  /**
+   * Answers a node of 0.2.0, which names itself as the master. The answer has no names, so that it
+   * publishes nothing when this node is lost.
+   */
+  hearOutdated([node, isCutOff, ...names]: Command): Command {
+    this.#note(numberIn(node), numberIn(isCutOff) === 0, names.map(latin1));
+    const own = this.#backend.node;
+    return [numberWord(own), numberWord(Number(!this.#serves(own)))];
+  }
+
+  get #request(): Command {
+    return peerRequest('master', this.report());
+  }
+
+  /** Whether this node has to ask the others before it names the master. */
+  get #isInDoubt(): boolean {
+    const { clock, reviewMs } = this.#components;
+    const hasPaused = clock.now() - this.#reviewedAt > 2 * reviewMs;
+    if (hasPaused || this.#backend.hasLeader === false) this.#isCurrent = false;
+    return !this.#isCurrent || this.#master === undefined || this.#isGone(this.#master.node);
+  }
+
+  /** Resolves with whether this node has reached its cluster. */
+  #agree(): Promise<boolean> {
+    this.#agreeing ??= this.#askAndChoose().finally(() => {
+      this.#agreeing = undefined;
+    });
+    return this.#agreeing;
+  }
+
+  async #askAndChoose(): Promise<boolean> {
     try {
-      await backend.catchUp?.();
+      await this.#backend.catchUp?.();
     } catch {
-      // This node may be the lost one. The next review retries.
-      return;
-    } finally {
-      this.#isSwitching = false;
+      return false;
     }
-    const { own } = backend.endpoints();
-    const serving = this.#noteEndpoints();
-    const moved = new Map<string, Endpoint>();
-    for (const [node, other] of lost) {
-      if (serving.has(node) || other.endpoint === undefined) continue;
-      for (const name of other.names ?? allNames) moved.set(name, other.endpoint);
-      this.forget(node);
-      tell(backend, peerRequest('switched', [numberWord(node)]));
+    const isSeen = await this.#exchange();
+    if (this.#master === undefined || this.#isLost(this.#master.node, isSeen)) {
+      await Promise.all([this.#choose(), this.#exchange()]);
     }
-    for (const [name, old] of moved) {
-      this.named(name);
-      const message = bytesOf(`${name} ${old.host} ${old.port} ${own.host} ${own.port}`);
-      tell(backend, peerRequest('publish', [CHANNEL, message]));
-      await this.#publish(CHANNEL, message);
-    }
+    this.#isCurrent = true;
+    return true;
   }
 
-  /** Notes where the nodes are that serve clients, and returns their numbers. */
-  #noteEndpoints(): ReadonlySet<number> {
-    const serving = new Set<number>();
-    for (const endpoint of this.#backend.endpoints().others) {
-      if (endpoint.node === undefined) continue;
-      const other = this.#other(endpoint.node);
-      if (other.isCutOff) continue;
-      other.endpoint = endpoint;
-      serving.add(endpoint.node);
-    }
-    return serving;
+  /** Resolves with whether another node sees the master. */
+  async #exchange(): Promise<boolean> {
+    const reports = await this.#backend.ask(this.#request);
+    return reports.map((report) => this.hear(report)).includes(true);
   }
 
-  #other(node: number): Other {
-    const other = this.#others.get(node) ?? {
-      endpoint: undefined,
-      names: undefined,
-      isCutOff: false,
-      missed: 0,
-    };
-    this.#others.set(node, other);
-    return other;
+  /**
+   * A node of 0.2.0 comes first: it names itself in any case. Then the leader, where a write costs
+   * least. Nodes that choose at the same time thus choose the same.
+   */
+  #choose(): unknown {
+    const { own, others } = this.#backend.endpoints();
+    const rankOf = ({ isOutdated, isLeader }: Endpoint): number =>
+      isOutdated ? 0 : isLeader ? 1 : 2;
+    const [first] = [{ ...own, node: this.#backend.node }, ...others]
+      .filter(({ node }) => node !== undefined && this.#serves(node))
+      .sort((a, b) => rankOf(a) - rankOf(b) || a.node! - b.node!);
+    if (first === undefined) return undefined;
+    const { node, host, port } = first;
+    const chosenAt = Math.floor(timeOfDayOn(this.#components.clock));
+    const epoch = (this.#master?.epoch ?? 0) + 1;
+    return this.#adopt({ node: node!, host, port, epoch, chosenAt });
   }
+
+  /** Resolves when the subscribers of this node have been told. */
+  #adopt(master: Master): Promise<unknown> | undefined {
+    const old = this.#master;
+    this.#master = master;
+    this.#missed = 0;
+    if (old === undefined || (old.host === master.host && old.port === master.port)) return;
+    const change = `${old.host} ${old.port} ${master.host} ${master.port}`;
+    const { publish } = this.#components;
+    return Promise.all(
+      [...this.#names].map((name) => publish(CHANNEL, bytesOf(`${name} ${change}`))),
+    );
+  }
+
+  #isLost(node: number, isSeen: boolean): boolean {
+    if (this.#absent.has(node)) return true;
+    if (this.#serves(node)) return this.#hasMoved;
+    return !isSeen && (this.#isGone(node) || this.#missed >= MISSED_REVIEWS);
+  }
+
+  /** Whether there is no reason to wait for the master. */
+  #isGone(node: number): boolean {
+    if (node === this.#backend.node) return this.#hasMoved;
+    return this.#absent.has(node) || this.#backend.isDown?.(node) === true;
+  }
+
+  /** Whether this node is the master, and has restarted with another address. */
+  get #hasMoved(): boolean {
+    const { node, host, port } = this.#master!;
+    if (node !== this.#backend.node) return false;
+    const { own } = this.#backend.endpoints();
+    return own.host !== host || own.port !== port;
+  }
+
+  #serves(node: number): boolean {
+    const backend = this.#backend;
+    if (node === backend.node) return !this.#isStopping && !backend.isCutOff;
+    return !this.#absent.has(node) && backend.endpoints().others.some((one) => one.node === node);
+  }
+
+  #note(node: number, serves: boolean, names: readonly string[]): void {
+    if (serves) this.#absent.delete(node);
+    else this.#absent.add(node);
+    // A name of another node displaces none, or full lists would never settle.
+    for (const name of names) if (this.#names.size < MAX_NAMES) this.#names.add(name);
+  }
+
+  /** Returns whether the name is new. */
+  #addName(name: string): boolean {
+    if (name.length > MAX_NAME_BYTES) return false;
+    const isKnown = this.#names.delete(name);
+    this.#names.add(name);
+    if (this.#names.size > MAX_NAMES) this.#names.delete(this.#names.values().next().value!);
+    return !isKnown;
+  }
+}
+
+function isNewer(one: Master, other: Master | undefined): boolean {
+  if (other === undefined) return true;
+  return (one.epoch - other.epoch || other.chosenAt - one.chosenAt || other.node - one.node) > 0;
 }

@@ -15,8 +15,8 @@ export type PeerRequestName =
   | 'clients'
   | 'kill'
   | 'unblock'
-  | 'masters'
-  | 'switched';
+  | 'master'
+  | 'masters';
 
 export function peerRequest(name: PeerRequestName, words: Command): Command {
   return [bytesOf(name), ...words];

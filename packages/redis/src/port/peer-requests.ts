@@ -9,11 +9,10 @@ import type { Work } from './work.js';
 /** Answers a request. `run` says whether long work may continue in later turns. */
 export function answerRequest(
   request: Command,
-  { subscriptions, cursors, clients }: PortState,
+  { subscriptions, cursors, clients, masters }: PortState,
   run: (work: Work<Command>) => Command | Promise<Command>,
 ): Command | Promise<Command> {
   const words = request.slice(1);
-  const { masters } = subscriptions;
   const name = latin1(request[0]!) as PeerRequestName;
   switch (name) {
     case 'publish':
@@ -47,12 +46,11 @@ export function answerRequest(
       const wasBlocked = unblockClient(clients.get(numberIn(words[0])), numberIn(words[1]) === 1);
       return [numberWord(Number(wasBlocked))];
     }
-    case 'masters':
+    case 'master':
       masters.hear(words);
       return masters.report();
-    case 'switched':
-      masters.forget(numberIn(words[0]));
-      return [];
+    case 'masters':
+      return masters.hearOutdated(words);
     // A later release may have more requests.
     default:
       return [];

@@ -6,9 +6,11 @@ import { isWord } from '../protocol/words.js';
 import { Client, type PortState } from './client.js';
 import { Connection } from './connection.js';
 import { NO_HOST, type PortHost } from './host.js';
+import { Masters } from './masters.js';
 import { numberWord } from './peer-request-words.js';
 import { answerInTurns, answerRequest } from './peer-requests.js';
 import type { PortSocket } from './port-socket.js';
+import { Returns } from './returns.js';
 import { firstNumberOf, ScanCursors } from './scan-cursors.js';
 import { Subscriptions } from './subscriptions.js';
 import { Waiters } from './waiters.js';
@@ -24,6 +26,8 @@ export interface RedisPortOptions {
   readonly turns?: TimeBudget;
   /** The clock of `turns`, and of the timeouts of blocking commands. Default: that of the system. */
   readonly clock?: Clock;
+  /** The time between two calls of `reviewNodes`, in milliseconds. Default: 500. */
+  readonly reviewMs?: number;
 }
 
 /** Serves clients of Redis, on sockets that its owner accepts. */
@@ -31,20 +35,25 @@ export class RedisPort {
   readonly #state: PortState;
   readonly #connections = new Map<PortSocket, Connection>();
   #lastId: number;
+  #isFinishing = false;
   /** The connections that `reviewWaits` has not reached in its present round. */
   #unreviewed: Iterator<Connection> = this.#connections.values();
 
   constructor(backend: Backend, options: RedisPortOptions = {}) {
-    const { random = systemRandom, clock = systemClock, turns } = options;
+    const { random = systemRandom, clock = systemClock, turns, reviewMs = 500 } = options;
     // Clients of different nodes have different ids.
     this.#lastId = firstNumberOf(backend.node);
     const overflow = (): void => this.#drop(() => true, 'too many messages wait for delivery');
+    const subscriptions = new Subscriptions(new Turns(clock, turns), overflow);
+    const publish = subscriptions.publish.bind(subscriptions);
     this.#state = {
       backend,
       clock,
       waiters: new Waiters(backend),
       clients: new Map(),
-      subscriptions: new Subscriptions(backend, new Turns(clock, turns), overflow),
+      subscriptions,
+      masters: new Masters({ backend, clock, reviewMs, publish }),
+      returns: new Returns(backend, clock),
       cursors: new ScanCursors(backend.node, random),
       encodings: new Map(),
       totals: { connections: 0, commands: 0, errors: 0 },
@@ -64,6 +73,7 @@ export class RedisPort {
     const [socket] = arrival;
     this.#connections.set(socket, serve(this.#state, ++this.#lastId, ...arrival));
     socket.on('close', () => this.#connections.delete(socket));
+    if (this.#isFinishing) this.#connections.get(socket)!.hangUp();
   }
 
   get hasSubscribers(): boolean {
@@ -106,11 +116,11 @@ export class RedisPort {
   }
 
   /**
-   * Looks whether another node is lost, and tells its clients with `+switch-master`. Call it about
-   * twice a second: a node is lost if it is missing three times in a row.
+   * Looks whether the master is lost, and tells clients with `+switch-master`. Call it about twice
+   * a second: a silent node is lost if it is missing three times in a row.
    */
   reviewNodes(): Promise<void> {
-    return this.#state.subscriptions.masters.review();
+    return this.#state.masters.review();
   }
 
   /**
@@ -140,23 +150,27 @@ export class RedisPort {
   }
 
   /**
-   * Ends the connections with blocking commands, from now on. Resolves when the attempts in flight
-   * have sent their replies. Call it before the backend stops.
+   * Begins no further command, and ends all waits. Resolves when the commands that have begun are
+   * answered. To stop, call this, `handOver`, `hangUp` and `whenReturned` while the backend runs.
    */
-  async endWaits(): Promise<void> {
-    this.#state.waiters.isClosed = true;
-    const closed = [...this.#connections]
-      .filter(([, { client }]) => client.waiter !== undefined)
-      .map(([socket, connection]) => {
-        connection.hangUp();
-        return new Promise<void>((resolve) => socket.on('close', resolve));
-      });
-    await Promise.all([...closed, this.#state.waiters.whenEmpty()]);
+  async finish(): Promise<void> {
+    this.#isFinishing = true;
+    await Promise.all([...this.#connections.values()].map((connection) => connection.finish()));
+  }
+
+  /** Names another node as the master, if this one is it, and tells the subscribers. */
+  handOver(): Promise<void> {
+    return this.#state.masters.handOver();
+  }
+
+  /** Resolves when the elements are back whose pops have reached no client. */
+  whenReturned(): Promise<void> {
+    return this.#state.returns.whenEmpty();
   }
 
   /** Closes all connections. */
   close(): void {
-    this.#state.waiters.isClosed = true;
+    this.#state.returns.isClosed = true;
     for (const socket of this.#connections.keys()) socket.destroy();
   }
 

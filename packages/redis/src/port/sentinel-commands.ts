@@ -16,22 +16,23 @@ import { type PortCommand, portCommand } from './port-command.js';
 const NO_MASTER = errorMessage('ERR No such master with that name');
 const DEFAULT_NAME = 'dle';
 
-/** Each node says that it is the master itself, whatever its name: all nodes take all commands. */
+/** All nodes name one master, whatever clients call it: see `Masters`. */
 export const SENTINEL_COMMAND: PortCommand = {
   ...portCommand('sentinel', -2, () => SYNTAX_ERROR),
   subcommands: new CommandTable([
     portCommand('get-master-addr-by-name', 3, (words, client) => async () => {
-      if (!(await becomesMaster(latin1(words[2]!), client))) return abortedReply(client.protocol);
-      const { host, port } = client.port.backend.endpoints().own;
-      return arrayReply([textReply(host), textReply(`${port}`)]);
+      const master = await client.port.masters.find(latin1(words[2]!));
+      if (master === undefined) return abortedReply(client.protocol);
+      return arrayReply([textReply(master.host), textReply(`${master.port}`)]);
     }),
-    portCommand('master', 3, (words, client) => async () => {
-      const name = latin1(words[2]!);
-      return (await becomesMaster(name, client)) ? master(name, client) : NO_MASTER;
-    }),
+    portCommand(
+      'master',
+      3,
+      (words, client) => async () => (await describeMaster(latin1(words[2]!), client)) ?? NO_MASTER,
+    ),
     portCommand('masters', 2, (_words, client) => async () => {
-      if (!(await becomesMaster(DEFAULT_NAME, client))) return EMPTY_ARRAY;
-      return arrayReply([master(DEFAULT_NAME, client)]);
+      const master = await describeMaster(DEFAULT_NAME, client);
+      return master === undefined ? EMPTY_ARRAY : arrayReply([master]);
     }),
     portCommand('sentinels', 3, (_words, { port, protocol }) => {
       const { others } = port.backend.endpoints();
@@ -42,27 +43,19 @@ export const SENTINEL_COMMAND: PortCommand = {
   ]),
 };
 
-/** Clients stay with the master that they are told, so only a node that reaches its cluster is one. */
-async function becomesMaster(name: string, { port }: Client): Promise<boolean> {
-  if (port.backend.isCutOff) return false;
-  try {
-    await port.backend.catchUp?.();
-  } catch {
-    return false;
-  }
-  port.subscriptions.masters.named(name);
-  return true;
-}
-
-function master(name: string, client: Client): Uint8Array {
-  const { own, others } = client.port.backend.endpoints();
+async function describeMaster(name: string, client: Client): Promise<Uint8Array | undefined> {
+  const master = await client.port.masters.find(name);
+  if (master === undefined) return undefined;
+  const { others } = client.port.backend.endpoints();
   const facts = {
     flags: 'master',
+    'role-reported': 'master',
+    'config-epoch': `${master.epoch}`,
     'num-slaves': '0',
     'num-other-sentinels': `${others.length}`,
     quorum: `${Math.floor((others.length + 1) / 2) + 1}`,
   };
-  return instance(own, facts, client.protocol, name);
+  return instance(master, facts, client.protocol, name);
 }
 
 function instance(

@@ -1,15 +1,8 @@
 import { latin1 } from '@dle/common/internal';
-import {
-  type Backend,
-  DATABASES,
-  type KeyChange,
-  type Protocol,
-  type TopicKind,
-} from '../backend.js';
+import { DATABASES, type KeyChange, type Protocol, type TopicKind } from '../backend.js';
 import { GlobMatch, globPrefix } from '../commands/glob.js';
 import { bulkReply, errorMessage, pushReply, textReply } from '../protocol/replies.js';
 import { includesEvent } from './event-flags.js';
-import { Masters } from './masters.js';
 import { bytesOf } from './peer-request-words.js';
 import { matchInSlices, STEPS_PER_SLICE, type Turns, type Work, WorkQueue } from './work.js';
 
@@ -94,8 +87,6 @@ export class Subscriptions {
   readonly shardChannels: Topics = new Topics();
   /** The subscribers of key-space events, each with the revision after which it gets them. */
   readonly eventsAfter: WeakMap<Subscriber, number> = new WeakMap();
-  /** What publishes `+switch-master`. */
-  readonly masters: Masters;
   readonly turns: Turns;
   /** Messages do not wait for events, which come by the thousand. */
   readonly #messages: WorkQueue;
@@ -105,8 +96,7 @@ export class Subscriptions {
   #backlogBytes = 0;
 
   /** `overflow` is called when a message is dropped because too many are waiting. */
-  constructor(backend: Backend, turns: Turns, overflow: () => void) {
-    this.masters = new Masters(backend, (channel, message) => this.publish(channel, message));
+  constructor(turns: Turns, overflow: () => void) {
     this.turns = turns;
     this.#messages = new WorkQueue(turns);
     this.#events = new WorkQueue(turns);

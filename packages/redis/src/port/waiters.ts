@@ -50,12 +50,9 @@ export class Waiter {
 export class Waiters {
   /** The number of waiters that an attempt has left without a result. */
   blockedCount = 0;
-  /** Set when the node stops. No command begins to wait then. */
-  isClosed = false;
   readonly #backend: Backend;
   readonly #lines = new Map<string, Line>();
   readonly #linesOf = new Map<Waiter, readonly Line[]>();
-  #emptied: (() => void) | undefined;
 
   constructor(backend: Backend) {
     this.#backend = backend;
@@ -84,14 +81,6 @@ export class Waiters {
       } else if (passesOn && !waiter.wait.wakesAll) wake(waiters);
     }
     this.#linesOf.delete(waiter);
-    if (this.#linesOf.size === 0) this.#emptied?.();
-  }
-
-  whenEmpty(): Promise<void> {
-    return new Promise((resolve) => {
-      if (this.#linesOf.size === 0) resolve();
-      else this.#emptied = resolve;
-    });
   }
 
   #lineFor(key: Uint8Array, database: number, wait: Wait): Line {

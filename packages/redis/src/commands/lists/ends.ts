@@ -5,7 +5,6 @@ import type { Keyspace } from '../../keyspace.js';
 import { wrongArity } from '../../protocol/errors.js';
 import { integerReply, nullArrayReply, nullReply } from '../../protocol/replies.js';
 import { bulkText, replyOf } from '../../protocol/reply-list.js';
-import { contentOf, splitArray } from '../../protocol/split-array.js';
 import { findCollection, openCollection, save } from '../access.js';
 import {
   blocking,
@@ -37,10 +36,10 @@ export const END_COMMANDS: readonly KeyCommand[] = [
   write('lpop', -2, ONE_KEY, pop(LEFT)),
   write('rpop', -2, ONE_KEY, pop(RIGHT)),
   blocking(write('blpop', -3, [1, -2, 1], popFirst(LEFT)), (words) =>
-    waitToPop(keysAndTimeoutIn(words), LEFT),
+    waitToPop(keysAndTimeoutIn(words)),
   ),
   blocking(write('brpop', -3, [1, -2, 1], popFirst(RIGHT)), (words) =>
-    waitToPop(keysAndTimeoutIn(words), RIGHT),
+    waitToPop(keysAndTimeoutIn(words)),
   ),
   write('lmpop', -4, NO_KEYS, (words, keyspace, protocol) =>
     popSeveral(multiPopIn(words, 1, SIDES), keyspace, protocol),
@@ -49,10 +48,7 @@ export const END_COMMANDS: readonly KeyCommand[] = [
     write('blmpop', -5, NO_KEYS, (words, keyspace, protocol) =>
       popSeveral(blockingMultiPopIn(words), keyspace, protocol),
     ),
-    (words) => {
-      const pop = blockingMultiPopIn(words);
-      return waitToPop(pop, pop.side);
-    },
+    (words) => waitToPop(blockingMultiPopIn(words)),
   ),
   write('lmove', 5, TWO_KEYS, move),
   write('rpoplpush', 3, TWO_KEYS, move),
@@ -168,12 +164,8 @@ function move(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Arra
   return replyOf(bulkText(element));
 }
 
-function waitToPop({ keys, timeoutMs }: Pick<Wait, 'keys' | 'timeoutMs'>, side: number): Wait {
-  const giveBack: Wait['giveBack'] = ([key, popped]) => {
-    const elements = [splitArray(popped!)].flat().reverse();
-    return [Buffer.from(PUSHES[side]!), ...[key!, ...elements].map(contentOf)];
-  };
-  return { keys, type: 'list', timeoutMs, giveBack };
+function waitToPop({ keys, timeoutMs }: Pick<Wait, 'keys' | 'timeoutMs'>): Wait {
+  return { keys, type: 'list', timeoutMs };
 }
 
 function blockingMove(name: string, arity: number): KeyCommand {

@@ -5,7 +5,6 @@ import type { Keyspace } from '../../keyspace.js';
 import { SYNTAX_ERROR } from '../../protocol/errors.js';
 import { EMPTY_ARRAY, nullArrayReply } from '../../protocol/replies.js';
 import { bulkText, replyOf } from '../../protocol/reply-list.js';
-import { contentOf, splitArray } from '../../protocol/split-array.js';
 import { findCollection } from '../access.js';
 import {
   blocking,
@@ -28,9 +27,6 @@ import { removeSpan } from './remove.js';
 import { layoutOf, ScoredList } from './scored-list.js';
 
 const SIDES = ['min', 'max'];
-const ZADD = Buffer.from('zadd');
-const NX = Buffer.from('nx');
-const COMMA = 44;
 const KEYS_AND_TIMEOUT: KeyPositions = [1, -2, 1];
 
 export const POP_COMMANDS: readonly KeyCommand[] = [
@@ -77,18 +73,7 @@ function waiting(name: string, isMax: boolean): KeyCommand {
 }
 
 function waitToPop({ keys, timeoutMs }: Pick<Wait, 'keys' | 'timeoutMs'>): Wait {
-  return { keys, type: 'zset', timeoutMs, giveBack };
-}
-
-/** A member that was added again meanwhile keeps its new score. */
-function giveBack([key, ...popped]: readonly Uint8Array[]): Command {
-  const itemsOf = (reply: Uint8Array): Uint8Array[] => splitArray(reply) as Uint8Array[];
-  const pairs = popped.length === 2 ? [popped] : itemsOf(popped[0]!).map(itemsOf);
-  const scored = pairs.flatMap(([member, score]) => [
-    score![0] === COMMA ? score!.subarray(1, -2) : contentOf(score!),
-    contentOf(member!),
-  ]);
-  return [ZADD, contentOf(key!), NX, ...scored];
+  return { keys, type: 'zset', timeoutMs };
 }
 
 function timedPopIn(words: Command): MultiPop & { readonly timeoutMs: number } {

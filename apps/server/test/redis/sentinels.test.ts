@@ -1,0 +1,94 @@
+// @module-tag long
+import { addressOf } from '@dle/virtual';
+import { onVirtualTime, world } from '@dle/virtual/testing';
+import { expect, it } from 'vitest';
+import { type RedisCluster, startRedisCluster } from './redis-cluster.js';
+
+onVirtualTime();
+
+/** Returns the id of the node that each of `ids` names as the master. */
+function mastersAt({ connect }: RedisCluster, ...ids: number[]): Promise<number[]> {
+  return Promise.all(
+    ids.map(async (id) => {
+      const sentinel = connect(id);
+      const address = await sentinel.call('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', 'dle');
+      sentinel.disconnect();
+      return [1, 2, 3].find((one) => addressOf(one) === (address as string[] | null)?.[0]) ?? 0;
+    }),
+  );
+}
+
+async function listenAt({ connect }: RedisCluster, id: number): Promise<string[]> {
+  const heard: string[] = [];
+  const subscriber = connect(id).on('message', (_channel, message) => heard.push(message));
+  await subscriber.subscribe('+switch-master');
+  return heard;
+}
+
+const switched = (from: number, to: number): string =>
+  `dle ${addressOf(from)} 6379 ${addressOf(to)} 6379`;
+
+it('all sentinels name one master, also after changes of the leader', async () => {
+  const started = await startRedisCluster(3);
+  const { cluster } = started;
+  const heard = await listenAt(started, 1);
+  expect(await mastersAt(started, 3, 2, 1)).toEqual([1, 1, 1]);
+  for (const leader of [2, 3, 2]) {
+    await cluster.client.transferLeadership(leader);
+    expect(await mastersAt(started, 1, 2, 3)).toEqual([1, 1, 1]);
+    await world.sleep(3_000);
+  }
+  cluster.killNode(2);
+  await cluster.leader();
+  await cluster.startNode(2);
+  expect(await mastersAt(started, 2, 1, 3)).toEqual([1, 1, 1]);
+  expect(heard).toEqual([]);
+});
+
+it.each(['stops', 'is killed', 'hangs', 'is cut off', 'is removed'])(
+  'a master that %s is replaced once, and for good',
+  async (fault) => {
+    const started = await startRedisCluster(3);
+    const { cluster } = started;
+    await mastersAt(started, 1);
+    await cluster.client.transferLeadership(3);
+    const heard = await Promise.all([1, 2, 3].map((id) => listenAt(started, id)));
+    if (fault === 'stops') await cluster.stopNode(1);
+    else if (fault === 'is killed') cluster.killNode(1);
+    else if (fault === 'hangs') cluster.processOf(1).pause();
+    else if (fault === 'is cut off') cluster.partition(1);
+    else await cluster.client.removeMember(1);
+    await world.sleep(fault === 'hangs' || fault === 'is cut off' ? 2_600 : 20);
+    expect(await mastersAt(started, 2, 3)).toEqual([3, 3]);
+    if (fault === 'stops') expect(heard[0]).toEqual([switched(1, 3)]);
+    if (fault === 'is removed') return;
+    if (fault === 'hangs') cluster.processOf(1).resume();
+    else if (fault === 'is cut off') cluster.heal();
+    else await cluster.startNode(1);
+    expect([0, 3]).toContain((await mastersAt(started, 1).catch(() => [0]))[0]);
+    await world.sleep(5_000);
+    expect(await mastersAt(started, 1, 2, 3)).toEqual([3, 3, 3]);
+    expect(heard.slice(1)).toEqual([[switched(1, 3)], [switched(1, 3)]]);
+  },
+);
+
+it('a master stays that only one sentinel cannot reach', async () => {
+  const started = await startRedisCluster(3);
+  await mastersAt(started, 1);
+  await started.cluster.client.transferLeadership(2);
+  world.network.links.split([1], [3]);
+  await world.sleep(10_000);
+  expect(await mastersAt(started, 1, 2, 3)).toEqual([1, 1, 1]);
+});
+
+it('a leader without a Redis port is not the master', async () => {
+  const started = await startRedisCluster(3, {}, (cluster, id) =>
+    cluster.startNode(id, id === 2 ? { redisPort: undefined } : {}),
+  );
+  const { cluster } = started;
+  await cluster.client.transferLeadership(2);
+  expect(await mastersAt(started, 3, 1)).toEqual([1, 1]);
+  await cluster.stopNode(1);
+  await cluster.startNode(1);
+  expect(await mastersAt(started, 1, 3)).toEqual([3, 3]);
+});

@@ -1,0 +1,129 @@
+import { createHash } from 'node:crypto';
+import { json } from '@dle/client';
+import { type Clock, timeOfDay } from '@dle/common';
+import { onVirtualTime, world } from '@dle/virtual/testing';
+import type { Redis } from 'ioredis';
+import { expect, it } from 'vitest';
+import { startRedisCluster } from './redis-cluster.js';
+
+onVirtualTime();
+
+const LONG = { tags: 'long' };
+const TIME = "return redis.call('time')";
+const shaOf = (source: string): string => createHash('sha1').update(source).digest('hex');
+const microsecondsOf = (reply: unknown): number => {
+  const [seconds, microseconds] = (reply as string[]).map(Number);
+  return seconds! * 1e6 + microseconds!;
+};
+
+it('TIME rises strictly at all nodes, also after a leader whose clock is ahead', LONG, async () => {
+  const { cluster, connect } = await startRedisCluster(3, {}, (cluster, id) => {
+    const own = (): Clock => cluster.processOf(id).components.clock;
+    const clock: Clock = {
+      now: () => own().now(),
+      setTimer: (callback, delayMs) => own().setTimer(callback, delayMs),
+      defer: (callback) => own().defer(callback),
+      timeOfDay: () => timeOfDay() - id * 3_600_000,
+    };
+    return cluster.startNode(id, {}, { clock });
+  });
+  const times: number[] = [];
+  const readAt = async (redis: Redis): Promise<void> => {
+    const together = redis.pipeline().time().eval(TIME, 0).eval(TIME, 0).time().eval_ro(TIME, 0);
+    const replies = (await together.exec())!.map(([, reply]) => reply);
+    replies.push(await redis.time(), await redis.eval_ro(TIME, 0));
+    const inTransaction = await redis.multi().time().eval(TIME, 0).time().exec();
+    times.push(...[...replies, ...inTransaction!.map(([, reply]) => reply)].map(microsecondsOf));
+  };
+  const clients = [1, 2, 3].map((id) => connect(id));
+  for (const redis of clients) await readAt(redis);
+  await cluster.client.transferLeadership(2);
+  for (const redis of clients) await readAt(redis);
+  await clients[1]!.time();
+  cluster.killNode(2);
+  await readAt(clients[2]!);
+  expect(times.filter((time, at) => !(time > (times[at - 1] ?? 0)))).toEqual([]);
+  // The time goes on while the clock of the leader is behind.
+  await world.sleep(1_000);
+  expect(microsecondsOf(await clients[2]!.time()) - times.at(-1)!).toBeGreaterThan(900_000);
+});
+
+it('PUBLISH in a script counts the subscribers of all nodes at once', LONG, async () => {
+  const { cluster, connect } = await startRedisCluster(3, {}, (cluster, id) =>
+    cluster.startNode(id, id === 3 ? { redisPort: undefined } : {}),
+  );
+  const redis = connect(1);
+  const source = "return {redis.call('publish', 'news', 1), redis.call('spublish', 'news', 1)}";
+  const counts = (): Promise<unknown> => redis.eval(source, 0);
+  const [first, second, third] = [connect(1), connect(2), connect(2)] as const;
+  expect(await counts()).toEqual([0, 0]);
+  await first.subscribe('news', 'other');
+  await second.ping();
+  world.network.slowDown(2, 50);
+  await second.subscribe('news');
+  expect(await counts()).toEqual([2, 0]);
+  await second.psubscribe('n*', 'x*');
+  await third.ssubscribe('news');
+  expect(await counts()).toEqual([3, 1]);
+  await second.unsubscribe('news');
+  expect(await counts()).toEqual([2, 1]);
+  world.network.speedUp();
+  // The next leader has no Redis port, and has started after the subscriptions.
+  await cluster.stopNode(3);
+  await cluster.startNode(3, { redisPort: undefined });
+  await world.sleep(1_000);
+  await cluster.client.transferLeadership(3);
+  expect(await counts()).toEqual([2, 1]);
+  first.disconnect();
+  cluster.killNode(2);
+  await world.until('no subscribers', async () => `${await counts()}` === '0,0');
+});
+
+it('the oldest script of EVAL makes room, unless it is used or loaded', LONG, async () => {
+  const { connect, redis } = await startRedisCluster(2);
+  const [loaded, promoted, used, idle] = ['loaded', 'promoted', 'used', 'idle'].map(
+    (name) => `return '${name}'`,
+  ) as [string, string, string, string];
+  await redis.script('LOAD', loaded);
+  for (const source of [loaded, promoted, used, idle]) await redis.eval(source, 0);
+  await redis.script('LOAD', promoted);
+  for (let round = 0; round < 5; round++) {
+    const pipeline = redis.pipeline();
+    for (let at = 0; at < 1_000; at++) pipeline.eval(`return ${round}, ${at}`, 0);
+    await pipeline.evalsha(shaOf(used), 0).exec();
+  }
+  const all = [loaded, promoted, used, idle].map(shaOf);
+  expect(await redis.script('EXISTS', ...all)).toEqual([1, 1, 1, 0]);
+  expect(await connect(2).eval_ro('return 7', 0)).toBe(7);
+  expect(await redis.evalsha_ro(shaOf('return 7'), 0)).toBe(7);
+  await redis.multi().script('FLUSH').eval(idle, 0).exec();
+  expect(await redis.script('EXISTS', ...all)).toEqual([0, 0, 0, 1]);
+});
+
+it('FLUSHDB leaves queues and machines, and both flushes are logged', async () => {
+  const adminToken = 'a'.repeat(32);
+  const { cluster, redis } = await startRedisCluster(1, { adminToken });
+  await using client = cluster.newClient({ token: adminToken });
+  const queue = client.queue('mails', json());
+  await queue.add('ready', { id: 'one' });
+  await queue.add('later', { delayMs: 60_000 });
+  await queue.pause();
+  const machine = { apply: () => 0, snapshot: () => 'state', restore: () => {} };
+  const copy = await client.replicate('ledger', machine, { snapshotAfterBytes: 1 });
+  await copy.submit(1);
+  await world.until('a snapshot', async () => (await redis.exists('machine/ledger/head')) === 1);
+  await copy.close();
+  const native = await redis.keys('*');
+  const own = ['queue/x', 'queue/mails/ready/1', 'queue/a/id/1', 'queue/a/paused', 'machine/7/id'];
+  await redis.mset(...[...own, 'machine/7/head', 'page'].flatMap((key) => [key, 'cached']));
+  await redis.flushdb();
+  expect(await redis.keys('*')).toEqual(native);
+  expect(await redis.dbsize()).toBe(native.length);
+  await redis.multi().flushall().exec();
+  expect(await redis.dbsize()).toBe(0);
+  const token = createHash('sha256').update(adminToken).digest('hex').slice(0, 12);
+  expect(cluster.logOf(1).filter(({ command }) => command !== undefined)).toMatchObject([
+    { command: 'FLUSHDB', token, remote: expect.any(String) },
+    { command: 'FLUSHALL', token },
+  ]);
+});
