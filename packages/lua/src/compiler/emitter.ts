@@ -1,9 +1,9 @@
 import { allocate, LONG_STRING, work } from '../runtime/budget.js';
 import { hashOfString } from '../runtime/hash.js';
-import { type Code, Instruction, Op } from '../runtime/instruction.js';
+import type { Chunk } from '../runtime/instruction.js';
+import { Instruction, Op } from '../runtime/instruction.js';
 import { execute } from '../runtime/machine.js';
-import type { Chunk } from '../runtime/stack.js';
-import type { LuaTable, Value } from '../runtime/values.js';
+import type { Code, LuaTable, Value } from '../runtime/values.js';
 import type { FunctionBody } from '../syntax/tree.js';
 
 export interface Globals {
@@ -32,6 +32,8 @@ export class Emitter {
   protected top: number;
   /** The work of the instructions so far. */
   protected cost = 0;
+  /** The functions that this one defines. */
+  protected readonly inner: Code[] = [];
   #slots: number;
   readonly #instructions: Instruction[] = [];
   readonly #jumps: [Instruction, Label][] = [];
@@ -105,6 +107,7 @@ export class Emitter {
     return {
       start: final(all[0]!),
       constants: this.#constants,
+      inner: this.inner,
       globals: this.globals.table,
       slots: this.#slots,
       parameters: this.body.parameters.length,

@@ -1,6 +1,6 @@
 import { LONG_STRING, work } from '../runtime/budget.js';
-import { type Code, type Instruction, Op } from '../runtime/instruction.js';
-import { LuaTable, type Value } from '../runtime/values.js';
+import { type Instruction, Op } from '../runtime/instruction.js';
+import { type Code, LuaTable, type Value } from '../runtime/values.js';
 import type { Binary, Call, Expression, Field, FunctionBody, Variable } from '../syntax/tree.js';
 import { Emitter, type Label } from './emitter.js';
 
@@ -103,8 +103,11 @@ export abstract class ExpressionCompiler extends Emitter {
   }
 
   protected closure(slot: number, body: FunctionBody): void {
-    const instruction = this.emit(Op.closure, slot);
-    instruction.code = this.compileFunction(body);
+    const instruction = this.emit(
+      Op.closure,
+      slot,
+      this.inner.push(this.compileFunction(body)) - 1,
+    );
     const sources = body.upvalues.map((variable) => {
       const upvalue = this.body.upvalues.indexOf(variable);
       return upvalue < 0 ? variable.slot : ~upvalue;
@@ -270,8 +273,8 @@ export abstract class ExpressionCompiler extends Emitter {
   }
 
   #global(slot: number, name: string, field: number, known: Value, line: number): void {
-    const instruction = this.emit(known === undefined ? Op.getGlobal : Op.getKnown, slot, field);
-    instruction.known = known;
+    const op = known === undefined ? Op.getGlobal : Op.getKnown;
+    const instruction = this.emit(op, slot, field, this.constant(known));
     locate(this.withName(instruction, name), line, field < 0 ? `global '${name}'` : undefined);
   }
 

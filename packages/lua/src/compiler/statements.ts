@@ -1,4 +1,5 @@
-import { type Code, Op } from '../runtime/instruction.js';
+import { Op } from '../runtime/instruction.js';
+import type { Code } from '../runtime/values.js';
 import type {
   Assignment,
   Block,

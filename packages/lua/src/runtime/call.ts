@@ -1,6 +1,8 @@
 import { allocate, work } from './budget.js';
-import { calls, Frame, fail, LuaError, NATIVE_SITE, type Site } from './stack.js';
+import type { Site } from './instruction.js';
+import { calls, fail, LuaError, NATIVE_SITE } from './stack.js';
 import {
+  Frame,
   isList,
   LuaFunction,
   LuaTable,

@@ -1,5 +1,4 @@
 import { SLICE, touch, work } from './budget.js';
-import type { Value } from './values.js';
 
 /* The hashes of the Lua in Redis. They decide the order of `pairs`, and when a table grows. */
 
@@ -17,7 +16,9 @@ export function hashOfString(text: string): number {
   return hash;
 }
 
-export function hashOf(key: Value): number {
+export function hashOf(
+  key: undefined | boolean | number | string | { readonly id: number },
+): number {
   if (typeof key === 'string') return hashOfString(key);
   if (typeof key === 'object') return key.id | 0;
   if (typeof key !== 'number') return key === true ? 1 : 0;

@@ -1,5 +1,20 @@
-import type { Chunk, Frame, Site } from './stack.js';
-import type { LuaTable, Results, Value } from './values.js';
+/** A piece of source. */
+export interface Chunk {
+  /** As it was given, such as `@file`. */
+  readonly source: string;
+  /** As messages show it. */
+  readonly label: string;
+}
+
+/** A place in the source that can fail or call a function. */
+export interface Site {
+  readonly chunk: Chunk;
+  /** -1 outside of Lua code. */
+  readonly line: number;
+  /** The variables that the operands come from, such as `local 'x'`. */
+  readonly left: string | undefined;
+  readonly right: string | undefined;
+}
 
 /**
  * What an instruction does with `a`, `b` and `c`. `a` is mostly the slot for the result. An operand
@@ -22,7 +37,7 @@ export const Op = {
   setUpvalueBox: 6,
   /** a = the global `name` */
   getGlobal: 7,
-  /** a = `known`, which is the global `name` or its field b, unless `setfenv` has been used */
+  /** a = the constant c, which is the global `name` or its field b, unless `setfenv` has been used */
   getKnown: 8,
   /** The global `name` = b */
   setGlobal: 9,
@@ -80,7 +95,7 @@ export const Op = {
   varargs: 40,
   /** Returns the list. */
   return: 41,
-  /** a = a closure of `code`. The list has slots, and complements of the numbers of upvalues. */
+  /** a = a closure of the inner function number b. The list has slots, and complements of the numbers of upvalues. */
   closure: 42,
 } as const;
 export type Op = (typeof Op)[keyof typeof Op];
@@ -100,8 +115,6 @@ export class Instruction implements Site {
   isOpen = false;
   name = '';
   hash = 0;
-  known: Value = undefined;
-  code: Code | undefined = undefined;
   readonly chunk: Chunk;
   line = 0;
   left: string | undefined = undefined;
@@ -114,18 +127,4 @@ export class Instruction implements Site {
     this.b = b;
     this.c = c;
   }
-}
-
-/** A compiled function. */
-export interface Code {
-  readonly start: Instruction;
-  readonly constants: readonly Value[];
-  readonly globals: LuaTable;
-  readonly slots: number;
-  readonly parameters: number;
-  readonly isVararg: boolean;
-  /** The work of one call, without its loops. */
-  readonly cost: number;
-  /** The machine. It needs the operators, which call functions, so they cannot import it. */
-  readonly run: (frame: Frame, start: Instruction, results: Results) => Results;
 }

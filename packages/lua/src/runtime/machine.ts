@@ -15,9 +15,10 @@ import {
   modulo,
   power,
 } from './operations.js';
-import { calls, Frame, fail } from './stack.js';
+import { calls, fail } from './stack.js';
 import {
   Box,
+  Frame,
   isList,
   LuaFunction,
   LuaTable,
@@ -84,7 +85,7 @@ export function execute(entry: Frame, start: Instruction, given: Results): Resul
       case 8 satisfies Ops['getKnown']: {
         const { environment, code } = frame.callee!;
         if (environment === code!.globals) {
-          slots[a] = at.known;
+          slots[a] = constants[~c];
         } else {
           const global = index(environment, at.name, at);
           slots[a] = b < 0 ? index(global, constants[~b], at) : global;
@@ -394,11 +395,11 @@ function iterate(slots: Value[], at: Instruction): boolean {
   return true;
 }
 
-function makeClosure({ callee, slots }: Frame, { a, list, code }: Instruction): void {
+function makeClosure({ callee, slots }: Frame, { a, b, list }: Instruction): void {
   allocate(128 + list.length * 8);
   const upvalues: (Value | Box)[] = nils(list.length);
   // A local function captures itself.
-  slots[a] = new LuaFunction(undefined, code, upvalues, callee!.environment);
+  slots[a] = new LuaFunction(undefined, callee!.code!.inner[b], upvalues, callee!.environment);
   for (let at = 0; at < list.length; at++) {
     const from = list[at]!;
     upvalues[at] = from < 0 ? callee!.upvalues[~from] : slots[from];

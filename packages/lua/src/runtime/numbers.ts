@@ -85,7 +85,7 @@ function readNotFinite(text: string, start: number): [value: number, end: number
   return [parts[1] === '-' ? -value : value, NOT_FINITE.lastIndex];
 }
 
-export function skipSpace(text: string, start: number): number {
+function skipSpace(text: string, start: number): number {
   return skip(text, start, SPACES);
 }
 

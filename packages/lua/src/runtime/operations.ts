@@ -1,7 +1,8 @@
 import { joinStrings, scan, work } from './budget.js';
 import { call, failOnType, metamethod } from './call.js';
+import type { Site } from './instruction.js';
 import { toNumber, toText } from './numbers.js';
-import { fail, LuaError, type Site } from './stack.js';
+import { fail, LuaError } from './stack.js';
 import { first, isTrue, LuaFunction, LuaTable, typeName, type Value } from './values.js';
 
 /** The longest chain of `__index` or `__newindex`. */

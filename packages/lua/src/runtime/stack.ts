@@ -1,24 +1,6 @@
 import { settle, work } from './budget.js';
-import type { Instruction } from './instruction.js';
-import type { Coroutine, LuaFunction, LuaTable, Value, Values } from './values.js';
-
-/** A piece of source. */
-export interface Chunk {
-  /** As it was given, such as `@file`. */
-  readonly source: string;
-  /** As messages show it. */
-  readonly label: string;
-}
-
-/** A place in the source that can fail or call a function. */
-export interface Site {
-  readonly chunk: Chunk;
-  /** -1 outside of Lua code. */
-  readonly line: number;
-  /** The variables that the operands come from, such as `local 'x'`. */
-  readonly left: string | undefined;
-  readonly right: string | undefined;
-}
+import type { Site } from './instruction.js';
+import type { Coroutine, Frame, LuaFunction, LuaTable, Value } from './values.js';
 
 /** Where the functions of the libraries call other functions. */
 export const NATIVE_SITE: Site = {
@@ -40,38 +22,6 @@ export class LuaError {
     this.value = typeof value === 'string' ? settle(value) : value;
     this.source = site.chunk.source;
     this.line = site.line;
-  }
-}
-
-/** One call of a function. Frames are on the heap, so Lua's recursion needs no stack of Node. */
-export class Frame {
-  /** Undefined for a function of a library, which gets a frame only while it calls others. */
-  readonly callee: LuaFunction | undefined;
-  /** The variables, some of them in boxes, and then the intermediate values. */
-  readonly slots: Value[];
-  readonly varargs: Values;
-  readonly caller: Frame | undefined;
-  /** Where it was called. */
-  readonly site: Site;
-  readonly depth: number;
-  /** The call that gets its results. Without one, the machine returns them. */
-  returnsTo: Instruction | undefined = undefined;
-  /** The number of frames whose place it has taken. */
-  tailCalls = 0;
-
-  constructor(
-    callee: LuaFunction | undefined,
-    slots: Value[],
-    varargs: Values,
-    caller: Frame | undefined,
-    site: Site,
-  ) {
-    this.callee = callee;
-    this.slots = slots;
-    this.varargs = varargs;
-    this.caller = caller;
-    this.site = site;
-    this.depth = caller === undefined ? 0 : caller.depth + 1;
   }
 }
 

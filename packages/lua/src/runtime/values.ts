@@ -1,7 +1,6 @@
 import { allocate, scan, work } from './budget.js';
 import { hashOf } from './hash.js';
-import type { Code, Instruction } from './instruction.js';
-import type { Frame } from './stack.js';
+import type { Instruction, Site } from './instruction.js';
 
 /** `undefined` is nil. Each character of a string is one byte. */
 export type Value =
@@ -42,6 +41,54 @@ export class Box {
 
   constructor(value: Value) {
     this.value = value;
+  }
+}
+
+/** A compiled function. */
+export interface Code {
+  readonly start: Instruction;
+  readonly constants: readonly Value[];
+  /** The functions that it defines. */
+  readonly inner: readonly Code[];
+  readonly globals: LuaTable;
+  readonly slots: number;
+  readonly parameters: number;
+  readonly isVararg: boolean;
+  /** The work of one call, without its loops. */
+  readonly cost: number;
+  /** The machine. It needs the operators, which call functions, so they cannot import it. */
+  readonly run: (frame: Frame, start: Instruction, results: Results) => Results;
+}
+
+/** One call of a function. Frames are on the heap, so Lua's recursion needs no stack of Node. */
+export class Frame {
+  /** Undefined for a function of a library, which gets a frame only while it calls others. */
+  readonly callee: LuaFunction | undefined;
+  /** The variables, some of them in boxes, and then the intermediate values. */
+  readonly slots: Value[];
+  readonly varargs: Values;
+  readonly caller: Frame | undefined;
+  /** Where it was called. */
+  readonly site: Site;
+  readonly depth: number;
+  /** The call that gets its results. Without one, the machine returns them. */
+  returnsTo: Instruction | undefined = undefined;
+  /** The number of frames whose place it has taken. */
+  tailCalls = 0;
+
+  constructor(
+    callee: LuaFunction | undefined,
+    slots: Value[],
+    varargs: Values,
+    caller: Frame | undefined,
+    site: Site,
+  ) {
+    this.callee = callee;
+    this.slots = slots;
+    this.varargs = varargs;
+    this.caller = caller;
+    this.site = site;
+    this.depth = caller === undefined ? 0 : caller.depth + 1;
   }
 }
 

@@ -1,6 +1,7 @@
 import { allocate, settle, work } from '../runtime/budget.js';
+import type { Chunk } from '../runtime/instruction.js';
 import { isDigit, isSpace, parseNumber } from '../runtime/numbers.js';
-import { type Chunk, LuaError } from '../runtime/stack.js';
+import { LuaError } from '../runtime/stack.js';
 import { type ByteSet, byteSet, skip, untilZero } from '../runtime/text.js';
 import { TextBuilder } from '../runtime/text-builder.js';
 

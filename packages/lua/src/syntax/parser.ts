@@ -1,4 +1,4 @@
-import type { Chunk } from '../runtime/stack.js';
+import type { Chunk } from '../runtime/instruction.js';
 import { ExpressionParser } from './expression-parser.js';
 import { Lexer } from './lexer.js';
 import { Scope } from './scope.js';

@@ -53,7 +53,7 @@ export function replyFromLua(
 ): Uint8Array {
   if (Number.isSafeInteger(value)) return integerReply((value as number) + 0);
   const writer = new ReplyWriter(protocol, scriptProtocol);
-  return writer.value(value, 0) ? bytesOf(writer.text.finish()) : TOO_DEEP;
+  return writer.value(value, 0) ? writer.text.finishAsBytes() : TOO_DEEP;
 }
 
 /** Its methods return false if the value is nested too deeply. */
