@@ -9,13 +9,18 @@ import { MixedCluster, START_TIMEOUT_MS } from './mixed-cluster.js';
 import { isUnknownOutcome } from './unknown-outcome.js';
 
 const TIMEOUT_MS = 5 * START_TIMEOUT_MS;
-const OLD = { version: '0.1.0', level: 3 };
+const RELEASES = [
+  { release: 'c5d1cfb', version: '0.1.0', level: 3 },
+  { release: 'ad45459', version: '0.2.0', level: 4 },
+] as const;
+const OPTIONS = { timeout: TIMEOUT_MS };
 const ALL = /./;
 /** A new worker needs a new leader. */
 const ALL_BUT_THE_NEW_WORKER = /^(?!worker\/new)/;
 
 /** The steps of one upgrade. Each test continues where the previous one has ended. */
-describe('a cluster of c5d1cfb with old and new applications', { timeout: TIMEOUT_MS }, () => {
+describe.each(RELEASES)('a cluster of $release with old and new applications', OPTIONS, (old) => {
+  const { release, version, level } = old;
   let mixed: MixedCluster;
   let applications: Applications;
 
@@ -35,7 +40,7 @@ describe('a cluster of c5d1cfb with old and new applications', { timeout: TIMEOU
   };
 
   beforeAll(async () => {
-    mixed = await MixedCluster.start({ release: 'c5d1cfb', keptLog: '256KB', redis: true });
+    mixed = await MixedCluster.start({ release, keptLog: '256KB', redis: true });
     const options = { endpoints: mixed.cluster.endpoints, requestTimeoutMs: START_TIMEOUT_MS };
     const clients = { old: new mixed.old.Client(options), new: new Client(options) };
     applications = new Applications(mixed.cluster, clients);
@@ -49,7 +54,7 @@ describe('a cluster of c5d1cfb with old and new applications', { timeout: TIMEOU
   it('serves them while its nodes are upgraded', async () => {
     await serveUnder(1);
     for (const id of [1, 2, 3]) await replace(id, 'new');
-    await expectNodes({ version: BUILD_VERSION, level: OLD.level });
+    await expectNodes({ version: BUILD_VERSION, level });
     await applications.work('new');
     await applications.progress(ALL);
   });
@@ -59,7 +64,7 @@ describe('a cluster of c5d1cfb with old and new applications', { timeout: TIMEOU
     await mixed.replenish(2, 'old', 1);
     await serveUnder(2);
     await replace(1, 'old');
-    await expectNodes(OLD);
+    await expectNodes({ version, level });
   });
 
   it('serves them on the way forward again, and through the finish', async () => {
