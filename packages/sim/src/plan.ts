@@ -132,7 +132,8 @@ export type ProcessFault =
   | 'longAbsence'
   | 'restart'
   | 'pause'
-  | 'sleep';
+  | 'sleep'
+  | 'longStep';
 
 export type DiskFault =
   | 'crashInOperation'

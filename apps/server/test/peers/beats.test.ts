@@ -233,6 +233,17 @@ describe('the thread', () => {
     },
   );
 
+  it('is not started again if a bundle lacks its file, and a long step logs what to do', async () => {
+    const { cluster, failures } = await startCounting(3, 1);
+    failures[0]![0]!(Object.assign(new Error('no file'), { code: 'MODULE_NOT_FOUND' }));
+    await world.sleep(12_000);
+    await cluster.step(1, 2_000);
+    await world.sleep(100);
+    const warnings = cluster.logOf(1).filter(({ message }) => message.includes('for beats'));
+    expect(warnings).toMatchObject([{ message: expect.stringContaining('out of the bundle') }]);
+    expect(failures[0]).toHaveLength(1);
+  });
+
   it('is started again after a failure, which is logged', async () => {
     const { cluster, failures } = await startCounting(3, 1);
     const leader = await cluster.leader();

@@ -35,11 +35,8 @@ function connect(): Redis {
   return redis;
 }
 
-/**
- * Kills a leader that is not the steady node, and waits until it has caught up again. `jobs`
- * returns the number of jobs that have run.
- */
-async function killLeader(jobs: () => number): Promise<void> {
+/** Kills a leader that is not the steady node, and waits until it has caught up again. */
+async function killLeader(): Promise<void> {
   await using admin = cluster.client();
   const id = await eventually('another leader', async () => {
     const leader = await cluster.leader(PATIENCE_MS);
@@ -48,10 +45,6 @@ async function killLeader(jobs: () => number): Promise<void> {
     await admin.transferLeadership().catch(() => {});
     return undefined;
   });
-  // A new leader compiles each script, and on a busy machine it announces a pause for that. A
-  // failover during a pause takes longer than commands wait, so they would get `LOADING`.
-  const before = jobs();
-  await eventually('jobs at this leader', () => jobs() >= before + 10);
   await cluster.server(id).stop('SIGKILL');
   await cluster.leader(PATIENCE_MS);
   cluster.server(id).start();
@@ -123,7 +116,7 @@ it('BullMQ, redlock and a rate limiter lose nothing when leaders are killed', as
     expect((await limiter.consume('user')).consumedPoints).toBe(at + 1);
   });
 
-  for (let kill = 0; kill < KILLS; kill++) await killLeader(() => runs.size);
+  for (let kill = 0; kill < KILLS; kill++) await killLeader();
   const [added] = await Promise.all(
     [adding, addingExposed, counting, ...lockers].map((end) => end()),
   );

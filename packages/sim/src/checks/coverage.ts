@@ -26,6 +26,7 @@ const EVENTS = [
   'fault: killInOperation',
   'fault: pause',
   'fault: sleep',
+  'fault: longStep',
   'fault: split',
   'fault: isolate',
   'fault: cutOneWay',
@@ -107,6 +108,7 @@ const EVENTS = [
   'redis: script run',
   'redis: script on many keys run',
   'redis: step in pieces committed',
+  'redis: beat sent',
   'redis: tree of three levels',
   'redis: pages swept',
 ] as const;

@@ -1,11 +1,13 @@
-import { type DleError, type Logger, SeededRandom } from '@dle/common';
+import { type DleError, type Logger, type Random, SeededRandom } from '@dle/common';
 import { Dice } from '@dle/common/testing';
 import { createNode, type DleNode } from '@dle/server';
+import { type StartBeatThread, virtualBeatThread } from '@dle/server/testing';
 import type { LogStore } from '@dle/storage';
 import type { Vfs } from '@dle/storage/internal';
 import { MemVfs } from '@dle/storage/testing';
 import type { VirtualTime } from '@dle/virtual';
 import { addressOf, Life, type VirtualNetwork } from '@dle/virtual';
+import { withCheckedBeats } from '../checks/beats.js';
 import { FileRemoval, type FileRemovalComponents } from '../checks/file-removal.js';
 import { loggerFor, type RunHistory } from '../checks/run-history.js';
 import type { Plan } from '../plan.js';
@@ -118,6 +120,7 @@ export class Machine {
     this.#say('starts');
     const random = new SeededRandom(dice.random.nextUint32());
     const sockets = network.socketsOf(life, this.id);
+    const startBeatThread = this.#beatThreadOf(life, random);
     const vfs = this.removal.watch(wrapDisk(this.vfs));
     createNode(
       {
@@ -126,12 +129,12 @@ export class Machine {
         host: addressOf(this.id),
         insecure: true,
         port: PORT,
-        ...(redis && { redisPort: REDIS_PORT }),
+        ...(redis && { redisPort: REDIS_PORT, stepTimeoutMs: 2 * options.electionTimeoutMs }),
         peers: this.#peers,
         join: this.isSpare,
         dataDir: '/data',
       },
-      { clock: life.clock, random, logger: this.#logger, vfs, sockets, tuning },
+      { clock: life.clock, random, logger: this.#logger, vfs, sockets, startBeatThread, tuning },
     ).then(
       (node) => this.#started(life, node),
       (error: DleError) => this.#exit(life, error),
@@ -192,6 +195,22 @@ export class Machine {
     this.#life.pausedUntil = this.#components.time.now + forMs;
   }
 
+  /**
+   * Runs a step that takes `stepMs`: the node handles nothing meanwhile, and only beats leave. Then
+   * it hangs for `hangMs`.
+   */
+  step(stepMs: number, hangMs: number): void {
+    const life = this.#life;
+    const { busy } = this.#node!.internals;
+    this.#say(`runs a step of ${stepMs} ms, and then hangs for ${hangMs} ms`);
+    busy.begin();
+    life.block(stepMs);
+    life.clock.defer(() => {
+      busy.end();
+      life.block(hangMs);
+    });
+  }
+
   /** Suspends the machine. Its monotonic clock stands still meanwhile. */
   sleep(forMs: number): void {
     this.#life.sleep();
@@ -201,6 +220,24 @@ export class Machine {
 
   goOn(): void {
     this.#life.pausedUntil = Math.min(this.#life.pausedUntil, this.#components.time.now);
+  }
+
+  #beatThreadOf(life: Life, random: Random): StartBeatThread {
+    const { network } = this.#components;
+    return (settings, failed) => {
+      const thread = life.thread();
+      const sockets = network.socketsOf(thread, this.id);
+      const components = {
+        clock: thread.clock,
+        random: new SeededRandom(random.nextUint32()),
+        sockets: withCheckedBeats(this.#components, this.name, sockets, settings),
+      };
+      const end = (): void => {
+        thread.end();
+        network.processEnded(thread);
+      };
+      return virtualBeatThread(life.clock, () => ({ components, end }))(settings, failed);
+    };
   }
 
   #checkClosed(): void {

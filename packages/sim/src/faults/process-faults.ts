@@ -1,6 +1,9 @@
 import type { ProcessFault } from '../plan.js';
 import type { FaultAction, FaultContext } from './fault-context.js';
 
+/** The invariants take a process for paused if it has no event for so long, in milliseconds. */
+const SHORTEST_STEP_MS = 301;
+
 /** Faults that end or pause processes. */
 export const PROCESS_FAULTS: Readonly<Record<ProcessFault, FaultAction>> = {
   crash: ({ cluster, machine }) => {
@@ -29,7 +32,20 @@ export const PROCESS_FAULTS: Readonly<Record<ProcessFault, FaultAction>> = {
     machine.sleep(dice.between(1, cluster.timeouts(4)));
     return true;
   },
+  longStep,
 };
+
+/** A step at one node, or at all as when a large one is applied. Some outlast their limit. */
+function longStep({ cluster, machine, running, dice }: FaultContext): boolean {
+  const machines = (dice.chance(0.25) ? running : [machine]).filter(
+    ({ node, isClosing, isPaused }) => node !== undefined && !isClosing && !isPaused,
+  );
+  for (const one of machines) {
+    const stepMs = SHORTEST_STEP_MS + dice.between(0, cluster.timeouts(dice.pick([2, 2, 6, 16])));
+    one.step(stepMs, dice.chance(0.25) ? dice.between(1, cluster.timeouts(3)) : 0);
+  }
+  return machines.length > 0;
+}
 
 /** Crashes many machines at once, so that unflushed data is lost everywhere. */
 function crashMany({ cluster, running, dice }: FaultContext): boolean {

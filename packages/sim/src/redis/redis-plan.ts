@@ -13,12 +13,17 @@ export function hasRedisClients(seed: number): boolean {
 export function withRedisClients(plan: Plan, dice: Dice): Plan {
   const { options, tuning, network, workload, coordination } = plan;
   const more: readonly Fault[] = dice.pick([[], ['changeLeaders'], ['fillDisk', 'fillDisk']]);
+  const steps = Array<Fault>(dice.pick([0, 1, Math.ceil(plan.faults.length / 3)])).fill('longStep');
   return {
     ...plan,
     tuning: { ...tuning, pieceBytes: dice.pick([128, 512, 2_048]) },
     // The Redis protocol has no frames to shuffle, and no checksums.
     network: { ...network, doubled: 0, overtaken: 0 },
-    faults: [...plan.faults.map((fault) => (fault === 'damagePackets' ? 'break' : fault)), ...more],
+    faults: [
+      ...plan.faults.map((fault) => (fault === 'damagePackets' ? 'break' : fault)),
+      ...more,
+      ...steps,
+    ],
     workload: { ...workload, followers: 1, pinned: 0, maxRestMs: options.electionTimeoutMs },
     coordination: {
       ...coordination,

@@ -50,6 +50,8 @@ export class Beats implements SessionMirror {
   readonly #sessions = new Set<string>();
   readonly #renewed = new Set<string>();
   readonly #stopListening: () => void;
+  /** Undefined if there can be no thread. */
+  #startThread: StartBeatThread | undefined;
   #thread: BeatThread | undefined;
   /** What the thread has been told. */
   #told: { state?: BeatState; tls?: MemberTls | undefined } = {};
@@ -59,6 +61,7 @@ export class Beats implements SessionMirror {
   constructor(components: BeatsComponents, options: BeatsOptions) {
     this.#components = components;
     this.#options = options;
+    this.#startThread = components.startBeatThread;
     this.#faults = new FaultLog(components);
     this.#stopListening = components.busy.onBlocked((ms) => this.#warnOfSilence(ms));
   }
@@ -127,12 +130,12 @@ export class Beats implements SessionMirror {
   }
 
   #start(): void {
-    const { busy, startBeatThread } = this.#components;
+    const { busy } = this.#components;
     const { waits, hello, connectTimeoutMs } = this.#options;
     const { beatMs, maxBusyMs } = waits;
     const settings = { ...busy.counters, beatMs, maxBusyMs, hello, connectTimeoutMs };
     try {
-      this.#thread = startBeatThread?.(settings, (thrown) => this.#failed(thrown));
+      this.#thread = this.#startThread?.(settings, (thrown) => this.#failed(thrown));
     } catch (thrown) {
       this.#failed(thrown);
     }
@@ -146,6 +149,10 @@ export class Beats implements SessionMirror {
     void this.#thread?.stop();
     this.#thread = undefined;
     this.#told = {};
+    if (isMissingFile(thrown)) {
+      this.#startThread = undefined;
+      return;
+    }
     this.#notBefore = Math.max(this.#notBefore, this.#components.clock.now() + RESTART_MS);
     const error = DleError.from(thrown);
     const effect = 'Until it runs again, a long Redis command or script can cause an election';
@@ -153,13 +160,18 @@ export class Beats implements SessionMirror {
   }
 
   #warnOfSilence(blockedMs: number): void {
-    const canStart = this.#components.startBeatThread !== undefined;
+    const canStart = this.#startThread !== undefined;
     if (canStart || !this.#isNeeded || blockedMs < this.#options.connectTimeoutMs / 2) return;
     const message =
       'a Redis command or script has blocked this node for longer than an election timeout, and ' +
       `${SUBJECT} cannot start in a bundle: leave dle out of the bundle, or raise electionTimeoutMs`;
     this.#faults.report(SUBJECT, message);
   }
+}
+
+/** A bundler has left out the file of the thread. That matters only if a step takes long. */
+function isMissingFile(thrown: unknown): boolean {
+  return /MODULE_NOT_FOUND$/.test((thrown as NodeJS.ErrnoException | undefined)?.code ?? '');
 }
 
 function stateOf(core: CoreView | undefined, peers: readonly Peer[]): BeatState {
