@@ -38,7 +38,7 @@ export function slotProblems(ledger: Ledger): string[] {
 
 /** Size of a session id in bytes. */
 const SESSION_ID_BYTES = 12;
-const LASTING = ['clock', 'page', 'script', 'events'] as const;
+const LASTING = ['clock', 'page', 'script', 'scriptAge', 'events'] as const;
 
 /**
  * Returns the locks, deadlines, session keys and deleted collections that still exist after all

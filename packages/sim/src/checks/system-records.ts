@@ -13,6 +13,7 @@ const LETTERS = {
   page: 'p',
   dropped: 'z',
   script: 'y',
+  scriptAge: 'v',
   events: 'e',
 } as const;
 
