@@ -73,6 +73,7 @@ function expectedOf(
       lag: isLeader ? 0 : undefined,
       caughtUp: isLeader ? true : undefined,
       reachable: true,
+      busy: undefined,
       level: NEWEST_LEVEL,
       version: undefined,
     })),
