@@ -26,14 +26,37 @@ export class Writer {
   }
 
   string(text: string): void {
+    this.number(text.length);
+    this.#text(text);
+  }
+
+  #text(text: string): void {
     const { length } = text;
-    this.number(length);
     this.#reserve(length);
     const bytes = this.#bytes;
     const start = this.#at;
     if (length > LOOP_BYTES) bytes.write(text, start, 'latin1');
     else for (let at = 0; at < length; at++) bytes[start + at] = text.charCodeAt(at);
     this.#at += length;
+  }
+
+  /** Writes keys and values by turns. Joined first, short strings are copied in one piece. */
+  pairs(keys: readonly string[], values: readonly string[]): void {
+    let joined = '';
+    for (let at = 0; at < keys.length; at++) {
+      const key = keys[at]!;
+      const value = values[at]!;
+      if (key.length < 128 && value.length < 128) {
+        joined +=
+          String.fromCharCode(key.length) + key + (String.fromCharCode(value.length) + value);
+        continue;
+      }
+      this.#text(joined);
+      joined = '';
+      this.string(key);
+      this.string(value);
+    }
+    this.#text(joined);
   }
 
   /** Returns the record, and begins the next one. */

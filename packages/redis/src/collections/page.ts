@@ -6,6 +6,8 @@ const MAX_ITEM_BYTES: number = MAX_VALUE_BYTES - 1024;
 /** About the bytes of an item, or of a reference to a child, beside its strings. */
 const ITEM_BYTES = 2;
 const CHILD_BYTES = 6;
+/** Shorter items are encoded faster one by one. */
+const JOINED_ITEM_BYTES = 20;
 
 export type ItemTest = (key: string, value: string) => boolean;
 
@@ -48,6 +50,10 @@ export class Page {
   write(writer: Writer): void {
     const { keys, isLeaf } = this;
     writer.number(keys.length * 2 + (isLeaf ? 0 : 1));
+    if (isLeaf && this.bytes >= keys.length * JOINED_ITEM_BYTES) {
+      writer.pairs(keys, this.values);
+      return;
+    }
     for (let at = 0; at < keys.length; at++) {
       writer.string(keys[at]!);
       if (isLeaf) writer.string(this.values[at]!);
@@ -170,11 +176,9 @@ export class Page {
   }
 }
 
-/** Faster than `splice`, which also makes an array. */
 function insert<T>(items: T[], at: number, item: T): void {
-  items.push(item);
-  for (let to = items.length - 1; to > at; to--) items[to] = items[to - 1]!;
-  items[at] = item;
+  if (at === items.length) items.push(item);
+  else items.splice(at, 0, item);
 }
 
 /** Returns a negative number if `left` is less, and 0 if they are equal. */
