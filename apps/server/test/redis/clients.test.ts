@@ -245,10 +245,15 @@ it('clients and subscribers leave a node that is cut off from the others', async
     await network.close();
   });
   separate.startAll();
-  const leader = await separate.leader(PATIENCE_MS);
-  const lost = (leader % 3) + 1;
+  const asked = new Redis({ port: separate.redisPorts[0]! }).on('error', () => {});
+  onTestFinished(() => asked.disconnect());
+  await separate.leader(PATIENCE_MS);
+  const [, masterPort] = await eventually('a master', async () => {
+    const address = await asked.call('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', 'dle');
+    return (address as string[] | null) ?? undefined;
+  });
+  const lost = separate.redisPorts.indexOf(Number(masterPort)) + 1;
   const others = [1, 2, 3].filter((id) => id !== lost);
-  // The client begins at the node that will be lost.
   const ports = [lost, ...others].map((id) => separate.redisPorts[id - 1]!);
   const options = ioredisOptions(ports);
   const redis = new Redis(options);
