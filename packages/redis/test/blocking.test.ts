@@ -110,7 +110,7 @@ test('an entry serves all readers, and one consumer of each group', async () => 
   const reader = await block('XREAD BLOCK 0 STREAMS s $');
   await send(other, 'DEL s');
   for (const { replies } of waiting)
-    expect(await replies).toEqual([expect.stringContaining('UNBLOCKED')]);
+    expect(await replies).toEqual([expect.stringContaining('NOGROUP')]);
   await send(other, 'XADD s 3 f later');
   expect(await reader.replies).toEqual(['s 3-0 f later']);
 });

@@ -208,6 +208,17 @@ describe('a consumer that gets nothing', () => {
     expect(plain(Buffer.from(store.keyspace.run(step, 2)))).toBe('*-1');
     expect(watch.hasChanged).toBe(false);
   });
+
+  test.each([
+    ['DEL s', /^-NOGROUP/],
+    ['XGROUP DESTROY s g', /^-NOGROUP/],
+    ['SET s text', /^-WRONGTYPE/],
+  ])('gets the usual error when %s wakes it', (line, error) => {
+    const store = new Store();
+    store.run('XGROUP CREATE s g 0 MKSTREAM', READ, line);
+    const step = { commands: [words(READ)], isTransaction: false, isWoken: true, watches: [] };
+    expect(plain(Buffer.from(store.keyspace.run(step, 2)))).toMatch(error);
+  });
 });
 
 test('no entry is idle for a negative time when the clock of a new leader is behind', () => {

@@ -94,6 +94,7 @@ it('the next leader deletes the pages that a trim has cut off, and no others', a
   await world.sleep(3_000);
   expect(await recordsAt(cluster, 3)).toBeLessThan(20);
   expect(await redis.lpop('list', 49)).toEqual(elements(15_049).slice(15_000));
+  await world.sleep(500);
   // Without pages, the head alone is left.
   expect(await recordsAt(cluster, 2)).toBe(1);
 });

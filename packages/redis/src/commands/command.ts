@@ -52,9 +52,10 @@ export interface Wait {
   readonly wakesAll?: boolean;
   /** Commands with different groups do not compete: a change serves the first of each group. */
   readonly group?: Uint8Array;
-  /** The reply that ends the wait when one of the keys is deleted. */
-  readonly whenGone?: Uint8Array;
-  /** If false, a woken command does not run: it would write, and so wake the others in turn. */
+  /**
+   * Whether a woken command has a reply, also an error for a key that is gone. If not, it does not
+   * run: it would write, and so wake the others in turn.
+   */
   readonly isReady?: (keyspace: Keyspace) => boolean;
   /**
    * For words whose meaning must be fixed when the command begins, such as the id `$`: commands

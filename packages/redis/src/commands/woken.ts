@@ -9,14 +9,15 @@ import type { Wait } from './command.js';
  */
 export function wordsWhenWoken(
   words: Command,
-  { keys, type, whenGone, isReady }: Wait,
+  { keys, type, isReady }: Wait,
   keyspace: Keyspace,
   protocol: Protocol,
 ): Command | Uint8Array {
+  if (isReady !== undefined) return isReady(keyspace) ? words : nullArrayReply(protocol);
   const others = new Set(keys.filter((key) => keyspace.get(key)?.collection?.type !== type));
-  if (others.size === 0) return isReady?.(keyspace) === false ? nullArrayReply(protocol) : words;
+  if (others.size === 0) return words;
   const ready = keys.find((key) => !others.has(key));
-  if (whenGone !== undefined || ready === undefined) return whenGone ?? nullArrayReply(protocol);
+  if (ready === undefined) return nullArrayReply(protocol);
   // A pop takes from its first key that has something. Reads of streams take from all.
   return type === 'stream' ? words : words.map((word) => (others.has(word) ? ready : word));
 }

@@ -18,11 +18,13 @@ const UNKNOWN_FLAG = "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.";
 
 /** Redis has these settings for its encodings. Tools set them, and here they change nothing. */
 const ENCODINGS: Readonly<Record<string, string>> = {
-  'hash-max-listpack-entries': '128',
+  'hash-max-listpack-entries': '512',
   'hash-max-listpack-value': '64',
   'list-compress-depth': '0',
   'list-max-listpack-size': '-2',
   'set-max-intset-entries': '512',
+  'set-max-listpack-entries': '128',
+  'set-max-listpack-value': '64',
   'stream-node-max-bytes': '4096',
   'stream-node-max-entries': '100',
   'zset-max-listpack-entries': '128',
@@ -43,7 +45,7 @@ export const CONFIG_COMMAND: PortCommand = {
 function settingsOf({ backend, encodings }: PortState): Readonly<Record<string, string>> {
   const { eventFlags, limits } = backend;
   const ofEncodings = Object.entries(ENCODINGS).flatMap(([name, first]) =>
-    [name, name.replace('listpack', 'ziplist')].map((alias) => [
+    [name, name.replace(/(?<!^set-max-)listpack/, 'ziplist')].map((alias) => [
       alias,
       encodings.get(name) ?? first,
     ]),

@@ -90,7 +90,7 @@ export class Waiters {
     if (line === undefined) {
       const waiters = new Set<Waiter>();
       const watch = this.#backend.observe!(key, database, (mayExist) => {
-        if (mayExist || wait.whenGone !== undefined) wake(waiters);
+        if (mayExist || wait.isReady !== undefined) wake(waiters);
       });
       line = { name, waiters, watch };
       this.#lines.set(name, line);

@@ -1,7 +1,7 @@
 import { latin1 } from '@dle/common/internal';
 import type { Command, Protocol } from '../../backend.js';
 import type { Keyspace } from '../../keyspace.js';
-import { errorMessage, nullArrayReply } from '../../protocol/replies.js';
+import { nullArrayReply } from '../../protocol/replies.js';
 import { bulkText, ReplyList, replyOf } from '../../protocol/reply-list.js';
 import { blocking, refusal } from '../arguments.js';
 import { type KeyCommand, NO_KEYS, type Wait, write } from '../command.js';
@@ -32,7 +32,6 @@ const NOT_FOR_GROUPS = refusal(
 
 const LAST_ENTRY = ['+', '-', 'COUNT', '1'].map((word) => Buffer.from(word));
 const XREVRANGE = Buffer.from('XREVRANGE');
-const STREAM_GONE = errorMessage('UNBLOCKED the stream key no longer exists');
 const FROM_THE_START = Buffer.from('0');
 
 export const READ_COMMANDS: readonly KeyCommand[] = [
@@ -158,7 +157,7 @@ function waitOf(words: Command, isGroup: boolean): Wait | undefined {
     const [group] = member!;
     const isReady = (keyspace: Keyspace): boolean =>
       keys.some((key) => hasNews(keyspace, key, group));
-    return { keys, type, timeoutMs, group, whenGone: STREAM_GONE, isReady };
+    return { keys, type, timeoutMs, group, isReady };
   }
   const wait: Wait = { keys, type, timeoutMs, wakesAll: true };
   const open = [...ids.keys()].filter((at) => isSign(ids[at]!, '$'));
@@ -175,6 +174,7 @@ function waitOf(words: Command, isGroup: boolean): Wait | undefined {
 
 /** Whether the group has an entry to deliver, or is gone. */
 function hasNews(keyspace: Keyspace, key: Uint8Array, name: Uint8Array): boolean {
+  if (keyspace.get(key)?.collection?.type !== 'stream') return true;
   const group = Group.find(Stream.find(keyspace, key), name);
   return group === undefined || group.stream.hasEntryAfter(group.lastId);
 }
