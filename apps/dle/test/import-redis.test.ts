@@ -3,7 +3,7 @@
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { hasRedis } from '@dle/redis/testing';
+import { commonWith70, hasRedis } from '@dle/redis/testing';
 import { Certificates, freePorts } from '@dle/server/testing';
 import { describe, expect, test } from 'vitest';
 import { parseAddress } from '../src/import-redis/address.js';
@@ -62,7 +62,10 @@ async function expectSame(
 ): Promise<void> {
   const [expected, actual] = [await source.send(...lines), await target.send(...lines)];
   for (const [at, line] of lines.entries()) {
-    const [left, right] = [expected[at]!, actual[at]!].map((reply) =>
+    const replies = [expected[at]!, actual[at]!].map((reply) =>
+      Buffer.from(commonWith70(Buffer.from(reply, 'latin1'))).toString('latin1'),
+    );
+    const [left, right] = replies.map((reply) =>
       isSorted ? reply : reply.split('\r\n').sort().join(),
     );
     expect(expected[at], `${line}`).not.toMatch(/^-/);
@@ -94,7 +97,7 @@ describe.skipIf(!hasRedis())('dle import-redis (needs redis-server)', () => {
     expect(report.summary()).toBe('2512 keys copied\n');
     await expectSame(source, target, [
       ['MGET', BINARY, 'empty', 'large', 'k0', 'k2499'],
-      ['HMGET', 'hash', BINARY, 'b'],
+      'HGETALL hash',
       'HMGET heavy f0 f4',
       'HMGET wide f0 f777 f10499',
       ...['ranks', 'scores'].map((key) => `ZRANGE ${key} 0 -1 WITHSCORES`),
@@ -130,7 +133,12 @@ describe.skipIf(!hasRedis())('dle import-redis (needs redis-server)', () => {
     expect((await copy(source.url, target.url)).summary()).toBe('4 keys copied\n');
     await expectSame(source, target, ['XRANGE s - +', 'XPENDING s late', 'XPENDING s early']);
     const withoutTimes = (reply: string): string =>
-      reply.replace(/:\d{13}\r/g, 'time').replace(/(radix-tree-\w+)\r\n:\d+/g, '$1');
+      reply
+        // Redis 7.0 has no `active-time`.
+        .replace(/\*(?:8|10)(\r\n\$4\r\nname\r\n)/g, '$1')
+        .replace(/\$11\r\nactive-time\r\n:-?\d+\r\n/g, '')
+        .replace(/:\d{13}\r/g, 'time')
+        .replace(/(radix-tree-\w+)\r\n:\d+/g, '$1');
     const lines = ['s', 'emptied', 'new', 'full'].map((key) => `XINFO STREAM ${key} FULL COUNT 0`);
     expect((await target.send(...lines)).map(withoutTimes)).toEqual(
       (await source.send(...lines)).map(withoutTimes),

@@ -37,9 +37,9 @@ export interface PageSweeperComponents {
 }
 
 /**
- * Deletes the pages of deleted collections and strings, and those that trims have cut off, one entry
- * at a time. Runs on the leader. The record that names them is deleted last, so the next leader goes
- * on with it.
+ * Deletes the pages of deleted collections and strings, and those that trims have cut off, one
+ * entry at a time. Runs on the leader. The record that names them is deleted last, so the next
+ * leader goes on with it.
  */
 export class PageSweeper {
   readonly #components: PageSweeperComponents;

@@ -23,7 +23,7 @@ export const MAX_RESTARTS = 3;
 export const HASHES: number = 2 ** 32;
 
 /** All members in front of the key of a leaf have been returned. */
-export interface LeafPosition {
+interface LeafPosition {
   readonly leaf: number;
   readonly isKey: (key: string) => boolean;
   readonly restarts: number;

@@ -11,4 +11,5 @@ export { type Batch, randomScenario, type Scenario } from './random-commands.js'
 export { MIXED_COMMANDS } from './random-mix.js';
 export { randomScripts } from './random-scripts.js';
 export { encodeCommand, RawClient } from './raw-client.js';
+export { commonWith70 } from './redis-7-0.js';
 export { hasRedis, type RedisServer, startRedis } from './redis-server.js';
