@@ -57,4 +57,5 @@ export {
   HardState as State,
   lostDataStates,
 } from './log/hard-state.js';
-export { type LogProposal, RaftLog, type RaftStore } from './log/raft-log.js';
+export type { LogProposal } from './log/log-proposal.js';
+export { RaftLog, type RaftStore } from './log/raft-log.js';

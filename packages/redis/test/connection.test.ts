@@ -3,6 +3,7 @@ import { DleError } from '@dle/common';
 import { turns } from '@dle/common/testing';
 import { describe, expect, test, vi } from 'vitest';
 import { type HostedConnection, type PortHost, type PortSocket, RedisPort } from '../src/index.js';
+import { MAX_COMMAND_BYTES } from '../src/protocol/request-parser.js';
 import { MemoryBackend, type MemoryBackendOptions } from '../src/testing/memory-backend.js';
 import { encodeCommand } from '../src/testing/raw-client.js';
 
@@ -401,10 +402,11 @@ describe('memory', () => {
 
   test('transactions, watched keys and names have limits of their own', async () => {
     const { open, ask } = start();
-    const many = command('MGET', ...Array(124_999).fill('a'));
-    expect(await ask(open(), `MULTI\n${`${many}`.repeat(4)}PING\n`)).toMatch(
-      /^\+OK\r\n(\+QUEUED\r\n){4}-ERR the transaction is too large/,
-    );
+    const large = command('SET', 'a', 'x'.repeat(MAX_COMMAND_BYTES / 64 - 1_000));
+    const wire = open();
+    await ask(wire, 'MULTI\n');
+    for (let left = 64; left > 0; left--) expect(await ask(wire, large)).toBe('+QUEUED\r\n');
+    expect(await ask(wire, large)).toMatch(/^-ERR the transaction is too large/);
     // A key that is watched again does not count again.
     const watches = `${command('WATCH', ...names(100_000))}WATCH 7\nWATCH more\n`;
     expect(await ask(open(), `${watches}MULTI\nEXEC\n`)).toMatch(

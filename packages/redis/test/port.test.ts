@@ -296,11 +296,13 @@ test('a transaction with too large a reply changes nothing', async () => {
     client,
     'MULTI',
     'INCR a',
-    ...Array(7).fill('GET big'),
+    ...Array(33).fill('GET big'),
     'EXEC',
     'GET a',
   );
-  expect(replies.at(-2)!.slice(0, 44)).toBe('-ERR DLE_LIMIT the reply would be too large:');
+  expect(replies.at(-2)!.slice(0, 60)).toMatch(
+    /^-ERR DLE_LIMIT a reply can have at most 268435456/,
+  );
   expect(replies.at(-1)).toBe('$-1');
 });
 

@@ -47,7 +47,7 @@ export interface VirtualProcess {
   thread(): VirtualThread;
 }
 
-export interface VirtualThread {
+interface VirtualThread {
   readonly components: VirtualProcess['components'];
   end(): void;
 }

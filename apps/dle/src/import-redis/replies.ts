@@ -9,7 +9,7 @@ export class Refused extends Error {
   override readonly name: string = 'Refused';
 }
 
-const TOO_LARGE = new Refused('a member has more than 8 MiB');
+export const TOO_LARGE: Refused = new Refused('a member has more than 8 MiB');
 
 /** Strings have one character for each byte. An array that contains an error is that error. */
 export type Reply = string | number | null | Refused | readonly Reply[];

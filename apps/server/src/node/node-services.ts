@@ -72,6 +72,7 @@ export async function openServices(
     credentials.close();
     await monitoring?.close();
     admission.close();
+    busy.close();
   };
   return {
     access,

@@ -77,8 +77,8 @@ export interface Run extends StepsResult {
 }
 
 /**
- * Runs the first of `steps`, at least one and as many as are worth one entry and one turn. A refused
- * step gets an error reply and does not concern the others. `begin` returns an unchanged keyspace.
+ * Runs the first of `steps`, at least one and as many as are worth one entry and one turn. A
+ * refused step gets an error reply and leaves the others alone. `begin` returns a fresh keyspace.
  *
  * @throws DleError if the first step should be tried again, or at another node
  */

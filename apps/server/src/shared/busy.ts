@@ -32,6 +32,7 @@ export class BusySections implements Busy {
   #depth = 0;
   /** The event loop is blocked if the timer is late. Undefined while no timer is set. */
   #dueAt: number | undefined;
+  #cancelTimer: (() => void) | undefined;
   #countedAt = 0;
   #blockedMs = 0;
 
@@ -67,6 +68,12 @@ export class BusySections implements Busy {
     if (this.#depth > 0) Atomics.add(this.counters.mark, 0, 2);
   }
 
+  close(): void {
+    this.#cancelTimer?.();
+    // No timer is late from now on, and none is set.
+    this.#dueAt = Number.POSITIVE_INFINITY;
+  }
+
   #count(): void {
     const now = this.#clock.now();
     const ms = now - Math.max(this.#dueAt!, this.#countedAt);
@@ -78,7 +85,7 @@ export class BusySections implements Busy {
 
   #setTimer(): void {
     this.#dueAt = this.#countedAt + this.#timerMs;
-    this.#clock.setTimer(this.#turned, this.#timerMs);
+    this.#cancelTimer = this.#clock.setTimer(this.#turned, this.#timerMs);
   }
 
   readonly #turned = (): void => {

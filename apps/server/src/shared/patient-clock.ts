@@ -39,9 +39,10 @@ export class PatientClock implements Clock {
   }
 
   setTimer(callback: () => void, delayMs: number): () => void {
+    const { heldUpMs } = this;
     const dueAt = this.now() + delayMs;
     const fire = (): void => {
-      const leftMs = dueAt - this.now();
+      const leftMs = this.heldUpMs === heldUpMs ? 0 : dueAt - this.now();
       if (leftMs >= LEAST_TIMER_MS) cancel = this.#clock.setTimer(fire, leftMs);
       else callback();
     };

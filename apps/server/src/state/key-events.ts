@@ -20,7 +20,8 @@ export function wantsEvents(state: Pick<LatestState, 'read'>): boolean {
 
 /**
  * Stores the events of an entry in the entry, if clients want them: puts and deletes alone do not
- * tell them. Call it after the other records. Many events take several entries. A full disk takes deletes only without events.
+ * tell them. Call it after the other records. Many events take several entries. A full disk
+ * takes deletes only without events.
  *
  * @throws DleError `DLE_LIMIT`
  */

@@ -22,7 +22,7 @@ export interface StringChange {
 }
 
 /**
- * Finds the value that a paged string had at an applied revision, whatever has happened to it since.
+ * Finds the value that a paged string had at an applied revision, whatever has happened since.
  * A page that is not newer than the revision is in the store. For a newer one, the first record
  * after the revision is in the log, and has the bytes that it has replaced.
  */

@@ -106,16 +106,17 @@ describe('a Redis collection', () => {
   ])(
     'of type %s is shown in pages, and is never replaced by its label',
     async (key, add, column) => {
-      await redis(numbered(250, add));
+      // A scan returns a hash of up to 512 fields at once, as in Redis.
+      await redis(numbered(600, add));
       const members: string[] = [];
       for (let from: string | undefined = ''; from !== undefined; ) {
         const page: MembersView = await get(`members?key=${hex(key)}&from=${from}`);
-        expect(page.length).toBe(250);
-        expect(page.rows.length).toBeLessThan(250);
+        expect(page.length).toBe(600);
+        expect(page.rows.length).toBeLessThan(600);
         members.push(...page.rows.map((row) => text(row[column]!.start)));
         from = page.next;
       }
-      expect(members.sort()).toEqual(numbered(250, (at) => `m${at}`).sort());
+      expect(members.sort()).toEqual(numbered(600, (at) => `m${at}`).sort());
       const { revision, value } = await get<ValueView>(`value?key=${hex(key)}`);
       expect(value?.collection).toBe(key);
       const refused = await post('write', { key: hex(key), value: `(Redis ${key})`, revision });

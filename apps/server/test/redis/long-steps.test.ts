@@ -25,7 +25,7 @@ async function start(stepTimeoutMs: number, options: ProcessClusterOptions) {
   cluster.startAll();
   const leader = await cluster.leader(PATIENCE_MS);
   const [follower, third] = [1, 2, 3].filter((id) => id !== leader) as [number, number];
-  const connect = (id: number, more: RedisOptions = {}): Redis => {
+  const connect = (id: number, more: Pick<RedisOptions, 'tls'> = {}): Redis => {
     const port = cluster.redisPorts[id - 1]!;
     const redis = new Redis({ host: '127.0.0.1', port, retryStrategy: () => null, ...more });
     onTestFinished(() => redis.disconnect());

@@ -4,7 +4,7 @@ import { bytesOf, DleError, equalBytes, MAX_VALUE_BYTES, toBytes } from '@dle/co
 import type { LogStore } from '@dle/storage';
 import { RecordKind, recordBytes } from '@dle/storage/internal';
 import type { StateMachine } from '../driver/ports.js';
-import type { LogProposal } from './raft-log.js';
+import type { LogProposal } from './log-proposal.js';
 
 /** Each command is a put of this key, so compaction drops the commands that the log has purged. */
 const KEY = toBytes('command');

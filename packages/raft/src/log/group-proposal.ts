@@ -1,7 +1,7 @@
 import { assert, EMPTY_BYTES, toBytes } from '@dle/common';
 import { type EntryBatch, EntryBatchBuilder, Namespace, recordBytes } from '@dle/storage/internal';
 import { MORE_KEY } from './log-batch.js';
-import type { LogProposal } from './raft-log.js';
+import type { LogProposal } from './log-proposal.js';
 
 const MORE = toBytes(MORE_KEY);
 const MORE_BYTES = recordBytes(MORE.length, 0);

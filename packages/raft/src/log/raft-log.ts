@@ -9,23 +9,12 @@ import type {
   LogBase,
   RecoveredState,
 } from '../core/types.js';
-import type { LogPort, Proposal } from '../driver/ports.js';
+import type { LogPort } from '../driver/ports.js';
 import { decodeBaseState, encodeBaseState, encodeConfiguration } from './configuration-codec.js';
 import { GroupProposal } from './group-proposal.js';
 import { HardState } from './hard-state.js';
 import { CONFIGURATION_KEY, LogBatch, NOOP_KEY } from './log-batch.js';
-
-/**
- * A proposal that writes its records into the format of the log. The state machine must understand
- * them.
- */
-export interface LogProposal extends Proposal {
-  /**
-   * Adds the records of the proposal. If there are several entries, ends all but the last one. Must
-   * not throw: check the proposal before.
-   */
-  write(builder: EntryBatchBuilder): void;
-}
+import type { LogProposal } from './log-proposal.js';
 
 /** The part of `LogStore` that `RaftLog` uses. */
 export interface RaftStore {
@@ -80,7 +69,7 @@ export class RaftLog implements LogPort<LogProposal> {
       bytesAt: (index) => log.bytesAt(index),
       ...(await this.#marksAfter(base.index)),
     };
-    // A store that has failed while it applied a group knows that a part is committed. So is the rest.
+    // A store that has failed while it applied a group knows only that a part is committed.
     let { commit } = log;
     for (const index of entries.continued!) if (index === commit) commit++;
     log.setCommit(commit);

@@ -1,8 +1,8 @@
-import { DleError } from '@dle/common';
 import type { Command, Protocol, Step } from '../backend.js';
 import type { Keyspace } from '../keyspace.js';
 import { unknownCommand, wrongArity } from '../protocol/errors.js';
-import { arrayReply, MAX_REPLY_BYTES } from '../protocol/replies.js';
+import { arrayReply } from '../protocol/replies.js';
+import { checkReplyLength } from '../protocol/reply-list.js';
 import { Refusal } from './access.js';
 import { BIT_COMMANDS } from './bits/commands.js';
 import { hasArity, type KeyCommand, NO_KEYS, ONE_KEY } from './command.js';
@@ -76,8 +76,8 @@ export function runStep(step: Step, keyspace: Keyspace, protocol: Protocol): Uin
   const replies = commands.map((command) => {
     const reply = runCommand(command, keyspace, protocol);
     size += reply.length;
-    if (size <= MAX_REPLY_BYTES) return reply;
-    throw new DleError('DLE_LIMIT', 'the reply would be too large: ask for fewer keys');
+    checkReplyLength(size);
+    return reply;
   });
   return arrayReply(replies);
 }

@@ -40,7 +40,9 @@ import {
 } from './string-content.js';
 
 const OUT_OF_RANGE = errorMessage('ERR offset is out of range');
-const TOO_LARGE_REPLY = errorMessage('ERR the reply would be too large: ask for fewer keys');
+const TOO_LARGE_REPLY = errorMessage(
+  `ERR a reply can have at most ${MAX_REPLY_BYTES} bytes: ask for fewer keys`,
+);
 const EMPTY = bulkReply(EMPTY_BYTES);
 
 export const STRING_COMMANDS: readonly KeyCommand[] = [

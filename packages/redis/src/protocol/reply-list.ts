@@ -20,7 +20,7 @@ export function replyOf(encoded: string): Uint8Array {
 /** @throws DleError `DLE_LIMIT` */
 export function checkReplyLength(length: number): void {
   if (length <= MAX_REPLY_BYTES) return;
-  const message = `a reply can have at most ${MAX_REPLY_BYTES} bytes: ask for fewer members, or scan`;
+  const message = `a reply can have at most ${MAX_REPLY_BYTES} bytes: ask for less, or scan`;
   throw new DleError('DLE_LIMIT', message);
 }
 

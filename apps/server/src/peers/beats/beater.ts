@@ -139,7 +139,7 @@ export class Beater {
   /**
    * Renews a session. After the answer, it lives for its time to live from the request on:
    * - This leader does not end it earlier. The main thread first says that a session is over, and
-   *   then reads the renewals. This thread does the reverse, so one of them sees the other's message.
+   *   then reads the renewals. This thread does the reverse, so one sees the other's message.
    * - A later leader does not either. A quorum was still in this term after the request, and a new
    *   leader gives each session its full time.
    */

@@ -113,6 +113,7 @@ export class ScriptedNode {
   isQuick = true;
   readonly #log: RaftLog;
   #term = 0;
+  #busy!: BusySections;
   #polls!: LongPolls;
   #leads = false;
   #refused: DleError | undefined;
@@ -192,6 +193,7 @@ export class ScriptedNode {
   stop(): void {
     this.#endLead();
     this.coordinator.close();
+    this.#busy.close();
     this.#polls.close(new DleError('DLE_UNAVAILABLE', 'the node has stopped'));
   }
 
@@ -370,6 +372,7 @@ export class ScriptedNode {
     const { clock, store, counts } = this;
     const turns = new FairTurns({ clock });
     this.#polls = new LongPolls({ clock, turns, hasLeader: () => true });
+    this.#busy = new BusySections({ clock }, { beatMs: 50 });
     const parts = {
       clock,
       turns,
@@ -378,7 +381,7 @@ export class ScriptedNode {
       raft,
       store,
       counts,
-      busy: new BusySections({ clock }, { beatMs: 50 }),
+      busy: this.#busy,
       patientClock: clock,
       waits: { commitMs: 5_000 },
       mirror: { add: () => {}, delete: () => {}, clear: () => {}, takeRenewed: () => [] },
