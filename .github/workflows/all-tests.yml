@@ -26,4 +26,8 @@ jobs:
           persist-credentials: false
       - name: Let git read a clone that belongs to another user
         run: git config --system --add safe.directory '*'
+      - name: Install micromamba, with which .ci/run installs Redis 7.2
+        uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
       - run: .ci/run

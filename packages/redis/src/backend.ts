@@ -145,6 +145,20 @@ export interface Backend {
   readonly replicas?: number;
   /** How many connections all clients of this node may have, and how much memory. */
   readonly limits?: { readonly clients: number; readonly clientBytes: number };
+  /** What this node has counted, for `INFO`. */
+  readonly stats?: {
+    /** Keys that reads have found, and not found. */
+    readonly hits: number;
+    readonly misses: number;
+    readonly expiredKeys: number;
+    readonly rejectedConnections: number;
+    /** The number of stored scripts. */
+    readonly scripts: number | undefined;
+    /** The memory that all clients use. */
+    readonly clientBytes: number;
+  };
+  /** Lets those of `stats` that only rise begin at 0. */
+  resetStats?(): void;
   /** The flags of `notify-keyspace-events`, which all nodes share. */
   readonly eventFlags: string;
   setEventFlags(flags: string, caller: Caller): Promise<void>;

@@ -49,6 +49,8 @@ export interface Keyspace {
   readonly now: number;
   /** Returns Unix time in microseconds: a later one with each call. Default: `now`. */
   microseconds?(): number;
+  /** Set for each command: whether its calls of `get` are hits and misses in `INFO`. */
+  countsLookups?: boolean;
   /** The value is valid during the step. */
   get(key: Uint8Array): StoredString | undefined;
   /**

@@ -6,6 +6,7 @@ import {
   compareServers,
   converse,
   DIALOGUES,
+  DIALOGUES_OF_7_2,
   hasRedis,
   type MemoryServer,
   MIXED_COMMANDS,
@@ -56,6 +57,13 @@ describe.skipIf(!hasRedis())('the same commands as at redis-server (needs redis-
   test.each(Object.entries(DIALOGUES))('%s', async (_name, dialogue) => {
     expect(await converse(actual, dialogue)).toBe(await converse(redis, dialogue));
   });
+
+  test.skipIf(!hasRedis('7.2')).each(Object.entries(DIALOGUES_OF_7_2))(
+    '%s (needs Redis 7.2)',
+    async (_name, dialogue) => {
+      expect(await converse(actual, dialogue)).toBe(await converse(redis, dialogue));
+    },
+  );
 
   test('commands cause the same events', async () => {
     expect(await collectEvents(actual)).toEqual(await collectEvents(redis));

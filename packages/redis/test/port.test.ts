@@ -283,8 +283,8 @@ test('the exporter for Prometheus finds the totals of the port', async () => {
   const server = await start();
   await send(await open(server), 'SET a x', 'INCR a', 'PING');
   const client = await open(server);
-  expect((await send(client, 'INFO stats'))[0]).toContain(
-    'total_connections_received:2 total_commands_processed:3 total_error_replies:1 ',
+  expect((await send(client, 'INFO stats'))[0]).toMatch(
+    /total_connections_received:2 total_commands_processed:3 .* total_error_replies:1 /,
   );
   expect(`${await client.send([words('LATENCY LATEST')])}`).toBe('*0\r\n');
 });

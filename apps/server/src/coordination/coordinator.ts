@@ -48,6 +48,7 @@ import { Evaluator } from './evaluator.js';
 import { Expiry, type SettledTime } from './expiry.js';
 import { JobScheduler } from './job-scheduler.js';
 import { Jobs } from './jobs.js';
+import { KeyStats } from './key-stats.js';
 import {
   type KeyState,
   Keyspace,
@@ -94,6 +95,7 @@ export interface WriteParts {
   readonly logger?: Logger | undefined;
   readonly keyspaceOf: KeyspaceOf;
   readonly dayClock: DayClock;
+  readonly keyStats: KeyStats;
   /** Evaluates the write, after those that wait already. */
   readonly push: (write: Write) => void;
 }
@@ -105,6 +107,7 @@ export interface WriteParts {
 export class Coordinator {
   readonly clock: ClusterClock;
   readonly writeParts: WriteParts;
+  readonly keyStats: KeyStats = new KeyStats();
   readonly #components: CoordinatorComponents;
   readonly #state: LatestState;
   readonly #applied: AppliedState;
@@ -138,6 +141,7 @@ export class Coordinator {
     const sessions = new Sessions(components, maxDriftPercent);
     this.#sessions = sessions;
     const lifetimes = new Lifetimes({
+      keyStats: this.keyStats,
       clock: this.clock,
       sessions,
       hasRealHand: () => this.#level >= REDIS_LEVEL,
@@ -148,7 +152,14 @@ export class Coordinator {
     const time = (): KnownTime => this.#timeNow(false);
     const keyspaceOf: KeyspaceOf = (state) => new Keyspace(this.#keyspaceParts, state, time);
     const parts = { clock, sessions, lifetimes, keyspaceOf, push, failed };
-    this.writeParts = { ...parts, random, logger: components.logger, dayClock: this.clock.day };
+    const { keyStats } = this;
+    this.writeParts = {
+      ...parts,
+      random,
+      logger: components.logger,
+      dayClock: this.clock.day,
+      keyStats,
+    };
     this.#sweeper = new PageSweeper({ clock, raft: components.raft, store, counts, push });
     this.#locks = new Locks({ ...parts, polls });
     const appliedKeys = (): Keyspace => this.appliedKeys(this.#timeNow(true));

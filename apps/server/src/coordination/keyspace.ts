@@ -17,7 +17,7 @@ import { LARGE_STEPS_LEVEL } from '../shared/level.js';
 import { type StepLimits, tooManyBytes, tooManyKeys } from '../shared/step-limits.js';
 import { KEY_WORK, LIST_WORK, Work, type WorkComponents } from '../shared/work.js';
 import { type Batch, EntryDraft, tooManyChanges } from '../state/batch.js';
-import { addEvents, type KeyEvent, wantsEvents } from '../state/key-events.js';
+import { addEvents, eventFlagsIn, type KeyEvent } from '../state/key-events.js';
 import { LargeDraft } from '../state/large-draft.js';
 import { isWithin, type LatestState, successor } from '../state/latest-state.js';
 import { keyIndexOf, STRING_LABEL, stringIn } from '../state/string-records.js';
@@ -209,9 +209,9 @@ export class Keyspace {
     return this.#scripts;
   }
 
-  /** Whether Redis clients want to hear of changes. */
-  get wantsEvents(): boolean {
-    return wantsEvents(this.#state);
+  /** The changes that Redis clients want to hear of. Empty for none. */
+  get eventFlags(): string {
+    return eventFlagsIn(this.#state);
   }
 
   /** Begins a Redis step. It has its limits to itself, whatever the steps before it have changed. */
@@ -674,7 +674,9 @@ export function deleteExpired(
     draft.delete(key);
     events.push({ name: 'expired', key });
   }
-  if (events.length > 0) addEvents(batch, draft, events);
+  if (events.length === 0) return;
+  addEvents(batch, draft, events);
+  lifetimes.countExpired(draft, events.length);
 }
 
 function stillExpiring(): DleError {

@@ -19,11 +19,13 @@ import {
   type StoredLifetime,
 } from '../state/system-keys.js';
 import type { ClusterClock } from './cluster-clock.js';
+import type { KeyStats } from './key-stats.js';
 import type { Sessions } from './sessions.js';
 
 export interface LifetimesComponents {
   readonly clock: ClusterClock;
   readonly sessions: Sessions;
+  readonly keyStats: KeyStats;
   /** Whether all members know the real hand of the clock. */
   readonly hasRealHand: () => boolean;
   /** Called for each deadline that was written. */
@@ -92,6 +94,13 @@ export class Lifetimes {
     if (before !== undefined && after !== undefined && isEqual(before, after)) return;
     if (before !== undefined) this.#deleteIndexRecord(draft, key, before);
     if (after !== undefined) this.#addIndexRecord(draft, key, after);
+  }
+
+  /** Counts the expired keys that the entry deletes. */
+  countExpired(draft: EntryDraft, count: number): void {
+    draft.whenAccepted(() => {
+      this.#components.keyStats.expiredKeys += count;
+    });
   }
 
   #addIndexRecord(draft: EntryDraft, key: Uint8Array, lifetime: StoredLifetime): void {

@@ -236,7 +236,10 @@ export class Commands implements MemberCommands {
       this.#components.toClientError(error);
       this.#write(consensus, { ...call, readsWhole: true }, settle);
     };
-    const succeed = (run: Run): void => settle(undefined, run);
+    const succeed = (run: Run): void => {
+      consensus.coordinator.keyStats.addLookups(run.keyspace);
+      settle(undefined, run);
+    };
     const attempt = (): void => {
       let result: Run | Promise<Run>;
       try {

@@ -13,7 +13,8 @@ import {
 import type { Commands } from '../redis-calls/commands.js';
 import { unavailable, upgradeNotFinished } from '../shared/errors.js';
 import { LARGE_STEPS_LEVEL, levelOf } from '../shared/level.js';
-import { databaseKey, EVENT_FLAGS_KEY } from '../state/system-keys.js';
+import { eventFlagsIn } from '../state/key-events.js';
+import { databaseKey } from '../state/system-keys.js';
 import { ObservedKeys } from './observed-keys.js';
 import { PeerQuestions } from './peer-questions.js';
 
@@ -47,6 +48,8 @@ export class NodeBackend implements Backend {
   readonly #questions: PeerQuestions;
   /** When this node last had a leader, by the patient clock. */
   #ledAt: number;
+  /** The metrics go on counting after `resetStats`. */
+  #rejectedBefore = 0;
 
   constructor(components: NodeBackendComponents, options: NodeBackendOptions) {
     this.#components = components;
@@ -196,9 +199,34 @@ export class NodeBackend implements Backend {
     return { clients: maxConnections, clientBytes: memory.maxBytes };
   }
 
+  get stats(): NonNullable<Backend['stats']> {
+    const { consensus, admission } = this.#components;
+    const { coordinator, replica } = consensus() ?? {};
+    const { hits = 0, misses = 0, expiredKeys = 0 } = coordinator?.keyStats ?? {};
+    return {
+      hits,
+      misses,
+      expiredKeys,
+      rejectedConnections: this.#rejected - this.#rejectedBefore,
+      scripts: replica?.counts.scripts,
+      clientBytes: admission.memory.usedBytes,
+    };
+  }
+
+  resetStats(): void {
+    this.#components.consensus()?.coordinator.keyStats.reset();
+    this.#rejectedBefore = this.#rejected;
+  }
+
+  get #rejected(): number {
+    return (
+      this.#components.admission.ports.find(({ name }) => name === 'redis')?.refused.limit ?? 0
+    );
+  }
+
   get eventFlags(): string {
-    const flags = this.#components.state()?.read(EVENT_FLAGS_KEY);
-    return flags === undefined ? '' : Buffer.from(flags.value).toString();
+    const state = this.#components.state();
+    return state === undefined ? '' : eventFlagsIn(state);
   }
 
   setEventFlags(flags: string, caller: object): Promise<void> {

@@ -79,6 +79,9 @@ export class RedisKeyspace implements CommandKeyspace, CollectionStore {
   /** They name stored keys. */
   readonly events: KeyEvent[] = [];
   database = 0;
+  countsLookups = false;
+  hits = 0;
+  misses = 0;
   /** The stored key at which `clear` begins. Set to the next one if one step cannot delete all. */
   clearsFrom: Uint8Array | undefined;
   /** Whether `clear` deletes only what one entry can, because the disk has no room for more. */
@@ -88,7 +91,7 @@ export class RedisKeyspace implements CommandKeyspace, CollectionStore {
   readonly #components: RedisKeyspaceComponents;
   readonly #leader: LeaderParts | undefined;
   #now: number | undefined;
-  #wantsEvents: boolean | undefined;
+  #eventFlags: string | undefined;
   #messages: StepMessages | undefined;
   #strings: StringStore | undefined;
 
@@ -129,7 +132,7 @@ export class RedisKeyspace implements CommandKeyspace, CollectionStore {
       create: (key, value = EMPTY_BYTES) =>
         this.keys.createString(this.#storedKey('write', key), value),
       put: (key, string, expiresAt, like) =>
-        this.keys.putString(this.#storedKey('write', key), string, this.#lifetime(expiresAt, like)),
+        this.keys.putString(this.#keyToPut(key), string, this.#lifetime(expiresAt, like)),
     };
     return this.#strings;
   }
@@ -143,7 +146,11 @@ export class RedisKeyspace implements CommandKeyspace, CollectionStore {
 
   get(key: Uint8Array): LivingString | undefined {
     const entry = this.keys.get(this.#storedKey('read', key));
-    if (entry === undefined) return undefined;
+    if (entry === undefined) {
+      if (this.countsLookups) this.misses++;
+      return undefined;
+    }
+    if (this.countsLookups) this.hits++;
     const { lifetime, collection, paged } = entry;
     const value = paged === undefined ? entry.value : EMPTY_BYTES;
     const ttlMs = this.keys.ttlMs(entry);
@@ -164,7 +171,7 @@ export class RedisKeyspace implements CommandKeyspace, CollectionStore {
   set(key: Uint8Array, value: Uint8Array, expiresAt?: number, like?: StoredString): void {
     const paged = value.length > MAX_VALUE_BYTES ? this.strings.create(key, undefined) : undefined;
     if (paged === undefined) {
-      this.keys.put(this.#storedKey('write', key), value, this.#lifetime(expiresAt, like));
+      this.keys.put(this.#keyToPut(key), value, this.#lifetime(expiresAt, like));
       return;
     }
     paged.grow(value.length);
@@ -177,12 +184,12 @@ export class RedisKeyspace implements CommandKeyspace, CollectionStore {
   }
 
   put(key: Uint8Array, collection: Collection, expiresAt?: number, like?: StoredString): void {
-    const stored = this.#storedKey('write', key);
+    const stored = this.#keyToPut(key);
     this.keys.putCollection(stored, collection, this.#lifetime(expiresAt, like));
   }
 
   save(key: Uint8Array, collection: Collection): void {
-    const stored = this.#storedKey('write', key);
+    const stored = this.#keyToPut(key);
     const old = this.keys.get(stored);
     const lifetime = old?.collection === collection ? old.lifetime : undefined;
     this.keys.putCollection(stored, collection, lifetime);
@@ -218,8 +225,7 @@ export class RedisKeyspace implements CommandKeyspace, CollectionStore {
   }
 
   event(name: string, key: Uint8Array): void {
-    this.#wantsEvents ??= this.keys.wantsEvents;
-    if (!this.#wantsEvents) return;
+    if (this.#flags === '') return;
     this.events.push({ name, key: databaseKey(this.database, key) });
     this.keys.noteChange(EVENT_MEMORY + key.length);
   }
@@ -278,6 +284,19 @@ export class RedisKeyspace implements CommandKeyspace, CollectionStore {
   #storedKey(access: 'read' | 'write', key: Uint8Array): Uint8Array {
     this.#permissions?.requireKey(access, key);
     return databaseKey(this.database, key);
+  }
+
+  /** Reports the key if it is new. */
+  #keyToPut(key: Uint8Array): Uint8Array {
+    const stored = this.#storedKey('write', key);
+    const isAsked = this.#flags !== '' && this.#flags.includes('n');
+    if (isAsked && this.keys.get(stored) === undefined) this.event('new', key);
+    return stored;
+  }
+
+  get #flags(): string {
+    this.#eventFlags ??= this.keys.eventFlags;
+    return this.#eventFlags;
   }
 
   #lifetime(expiresAt: number | undefined, like?: StoredString): StoredLifetime | undefined {

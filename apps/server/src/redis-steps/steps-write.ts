@@ -245,6 +245,7 @@ class StepsWrite implements Write {
       keepBytes(sessions, draft, slot, call!, keptOf(run));
     }
     if (!draft.isEmpty) batch.add(draft);
+    this.#components.keyStats.addLookups(run.keyspace);
     this.#result = { replies: run.replies, rest: run.rest, isLargeRead: run.isLargeRead };
   }
 

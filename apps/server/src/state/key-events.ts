@@ -1,4 +1,5 @@
 import { MAX_VALUE_BYTES } from '@dle/common';
+import { latin1 } from '@dle/common/internal';
 import type { Batch, EntryDraft } from './batch.js';
 import type { LatestState } from './latest-state.js';
 import { EVENT_FLAGS_KEY, EVENTS_KEY } from './system-keys.js';
@@ -12,10 +13,10 @@ export interface KeyEvent {
 /** An event takes so many bytes beside its name and its key. */
 const EVENT_BYTES = 3;
 
-/** Whether a Redis client has asked the cluster to report changes of keys. */
-export function wantsEvents(state: Pick<LatestState, 'read'>): boolean {
+/** Returns which changes of keys a Redis client has asked the cluster to report. Empty for none. */
+export function eventFlagsIn(state: Pick<LatestState, 'read'>): string {
   const flags = state.read(EVENT_FLAGS_KEY);
-  return flags !== undefined && flags.value.length > 0;
+  return flags === undefined ? '' : latin1(flags.value);
 }
 
 /**
@@ -26,7 +27,7 @@ export function wantsEvents(state: Pick<LatestState, 'read'>): boolean {
  * @throws DleError `DLE_LIMIT`
  */
 export function addEvents(batch: Batch, draft: EntryDraft, events: readonly KeyEvent[]): void {
-  if ((batch.isDiskFull && draft.givesBack) || !wantsEvents(batch.state)) return;
+  if ((batch.isDiskFull && draft.givesBack) || eventFlagsIn(batch.state) === '') return;
   let [first, bytes] = [0, 0];
   for (const [at, { name, key }] of events.entries()) {
     const eventBytes = EVENT_BYTES + name.length + key.length;

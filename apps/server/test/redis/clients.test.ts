@@ -126,6 +126,17 @@ beforeAll(async () => {
 });
 afterAll(() => cluster?.destroy());
 
+/** Returns the Redis port that the sentinels name. */
+async function masterPortOf({ redisPorts }: ProcessCluster): Promise<number> {
+  const asked = new Redis({ port: redisPorts[0]! }).on('error', () => {});
+  onTestFinished(() => asked.disconnect());
+  const [, port] = await eventually('a master', async () => {
+    const address = await asked.call('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', 'dle');
+    return (address as string[] | null) ?? undefined;
+  });
+  return Number(port);
+}
+
 /** Kills the leader, and starts it again after `meanwhile`. Waits until it follows another one. */
 async function withoutLeader(meanwhile: () => Promise<unknown>): Promise<void> {
   const leader = cluster.server(await cluster.leader(PATIENCE_MS));
@@ -193,7 +204,8 @@ describe('a client with the addresses of all nodes goes on when the leader is ki
 describe('an increment whose reply is lost', () => {
   /** Cuts the connection after the increment has run. Returns how often it has counted. */
   async function countOfLostIncrement(key: string, connect: Connect, resends: boolean) {
-    const port = cluster.redisPorts[0]!;
+    // Clients of sentinels go to the master, so the proxy must stand before that node.
+    const port = await masterPortOf(cluster);
     const target = `127.0.0.1:${port}`;
     const proxy = new FaultProxy({ clock: systemClock }, { target });
     const front = parseAddress(await proxy.listen());
@@ -245,14 +257,8 @@ it('clients and subscribers leave a node that is cut off from the others', async
     await network.close();
   });
   separate.startAll();
-  const asked = new Redis({ port: separate.redisPorts[0]! }).on('error', () => {});
-  onTestFinished(() => asked.disconnect());
   await separate.leader(PATIENCE_MS);
-  const [, masterPort] = await eventually('a master', async () => {
-    const address = await asked.call('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', 'dle');
-    return (address as string[] | null) ?? undefined;
-  });
-  const lost = separate.redisPorts.indexOf(Number(masterPort)) + 1;
+  const lost = separate.redisPorts.indexOf(await masterPortOf(separate)) + 1;
   const others = [1, 2, 3].filter((id) => id !== lost);
   const ports = [lost, ...others].map((id) => separate.redisPorts[id - 1]!);
   const options = ioredisOptions(ports);

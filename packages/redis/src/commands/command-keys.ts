@@ -25,13 +25,17 @@ const FINDERS = new Map<string, Finder>(
   ).flatMap(([names, find]) => names.split(' ').map((name) => [name, find] as const)),
 );
 
-/** Answers `COMMAND GETKEYS`. */
-export function keysReply(command: CommandFacts | undefined, words: Command): Uint8Array {
+/** Answers `COMMAND GETKEYS`. `describe` returns the reply for the key at a position among the keys. */
+export function keysReply(
+  command: CommandFacts | undefined,
+  words: Command,
+  describe: (key: Uint8Array, at: number) => Uint8Array = bulkReply,
+): Uint8Array {
   if (command === undefined) return NO_COMMAND;
   if (!FINDERS.has(command.name) && command.keys === NO_KEYS) return NONE;
   if (!hasArity(command, words)) return WRONG_COUNT;
   const keys = keysOf(command, words);
-  return keys === undefined ? WRONG_ARGUMENTS : arrayReply(keys.map(bulkReply));
+  return keys === undefined ? WRONG_ARGUMENTS : arrayReply(keys.map(describe));
 }
 
 /** Returns the keys that a command names, or undefined if its words are wrong. */

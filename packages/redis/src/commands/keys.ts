@@ -1,7 +1,7 @@
-import type { Command, Protocol } from '../backend.js';
+import type { Command } from '../backend.js';
 import type { Keyspace, StoredString } from '../keyspace.js';
-import { NO_SUCH_KEY, SYNTAX_ERROR, unknownSubcommand } from '../protocol/errors.js';
-import { errorMessage, integerReply, nullReply, OK, statusReply } from '../protocol/replies.js';
+import { NO_SUCH_KEY, SYNTAX_ERROR } from '../protocol/errors.js';
+import { errorMessage, integerReply, OK, statusReply } from '../protocol/replies.js';
 import { isWord } from '../protocol/words.js';
 import { newCollection, putStored } from './access.js';
 import { ALL_KEYS, type KeyCommand, NO_KEYS, ONE_KEY, read, TWO_KEYS, write } from './command.js';
@@ -17,10 +17,9 @@ import {
   UNIX_MILLISECONDS,
   UNIX_SECONDS,
 } from './expiry.js';
+import { MEMORY_COMMAND } from './memory.js';
 import { copyOfString, forNewExpiry, saveString } from './string-content.js';
 
-/** What a record has beside its key and value. */
-const RECORD_BYTES = 36;
 const NO_KEY = -2;
 const NO_EXPIRY = -1;
 
@@ -51,7 +50,7 @@ export const GENERIC_COMMANDS: readonly KeyCommand[] = [
   read('pttl', 2, ONE_KEY, (words, keyspace) => timeOf(words, keyspace, MILLISECONDS)),
   read('expiretime', 2, ONE_KEY, (words, keyspace) => timeOf(words, keyspace, UNIX_SECONDS)),
   read('pexpiretime', 2, ONE_KEY, (words, keyspace) => timeOf(words, keyspace, UNIX_MILLISECONDS)),
-  read('memory', -3, [2, 2, 1], memoryUsage),
+  MEMORY_COMMAND,
   read('dbsize', 1, NO_KEYS, (_words, keyspace) => integerReply(keyspace.count())),
   write('flushdb', -1, NO_KEYS, (words, keyspace) => clear(words, keyspace, false)),
   write('flushall', -1, NO_KEYS, (words, keyspace) => clear(words, keyspace, true)),
@@ -73,18 +72,6 @@ function deleteAll(words: Command, keyspace: Keyspace): Uint8Array {
     count++;
   }
   return integerReply(count);
-}
-
-/** Returns about the size on disk. Tools show it beside each key. */
-function memoryUsage(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
-  if (!isWord(words[1]!, 'usage')) return unknownSubcommand('memory', words[1]!);
-  const key = words[2]!;
-  const found = keyspace.get(key);
-  if (found === undefined) return nullReply(protocol);
-  const { value, collection, paged } = found;
-  const bytes = paged?.storedBytes ?? value.length + (collection?.bytes ?? 0);
-  const pageCount = (paged ?? collection)?.pageCount ?? 0;
-  return integerReply((1 + pageCount) * RECORD_BYTES + key.length + bytes);
 }
 
 function countExisting(words: Command, keyspace: Keyspace): Uint8Array {
@@ -111,6 +98,8 @@ function move(words: Command, keyspace: Keyspace): boolean {
   const stored = keyspace.get(from);
   if (stored === undefined) return false;
   if (Buffer.compare(from, to) === 0) return true;
+  // As in Redis, the target is a new key even if it replaces one.
+  keyspace.delete(to);
   putStored(keyspace, to, stored, stored.expiresAt, stored);
   keyspace.delete(from);
   keyspace.event('rename_from', from);
@@ -158,7 +147,8 @@ function copy(words: Command, keyspace: Keyspace): Uint8Array {
   const stored = keyspace.get(from);
   if (stored === undefined) return integerReply(0);
   return inDatabase(keyspace, target, () => {
-    if (!replaces && keyspace.get(to) !== undefined) return integerReply(0);
+    if (replaces) keyspace.delete(to);
+    else if (keyspace.get(to) !== undefined) return integerReply(0);
     if (stored.paged !== undefined) {
       saveString(keyspace, to, copyOfString(keyspace, to, stored.paged), stored);
     } else {

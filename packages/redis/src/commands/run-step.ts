@@ -15,6 +15,7 @@ import { ELEMENT_COMMANDS } from './lists/elements.js';
 import { END_COMMANDS } from './lists/ends.js';
 import { NUMBER_COMMANDS } from './numbers.js';
 import { OBJECT_COMMAND } from './object.js';
+import { PUBLISH_COMMANDS } from './publish.js';
 import { LISTING_COMMANDS } from './scan.js';
 import { scriptCommands } from './scripts.js';
 import { SET_ALGEBRA_COMMANDS } from './sets/algebra.js';
@@ -51,6 +52,7 @@ const MEMBER_COMMANDS = new CommandTable([
 export const KEY_COMMANDS: CommandTable<KeyCommand> = new CommandTable([
   ...BASIC_COMMANDS.rows,
   SELECT_COMMAND,
+  ...PUBLISH_COMMANDS,
   TIME_COMMAND,
   ...BIT_COMMANDS,
   LCS_COMMAND,
@@ -93,6 +95,7 @@ function runCommand(command: Command, keyspace: Keyspace, protocol: Protocol): U
   const found = KEY_COMMANDS.find(command[0]!);
   if (found === undefined) return unknownCommand(command);
   if (!hasArity(found, command)) return wrongArity(found.name);
+  keyspace.countsLookups = !found.isWrite;
   try {
     return found.run(command, keyspace, protocol);
   } catch (thrown) {

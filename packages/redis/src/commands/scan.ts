@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, equalBytes } from '@dle/common';
+import { EMPTY_BYTES, equalBytes, systemRandom } from '@dle/common';
 import type { Command, Protocol } from '../backend.js';
 import type { Keyspace } from '../keyspace.js';
 import { arrayReply, bulkReply, nullReply } from '../protocol/replies.js';
@@ -7,9 +7,8 @@ import { type KeyCommand, NO_KEYS, read } from './command.js';
 import { globPrefix } from './glob.js';
 import { KeyListing } from './key-listing.js';
 import { typeOf } from './keys.js';
+import { pickKey } from './random-key.js';
 import { INVALID_CURSOR, MATCH_WORK, MAX_PAGE, matches, scanOptionsIn } from './scan-options.js';
-
-const RANDOM_KEYS = 997;
 
 /**
  * Backends get a position in place of the cursor: `0` for the beginning, or `=` and the next key to
@@ -77,17 +76,19 @@ function scan(words: Command, keyspace: Keyspace): Uint8Array {
   return arrayReply([bulkReply(next), arrayReply(found)]);
 }
 
-/** Returns one of the first keys: the others would have to be counted. */
 function randomKey(_words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
-  let keys: readonly Uint8Array[] = [];
-  for (let from: Uint8Array = EMPTY_BYTES; keys.length === 0; ) {
-    const page = keyspace.keysFrom(EMPTY_BYTES, from, RANDOM_KEYS);
-    keys = existing(page, keyspace);
-    if (page.length < RANDOM_KEYS) break;
+  const random = (): number => keyspace.random?.() ?? systemRandom.nextUint32() / 2 ** 32;
+  const picked = pickKey(keyspace, random);
+  const key = picked && (firstFrom(picked, keyspace) ?? firstFrom(EMPTY_BYTES, keyspace));
+  return key === undefined ? nullReply(protocol) : bulkReply(key);
+}
+
+/** Returns the first key from `start` on that has not expired. */
+function firstFrom(start: Uint8Array, keyspace: Keyspace): Uint8Array | undefined {
+  for (let from = start, limit = 1; ; limit = Math.min(2 * limit, MAX_PAGE)) {
+    const page = keyspace.keysFrom(EMPTY_BYTES, from, limit);
+    const [key] = existing(page, keyspace);
+    if (key !== undefined || page.length < limit) return key;
     from = successor(page.at(-1)!);
   }
-  // Without random numbers, the last digits of the time are as good as chance for single commands.
-  const chance = keyspace.random ? Math.floor(keyspace.random() * keys.length) : keyspace.now;
-  const key = keys[chance % keys.length];
-  return key === undefined ? nullReply(protocol) : bulkReply(key);
 }

@@ -1,9 +1,8 @@
 import { equalBytes } from '@dle/common';
-import { VERSION as DLE_VERSION, latin1 } from '@dle/common/internal';
+import { latin1 } from '@dle/common/internal';
 import type { Command, Protocol } from '../backend.js';
 import type { Keyspace } from '../keyspace.js';
 import { wrongArity } from '../protocol/errors.js';
-import { VERSION } from '../protocol/redis-version.js';
 import {
   arrayReply,
   bulkReply,
@@ -11,15 +10,16 @@ import {
   integerReply,
   statusReply,
   textReply,
-  verbatimReply,
 } from '../protocol/replies.js';
 import { contentOf, splitArray } from '../protocol/split-array.js';
 import { BoundedCache } from '../scripts/bounded-cache.js';
 import type { ScriptHost } from '../scripts/redis-library.js';
 import { sha1 } from '../scripts/sha1.js';
-import { Refusal, unsupported } from './access.js';
-import { hasArity, type KeyCommand, NO_KEYS, read, write } from './command.js';
+import { Refusal } from './access.js';
+import { hasArity, type KeyCommand, NO_KEYS, read } from './command.js';
 import { keysOf } from './command-keys.js';
+import { infoReply, lastSave, sectionsIn } from './info.js';
+import { SYSTEM_CALL_WORK } from './memory.js';
 import { SCAN_START } from './scan.js';
 import type { Slices } from './slices.js';
 import { CommandTable } from './table.js';
@@ -33,9 +33,6 @@ const WRONG_ARITY = errorMessage('ERR Wrong number of args calling Redis command
 const NOT_ALLOWED = errorMessage('ERR This Redis command is not allowed from script');
 const READ_ONLY = errorMessage('ERR Write commands are not allowed from read-only scripts.');
 const PONG = statusReply('PONG');
-const INFO =
-  `# Server\r\nredis_version:${VERSION}\r\ndle_version:${DLE_VERSION}\r\nredis_mode:standalone\r\n` +
-  '\r\n# Replication\r\nrole:master\r\n\r\n# Cluster\r\ncluster_enabled:0\r\n';
 /** Commands of the port that need a connection. */
 const CONNECTION_COMMANDS =
   'auth client cluster config discard exec function hello multi psubscribe punsubscribe quit reset role ' +
@@ -45,9 +42,8 @@ const CONNECTION_COMMANDS =
 const PORT_COMMANDS = new CommandTable<KeyCommand>([
   read('ping', -1, NO_KEYS, ping),
   read('echo', 2, NO_KEYS, (words) => bulkReply(words[1]!)),
-  read('info', -1, NO_KEYS, (_words, _keyspace, protocol) => verbatimReply(INFO, protocol)),
-  write('publish', 3, NO_KEYS, (words, keyspace) => publish(words, keyspace, false)),
-  write('spublish', 3, NO_KEYS, (words, keyspace) => publish(words, keyspace, true)),
+  read('info', -1, NO_KEYS, info),
+  read('lastsave', 1, NO_KEYS, () => integerReply(lastSave())),
   ...CONNECTION_COMMANDS.split(' ').map((name) => read(name, -1, NO_KEYS, () => NOT_ALLOWED)),
 ]);
 
@@ -85,6 +81,7 @@ export class ScriptCalls implements ScriptHost {
     const refusal = command.waits && refusalOfBlocking(command, words);
     if (refusal !== undefined) return refusal;
     if (command.isWrite && !this.#mayWrite) return READ_ONLY;
+    this.#keyspace.countsLookups = !command.isWrite;
     if (command.slices !== undefined) return this.#slices(command, words);
     try {
       if (command === TIME_COMMAND) return this.#readTime();
@@ -151,12 +148,13 @@ function refusalOfBlocking({ name, waits }: KeyCommand, words: Command): Uint8Ar
   );
 }
 
+function info(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
+  const sections = sectionsIn(words);
+  keyspace.spend?.(sections.length * SYSTEM_CALL_WORK);
+  return infoReply(sections, protocol);
+}
+
 function ping(words: Command): Uint8Array {
   if (words.length > 2) return wrongArity('ping');
   return words.length === 1 ? PONG : bulkReply(words[1]!);
-}
-
-function publish(words: Command, keyspace: Keyspace, isSharded: boolean): Uint8Array {
-  if (keyspace.publish === undefined) throw unsupported('messages from scripts');
-  return integerReply(keyspace.publish(words[1]!, words[2]!, isSharded) ?? 0);
 }

@@ -76,6 +76,7 @@ export function answer(words: Command, client: Client): Answer {
     name += `|${command.name}`;
     if (!hasArity(command, words)) return refuse(client, wrongArity(name));
   }
+  client.lastCommand = name;
   // The backend checks the commands that it runs.
   const isKnown = isKeyCommand(command) ? client.caller !== undefined : client.mayRead();
   if (!isKnown && !command.flags.includes(NO_AUTH)) {

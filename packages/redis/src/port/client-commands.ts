@@ -13,9 +13,9 @@ import {
 } from '../protocol/replies.js';
 import { isWord } from '../protocol/words.js';
 import { type Answer, Task, type TaskWork, waitFor } from './answers.js';
-import type { Client } from './client.js';
+import { type Client, DEFAULT_USER } from './client.js';
 import { describeClient, listClients } from './client-list.js';
-import { setName } from './greeting.js';
+import { isPrintable, MAX_NAME_BYTES, setName } from './greeting.js';
 import {
   bytesOf,
   numberIn,
@@ -30,9 +30,9 @@ const TYPES = ['normal', 'pubsub', 'master', 'replica', 'slave'];
 const NO_SUCH_CLIENT = errorMessage('ERR No such client');
 const BAD_ID = errorMessage('ERR client-id should be greater than 0');
 const BAD_REASON = errorMessage('ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR');
-const NO_USERS = errorMessage('ERR there are no users: revoke the token, or kill by ID or ADDR');
+const INVALID_ID = errorMessage('ERR Invalid client ID');
 /** The usual length of a line of `CLIENT LIST`, without the name. */
-const LINE_BYTES = 200;
+const LINE_BYTES = 300;
 /** Longer values of a filter match no client. */
 const MAX_VALUE_BYTES = 128;
 
@@ -42,9 +42,9 @@ const SUBCOMMANDS = new CommandTable([
     client.name === '' ? nullReply(client.protocol) : textReply(client.name),
   ),
   portCommand('setname', 3, setName),
-  portCommand('setinfo', 4, () => OK),
-  portCommand('no-evict', 3, acceptSwitch),
-  portCommand('no-touch', 3, acceptSwitch),
+  portCommand('setinfo', 4, setLibrary),
+  portCommand('no-evict', 3, (words, client) => setSwitch(words, client, 'noEvict')),
+  portCommand('no-touch', 3, (words, client) => setSwitch(words, client, 'noTouch')),
   portCommand('info', 2, (_words, client) =>
     verbatimReply(describeClient(client), client.protocol),
   ),
@@ -60,9 +60,27 @@ export const CLIENT_COMMAND: PortCommand = {
   subcommands: SUBCOMMANDS,
 };
 
-/** Clients switch on what spares them in a cache. Here nothing is evicted. */
-function acceptSwitch(words: Command): Uint8Array {
-  return isWord(words[2]!, 'on') || isWord(words[2]!, 'off') ? OK : SYNTAX_ERROR;
+function setSwitch(words: Command, client: Client, name: 'noEvict' | 'noTouch'): Uint8Array {
+  if (!isWord(words[2]!, 'on') && !isWord(words[2]!, 'off')) return SYNTAX_ERROR;
+  client[name] = isWord(words[2]!, 'on');
+  return OK;
+}
+
+function setLibrary(words: Command, client: Client): Uint8Array {
+  const [option, value] = [words[2]!, words[3]!];
+  const shown = latin1(option.subarray(0, MAX_VALUE_BYTES));
+  const isName = isWord(option, 'lib-name');
+  if (!isName && !isWord(option, 'lib-ver')) {
+    return errorMessage(`ERR Unrecognized option '${shown}'`);
+  }
+  if (value.length > MAX_NAME_BYTES) {
+    return errorMessage(`ERR ${shown} has at most ${MAX_NAME_BYTES} characters.`);
+  }
+  if (!isPrintable(value)) {
+    return errorMessage(`ERR ${shown} cannot contain spaces, newlines or special characters.`);
+  }
+  client[isName ? 'libraryName' : 'libraryVersion'] = latin1(value);
+  return OK;
 }
 
 function setReplyMode(words: Command, client: Client): Answer {
@@ -80,6 +98,8 @@ function list(words: Command, client: Client): Answer {
   const isByType = name === 'type' && values.length === 1;
   const isById = name === 'id' && values.length > 0;
   if (name !== undefined && !isByType && !isById) return SYNTAX_ERROR;
+  if (isByType && !TYPES.includes(values[0]!)) return unknownType(values[0]!);
+  if (isById && words.slice(3).some((id) => Number.isNaN(parseInteger(id)))) return INVALID_ID;
   const filter = values.flatMap((value) => [name!, value]).map(bytesOf);
   return new Task(listAll(filter, isById, client));
 }
@@ -98,7 +118,9 @@ function* listAll(filter: Command, isById: boolean, client: Client): TaskWork {
 /** Estimates the bytes of the list of all clients, from those of this node. */
 function sizeOfList({ port }: Client): number {
   let bytes = 0;
-  for (const { name } of port.clients.values()) bytes += LINE_BYTES + name.length;
+  for (const { name, libraryName, libraryVersion } of port.clients.values()) {
+    bytes += LINE_BYTES + name.length + libraryName.length + libraryVersion.length;
+  }
   return bytes * (1 + port.backend.endpoints().others.length);
 }
 
@@ -110,20 +132,29 @@ function kill(words: Command, client: Client): Answer {
   const filter = new Map([['except', `${client.id}`]]);
   for (let at = 0; at < options.length; at += 2) {
     const [name, value] = [options[at]!, options[at + 1]!];
-    if (name === 'user') return NO_USERS;
-    if (name === 'id' && !(parseInteger(bytesOf(value)) > 0)) return BAD_ID;
-    if (name === 'type' && !TYPES.includes(value)) {
-      return errorMessage(`ERR Unknown client type '${value}'`);
+    if (name === 'user') {
+      const user = latin1(words[at + 3]!.subarray(0, MAX_VALUE_BYTES));
+      const hasUsers = client.port.backend.anonymous === undefined;
+      if (!hasUsers && user !== DEFAULT_USER) return errorMessage(`ERR No such user '${user}'`);
+      filter.set(name, user);
+      continue;
     }
+    if (name === 'id' && !(parseInteger(bytesOf(value)) > 0)) return BAD_ID;
+    if (name === 'type' && !TYPES.includes(value)) return unknownType(value);
     if (['id', 'type', 'addr', 'laddr'].includes(name)) filter.set(name, value);
     else if (name !== 'skipme' || (value !== 'yes' && value !== 'no')) return SYNTAX_ERROR;
     else filter.set('except', value === 'yes' ? `${client.id}` : '');
   }
   return async () => {
     const request = [`${client.id}`, ...[...filter].flat()].map(bytesOf);
-    const count = await countEverywhere(client, 'kill', request);
+    // A node of 0.2.0 would ignore this filter, and end all its connections.
+    const count = await countEverywhere(client, filter.has('user') ? 'killUser' : 'kill', request);
     return isByAddress ? (count > 0 ? OK : NO_SUCH_CLIENT) : integerReply(count);
   };
+}
+
+function unknownType(type: string): Uint8Array {
+  return errorMessage(`ERR Unknown client type '${type}'`);
 }
 
 function unblock(words: Command, client: Client): Answer {

@@ -10,21 +10,37 @@ import type { Work } from './work.js';
  * UNBLOCK. A filter is a list of names and values. A client must match one value of each name.
  */
 
-/** Some libraries fail without these facts. */
-const NOT_MEASURED = 'age=0 idle=0 qbuf=0 qbuf-free=0 argv-mem=0 obl=0 oll=0 omem=0 tot-mem=0';
 const UNBLOCKED = errorMessage('UNBLOCKED client unblocked via CLIENT UNBLOCK');
 
 type Clients = ReadonlyMap<number, Client>;
 
+/** The fields of Redis 7.2, in its order. There are no buffers of a fixed size, so theirs are 0. */
 export function describeClient(client: Client): string {
-  const { id, name, addresses, channels, patterns, shardChannels, transaction } = client;
-  const subscribed = client.subscriptionCount > 0 ? 'P' : '';
-  const flags = `${subscribed}${client.waiter?.isBlocked ? 'b' : ''}` || 'N';
+  const { id, name, addresses, channels, patterns, shardChannels, transaction, link } = client;
+  const { receivedBytes, unsentBytes, unsentWrites, isReading } = link.buffers;
+  const secondsSince = (time: number): number => Math.floor((link.host.now() - time) / 1_000);
   return (
-    `id=${id} addr=${addresses.remote} laddr=${addresses.local} name=${name} flags=${flags} ` +
-    `db=${client.database} sub=${channels.size} psub=${patterns.size} ssub=${shardChannels.size} ` +
-    `multi=${transaction?.commands.length ?? -1} resp=${client.protocol} ${NOT_MEASURED}\n`
+    `id=${id} addr=${addresses.remote} laddr=${addresses.local} fd=${addresses.descriptor} ` +
+    `name=${name} age=${secondsSince(client.connectedAt)} idle=${secondsSince(client.activeAt)} ` +
+    `flags=${flagsOf(client)} db=${client.database} sub=${channels.size} psub=${patterns.size} ` +
+    `ssub=${shardChannels.size} multi=${transaction?.commands.length ?? -1} ` +
+    `qbuf=${receivedBytes} qbuf-free=0 argv-mem=${client.runningBytes} ` +
+    `multi-mem=${transaction?.size ?? 0} rbs=0 rbp=0 obl=0 oll=${unsentWrites} ` +
+    `omem=${unsentBytes} tot-mem=${link.memory.bytes} ` +
+    `events=${isReading ? 'r' : ''}${unsentBytes > 0 ? 'w' : ''} cmd=${client.lastCommand} ` +
+    `user=${client.user} redir=-1 resp=${client.protocol} lib-name=${client.libraryName} ` +
+    `lib-ver=${client.libraryVersion}\n`
   );
+}
+
+function flagsOf(client: Client): string {
+  let flags = client.subscriptionCount > 0 ? 'P' : '';
+  if (client.transaction !== undefined) flags += 'x';
+  if (client.waiter?.isBlocked) flags += 'b';
+  if (client.isLeaving) flags += 'c';
+  if (client.noEvict) flags += 'e';
+  if (client.noTouch) flags += 'T';
+  return flags || 'N';
 }
 
 /** Returns the lines about the clients, in parts. */
@@ -67,8 +83,9 @@ function* matching(clients: Clients, filter: Command): Iterable<readonly Client[
     wanted.set(name, (wanted.get(name) ?? new Set<string>()).add(latin1(filter[at + 1]!)));
   }
   const allows = (name: string, value: string): boolean => wanted.get(name)?.has(value) ?? true;
-  const isWanted = ({ id, addresses, subscriptionCount }: Client): boolean =>
+  const isWanted = ({ id, user, addresses, subscriptionCount }: Client): boolean =>
     allows('id', `${id}`) &&
+    allows('user', user) &&
     allows('addr', addresses.remote) &&
     allows('laddr', addresses.local) &&
     allows('type', subscriptionCount > 0 ? 'pubsub' : 'normal') &&

@@ -20,7 +20,7 @@ import { publishAttached } from './publishing.js';
 import type { Returns } from './returns.js';
 import type { ScanCursors } from './scan-cursors.js';
 import type { Subscriber, Subscriptions } from './subscriptions.js';
-import type { Totals } from './tally.js';
+import type { Totals } from './totals.js';
 import type { TransactionQueue } from './transaction-queue.js';
 import type { Waiter, Waiters } from './waiters.js';
 
@@ -43,12 +43,23 @@ export interface PortState {
 export interface Addresses {
   readonly remote: string;
   readonly local: string;
+  /** The file descriptor, or -1. */
+  readonly descriptor: number;
+}
+
+/** What waits in a connection. */
+export interface Buffers {
+  readonly receivedBytes: number;
+  readonly unsentBytes: number;
+  readonly unsentWrites: number;
+  readonly isReading: boolean;
 }
 
 /** What commands need of their connection. */
 export interface Link {
   readonly host: PortHost;
   readonly memory: ConnectionMemory;
+  readonly buffers: Buffers;
   readonly isOpen: boolean;
   /** Whether the client has closed the connection, or its own side of it. */
   readonly isGone: boolean;
@@ -60,6 +71,8 @@ export interface Link {
   close(): void;
   /** Sends what the client has not asked for. */
   push(message: Uint8Array): void;
+  /** Lets what is pushed from now on wait for the next replies. */
+  holdMessages(): void;
   /** Returns an error reply if there is no memory for `bytes` more. */
   refusalOf(bytes: number): Uint8Array | undefined;
 }
@@ -67,10 +80,25 @@ export interface Link {
 /** Long lists of channels, keys and clients are handled in parts of this size. */
 export const NAMES_AT_ONCE = 256;
 
+export const DEFAULT_USER = 'default';
+
 /** What a port knows about the client of one connection. */
 export class Client implements Subscriber {
   protocol: Protocol = 2;
   name = '';
+  /** The name that the client has given with its password. Only the password gives it rights. */
+  user: string = DEFAULT_USER;
+  /** Set by `CLIENT SETINFO`. */
+  libraryName = '';
+  libraryVersion = '';
+  /** Set by `CLIENT NO-EVICT` and `NO-TOUCH`. They hold anyway: nothing is evicted. */
+  noEvict = false;
+  noTouch = false;
+  /** The name of the last command, with its subcommand. */
+  lastCommand = 'NULL';
+  /** When it has last sent a command or got a message, by the clock of the host. */
+  activeAt: number;
+  readonly connectedAt: number;
   /** Undefined until the client has given its password. */
   caller: Caller | undefined;
   transaction: TransactionQueue | undefined;
@@ -109,6 +137,8 @@ export class Client implements Subscriber {
     this.id = id;
     this.addresses = addresses;
     this.link = link;
+    this.connectedAt = link.host.now();
+    this.activeAt = this.connectedAt;
     this.push = (message) => link.push(message);
     this.caller = port.backend.anonymous;
   }
@@ -124,7 +154,8 @@ export class Client implements Subscriber {
   /** The memory that the client holds, without the bytes that it has sent or has to receive. */
   get bytes(): number {
     const names = Math.max(this.subscriptionBytes, this.reservedBytes) + this.watchedKeys.bytes;
-    return names + this.name.length + this.runningBytes + (this.transaction?.bytes ?? 0);
+    const texts = this.name.length + this.libraryName.length + this.libraryVersion.length;
+    return names + texts + this.runningBytes + (this.transaction?.bytes ?? 0);
   }
 
   mayRead(key?: Uint8Array): boolean {
@@ -192,6 +223,9 @@ export class Client implements Subscriber {
     this.unsubscribeAll();
     this.protocol = 2;
     this.name = '';
+    this.user = DEFAULT_USER;
+    this.noEvict = false;
+    this.noTouch = false;
     this.replyMode = 'on';
     this.database = 0;
     this.databaseRefusal = undefined;
@@ -233,8 +267,9 @@ export class Client implements Subscriber {
           this.link.host.logFlush?.(this.addresses.remote, caller!, name);
         }
       }
-      if (replies.some(hasMessages)) void publishAttached(this.port, replies).then(done);
-      else done(replies, rest);
+      if (!replies.some(hasMessages)) return done(replies, rest);
+      this.link.holdMessages();
+      void publishAttached(this.port, replies).then(done);
     });
   }
 

@@ -1,10 +1,10 @@
 import type { Command, Protocol } from '../backend.js';
 import { keysReply } from '../commands/command-keys.js';
-import { SELECT_COMMAND } from '../commands/databases.js';
 import { KEY_COMMANDS } from '../commands/run-step.js';
 import { CommandTable } from '../commands/table.js';
 import {
   arrayReply,
+  bulkReply,
   EMPTY_ARRAY,
   integerReply,
   mapReply,
@@ -14,9 +14,11 @@ import {
   textReply,
 } from '../protocol/replies.js';
 import { CLIENT_COMMAND } from './client-commands.js';
+import { listCommands } from './command-list.js';
 import { CONFIG_COMMAND } from './config.js';
 import { DATABASE_COMMANDS } from './database-commands.js';
 import { GREETING_COMMANDS } from './greeting.js';
+import { flagsOfKey } from './key-flags.js';
 import { type AnyCommand, type PortCommand, portCommand } from './port-command.js';
 import { PUBSUB_COMMANDS } from './pubsub.js';
 import { SENTINEL_COMMAND } from './sentinel-commands.js';
@@ -30,6 +32,8 @@ const COMMAND_COMMAND: PortCommand = {
     portCommand('count', 2, () => integerReply(COMMANDS.rows.length)),
     portCommand('info', -2, describe),
     portCommand('getkeys', -3, (words) => keysReply(COMMANDS.find(words[2]!), words.slice(2))),
+    portCommand('getkeysandflags', -3, keysWithFlags),
+    portCommand('list', -2, (words) => listCommands(COMMANDS.rows, words)),
     portCommand('docs', -2, (_words, client) => mapReply([], client.protocol)),
   ]),
 };
@@ -48,9 +52,18 @@ const PORT_COMMANDS: readonly PortCommand[] = [
 
 /** All commands that clients can use. */
 export const COMMANDS: CommandTable<AnyCommand> = new CommandTable<AnyCommand>([
-  ...KEY_COMMANDS.rows.filter((row) => row !== SELECT_COMMAND),
+  ...KEY_COMMANDS.rows.filter((row) => !PORT_COMMANDS.some(({ name }) => name === row.name)),
   ...PORT_COMMANDS,
 ]);
+
+function keysWithFlags(all: Command, { protocol }: { readonly protocol: Protocol }): Uint8Array {
+  const words = all.slice(2);
+  const command = COMMANDS.find(words[0]!);
+  return keysReply(command, words, (key, at) => {
+    const flags = flagsOfKey(command!, words, at).map(statusReply);
+    return arrayReply([bulkReply(key), setReply(flags, protocol)]);
+  });
+}
 
 function describe(words: Command, { protocol }: { readonly protocol: Protocol }): Uint8Array {
   if (words.length < 3) return arrayReply(COMMANDS.rows.map((row) => factsOf(row, protocol)));

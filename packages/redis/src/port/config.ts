@@ -8,13 +8,17 @@ import { errorMessage, mapReply, OK, textReply } from '../protocol/replies.js';
 import { MAX_STRING_BYTES } from '../strings/content.js';
 import { type Answer, Task, type TaskWork } from './answers.js';
 import type { Client, PortState } from './client.js';
-import { normalizeFlags } from './event-flags.js';
+import { normalizeFlags, shownFlags } from './event-flags.js';
+import { peerRequest } from './peer-request-words.js';
 import { type PortCommand, portCommand } from './port-command.js';
 import { refuseLong } from './subscriptions.js';
 
 const EVENTS = 'notify-keyspace-events';
+const NO_FILE = errorMessage('ERR The server is running without a config file');
 const NO_INTEGER = "argument couldn't be parsed into an integer";
 const UNKNOWN_FLAG = "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.";
+
+const CATCH_UP = peerRequest('catchUp', []);
 
 /** Redis has these settings for its encodings. Tools set them, and here they change nothing. */
 const ENCODINGS: Readonly<Record<string, string>> = {
@@ -37,7 +41,8 @@ export const CONFIG_COMMAND: PortCommand = {
   subcommands: new CommandTable([
     portCommand('get', -3, getSettings),
     portCommand('set', -4, changeSettings),
-    portCommand('resetstat', 2, () => OK),
+    portCommand('resetstat', 2, resetStats),
+    portCommand('rewrite', 2, () => NO_FILE),
   ]),
 };
 
@@ -45,7 +50,7 @@ export const CONFIG_COMMAND: PortCommand = {
 function settingsOf({ backend, encodings }: PortState): Readonly<Record<string, string>> {
   const { eventFlags, limits } = backend;
   const ofEncodings = Object.entries(ENCODINGS).flatMap(([name, first]) =>
-    [name, name.replace(/(?<!^set-max-)listpack/, 'ziplist')].map((alias) => [
+    [name, name.replace(/^(hash|list|zset)-max-listpack/, '$1-max-ziplist')].map((alias) => [
       alias,
       encodings.get(name) ?? first,
     ]),
@@ -54,14 +59,19 @@ function settingsOf({ backend, encodings }: PortState): Readonly<Record<string, 
     ...Object.fromEntries(ofEncodings),
     appendfsync: 'always',
     appendonly: 'yes',
+    'cluster-enabled': 'no',
     databases: `${DATABASES}`,
+    'latency-monitor-threshold': '0',
     ...(limits && { maxclients: `${limits.clients}` }),
     maxmemory: '0',
     ...(limits && { 'maxmemory-clients': `${limits.clientBytes}` }),
     'maxmemory-policy': 'noeviction',
-    [EVENTS]: eventFlags,
+    [EVENTS]: shownFlags(eventFlags),
+    port: `${backend.endpoints().own.port}`,
     'proto-max-bulk-len': `${MAX_STRING_BYTES}`,
+    replicaof: '',
     save: '',
+    slaveof: '',
     timeout: '0',
   };
 }
@@ -89,6 +99,7 @@ function changeSettings(words: Command, client: Client): Answer {
   const { backend, encodings } = client.port;
   const settings = settingsOf(client.port);
   const changed = new Map<string, string>();
+  const named = new Set<string>();
   let flags: string | undefined;
   for (let at = 2; at < words.length; at += 2) {
     const name = latin1(words[at]!).toLowerCase();
@@ -97,6 +108,8 @@ function changeSettings(words: Command, client: Client): Answer {
     }
     const value = latin1(words[at + 1]!);
     const encoding = name.replace('ziplist', 'listpack');
+    if (named.has(name)) return failed(name, 'duplicate parameter');
+    named.add(name);
     if (Object.hasOwn(ENCODINGS, encoding)) {
       if (Number.isNaN(parseInteger(words[at + 1]!))) return failed(name, NO_INTEGER);
       changed.set(encoding, value);
@@ -113,7 +126,19 @@ function changeSettings(words: Command, client: Client): Answer {
     if (flags === undefined) return OK;
     // Another node may have changed them a moment ago.
     await backend.catchUp?.();
-    if (flags !== backend.eventFlags) await backend.setEventFlags(flags, client.caller!);
+    if (flags === backend.eventFlags) return OK;
+    // All nodes then send the events so far by the old flags, and the next ones without delay.
+    await backend.ask(CATCH_UP);
+    await backend.setEventFlags(flags, client.caller!);
+    await Promise.all([backend.catchUp?.(), backend.ask(CATCH_UP)]);
+    return OK;
+  };
+}
+
+function resetStats(_words: Command, { port }: Client): Answer {
+  return () => {
+    port.totals.reset();
+    port.backend.resetStats?.();
     return OK;
   };
 }

@@ -13,7 +13,7 @@ import {
 } from '../protocol/request-parser.js';
 import { answer } from './answer.js';
 import { type Answer, Message, Task, type TaskWork, workOf } from './answers.js';
-import type { Client, Link } from './client.js';
+import type { Buffers, Client, Link } from './client.js';
 import {
   ALWAYS_ALLOWED_BYTES,
   type ConnectionMemory,
@@ -86,8 +86,10 @@ export class Connection implements HostedConnection, Link {
   #nextMessage: Message | undefined;
   /** A command that runs when all before it are answered. */
   #work: TaskWork | undefined;
-  /** The rest of a reply whose beginning is sent, and the messages that have to wait for its end. */
-  #rest: { readonly slices: ReplyRest; readonly messages: Uint8Array[]; bytes: number } | undefined;
+  /** The rest of a reply whose beginning is sent. */
+  #rest: ReplyRest | undefined;
+  /** Messages that have to wait for the end of a reply. */
+  #held: { readonly messages: Uint8Array[]; bytes: number } | undefined;
 
   /** Words are views of the received bytes. From these positions on, they keep them in memory. */
   #runFrom = NOWHERE;
@@ -128,7 +130,7 @@ export class Connection implements HostedConnection, Link {
       this.memory.hasMoved = true;
       if (this.#hasUnsent) this.#advance();
     };
-    this.#output = new Output(socket, taken, () => this.retry());
+    this.#output = new Output(socket, this.client.port.totals, taken, () => this.retry());
     socket.on('data', (chunk) => this.#receive(chunk as Buffer));
     socket.lend?.((bytes, length) => {
       // A pooled chunk keeps its pool in memory, so a connection has one at most.
@@ -168,6 +170,15 @@ export class Connection implements HostedConnection, Link {
     return this.#hasEnded || this.#isClosed || !this.#socket.writable;
   }
 
+  get buffers(): Buffers {
+    return {
+      receivedBytes: this.#parser.waitingBytes,
+      unsentBytes: this.#socket.writableLength,
+      unsentWrites: this.#output.waitingWrites,
+      isReading: !this.#socket.isPaused(),
+    };
+  }
+
   beginWait(): void {
     this.#regulate();
   }
@@ -197,22 +208,27 @@ export class Connection implements HostedConnection, Link {
 
   push(message: Uint8Array): void {
     if (!this.#socket.writable || this.#sentBytes > 0) return;
-    const rest = this.#rest;
-    const unsent = this.#socket.writableLength + (rest?.bytes ?? 0);
+    const held = this.#held;
+    const unsent = this.#socket.writableLength + (held?.bytes ?? 0);
     const isBehind = unsent > MAX_UNSENT_BYTES && !this.memory.hasRoom(0, true);
     if (isBehind || unsent > MAX_UNSENT_MESSAGES) {
       const message = `the subscriber reads too slowly: ${unsent} bytes are queued for it`;
       this.fail(new DleError('DLE_OVERLOADED', message));
       return;
     }
-    if (rest !== undefined) {
-      rest.messages.push(message);
-      rest.bytes += message.length;
+    if (held !== undefined) {
+      held.messages.push(message);
+      held.bytes += message.length;
       return;
     }
+    this.client.activeAt = this.host.now();
     this.#output.writeShared(message);
     // This check lets the host notice that memory is short.
     if (this.#socket.writableLength > 0) this.#hasRoom(0, false);
+  }
+
+  holdMessages(): void {
+    this.#held ??= { messages: [], bytes: 0 };
   }
 
   refusalOf(bytes: number): Uint8Array | undefined {
@@ -280,6 +296,9 @@ export class Connection implements HostedConnection, Link {
     if (this.#hasDiscarded) return;
     this.memory.hasMoved = true;
     this.#hasInput = true;
+    const { totals } = this.client.port;
+    totals.reads++;
+    totals.receivedBytes += chunk.length;
     this.#parser.push(chunk);
     this.#advance();
   }
@@ -306,7 +325,7 @@ export class Connection implements HostedConnection, Link {
 
   #proceed(now: number): void {
     if (this.#rest !== undefined) {
-      this.#sendSlice(this.#rest.slices);
+      this.#sendSlice(this.#rest);
       return;
     }
     if (this.#replies.length === 0 && this.#work === undefined) this.#collect(now);
@@ -395,7 +414,7 @@ export class Connection implements HostedConnection, Link {
   /** Frees what a closed connection has used. The backend keeps commands until it has answered. */
   #release(): void {
     if (this.#isBusy || this.#isPostponed) return;
-    this.#rest?.slices.close();
+    this.#rest?.close();
     this.#rest = undefined;
     this.#finished?.();
     while (this.client.unsubscribeSome()) {
@@ -415,6 +434,7 @@ export class Connection implements HostedConnection, Link {
     if (this.#runFrom !== NOWHERE) this.#endRun();
     this.#runFrom = parser.keptFrom;
     this.#tally.begin(now);
+    client.activeAt = now;
     parser.isTrusted = client.caller !== undefined;
     if (this.#nextMessage !== undefined) this.#addMessage(this.#nextMessage);
     this.#nextMessage = undefined;
@@ -509,7 +529,8 @@ export class Connection implements HostedConnection, Link {
     let left = this.#steps.length > 0 ? replies.splice(replies.indexOf(PENDING)) : undefined;
     if (slices !== undefined) {
       left = [...replies.splice(at), ...(left ?? [])];
-      this.#rest = { slices, messages: [], bytes: 0 };
+      this.#rest = slices;
+      this.holdMessages();
     }
     if (!this.isGone || client.replyMode !== 'on' || next === 0 || !steps.some(isPop)) {
       this.#endSteps(replies, left, next);
@@ -558,10 +579,9 @@ export class Connection implements HostedConnection, Link {
       this.#output.writeAll([slice]);
       return;
     }
-    const { messages } = this.#rest!;
     this.#rest = undefined;
     slices.close();
-    for (const message of messages) this.#output.writeShared(message);
+    this.#sendHeld();
     if (this.#replies.length === 0) this.#send([]);
   }
 
@@ -594,6 +614,12 @@ export class Connection implements HostedConnection, Link {
     this.#send([reply]);
   }
 
+  #sendHeld(): void {
+    const { messages } = this.#held!;
+    this.#held = undefined;
+    for (const message of messages) this.#output.writeShared(message);
+  }
+
   #send(replies: readonly Uint8Array[]): void {
     this.#replies = [];
     this.#tally.answered(replies);
@@ -604,6 +630,7 @@ export class Connection implements HostedConnection, Link {
     this.#sentBytes = 0;
     const wanted = this.client.wanted(replies);
     this.#output.writeAll(sent === 0 ? wanted : wanted.with(0, wanted[0]!.subarray(sent)));
+    if (this.#held !== undefined && this.#rest === undefined) this.#sendHeld();
     // Anything that the client still sends is discarded.
     if (this.#rest !== undefined) return;
     if (this.#finished !== undefined) this.#endCommands();

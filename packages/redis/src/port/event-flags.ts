@@ -23,20 +23,26 @@ const FLAG_OF_EVENT = new Map(
   ),
 );
 
-/** Returns flags of `notify-keyspace-events` as Redis does, or undefined if they are invalid. */
+/** Returns flags of `notify-keyspace-events` in the order of Redis, or undefined if they are invalid. */
 export function normalizeFlags(text: string): string | undefined {
   if (text.length > MAX_FLAGS) return undefined;
   const flags = new Set(text);
   for (const flag of flags) if (!ORDER.includes(flag)) return undefined;
   const hasAll = flags.has('A') || [...ALL].every((flag) => flags.has(flag));
   if (hasAll) {
-    for (const flag of `${ALL}n`) flags.delete(flag);
+    for (const flag of ALL) flags.delete(flag);
     flags.add('A');
   }
   return [...ORDER].filter((flag) => flags.has(flag)).join('');
 }
 
+/** Beside `A`, Redis follows the flag `n` but does not show it. */
+export function shownFlags(flags: string): string {
+  return flags.replace('An', 'A');
+}
+
 /** Whether the flags ask for an event. */
 export function includesEvent(flags: string, event: string): boolean {
+  if (event === 'new') return flags.includes('n');
   return flags.includes('A') || flags.includes(FLAG_OF_EVENT.get(event) ?? 'g');
 }

@@ -16,7 +16,7 @@ import {
 } from '../protocol/replies.js';
 import { isWord } from '../protocol/words.js';
 import { type Answer, Task, type TaskWork } from './answers.js';
-import type { Client } from './client.js';
+import { type Client, DEFAULT_USER } from './client.js';
 import { NO_AUTH, NOT_IN_TRANSACTION, type PortCommand, portCommand } from './port-command.js';
 
 const RESET = statusReply('RESET');
@@ -38,9 +38,10 @@ const BAD_NAME = errorMessage(
   'ERR Client names cannot contain spaces, newlines or special characters.',
 );
 /** `CLIENT LIST` shows the names of all clients in one reply. */
-const MAX_NAME_BYTES = 1_024;
+export const MAX_NAME_BYTES = 1_024;
 const LONG_NAME = errorMessage(`ERR Client names have at most ${MAX_NAME_BYTES} characters.`);
-const DEFAULT_USER = 'default';
+/** `CLIENT LIST` shows so many characters of a user. */
+const SHOWN_USER = 128;
 
 /** How connections begin and end. */
 export const GREETING_COMMANDS: readonly PortCommand[] = [
@@ -119,6 +120,7 @@ async function enter(
   try {
     const needsNone = user === DEFAULT_USER && backend.anonymous !== undefined;
     client.caller = needsNone ? backend.anonymous : await backend.authenticate(user, password);
+    client.user = user.slice(0, SHOWN_USER).replace(/[^!-~]/g, '?');
     return undefined;
   } catch (thrown) {
     const error = DleError.from(thrown);
@@ -138,9 +140,14 @@ function utf8(word: Uint8Array): string {
 /** Returns an error reply if the name is not allowed. */
 function rename(client: Client, name: Uint8Array): Uint8Array | undefined {
   if (name.length > MAX_NAME_BYTES) return LONG_NAME;
-  if (name.some((byte) => byte < 33 || byte > 126)) return BAD_NAME;
+  if (!isPrintable(name)) return BAD_NAME;
   client.name = latin1(name);
   return undefined;
+}
+
+/** Whether the word can stand in a line of `CLIENT LIST`. */
+export function isPrintable(word: Uint8Array): boolean {
+  return word.every((byte) => byte >= 33 && byte <= 126);
 }
 
 export function setName(words: Command, client: Client): Uint8Array {

@@ -61,7 +61,7 @@ const MAX_OWN_BYTES = 256 * 1024 * 1024;
 
 /** For a port whose owner names no host: each connection has its own limit for memory. */
 export const NO_HOST: PortHost = {
-  now: () => 0,
+  now: () => systemClock.now(),
   hasTime: () => true,
   postpone: (work) => systemClock.defer(work),
   open: (connection) => ({

@@ -1,5 +1,6 @@
 import { joinReplies } from '../protocol/replies.js';
 import type { PortSocket } from './port-socket.js';
+import type { Totals } from './totals.js';
 
 /** Up to this size, replies are copied into one array: the socket has a cost for each. */
 const MAX_JOINED = 64 * 1024;
@@ -14,6 +15,7 @@ const SENDERS = new WeakMap<Uint8Array, Set<Output>>();
 /** Writes to the socket of a client, and knows the memory of what is not sent yet. */
 export class Output {
   readonly #socket: PortSocket;
+  readonly #totals: Totals;
   readonly #taken: () => void;
   readonly #grown: () => void;
   #writes = 0;
@@ -24,7 +26,8 @@ export class Output {
    * `taken` is called whenever the operating system has accepted bytes, and `grown` when `bytes`
    * has grown without a write.
    */
-  constructor(socket: PortSocket, taken: () => void, grown: () => void) {
+  constructor(socket: PortSocket, totals: Totals, taken: () => void, grown: () => void) {
+    this.#totals = totals;
     this.#grown = grown;
     this.#socket = socket;
     this.#taken = () => {
@@ -40,6 +43,11 @@ export class Output {
     return Math.max(0, writableLength - this.#sharedBytes) + this.#writes * WRITE_OVERHEAD;
   }
 
+  /** The number of writes that the operating system has not accepted yet. */
+  get waitingWrites(): number {
+    return this.#socket.writableLength === 0 ? 0 : this.#writes;
+  }
+
   write(bytes: Uint8Array): void {
     this.#writes++;
     this.#socket.write(bytes, this.#taken);
@@ -47,6 +55,8 @@ export class Output {
 
   /** Writes bytes that other connections may write as well. */
   writeShared(message: Uint8Array): void {
+    this.#totals.writes++;
+    this.#totals.sentBytes += message.length;
     const senders = message.length < MIN_SHARED ? undefined : (SENDERS.get(message) ?? new Set());
     if (senders === undefined || senders.has(this)) {
       this.write(message);
@@ -69,8 +79,10 @@ export class Output {
   writeAll(replies: readonly Uint8Array[]): void {
     let size = 0;
     for (const reply of replies) size += reply.length;
+    if (size === 0) return;
+    this.#totals.writes++;
+    this.#totals.sentBytes += size;
     if (size <= MAX_JOINED) {
-      if (size === 0) return;
       const bytes = joinReplies(replies);
       const taken = this.#socket.writeNow?.(bytes, size) ?? 0;
       if (taken < size) this.write(taken === 0 ? bytes : bytes.subarray(taken));

@@ -14,6 +14,8 @@ export type PeerRequestName =
   | 'cursor'
   | 'clients'
   | 'kill'
+  | 'killUser'
+  | 'catchUp'
   | 'unblock'
   | 'master'
   | 'masters';

@@ -9,7 +9,7 @@ import type { Work } from './work.js';
 /** Answers a request. `run` says whether long work may continue in later turns. */
 export function answerRequest(
   request: Command,
-  { subscriptions, cursors, clients, masters }: PortState,
+  { backend, subscriptions, cursors, clients, masters }: PortState,
   run: (work: Work<Command>) => Command | Promise<Command>,
 ): Command | Promise<Command> {
   const words = request.slice(1);
@@ -40,7 +40,15 @@ export function answerRequest(
       return [];
     case 'clients':
       return run(listClients(clients, words));
+    case 'catchUp':
+      return (
+        backend.catchUp?.().then(
+          () => [],
+          () => [],
+        ) ?? []
+      );
     case 'kill':
+    case 'killUser':
       return run(killClients(clients, numberIn(words[0]), words.slice(1)));
     case 'unblock': {
       const wasBlocked = unblockClient(clients.get(numberIn(words[0])), numberIn(words[1]) === 1);

@@ -37,5 +37,5 @@ export function helpFor(command: PortCommand, word: Uint8Array): PortCommand | u
   if (!isWord(word, 'help')) return undefined;
   const names = command.subcommands!.rows.map(({ name }) => name.toUpperCase());
   const title = `${command.name.toUpperCase()} <subcommand> [<arg> ...]. Subcommands are:`;
-  return portCommand('help', 2, () => arrayReply([title, ...names].map(statusReply)));
+  return portCommand('help', 2, () => arrayReply([title, ...names, 'HELP'].map(statusReply)));
 }

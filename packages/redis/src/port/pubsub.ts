@@ -159,12 +159,17 @@ function subscriptionReply(
   return pushReply([textReply(name), topic, count], client.protocol);
 }
 
-function publish(words: Command, { port }: Client, isSharded: boolean): Answer {
+function publish(words: Command, client: Client, isSharded: boolean): Answer {
   const [channel, message] = [words[1]!, words[2]!];
   if (channel.length > MAX_BYTES.channels) return refuseLong('channels', [channel])!;
-  return new Message(async () =>
-    integerReply(await publishEverywhere(port, { channel, message, isSharded })),
-  );
+  const send = async (): Promise<Uint8Array> =>
+    integerReply(await publishEverywhere(client.port, { channel, message, isSharded }));
+  if (client.subscriptionCount === 0) return new Message(send);
+  return () => {
+    // A client gets its own message after the reply.
+    client.link.holdMessages();
+    return send();
+  };
 }
 
 /** Replies with the channels or patterns of all nodes that match `pattern`, each once. */

@@ -1,5 +1,12 @@
 import type { Socket } from 'node:net';
-import { type Clock, DleError, type Random, systemClock, systemRandom } from '@dle/common';
+import {
+  type Clock,
+  DleError,
+  EMPTY_BYTES,
+  type Random,
+  systemClock,
+  systemRandom,
+} from '@dle/common';
 import { latin1 } from '@dle/common/internal';
 import type { Backend, Command, KeyChange } from '../backend.js';
 import { isWord } from '../protocol/words.js';
@@ -13,6 +20,7 @@ import type { PortSocket } from './port-socket.js';
 import { Returns } from './returns.js';
 import { firstNumberOf, ScanCursors } from './scan-cursors.js';
 import { Subscriptions } from './subscriptions.js';
+import { Totals } from './totals.js';
 import { Waiters } from './waiters.js';
 import { finish, type TimeBudget, Turns } from './work.js';
 
@@ -56,7 +64,7 @@ export class RedisPort {
       returns: new Returns(backend, clock),
       cursors: new ScanCursors(backend.node, random),
       encodings: new Map(),
-      totals: { connections: 0, commands: 0, errors: 0 },
+      totals: new Totals(),
     };
   }
 
@@ -111,7 +119,7 @@ export class RedisPort {
     const answer = answerRequest(request, this.#state, finish);
     if (!(answer instanceof Promise)) return answer;
     const kind = isWord(request[0]!, 'spublish') ? 'shardChannels' : 'channels';
-    const topic = this.#state.subscriptions[kind].of(latin1(request[1]!));
+    const topic = this.#state.subscriptions[kind].of(latin1(request[1] ?? EMPTY_BYTES));
     return [numberWord(topic?.since.size ?? 0)];
   }
 
@@ -192,6 +200,7 @@ function serve(state: PortState, id: number, ...[socket, host = NO_HOST]: Arriva
   const addresses = {
     remote: `${remoteAddress}:${remotePort}`,
     local: `${localAddress}:${localPort}`,
+    descriptor: (socket as { _handle?: { fd?: number } })._handle?.fd ?? -1,
   };
   const connection = new Connection(socket, host, (link) => new Client(state, id, addresses, link));
   state.totals.connections++;

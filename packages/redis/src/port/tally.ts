@@ -1,17 +1,11 @@
 import { latin1 } from '@dle/common/internal';
 import type { CommandKind, Outcome, PortHost } from './host.js';
+import type { Totals } from './totals.js';
 
 const MINUS = 45;
 /** How the errors begin that `errorReply` makes of failures of the cluster. */
 const UNAVAILABLE = /^-(LOADING|OOM|ERR DLE_(CORRUPT|IO|STORAGE_POISONED|INTERNAL)) /;
 const UNKNOWN = '-ERR DLE_OUTCOME_UNKNOWN ';
-
-/** What a port has served since it started. */
-export interface Totals {
-  connections: number;
-  commands: number;
-  errors: number;
-}
 
 /** Counts the commands of a connection. Those that are answered together share one measurement. */
 export class Tally {
@@ -34,6 +28,7 @@ export class Tally {
     this.#end -= this.#first;
     this.#first = 0;
     this.#beganAt = now;
+    this.#totals.advance(now);
   }
 
   /** The time so far was no work of the node. */

@@ -34,6 +34,11 @@ export class TransactionQueue {
     return this.#isBroken;
   }
 
+  /** The size of the commands. */
+  get size(): number {
+    return this.#isBroken ? 0 : this.#size;
+  }
+
   /** The memory of the commands, without the received bytes that their words point to. */
   get bytes(): number {
     return this.#isBroken ? 0 : this.commands.length * OVERHEAD + this.#words * WORD_MEMORY;

@@ -1,5 +1,6 @@
 import { latin1 } from '@dle/common/internal';
 import type { Command, Watch } from '../backend.js';
+import { PUBLISH_COMMANDS } from '../commands/publish.js';
 import {
   abortedReply,
   arrayReply,
@@ -9,6 +10,7 @@ import {
 } from '../protocol/replies.js';
 import { WORD_MEMORY } from '../protocol/request-parser.js';
 import { splitArray } from '../protocol/split-array.js';
+import { isWord } from '../protocol/words.js';
 import { type Answer, Task, type TaskWork, waitFor, workOf } from './answers.js';
 import type { Client } from './client.js';
 import { NAME_OVERHEAD } from './names.js';
@@ -109,13 +111,23 @@ function execute(_words: Command, client: Client): Answer {
   client.kind = 'write';
   client.runningBytes += transaction.bytes + client.watchedKeys.bytes;
   const watches = client.takeWatches();
-  const queued = transaction.commands;
+  const queued = withMessagesInOrder(transaction.commands, client);
   const isSimple = queued.every(({ answer, hasCursor }) => answer === undefined && !hasCursor);
   if (isSimple) {
     const commands = queued.map(({ words }) => words);
     return { commands, isTransaction: true, watches, database: client.database };
   }
   return new Task(executeMixed(queued, watches, client));
+}
+
+/** The messages of a script are sent first, unless the others are a part of the step too. */
+function withMessagesInOrder(queued: readonly Queued[], { port }: Client): readonly Queued[] {
+  const isMessage = ({ words, answer }: Queued): boolean =>
+    answer !== undefined && PUBLISH_COMMANDS.some(({ name }) => isWord(words[0]!, name));
+  const isScript = ({ words }: Queued): boolean => isWord(words[0]!.subarray(0, 4), 'eval');
+  // A leader of 0.2.0 knows `PUBLISH` only in scripts.
+  if (!queued.some(isMessage) || !queued.some(isScript) || !port.backend.hasClock) return queued;
+  return queued.map((one) => (isMessage(one) ? { ...one, answer: undefined } : one));
 }
 
 /** Runs a transaction with cursors, or with commands that the port answers itself. */

@@ -5,6 +5,8 @@ import type { Wait } from '../commands/command.js';
 /** The waiters that compete for one key, in the order of their arrival. */
 interface Line {
   readonly name: string;
+  /** The database and the key. */
+  readonly key: string;
   readonly waiters: Set<Waiter>;
   readonly watch: Watch;
 }
@@ -50,12 +52,21 @@ export class Waiter {
 export class Waiters {
   /** The number of waiters that an attempt has left without a result. */
   blockedCount = 0;
+  /** Those of them with a timeout. */
+  timedCount = 0;
   readonly #backend: Backend;
   readonly #lines = new Map<string, Line>();
   readonly #linesOf = new Map<Waiter, readonly Line[]>();
+  /** The number of lines of each key. */
+  readonly #keys = new Map<string, number>();
 
   constructor(backend: Backend) {
     this.#backend = backend;
+  }
+
+  /** The number of keys that commands wait for. */
+  get keyCount(): number {
+    return this.#keys.size;
   }
 
   /** Call it before the first attempt. A change between that and the wait is then not missed. */
@@ -68,19 +79,28 @@ export class Waiters {
   block(waiter: Waiter): void {
     waiter.isBlocked = true;
     this.blockedCount++;
+    if (Number.isFinite(waiter.wait.timeoutMs)) this.timedCount++;
   }
 
   /** `passesOn`: the keys may have something for the next waiters. */
   remove(waiter: Waiter, passesOn: boolean): void {
     if (waiter.isBlocked) this.blockedCount--;
-    for (const { name, waiters, watch } of this.#linesOf.get(waiter) ?? []) {
+    if (waiter.isBlocked && Number.isFinite(waiter.wait.timeoutMs)) this.timedCount--;
+    for (const { name, key, waiters, watch } of this.#linesOf.get(waiter) ?? []) {
       if (!waiters.delete(waiter)) continue;
       if (waiters.size === 0) {
         watch.close();
         this.#lines.delete(name);
+        this.#countLines(key, -1);
       } else if (passesOn && !waiter.wait.wakesAll) wake(waiters);
     }
     this.#linesOf.delete(waiter);
+  }
+
+  #countLines(key: string, by: number): void {
+    const count = (this.#keys.get(key) ?? 0) + by;
+    if (count === 0) this.#keys.delete(key);
+    else this.#keys.set(key, count);
   }
 
   #lineFor(key: Uint8Array, database: number, wait: Wait): Line {
@@ -92,7 +112,8 @@ export class Waiters {
       const watch = this.#backend.observe!(key, database, (mayExist) => {
         if (mayExist || wait.isReady !== undefined) wake(waiters);
       });
-      line = { name, waiters, watch };
+      line = { name, key: `${database} ${latin1(key)}`, waiters, watch };
+      this.#countLines(line.key, 1);
       this.#lines.set(name, line);
     }
     return line;

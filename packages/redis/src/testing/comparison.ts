@@ -146,16 +146,22 @@ class Pair {
   }
 }
 
-function nameOf(command: Command): string {
+export function nameOf(command: Command): string {
   return latin1(command[0]!).toLowerCase();
 }
 
-function areEqual(command: Command, left: Uint8Array, right: Uint8Array, inOrder = false): boolean {
+/** Whether two replies to the command are equal, or differ only where Redis promises nothing. */
+export function areEqual(
+  command: Command,
+  left: Uint8Array,
+  right: Uint8Array,
+  inOrder = false,
+): boolean {
   const name = nameOf(command);
   const areAlike = FREE_REPLIES[name] ?? (inOrder ? undefined : FREE_ORDERS[name]);
   return equalBytes(left, right) || areAlike?.(left, right, command) === true;
 }
 
-function show(bytes: Uint8Array): string {
+export function show(bytes: Uint8Array): string {
   return JSON.stringify(latin1(bytes));
 }

@@ -29,7 +29,8 @@ export const DIALOGUES: Readonly<Record<string, string>> = {
     CONFIG GET hash-max-listpack-value|CONFIG GET list-max-ziplist-size|
     CONFIG SET list-compress-depth x|CONFIG GET set-max-intset-entries|CONFIG GET databases|
     CONFIG SET hash-max-ziplist-value 64 list-max-listpack-size -2|CONFIG SET constructor 1`,
-  greeting: `AUTH x|AUTH default x|AUTH foo bar|AUTH a b c|HELLO a|HELLO 4|HELLO 2 FOO|
+  // Redis 7.2 omits the error for a wrong password if other replies wait.
+  greeting: `AUTH foo bar|AUTH x|AUTH default x|AUTH a b c|HELLO a|HELLO 4|HELLO 2 FOO|
     HELLO 2 AUTH a|HELLO 2 SETNAME|HELLO 3 AUTH default x SETNAME me|CLIENT GETNAME|HELLO|RESET|
     CLIENT GETNAME|HELLO`,
   databases: 'SELECT 99|SELECT a|SELECT -1|SELECT 0|GET no-such-key|SELECT',
@@ -39,10 +40,6 @@ export const DIALOGUES: Readonly<Record<string, string>> = {
   'databases in transactions': `MULTI|SET a 0|SELECT 2|SET a 2|SELECT 2|SELECT x|PING|SCAN 0|EXEC|
     GET a|MULTI|SELECT 0|DISCARD|GET a|WATCH a|SELECT 0|SET a 1|MULTI|GET a|EXEC|WATCH a|SELECT 2|
     WATCH a|SET a 3|MULTI|SELECT 0|EXEC|GET a|MULTI|INCR a|EXEC|FLUSHALL`,
-  'shard channels': `SPUBLISH a b|SUNSUBSCRIBE|SUBSCRIBE c|SSUBSCRIBE a b|SSUBSCRIBE a|GET a|
-    UNSUBSCRIBE|PING|SUNSUBSCRIBE b|RESET|HELLO 3|SSUBSCRIBE a|PSUBSCRIBE *|SPUBLISH a hi|PING|
-    PUBLISH a ho|PUBSUB SHARDCHANNELS|PUBSUB SHARDCHANNELS b*|PUBSUB CHANNELS|
-    PUBSUB SHARDNUMSUB a b|PUBSUB NUMSUB a|SUNSUBSCRIBE|PUNSUBSCRIBE`,
   'wrong transactions': `MULTI|WATCH a|MULTI|PING|CLIENT FOO|EXEC|EXEC|DISCARD|MULTI|GET|EXEC|
     MULTI|EXEC 1|EXEC|MULTI|DISCARD|UNWATCH`,
   'mixed transactions': `MULTI|PING|ECHO a|SET a 1|CLIENT GETNAME|GET a|SCAN 0 MATCH a|PUBLISH a b|
@@ -50,8 +47,6 @@ export const DIALOGUES: Readonly<Record<string, string>> = {
   'subscriber, RESP2': `SUBSCRIBE a b|PSUBSCRIBE x*|SUBSCRIBE a|PING|PING a|GET a|CLIENT ID|
     UNSUBSCRIBE b|UNSUBSCRIBE|PUNSUBSCRIBE|UNSUBSCRIBE|PUNSUBSCRIBE|PING|SUBSCRIBE|SUBSCRIBE c|
     RESET|PING`,
-  'subscriber, RESP3': `HELLO 3|SUBSCRIBE a|PSUBSCRIBE a*|PUBLISH a hi|GET no-such-key|PING|PING x|
-    UNSUBSCRIBE a|PUNSUBSCRIBE|UNSUBSCRIBE|RESET|GET no-such-key`,
   pubsub: 'PUBSUB CHANNELS|PUBSUB NUMSUB a b|PUBSUB NUMPAT|PUBSUB FOO|PUBSUB|PUBLISH a b',
   cluster: 'ROLE|READONLY|READWRITE|CLUSTER SLOTS|CLUSTER INFO|CLUSTER',
   'inline commands': `|  |PING|SET a "x y\\x41\\n\\q"|GET a|SET 'a b' 'c\\'d'|GET "a b"|PING "a"b`,
@@ -66,6 +61,32 @@ export const DIALOGUES: Readonly<Record<string, string>> = {
   browser: 'POST / HTTP/1.1|Host: x||',
   'unknown commands': `FOO|foo a b c|GET|get a b|SET a|${'x'.repeat(200)} ${'y'.repeat(200)}`,
   'end in a command': 'PING|*2|$3|GET',
+};
+
+/** The same, where Redis 7.0 answers otherwise. */
+export const DIALOGUES_OF_7_2: Readonly<Record<string, string>> = {
+  'shard channels': `SPUBLISH a b|SUNSUBSCRIBE|SUBSCRIBE c|SSUBSCRIBE a b|SSUBSCRIBE a|GET a|
+    UNSUBSCRIBE|PING|SUNSUBSCRIBE b|RESET|HELLO 3|SSUBSCRIBE a|PSUBSCRIBE *|SPUBLISH a hi|PING|
+    PUBLISH a ho|PUBSUB SHARDCHANNELS|PUBSUB SHARDCHANNELS b*|PUBSUB CHANNELS|
+    PUBSUB SHARDNUMSUB a b|PUBSUB NUMSUB a|SUNSUBSCRIBE|PUNSUBSCRIBE`,
+  'subscriber, RESP3': `HELLO 3|SUBSCRIBE a|PSUBSCRIBE a*|PUBLISH a hi|GET no-such-key|PING|PING x|
+    UNSUBSCRIBE a|PUNSUBSCRIBE|UNSUBSCRIBE|RESET|GET no-such-key`,
+  'own messages of scripts': `HELLO 3|SUBSCRIBE a|EVAL "redis.call('publish', 'a', 1) return 2" 0`,
+  'own messages of transactions': `HELLO 3|SUBSCRIBE a|MULTI|PING|PUBLISH a 1|PUBLISH a 2|EXEC|PING`,
+  libraries: `CLIENT SETINFO LIB-NAME a(b_v1)|CLIENT SETINFO lib-ver 1.0|CLIENT SETINFO lib-ver ""|
+    CLIENT SETINFO Lib-Name "a b"|CLIENT SETINFO a b|CLIENT SETINFO a|CLIENT NO-TOUCH ON|
+    CLIENT NO-TOUCH x|CLIENT LIST TYPE x|CLIENT LIST ID x|CLIENT LIST ID 999999|CLIENT KILL USER x|
+    CLIENT KILL USER default ID 999999`,
+  'waits for disks': `WAITAOF x 0 0|WAITAOF 2 0 0|WAITAOF 0 -1 0|WAITAOF 0 x 0|WAITAOF 0 0 x|
+    WAITAOF 0 0 -1|WAITAOF 0 0`,
+  'questions of tools': `ASKING|LOLWUT VERSION x|LATENCY HISTORY a|LATENCY RESET|FUNCTION LIST|
+    MEMORY|MEMORY FOO|MEMORY USAGE|MEMORY USAGE a b|MEMORY USAGE no-such-key SAMPLES 0|
+    MEMORY USAGE a SAMPLES x|MEMORY PURGE|MEMORY STATS x|CONFIG REWRITE|CONFIG SET save "" save ""|
+    CONFIG GET set-max-listpack-entries|CONFIG GET set-max-ziplist*|CONFIG GET cluster-enabled|
+    CONFIG GET hash-max-listpack-entries|COMMAND LIST x|COMMAND LIST FILTERBY x y|
+    COMMAND LIST FILTERBY MODULE x|COMMAND LIST FILTERBY ACLCAT x|
+    COMMAND LIST FILTERBY PATTERN HGETA*|CONFIG SET notify-keyspace-events KEAn|
+    CONFIG GET notify-keyspace-events|CONFIG SET notify-keyspace-events ""`,
 };
 
 /** Returns all bytes that the server sends, without the number of the connection and its version. */

@@ -1,7 +1,7 @@
 import { latin1 } from '@dle/common/internal';
-import type { Command, Endpoint } from '../backend.js';
+import type { Endpoint } from '../backend.js';
 import { contentOf, splitArray } from '../protocol/split-array.js';
-import { RawClient } from './raw-client.js';
+import { commandOf, RawClient } from './raw-client.js';
 
 const END = 'the-end';
 
@@ -17,14 +17,14 @@ export class EventLog {
 
   static async open(endpoint: Endpoint): Promise<EventLog> {
     const log = new EventLog(await RawClient.connect(endpoint), await RawClient.connect(endpoint));
-    await log.#writer.send([command('CONFIG', 'SET', 'notify-keyspace-events', 'EA')]);
-    await log.#subscriber.send([command('PSUBSCRIBE', '__keyevent*')]);
+    await log.#writer.send([commandOf('CONFIG', 'SET', 'notify-keyspace-events', 'EAn')]);
+    await log.#subscriber.send([commandOf('PSUBSCRIBE', '__keyevent*')]);
     return log;
   }
 
   /** Returns the events so far, a line for each. */
   async read(): Promise<Uint8Array> {
-    await this.#writer.send([command('SET', END, '')]);
+    await this.#writer.send([commandOf('SET', END, '')]);
     let lines = '';
     for (;;) {
       const [message] = await this.#subscriber.receive(1);
@@ -36,12 +36,8 @@ export class EventLog {
   }
 
   async close(): Promise<void> {
-    await this.#writer.send([command('CONFIG', 'SET', 'notify-keyspace-events', '')]);
+    await this.#writer.send([commandOf('CONFIG', 'SET', 'notify-keyspace-events', '')]);
     this.#subscriber.close();
     this.#writer.close();
   }
-}
-
-function command(...words: string[]): Command {
-  return words.map((word) => Buffer.from(word));
 }

@@ -1,6 +1,7 @@
 export { compareServers, type Difference } from './comparison.js';
-export { collectEvents, converse, DIALOGUES } from './dialogues.js';
+export { collectEvents, converse, DIALOGUES, DIALOGUES_OF_7_2 } from './dialogues.js';
 export { GREEDY_SCRIPTS } from './large-scripts.js';
+export { compareAtOnce } from './many-clients.js';
 export { MemoryBackend, type MemoryBackendOptions } from './memory-backend.js';
 export {
   type MemoryServer,
@@ -8,7 +9,7 @@ export {
   startMemoryServer,
 } from './memory-server.js';
 export { type Batch, randomScenario, type Scenario } from './random-commands.js';
-export { MIXED_COMMANDS } from './random-mix.js';
+export { COMMANDS_BY_TYPE, MIXED_COMMANDS } from './random-mix.js';
 export { randomScripts } from './random-scripts.js';
 export { encodeCommand, RawClient } from './raw-client.js';
 export { commonWith70 } from './redis-7-0.js';

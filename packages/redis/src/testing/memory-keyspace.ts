@@ -25,6 +25,7 @@ interface Value {
 export class MemoryKeyspace implements Keyspace {
   now = 0;
   database = 0;
+  countsLookups = false;
   readonly collections: CollectionStore;
   readonly strings: StringStore;
   readonly #now: Now;
@@ -199,7 +200,9 @@ export class MemoryKeyspace implements Keyspace {
 
   #set(key: Uint8Array, value: Value): void {
     if (key.length > MAX_KEY_BYTES) throw new DleError('DLE_KEY_TOO_LARGE', 'the key is too long');
-    this.#change(nameOf(this.database, key), value);
+    const name = nameOf(this.database, key);
+    if (!this.#values.has(name)) this.event('new', key);
+    this.#change(name, value);
   }
 
   #removeExpired(): void {

@@ -55,6 +55,10 @@ export class RawClient {
   }
 }
 
+export function commandOf(...words: readonly string[]): Command {
+  return words.map((word) => Buffer.from(word, 'latin1'));
+}
+
 /** Returns a command as clients send it. */
 export function encodeCommand(words: Command): Buffer {
   const parts = words.flatMap((word) => [

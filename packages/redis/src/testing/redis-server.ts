@@ -7,9 +7,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Endpoint } from '../backend.js';
 
-/** Whether `redis-server` is installed here. */
-export function hasRedis(): boolean {
-  return spawnSync('redis-server', ['--version']).status === 0;
+/** The server that tests compare with. */
+const PROGRAM = process.env.DLE_TEST_REDIS || 'redis-server';
+
+/** Whether `redis-server` is installed here. With `version`, such as `7.2`, it must be that one. */
+export function hasRedis(version?: string): boolean {
+  const { status, stdout } = spawnSync(PROGRAM, ['--version'], { encoding: 'utf8' });
+  return status === 0 && (version === undefined || stdout.includes(` v=${version}.`));
 }
 
 export interface RedisServer extends Endpoint {
@@ -28,7 +32,7 @@ export async function startRedis(
   const host = '127.0.0.1';
   const port = await freePort(host);
   const settings = ['--port', `${port}`, '--bind', host, '--save', '', '--dir', directory, ...more];
-  const server = spawn('redis-server', settings, { stdio: 'ignore' });
+  const server = spawn(PROGRAM, settings, { stdio: 'ignore' });
   const ended = once(server, 'exit');
   while (!(await accepts({ host, port }))) {
     if (server.exitCode !== null) throw new Error('redis-server has ended');

@@ -1,0 +1,143 @@
+import { randomBytes } from 'node:crypto';
+import { machine, release, totalmem, type } from 'node:os';
+import { timeOfDay } from '@dle/common';
+import { VERSION as DLE_VERSION, latin1 } from '@dle/common/internal';
+import type { Command, Protocol } from '../backend.js';
+import { VERSION } from '../protocol/redis-version.js';
+import { verbatimReply } from '../protocol/replies.js';
+
+/** The lines of a section of `INFO`. Those without a value are left out. */
+export type Facts = Readonly<Record<string, string | number | undefined>>;
+
+const SECTIONS = [
+  'Server',
+  'Clients',
+  'Memory',
+  'Persistence',
+  'Stats',
+  'Replication',
+  'CPU',
+  'Modules',
+  'Cluster',
+  'Keyspace',
+] as const;
+
+export type Section = (typeof SECTIONS)[number];
+export type Sections = Partial<Record<Section, () => Facts>>;
+
+const ALL = ['all', 'default', 'everything'];
+/** No section has a longer name. */
+const MAX_NAME_BYTES = 16;
+
+let identity: { readonly os: string; readonly run_id: string } | undefined;
+
+/** What holds for the whole process. Scripts get only this: they run away from any port. */
+const OF_PROCESS: Sections = {
+  Server: () => {
+    identity ??= {
+      // With `Windows` here, Redisson expects 4 bytes from the `L` of `struct.pack`. It has 8.
+      os: `${type().replace('Windows_NT', 'Win32')} ${release()} ${machine()}`,
+      run_id: randomBytes(20).toString('hex'),
+    };
+    return {
+      redis_version: VERSION,
+      dle_version: DLE_VERSION,
+      redis_mode: 'standalone',
+      ...identity,
+      arch_bits: /64|s390x/.test(process.arch) ? 64 : 32,
+      process_id: process.pid,
+      server_time_usec: Math.floor(timeOfDay() * 1_000),
+      uptime_in_seconds: Math.floor(process.uptime()),
+      uptime_in_days: Math.floor(process.uptime() / 86_400),
+      executable: Buffer.from(process.execPath).toString('latin1'),
+      config_file: '',
+      io_threads_active: 0,
+    };
+  },
+  Memory: () => {
+    const { used, peak } = memoryOfProcess();
+    return {
+      ...size('used_memory', used),
+      ...size('used_memory_rss', used),
+      ...size('used_memory_peak', peak),
+      used_memory_peak_perc: `${((100 * used) / peak).toFixed(2)}%`,
+      ...size('total_system_memory', totalmem()),
+      number_of_functions: 0,
+      number_of_libraries: 0,
+      ...size('maxmemory', 0),
+      maxmemory_policy: 'noeviction',
+      // By definition `used_memory_rss` over `used_memory`.
+      mem_fragmentation_ratio: '1.00',
+      mem_fragmentation_bytes: 0,
+      active_defrag_running: 0,
+    };
+  },
+  // Each write is in the log before its reply, so nothing ever waits to be saved.
+  Persistence: () => ({
+    loading: 0,
+    async_loading: 0,
+    rdb_changes_since_last_save: 0,
+    rdb_bgsave_in_progress: 0,
+    rdb_last_save_time: lastSave(),
+    aof_enabled: 1,
+    aof_rewrite_in_progress: 0,
+    aof_rewrite_scheduled: 0,
+  }),
+  // The other nodes are no replicas in the sense of Redis: each of them takes writes.
+  Replication: () => ({
+    role: 'master',
+    connected_slaves: 0,
+    master_failover_state: 'no-failover',
+    master_repl_offset: 0,
+    repl_backlog_active: 0,
+  }),
+  CPU: () => {
+    const { system, user } = process.cpuUsage();
+    return { used_cpu_sys: (system / 1e6).toFixed(6), used_cpu_user: (user / 1e6).toFixed(6) };
+  },
+  Modules: () => ({}),
+  Cluster: () => ({ cluster_enabled: 0 }),
+};
+
+/** Returns the sections that the words of an `INFO` ask for. */
+export function sectionsIn(words: Command): readonly Section[] {
+  const asked = new Set(
+    words.slice(1).map((word) => latin1(word.subarray(0, MAX_NAME_BYTES)).toLowerCase()),
+  );
+  if (asked.size === 0 || ALL.some((name) => asked.has(name))) return SECTIONS;
+  return SECTIONS.filter((name) => asked.has(name.toLowerCase()));
+}
+
+/** Returns the reply of `INFO`: what the process knows, and `more`. */
+export function infoReply(
+  sections: readonly Section[],
+  protocol: Protocol,
+  more: Sections = {},
+): Uint8Array {
+  const texts = sections
+    .filter((name) => name in OF_PROCESS || name in more)
+    .map((name) => {
+      const lines = Object.entries({ ...OF_PROCESS[name]?.(), ...more[name]?.() })
+        .filter(([, value]) => value !== undefined)
+        .map(([fact, value]) => `${fact}:${value}\r\n`);
+      return `# ${name}\r\n${lines.join('')}`;
+    });
+  return verbatimReply(texts.join('\r\n'), protocol);
+}
+
+/** The resident bytes. */
+export function memoryOfProcess(): { readonly used: number; readonly peak: number } {
+  const used = process.memoryUsage.rss();
+  return { used, peak: Math.max(used, process.resourceUsage().maxRSS * 1_024) };
+}
+
+/** The Unix time in seconds up to which all writes are on disk. */
+export function lastSave(): number {
+  return Math.floor(timeOfDay() / 1_000);
+}
+
+function size(name: string, bytes: number): Facts {
+  const unit = Math.floor(Math.log2(Math.max(1, bytes)) / 10);
+  const human = unit === 0 ? `${bytes}B` : (bytes / 1_024 ** unit).toFixed(2) + 'BKMGTP'[unit];
+  return { [name]: bytes, [`${name}_human`]: human };
+}

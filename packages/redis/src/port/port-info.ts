@@ -1,0 +1,81 @@
+import { type Backend, type Command, DATABASES } from '../backend.js';
+import { type Facts, infoReply, type Sections, sectionsIn } from '../commands/info.js';
+import type { Later } from './answers.js';
+import type { Client } from './client.js';
+
+/** Answers `INFO`, with what the port and its backend know. */
+export function info(words: Command, client: Client): Later {
+  const sections = sectionsIn(words);
+  const { backend } = client.port;
+  return async () => {
+    // Clients ask whenever they connect. Without a leader, they get the keys that this node has.
+    if (sections.includes('Keyspace') && !backend.isCutOff) {
+      await backend.catchUp?.().catch(() => {});
+    }
+    return infoReply(sections, client.protocol, sectionsOf(client));
+  };
+}
+
+/** None of this may look at each client: thousands connect at once. */
+function sectionsOf({ port, link }: Client): Sections {
+  const { backend, clients, subscriptions, totals, waiters } = port;
+  const { stats, limits } = backend;
+  return {
+    Server: () => ({ tcp_port: backend.endpoints().own.port }),
+    Clients: () => ({
+      connected_clients: clients.size,
+      cluster_connections: 0,
+      maxclients: limits?.clients,
+      blocked_clients: waiters.blockedCount,
+      tracking_clients: 0,
+      clients_in_timeout_table: waiters.timedCount,
+      total_blocking_keys: waiters.keyCount,
+    }),
+    Memory: () => ({
+      number_of_cached_scripts: stats?.scripts,
+      mem_clients_slaves: 0,
+      mem_clients_normal: stats?.clientBytes,
+    }),
+    Stats: () => {
+      const rates = totals.ratesAt(link.host.now());
+      return {
+        total_connections_received: totals.connections,
+        total_commands_processed: totals.commands,
+        instantaneous_ops_per_sec: rates.commands,
+        total_net_input_bytes: totals.receivedBytes,
+        total_net_output_bytes: totals.sentBytes,
+        instantaneous_input_kbps: (rates.receivedBytes / 1_024).toFixed(2),
+        instantaneous_output_kbps: (rates.sentBytes / 1_024).toFixed(2),
+        rejected_connections: stats?.rejectedConnections,
+        sync_full: 0,
+        sync_partial_ok: 0,
+        sync_partial_err: 0,
+        expired_keys: stats?.expiredKeys,
+        evicted_keys: 0,
+        keyspace_hits: stats?.hits,
+        keyspace_misses: stats?.misses,
+        pubsub_channels: subscriptions.channels.count,
+        pubsub_patterns: subscriptions.patterns.count,
+        pubsubshard_channels: subscriptions.shardChannels.count,
+        latest_fork_usec: 0,
+        total_forks: 0,
+        total_error_replies: totals.errors,
+        total_reads_processed: totals.reads,
+        total_writes_processed: totals.writes,
+      };
+    },
+    Keyspace: () => keyspaceOf(backend),
+  };
+}
+
+function keyspaceOf(backend: Backend): Facts {
+  const lines: Record<string, string> = {};
+  for (let database = 0; database < (backend.countsIn ? DATABASES : 1); database++) {
+    const { keyCount, expiring } = backend.countsIn?.(database) ?? backend;
+    if (keyCount === 0) continue;
+    const averageTtl = Math.round(expiring?.averageTtlMs ?? 0);
+    lines[`db${database}`] =
+      `keys=${keyCount},expires=${expiring?.keys ?? 0},avg_ttl=${averageTtl}`;
+  }
+  return lines;
+}
