@@ -3,6 +3,7 @@ export type { TopicKind } from './backend.js';
 export type { Subtree } from './collections/pages.js';
 export { isPop } from './commands/give-back.js';
 export { isListing, type KeyListing, listingOf } from './commands/key-listing.js';
+export { isFlush } from './commands/keys.js';
 export { readInSlices } from './commands/read-in-slices.js';
 export { isBasic, isOnMembers, isOnPart, mayRunLong, visitKeys } from './commands/run-step.js';
 export { SubscriberCounts } from './port/subscriber-counts.js';

@@ -66,6 +66,15 @@ test('commands behind a blocked one run afterwards, and in MULTI nothing blocks'
   expect(await replies).toEqual(['+OK', ':1', 'q a', ':2']);
 });
 
+test('endWaits closes the connections that block, now or later, and no other', async () => {
+  const { port, other, block, connect } = await start();
+  const { replies } = await block('BLPOP q 0');
+  await port.endWaits();
+  await expect(replies).rejects.toThrow();
+  await expect(send(await connect(), 'BLPOP q 0')).rejects.toThrow();
+  expect(await send(other, 'RPUSH q a', 'LLEN q')).toEqual([':1', ':1']);
+});
+
 test('the shortest timeout ends, and wrong commands do not wait', async () => {
   const { other } = await start();
   const lines = [

@@ -342,7 +342,7 @@ test('commands of a transaction do not run alone after the connection was lost',
   client.write(Buffer.concat(lines.map((line) => encodeCommand(words(line)))));
   while (finish === undefined) await send(other, 'PING');
   client.resetAndDestroy();
-  while (!(await send(other, 'INFO clients'))[0]!.endsWith(':1'));
+  while (!/connected_clients:1 /.test((await send(other, 'INFO clients'))[0]!));
   server.backend.run = run;
   finish();
   expect(await send(other, 'GET a')).toEqual(['$-1']);

@@ -33,13 +33,13 @@ test('a script gets keys and arguments of any bytes, and whole numbers stay digi
     redis.call('mset', KEYS[1], ARGV[1], 'a', 3e8, 'b', 2 ^ 53, 'c', 0.1)
     return {redis.call('mget', KEYS[1], 'a', 'b', 'c', 'd'), 3.9, true}`;
   expect(send('EVAL', source, '1', 'k\0\xff', '\0\xfe')).toBe(
-    '\0\xfe 300000000 9007199254740992 0.10000000000000001 $-1 :3 :1',
+    '\0\xfe 300000000 9007199254740992 0.1 $-1 :3 :1',
   );
 });
 
 test('a script cannot block', () => {
   const { evaluate } = start();
-  expect(evaluate("return redis.pcall('blpop', 'a', 0)")).toContain('not allowed from script');
+  expect(evaluate("return redis.pcall('blpop', 'none', 0)")).toBe('$-1');
   expect(evaluate("return redis.pcall('xread', 'block', 0, 'streams', 's', '$')")).toBe(
     '-ERR xread command is not allowed with BLOCK option from scripts',
   );

@@ -46,7 +46,7 @@ export class SharedSubscribers {
   }
 
   /** Returns the number of subscriptions in the cluster that a message would reach. */
-  count(channel: Uint8Array, isSharded: boolean, spend: (work: number) => void): number {
+  count(channel: Uint8Array, isSharded: boolean, spend?: (work: number) => void): number {
     let count = this.#own.count(channel, isSharded, spend);
     for (const { counts } of this.#others.values())
       count += counts.count(channel, isSharded, spend);

@@ -24,14 +24,17 @@ const FACT_VALUES: Readonly<Record<string, RegExp>> = {
 const MAX_VALUE_BYTES = 1_024;
 const [Q, M] = [113, 109];
 
-/** Whether a key belongs to a queue or a machine. `read` returns the value of a key. */
+/**
+ * Whether a key belongs to a queue or a machine. `read` returns the value of a key, or undefined
+ * if it is missing or certainly that of a Redis client.
+ */
 export function isNativeKey(
   key: Uint8Array,
   read: (key: Uint8Array) => Uint8Array | undefined,
 ): boolean {
   if (key[0] !== Q && key[0] !== M) return false;
   const name = latin1(key);
-  if (OF_QUEUE.test(name) || OF_MACHINE.test(name)) return true;
+  if (OF_QUEUE.test(name) || OF_MACHINE.test(name)) return read(key) !== undefined;
   const holds = (key: Uint8Array, form: RegExp): boolean => {
     const value = read(key);
     return value !== undefined && value.length <= MAX_VALUE_BYTES && form.test(latin1(value));

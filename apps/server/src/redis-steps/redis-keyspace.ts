@@ -59,7 +59,8 @@ export interface LeaderParts {
   readonly countSubscribers: (
     channel: Uint8Array,
     isSharded: boolean,
-    spend: (work: number) => void,
+    /** Without it, patterns are left out. */
+    spend?: (work: number) => void,
   ) => number;
 }
 
@@ -216,7 +217,12 @@ export class RedisKeyspace implements CommandKeyspace, CollectionStore {
 
   /** Cache libraries send `FLUSHDB`, so it leaves the queues and machines. */
   clear(): void {
-    const read = (key: Uint8Array): Uint8Array | undefined => this.keys.get(key)?.value;
+    const read = (key: Uint8Array): Uint8Array | undefined => {
+      const { value, collection, lifetime } = this.keys.get(key) ?? {};
+      // Only Redis clients make collections, and expiry by the time of day.
+      const expires = lifetime && 'due' in lifetime && lifetime.expiresAt !== undefined;
+      return collection !== undefined || expires ? undefined : value;
+    };
     this.#clear(databaseRanges(this.database, ALL_KEYS), (key) => isNativeKey(key, read));
   }
 
@@ -274,6 +280,18 @@ export class RedisKeyspace implements CommandKeyspace, CollectionStore {
     this.#messages ??= new StepMessages();
     this.#messages.add(channel, message, isSharded);
     return this.#leaderParts.countSubscribers(channel, isSharded, (work) => this.spend(work));
+  }
+
+  subscribersOf(channel: Uint8Array, isSharded: boolean): number {
+    this.spend(channel.length);
+    return this.#leaderParts.countSubscribers(channel, isSharded);
+  }
+
+  reportFlush(command: string): void {
+    // A port of 0.2.0 would publish it.
+    if (this.keepsOldFormats) return;
+    this.#messages ??= new StepMessages();
+    this.#messages.addFlush(command);
   }
 
   get #leaderParts(): LeaderParts {

@@ -9,7 +9,7 @@ import {
   type ReplyRest,
   type Step,
 } from '@dle/redis';
-import { readInSlices } from '@dle/redis/internal';
+import { isFlush, readInSlices } from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';
 import type { Permissions } from '../access/permissions.js';
 import type { WriteParts } from '../coordination/coordinator.js';
@@ -108,7 +108,8 @@ export function runSteps(
       const isAborted = state !== undefined && hasChanged(step, state, keys);
       reply = isAborted ? abortedReply(protocol) : keyspace.run(step, protocol);
       if (keyspace.clearsFrom !== undefined) {
-        if (at > 0 || step.isTransaction) throw tooManyToClear();
+        // The next part runs the step again, so it must do nothing else.
+        if (at > 0 || step.isTransaction || !isFlush(step.commands[0]![0]!)) throw tooManyToClear();
         keys.work.whenLong = undefined;
         return { replies, rest: keyspace.clearsFrom, keyspace, changing };
       }

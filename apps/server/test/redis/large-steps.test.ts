@@ -245,6 +245,17 @@ describe('a large reply or command', () => {
     });
     expect([await flushed, ...sizes]).toEqual(['OK', 30_002, 0]);
   });
+
+  it('refuses a script whose flush would need several steps', async () => {
+    const { redis } = await startRedisCluster(1, { maxStepKeys: 25_000 });
+    for (const prefix of 'abc') {
+      await redis.eval("for at = 1, 1e4 do redis.call('SET', ARGV[1] .. at, 1) end", 0, prefix);
+    }
+    const script =
+      "redis.call('FLUSHDB') redis.call('SELECT', 1) return redis.call('INCR', 'runs')";
+    await expect(redis.eval(script, 0)).rejects.toThrow('send it alone');
+    expect(await redis.dbsize()).toBe(30_000);
+  });
 });
 
 describe('a large read', () => {

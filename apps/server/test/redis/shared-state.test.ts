@@ -65,6 +65,8 @@ it('PUBLISH in a script counts the subscribers of all nodes at once', LONG, asyn
   await second.psubscribe('n*', 'x*');
   await third.ssubscribe('news');
   expect(await counts()).toEqual([3, 1]);
+  const direct = await redis.eval("return redis.call('pubsub', 'numsub', 'news', 'none')", 0);
+  expect(direct).toEqual(['news', 2, 'none', 0]);
   await second.unsubscribe('news');
   expect(await counts()).toEqual([2, 1]);
   world.network.speedUp();
@@ -116,14 +118,19 @@ it('FLUSHDB leaves queues and machines, and both flushes are logged', async () =
   const native = await redis.keys('*');
   const own = ['queue/x', 'queue/mails/ready/1', 'queue/a/id/1', 'queue/a/paused', 'machine/7/id'];
   await redis.mset(...[...own, 'machine/7/head', 'page'].flatMap((key) => [key, 'cached']));
+  await redis.set('machine/8/id', '1', 'EX', 600);
+  await redis.sadd('queue/a/owner/worker-1', 'cached');
   await redis.flushdb();
   expect(await redis.keys('*')).toEqual(native);
   expect(await redis.dbsize()).toBe(native.length);
   await redis.multi().flushall().exec();
   expect(await redis.dbsize()).toBe(0);
+  const script = "redis.call('flushdb') redis.call('flushdb') return redis.call('incr', 'runs')";
+  expect(await redis.eval(script, 0)).toBe(1);
   const token = createHash('sha256').update(adminToken).digest('hex').slice(0, 12);
   expect(cluster.logOf(1).filter(({ command }) => command !== undefined)).toMatchObject([
     { command: 'FLUSHDB', token, remote: expect.any(String) },
     { command: 'FLUSHALL', token },
+    { command: 'FLUSHDB', token, remote: expect.any(String) },
   ]);
 });

@@ -194,6 +194,10 @@ function timeOf(words: Command, keyspace: Keyspace, unit: TimeUnit): Uint8Array 
   return integerReply(Math.round(time / unit.milliseconds));
 }
 
+export function isFlush(name: Uint8Array): boolean {
+  return name.length >= 7 && (isWord(name, 'flushdb') || isWord(name, 'flushall'));
+}
+
 function clear(words: Command, keyspace: Keyspace, isAll: boolean): Uint8Array {
   const [, mode] = words;
   const isKnown = mode === undefined || isWord(mode, 'sync') || isWord(mode, 'async');

@@ -8,17 +8,20 @@ import {
   bulkReply,
   errorMessage,
   integerReply,
+  OK,
   statusReply,
   textReply,
 } from '../protocol/replies.js';
 import { contentOf, splitArray } from '../protocol/split-array.js';
+import { isWord } from '../protocol/words.js';
 import { BoundedCache } from '../scripts/bounded-cache.js';
 import type { ScriptHost } from '../scripts/redis-library.js';
 import { sha1 } from '../scripts/sha1.js';
-import { Refusal } from './access.js';
+import { Refusal, unsupported } from './access.js';
 import { hasArity, type KeyCommand, NO_KEYS, read } from './command.js';
 import { keysOf } from './command-keys.js';
 import { infoReply, lastSave, sectionsIn } from './info.js';
+import { isFlush } from './keys.js';
 import { SYSTEM_CALL_WORK } from './memory.js';
 import { SCAN_START } from './scan.js';
 import type { Slices } from './slices.js';
@@ -43,6 +46,9 @@ const PORT_COMMANDS = new CommandTable<KeyCommand>([
   read('ping', -1, NO_KEYS, ping),
   read('echo', 2, NO_KEYS, (words) => bulkReply(words[1]!)),
   read('info', -1, NO_KEYS, info),
+  // No other node has the writes of the script yet.
+  read('wait', 3, NO_KEYS, () => integerReply(0)),
+  read('pubsub', -2, NO_KEYS, countSubscribers),
   read('lastsave', 1, NO_KEYS, () => integerReply(lastSave())),
   ...CONNECTION_COMMANDS.split(' ').map((name) => read(name, -1, NO_KEYS, () => NOT_ALLOWED)),
 ]);
@@ -86,7 +92,9 @@ export class ScriptCalls implements ScriptHost {
     try {
       if (command === TIME_COMMAND) return this.#readTime();
       if (command.hasCursor) return this.#scan(command, words);
-      return command.run(words, this.#keyspace, this.protocol);
+      const reply = command.run(words, this.#keyspace, this.protocol);
+      if (reply === OK && isFlush(words[0]!)) this.#keyspace.reportFlush?.(command.name);
+      return reply;
     } catch (thrown) {
       if (thrown instanceof Refusal) return thrown.reply;
       throw thrown;
@@ -139,10 +147,9 @@ export class ScriptCalls implements ScriptHost {
   }
 }
 
-/** As in Redis 7.0, where `BLMPOP` and `BZMPOP` are allowed, and do not wait. */
+/** The other blocking commands are allowed, and do not wait. */
 function refusalOfBlocking({ name, waits }: KeyCommand, words: Command): Uint8Array | undefined {
-  if (!name.startsWith('xread')) return name.endsWith('mpop') ? undefined : NOT_ALLOWED;
-  if (waits!(words) === undefined) return undefined;
+  if (!name.startsWith('xread') || waits!(words) === undefined) return undefined;
   return errorMessage(
     `ERR ${latin1(words[0]!)} command is not allowed with BLOCK option from scripts`,
   );
@@ -152,6 +159,16 @@ function info(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Arra
   const sections = sectionsIn(words);
   keyspace.spend?.(sections.length * SYSTEM_CALL_WORK);
   return infoReply(sections, protocol);
+}
+
+function countSubscribers(words: Command, keyspace: Keyspace): Uint8Array {
+  const isSharded = isWord(words[1]!, 'shardnumsub');
+  if (!isSharded && !isWord(words[1]!, 'numsub')) return NOT_ALLOWED;
+  if (keyspace.subscribersOf === undefined) throw unsupported('counts of subscribers in scripts');
+  const countOf = (channel: Uint8Array): number => keyspace.subscribersOf!(channel, isSharded);
+  return arrayReply(
+    words.slice(2).flatMap((name) => [bulkReply(name), integerReply(countOf(name))]),
+  );
 }
 
 function ping(words: Command): Uint8Array {

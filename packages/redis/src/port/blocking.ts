@@ -54,7 +54,7 @@ class BlockingCall {
     const client = this.#client;
     const waiter = this.#waiter;
     const { waiters, clock } = client.port;
-    if (client.isLeaving || client.link.isGone) return this.#leave();
+    if (waiters.isClosed || client.isLeaving || client.link.isGone) return this.#leave();
     client.waiter = waiter;
     try {
       this.#endAt(clock.now() + waiter.wait.timeoutMs);

@@ -10,9 +10,9 @@ import type {
   TopicKind,
   Watch,
 } from '../backend.js';
+import { isFlush } from '../commands/keys.js';
 import { hasMessages } from '../protocol/messages.js';
 import { withRest } from '../protocol/reply-rest.js';
-import { isWord } from '../protocol/words.js';
 import type { CommandKind, ConnectionMemory, PortHost } from './host.js';
 import type { Masters } from './masters.js';
 import { Names } from './names.js';
@@ -262,15 +262,17 @@ export class Client implements Subscriber {
         const { watches, commands } = steps[at]!;
         for (const watch of watches) watch.close();
         for (const words of commands) {
-          if (!isFlush(words[0]!) || hasFailed(replies[at]!)) continue;
-          const name = latin1(words[0]!).toUpperCase();
-          this.link.host.logFlush?.(this.addresses.remote, caller!, name);
+          if (isFlush(words[0]!) && !hasFailed(replies[at]!)) this.#logFlush(words[0]!, caller!);
         }
       }
       if (!replies.some(hasMessages)) return done(replies, rest);
       this.link.holdMessages();
-      void publishAttached(this.port, replies).then(done);
+      void publishAttached(this.port, replies, (name) => this.#logFlush(name, caller!)).then(done);
     });
+  }
+
+  #logFlush(name: Uint8Array, caller: Caller): void {
+    this.link.host.logFlush?.(this.addresses.remote, caller, latin1(name).toUpperCase());
   }
 
   /** Runs a step until the backend answers it. */
@@ -288,10 +290,6 @@ export class Client implements Subscriber {
       attempt();
     });
   }
-}
-
-function isFlush(name: Uint8Array): boolean {
-  return name.length >= 7 && (isWord(name, 'flushdb') || isWord(name, 'flushall'));
 }
 
 /** Whether a step was refused or aborted. */

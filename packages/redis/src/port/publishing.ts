@@ -25,12 +25,17 @@ export async function publishEverywhere(
   return others.reduce((sum, [count]) => sum + numberIn(count), await own);
 }
 
-/** Publishes the messages that scripts have attached to replies. Resolves with the bare replies. */
+/**
+ * Publishes the messages that scripts have attached to replies, and logs their flushes. Resolves
+ * with the bare replies.
+ */
 export async function publishAttached(
   port: Publisher,
   replies: readonly Uint8Array[],
+  logFlush: (name: Uint8Array) => void,
 ): Promise<readonly Uint8Array[]> {
   const detached = replies.map(detachMessages);
+  for (const one of detached) one?.flushes.forEach(logFlush);
   const messages = detached
     .flatMap((one) => one?.messages ?? [])
     // Longer channels have no subscribers, and take too long to match with patterns.

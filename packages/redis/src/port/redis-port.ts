@@ -166,6 +166,17 @@ export class RedisPort {
     await Promise.all([...this.#connections.values()].map((connection) => connection.finish()));
   }
 
+  /**
+   * Ends the connections with blocking commands, from now on. Resolves when the attempts in flight
+   * have sent their replies. `finish` does this for all commands.
+   */
+  async endWaits(): Promise<void> {
+    this.#state.waiters.isClosed = true;
+    const waiting = [...this.#connections.values()].filter(({ client }) => client.waiter);
+    for (const connection of waiting) connection.hangUp();
+    await Promise.all(waiting.map((connection) => connection.finish()));
+  }
+
   /** Names another node as the master, if this one is it, and tells the subscribers. */
   handOver(): Promise<void> {
     return this.#state.masters.handOver();

@@ -40,13 +40,16 @@ export class SubscriberCounts {
     }
   }
 
-  /** Returns how many subscriptions a message would reach. `spend` is as in `Keyspace`. */
-  count(channel: Uint8Array, isSharded: boolean, spend: (work: number) => void): number {
+  /**
+   * Returns how many subscriptions a message would reach. `spend` is as in `Keyspace`. Without it,
+   * patterns are left out.
+   */
+  count(channel: Uint8Array, isSharded: boolean, spend?: (work: number) => void): number {
     if (this.#counts.size === 0) return 0;
-    spend(channel.length);
+    spend?.(channel.length);
     const letter = isSharded ? LETTERS.shardChannels : LETTERS.channels;
     let count = this.#counts.get(letter + latin1(channel)) ?? 0;
-    if (isSharded) return count;
+    if (isSharded || spend === undefined) return count;
     const match = new GlobMatch();
     for (const [topic, pattern] of this.#patterns) {
       let isMatch: boolean | undefined;

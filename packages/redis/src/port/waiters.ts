@@ -54,6 +54,8 @@ export class Waiters {
   blockedCount = 0;
   /** Those of them with a timeout. */
   timedCount = 0;
+  /** Whether a further blocking command ends its connection. */
+  isClosed = false;
   readonly #backend: Backend;
   readonly #lines = new Map<string, Line>();
   readonly #linesOf = new Map<Waiter, readonly Line[]>();

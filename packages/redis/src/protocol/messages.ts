@@ -1,4 +1,4 @@
-import { concatBytes, DleError } from '@dle/common';
+import { concatBytes, DleError, EMPTY_BYTES } from '@dle/common';
 import { decodeWords, encodeWords } from './steps.js';
 
 /*
@@ -14,6 +14,8 @@ const MAX_BYTES = 64 * 1024 * 1024;
 const MESSAGE_BYTES = 64;
 const SHARDED = Buffer.from('s');
 const PLAIN = Buffer.from('p');
+/** No message: the name of a flush, which the port logs with its client. */
+const FLUSH = Buffer.from('f');
 
 export interface StepMessage {
   readonly channel: Uint8Array;
@@ -21,9 +23,17 @@ export interface StepMessage {
   readonly isSharded: boolean;
 }
 
+export interface Detached {
+  readonly messages: readonly StepMessage[];
+  /** The names of the flush commands that scripts have run. */
+  readonly flushes: readonly Uint8Array[];
+  readonly reply: Uint8Array;
+}
+
 /** Collects the messages of one step. */
 export class StepMessages {
   readonly #words: Uint8Array[] = [];
+  readonly #flushes = new Set<string>();
   #bytes = 0;
 
   /** @throws DleError `DLE_LIMIT` */
@@ -32,6 +42,12 @@ export class StepMessages {
     this.#bytes += channel.length + message.length + MESSAGE_BYTES;
     if (this.#bytes <= MAX_BYTES) return;
     throw new DleError('DLE_LIMIT', `a script can publish at most ${MAX_BYTES} bytes`);
+  }
+
+  addFlush(command: string): void {
+    if (this.#flushes.has(command)) return;
+    this.#flushes.add(command);
+    this.#words.push(FLUSH, Buffer.from(command), EMPTY_BYTES);
   }
 
   attachTo(reply: Uint8Array): Uint8Array {
@@ -47,16 +63,16 @@ export function hasMessages(reply: Uint8Array): boolean {
 }
 
 /** Takes the reply of a step apart. Returns undefined if it has no messages. */
-export function detachMessages(
-  bytes: Uint8Array,
-): { readonly messages: readonly StepMessage[]; readonly reply: Uint8Array } | undefined {
+export function detachMessages(bytes: Uint8Array): Detached | undefined {
   if (!hasMessages(bytes)) return undefined;
   const end = HEADER_BYTES + new DataView(bytes.buffer, bytes.byteOffset).getUint32(1, true);
   const words = decodeWords(bytes.subarray(HEADER_BYTES, end));
   const messages: StepMessage[] = [];
+  const flushes: Uint8Array[] = [];
   for (let at = 0; at < words.length; at += 3) {
     const isSharded = words[at]![0] === SHARDED[0];
-    messages.push({ channel: words[at + 1]!, message: words[at + 2]!, isSharded });
+    if (words[at]![0] === FLUSH[0]) flushes.push(words[at + 1]!);
+    else messages.push({ channel: words[at + 1]!, message: words[at + 2]!, isSharded });
   }
-  return { messages, reply: bytes.subarray(end) };
+  return { messages, flushes, reply: bytes.subarray(end) };
 }

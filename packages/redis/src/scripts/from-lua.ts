@@ -1,6 +1,7 @@
 import { DleError } from '@dle/common';
 import type { LuaTable, TextBuilder, Value, Values } from '@dle/lua';
 import type { Command, Protocol } from '../backend.js';
+import { printDouble } from '../protocol/doubles.js';
 import { errorMessage, integerReply, MAX_REPLY_BYTES } from '../protocol/replies.js';
 import { engine } from './engine.js';
 import { trimLineBreaks } from './to-lua.js';
@@ -10,8 +11,6 @@ const MAX_DEPTH = 1_000;
 const TOO_DEEP = errorMessage('ERR reached lua stack limit');
 /** Up to this length, a loop copies faster than a call of Node. */
 const SHORT_WORD = 48;
-/** The significant digits that keep every number. */
-const DIGITS = 17;
 
 /** Turns the arguments of `redis.call` into words. Returns undefined if one has a wrong type. */
 export function wordsFromLua(args: Values): Command | undefined {
@@ -26,9 +25,8 @@ export function wordsFromLua(args: Values): Command | undefined {
 }
 
 function digitsOf(value: number): string {
-  return Number.isSafeInteger(value) && value !== 0
-    ? `${value}`
-    : engine().formatNumber(value, DIGITS);
+  if (Number.isSafeInteger(value)) return `${value}`;
+  return Number.isNaN(value) ? engine().formatNumber(value, 1) : printDouble(value);
 }
 
 function bytesOf(text: string): Uint8Array {
@@ -131,7 +129,7 @@ class ReplyWriter {
 
   /** Returns undefined for a table that stands for an array. */
   #special(table: LuaTable, depth: number): boolean | undefined {
-    const { LuaTable, formatNumber, untilZero } = engine();
+    const { LuaTable, untilZero } = engine();
     const error = table.get('err');
     if (typeof error === 'string') {
       this.#needs(error.length);
@@ -140,7 +138,7 @@ class ReplyWriter {
     const status = table.get('ok');
     if (typeof status === 'string') return this.#oneLine('+', untilZero(status));
     const double = table.get('double');
-    if (typeof double === 'number') return this.#typed(',', formatNumber(double, DIGITS));
+    if (typeof double === 'number') return this.#typed(',', printDouble(double));
     const big = table.get('big_number');
     if (typeof big === 'string') return this.#typed('(', big);
     const verbatim = table.get('verbatim_string');

@@ -73,6 +73,13 @@ export const DIALOGUES_OF_7_2: Readonly<Record<string, string>> = {
     UNSUBSCRIBE a|PUNSUBSCRIBE|UNSUBSCRIBE|RESET|GET no-such-key`,
   'own messages of scripts': `HELLO 3|SUBSCRIBE a|EVAL "redis.call('publish', 'a', 1) return 2" 0`,
   'own messages of transactions': `HELLO 3|SUBSCRIBE a|MULTI|PING|PUBLISH a 1|PUBLISH a 2|EXEC|PING`,
+  'numbers of scripts': `EVAL "return {redis.call('echo', 0.1), redis.call('echo', -0)}" 0|DEL n|
+    EVAL "redis.call('incrby', 'n', 1e17) return redis.call('get', 'n')" 0|DEL n|
+    EVAL "return {{double = 1e-7}, {double = 0/0}, {double = 2^63}, {double = -1/0}}" 0`,
+  'blocking commands in scripts': `DEL l m|RPUSH l a b|EVAL "return redis.call('blpop', 'l', 0)" 0|
+    EVAL "return redis.call('blmove', 'l', 'm', 'left', 'left', 0)" 0|
+    EVAL "return {redis.call('brpop', 'l', 0), redis.call('bzpopmin', 'l', 0)}" 0|DEL m|
+    EVAL "return {redis.call('brpoplpush', 'l', 'm', 0), redis.call('wait', 0, 0)}" 0`,
   libraries: `CLIENT SETINFO LIB-NAME a(b_v1)|CLIENT SETINFO lib-ver 1.0|CLIENT SETINFO lib-ver ""|
     CLIENT SETINFO Lib-Name "a b"|CLIENT SETINFO a b|CLIENT SETINFO a|CLIENT NO-TOUCH ON|
     CLIENT NO-TOUCH x|CLIENT LIST TYPE x|CLIENT LIST ID x|CLIENT LIST ID 999999|CLIENT KILL USER x|

@@ -89,7 +89,7 @@ function union(sets: Sets): Keys | Ordered {
 }
 
 /** Returns the order of a set to which these keys are added: it begins as an intset. */
-function asAdded(keys: readonly string[]): string[] {
+export function asAdded(keys: readonly string[]): string[] {
   let integers = 0;
   while (integers < keys.length && isInt64Key(keys[integers]!)) integers++;
   return [...keys.slice(0, integers).sort(), ...keys.slice(integers)];

@@ -7,10 +7,11 @@ import { bulkText, ReplyList, replyOf } from '../../protocol/reply-list.js';
 import { findCollection, newCollection, openCollection, random, save } from '../access.js';
 import { countIn, signedCountIn } from '../arguments.js';
 import { type KeyCommand, ONE_KEY, read, TWO_KEYS, write } from '../command.js';
-import { isFinal, itemsInOrder } from '../compact.js';
+import { isFinal, isListpack, itemsInOrder } from '../compact.js';
 import { type Scanned, scanMembers } from '../member-scan.js';
 import { deleteAll, MANY_MEMBERS, updateAll } from '../ordering.js';
 import { visitRandom } from '../random-members.js';
+import { asAdded } from './algebra.js';
 import { keyOf, memberOf } from './member-keys.js';
 import { addMember, encodingOfSet } from './set.js';
 
@@ -115,12 +116,15 @@ function popSeveral(words: Command, keyspace: Keyspace): ReplyList {
   const { items } = set;
   // If all go, the store frees the pages later.
   const isAll = count >= items.size;
+  // Redis copies them into a new set first.
+  const isRebuilt = isAll && isListpack(set);
   const keys: string[] = [];
   visitRandom(set, count, keyspace, (key) => {
-    reply.add(memberOf(key));
-    if (!isAll) keys.push(key);
+    if (!isRebuilt) reply.add(memberOf(key));
+    if (!isAll || isRebuilt) keys.push(key);
   });
-  deleteAll(items, keys);
+  if (isRebuilt) for (const key of asAdded(keys)) reply.add(memberOf(key));
+  else deleteAll(items, keys);
   save(keyspace, words[1]!, isAll ? newCollection(keyspace, 'set') : set, 'spop');
   return reply;
 }

@@ -2,6 +2,7 @@ import { latin1 } from '@dle/common/internal';
 import type { Command, Protocol } from '../../backend.js';
 import type { Collection } from '../../collections/collection.js';
 import type { Keyspace } from '../../keyspace.js';
+import { printDouble } from '../../protocol/doubles.js';
 import { wrongArity } from '../../protocol/errors.js';
 import { EMPTY_ARRAY, integerReply, nullArrayReply, nullReply } from '../../protocol/replies.js';
 import { bulkText, ReplyList, replyOf } from '../../protocol/reply-list.js';
@@ -14,14 +15,14 @@ import { type Scanned, scanMembers } from '../member-scan.js';
 import { visitRandom } from '../random-members.js';
 import { isSmallSortedSet, memberIn, scoreIn, scoreOf } from './members.js';
 import { layoutOf, ScoredList } from './scored-list.js';
-import { printScore, scoreText } from './scores.js';
+import { scoreText } from './scores.js';
 
 const TOO_MANY_PAIRS = refusal('value is out of range');
 
 const SCANNED: Scanned = {
   type: 'zset',
   smallItems,
-  detailOf: (score) => printScore(scoreIn(score)),
+  detailOf: (score) => printDouble(scoreIn(score)),
 };
 
 /** Commands that read a sorted set by member. */

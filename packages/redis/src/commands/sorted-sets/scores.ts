@@ -1,12 +1,10 @@
 import { latin1 } from '@dle/common/internal';
 import type { Protocol } from '../../backend.js';
+import { printDouble } from '../../protocol/doubles.js';
 import { parseSmallInteger } from '../../protocol/integers.js';
 import { bulkText } from '../../protocol/reply-list.js';
 
 /* Scores as text. Redis reads them with `strtod` of C, and prints the fewest digits that suffice. */
-
-/** Redis prints all digits of an integer up to here. */
-const MAX_PLAIN_INTEGER = 2 ** 62;
 
 const DECIMAL = /^[+-]?(\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/i;
 const HEXADECIMAL = /^[+-]?0x([\da-f]+(?:\.[\da-f]*)?|\.[\da-f]+)(?:p([+-]?\d+))?$/i;
@@ -61,35 +59,7 @@ function hexadecimalValue(mantissa: string, exponent: number): number {
   return Number(kept) * 2 ** Math.ceil(power / 2) * 2 ** Math.floor(power / 2);
 }
 
-export function printScore(score: number): string {
-  if (Number.isSafeInteger(score)) return Object.is(score, -0) ? '-0' : `${score}`;
-  if (score < 0) return `-${printScore(-score)}`;
-  if (score === Number.POSITIVE_INFINITY) return 'inf';
-  if (score <= MAX_PLAIN_INTEGER && Number.isInteger(score)) return `${BigInt(score)}`;
-  const scientific = shortest(score);
-  const mark = scientific.indexOf('e');
-  const exponent = Number(scientific.slice(mark + 1));
-  const digits = scientific[0] + scientific.slice(2, Math.max(mark, 2));
-  // The zeros behind the digits or, if negative, the places behind the point.
-  const zeros = exponent + 1 - digits.length;
-  if (zeros > 7 || (zeros < -6 && Math.abs(exponent) > 3)) return scientific;
-  return exponent < 0 ? `0.${'0'.repeat(-exponent - 1)}${digits}` : withPoint(digits, exponent + 1);
-}
-
-function shortest(score: number): string {
-  const text = score.toExponential();
-  if (text.length < 18 || !Number.isInteger(score * 2 ** 18)) return text;
-  // Between two that are equally near, JavaScript takes the even one, and Redis the greater one.
-  const roundedUp = score.toExponential(text.indexOf('e') - 2);
-  return Number(roundedUp) === score ? roundedUp : text;
-}
-
-function withPoint(digits: string, inFront: number): string {
-  if (digits.length <= inFront) return digits.padEnd(inFront, '0');
-  return `${digits.slice(0, inFront)}.${digits.slice(inFront)}`;
-}
-
 /** Returns the encoding of a score in a reply. */
 export function scoreText(score: number, protocol: Protocol): string {
-  return protocol === 2 ? bulkText(printScore(score)) : `,${printScore(score)}\r\n`;
+  return protocol === 2 ? bulkText(printDouble(score)) : `,${printDouble(score)}\r\n`;
 }
