@@ -20,7 +20,8 @@ test.skipIf(!hasRedis())('random scripts get the same replies (needs redis-serve
   const memory = await startMemoryServer();
   onTestFinished(() => memory.close());
   for (const seed of seeds) {
-    const difference = await compareServers(redis, memory.backend.own, randomScripts(seed, 100));
+    const scenario = randomScripts(seed, 100, hasRedis('7.0'));
+    const difference = await compareServers(redis, memory.backend.own, scenario);
     expect(difference, `DLE_REDIS_SEED=${seed}`).toBeUndefined();
   }
 });

@@ -2,7 +2,8 @@ import { latin1 } from '@dle/common/internal';
 import { Dice, rounds } from '@dle/common/testing';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { Page } from '../src/collections/page.js';
-import { parseScore, printScore } from '../src/commands/sorted-sets/scores.js';
+import { parseScore } from '../src/commands/sorted-sets/scores.js';
+import { printDouble } from '../src/protocol/doubles.js';
 import { is70 } from '../src/testing/comparison.js';
 import { hasRedis, RawClient, startRedis } from '../src/testing/index.js';
 import { MemoryKeyspace } from '../src/testing/memory-keyspace.js';
@@ -33,7 +34,7 @@ test.skipIf(!hasRedis())(
     const replies = await client.send(texts.map((text, at) => words(`ZINCRBY z${at} ${text} m`)));
     const expected = replies.map((reply) => latin1(reply).split('\r\n')[1] || 'NaN');
     const scores = texts.map((text) => parseScore(Buffer.from(text)));
-    const printed = scores.map((score) => (Number.isNaN(score) ? 'NaN' : printScore(score)));
+    const printed = scores.map((score) => (Number.isNaN(score) ? 'NaN' : printDouble(score)));
     const numberOf = (text: string): number => Number(text.replace('inf', 'Infinity'));
     expect(printed.map(numberOf)).toEqual(expected.map(numberOf));
     if (await is70(redis)) return;
@@ -82,7 +83,7 @@ test('timestamps and large ids are found by the text that stored them', () => {
 test('scores have the fewest digits, in the notation of Redis 7.2', () => {
   const texts = `0.1 3.14 -0.001234567 0.000001 1e-7 1.234567e-4 12345.678901 1.23456789012e+4
     4611686018427387904 1e+19 12345678901230000000 1.5e+300 inf -inf`.split(/\s+/);
-  expect(texts.map((text) => printScore(parseScore(Buffer.from(text))))).toEqual(texts);
+  expect(texts.map((text) => printDouble(parseScore(Buffer.from(text))))).toEqual(texts);
 });
 
 test('ZRANK and ZREVRANK give the score too', () => {

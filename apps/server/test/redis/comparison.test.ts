@@ -81,7 +81,8 @@ describe.skipIf(!hasRedis())('a cluster answers as redis-server (needs redis-ser
 
   test('so do random scripts', async () => {
     for (const seed of seeds) {
-      const difference = await compareServers(redis, actual, randomScripts(seed, 60));
+      const scenario = randomScripts(seed, 60, hasRedis('7.0'));
+      const difference = await compareServers(redis, actual, scenario);
       expect(difference, `DLE_REDIS_SEED=${seed}`).toBeUndefined();
     }
   });

@@ -9,9 +9,10 @@ const SHEBANGS = [
   ...['#!lua flags=x\n', '#!lua x=1\n', '#!js\n'],
 ];
 
-function command(dice: Dice): string {
+function command(dice: Dice, isFor70: boolean): string {
   const key = dice.pick(['KEYS[1]', '"a"', '"b"']);
-  const value = dice.pick([number, text, () => 'ARGV[1]'])(dice);
+  const given = dice.pick([number, text, () => 'ARGV[1]'])(dice);
+  const value = isFor70 ? `tostring(${given})` : given;
   return dice.pick([
     `"set", ${key}, ${value}`,
     `"SET", ${key}, ${value}, "nx", "get"`,
@@ -26,12 +27,12 @@ function command(dice: Dice): string {
   ]);
 }
 
-function result(dice: Dice): string {
+function result(dice: Dice, isFor70: boolean): string {
   return dice.pick([
     data(dice),
-    `redis.call(${command(dice)})`,
-    `redis.pcall(${command(dice)})`,
-    `{pcall(redis.call, ${command(dice)})}`,
+    `redis.call(${command(dice, isFor70)})`,
+    `redis.pcall(${command(dice, isFor70)})`,
+    `{pcall(redis.call, ${command(dice, isFor70)})}`,
     `{${dice.pick(['ok', 'err', 'big_number'])} = ${text(dice)}}`,
     `redis.${dice.pick(['status_reply', 'error_reply', 'sha1hex'])}(${dice.pick([text, number])(dice)})`,
     `{${dice.pick(['map', 'set'])} = {[${text(dice)}] = ${data(dice)}}}`,
@@ -41,19 +42,22 @@ function result(dice: Dice): string {
   ]);
 }
 
-function script(dice: Dice): string {
+function script(dice: Dice, isFor70: boolean): string {
   const statement = () =>
     dice.pick([
-      `redis.pcall(${command(dice)})`,
-      `redis.call(${command(dice)})`,
+      `redis.pcall(${command(dice, isFor70)})`,
+      `redis.call(${command(dice, isFor70)})`,
       'redis.setresp(3)',
     ]);
-  const body = `${many(dice, 0, 2, statement, '\n')}\nreturn ${result(dice)}`;
+  const body = `${many(dice, 0, 2, statement, '\n')}\nreturn ${result(dice, isFor70)}`;
   return dice.chance(0.15) ? dice.pick(SHEBANGS) + body : body;
 }
 
-/** Returns commands on scripts: random programs, scripts that call commands, and wrong source. */
-export function randomScripts(seed: number, count: number): Scenario {
+/**
+ * Returns commands on scripts: random programs, scripts that call commands, and wrong source.
+ * `isFor70`: commands get no numbers, to which Redis 7.0 gives other digits.
+ */
+export function randomScripts(seed: number, count: number, isFor70 = false): Scenario {
   const dice = new Dice(seed);
   const known: string[] = ['0'.repeat(40), 'short'];
   const kept = (source: string): string => {
@@ -73,9 +77,9 @@ export function randomScripts(seed: number, count: number): Scenario {
           randomTokens(dice),
         ],
       ],
-      [12, () => ['EVAL', kept(script(dice)), ...inputs()]],
+      [12, () => ['EVAL', kept(script(dice, isFor70)), ...inputs()]],
       // It stores no script, unlike that of Redis, so its scripts differ from all others.
-      [3, () => ['EVAL_RO', `${script(dice)} -- read`, ...inputs()]],
+      [3, () => ['EVAL_RO', `${script(dice, isFor70)} -- read`, ...inputs()]],
       [
         3,
         () => [
@@ -84,7 +88,7 @@ export function randomScripts(seed: number, count: number): Scenario {
           ...inputs(),
         ],
       ],
-      [1, () => ['SCRIPT', 'LOAD', kept(dice.pick([script, randomTokens])(dice))]],
+      [1, () => ['SCRIPT', 'LOAD', kept(dice.pick([script, randomTokens])(dice, isFor70))]],
       [1, () => ['SCRIPT', 'EXISTS', dice.pick(known), dice.pick(known)]],
       [1, () => ['SCRIPT', ...dice.pick([['FLUSH'], ['FLUSH', 'x'], ['KILL']])]],
       [1, () => [dice.pick(['MULTI', 'EXEC', 'EXEC'])]],
