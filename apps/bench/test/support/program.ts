@@ -42,7 +42,13 @@ export function startAlone(...words: string[]): ChildProcess {
 
 function startWith(PATH: string | undefined, words: readonly string[]): ChildProcess {
   const child = spawn(process.execPath, [PROGRAM, ...words], {
-    env: { ...process.env, PATH, INIT_CWD: directory, TMPDIR: directory },
+    env: {
+      ...process.env,
+      PATH,
+      DLE_TEST_REDIS: undefined,
+      INIT_CWD: directory,
+      TMPDIR: directory,
+    },
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   children.push(child);
