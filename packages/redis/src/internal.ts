@@ -7,6 +7,7 @@ export { isFlush } from './commands/keys.js';
 export { readInSlices } from './commands/read-in-slices.js';
 export { isBasic, isOnMembers, isOnPart, mayRunLong, visitKeys } from './commands/run-step.js';
 export { SubscriberCounts } from './port/subscriber-counts.js';
+export { finish } from './port/work.js';
 export { copyBytes } from './protocol/copy-bytes.js';
 export { MAX_REPLY_BYTES } from './protocol/replies.js';
 export { withRest } from './protocol/reply-rest.js';

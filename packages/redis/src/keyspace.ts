@@ -111,7 +111,8 @@ export interface Keyspace {
    *
    * @throws DleError
    */
-  publish?(channel: Uint8Array, message: Uint8Array, isSharded: boolean): number | undefined;
+  // biome-ignore lint/suspicious/noConfusingVoidType: a store may return nothing
+  publish?(channel: Uint8Array, message: Uint8Array, isSharded: boolean): number | void;
   /** Returns the number of subscribers of a channel, without those of patterns. */
   subscribersOf?(channel: Uint8Array, isSharded: boolean): number;
   /** Tells the port of the client that a script has run `flushdb` or `flushall`. */

@@ -75,6 +75,29 @@ test('endWaits closes the connections that block, now or later, and no other', a
   expect(await send(other, 'RPUSH q a', 'LLEN q')).toEqual([':1', ':1']);
 });
 
+test('a blocking read of a long backlog lets other work run between its slices', async () => {
+  let turn = 0;
+  let hasTime = true;
+  const postpone = (work: () => void): void =>
+    void setImmediate(() => {
+      [turn, hasTime] = [turn + 1, true];
+      work();
+    });
+  const slices = ['$3\r\n', 'a', 'b', 'c', '\r\n'].map((text) => Buffer.from(text));
+  const turns: number[] = [];
+  const next = (): Uint8Array | undefined => {
+    turns.push(turn);
+    hasTime = false;
+    return slices.shift();
+  };
+  const { connect } = await startPort(
+    { run: (_steps, _options, done) => done([slices.shift()!], { next, close: () => {} }) },
+    { turns: { hasTime: () => hasTime, postpone } },
+  );
+  expect(await send(await connect(), 'XREAD BLOCK 0 STREAMS s 0')).toEqual(['abc']);
+  expect(new Set(turns).size).toBe(5);
+});
+
 test('the shortest timeout ends, and wrong commands do not wait', async () => {
   const { other } = await start();
   const lines = [

@@ -1,7 +1,7 @@
 import type { Client } from '@dle/client';
 import { type Clock, DleError, type DleErrorCode, isDleError, toBytes } from '@dle/common';
 import type { Backend } from '@dle/redis';
-import { withRest } from '@dle/redis/internal';
+import { finish, withRest } from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';
 import { bufferOf } from './query.js';
 
@@ -46,7 +46,7 @@ export async function runCommands(
   while (replies.length < steps.length) {
     const some = await new Promise<readonly Uint8Array[]>((resolve) => {
       commands.run(steps.slice(replies.length), { protocol: 2, caller }, (...result) =>
-        resolve(withRest(result[0], result[1])),
+        resolve(finish(withRest(result[0], result[1]))),
       );
     });
     for (const reply of some) replies.push(parseReply(bufferOf(reply)));

@@ -12,7 +12,7 @@ import type { PinnedState } from '../state/pinned-state.js';
  */
 const IDLE_MS = 300_000;
 
-type Components = Pick<ApiParts, 'clock' | 'responder' | 'toClientError'>;
+type Components = Pick<ApiParts, 'busy' | 'clock' | 'responder' | 'toClientError'>;
 
 /** A read of many members. It sees one moment, and goes on only as fast as its client reads. */
 export class SlicedRead implements ReplyRest {
@@ -71,8 +71,15 @@ export class SlicedRead implements ReplyRest {
 
   #read(): Uint8Array | undefined {
     this.#keyspace.keys.beginStep();
-    const { done, value } = this.#slices.next();
-    return done ? undefined : value;
+    // The first slice looks up all keys, which can be many.
+    const { busy } = this.#components;
+    busy.begin();
+    try {
+      const { done, value } = this.#slices.next();
+      return done ? undefined : value;
+    } finally {
+      busy.end();
+    }
   }
 
   #review(): void {

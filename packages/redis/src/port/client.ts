@@ -23,6 +23,7 @@ import type { Subscriber, Subscriptions } from './subscriptions.js';
 import type { Totals } from './totals.js';
 import type { TransactionQueue } from './transaction-queue.js';
 import type { Waiter, Waiters } from './waiters.js';
+import type { WorkQueue } from './work.js';
 
 /** What the connections of a port share. */
 export interface PortState {
@@ -37,6 +38,8 @@ export interface PortState {
   /** What clients have set for the encodings of Redis. */
   readonly encodings: Map<string, string>;
   readonly totals: Totals;
+  /** Joins the slices of large reads, one reply at a time: each can take much memory. */
+  readonly wholeReads: WorkQueue;
 }
 
 /** The addresses of a connection, as `CLIENT LIST` shows them. */
@@ -247,7 +250,10 @@ export class Client implements Subscriber {
 
   /** Runs steps, closes their watches, and calls `done` with the replies. Some may be left. */
   run(steps: readonly Step[], done: (replies: readonly Uint8Array[]) => void): void {
-    this.runInSlices(steps, (replies, rest) => done(withRest(replies, rest)));
+    this.runInSlices(steps, (replies, rest) => {
+      if (rest === undefined) done(replies);
+      else void Promise.resolve(this.port.wholeReads.run(withRest(replies, rest))).then(done);
+    });
   }
 
   /** Does the same. With `rest`, the last reply is only the beginning of one. */

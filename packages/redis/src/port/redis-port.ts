@@ -22,7 +22,7 @@ import { firstNumberOf, ScanCursors } from './scan-cursors.js';
 import { Subscriptions } from './subscriptions.js';
 import { Totals } from './totals.js';
 import { Waiters } from './waiters.js';
-import { finish, type TimeBudget, Turns } from './work.js';
+import { finish, type TimeBudget, Turns, WorkQueue } from './work.js';
 
 /** `reviewWaits` looks at so many connections. */
 const REVIEWED_AT_ONCE = 500;
@@ -65,6 +65,7 @@ export class RedisPort {
       cursors: new ScanCursors(backend.node, random),
       encodings: new Map(),
       totals: new Totals(),
+      wholeReads: new WorkQueue(subscriptions.turns),
     };
   }
 

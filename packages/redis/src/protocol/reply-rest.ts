@@ -3,11 +3,14 @@ import type { ReplyRest } from '../backend.js';
 import { errorReply } from './errors.js';
 import { checkReplyLength } from './reply-list.js';
 
-/** Returns the replies of a run with the whole last one, for a caller that cannot take it in slices. */
-export function withRest(
+/**
+ * Returns the replies of a run with the whole last one, for a caller that cannot take it in slices.
+ * It yields where it can pause.
+ */
+export function* withRest(
   replies: readonly Uint8Array[],
   rest: ReplyRest | undefined,
-): readonly Uint8Array[] {
+): Generator<undefined, readonly Uint8Array[]> {
   if (rest === undefined) return replies;
   const slices = replies.slice(-1);
   try {
@@ -16,6 +19,7 @@ export function withRest(
       length += slice.length;
       checkReplyLength(length);
       slices.push(slice);
+      yield;
     }
     return replies.with(-1, concatBytes(slices));
   } catch (thrown) {
