@@ -82,6 +82,8 @@ export interface Keyspace {
    * @throws DleError if the step takes too long
    */
   spend?(work: number): void;
+  /** Called between the commands of a script or transaction. No collection is in use then. */
+  nextCommand?(): void;
   readonly collections?: CollectionStore;
   readonly strings?: StringStore;
   /** True while nodes of 0.2.0 may read the data or lead: nothing newer may be written. */

@@ -36,10 +36,12 @@ export class Changes<Change extends { readonly key: Uint8Array }> {
   }
 
   /** Returns the change that it has replaced. */
-  set(text: string, change: Change): PlainChange | Change | undefined {
-    const before = this.objects.get(text) ?? this.#packed?.remove(change.key);
+  set(text: string, change: Change): Change | undefined {
+    const object = this.objects.get(text);
+    const plain = object === undefined ? this.#packed?.remove(change.key) : undefined;
+    const before = plain === undefined ? object : this.#packing.changeOf(plain);
     this.objects.set(text, change);
-    if (this.objects.size >= this.#packsAt) this.#pack();
+    if (this.objects.size >= this.#packsAt) this.pack();
     return before;
   }
 
@@ -65,7 +67,8 @@ export class Changes<Change extends { readonly key: Uint8Array }> {
     }
   }
 
-  #pack(): void {
+  /** Turns as many objects as possible into bytes. */
+  pack(): void {
     let packed = this.#packed ?? new PackedChanges();
     if (packed.removedBytes > Math.max(MAX_REMOVED_BYTES, packed.liveBytes)) {
       const old = packed.values(true);
@@ -73,12 +76,14 @@ export class Changes<Change extends { readonly key: Uint8Array }> {
       for (const plain of old) packed.add(plain);
     }
     this.#packed = packed;
-    for (const [text, change] of this.objects) {
+    const staying: [string, Change][] = [];
+    this.objects.forEach((change, text) => {
       const plain = this.#packing.plainOf(change);
-      if (plain === undefined || (plain.value?.length ?? 0) > MAX_PACKED_VALUE_BYTES) continue;
-      packed.add(plain);
-      this.objects.delete(text);
-    }
+      if (plain && (plain.value?.length ?? 0) <= MAX_PACKED_VALUE_BYTES) packed.add(plain);
+      else staying.push([text, change]);
+    });
+    this.objects.clear();
+    for (const [text, change] of staying) this.objects.set(text, change);
     // Each call looks at the objects that stay, so the calls become rarer as these grow.
     this.#packsAt = 1.25 * this.objects.size + MAX_OBJECTS;
   }

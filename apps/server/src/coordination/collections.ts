@@ -1,8 +1,14 @@
-import { EMPTY_BYTES } from '@dle/common';
+import { EMPTY_BYTES, equalBytes } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
 import { Collection, type CollectionHost, type CollectionType } from '@dle/redis';
 import type { Batch, EntryDraft } from '../state/batch.js';
-import { collectionId, droppedKey, pageKey, type StoredCollection } from '../state/system-keys.js';
+import {
+  collectionId,
+  droppedKey,
+  ID_BYTES,
+  pageKey,
+  type StoredCollection,
+} from '../state/system-keys.js';
 import { abandonedKey, encodeSubtrees } from './abandoned-pages.js';
 
 /** Smaller pages save bytes in the log, and cost more records. */
@@ -11,6 +17,7 @@ const PAGE_BYTES = 512;
 const FEW_PAGES = 32;
 /** An entry with so many records leaves all further pages to `PageSweeper`. */
 const MANY_RECORDS = 10_000;
+const NO_ID = new Uint8Array(ID_BYTES);
 
 /** What collections need of the keys of a request. */
 export interface CollectionsHost extends Pick<CollectionHost, 'spend' | 'changing'> {
@@ -28,33 +35,49 @@ export class Collections {
   readonly #host: CollectionsHost;
   /** By `latin1` the id. */
   readonly #open = new Map<string, Collection>();
-  readonly #ids = new Map<Collection, Uint8Array>();
-  readonly #written = new Set<Collection>();
+  #moved: Set<string> | undefined;
+  #writes = 0;
 
   constructor(host: CollectionsHost) {
     this.#host = host;
   }
 
   create(type: CollectionType): Collection {
-    return Collection.create(type, this.#hostOf(undefined));
+    return Collection.create(type, new PagesHost(this.#host, undefined));
   }
 
-  /** Returns the same object each time. @throws DleError `DLE_INTERNAL` */
+  /** Returns the same object each time, until `forget`. @throws DleError `DLE_INTERNAL` */
   open({ id, head }: StoredCollection): Collection {
     const name = latin1(id);
     let collection = this.#open.get(name);
     if (collection === undefined) {
-      collection = Collection.open(head, this.#hostOf(id));
+      collection = Collection.open(head, new PagesHost(this.#host, id));
       this.#open.set(name, collection);
-      this.#ids.set(collection, id);
     }
     return collection;
   }
 
+  /** Lets go of the objects that it has opened. Changed ones live on in their changes. */
+  forget(): void {
+    this.#open.clear();
+  }
+
+  /** Returns a changed collection as bytes, which end with its id. See `Collection.park`. */
+  park(collection: Collection): Uint8Array | undefined {
+    const parked = collection.park();
+    return parked && Buffer.concat([parked, idOf(collection) ?? NO_ID]);
+  }
+
+  unpark(parked: Uint8Array): Collection {
+    const id = parked.subarray(-ID_BYTES);
+    const host = new PagesHost(this.#host, equalBytes(id, NO_ID) ? undefined : id);
+    return Collection.unpark(parked, host);
+  }
+
   /** Adds the changed pages to `draft`, the next entry of `batch`. @throws DleError `DLE_LIMIT` */
   write(batch: Batch, draft: EntryDraft, collection: Collection): StoredCollection {
-    const id = this.#ids.get(collection) ?? collectionId(batch.index, this.#written.size);
-    this.#written.add(collection);
+    const id = idOf(collection) ?? collectionId(batch.index, this.#writes);
+    this.#writes++;
     collection.writePages((number, page) => {
       if (page === undefined) draft.delete(pageKey(id, number));
       else draft.putFreeing(pageKey(id, number), page);
@@ -66,17 +89,51 @@ export class Collections {
     return { id, head: collection.head() };
   }
 
-  /** Whether the request has written a stored collection, under any key. */
-  isWritten({ id }: StoredCollection): boolean {
-    const collection = this.#open.get(latin1(id));
-    return collection !== undefined && this.#written.has(collection);
+  /** Notes that the request has written a collection under another key than before. */
+  noteMoved(collection: Collection): void {
+    const id = idOf(collection);
+    if (id === undefined) return;
+    this.#moved ??= new Set();
+    this.#moved.add(latin1(id));
   }
 
-  #hostOf(id: Uint8Array | undefined): CollectionHost {
-    const { view, spend, changing, keepsOldFormats } = this.#host;
-    const page = (number: number): Uint8Array | undefined => id && view(pageKey(id, number));
-    return { pageBytes: PAGE_BYTES, sweeps: !keepsOldFormats, page, spend, changing };
+  isMoved({ id }: StoredCollection): boolean {
+    return this.#moved?.has(latin1(id)) === true;
   }
+}
+
+/** Finds the pages of one collection. */
+class PagesHost implements CollectionHost {
+  readonly pageBytes = PAGE_BYTES;
+  readonly sweeps: boolean;
+  readonly spend: CollectionHost['spend'];
+  readonly changing: CollectionHost['changing'];
+  /** Undefined until the collection is stored. */
+  readonly id: Uint8Array | undefined;
+  readonly #view: CollectionsHost['view'];
+
+  constructor(host: CollectionsHost, id: Uint8Array | undefined) {
+    this.sweeps = !host.keepsOldFormats;
+    this.spend = host.spend;
+    this.changing = host.changing;
+    this.id = id;
+    this.#view = host.view;
+  }
+
+  page(number: number): Uint8Array | undefined {
+    return this.id && this.#view(pageKey(this.id, number));
+  }
+}
+
+function idOf({ host }: Collection): Uint8Array | undefined {
+  return (host as PagesHost).id;
+}
+
+/** A command that opens very many collections can get a second object for one of them. */
+export function isSameCollection(one: Collection, other: Collection): boolean {
+  if (one === other) return true;
+  const [id, otherId] = [idOf(one), idOf(other)];
+  return id !== undefined && otherId !== undefined && equalBytes(id, otherId);
 }
 
 /** Adds what frees the pages of a collection whose head the entry deletes. */

@@ -167,11 +167,7 @@ export class Expiry {
   }
 
   #stamp(): Promise<void> {
-    return this.#write((batch) => {
-      const draft = new EntryDraft();
-      this.#components.clock.stamp(draft);
-      batch.add(draft);
-    });
+    return this.#write((batch) => this.#components.lifetimes.stamp(batch));
   }
 }
 

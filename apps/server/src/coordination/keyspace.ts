@@ -9,7 +9,7 @@ import {
   MAX_CALL_KEYS,
   MAX_OWNED_KEY_BYTES,
 } from '@dle/protocol';
-import type { Collection, CollectionType } from '@dle/redis';
+import { Collection, type CollectionType } from '@dle/redis';
 import type { PagedString } from '@dle/redis/internal';
 import type { StoredValue } from '@dle/storage';
 import { unavailable } from '../shared/errors.js';
@@ -23,6 +23,7 @@ import { isWithin, type LatestState, successor } from '../state/latest-state.js'
 import { keyIndexOf, STRING_LABEL, stringIn } from '../state/string-records.js';
 import {
   collectionIn,
+  type Deadline,
   databaseOf,
   decodeLifetime,
   isDue,
@@ -36,7 +37,6 @@ import {
 import { Changes, type Packing } from './changes.js';
 import { Collections, type CollectionsHost, dropPages } from './collections.js';
 import { checkOwnedKey, type Lifetimes, lifetimeOf, lifetimeRecord } from './lifetimes.js';
-import type { PlainChange } from './packed-changes.js';
 import { StoredScripts } from './stored-scripts.js';
 import { endString, PagedEntry, Strings } from './strings.js';
 
@@ -44,6 +44,10 @@ import { endString, PagedEntry, Strings } from './strings.js';
 export const MAX_EXPIRED_PER_ENTRY = 500;
 /** A larger value is read only once, because each read verifies its checksum. */
 const LARGE_BYTES = 16 * 1024;
+/** A request keeps about so many collections as objects. Each takes more than a kilobyte. */
+const MAX_OPEN = 4_096;
+/** What the objects of a changed paged string take in memory. It counts against the limit. */
+const STRING_BYTES = 4_096;
 export const ABSENT: FoundEntry = { value: undefined, revision: 0, ttlMs: undefined };
 
 /** The applied state, or the state after the last entry of the log. */
@@ -91,6 +95,9 @@ interface Put extends KeyEntry {
   readonly isStored: boolean;
   /** The stored lifetime record of the key, once it is read. Null if there is none. */
   record: StoredValue | null | undefined;
+  collection: Collection | undefined;
+  /** Stands for `collection` while that is not in use. */
+  parked: Uint8Array | undefined;
 }
 
 /** A put, or a delete without a value. */
@@ -100,12 +107,15 @@ const PACKING: Packing<Change> = {
   plainOf: (change) => {
     const { lifetime, collection, checksum } = change;
     const isPlain = (collection ?? checksum) === undefined && !(lifetime && 'session' in lifetime);
-    return isPlain && change.paged === undefined ? (change as PlainChange) : undefined;
+    if (!isPlain || change.paged !== undefined) return undefined;
+    const { key, value, isStored, parked } = change;
+    const isParked = parked !== undefined;
+    return { key, value: parked ?? value, lifetime: lifetime as Deadline, isStored, isParked };
   },
-  changeOf: ({ key, value, lifetime, isStored }) =>
+  changeOf: ({ key, value, lifetime, isStored, isParked }) =>
     ({
       key,
-      value,
+      value: isParked ? Collection.labelOf(value!) : value,
       index: 0,
       lifetime,
       collection: undefined,
@@ -113,6 +123,7 @@ const PACKING: Packing<Change> = {
       checksum: undefined,
       isStored,
       record: undefined,
+      parked: isParked ? value : undefined,
     }) as Change,
 };
 
@@ -130,7 +141,8 @@ export type KeyspaceOf = (state: LatestState) => Keyspace;
  * class, whichever port it came through, so the rules are the same for all:
  *
  * - Keys of the cluster are absent, and cannot be written.
- * - An expired key is absent. Its delete is an entry of its own, before that of the request.
+ * - An expired key is absent. An entry before that of the request deletes it. If there are too many
+ *   for that, a stamp keeps later leaders from going back in time.
  * - A put replaces the lifetime of the key: its deadline, or its owner.
  * - A Redis collection is replaced, deleted and expired as a whole, with its pages.
  * - The changes take effect as a whole, with limits for their size and for the time to make them.
@@ -166,9 +178,14 @@ export class Keyspace {
   #large: Map<string, StoredValue> | undefined;
   /** Keys that were taken as expired, although the time is not settled. */
   #expired: Map<string, Uint8Array> | undefined;
+  /** Set if a step has met more expired keys than it deletes: the events of those it changes. */
+  #leftToExpiry: KeyEvent[] | undefined;
   /** The stored collections and paged strings that it has read, with their lifetime records. */
   #opened: Map<string, KeyEntry & { readonly record: StoredValue }> | undefined;
   #collections: Collections | undefined;
+  /** About how many changes have a collection as an object. */
+  #unparked = 0;
+  #parksAt = MAX_OPEN;
   #strings: Strings | undefined;
   #scripts: StoredScripts | undefined;
   #lastKey: Uint8Array | undefined;
@@ -247,6 +264,7 @@ export class Keyspace {
     const change = this.#changeOf(key);
     if (change !== undefined) {
       this.work.spend(KEY_WORK + (change.value?.length ?? 0));
+      if (change.parked !== undefined) return this.#unpark(change as Put);
       return change.value === undefined ? undefined : change;
     }
     if (this.#isHidden(key)) return undefined;
@@ -397,7 +415,7 @@ export class Keyspace {
 
   /** Returns whether the key existed. @throws DleError `DLE_LIMIT` */
   delete(key: Uint8Array): boolean {
-    // `get` would keep each collection open, and a million of them take much memory.
+    // `get` would open each collection.
     const isAmongMany = this.changed > MAX_CALL_KEYS && !this.hasChanged(key);
     if (isAmongMany && !this.#isHidden(key)) {
       return this.#state.view(key) !== undefined && this.deleteListed(key);
@@ -420,6 +438,22 @@ export class Keyspace {
     this.#grow(bytes);
   }
 
+  /** Turns the changed collections into bytes, if there are many. None may be in use. */
+  parkCollections(): void {
+    const objects = this.#changes?.objects;
+    if (objects === undefined || this.#unparked < this.#parksAt) return;
+    this.#unparked = 0;
+    for (const change of objects.values()) {
+      if (change.collection === undefined) continue;
+      change.parked = this.#collections!.park(change.collection);
+      if (change.parked === undefined) this.#unparked++;
+      else change.collection = undefined;
+    }
+    this.#changes!.pack();
+    // Each call looks at the objects that stay, so the calls become rarer as these grow.
+    this.#parksAt = this.#unparked + MAX_OPEN + objects.size / 4;
+  }
+
   forgetChanges(): void {
     this.#changes = undefined;
     this.#created = undefined;
@@ -429,11 +463,15 @@ export class Keyspace {
   /** Adds the entries that delete the expired keys which the request has met, if there are any. */
   deleteExpired(batch: Batch): boolean {
     if (this.#changes !== undefined && this.#state.mayHaveLifetimes) {
-      for (const { key, isStored } of this.#changes.packed()) if (!isStored) this.isExpired(key);
+      const note = (key: Uint8Array, record?: StoredValue): void => {
+        if (!this.isExpired(key, record) || this.#expired?.has(this.#latin1(key))) return;
+        if (this.eventFlags !== '') this.#leftToExpiry?.push({ name: 'expired', key });
+      };
+      for (const { key, isStored } of this.#changes.packed()) if (!isStored) note(key);
       for (const [text, change] of this.#changes.objects) {
         const opened = this.#opened?.get(text);
         change.record = opened?.record ?? this.#record(change.key) ?? null;
-        if (opened === undefined && change.record) this.isExpired(change.key, change.record);
+        if (opened === undefined && change.record) note(change.key, change.record);
       }
     }
     if (this.#expired === undefined) return false;
@@ -445,6 +483,10 @@ export class Keyspace {
       const draft = new EntryDraft();
       deleteExpired(this.#lifetimes, batch, draft, keys.slice(at, at + MAX_EXPIRED_PER_ENTRY));
       batch.add(draft);
+    }
+    if (this.#leftToExpiry !== undefined) {
+      if (batch.isDiskFull) throw stillExpiring();
+      this.#lifetimes.stamp(batch);
     }
     return true;
   }
@@ -464,11 +506,13 @@ export class Keyspace {
     const isLarge = this.bytes > MAX_CALL_BYTES && draft instanceof LargeDraft;
     // The draft encodes as it goes, and the memory must not hold everything twice.
     for (const change of isLarge ? this.#changes.drain() : this.#changes.values()) {
-      const { key, value, lifetime, checksum, isStored, collection, paged } = change;
+      const { key, value, lifetime, checksum, isStored, parked, paged } = change;
+      const collection = parked ? this.#collections!.unpark(parked) : change.collection;
       const record = change.record === null ? undefined : (change.record ?? this.#record(key));
       const before = record && collectionIn(record.value);
       const after = collection && this.#collections!.write(batch, draft, collection);
       const isSame = before !== undefined && after !== undefined && equalBytes(before.id, after.id);
+      if (collection !== undefined && !isSame) this.#collections!.noteMoved(collection);
       const string = paged && this.#strings!.write(batch, draft, key, paged);
       if (record && isStringRecord(record.value) && string?.baseIndex !== keyIndexOf(record)) {
         ended ??= [];
@@ -491,9 +535,9 @@ export class Keyspace {
       endString(batch, draft, key, record, this.#strings?.isWritten(stringIn(record.value)!));
     }
     for (const stored of replaced ?? []) {
-      if (this.#collections?.isWritten(stored) !== true) dropPages(batch, draft, stored);
+      if (this.#collections?.isMoved(stored) !== true) dropPages(batch, draft, stored);
     }
-    if (events !== undefined) addEvents(batch, draft, events);
+    if (events !== undefined) addEvents(batch, draft, this.#leftToExpiry?.concat(events) ?? events);
   }
 
   get #openCollections(): Collections {
@@ -513,6 +557,10 @@ export class Keyspace {
       changing: (bytes) => this.noteChange(bytes),
       keepsOldFormats: this.keepsOldFormats,
     };
+  }
+
+  get #isStep(): boolean {
+    return Number.isFinite(this.#maxBytes);
   }
 
   #isHidden(key: Uint8Array): boolean {
@@ -547,6 +595,7 @@ export class Keyspace {
       checksum,
       isStored: false,
       record: undefined,
+      parked: undefined,
     });
   }
 
@@ -562,6 +611,7 @@ export class Keyspace {
       checksum: undefined,
       isStored,
       record: undefined,
+      parked: undefined,
     });
   }
 
@@ -571,11 +621,21 @@ export class Keyspace {
     const bytes = change.key.length + (change.value?.length ?? 0);
     const before = changes.set(this.#latin1(change.key), change);
     this.#valueBytes += before ? bytes - before.key.length - (before.value?.length ?? 0) : bytes;
+    if (change.collection !== undefined && before?.collection === undefined) this.#unparked++;
+    if (change.paged !== undefined && before?.paged === undefined) this.#otherBytes += STRING_BYTES;
     if (this.#created !== undefined) this.#noteCreated(change);
     this.#grow(bytes);
     if (changes.size <= this.#maxKeys) return;
-    const isStep = Number.isFinite(this.#maxBytes);
-    throw isStep ? tooManyKeys(this.stepLimits.maxStepKeys) : tooManyChanges(this.#maxKeys);
+    throw this.#isStep ? tooManyKeys(this.stepLimits.maxStepKeys) : tooManyChanges(this.#maxKeys);
+  }
+
+  #unpark(change: Put): Put {
+    const collection = this.#collections!.unpark(change.parked!);
+    this.work.spend(change.parked!.length);
+    const open = { ...change, collection, parked: undefined };
+    this.#changes!.set(this.#latin1(change.key), open);
+    this.#unparked++;
+    return open;
   }
 
   #grow(bytes: number): void {
@@ -632,6 +692,10 @@ export class Keyspace {
     const head = record && keyIndexOf(record) === index ? record.value : undefined;
     const stored = head && collectionIn(head);
     const string = head && stringIn(head);
+    if (head !== undefined && this.#opened?.size === MAX_OPEN) {
+      this.#opened.clear();
+      this.#collections?.forget();
+    }
     const collection = stored && this.#openCollections.open(stored);
     if (collection === undefined && string === undefined) {
       return { value, index, lifetime, collection };
@@ -646,8 +710,9 @@ export class Keyspace {
 
   #noteExpired(key: Uint8Array): void {
     this.#expired ??= new Map();
-    if (this.#expired.size >= 2 * MAX_CALL_KEYS) throw stillExpiring();
-    this.#expired.set(this.#latin1(key), key);
+    if (this.#expired.size < 2 * MAX_CALL_KEYS) this.#expired.set(this.#latin1(key), key);
+    else if (this.#isStep) this.#leftToExpiry ??= [];
+    else throw stillExpiring();
   }
 }
 

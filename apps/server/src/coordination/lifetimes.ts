@@ -1,7 +1,7 @@
 import { DleError, EMPTY_BYTES, equalBytes } from '@dle/common';
 import { MAX_OWNED_KEY_BYTES, MAX_TTL_MS } from '@dle/protocol';
 import type { StoredValue } from '@dle/storage';
-import type { EntryDraft } from '../state/batch.js';
+import { type Batch, EntryDraft } from '../state/batch.js';
 import type { LatestState } from '../state/latest-state.js';
 import { encodeString, keyIndexOf, type StoredPages } from '../state/string-records.js';
 import {
@@ -101,6 +101,13 @@ export class Lifetimes {
     draft.whenAccepted(() => {
       this.#components.keyStats.expiredKeys += count;
     });
+  }
+
+  /** Adds an entry with the time. Keys that have expired by now stay so at later leaders. */
+  stamp(batch: Batch): void {
+    const draft = new EntryDraft();
+    this.#components.clock.stamp(draft);
+    batch.add(draft);
   }
 
   #addIndexRecord(draft: EntryDraft, key: Uint8Array, lifetime: StoredLifetime): void {

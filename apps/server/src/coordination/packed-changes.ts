@@ -9,6 +9,8 @@ export interface PlainChange {
   readonly value: Uint8Array | undefined;
   readonly lifetime: Deadline | undefined;
   readonly isStored: boolean;
+  /** Whether the value is a parked collection. */
+  readonly isParked: boolean;
 }
 
 /** A larger value is worth an object of its own. */
@@ -25,6 +27,7 @@ const IS_STORED = 2;
 const HAS_DEADLINE = 4;
 const IS_REAL = 8;
 const IS_REMOVED = 16;
+const IS_PARKED = 32;
 
 interface Chunk {
   readonly bytes: Uint8Array;
@@ -47,12 +50,13 @@ export class PackedChanges {
   #usedSlots = 0;
 
   /** `change.key` must not be here. */
-  add({ key, value, lifetime, isStored }: PlainChange): void {
+  add({ key, value, lifetime, isStored, isParked }: PlainChange): void {
     const start = HEADER_BYTES + (lifetime === undefined ? 0 : DEADLINE_BYTES);
     const length = start + key.length + (value?.length ?? 0);
     const chunk = this.#chunkWith(length);
     const { bytes, view, used: at } = chunk;
     let flags = (value === undefined ? 0 : IS_PUT) | (isStored ? IS_STORED : 0);
+    if (isParked) flags |= IS_PARKED;
     if (lifetime !== undefined) {
       flags |= HAS_DEADLINE | (lifetime.clock === 'real' ? IS_REAL : 0);
       view.setFloat64(at + HEADER_BYTES, lifetime.due);
@@ -127,7 +131,8 @@ export class PackedChanges {
         expiresAt: Number.isNaN(expiresAt) ? undefined : expiresAt,
       };
     }
-    return { key, value, lifetime, isStored: (flags & IS_STORED) !== 0 };
+    const isStored = (flags & IS_STORED) !== 0;
+    return { key, value, lifetime, isStored, isParked: (flags & IS_PARKED) !== 0 };
   }
 
   /** Returns the position of the change of `key`, or -1. */

@@ -21,6 +21,7 @@ import {
   type StringStore,
 } from '@dle/redis';
 import type { Permissions } from '../access/permissions.js';
+import { isSameCollection } from '../coordination/collections.js';
 import type { DayClock } from '../coordination/day-clock.js';
 import type { Keyspace } from '../coordination/keyspace.js';
 import type { KeyEvent } from '../state/key-events.js';
@@ -192,7 +193,8 @@ export class RedisKeyspace implements CommandKeyspace, CollectionStore {
   save(key: Uint8Array, collection: Collection): void {
     const stored = this.#keyToPut(key);
     const old = this.keys.get(stored);
-    const lifetime = old?.collection === collection ? old.lifetime : undefined;
+    const lifetime =
+      old?.collection && isSameCollection(old.collection, collection) ? old.lifetime : undefined;
     this.keys.putCollection(stored, collection, lifetime);
   }
 
@@ -238,6 +240,10 @@ export class RedisKeyspace implements CommandKeyspace, CollectionStore {
 
   spend(work: number): void {
     this.keys.work.spend(work);
+  }
+
+  nextCommand(): void {
+    this.keys.parkCollections();
   }
 
   allows(access: 'read' | 'write', key: Uint8Array = EMPTY_BYTES): boolean {

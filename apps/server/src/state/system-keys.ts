@@ -165,11 +165,14 @@ export function databaseRanges(database: number, range: KeyBounds): KeyBounds[] 
   return [{ gte: databaseKey(database, range.gte), lt }];
 }
 
-/** Returns the id of the collection that the entry `index` writes after `place` others. */
+/**
+ * Returns the id of the collection that a step from the entry `index` on writes after `place`
+ * others. An entry has fewer than 2^16 records, so the index in the id is one of this step.
+ */
 export function collectionId(index: number, place: number): Uint8Array {
   const id = Buffer.allocUnsafe(ID_BYTES);
-  id.writeUIntBE(index, 0, 6);
-  id.writeUInt16BE(place, 6);
+  id.writeUIntBE(index + (place >>> 16), 0, 6);
+  id.writeUInt16BE(place & 0xffff, 6);
   return id;
 }
 

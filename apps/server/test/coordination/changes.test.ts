@@ -6,9 +6,10 @@ import type { PlainChange } from '../../src/coordination/packed-changes.js';
 
 type Change = PlainChange & { readonly isSpecial?: boolean };
 
-function textOf({ key, value, lifetime, isStored }: Change): string {
+function textOf({ key, value, lifetime, isStored, isParked }: Change): string {
   const { clock, due, expiresAt } = lifetime ?? {};
-  return [latin1(key), value && latin1(value), clock, due, expiresAt, isStored].map(String).join();
+  const flags = [isStored, isParked];
+  return [latin1(key), value && latin1(value), clock, due, expiresAt, flags].map(String).join();
 }
 
 it('keeps the last change of each key as a map does, packed or not', () => {
@@ -37,6 +38,7 @@ it('keeps the last change of each key as a map does, packed or not', () => {
       value: value === 0 ? new Uint8Array(0) : value,
       lifetime: lifetime[below(3)],
       isStored: below(2) === 0,
+      isParked: below(2) === 0,
       isSpecial: below(20) === 0,
     };
     const [found, before] = [changes.get(text, key), changes.set(text, change)];

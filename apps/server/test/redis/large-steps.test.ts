@@ -5,7 +5,7 @@ import { onVirtualTime, world } from '@dle/virtual/testing';
 import type { Redis } from 'ioredis';
 import { describe, expect, it } from 'vitest';
 import type { ClusterOptions, VirtualCluster } from '../support/virtual-cluster.js';
-import { type RedisCluster, startRedisCluster } from './redis-cluster.js';
+import { interceptSteps, type RedisCluster, startRedisCluster } from './redis-cluster.js';
 
 onVirtualTime();
 
@@ -200,6 +200,71 @@ describe.each([0, 5])('the limits of a step in database %i', (database) => {
     const source = "local v = ('v'):rep(2^20) for _ = 1, 100 do redis.call('SET', 'k', v) end";
     await redis.eval(source, 0);
     expect(await redis.strlen('k')).toBe(2 ** 20);
+  });
+});
+
+describe('a step on many keys', () => {
+  it('creates more collections than an entry has records, each with its own pages', async () => {
+    const { redis } = await startRedisCluster(1);
+    const text = 'string.rep(at, at % 65536 < 3 and 2000 or 1)';
+    const create = `for at = 1, 66000 do redis.call('RPUSH', 'list/' .. at, ${text}, ${text}) end`;
+    await redis.eval(create, 0);
+    for (const at of [1, 2, 65_537, 65_538]) {
+      expect(await redis.lrange(`list/${at}`, 0, -1)).toEqual(Array(2).fill(`${at}`.repeat(2_000)));
+    }
+  });
+
+  it('changes collections again after it has put them aside', async () => {
+    const { cluster, redis } = await startRedisCluster(1);
+    const each = (...calls: string[]): string =>
+      calls.map((call) => `for at = 1, 9000 do redis.call(${call}) end`).join('\n');
+    const long = "string.rep('x', at % 7 * 200)";
+    await redis.eval(each(`'HSET', at, 'a', ${long}, 'b', ${long}`, "'EXPIRE', at, 100"), 0);
+    const changes = each(
+      "'HGET', at, 'a'",
+      `'HSET', at, 'c', ${long}`,
+      "'HDEL', at, 'a'",
+      "'RENAME', at, 'moved/' .. at",
+      "'HSET', at, 'new', at",
+      "'HINCRBY', 'moved/' .. at, 'n', at",
+    );
+    await redis.eval(changes, 0);
+    for (let at = 1; at <= 9_000; at += 97) {
+      const text = 'x'.repeat((at % 7) * 200);
+      expect(await redis.hgetall(`moved/${at}`)).toEqual({ b: text, c: text, n: `${at}` });
+      expect(await redis.hgetall(`${at}`)).toEqual({ new: `${at}` });
+      expect([(await redis.ttl(`moved/${at}`)) > 0, await redis.ttl(`${at}`)]).toEqual([true, -1]);
+    }
+    await redis.flushall();
+    await world.until('no page', () => storeOf(cluster, 1).stats().keys < 20 || undefined);
+  });
+
+  it('keeps the expiry of a list that is opened just before the others are let go', async () => {
+    const { redis } = await startRedisCluster(1);
+    await redis.eval("for at = 1, 4100 do redis.call('RPUSH', at, 'a', 'b') end", 0);
+    await redis.expire('4096', 100);
+    const reads = "for at = 1, 4095 do redis.call('LLEN', at) end";
+    await redis.eval(`${reads} redis.call('LMOVE', 4096, 4097, 'LEFT', 'LEFT')`, 0);
+    expect(await redis.lrange('4096', 0, -1)).toEqual(['b']);
+    expect(await redis.ttl('4096')).toBeGreaterThan(0);
+  });
+
+  it('runs once if they have all expired, and tells of each expiry', async () => {
+    const { connect, redis } = await startRedisCluster(1);
+    await redis.config('SET', 'notify-keyspace-events', 'Ex');
+    const listener = connect(1);
+    const heard = new Set<string>();
+    await listener.on('message', (_, key) => heard.add(key)).subscribe('__keyevent@0__:expired');
+    const fill = (options: string): string =>
+      `for at = 1, 25000 do redis.call('SET', at, 'v', ${options}) end`;
+    await redis.eval(fill("'PX', 1"), 0);
+    await world.sleep(2);
+    const calls = interceptSteps();
+    const script = `local found = #redis.call('KEYS', '*') ${fill("'NX'")} return found`;
+    expect(await redis.eval(script, 0)).toBe(0);
+    expect(calls).toHaveBeenCalledTimes(1);
+    await world.sleep(5_000);
+    expect([await redis.dbsize(), heard.size]).toEqual([25_000, 25_000]);
   });
 });
 

@@ -64,7 +64,22 @@ export class Collection {
 
   /** Bytes behind the end of the head are ignored. @throws DleError `DLE_INTERNAL` */
   static open(head: Uint8Array, host: CollectionHost): Collection {
-    const reader = new Reader(head);
+    return Collection.#read(new Reader(head), host);
+  }
+
+  /** Returns the collection from `park`, with its changes. */
+  static unpark(parked: Uint8Array, host: CollectionHost): Collection {
+    const reader = new Reader(parked);
+    const collection = Collection.#read(reader, host);
+    collection.#pages.unpark(reader);
+    return collection;
+  }
+
+  static labelOf(head: Uint8Array): Uint8Array {
+    return LABELS[COLLECTION_TYPES[head[0]!]!];
+  }
+
+  static #read(reader: Reader, host: CollectionHost): Collection {
     const { type, lastPage, pageCount, bytes } = readSummary(reader);
     return new Collection(type, new Pages(host, lastPage, pageCount, bytes), reader);
   }
@@ -119,7 +134,27 @@ export class Collection {
     return this.#pages.hasGrown;
   }
 
+  get host(): CollectionHost {
+    return this.#pages.host;
+  }
+
   head(): Uint8Array {
+    this.#writeHead();
+    return writer.finish();
+  }
+
+  /**
+   * Returns the head and the changed pages as bytes, which take a tenth of the memory of a small
+   * collection. Undefined if many pages are in use.
+   */
+  park(): Uint8Array | undefined {
+    if (!this.#pages.canPark) return undefined;
+    this.#writeHead();
+    this.#pages.park(writer);
+    return writer.finish();
+  }
+
+  #writeHead(): void {
     writer.number(COLLECTION_TYPES.indexOf(this.type));
     writer.number(this.#pages.last);
     writer.number(this.pageCount);
@@ -127,7 +162,6 @@ export class Collection {
     writer.string(this.#facts);
     this.items.write(writer);
     this.#index?.write(writer);
-    return writer.finish();
   }
 
   /** Calls `store` for each page that has changed, and with undefined for each freed one. */

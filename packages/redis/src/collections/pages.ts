@@ -1,5 +1,5 @@
 import type { DleError } from '@dle/common';
-import { pooledBytes } from '@dle/common/internal';
+import { latin1, pooledBytes } from '@dle/common/internal';
 import { damaged, Reader, Writer } from './encoding.js';
 import { Page } from './page.js';
 
@@ -7,6 +7,8 @@ import { Page } from './page.js';
 const PAGE_WORK = 3_000;
 /** About so many pages of a collection stay decoded. That takes five times their size. */
 const DECODED_PAGES = 32_768;
+/** A collection with more pages in use stays an object: see `Collection.park`. */
+const MAX_PARKED_PAGES = 32;
 
 /** What a collection needs of its store. */
 export interface CollectionHost {
@@ -47,7 +49,7 @@ export class Pages {
   hasGrown = false;
   /** What no tree refers to, and the store has to free. */
   abandoned: Subtree[] | undefined;
-  readonly #lastStored: number;
+  #lastStored: number;
   /** The bytes of a changed page that is not in use. Undefined for a stored page that is freed. */
   #open: Map<number, Page | Uint8Array | undefined> | undefined;
   /** About the encoded size of the decoded pages. */
@@ -154,6 +156,32 @@ export class Pages {
     for (const [number, page] of this.#open ?? []) {
       if (!(page instanceof Page)) store(number, page);
       else if (page.isDirty) store(number, encode(page));
+    }
+  }
+
+  /** Whether `park` writes little. */
+  get canPark(): boolean {
+    return this.abandoned === undefined && (this.#open?.size ?? 0) <= MAX_PARKED_PAGES;
+  }
+
+  /** Writes what the head does not tell: the changes since the collection was opened. */
+  park(parked: Writer): void {
+    parked.number(Number(this.hasGrown));
+    parked.number(this.#lastStored);
+    this.write((number, page) => {
+      parked.number(number);
+      parked.string(page === undefined ? '' : latin1(page));
+    });
+    parked.number(0);
+  }
+
+  unpark(parked: Reader): void {
+    this.hasGrown = parked.number() === 1;
+    this.#lastStored = parked.number();
+    for (let number = parked.number(); number > 0; number = parked.number()) {
+      const page = parked.string();
+      this.#open ??= new Map();
+      this.#open.set(number, page === '' ? undefined : Buffer.from(page, 'latin1'));
     }
   }
 

@@ -76,6 +76,7 @@ export function runStep(step: Step, keyspace: Keyspace, protocol: Protocol): Uin
   if (!step.isTransaction) return runCommand(commands[0]!, keyspace, protocol);
   let size = 0;
   const replies = commands.map((command) => {
+    keyspace.nextCommand?.();
     const reply = runCommand(command, keyspace, protocol);
     size += reply.length;
     checkReplyLength(size);

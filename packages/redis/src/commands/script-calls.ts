@@ -88,6 +88,7 @@ export class ScriptCalls implements ScriptHost {
     if (refusal !== undefined) return refusal;
     if (command.isWrite && !this.#mayWrite) return READ_ONLY;
     this.#keyspace.countsLookups = !command.isWrite;
+    this.#keyspace.nextCommand?.();
     if (command.slices !== undefined) return this.#slices(command, words);
     try {
       if (command === TIME_COMMAND) return this.#readTime();
