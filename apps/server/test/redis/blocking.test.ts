@@ -234,7 +234,7 @@ it('CLIENT LIST, UNBLOCK and KILL reach the clients of other nodes', async () =>
   const id = await waiter.client('ID');
   const pop = waiter.blpop('q', 0);
   await untilBlocked(connect(2), 1);
-  expect(await redis.client('LIST')).toMatch(new RegExp(`id=${id} .* name=worker flags=b`));
+  expect(await redis.client('LIST')).toMatch(new RegExp(`id=${id} .* name=worker .* flags=b`));
   expect(await redis.client('UNBLOCK', id)).toBe(1);
   expect(await pop).toBeNull();
   const next = outcomeOf(waiter.blpop('q', 0));

@@ -20,9 +20,6 @@ export const MILLISECONDS: TimeUnit = { name: 'px', milliseconds: 1, isRelative:
 export const UNIX_SECONDS: TimeUnit = { name: 'exat', milliseconds: 1_000, isRelative: false };
 export const UNIX_MILLISECONDS: TimeUnit = { name: 'pxat', milliseconds: 1, isRelative: false };
 
-/** Not exact: numbers have 53 bits. */
-const MIN_INT64 = -(2 ** 63);
-
 const UNITS = [SECONDS, MILLISECONDS, UNIX_SECONDS, UNIX_MILLISECONDS];
 
 export function findUnit(word: Uint8Array): TimeUnit | undefined {
@@ -31,7 +28,7 @@ export function findUnit(word: Uint8Array): TimeUnit | undefined {
 
 /**
  * Returns the Unix time in milliseconds at which a key expires. Returns an error reply if `text` is
- * no integer, or if the result is too large.
+ * no integer, or if the result has more than 64 bits.
  */
 export function expiryOf(
   text: Uint8Array,
@@ -43,7 +40,15 @@ export function expiryOf(
   if (Number.isNaN(count)) return NOT_AN_INTEGER;
   const time = count * unit.milliseconds;
   const at = unit.isRelative ? time + now : time;
-  return time > MIN_INT64 && at <= Number.MAX_SAFE_INTEGER ? at : invalidExpiry(command);
+  if (Math.abs(at) <= Number.MAX_SAFE_INTEGER) return at;
+  const exact = BigInt(latin1(text)) * BigInt(unit.milliseconds);
+  const isValid = isInt64(exact) && isInt64(exact + BigInt(unit.isRelative ? Math.ceil(now) : 0));
+  // Programs send their largest number for "never". This one is 285,000 years away.
+  return isValid ? Math.min(at, Number.MAX_SAFE_INTEGER) : invalidExpiry(command);
+}
+
+function isInt64(value: bigint): boolean {
+  return BigInt.asIntN(64, value) === value;
 }
 
 /** Like `expiryOf`, for commands that accept only positive numbers. */
