@@ -10,7 +10,7 @@ const TIMEOUT_MS = 5 * START_TIMEOUT_MS;
 /** Longer than an election timeout. Only a new leader lets a script run for that long. */
 const LONG_STEP_MS = 2_500;
 /** With values of 1,000 bytes, more than one entry holds. */
-const LARGE_STEP_KEYS = 12_000;
+const LARGE_STEP_KEYS = 14_000;
 
 /** Changes a value of each type, so that all of them must show the same count. */
 const COUNT = `
