@@ -134,3 +134,32 @@ it('FLUSHDB leaves queues and machines, and both flushes are logged', async () =
     { command: 'FLUSHDB', token, remote: expect.any(String) },
   ]);
 });
+
+it('INFO counts hits, misses and expired keys until CONFIG RESETSTAT', async () => {
+  const { redis } = await startRedisCluster(1);
+  const stats = async (): Promise<number[]> => {
+    const text = await redis.info('stats');
+    const names = ['keyspace_hits', 'keyspace_misses', 'expired_keys'];
+    return names.map((name) => Number(new RegExp(`${name}:(\\d+)`).exec(text)![1]));
+  };
+  await redis.set('a', 1, 'PX', 1_000);
+  await redis.incr('a');
+  await redis.mget('a', 'b', 'c');
+  await redis.eval("redis.call('get', 'a') redis.call('incr', 'd')", 0);
+  await world.sleep(5_000);
+  expect(await stats()).toEqual([2, 2, 1]);
+  await redis.config('RESETSTAT');
+  expect(await stats()).toEqual([0, 0, 0]);
+});
+
+it('the event new reports only keys that did not exist', async () => {
+  const { redis, connect } = await startRedisCluster(1);
+  await redis.config('SET', 'notify-keyspace-events', 'En');
+  const heard: string[] = [];
+  const subscriber = connect(1).on('message', (_channel, key) => heard.push(key));
+  await subscriber.subscribe('__keyevent@0__:new');
+  await redis.multi().set('a', 1).set('a', 2).hset('h', 1, 1).hset('h', 2, 2).exec();
+  await redis.multi().rename('a', 'h').set('end', 1).exec();
+  await world.until('the last event', () => heard.includes('end'));
+  expect(heard).toEqual(['a', 'h', 'h', 'end']);
+});
