@@ -246,7 +246,12 @@ export class Commands implements MemberCommands {
         // Steps that only read change nothing, so the same keyspace serves a second beginning.
         result = this.#readKeys(consensus, call.caller, (keys, permissions) => {
           const begin = () => new RedisKeyspace(keys, permissions, this.#components);
-          return this.#whileBusy(() => runSteps(call, begin));
+          keys.work.beginAlone();
+          try {
+            return runSteps(call, begin);
+          } finally {
+            keys.work.end();
+          }
         });
       } catch (thrown) {
         fail(thrown);

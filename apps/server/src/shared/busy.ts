@@ -21,11 +21,19 @@ export interface BusyCounters {
   readonly mark: Int32Array;
   /** Within a section, it changes twice between two beats unless the event loop is blocked. */
   readonly turns: Int32Array;
+  /** 1 while the other thread does not look at the counters. The next section then wakes it. */
+  readonly asleep: Int32Array;
 }
 
 /** Counts the sections of a node, and the time for which they block its event loop. */
 export class BusySections implements Busy {
-  readonly counters: BusyCounters = { mark: sharedCounter(), turns: sharedCounter() };
+  readonly counters: BusyCounters = {
+    mark: sharedCounter(),
+    turns: sharedCounter(),
+    asleep: sharedCounter(),
+  };
+  /** Wakes the thread that reads the counters. */
+  wake: (() => void) | undefined;
   readonly #clock: Clock;
   readonly #timerMs: number;
   readonly #blocked = new Listeners<number>();
@@ -54,7 +62,9 @@ export class BusySections implements Busy {
 
   begin(): void {
     if (this.#depth++ > 0) return;
-    Atomics.add(this.counters.mark, 0, 1);
+    const { mark, asleep } = this.counters;
+    Atomics.add(mark, 0, 1);
+    if (Atomics.exchange(asleep, 0, 0) === 1) this.wake?.();
     this.#countedAt = this.#clock.now();
     if (this.#dueAt === undefined) this.#setTimer();
   }

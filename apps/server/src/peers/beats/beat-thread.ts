@@ -34,7 +34,8 @@ export type BeatOrder =
   | { readonly type: 'tls'; readonly tls: MemberTls }
   | { readonly type: 'sessionsLive'; readonly ids: readonly string[] }
   | { readonly type: 'sessionOver'; readonly id: string }
-  | { readonly type: 'noSessions' };
+  | { readonly type: 'noSessions' }
+  | { readonly type: 'wake' };
 
 /** One end of the channel between the two threads. */
 export interface ThreadPort<In, Out> {

@@ -15,6 +15,8 @@ import type { BeatOrder, BeatSettings, BeatState, BeatTarget, ThreadPort } from 
 
 /** A member that starts during a step gets beats before its first election timeout. */
 const BACKOFF = { minMs: 20, maxMs: 400 };
+/** After this time without a section, the thread sleeps until the next one, in milliseconds. */
+const CALM_MS = 1_000;
 
 export interface BeaterComponents {
   readonly clock: Clock;
@@ -41,6 +43,7 @@ export class Beater {
   #mark = 0;
   #turns = 0;
   #markedAt = 0;
+  #isAsleep = false;
 
   constructor(components: BeaterComponents, settings: BeatSettings) {
     this.#components = components;
@@ -66,14 +69,22 @@ export class Beater {
         break;
       case 'noSessions':
         this.#sessions.clear();
+        break;
+      case 'wake':
+        if (this.#isAsleep) this.#look();
     }
   }
 
   readonly #look = (): void => {
     const { clock } = this.#components;
     const { beatMs, maxBusyMs } = this.#settings;
-    clock.setTimer(this.#look, beatMs);
+    const isCalm = !isInSection(this.#mark) && clock.now() - this.#markedAt > CALM_MS;
+    // Set before the mark is read. A section changes the mark first, so one thread sees the other.
+    if (isCalm) Atomics.store(this.#settings.asleep, 0, 1);
     const mark = Atomics.load(this.#settings.mark, 0);
+    this.#isAsleep = isCalm && mark === this.#mark;
+    if (this.#isAsleep) return;
+    clock.setTimer(this.#look, beatMs);
     const turns = Atomics.load(this.#settings.turns, 0);
     const isBlocked = isInSection(mark) && isInSection(this.#mark) && turns === this.#turns;
     if (mark !== this.#mark) this.#markedAt = clock.now();

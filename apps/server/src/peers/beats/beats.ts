@@ -63,6 +63,7 @@ export class Beats implements SessionMirror {
     this.#options = options;
     this.#startThread = components.startBeatThread;
     this.#faults = new FaultLog(components);
+    components.busy.wake = () => this.#thread?.post({ type: 'wake' });
     this.#stopListening = components.busy.onBlocked((ms) => this.#warnOfSilence(ms));
   }
 
