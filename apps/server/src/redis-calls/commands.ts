@@ -45,6 +45,8 @@ import { SlicedRead } from './sliced-read.js';
 
 /** An older leader takes commands of this size in one frame. */
 const MAX_UNPARCELED_BYTES = 24 * 1024 * 1024;
+/** Encoding a call of this size can take long, if its words are short. */
+const LARGE_CALL_BYTES = 256 * 1024;
 
 /** Runs the commands of Redis clients: reads at this node, and everything else at the leader. */
 export class Commands implements MemberCommands {
@@ -236,6 +238,7 @@ export class Commands implements MemberCommands {
       this.#components.toClientError(error);
       this.#write(consensus, { ...call, readsWhole: true }, settle);
     };
+    const { busy } = this.#components;
     const succeed = (run: Run): void => {
       consensus.coordinator.keyStats.addLookups(run.keyspace);
       settle(undefined, run);
@@ -246,11 +249,11 @@ export class Commands implements MemberCommands {
         // Steps that only read change nothing, so the same keyspace serves a second beginning.
         result = this.#readKeys(consensus, call.caller, (keys, permissions) => {
           const begin = () => new RedisKeyspace(keys, permissions, this.#components);
-          keys.work.beginAlone();
+          busy.begin();
           try {
             return runSteps(call, begin);
           } finally {
-            keys.work.end();
+            busy.end();
           }
         });
       } catch (thrown) {
@@ -299,6 +302,7 @@ export class Commands implements MemberCommands {
   #whileBusy<T>(work: () => T): T {
     const { busy } = this.#components;
     busy.begin();
+    busy.renew();
     try {
       return work();
     } finally {
@@ -362,7 +366,8 @@ export class Commands implements MemberCommands {
     const isOutdated = stepsCall.from !== undefined && isLeaderOutdated(consensus, REDIS_LEVEL);
     const hasParcels = !isLeaderOutdated(consensus, LARGE_STEPS_LEVEL);
     const { forwardedRequests } = this.#components;
-    const raw = this.#whileBusy(() => writeSteps(steps));
+    const isLarge = bytesOf(stepsCall) > LARGE_CALL_BYTES;
+    const raw = isLarge ? this.#whileBusy(() => writeSteps(steps)) : writeSteps(steps);
     if (!hasParcels && raw.length > MAX_UNPARCELED_BYTES) throw upgradeNotFinished();
     const isParcel = hasParcels && raw.length > PART_BYTES;
     const request: CommandsRequest = {

@@ -7,17 +7,20 @@ import type { Waits } from './waits.js';
  * members hear that this node is busy, and wait for it, up to `Waits.maxBusyMs`.
  */
 export interface Busy {
-  /** Sections can be nested, and can last for several turns of the event loop. */
+  /**
+   * Begins work that may turn out long. It costs nothing until `renew`. Sections can be nested, and
+   * can last for several turns of the event loop.
+   */
   begin(): void;
   /** To be called once for each `begin`, also after an error. */
   end(): void;
-  /** Counts the limit anew, because another step or phase begins within a section. */
+  /** Says that the work of the section is long. Each step or phase counts the limit anew. */
   renew(): void;
 }
 
 /** What another thread sees of the sections. Each array has one counter, in shared memory. */
 export interface BusyCounters {
-  /** Odd within a section. It changes whenever the limit is counted anew. */
+  /** Odd within a long section. It changes whenever the limit is counted anew. */
   readonly mark: Int32Array;
   /** Within a section, it changes twice between two beats unless the event loop is blocked. */
   readonly turns: Int32Array;
@@ -38,6 +41,7 @@ export class BusySections implements Busy {
   readonly #timerMs: number;
   readonly #blocked = new Listeners<number>();
   #depth = 0;
+  #isLong = false;
   /** The event loop is blocked if the timer is late. Undefined while no timer is set. */
   #dueAt: number | undefined;
   #cancelTimer: (() => void) | undefined;
@@ -51,7 +55,7 @@ export class BusySections implements Busy {
 
   /** How long sections have blocked the event loop in total. Short ones do not count. */
   get blockedMs(): number {
-    if (this.#depth > 0) this.#count();
+    if (this.#isLong) this.#count();
     return this.#blockedMs;
   }
 
@@ -61,21 +65,25 @@ export class BusySections implements Busy {
   }
 
   begin(): void {
-    if (this.#depth++ > 0) return;
-    const { mark, asleep } = this.counters;
-    Atomics.add(mark, 0, 1);
-    if (Atomics.exchange(asleep, 0, 0) === 1) this.wake?.();
-    this.#countedAt = this.#clock.now();
-    if (this.#dueAt === undefined) this.#setTimer();
+    this.#depth++;
   }
 
   end(): void {
+    if (--this.#depth > 0 || !this.#isLong) return;
     this.#count();
-    if (--this.#depth === 0) Atomics.add(this.counters.mark, 0, 1);
+    this.#isLong = false;
+    Atomics.add(this.counters.mark, 0, 1);
   }
 
   renew(): void {
-    if (this.#depth > 0) Atomics.add(this.counters.mark, 0, 2);
+    if (this.#depth === 0) return;
+    const { mark, asleep } = this.counters;
+    Atomics.add(mark, 0, this.#isLong ? 2 : 1);
+    if (this.#isLong) return;
+    this.#isLong = true;
+    if (Atomics.exchange(asleep, 0, 0) === 1) this.wake?.();
+    this.#countedAt = this.#clock.now();
+    if (this.#dueAt === undefined) this.#setTimer();
   }
 
   close(): void {
@@ -100,7 +108,7 @@ export class BusySections implements Busy {
 
   readonly #turned = (): void => {
     Atomics.add(this.counters.turns, 0, 1);
-    if (this.#depth === 0) {
+    if (!this.#isLong) {
       this.#dueAt = undefined;
       return;
     }

@@ -42,7 +42,6 @@ export class Work {
   #done = 0;
   #isStep = false;
   #hasFreeValue = false;
-  #section: 'needed' | 'begun' | undefined;
   /** `spend` reads the clock when this much work is done. */
   #looksAt = FREE_WORK;
   #beganAt: number | undefined;
@@ -68,16 +67,6 @@ export class Work {
     this.#beganAt = undefined;
   }
 
-  /** For work outside of a busy section: it begins one if it takes long. Call `end` afterwards. */
-  beginAlone(): void {
-    this.#section = 'needed';
-  }
-
-  end(): void {
-    if (this.#section === 'begun') this.#components.busy.end();
-    this.#section = undefined;
-  }
-
   /** Says that work without a limit for time, such as encoding a large step, makes progress. */
   renew(): void {
     this.#components.busy.renew();
@@ -100,10 +89,6 @@ export class Work {
     if (this.#beganAt === undefined) {
       this.whenLong?.();
       this.#beganAt = now;
-      if (this.#section === 'needed') {
-        this.#section = 'begun';
-        busy.begin();
-      }
       busy.renew();
     }
     const maxMs = this.#isStep ? stepLimits.stepTimeoutMs : electionTimeoutMs * CALL_SHARE;

@@ -185,6 +185,7 @@ describe('beats', () => {
     const { cluster } = await start();
     const { busy, consensus } = cluster.node(1).internals;
     busy.begin();
+    busy.renew();
     cluster.partition(1);
     await world.until('a leader that steps down', () => !consensus!.raft.isLeader, 700);
     busy.end();

@@ -155,6 +155,7 @@ export class VirtualCluster {
     const { busy } = this.node(id).internals;
     const process = this.processOf(id);
     busy.begin();
+    busy.renew();
     process.block(ms);
     process.components.clock.defer(() => busy.end());
     return world.sleep(ms);

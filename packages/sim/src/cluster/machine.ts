@@ -204,6 +204,7 @@ export class Machine {
     const { busy } = this.#node!.internals;
     this.#say(`runs a step of ${stepMs} ms, and then hangs for ${hangMs} ms`);
     busy.begin();
+    busy.renew();
     life.block(stepMs);
     life.clock.defer(() => {
       busy.end();
