@@ -416,6 +416,19 @@ describe('memory', () => {
   });
 });
 
+test('a reply in slices leaves each turn to other clients after one slice', async () => {
+  const { backend, open, settle } = start();
+  const slices = Array.from({ length: 20 }, () => Buffer.from(':1\r\n'));
+  const rest = { next: () => slices.pop(), close: () => {} };
+  vi.spyOn(backend, 'run').mockImplementation((_, __, done) =>
+    done([Buffer.from('*20\r\n')], rest),
+  );
+  const wire = open();
+  wire.say('SMEMBERS large\n');
+  expect(await settle()).toBeGreaterThanOrEqual(20);
+  expect(wire.received).toBe(`*20\r\n${':1\r\n'.repeat(20)}`);
+});
+
 describe('a client that sends a whole pipeline before it reads', () => {
   const key = 'k'.repeat(100);
   const pipeline = `SET ${key} ${'v'.repeat(200)}\n${`${command('GET', key)}`.repeat(40_000)}`;

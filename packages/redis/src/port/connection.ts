@@ -577,6 +577,8 @@ export class Connection implements HostedConnection, Link {
     this.memory.hasMoved = true;
     if (slice !== undefined) {
       this.#output.writeAll([slice]);
+      // A write of another client needs several turns, so these must be short.
+      this.#postpone();
       return;
     }
     this.#rest = undefined;
