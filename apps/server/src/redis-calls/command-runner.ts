@@ -2,7 +2,7 @@ import { type Clock, DleError, isDleError, type Random } from '@dle/common';
 import { sleep } from '@dle/common/internal';
 import type { SessionCall } from '@dle/protocol';
 import { errorReply, type RunOptions, type Step } from '@dle/redis';
-import { isBasic, isPop, mayRunLong } from '@dle/redis/internal';
+import { isBasic, isPop, isUnbounded } from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import type { StepsCall, StepsResult } from '../redis-steps/steps-write.js';
@@ -221,7 +221,7 @@ export class CommandRunner {
   }
 
   #suspect(steps: readonly Step[], term: number): void {
-    for (const step of steps.filter(mayRunLong)) {
+    for (const step of steps.filter(isUnbounded)) {
       this.#suspects ??= new WeakMap();
       this.#suspects.set(step, term);
     }

@@ -2,7 +2,7 @@ import { type Clock, equalBytes } from '@dle/common';
 import { sleep } from '@dle/common/internal';
 import type { Answer, Control, Rpc } from '@dle/net';
 import type { SessionCall } from '@dle/protocol';
-import { mayRunLong } from '@dle/redis/internal';
+import { isUnbounded } from '@dle/redis/internal';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { type SettleSteps, type StepsCall, writeAtLeader } from '../redis-steps/steps-write.js';
 import { LARGE_STEPS_LEVEL } from '../shared/level.js';
@@ -35,7 +35,7 @@ export class RunningSteps {
 
   /** Does the same as `writeAtLeader`. `node`: the member that has forwarded the call. */
   write(consensus: Consensus, call: StepsCall, settle: SettleSteps, node?: number): void {
-    const end = call.isRetry && call.call ? call.steps.findIndex(mayRunLong) : -1;
+    const end = call.isRetry && call.call ? call.steps.findIndex(isUnbounded) : -1;
     const part = end < 0 ? call : { ...call, steps: call.steps.slice(0, Math.max(end, 1)) };
     if (end !== 0) writeAtLeader(part, consensus.coordinator.writeParts, settle);
     else this.#last = this.#last.then(() => this.#writeAlone(consensus, part, settle, node));

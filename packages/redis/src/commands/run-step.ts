@@ -114,11 +114,21 @@ export function isBasic({ commands, database = 0 }: Step): boolean {
   return database === 0;
 }
 
-/** Whether the step can take any time or memory: a script, or a command on several collections. */
-export function mayRunLong(step: Step): boolean {
-  if (isBasic(step) || step.isWoken) return false;
-  const found = step.isTransaction ? undefined : KEY_COMMANDS.find(step.commands[0]![0]!);
-  return found === undefined || found.name === 'sort' || (found.keys !== ONE_KEY && !found.waits);
+/** A command or transaction of fewer parts cannot end a node by its size alone. */
+const MANY_PARTS = 1_000;
+/** Their work depends on the data, and not on their words. So does that on several collections. */
+const UNBOUNDED_COMMANDS = new Set(['eval', 'evalsha', 'sort', 'copy', 'lcs', 'bitop']);
+
+/** Whether the step can take any time or memory, and so may be why a leader was lost. */
+export function isUnbounded({ commands, isWoken }: Step): boolean {
+  return !isWoken && (commands.length > MANY_PARTS || commands.some(isUnboundedCommand));
+}
+
+function isUnboundedCommand(words: Command): boolean {
+  const name = KEY_COMMANDS.find(words[0]!)?.name.replace(/_ro$/, '') ?? '';
+  if (words.length > MANY_PARTS || UNBOUNDED_COMMANDS.has(name)) return true;
+  const found = MEMBER_COMMANDS.find(words[0]!);
+  return found !== undefined && found.keys !== ONE_KEY && !found.waits;
 }
 
 /** Whether the step is a single command on the members of collections. */
