@@ -191,7 +191,11 @@ export class DleNode {
     this.#server = server;
     const isStopping = unavailable('this node is stopping; ask another node');
     this.#closingSteps = {
-      answerRedisClients: () => this.#redis?.finish(),
+      answerRedisClients: () => {
+        // Installing a snapshot would end the calls in progress. It resumes after a start.
+        state.parts.member?.receiver.refuse();
+        return this.#redis?.finish();
+      },
       handOverLeadership: () =>
         state.consensus && transferBeforeStop(components.clock, state.consensus),
       endWaitingRequests: () => {

@@ -121,6 +121,11 @@ export class SnapshotReceiver {
     return { control: await this.#dispatch(request, rpc.hello.node ?? 0) };
   }
 
+  /** Begins and installs no snapshot from now on. */
+  refuse(): void {
+    this.#closed = true;
+  }
+
   /** Interrupts the current transfer, which can be resumed after a restart. Idempotent. */
   close(): Promise<void> {
     this.#closed = true;
@@ -140,7 +145,7 @@ export class SnapshotReceiver {
   }
 
   async #begin({ term, floor, bytes }: BeginRequest, from: number): Promise<Control> {
-    if (this.#closed) throw new DleError('DLE_CLOSED', 'the node is stopping', { retryable: true });
+    this.#checkOpen();
     const raft = this.#components.raft();
     if (raft.stopped !== undefined) throw raft.stopped;
     this.#refuseStale(term, raft);
@@ -221,6 +226,7 @@ export class SnapshotReceiver {
   }
 
   async #finish(id: TransferId): Promise<Control> {
+    this.#checkOpen();
     const { floor, importer, cancelTimer } = this.#transferOf(id);
     this.#refuseStale(id.term, this.#components.raft());
     if (!importer.isComplete)
@@ -265,6 +271,10 @@ export class SnapshotReceiver {
       `the disk needs ${missingBytes} more free bytes for the snapshot at index ${floor.index} of ` +
       `${totalBytes} bytes`;
     return new DleError('DLE_DISK_FULL', message, { retryable: true });
+  }
+
+  #checkOpen(): void {
+    if (this.#closed) throw new DleError('DLE_CLOSED', 'the node is stopping', { retryable: true });
   }
 
   #refuseStale(term: number, raft: RaftNode<LogProposal>): void {
