@@ -20,7 +20,9 @@ export {
   type Session,
   type Space,
   type StateMachine,
+  sqliteMachine,
   utf8,
+  verifyMachine,
   type Worker,
 } from '@dle/client';
 export { DleError, type DleErrorCode, isDleError } from '@dle/common';

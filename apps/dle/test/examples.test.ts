@@ -147,19 +147,11 @@ describe.concurrent('on a healthy cluster', () => {
     async (test) => {
       const ada = start(test, 'sqlite.ts');
       await ada.prints(/ada has seat 7A/);
+      // The other copies begin with the early snapshot.
+      await vi.waitUntil(() => client.get('machine/seats/head'), PATIENCE);
       await ada.kill();
-
-      // Commands that change nothing, and so many that the next copy takes a snapshot.
-      const idle = { apply() {}, snapshot: () => '', restore() {} };
-      const filler = await client.replicate<object, void>('seats', idle, {
-        snapshotAfterBytes: 2 ** 30,
-      });
-      const large = { seat: '7A', guest: 'x'.repeat(2 ** 20) };
-      for (let count = 0; count < 5; count++) await filler.submit(large);
-      await filler.close();
       const bob = start(test, 'sqlite.ts bob 7A');
       await bob.prints(/7A is taken by ada/);
-      await vi.waitUntil(() => client.get('machine/seats/head'), PATIENCE);
 
       const runs = [bob, start(test, 'sqlite.ts eve 7B'), start(test, 'sqlite.ts ada 7C')];
       const rows = /.*'7A'.*'ada'.*\n.*'7B'.*'eve'.*\n.*'7C'.*'ada'.*\n/;

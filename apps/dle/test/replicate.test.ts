@@ -76,7 +76,7 @@ it('three processes of one application are a service that outlives each of them'
 
 interface Report {
   readonly booked?: [rowid: number, seat: string, guest: string];
-  readonly rows?: [rowid: number, seat: string, guest: string, time: number][];
+  readonly rows?: [rowid: number, seat: string, guest: string, ...rest: string[]][];
   readonly applies?: number;
   readonly restores?: number;
 }
@@ -135,6 +135,39 @@ it.runIf(hasSqlite)(
     expect(await ask(again, 'report')).toEqual({ rows, applies: 0, restores: 0 });
   },
 );
+
+it.runIf(hasSqlite)('the SQLite example sells a seat once (needs better-sqlite3)', async () => {
+  const folder = newFolder();
+  const [port] = await freePorts(1);
+  await nodeWithClient({ port: port!, dataDir: join(folder, 'node') });
+  const source = readFileSync(join(folder, 'bookings.mjs'), 'utf8');
+  expect(source.trimEnd().split('\n').length).toBeLessThan(20);
+  writeFileSync(join(folder, 'bookings.mjs'), source.replace(':9001', `:${port}`));
+  const book = (guest: string) =>
+    promisify(execFile)(process.execPath, ['bookings.mjs', guest], { cwd: folder });
+  expect((await book('ada')).stdout).toContain("guest: 'ada'");
+  expect((await book('bob')).stdout).toMatch(/UNIQUE constraint failed.*guest: 'ada'/s);
+});
+
+it('dle machine skips a command that stops every copy, and resolves a difference', async () => {
+  const [port] = await freePorts(1);
+  const client = await nodeWithClient({ port: port!, dataDir: newFolder() });
+  const dle = async (...words: unknown[]): Promise<string> => {
+    const line = [...words.map(String), '--endpoints', `127.0.0.1:${port}`, '--timeout', '90s'];
+    const program = join(REPOSITORY, 'apps/dle/bin/dle.js');
+    return (await promisify(execFile)(process.execPath, [program, 'machine', ...line])).stdout;
+  };
+  const fragile = () => ({ ...counterOn({ total: 0 }), apply: (text: string) => JSON.parse(text) });
+  const copy = await client.replicate('m', fragile());
+  const closed = copy.closed.catch((error) => error);
+  await Promise.allSettled([copy.submit('1'), copy.submit('{')]);
+  const { revision, command } = (await closed).details;
+  expect(await dle('skip', 'm', revision, command)).toContain('command 2 of revision');
+  expect(await (await client.replicate('m', fragile())).submit('3')).toBe(3);
+  await client.put('machine/m/differs', JSON.stringify({ revision, command }));
+  expect(await dle('resolve', 'm')).toBe('the copies take snapshots again\n');
+  expect(await client.get('machine/m/differs')).toBeUndefined();
+});
 
 /** Returns a counter that stores itself in `disk`. */
 function counterOn(disk: { total: number; applied?: string }) {

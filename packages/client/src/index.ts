@@ -59,6 +59,14 @@ export type {
   StateMachine,
 } from './replicate/machine.js';
 export type { MachineCopy, ReplicateOptions } from './replicate/machine-copy.js';
+export {
+  type SqlCommand,
+  type SqliteMachine,
+  type SqliteOptions,
+  type SqlResult,
+  sqliteMachine,
+} from './replicate/sqlite/sqlite-machine.js';
+export { type VerifyOptions, verifyMachine } from './replicate/verify-machine.js';
 export { Lock, type LockOptions } from './sessions/locks.js';
 export { Session } from './sessions/session.js';
 export type { SessionOptions } from './sessions/sessions.js';

@@ -10,18 +10,20 @@ const OF_QUEUE = new RegExp(
   String.raw`^queue/[^/]+/((ready|failed|held/.+)/${POSITION}|due/\d{16}(\.\d+)?|owner/(worker|timer)-.+)$`,
   's',
 );
-const OF_MACHINE = /^machine\/[^/]+\/(log\/\d{16}\/\d{16}|part\/[^/]+\/\d+)$/;
+const OF_MACHINE = /^machine\/[^/]+\/((log|answers)\/\d{16}\/\d{16}|part\/[^/]+\/\d+)$/;
 const JOB_ID = /^queue\/[^/]+\/id\//;
 const JOB_ID_VALUE = new RegExp(String.raw`^(${POSITION}|done \d+|)$`);
 const PAUSED = /^queue\/[^/]+\/paused$/;
-const MACHINE_FACT = /^(machine\/[^/]+\/)(id|unsaved|head)$/;
+const MACHINE_FACT = /^(machine\/[^/]+\/)(id|unsaved|head|differs|skip)$/;
 const FACT_VALUES: Readonly<Record<string, RegExp>> = {
   id: /^1$/,
   unsaved: /^\d+$/,
   head: /^\{.*"parts":/,
+  differs: /^\{"revision":\d+,"command":/,
+  skip: /^\[\["\d{16}\/\d{16}",/,
 };
-/** Longer values are no id of a job and no fact of a machine. */
-const MAX_VALUE_BYTES = 1_024;
+/** So much of a value shows its form. */
+const FORM_BYTES = 1_024;
 const [Q, M] = [113, 109];
 
 /**
@@ -37,7 +39,7 @@ export function isNativeKey(
   if (OF_QUEUE.test(name) || OF_MACHINE.test(name)) return read(key) !== undefined;
   const holds = (key: Uint8Array, form: RegExp): boolean => {
     const value = read(key);
-    return value !== undefined && value.length <= MAX_VALUE_BYTES && form.test(latin1(value));
+    return value !== undefined && form.test(latin1(value.subarray(0, FORM_BYTES)));
   };
   if (JOB_ID.test(name)) return holds(key, JOB_ID_VALUE);
   if (PAUSED.test(name)) return holds(key, /^$/);

@@ -2,7 +2,7 @@ import { bytes, type CommandContext, json, type StateMachine } from '@dle/client
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, expectTypeOf, it } from 'vitest';
 import { VirtualCluster } from '../support/virtual-cluster.js';
-import { cutOff, keysOf, List, start, stopped } from './support.js';
+import { cutOff, keysOf, List, NEVER, start, stopped } from './support.js';
 
 onVirtualTime();
 
@@ -272,7 +272,7 @@ it('old code stops at a newer command, and submitVersion lets it run during a de
   const versions: number[] = [];
   const apply = (_: string, { version }: CommandContext) => versions.push(version);
   const newer = { ...STATELESS, version: 2, apply };
-  const old = await start(cluster, new List());
+  const old = await start(cluster, new List(), NEVER);
   const closed = old.copy.closed.catch((error) => error);
   const careful = await start(cluster, newer, { submitVersion: 1 });
   await careful.copy.submit('one');
@@ -291,7 +291,7 @@ it('old code stops at a newer command, and submitVersion lets it run during a de
 
 it('a copy with another codec stops, and skips no command', async () => {
   const cluster = await VirtualCluster.start(1);
-  await (await start(cluster, new List())).copy.submit('a');
+  await (await start(cluster, new List(), NEVER)).copy.submit('a');
   const other = start(cluster, new List(), { codec: json() });
   await expect(other).rejects.toMatchObject(stopped('decode'));
 });

@@ -6,7 +6,7 @@ import { withResolvers } from '@dle/common/internal';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it } from 'vitest';
 import { VirtualCluster } from '../support/virtual-cluster.js';
-import { cutOff, keysOf, List, StoredList, start, stopped, submitMany } from './support.js';
+import { cutOff, keysOf, List, NEVER, StoredList, start, stopped, submitMany } from './support.js';
 
 onVirtualTime();
 
@@ -119,7 +119,7 @@ it('a command whose result a snapshot has replaced fails with a code of its own'
     yield* watch(...given);
   };
   const machine = new List();
-  const slow = await client.replicate('list', machine);
+  const slow = await client.replicate('list', machine, NEVER);
   const lost = slow.submit('mine', { timeoutMs: 60_000 }).catch((error) => error);
   const late = await slow.submit('late', { timeoutMs: 100 }).catch((error) => error);
   const result = { code: 'DLE_RESULT_LOST', effect: 'unknown', retryable: false };

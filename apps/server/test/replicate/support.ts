@@ -3,6 +3,9 @@ import type { VirtualProcess } from '@dle/virtual';
 import { world } from '@dle/virtual/testing';
 import type { VirtualCluster } from '../support/virtual-cluster.js';
 
+/** The options of a copy that takes no snapshot, not even an early one. */
+export const NEVER = { snapshotAfterBytes: 2 ** 30 };
+
 /** A list of all commands, so that a lost, repeated or misplaced one shows. */
 export class List implements StateMachine<string, number> {
   items: string[] = [];

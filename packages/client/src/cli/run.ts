@@ -7,6 +7,7 @@ import { incrCommand } from './commands/incr.js';
 import { loadCommand } from './commands/load.js';
 import { lockCommand } from './commands/lock.js';
 import { lockListCommand } from './commands/lock-list.js';
+import { machineCommand } from './commands/machine.js';
 import { memberCommand, transferCommand } from './commands/member.js';
 import { delCommand, putCommand } from './commands/put-and-del.js';
 import { queueCommand } from './commands/queue.js';
@@ -70,6 +71,7 @@ function parser(words: readonly string[], furtherCommands: readonly FurtherComma
     .command(txnCommand)
     .command([isList ? lockListCommand : lockCommand(program)] as FurtherCommand[])
     .command(queueCommand(program))
+    .command(machineCommand)
     .command(loadCommand)
     .command(dumpCommand)
     .command(statusCommand)

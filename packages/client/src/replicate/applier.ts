@@ -10,9 +10,14 @@ import {
   untilAborted,
 } from '@dle/common';
 import { withResolvers } from '@dle/common/internal';
-import { stoppedError, tooOldError } from './copy-errors.js';
+import { commandError, stoppedError, tooOldError } from './copy-errors.js';
 import { type Group, type Head, isPlace, type Place, revisionOf, START } from './layout.js';
-import { type CommandContext, isLocalFailure, type StateMachine } from './machine.js';
+import {
+  ANSWER_UNKNOWN,
+  type CommandContext,
+  isLocalFailure,
+  type StateMachine,
+} from './machine.js';
 import { partsOf } from './snapshot-parts.js';
 
 export interface LoggedGroup extends Group {
@@ -38,7 +43,21 @@ export interface ApplierComponents<Command> {
    * the answers, each a result or a `Thrown`.
    */
   readonly claim: (group: Group) => ((answers: readonly unknown[]) => void) | undefined;
+  /** Called when the state has reached `place`, with the answers to that group if they are known. */
+  readonly observe: (place: Place, answers: readonly unknown[] | undefined, isOwn: boolean) => void;
 }
+
+/** Takes a snapshot from a machine. */
+export interface SnapshotReader {
+  /** Ends the reading. */
+  readonly signal: AbortSignal;
+  /** Called when the machine has returned a chunk, even if the reading has ended. */
+  onChunk(): void;
+  store(part: Uint8Array): Promise<void>;
+}
+
+/** Stands for a command that an operator has told all copies to leave out. */
+const SKIPPED: unique symbol = Symbol('skipped');
 
 /** Machines that a copy uses or has changed. A second copy would apply their commands again. */
 const taken = new WeakSet<object>();
@@ -46,6 +65,8 @@ const taken = new WeakSet<object>();
 /** Makes all calls of the application's machine, and knows which commands its state contains. */
 export class Applier<Command> {
   readonly version: number;
+  /** The numbers of the commands to leave out, by the place of their group. */
+  skips: ReadonlyMap<Place, readonly number[]> = new Map();
   readonly #components: ApplierComponents<Command>;
   #place: Place = START;
   #origin = '';
@@ -97,6 +118,7 @@ export class Applier<Command> {
       throw stoppedError('foreignState', why);
     }
     this.#place = place;
+    this.#components.observe(place, undefined, false);
   }
 
   /** Lets the application retry a failed start with the same machine, if that is safe. */
@@ -113,10 +135,14 @@ export class Applier<Command> {
     this.#advance(groups.at(-1)!.place, () => {
       answers = groups.map(({ place, now, version }, at) => {
         const context = Object.freeze({ revision: revisionOf(place), now, version });
-        return commands[at]!.map((command) => this.#applyOne(command, context));
+        return commands[at]!.map((command, at) => this.#applyOne(command, context, at + 1));
       });
     });
-    for (const [at, receive] of receivers.entries()) receive?.(answers[at]!);
+    for (const [at, receive] of receivers.entries()) {
+      const known = answers[at]!.includes(ANSWER_UNKNOWN) ? undefined : answers[at];
+      receive?.(answers[at]!);
+      this.#components.observe(groups[at]!.place, known, receive !== undefined);
+    }
   }
 
   /**
@@ -150,14 +176,15 @@ export class Applier<Command> {
     }
     if (interruption !== undefined) throw interruption;
     this.#advance(head.place, () => {});
+    this.#components.observe(head.place, undefined, false);
   }
 
   /**
-   * Passes the parts of a snapshot to `store`. Returns the place of the snapshot. Rejects when the
-   * copy ends: a snapshot changes nothing, so nothing waits for a chunk that is late.
+   * Passes the parts of a snapshot to `store`. Returns the place of the snapshot. Rejects when
+   * `signal` aborts: a snapshot changes nothing, so nothing waits for a chunk that is late.
    */
-  async snapshot(store: (part: Uint8Array) => Promise<void>): Promise<Place> {
-    const { machine, signal } = this.#components;
+  async snapshot({ signal, onChunk, store }: SnapshotReader): Promise<Place> {
+    const { machine } = this.#components;
     const place = this.#place;
     const { promise: pause, resolve } = withResolvers();
     const resume = (): void => {
@@ -174,7 +201,8 @@ export class Applier<Command> {
       // Bytes are copied, because they may be the state itself.
       const chunks = isWhole ? [new Uint8Array(bytesOf(data, 'a snapshot'))] : data;
       if (isWhole) resume();
-      for await (const part of partsOf(chunks, resume, signal)) await store(part);
+      const parts = partsOf(chunks, { onChunk, onLastChunk: resume }, signal);
+      for await (const part of parts) await store(part);
     };
     this.#pause = pause;
     try {
@@ -185,14 +213,21 @@ export class Applier<Command> {
     }
   }
 
-  #decode({ commands, version }: Group): Command[] {
-    if (version > this.version) throw tooOldError('a command', version, this.version);
+  #decode({ commands, version, place }: LoggedGroup): (Command | typeof SKIPPED)[] {
     const { codec } = this.#components;
-    try {
-      return commands.map((bytes) => codec.decode(bytes));
-    } catch (cause) {
-      throw stoppedError('decode', 'its codec cannot decode a command', cause);
-    }
+    const skipped = this.skips.get(place);
+    return commands.map((bytes, at) => {
+      if (skipped?.includes(at + 1)) return SKIPPED;
+      if (version > this.version) {
+        throw tooOldError(`a command of revision ${revisionOf(place)}`, version, this.version);
+      }
+      try {
+        return codec.decode(bytes);
+      } catch (cause) {
+        const which = { revision: revisionOf(place), command: at + 1 };
+        throw commandError('decode', 'its codec cannot decode a command', which, cause);
+      }
+    });
   }
 
   /** Calls `change` in a transaction of the machine, and makes sure that it ran once, to its end. */
@@ -227,17 +262,21 @@ export class Applier<Command> {
     this.#place = place;
   }
 
-  #applyOne(command: Command, context: CommandContext): unknown {
+  #applyOne(command: Command | typeof SKIPPED, context: CommandContext, number: number): unknown {
     const { machine } = this.#components;
+    const { revision } = context;
+    if (command === SKIPPED) {
+      return new Thrown(new DleError('DLE_ABORTED', 'an operator has skipped the command'));
+    }
     let result: unknown;
     try {
       result = machine.apply(command, context);
     } catch (error) {
       if (!isLocalFailure(error) && !machine.isFatal?.(error)) return new Thrown(error);
-      throw stoppedError('apply', `apply has failed at revision ${context.revision}`, error);
+      throw commandError('apply', 'apply has failed', { revision, command: number }, error);
     }
-    if (isThenable(result)) throw stoppedError('apply', 'apply has returned a promise');
-    return result;
+    if (!isThenable(result)) return result;
+    throw commandError('apply', 'apply has returned a promise', { revision, command: number });
   }
 }
 

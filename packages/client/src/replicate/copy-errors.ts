@@ -10,6 +10,18 @@ export function stoppedError(reason: StopReason, why: string, cause?: unknown): 
   return new DleError('DLE_COPY_STOPPED', `the copy has stopped, because ${why}${detail}`, options);
 }
 
+/** The error for a command that stops a copy. It names what `dle machine skip` needs. */
+export function commandError(
+  reason: 'apply' | 'decode',
+  what: string,
+  details: { readonly revision: number; readonly command: number },
+  cause?: unknown,
+): DleError {
+  const why = `${what} at revision ${details.revision}, command ${details.command}`;
+  const { code, message } = stoppedError(reason, why, cause);
+  return new DleError(code, message, { cause, details: { reason, ...details } });
+}
+
 export function changedKeysError(): DleError {
   return stoppedError('keys', 'the keys of its machine were deleted or replaced');
 }

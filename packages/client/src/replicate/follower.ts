@@ -5,6 +5,7 @@ import { Notifier } from '../base/notifier.js';
 import { BACKOFFS, backOff, type RetryComponents, retry } from '../base/retry.js';
 import type { KvCalls } from '../kv-calls.js';
 import type { Change, WatchEvent } from '../watch/watch.js';
+import type { AnswerCheck } from './answer-check.js';
 import type { Applier, LoggedGroup } from './applier.js';
 import { changedKeysError } from './copy-errors.js';
 import { decodeGroup, type Head, type Place, parseHead, START } from './layout.js';
@@ -26,10 +27,13 @@ export interface FollowerComponents {
   readonly runtime: RetryComponents & { readonly clock: Clock };
   readonly log: MachineLog;
   readonly applier: Applier<unknown>;
+  readonly check: AnswerCheck;
   /** Aborts when the copy ends. */
   readonly signal: AbortSignal;
   /** Receives unusual errors after which the follower retries. */
   readonly report: (error: unknown) => void;
+  /** Called after commands or a restore, outside the transaction of the machine. */
+  readonly onChange: () => void;
 }
 
 /** Brings the commands of the log to the applier: in order, each once, and without gaps. */
@@ -48,9 +52,9 @@ export class Follower {
     this.#progress = new Notifier(components.runtime.clock);
   }
 
-  /** The size of the newest snapshot that this copy knows of. */
-  get snapshotBytes(): number {
-    return this.#head?.bytes ?? 0;
+  /** The newest snapshot that this copy knows of. */
+  get head(): Head | undefined {
+    return this.#head;
   }
 
   /** Catches up for the first time. Returns the revision after which to follow. */
@@ -64,8 +68,8 @@ export class Follower {
 
   /** Resolves when the copy has ended. Rejects with an error that must end it. */
   async follow(start: number): Promise<void> {
-    const { client, runtime, log, signal, report } = this.#components;
-    const range = { gte: log.keys.head, lt: log.keys.logEnd };
+    const { client, runtime, log, check, signal, report } = this.#components;
+    const range = { gte: log.keys.answers, lt: log.keys.logEnd };
     let after: number | undefined = start;
     for (let failures = 0; !signal.aborted; ) {
       try {
@@ -73,7 +77,9 @@ export class Follower {
         after ??= await this.#catchUp({ signal });
         this.#watch = client.watch(range, { after, signal });
         for await (const { revision, changes } of this.#watch) {
-          await this.#apply(changes.flatMap((change) => this.#take(change) ?? []));
+          const notes: Change[] = [];
+          await this.#apply(changes.flatMap((change) => this.#take(change, notes) ?? []));
+          for (const note of notes) check.hear(note);
           after = revision;
           failures = 0;
         }
@@ -107,7 +113,7 @@ export class Follower {
 
   /** Reads the stored keys. Returns a revision up to which the state has all commands. */
   async #catchUp(limits: CallOptions): Promise<number> {
-    const { log, applier } = this.#components;
+    const { log, applier, check } = this.#components;
     let state = await log.state(limits);
     for (;;) {
       const { head, asOf } = state;
@@ -121,8 +127,11 @@ export class Follower {
       // Revisions have gaps, so a deleted command does not show. The floor rises before a delete.
       state = await log.state(limits);
       if (this.#needs(state.head)) continue;
+      applier.skips = state.skips;
       await this.#apply(groups);
-      if (isLast) return asOf;
+      if (!isLast) continue;
+      await check.catchUp(state.difference, limits);
+      return asOf;
     }
   }
 
@@ -148,10 +157,18 @@ export class Follower {
     this.#moved();
   }
 
-  /** Returns the group of a change that the watch reports, unless the state contains it. */
-  #take({ key, value, revision }: Change): LoggedGroup | undefined {
+  /**
+   * Returns the group of a change that the watch reports, unless the state contains it. Adds what
+   * other copies say about their answers to `notes`.
+   */
+  #take(change: Change, notes: Change[]): LoggedGroup | undefined {
     const { log, applier } = this.#components;
+    const { key, value, revision } = change;
     const name = String(key);
+    if (name < log.keys.head) {
+      notes.push(change);
+      return undefined;
+    }
     const isHead = name === log.keys.head;
     if (isHead ? value === undefined : !name.startsWith(log.keys.log)) throw changedKeysError();
     if (isHead) this.#head = parseHead(value);
@@ -185,6 +202,7 @@ export class Follower {
     this.#movedAt = this.#components.runtime.clock.now();
     this.#patienceMs = PATIENCE_MS;
     this.#progress.notify();
+    this.#components.onChange();
   }
 }
 

@@ -43,12 +43,21 @@ export function isPlace(text: unknown): text is Place {
   return typeof text === 'string' && /^(?:\d{16}\/\d{16})?$/.test(text);
 }
 
+/** Returns the `applied` of the same log before its first command. */
+export function originOf(applied: string): string {
+  return applied.slice(0, applied.lastIndexOf('/', applied.lastIndexOf('/') - 1) + 1) + START;
+}
+
 function padded(number: number): string {
   return String(number).padStart(DIGITS, '0');
 }
 
 export class MachineKeys {
   readonly prefix: string;
+  /** This and `differs` come before `head`: copies of 0.2.0 stop at an unknown key behind it. */
+  readonly answers: string;
+  readonly answersEnd: string;
+  readonly differs: string;
   readonly head: string;
   readonly id: string;
   readonly log: string;
@@ -56,6 +65,7 @@ export class MachineKeys {
   readonly logEnd: string;
   readonly parts: string;
   readonly partsEnd: string;
+  readonly skip: string;
   readonly unsaved: string;
   /** The name of the lock of the copy that writes a snapshot. */
   readonly lock: string;
@@ -69,12 +79,16 @@ export class MachineKeys {
       throw new DleError('DLE_INVALID_ARGUMENT', message);
     }
     this.prefix = `machine/${name}/`;
+    this.answers = `${this.prefix}answers/`;
+    this.answersEnd = `${this.prefix}answers0`;
+    this.differs = `${this.prefix}differs`;
     this.head = `${this.prefix}head`;
     this.id = `${this.prefix}id`;
     this.log = `${this.prefix}log/`;
     this.logEnd = `${this.prefix}log0`;
     this.parts = `${this.prefix}part/`;
     this.partsEnd = `${this.prefix}part0`;
+    this.skip = `${this.prefix}skip`;
     this.unsaved = `${this.prefix}unsaved`;
     this.lock = `${this.prefix}writer`;
     this.#logBytes = bytesOf(this.log, 'name').length;
@@ -108,17 +122,57 @@ export interface Head {
   readonly parts: number;
   readonly bytes: number;
   readonly version: number;
+  /** For an early snapshot, which replaces no commands: the bytes of the log that it contains. */
+  readonly early?: number;
 }
 
 /** @throws DleError `DLE_COPY_STOPPED` */
 export function parseHead(value: StoredBytes | undefined): Head | undefined {
-  if (value === undefined) return undefined;
+  const isHead = ({ parts, bytes, version, place, floor }: Head): boolean =>
+    [parts, bytes, version].every(Number.isSafeInteger) && isPlace(place) && isPlace(floor);
+  return value && parsed(value, isHead);
+}
+
+/** Some commands of the group at a place. They count from 1. */
+export type Commands = readonly [place: Place, numbers: readonly number[]];
+
+/** Says which commands after `from`, up to the place in its key, have thrown in one copy. */
+export interface Report {
+  readonly from: Place;
+  readonly thrown: readonly Commands[];
+}
+
+/** A command that has succeeded in one copy and thrown in another. */
+export interface Difference {
+  readonly revision: number;
+  readonly command: number;
+}
+
+/** @throws DleError `DLE_COPY_STOPPED` */
+export function parseReport(value: StoredBytes): Report {
+  return parsed<Report>(value, ({ from, thrown }) => isPlace(from) && thrown.every(isCommands));
+}
+
+/** @throws DleError `DLE_COPY_STOPPED` */
+export function parseDifference(value: StoredBytes | undefined): Difference | undefined {
+  return value && parsed<Difference>(value, ({ revision }) => Number.isSafeInteger(revision));
+}
+
+/** @throws DleError `DLE_COPY_STOPPED` */
+export function parseSkips(value: StoredBytes | undefined): Map<Place, readonly number[]> {
+  return new Map(value && parsed<Commands[]>(value, (all) => all.every(isCommands)));
+}
+
+function isCommands([place, numbers]: Commands): boolean {
+  return isPlace(place) && numbers.every(Number.isSafeInteger);
+}
+
+function parsed<Value>(bytes: StoredBytes, isRight: (value: Value) => boolean): Value {
   try {
-    const head = JSON.parse(String(value)) as Head;
-    const hasNumbers = [head.parts, head.bytes, head.version].every(Number.isSafeInteger);
-    if (hasNumbers && isPlace(head.place) && isPlace(head.floor)) return head;
+    const value = JSON.parse(String(bytes)) as Value;
+    if (isRight(value)) return value;
   } catch (cause) {
-    throw stoppedError('keys', 'the head of its machine is not JSON', cause);
+    throw stoppedError('keys', 'a key of its machine has a foreign value', cause);
   }
   throw changedKeysError();
 }

@@ -3,6 +3,7 @@ import {
   type Codec,
   checkOptions,
   DleError,
+  isDleError,
   type OptionNames,
   pooledCopy,
 } from '@dle/common';
@@ -10,14 +11,14 @@ import { offAbort, onAbort, sleep, TypedRecords, withResolvers } from '@dle/comm
 import { CALL_OPTIONS, type CallLimits, type CallOptions } from '../base/client-options.js';
 import { callListener } from '../base/listener-call.js';
 import type { KvCalls } from '../kv-calls.js';
-import { msgpack } from '../msgpack.js';
 import { closedError } from '../sessions/shared-session.js';
 import type { Calls } from '../transport/calls.js';
+import { AnswerCheck } from './answer-check.js';
 import { Applier } from './applier.js';
 import { lateError, messageOf } from './copy-errors.js';
 import { Follower } from './follower.js';
 import { MachineKeys, revisionOf } from './layout.js';
-import { checkMachine, isVersion, type StateMachine } from './machine.js';
+import { adapterOf, checkMachine, codecFor, isVersion, type StateMachine } from './machine.js';
 import { MachineLog } from './machine-log.js';
 import { Sender } from './sender.js';
 import { SnapshotWriter } from './snapshot-writer.js';
@@ -28,7 +29,7 @@ export interface ReplicateOptions<Command = unknown> extends CallOptions {
   readonly codec?: Codec<Command>;
   /**
    * A snapshot is due after so many bytes of commands, or as many as the last snapshot has if that
-   * is more. Default: 4 MiB.
+   * is more. Default: 4 MiB, and early snapshots before, so that a faulty one shows in development.
    */
   readonly snapshotAfterBytes?: number;
   /** The version of the commands that this copy submits. Default: the version of the machine. */
@@ -38,6 +39,8 @@ export interface ReplicateOptions<Command = unknown> extends CallOptions {
    * of the process.
    */
   readonly onError?: (error: unknown) => unknown;
+  /** Called with the new revision after commands or a restore, once `replicate` has resolved. */
+  readonly onChange?: (revision: number) => unknown;
 }
 
 const OPTIONS: OptionNames<ReplicateOptions> = {
@@ -45,6 +48,7 @@ const OPTIONS: OptionNames<ReplicateOptions> = {
   snapshotAfterBytes: true,
   submitVersion: true,
   onError: true,
+  onChange: true,
   ...CALL_OPTIONS,
 };
 
@@ -65,6 +69,7 @@ export interface CopyComponents {
 
 interface Parts {
   readonly log: MachineLog;
+  readonly check: AnswerCheck;
   readonly follower: Follower;
   readonly sender: Sender;
   readonly snapshots: SnapshotWriter;
@@ -82,6 +87,7 @@ export class MachineCopy<Command = unknown, Result = unknown> implements AsyncDi
   readonly #codec: Codec<Command>;
   readonly #applier: Applier<unknown>;
   readonly #intervalBytes: number;
+  readonly #startsEarly: boolean;
   readonly #submitVersion: number;
   readonly #report: (error: unknown) => void;
   readonly #closed = withResolvers();
@@ -93,6 +99,7 @@ export class MachineCopy<Command = unknown, Result = unknown> implements AsyncDi
   /** Why the copy takes no more calls. */
   #refusal: DleError | undefined;
   #closing: Promise<void> | undefined;
+  #onChange: ReplicateOptions['onChange'];
 
   /** Resolves when the copy has caught up. @internal */
   static async open<Command, Result>(
@@ -112,9 +119,17 @@ export class MachineCopy<Command = unknown, Result = unknown> implements AsyncDi
       const starting = copy.#start(timeoutMs);
       copy.#running = starting.catch(() => {});
       await starting;
+      await adapterOf(machine)?.start({
+        submit: (command) => copy.submit(command as Command, { timeoutMs }),
+        sync: () => copy.sync({ timeoutMs }),
+      });
+      copy.#onChange = options?.onChange;
       return copy;
     } catch (thrown) {
+      // Nobody else can handle it: the application does not get this copy.
+      copy.closed.catch(() => {});
       copy.#end(DleError.from(thrown));
+      await copy.#running;
       components.copies.delete(copy);
       copy.#applier.abandon();
       throw copy.#ending.signal.reason;
@@ -134,8 +149,9 @@ export class MachineCopy<Command = unknown, Result = unknown> implements AsyncDi
     const { version = 1 } = machine;
     const warn = (error: unknown): void =>
       process.emitWarning(`machine "${name}" continues after an error: ${messageOf(error)}`);
-    const { codec = msgpack<Command>(), snapshotAfterBytes = SNAPSHOT_AFTER_BYTES } = options;
-    const { submitVersion = version, onError = warn } = options;
+    const codec = codecFor(machine, options.codec, 'replicate');
+    const { snapshotAfterBytes = SNAPSHOT_AFTER_BYTES } = options;
+    const { submitVersion = version, onError = warn, onChange = () => {} } = options;
     if (!(Number.isSafeInteger(snapshotAfterBytes) && snapshotAfterBytes > 0)) {
       throw invalid('replicate: snapshotAfterBytes must be a whole number from 1');
     }
@@ -143,14 +159,20 @@ export class MachineCopy<Command = unknown, Result = unknown> implements AsyncDi
       throw invalid(`replicate: submitVersion must be from 1 to the machine's version, ${version}`);
     }
     if (typeof onError !== 'function') throw invalid('replicate: onError must be a function');
+    if (typeof onChange !== 'function') throw invalid('replicate: onChange must be a function');
     this.closed = this.#closed.promise;
     this.#components = components;
     this.#codec = new TypedRecords('', codec, 'replicate').codec;
     this.#intervalBytes = snapshotAfterBytes;
+    // A copy that only submits may have set a large interval, because its snapshot is not the state.
+    this.#startsEarly = options.snapshotAfterBytes === undefined;
     this.#submitVersion = submitVersion;
     this.#report = (error) => void callListener('handler of errors', onError, error);
     const claim: Sender['claim'] = (group) => this.#parts!.sender.claim(group);
-    this.#applier = new Applier<unknown>({ machine, codec, claim, signal: this.#ending.signal });
+    const observe: AnswerCheck['observe'] = (place, answers, isOwn) =>
+      this.#parts!.check.observe(place, answers, isOwn);
+    const { signal } = this.#ending;
+    this.#applier = new Applier<unknown>({ machine, codec, claim, observe, signal });
   }
 
   /** The revision of the last command that the state contains, or 0. */
@@ -201,19 +223,30 @@ export class MachineCopy<Command = unknown, Result = unknown> implements AsyncDi
     const { signal } = this.#ending;
     const [applier, report] = [this.#applier, this.#report];
     const log = await MachineLog.open(client, this.#keys, { timeoutMs, signal });
-    applier.begin(`${pool.expectedCluster.id}/${log.id}`);
     const shared = { client, clock, random, log, applier, signal, report };
-    const follower = new Follower({ ...shared, runtime });
+    const check = new AnswerCheck(shared);
+    const onChange = (): void => {
+      if (this.#onChange) void callListener('handler of changes', this.#onChange, this.revision);
+    };
+    const follower = new Follower({ ...shared, runtime, check, onChange });
     const sync = (): Promise<void> => this.#sync(calls.limits(undefined));
-    const snapshots = new SnapshotWriter({ ...shared, sync }, this.#intervalBytes);
+    const snapshots = new SnapshotWriter(
+      { ...shared, check, sync },
+      {
+        intervalBytes: this.#intervalBytes,
+        startsEarly: this.#startsEarly,
+        submitVersion: this.#submitVersion,
+      },
+    );
     const sender = new Sender({
       ...shared,
       version: this.#submitVersion,
       reach: (place) => follower.reach(place, signal),
-      onAppended: (unsaved) => snapshots.consider(unsaved, follower.snapshotBytes),
+      onAppended: (unsaved) => snapshots.consider(unsaved, follower.head),
       onFailure: (error) => this.#fail(error),
     });
-    this.#parts = { log, follower, sender, snapshots };
+    this.#parts = { log, check, follower, sender, snapshots };
+    applier.begin(`${pool.expectedCluster.id}/${log.id}`);
     const after = await follower.start({ timeoutMs, signal });
     signal.throwIfAborted();
     this.#running = follower.follow(after).catch((thrown) => this.#fail(DleError.from(thrown)));
@@ -239,6 +272,7 @@ export class MachineCopy<Command = unknown, Result = unknown> implements AsyncDi
         return own;
       }
     } catch (cause) {
+      if (isDleError(cause, 'DLE_INVALID_ARGUMENT')) throw cause;
       const message = `the codec cannot encode and decode the command: ${messageOf(cause)}`;
       throw new DleError('DLE_INVALID_ARGUMENT', message, { cause });
     }
@@ -289,6 +323,7 @@ export class MachineCopy<Command = unknown, Result = unknown> implements AsyncDi
   /** Resolves when the commands that were sent have their answers, and a snapshot is stored. */
   async #idle(): Promise<void> {
     await this.#parts?.sender.idle();
+    await this.#parts?.check.flush();
     await this.#parts?.snapshots.writing;
   }
 

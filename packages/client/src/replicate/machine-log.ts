@@ -7,12 +7,15 @@ import type { LoggedGroup } from './applier.js';
 import { changedKeysError, stoppedError } from './copy-errors.js';
 import {
   baseOf,
+  type Difference,
   decodeGroup,
   FORMAT,
   type Head,
   type MachineKeys,
   type Place,
+  parseDifference,
   parseHead,
+  parseSkips,
   placeOf,
   revisionOf,
   START,
@@ -26,6 +29,9 @@ export interface LogState {
   readonly head: Head | undefined;
   /** Bytes of the log since the snapshot. */
   readonly unsaved: number;
+  readonly difference: Difference | undefined;
+  /** The commands that an operator has told all copies to leave out. */
+  readonly skips: ReadonlyMap<Place, readonly number[]>;
   readonly asOf: number;
 }
 
@@ -97,12 +103,18 @@ export class MachineLog {
   /** @throws DleError `DLE_COPY_STOPPED` */
   async state(limits: CallOptions): Promise<LogState> {
     const { keys } = this;
-    const [id, head, unsaved] = await this.#client.getMany(
-      [keys.id, keys.head, keys.unsaved],
+    const [id, head, unsaved, differs, skip] = await this.#client.getMany(
+      [keys.id, keys.head, keys.unsaved, keys.differs, keys.skip],
       limits,
     );
     if (id!.revision !== this.id) throw changedKeysError();
-    return { head: parseHead(head!.value), unsaved: Number(unsaved!.value ?? 0), asOf: id!.asOf };
+    return {
+      head: parseHead(head!.value),
+      unsaved: Number(unsaved!.value ?? 0),
+      difference: parseDifference(differs!.value),
+      skips: parseSkips(skip!.value),
+      asOf: id!.asOf,
+    };
   }
 
   /** Returns the next groups that exist. Only the `floor` of a later `state` shows deleted ones. */

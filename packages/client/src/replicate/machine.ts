@@ -1,5 +1,6 @@
-import { DleError, isDleError, type StoredBytes } from '@dle/common';
+import { type Codec, DleError, isDleError, type StoredBytes } from '@dle/common';
 import type { Bytes } from '../base/bytes.js';
+import { msgpack } from '../msgpack.js';
 
 /** What `apply` may know besides the command and the state. It is the same in all copies. */
 export interface CommandContext {
@@ -62,6 +63,37 @@ export interface StateMachine<Command = unknown, Result = unknown> {
    */
   isFatal?(error: unknown): boolean;
 }
+
+/** The key of `Adapter` in a machine. It is the same for all copies of this package. */
+export const ADAPTER: unique symbol = Symbol.for('dle.machine.adapter');
+
+/** What a machine that dle itself provides needs of its copy. */
+export interface Adapter {
+  readonly codec: Codec<unknown>;
+  /** Runs when the copy has caught up, before the application gets it. */
+  start(copy: { submit(command: unknown): Promise<unknown>; sync(): Promise<void> }): Promise<void>;
+  /** Returns the state, for `verifyMachine`. */
+  read(): unknown;
+}
+
+export function adapterOf(machine: object): Adapter | undefined {
+  return (machine as { readonly [ADAPTER]?: Adapter })[ADAPTER];
+}
+
+/** `call` has got the option `given`. @throws DleError `DLE_INVALID_ARGUMENT` */
+export function codecFor<Command>(
+  machine: StateMachine<Command>,
+  given: Codec<Command> | undefined,
+  call: string,
+): Codec<Command> {
+  const own = adapterOf(machine)?.codec as Codec<Command> | undefined;
+  if (given === undefined) return own ?? msgpack<Command>();
+  if (own === undefined) return given;
+  throw new DleError('DLE_INVALID_ARGUMENT', `${call}: this machine takes no codec`);
+}
+
+/** An adapter returns this for a command that it has applied before a crash. */
+export const ANSWER_UNKNOWN: unique symbol = Symbol.for('dle.machine.answerUnknown');
 
 const MAX_VERSION: number = 2 ** 32 - 1;
 

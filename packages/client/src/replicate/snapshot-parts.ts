@@ -11,7 +11,7 @@ const MAX_CHUNK_BYTES: number = 2 ** 32 - 1;
 /** Each chunk is copied before the next one is read, so the machine may reuse its memory. */
 export async function* partsOf(
   chunks: Iterable<Bytes> | AsyncIterable<Bytes>,
-  onLastChunk: () => void,
+  { onChunk, onLastChunk }: { onChunk(): void; onLastChunk(): void },
   signal: AbortSignal,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   const length = new Uint8Array(LENGTH_BYTES);
@@ -19,6 +19,7 @@ export async function* partsOf(
   let part = new Uint8Array(PART_BYTES);
   let used = 0;
   for await (const given of chunks) {
+    onChunk();
     signal.throwIfAborted();
     const chunk = bytesOf(given, 'a chunk of a snapshot');
     if (chunk.length > MAX_CHUNK_BYTES) {
@@ -38,6 +39,7 @@ export async function* partsOf(
     }
   }
   onLastChunk();
+  signal.throwIfAborted();
   if (used > 0) yield part.subarray(0, used);
 }
 

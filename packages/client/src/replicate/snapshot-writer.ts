@@ -1,16 +1,33 @@
 import { type Clock, DleError, isDleError, type Random, randomId } from '@dle/common';
+import { offAbort, onAbort } from '@dle/common/internal';
+import type { FoundEntry } from '@dle/protocol';
 import type { KeyRange } from '../base/key-range.js';
 import type { TxnOperation } from '../kv/txn.js';
 import type { KvCalls } from '../kv-calls.js';
 import type { Lock } from '../sessions/locks.js';
+import type { AnswerCheck } from './answer-check.js';
 import type { Applier } from './applier.js';
-import { type Head, START } from './layout.js';
+import { lateError } from './copy-errors.js';
+import { type Head, type Place, START } from './layout.js';
 import type { MachineLog } from './machine-log.js';
 
 /** How long a copy leaves the snapshot to another one that holds the lock, in milliseconds. */
 const TAKEN_MS = 1_000;
 /** How long it waits after a snapshot has failed. */
 const FAILED_MS = 5_000;
+/** How long a machine may take for the next chunk, unless it has proved to be slower. */
+const PATIENCE_MS = 20_000;
+/** How long a copy whose snapshot hangs applies commands, and leaves the lock to the others. */
+const HUNG_MS = 40_000;
+/** After so many intervals without a snapshot, a copy reports that `submitVersion` is the cause. */
+const OVERDUE_INTERVALS = 4;
+
+export interface SnapshotSettings {
+  readonly intervalBytes: number;
+  /** Whether there are early snapshots: after the first group, and whenever the log has doubled. */
+  readonly startsEarly: boolean;
+  readonly submitVersion: number;
+}
 
 export interface SnapshotWriterComponents {
   readonly client: KvCalls;
@@ -18,6 +35,7 @@ export interface SnapshotWriterComponents {
   readonly random: Random;
   readonly log: MachineLog;
   readonly applier: Applier<unknown>;
+  readonly check: AnswerCheck;
   /** Aborts when the copy ends. */
   readonly signal: AbortSignal;
   readonly sync: () => Promise<void>;
@@ -30,13 +48,15 @@ export interface SnapshotWriterComponents {
  */
 export class SnapshotWriter {
   readonly #components: SnapshotWriterComponents;
-  readonly #intervalBytes: number;
+  readonly #settings: SnapshotSettings;
+  #patienceMs = PATIENCE_MS;
+  #hasToldOverdue = false;
   #notBefore = Number.NEGATIVE_INFINITY;
   #writing: Promise<void> | undefined;
 
-  constructor(components: SnapshotWriterComponents, intervalBytes: number) {
+  constructor(components: SnapshotWriterComponents, settings: SnapshotSettings) {
     this.#components = components;
-    this.#intervalBytes = intervalBytes;
+    this.#settings = settings;
   }
 
   /** Pending while this copy writes a snapshot. Never rejects. */
@@ -45,13 +65,17 @@ export class SnapshotWriter {
   }
 
   /** Starts a snapshot if one is due. */
-  consider(unsaved: number, snapshotBytes: number): void {
-    const { clock, signal, report } = this.#components;
-    if (!this.#isDue(unsaved, snapshotBytes) || clock.now() < this.#notBefore) return;
+  consider(unsaved: number, head: Head | undefined): void {
+    const { clock, check, signal, report } = this.#components;
+    if (!this.#isDue(unsaved, head) || check.isDisputed || clock.now() < this.#notBefore) return;
+    if (this.#wouldStopOldCode(head)) {
+      if (unsaved >= OVERDUE_INTERVALS * this.#intervalAfter(head)) this.#tellOverdue(unsaved);
+      return;
+    }
     this.#writing ??= this.#withLock()
       .catch((thrown: unknown) => {
-        this.#notBefore = clock.now() + FAILED_MS;
-        if (!signal.aborted) report(thrown);
+        this.#notBefore = Math.max(this.#notBefore, clock.now() + FAILED_MS);
+        if (!signal.aborted && !isDleError(thrown, 'DLE_COPIES_DIFFER')) report(thrown);
       })
       .finally(() => {
         this.#writing = undefined;
@@ -59,8 +83,32 @@ export class SnapshotWriter {
   }
 
   /** A large state waits for as many bytes of commands, so that snapshots at most double the writes. */
-  #isDue(unsaved: number, snapshotBytes: number): boolean {
-    return unsaved >= Math.max(this.#intervalBytes, snapshotBytes);
+  #intervalAfter(head: Head | undefined): number {
+    return Math.max(this.#settings.intervalBytes, head?.bytes ?? 0);
+  }
+
+  #isDue(unsaved: number, head: Head | undefined): boolean {
+    if (unsaved >= this.#intervalAfter(head)) return true;
+    if (!this.#settings.startsEarly) return false;
+    if (head === undefined) return true;
+    return head.early !== undefined && unsaved >= Math.max(2 * head.early, head.bytes);
+  }
+
+  /** Code of `submitVersion` cannot restore a snapshot of this copy, and may be deployed again. */
+  #wouldStopOldCode(head: Head | undefined): boolean {
+    const { submitVersion } = this.#settings;
+    return (
+      submitVersion < this.#components.applier.version && (head?.version ?? 0) <= submitVersion
+    );
+  }
+
+  #tellOverdue(unsaved: number): void {
+    if (this.#hasToldOverdue) return;
+    this.#hasToldOverdue = true;
+    const message =
+      `${unsaved} bytes of commands wait for a snapshot, and a copy with submitVersion takes ` +
+      'none: deploy without that option';
+    this.#components.report(new DleError('DLE_LIMIT', message));
   }
 
   async #withLock(): Promise<void> {
@@ -72,18 +120,26 @@ export class SnapshotWriter {
     }
     try {
       const state = await log.state({ signal });
-      if (!this.#isDue(state.unsaved, state.head?.bytes ?? 0)) return;
+      if (!this.#isDue(state.unsaved, state.head) || state.difference !== undefined) return;
+      const isEarly = state.unsaved < this.#intervalAfter(state.head);
       await this.#deleteReplaced(lock, state.head);
-      const head = await this.#writeParts(lock, state.head).catch(async (thrown: unknown) => {
+      const written = await this.#writeParts(lock, state.head).catch(async (thrown: unknown) => {
         const canDelete = !signal.aborted && !isDleError(thrown, 'DLE_LOCK_LOST');
-        if (canDelete) await this.#deleteReplaced(lock, state.head).catch(report);
+        try {
+          if (canDelete) await this.#deleteReplaced(lock, state.head);
+        } catch (failure) {
+          // That is then also why the snapshot has failed.
+          if (isDleError(failure, 'DLE_LOCK_LOST')) throw failure;
+          report(failure);
+        }
         throw thrown;
       });
+      const head = isEarly ? { ...written, early: state.unsaved } : written;
       // If this write fails, it may still take effect until the lock ends. So the parts of both
       // snapshots stay, and the next run deletes those that the head does not name.
       await this.#change(lock, [
         { put: log.keys.head, value: JSON.stringify(head) },
-        { increment: log.keys.unsaved, by: -state.unsaved },
+        { increment: log.keys.unsaved, by: isEarly ? 0 : -state.unsaved },
       ]);
       await this.#deleteReplaced(lock, head);
     } finally {
@@ -93,26 +149,73 @@ export class SnapshotWriter {
 
   /** Returns the head that names the parts. */
   async #writeParts(lock: Lock, old: Head | undefined): Promise<Head> {
-    const { log, applier, random, signal, sync } = this.#components;
+    const { log, applier, check, random, signal, sync } = this.#components;
     const { keys } = log;
     // The state then has the commands that `unsaved` counts, and those of the old snapshot.
     await sync();
     signal.throwIfAborted();
     const id = randomId(random);
     let [parts, bytes] = [0, 0];
-    const place = await applier.snapshot((value) => {
+    const settled = check.settling();
+    const place = await this.#read((value) => {
       bytes += value.length;
       return this.#change(lock, [{ put: keys.part(id, parts++), value }]);
     });
+    // If this copy has answered a command wrongly, its snapshot must not replace that command.
+    await settled();
     // The commands since the old snapshot stay, so that a copy that lags a little need not restore.
-    const floor = old?.place ?? START;
+    const floor = old === undefined || old.early !== undefined ? START : old.place;
     return { id, place, floor, parts, bytes, version: applier.version };
+  }
+
+  /** Passes the parts to `store`, and gives up if the machine takes too long for a chunk. */
+  async #read(store: (part: Uint8Array) => Promise<void>): Promise<Place> {
+    const { applier, clock, signal } = this.#components;
+    const stop = new AbortController();
+    const end = (): void => stop.abort(signal.reason);
+    /** Undefined while the cluster is the one that takes time. */
+    let askedAt: number | undefined = clock.now();
+    const watch = (): void => {
+      const leftMs = (askedAt ?? clock.now()) + this.#patienceMs - clock.now();
+      if (leftMs > 0) cancelTimer = clock.setTimer(watch, Math.ceil(leftMs));
+      else {
+        this.#notBefore = clock.now() + HUNG_MS;
+        stop.abort(lateError('snapshot has returned no further data', this.#patienceMs));
+      }
+    };
+    let cancelTimer = clock.setTimer(watch, this.#patienceMs);
+    onAbort(signal, end);
+    try {
+      return await applier.snapshot({
+        signal: stop.signal,
+        onChunk: () => {
+          const now = clock.now();
+          // A chunk that comes late shows a machine that is slow, and does not hang.
+          this.#patienceMs = Math.max(this.#patienceMs, Math.ceil(2 * (now - (askedAt ?? now))));
+          askedAt = now;
+        },
+        async store(part) {
+          askedAt = undefined;
+          await store(part);
+          askedAt = clock.now();
+        },
+      });
+    } finally {
+      cancelTimer();
+      offAbort(signal, end);
+    }
   }
 
   async #change(lock: Lock, operations: readonly TxnOperation[]): Promise<void> {
     const { client, log, signal } = this.#components;
-    const txn = { if: [{ held: lock }, log.isSame], do: operations };
-    if ((await client.txn(txn, { signal })).succeeded) return;
+    const { differs } = log.keys;
+    const tests = [{ held: lock }, log.isSame, { key: differs, absent: true } as const];
+    const txn = { if: tests, do: operations, else: [{ get: differs }] };
+    const { succeeded, results } = await client.txn(txn, { signal });
+    if (succeeded) return;
+    if ((results[0] as FoundEntry | undefined)?.revision) {
+      throw new DleError('DLE_COPIES_DIFFER', 'copies that differ store no snapshot');
+    }
     throw new DleError('DLE_LOCK_LOST', 'this copy has lost the lock for writing a snapshot');
   }
 
@@ -127,6 +230,7 @@ export class SnapshotWriter {
             { gte: keys.parts, lt: `${keys.parts}${head.id}/` },
             { gte: `${keys.parts}${head.id}0`, lt: keys.partsEnd },
             { gte: keys.log, lt: keys.log + head.floor },
+            { gte: keys.answers, lt: keys.answers + head.floor },
           ];
     const options = { inParts: true, whileHeld: lock, signal };
     await Promise.all(ranges.map((range) => client.deleteRange(range, options)));

@@ -1,0 +1,257 @@
+import { type Clock, DleError, isDleError, type StoredBytes, storedView } from '@dle/common';
+import { sleep } from '@dle/common/internal';
+import type { FoundEntry } from '@dle/protocol';
+import type { CallOptions } from '../base/client-options.js';
+import { Notifier } from '../base/notifier.js';
+import type { KvCalls } from '../kv-calls.js';
+import type { Change } from '../watch/watch.js';
+import { Thrown } from './applier.js';
+import {
+  type Commands,
+  type Difference,
+  type Place,
+  parseDifference,
+  parseReport,
+  revisionOf,
+  START,
+} from './layout.js';
+import type { MachineLog } from './machine-log.js';
+
+/** A copy gathers answers for so long before it reports them, in milliseconds. */
+const REPORT_MS = 50;
+/** The sender of a group has by then reported its answers, or objected to those of another copy. */
+const SETTLE_MS = 150;
+const RETRY_MS = 1_000;
+/** Limits the size of a report. */
+const REPORTED_COMMANDS = 10_000;
+/** A copy remembers the throws of at least so many groups. */
+const REMEMBERED_GROUPS = 10_000;
+
+export interface AnswerCheckComponents {
+  readonly client: KvCalls;
+  readonly clock: Clock;
+  readonly log: MachineLog;
+  /** Aborts when the copy ends. */
+  readonly signal: AbortSignal;
+  readonly report: (error: unknown) => void;
+}
+
+/**
+ * Notices a command that has succeeded in one copy and thrown in another. The sender of a group sees
+ * to it that a report in the cluster covers the group. Every copy compares the reports with its own
+ * answers, and stores the first difference.
+ */
+export class AnswerCheck {
+  readonly #components: AnswerCheckComponents;
+  readonly #hurry: Notifier;
+  /** This copy knows its answers after `#since`, up to `#place`. */
+  #since: Place = START;
+  #place: Place = START;
+  /** In the order of the log. */
+  #thrown: Commands[] = [];
+  /** The last group of this copy, and the last one that a report covers. */
+  #own: Place = START;
+  #covered: Place = START;
+  #foreignGroupAt = Number.NEGATIVE_INFINITY;
+  #isClosing = false;
+  #reporting: Promise<void> | undefined;
+  #objecting: Promise<void> | undefined;
+  #difference: Difference | undefined;
+
+  constructor(components: AnswerCheckComponents) {
+    this.#components = components;
+    this.#hurry = new Notifier(components.clock);
+  }
+
+  /** Whether copies differ, and no operator has resolved that. */
+  get isDisputed(): boolean {
+    return this.#difference !== undefined;
+  }
+
+  /** See `ApplierComponents`. */
+  observe(place: Place, answers: readonly unknown[] | undefined, isOwn: boolean): void {
+    this.#place = place;
+    if (answers === undefined) {
+      this.#since = place;
+      this.#thrown = [];
+      return;
+    }
+    if (answers.some(isThrown)) {
+      this.#thrown.push([place, answers.flatMap((one, at) => (isThrown(one) ? at + 1 : []))]);
+      if (this.#thrown.length >= 2 * REMEMBERED_GROUPS) {
+        this.#since = this.#thrown.splice(0, REMEMBERED_GROUPS).at(-1)![0];
+      }
+    }
+    if (isOwn) {
+      this.#own = place;
+      this.#reporting ??= this.#reportAll();
+    } else this.#foreignGroupAt = this.#components.clock.now();
+  }
+
+  /** Takes a change from the watch, which has brought the groups before it. */
+  hear({ key, value }: Change): void {
+    const { answers, differs } = this.#components.log.keys;
+    const name = String(key);
+    if (name === differs) this.#adopt(parseDifference(value));
+    else if (value !== undefined && name.startsWith(answers)) this.#compare(name, value);
+  }
+
+  /** Compares the stored reports with the groups that the copy has applied without a watch. */
+  async catchUp(stored: Difference | undefined, limits: CallOptions): Promise<void> {
+    const { client, log } = this.#components;
+    const { answers } = log.keys;
+    this.#adopt(stored);
+    if (this.#place <= this.#since) return;
+    const range = { gte: `${answers}${this.#since}\0`, lt: `${answers}${this.#place}\0` };
+    for await (const { key, value } of client.range(range, limits)) {
+      this.#compare(String(key), value!);
+    }
+  }
+
+  /** Returns a wait until a difference in the groups so far would be stored in the cluster. */
+  settling(): () => Promise<void> {
+    const { clock, signal } = this.#components;
+    const settledAt = this.#foreignGroupAt + SETTLE_MS;
+    return async () => {
+      if (settledAt > clock.now()) await sleep(clock, Math.ceil(settledAt - clock.now()), signal);
+      await this.#objecting;
+    };
+  }
+
+  /** Stores at once what the other copies have yet to learn. For a copy that closes. */
+  async flush(): Promise<void> {
+    this.#isClosing = true;
+    this.#hurry.notify();
+    await this.#reporting;
+    await this.#objecting;
+  }
+
+  async #reportAll(): Promise<void> {
+    const { signal } = this.#components;
+    try {
+      do {
+        await (this.#isClosing ? undefined : this.#hurry.wait(REPORT_MS, signal));
+        if (this.#own > this.#unreported) await this.#report();
+      } while (this.#own > this.#unreported);
+    } catch {
+      // Calls tell the application what is wrong with the cluster. The next report covers more.
+    }
+    this.#reporting = undefined;
+  }
+
+  /** The place after which the next report begins. */
+  get #unreported(): Place {
+    return later(this.#covered, this.#since);
+  }
+
+  async #report(): Promise<void> {
+    const { client, log, signal } = this.#components;
+    const from = this.#unreported;
+    const all = this.#thrownIn(from, this.#place);
+    let count = 0;
+    const thrown = all.filter(([, { length }]) => {
+      count += length;
+      return count - length < REPORTED_COMMANDS;
+    });
+    const to = thrown.length < all.length ? thrown.at(-1)![0] : this.#place;
+    const key = log.keys.answers + to;
+    const txn = {
+      if: [log.isSame, { key, absent: true } as const],
+      do: [{ put: key, value: JSON.stringify({ from, thrown }) }],
+      else: [{ get: key }],
+    };
+    const other = (await client.txn(txn, { signal })).results[0] as FoundEntry | undefined;
+    if (other?.value !== undefined) this.#compare(key, storedView(other.value));
+    this.#covered = later(this.#covered, to);
+  }
+
+  #compare(key: string, value: StoredBytes): void {
+    const to = key.slice(this.#components.log.keys.answers.length);
+    if (to > this.#place) return;
+    this.#covered = later(this.#covered, to);
+    if (this.isDisputed) return;
+    const report = parseReport(value);
+    const from = later(report.from, this.#since);
+    const theirs = report.thrown.filter(([place]) => place > from);
+    const difference = firstDifference(this.#thrownIn(from, to), theirs);
+    if (difference === undefined) return;
+    this.#adopt(difference);
+    this.#objecting = this.#object(difference).finally(() => {
+      this.#objecting = undefined;
+    });
+  }
+
+  /** Returns the throws after `from`, up to `to`. */
+  #thrownIn(from: Place, to: Place): Commands[] {
+    return this.#thrown.slice(countUpTo(this.#thrown, from), countUpTo(this.#thrown, to));
+  }
+
+  #adopt(difference: Difference | undefined): void {
+    // The cluster does not know yet what this copy has found.
+    if (this.#objecting !== undefined) return;
+    const isNew = difference !== undefined && !this.isDisputed;
+    this.#difference = difference;
+    if (!isNew) return;
+    const { revision, command } = difference;
+    const message =
+      `the copies differ: command ${command} of revision ${revision} has succeeded in one and ` +
+      'thrown in another. No command is deleted until you have replaced the wrong copies and ' +
+      'run "dle machine resolve"';
+    const details = { revision, command };
+    this.#components.report(new DleError('DLE_COPIES_DIFFER', message, { details }));
+  }
+
+  async #object(difference: Difference): Promise<void> {
+    const { client, clock, log, signal } = this.#components;
+    const key = log.keys.differs;
+    const txn = {
+      if: [log.isSame, { key, absent: true } as const],
+      do: [{ put: key, value: JSON.stringify(difference) }],
+    };
+    while (!signal.aborted) {
+      try {
+        await client.txn(txn, { signal });
+        return;
+      } catch (thrown) {
+        // A copy that may only read can tell nobody but its application.
+        if (isDleError(thrown, 'DLE_FORBIDDEN')) return;
+        await sleep(clock, RETRY_MS, signal);
+      }
+    }
+  }
+}
+
+function isThrown(answer: unknown): boolean {
+  return answer instanceof Thrown;
+}
+
+function later(one: Place, other: Place): Place {
+  return one > other ? one : other;
+}
+
+function countUpTo(all: readonly Commands[], place: Place): number {
+  let [low, high] = [0, all.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (all[middle]![0] <= place) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+/** Returns the first command that only one of the lists has. */
+function firstDifference(
+  ours: readonly Commands[],
+  theirs: readonly Commands[],
+): Difference | undefined {
+  const [one, other] = [new Map(ours), new Map(theirs)];
+  for (const place of [...new Set([...one.keys(), ...other.keys()])].sort()) {
+    const [here, there] = [one.get(place) ?? [], other.get(place) ?? []];
+    for (let at = 0; at < Math.max(here.length, there.length); at++) {
+      if (here[at] === there[at]) continue;
+      const command = Math.min(here[at] ?? Infinity, there[at] ?? Infinity);
+      return { revision: revisionOf(place), command };
+    }
+  }
+  return undefined;
+}

@@ -1,0 +1,87 @@
+/** A command carries its SQL. So copies run the same statements, whatever code they have. */
+
+import { isDate } from 'node:util/types';
+import { type Codec, DleError, isBytes } from '@dle/common';
+import { msgpack } from '../../msgpack.js';
+import { messageOf } from '../copy-errors.js';
+import type { Stored } from './connection.js';
+import { type Statement, statementsOf } from './statements.js';
+
+/** A command in the log. `kind`: 0, or the number of a migration. */
+export type Logged = readonly [kind: number, sql: string, values: readonly Stored[]];
+
+/** What the machine submits by itself. */
+export class Migration {
+  readonly number: number;
+  readonly sql: string;
+
+  constructor(number: number, sql: string) {
+    this.number = number;
+    this.sql = sql;
+  }
+}
+
+/** Returns the names of the parameters, in the order of the values in the log. */
+export function parametersOf(statements: readonly Statement[]): string[] {
+  return [...new Set(statements.flatMap(({ parameters }) => parameters))];
+}
+
+/** `what` names the SQL. @throws DleError `DLE_INVALID_ARGUMENT` */
+export function checkedStatements(what: string, sql: unknown, isMigration: boolean): Statement[] {
+  if (typeof sql !== 'string') throw invalid(`sqliteMachine: ${what} must be SQL text`);
+  try {
+    return statementsOf(sql, isMigration);
+  } catch (thrown) {
+    throw invalid(`sqliteMachine: in ${what}, ${messageOf(thrown)}`);
+  }
+}
+
+/** It encodes what the application submits, and decodes to `Logged`. */
+export function sqlCodec(commands: Readonly<Record<string, string>>): Codec<unknown> {
+  const known = new Map(
+    Object.entries(commands).map(([name, sql]) => {
+      const names = parametersOf(checkedStatements(`the command ${name}`, sql, false));
+      return [name, { sql, names }];
+    }),
+  );
+  const loggedOf = (command: unknown): Logged => {
+    if (command instanceof Migration) return [command.number, command.sql, []];
+    const [name, given] = Array.isArray(command) ? command : [];
+    const found = known.get(name);
+    if (found === undefined) {
+      throw invalid(
+        `a command is [name, parameters], with one of: ${[...known.keys()].join(', ')}`,
+      );
+    }
+    const values = found.names.map((parameter) => {
+      const value = parameter in Object(given) ? storedOf(given[parameter]) : undefined;
+      if (value !== undefined) return value;
+      const kinds = 'text, a number, a bigint of 64 bits, a boolean, a date, bytes or null';
+      throw invalid(`the command ${name} needs the parameter ${parameter}: ${kinds}`);
+    });
+    return [0, found.sql, values];
+  };
+  const packer = msgpack();
+  return {
+    encode: (command) => packer.encode(loggedOf(command)),
+    decode(bytes) {
+      const logged = packer.decode(bytes);
+      const [kind, sql, values] = Array.isArray(logged) ? logged : [];
+      if (Number.isInteger(kind) && typeof sql === 'string' && Array.isArray(values)) return logged;
+      throw new Error('it is not from sqliteMachine');
+    },
+  };
+}
+
+/** Returns undefined for what SQLite cannot store. */
+function storedOf(value: unknown): Stored | undefined {
+  if (value === undefined || value === null) return null;
+  if (typeof value === 'boolean') return Number(value);
+  if (typeof value === 'bigint') return BigInt.asIntN(64, value) === value ? value : undefined;
+  if (typeof value === 'string' || typeof value === 'number' || isBytes(value)) return value;
+  return isDate(value) ? (value.toJSON() ?? undefined) : undefined;
+}
+
+function invalid(message: string): DleError {
+  return new DleError('DLE_INVALID_ARGUMENT', message);
+}
