@@ -105,11 +105,19 @@ async function isSound(subject, mutants, first) {
       const problem = await workbench.compile(packageFolder);
       if (problem !== undefined) throw new Error(`without a patch it does not compile: ${problem}`);
     }
-    const seeds = Math.max(...mutants.map((mutant) => mutant.seeds));
-    const found = await workbench.simulate(seeds, first);
-    if (found === undefined) say(`without a patch, ${seeds} seeds pass`);
-    else fail(`without a patch, seed ${found.seed} fails: ${found.violation}`);
-    return found === undefined;
+    /** @param {Mutant} mutant */
+    const workloadOf = ({ name }) => subject.workloadOf?.(name);
+    for (const workload of new Set(mutants.map(workloadOf))) {
+      const own = mutants.filter((mutant) => workloadOf(mutant) === workload);
+      const seeds = Math.max(...own.map((mutant) => mutant.seeds));
+      const found = await workbench.simulate(seeds, first, workload);
+      if (found !== undefined) {
+        fail(`without a patch, seed ${found.seed} fails: ${found.violation}`);
+        return false;
+      }
+      say(`without a patch, ${seeds} seeds${workload ? ` of ${workload}` : ''} pass`);
+    }
+    return true;
   });
 }
 
@@ -123,7 +131,7 @@ async function isCaught(subject, { name, file, mistake, seeds }, first) {
     const problem =
       (await workbench.apply(file)) ?? (await workbench.compile(workbench.packageFolderOf(file)));
     if (problem !== undefined) throw new Error(`${name}: ${problem}`);
-    const found = await workbench.simulate(seeds, first);
+    const found = await workbench.simulate(seeds, first, subject.workloadOf?.(name));
     if (found === undefined) fail(`missed  ${name} in ${seeds} seeds: ${mistake}`);
     else say(`caught  ${name} by seed ${found.seed}, of ${seeds}: ${found.violation}`);
     return found !== undefined;

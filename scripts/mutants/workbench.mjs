@@ -13,7 +13,8 @@ import { fileURLToPath } from 'node:url';
  * @property {string} [patched] the folder that all patches apply to; default: each patch contains
  *   it
  * @property {string} program the simulation, which ends with exit code 0 if it finds nothing
- * @property {(seeds: number, first: number) => readonly string[]} argumentsFor
+ * @property {(name: string) => string | undefined} [workloadOf] the workload that finds a mutant
+ * @property {(seeds: number, first: number, workload?: string) => readonly string[]} argumentsFor
  */
 
 const REPOSITORY = fileURLToPath(new URL('../..', import.meta.url));
@@ -117,10 +118,11 @@ export class Workbench {
    *
    * @param {number} seeds
    * @param {number} first
+   * @param {string} [workload]
    */
-  async simulate(seeds, first) {
+  async simulate(seeds, first, workload) {
     const { program, argumentsFor } = this.subject;
-    const options = [join(this.folder, program), ...argumentsFor(seeds, first)];
+    const options = [join(this.folder, program), ...argumentsFor(seeds, first, workload)];
     const { code, output } = await run(process.execPath, options);
     if (code === 0) return undefined;
     const [, seed, violation] = /^seed (\d+): (.*)$/m.exec(output) ?? [];

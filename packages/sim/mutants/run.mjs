@@ -9,7 +9,9 @@ await runMutants({
   subject: {
     folder: 'packages/sim',
     program: 'packages/sim/dist/cli.js',
-    argumentsFor: (seeds, first) => [
+    workloadOf: (name) => /^(queue|replicate)-/.exec(name)?.[1],
+    argumentsFor: (seeds, first, workload) => [
+      ...(workload === undefined ? [] : ['--workload', workload]),
       ...['--first', `${first}`, '--seeds', `${seeds}`],
       ...['--jobs', '1', '--until-failure', '--no-shrink'],
     ],

@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 import { availableParallelism } from 'node:os';
-import { parseFlags, wholeNumber } from '@dle/cli-kit';
+import { parseFlags, UsageError, wholeNumber } from '@dle/cli-kit';
 import type { FailureReport, SeedReport } from './seed-report.js';
 import type { SimulationOptions } from './simulation.js';
 
@@ -18,6 +18,7 @@ const HELP = `Simulates whole clusters and their clients with faults, and checks
   --prefix N       end that phase after N events of all nodes
   --without LIST   skip the faults with these numbers, for example 1,3-7
   --no-shrink      do not search for a shorter run of a failure
+  --workload NAME  run queue or replicate instead, in one thread, up to the first failure
 
   mutants          check that the simulation finds known mistakes: see mutants --help
 `;
@@ -47,6 +48,7 @@ async function main(): Promise<void> {
       prefix: { type: 'string' },
       without: { type: 'string', default: '' },
       'no-shrink': { type: 'boolean', default: false },
+      workload: { type: 'string' },
       help: { type: 'boolean', default: false },
     },
   });
@@ -62,6 +64,7 @@ async function main(): Promise<void> {
   // The result of a seed must not depend on the addon. This must come before any import that loads
   // it.
   process.env.DLE_NATIVE = '0';
+  if (values.workload !== undefined) return runWorkload(values.workload, first, count);
   const { Coverage } = await import('./checks/coverage.js');
   const { runSeed } = await import('./seed-report.js');
   const { runOnAllCores } = await import('./run-on-all-cores.js');
@@ -97,6 +100,25 @@ async function main(): Promise<void> {
   // Scripts compare this last line between machines.
   if (one !== undefined) print(`history ${totals.hash}`);
   if (failures.length > 0) process.exitCode = 1;
+}
+
+async function runWorkload(name: string, first: number, count: number): Promise<void> {
+  const workloads = new Map<string, (seed: number) => Promise<unknown>>([
+    ['queue', (await import('./workloads/queue-run.js')).runQueue],
+    ['replicate', (await import('./workloads/replicate-run.js')).runReplicate],
+  ]);
+  const run = workloads.get(name);
+  if (run === undefined) throw new UsageError(`--workload is queue or replicate, not ${name}`);
+  for (let seed = first; seed < first + count; seed++) {
+    try {
+      await run(seed);
+    } catch (thrown) {
+      process.stderr.write(`seed ${seed}: ${thrown instanceof Error ? thrown.message : thrown}\n`);
+      process.exitCode = 1;
+      return;
+    }
+  }
+  print(`${count} seeds from ${first}: no failure`);
 }
 
 function note(report: SeedReport): void {

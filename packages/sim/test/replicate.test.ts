@@ -1,124 +1,18 @@
 // @module-tag long
 
-import { Dice, rounds } from '@dle/common/testing';
-import { isolated } from '@dle/virtual';
+import { rounds } from '@dle/common/testing';
 import { expect, it } from 'vitest';
-import { CommandHistory } from '../src/checks/command-history.js';
-import { Coverage } from '../src/checks/coverage.js';
-import { RunHistory } from '../src/checks/run-history.js';
-import { Operator } from '../src/clients/operator.js';
-import { type Disk, ReplicatingProcess } from '../src/clients/replicating-process.js';
-import { isServing, mayLoseData } from '../src/cluster/at-rest.js';
-import type { Machine } from '../src/cluster/machine.js';
-import { SimCluster } from '../src/cluster/sim-cluster.js';
-import { Nemesis } from '../src/faults/nemesis.js';
-import { drawPlan, type Plan } from '../src/plan.js';
-
-const HOSTS = [400, 401, 402];
-const OPERATOR_HOST = 509;
-const EVENTS_WITH_FAULTS = 20_000;
-const LONGEST_MS = 240_000;
-
-/** Three copies, two of them on disk, under the faults that the seed chooses for the cluster. */
-class ReplicateRun {
-  readonly history = new CommandHistory();
-  readonly #plan: Plan;
-  readonly #cluster: SimCluster;
-  readonly #processes: ReplicatingProcess[] = [];
-  readonly #disks = HOSTS.map((_, at): Disk | undefined =>
-    at === 0 ? undefined : { items: [], applied: undefined },
-  );
-  #starts = 0;
-  #isCalm = false;
-
-  constructor(seed: number) {
-    const dice = new Dice(seed, 0);
-    const parts = { dice, runHistory: new RunHistory(undefined), coverage: new Coverage() };
-    this.#plan = drawPlan(dice, new Dice(seed, 1));
-    this.#cluster = new SimCluster({ ...parts, wrapDisk: (vfs) => vfs }, this.#plan);
-  }
-
-  async run(): Promise<void> {
-    const cluster = this.#cluster;
-    const { time } = cluster;
-    for (const machine of cluster.machines) cluster.startLater(machine);
-    await this.#until('a cluster', () => isServing(cluster, 0));
-    for (const at of HOSTS.keys()) this.#start(at);
-    await this.#until('a command', () => this.history.items.length > 0);
-    const operator = new Operator(cluster, this.#plan.operator, OPERATOR_HOST);
-    const mayWipe = (machine: Machine) => operator.isSure && mayLoseData(cluster, machine);
-    const components = { cluster, clientHosts: [...HOSTS, OPERATOR_HOST], mayWipe };
-    const nemesis = new Nemesis(components, this.#plan, { without: new Set() });
-    this.#disturbLater();
-    const end = time.events + EVENTS_WITH_FAULTS;
-    await time.proceedUntil(() => time.events >= end);
-
-    nemesis.stop();
-    this.#isCalm = true;
-    cluster.calmDown();
-    operator.hold();
-    const { length } = this.history.items;
-    await this.#until('more commands', () => this.history.items.length > length + 10);
-    // A further copy comes late. Each one checks that its last sync has all commands so far.
-    this.#processes.push(this.#process(HOSTS[0]!, undefined));
-    for (const process of this.#processes) process.finish();
-    await this.#until('the last syncs', () => this.#processes.every(({ last }) => last));
-    for (const { last } of this.#processes) {
-      expect(last).toEqual(this.history.items.slice(0, last!.length));
-    }
-    this.history.audit();
-  }
-
-  #process(host: number, disk: Disk | undefined): ReplicatingProcess {
-    const name = `${++this.#starts}`;
-    return new ReplicatingProcess(this.#cluster, this.history, { name, host, disk });
-  }
-
-  #start(at: number): void {
-    this.#processes[at] = this.#process(HOSTS[at]!, this.#disks[at]);
-  }
-
-  /** Kills or pauses a copy from time to time. Some pauses outlast its session. */
-  #disturbLater(): void {
-    const cluster = this.#cluster;
-    const { dice, time } = cluster;
-    cluster.schedule(dice.between(1, cluster.timeouts(8)), () => {
-      if (this.#isCalm) return;
-      const at = dice.between(0, HOSTS.length - 1);
-      const process = this.#processes[at]!;
-      if (dice.chance(0.5)) {
-        process.kill();
-        this.#start(at);
-      } else {
-        const ms = dice.chance(0.1) ? 35_000 : dice.between(1, cluster.timeouts(10));
-        process.life.pausedUntil = Math.max(process.life.pausedUntil, time.now + ms);
-      }
-      this.#disturbLater();
-    });
-  }
-
-  async #until(what: string, isSo: () => boolean): Promise<void> {
-    const { time } = this.#cluster;
-    const { problems } = this.history;
-    const end = time.now + LONGEST_MS;
-    await time.settle();
-    await time.proceedUntil(() => isSo() || problems.length > 0 || time.now > end);
-    expect(problems).toEqual([]);
-    if (time.now > end) throw new Error(`waited in vain for ${what}`);
-  }
-}
+import { runReplicate } from '../src/workloads/replicate-run.js';
 
 it('copies stay equal, and apply each command once and in order, under all faults', async () => {
   const first = Number(process.env.DLE_TEST_SEED ?? 1);
   const met = { restores: 0, failures: 0 };
   for (let seed = first; seed <= first + rounds(1); seed++) {
-    const run = new ReplicateRun(seed);
-    await isolated(() => run.run()).catch((cause: unknown) => {
+    const { restores, failures } = await runReplicate(seed).catch((cause: unknown) => {
       throw new Error(`seed ${seed}: ${cause}`, { cause });
     });
-    expect(run.history.problems, `seed ${seed}`).toEqual([]);
-    met.restores += run.history.restores;
-    met.failures += run.history.failures;
+    met.restores += restores;
+    met.failures += failures;
   }
   // Otherwise the faults have met no snapshot and no command.
   expect(met.restores).toBeGreaterThan(0);

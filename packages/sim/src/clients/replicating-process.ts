@@ -14,6 +14,8 @@ export interface Disk {
 }
 
 const SNAPSHOT_AFTER_BYTES = 400;
+/** A command that every copy throws at. No copy may take that for a difference. */
+const REFUSED = 'refused';
 const TIMEOUTS_MS = [200, 2_500, 10_000];
 
 /** A list of all commands. It streams snapshots, and takes its time for them. */
@@ -28,6 +30,7 @@ class List implements StateMachine<string, number> {
   }
 
   apply(item: string): number {
+    if (item === REFUSED) throw REFUSED;
     this.#history.applied(item, this.items.length);
     return this.items.push(item);
   }
@@ -63,8 +66,8 @@ class StoredList extends List {
     Object.assign(this.#disk, { items: [...this.items], applied });
   }
 
-  isFatal(): boolean {
-    return true;
+  isFatal(error: unknown): boolean {
+    return error !== REFUSED;
   }
 }
 
@@ -142,6 +145,7 @@ export class ReplicatingProcess {
   async #submit(copy: MachineCopy<string, number>): Promise<void> {
     const { name } = this.#options;
     const number = ++this.#commands;
+    if (number % 7 === 0) copy.submit(REFUSED).catch(this.#expect);
     const item = `${name}/${number}`;
     const call = copy.submit(item, { timeoutMs: this.#dice.pick(TIMEOUTS_MS) });
     return this.#history.submitted({ item, sender: name, number }, call);
@@ -169,6 +173,7 @@ export class ReplicatingProcess {
   }
 
   readonly #expect = (error: unknown): void => {
+    if (error === REFUSED) return;
     if (isDleError(error, ...EXPECTED_CODES, 'DLE_RESULT_LOST', 'DLE_LOCK_LOST')) return;
     if (isDleError(error, 'DLE_SESSION_ENDED', 'DLE_CORRUPT')) return;
     this.#history.problems.push(`${this.#options.name} got: ${error}`);
