@@ -163,7 +163,7 @@ it('dle machine skips a command that stops every copy, and resolves a difference
   await Promise.allSettled([copy.submit('1'), copy.submit('{')]);
   const { revision, command } = (await closed).details;
   expect(await dle('skip', 'm', revision, command)).toContain('command 2 of revision');
-  expect(await (await client.replicate('m', fragile())).submit('3')).toBe(3);
+  expect(await (await client.replicate('m', fragile(), { onError() {} })).submit('3')).toBe(3);
   await client.put('machine/m/differs', JSON.stringify({ revision, command }));
   expect(await dle('resolve', 'm')).toBe('the copies take snapshots again\n');
   expect(await client.get('machine/m/differs')).toBeUndefined();

@@ -68,10 +68,11 @@ export class Follower {
 
   /** Resolves when the copy has ended. Rejects with an error that must end it. */
   async follow(start: number): Promise<void> {
-    const { client, runtime, log, check, signal, report } = this.#components;
+    const { client, runtime, log, applier, check, signal, report } = this.#components;
     const range = { gte: log.keys.answers, lt: log.keys.logEnd };
     let after: number | undefined = start;
     for (let failures = 0; !signal.aborted; ) {
+      const { place } = applier;
       try {
         if (failures > 0) await backOff(runtime, BACKOFFS.state, failures, signal);
         after ??= await this.#catchUp({ signal });
@@ -88,7 +89,8 @@ export class Follower {
         if (isFinal(thrown)) throw thrown;
         if (isDleError(thrown, 'DLE_HISTORY_GONE')) after = undefined;
         else if (!isDleError(thrown, 'DLE_TIMEOUT', 'DLE_CURSOR_LOST')) report(thrown);
-        failures++;
+        // A copy that gets on by reading the keys has no reason to wait ever longer.
+        failures = after === undefined && applier.place > place ? 0 : failures + 1;
       }
     }
   }
