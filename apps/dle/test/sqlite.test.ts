@@ -15,9 +15,8 @@ type Driver = new (
 ) => { prepare(sql: string): { all(): object[] }; exec(sql: string): void; close(): void };
 type Sql = Record<string, string>;
 
-const BETTER = fileURLToPath(
-  new URL('../../../.cache/sqlite/node_modules/better-sqlite3', import.meta.url),
-);
+const REPOSITORY = fileURLToPath(new URL('../../..', import.meta.url));
+const BETTER = join(REPOSITORY, '.cache/sqlite/node_modules/better-sqlite3');
 const hasBetter = existsSync(join(BETTER, 'build/Release/better_sqlite3.node'));
 const builtIn = process.getBuiltinModule('node:sqlite') as
   | { DatabaseSync: Driver; backup?: unknown }

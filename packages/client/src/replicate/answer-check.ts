@@ -37,9 +37,9 @@ export interface AnswerCheckComponents {
 }
 
 /**
- * Notices a command that has succeeded in one copy and thrown in another. The sender of a group sees
- * to it that a report in the cluster covers the group. Every copy compares the reports with its own
- * answers, and stores the first difference.
+ * Notices a command that has succeeded in one copy and thrown in another. The sender of a group
+ * sees to it that a report in the cluster covers the group. Every copy compares the reports with
+ * its own answers, and stores the first difference.
  */
 export class AnswerCheck {
   readonly #components: AnswerCheckComponents;

@@ -164,7 +164,7 @@ export class MachineCopy<Command = unknown, Result = unknown> implements AsyncDi
     this.#components = components;
     this.#codec = new TypedRecords('', codec, 'replicate').codec;
     this.#intervalBytes = snapshotAfterBytes;
-    // A copy that only submits may have set a large interval, because its snapshot is not the state.
+    // A copy that only submits may set a large interval, because its snapshot is not the state.
     this.#startsEarly = options.snapshotAfterBytes === undefined;
     this.#submitVersion = submitVersion;
     this.#report = (error) => void callListener('handler of errors', onError, error);

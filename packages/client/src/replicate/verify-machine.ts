@@ -1,6 +1,6 @@
 import { inspect, isDeepStrictEqual } from 'node:util';
-import { bytesOf, type Codec, checkOptions, DleError, storedView } from '@dle/common';
-import { latin1 } from '@dle/common/internal';
+import { bytesOf, type Codec, checkOptions, DleError, storedView, systemClock } from '@dle/common';
+import { latin1, timeOfDayOn } from '@dle/common/internal';
 import { Applier, Thrown } from './applier.js';
 import { messageOf } from './copy-errors.js';
 import { type Head, placeOf, START } from './layout.js';
@@ -54,7 +54,7 @@ export async function verifyMachine<Command, Machine extends StateMachine<Comman
       if (number > 1) await second.restore(await first.snapshot());
       const answer = first.apply(bytes, number);
       // An `apply` that reads the clock then gets another time.
-      for (let spins = 0, now = Date.now(); spins < MAX_SPINS && Date.now() === now; ) spins++;
+      spinToNextMillisecond();
       compare(number, `the answer to ${name}`, plain(answer), plain(second.apply(bytes, number)));
       compare(number, `the state after ${name}`, await first.state(), await second.state());
       await second.restore(await first.snapshot());
@@ -172,6 +172,11 @@ function chunksIn({ head, parts }: Snapshot): ReturnType<typeof chunksOf> {
     yield* parts;
   }
   return chunksOf(each(), head.bytes);
+}
+
+function spinToNextMillisecond(): void {
+  const now = Math.floor(timeOfDayOn(systemClock));
+  for (let spins = 0; spins < MAX_SPINS && timeOfDayOn(systemClock) < now + 1; ) spins++;
 }
 
 function plain(answer: unknown): object {

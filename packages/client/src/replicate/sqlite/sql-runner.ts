@@ -22,7 +22,7 @@ export interface SqlResult {
 type Position = readonly [revision: number, number: number];
 
 const OWN_TABLES = `
-  CREATE TABLE dle_progress (id INTEGER PRIMARY KEY, applied TEXT, revision INTEGER, number INTEGER);
+  CREATE TABLE dle_progress (id INTEGER PRIMARY KEY, applied TEXT, revision INT, number INT);
   CREATE TABLE dle_migrations (number INTEGER PRIMARY KEY, sql TEXT);
   INSERT INTO dle_progress VALUES (0, NULL, 0, 0)`;
 const CACHED_COMMANDS = 1_000;
