@@ -182,7 +182,8 @@ it('each promise in guarantees.md names a test that exists', () => {
     const [, file = '', title = ''] = /^`(.+\.test\.ts)`: "(.+)"$/.exec(test!) ?? [];
     expect(file, promise).not.toBe('');
     const source = read(file.startsWith('packages/') ? file : `apps/server/test/${file}`);
-    const titles = source.match(/^\s*(?:(?:it(?:\.each\(.*?\))?|\]\))\(\s*)['`].*/gm) ?? [];
+    const titles =
+      source.match(/^\s*(?:(?:it(?:\.each\(.*?\))?|\](?: as const)?\))\(\s*)['`].*/gm) ?? [];
     expect(titles.join('\n'), file).toContain(title);
   }
 });
