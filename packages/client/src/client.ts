@@ -22,6 +22,7 @@ import {
   type NodeUsage,
   newPut,
   type Pair,
+  type Put,
   parseDelResult,
   type QueueCounts,
 } from '@dle/protocol';
@@ -31,6 +32,7 @@ import { Membership } from './admin/membership.js';
 import { Batcher } from './base/batcher.js';
 import { type Bytes, keyOf, transientKeyOf } from './base/bytes.js';
 import {
+  type CallLimits,
   type CallOptions,
   type ClientOptions,
   checkClientOptions,
@@ -73,6 +75,7 @@ import { type SessionOptions, Sessions } from './sessions/sessions.js';
 import { closedError } from './sessions/shared-session.js';
 import { StateEvents, type StateListener } from './sessions/state-events.js';
 import { Transactions } from './sessions/transactions.js';
+import { WriteGate } from './sessions/write-gate.js';
 import {
   isPlain,
   PUT_OPTIONS,
@@ -81,8 +84,10 @@ import {
   type WriteOptions,
 } from './sessions/write-options.js';
 import { Space } from './space.js';
+import { perform } from './transport/call.js';
 import { Calls, openTransport } from './transport/calls.js';
 import type { NodeConnection } from './transport/node-connection.js';
+import { PLAIN_DELETE } from './transport/write-line.js';
 import type { Live, LiveOptions } from './watch/live.js';
 import { LiveMaps } from './watch/live-maps.js';
 import { type WatchEvent, Watches, type WatchOptions } from './watch/watch.js';
@@ -111,6 +116,7 @@ export class Client implements AsyncDisposable {
   readonly #calls: Calls;
   /** Puts and transactions share it, so that no write overtakes an earlier one. */
   readonly #writeBatcher: Batcher;
+  readonly #gate: WriteGate;
   readonly #puts: Puts;
   readonly #gets: Gets;
   readonly #reads: Reads;
@@ -157,7 +163,9 @@ export class Client implements AsyncDisposable {
     this.#states = states;
     this.#writeBatcher = new Batcher(clock);
     const transactions = new Transactions(components, this.#writeBatcher);
-    const sessions = new Sessions({ calls, transactions, openConnections, states });
+    const gate = new WriteGate({ clock });
+    this.#gate = gate;
+    const sessions = new Sessions({ calls, transactions, gate, openConnections, states });
     this.#sessions = sessions;
     // A run on virtual time must not depend on its process.
     const holder = clock === systemClock ? nameOfProcess() : undefined;
@@ -165,7 +173,7 @@ export class Client implements AsyncDisposable {
     this.#puts = new Puts(components, this.#writeBatcher);
     this.#gets = new Gets(calls);
     this.#reads = new Reads(calls);
-    this.#writes = new Writes({ calls, transactions, sessions });
+    this.#writes = new Writes({ calls, transactions, sessions, gate });
     const turns = new Turns({ clock, locks: this.#locks });
     this.#updates = new Updates({ calls, reads: this.#reads, writes: this.#writes, turns });
     this.#watches = new Watches(calls);
@@ -208,10 +216,20 @@ export class Client implements AsyncDisposable {
       }
       checkWriteOptions(options, PUT_OPTIONS, 'put');
       const put = newPut(transientBytesOf(key, 'key'), transientBytesOf(value, 'value'));
-      return this.#puts.add(put, this.#calls.timeout(options), checkSignal(options?.signal));
+      const timeoutMs = this.#calls.timeout(options);
+      const signal = checkSignal(options?.signal);
+      if (this.#gate.tryPass()) return this.#puts.add(put, timeoutMs, signal);
+      return this.#putLater(put, { timeoutMs, signal });
     } catch (thrown) {
       return Promise.reject(thrown);
     }
+  }
+
+  /** A closure in `put` would cost each call an allocation. */
+  #putLater(put: Put, limits: CallLimits): Promise<Written> {
+    return this.#gate.pass(limits, ({ timeoutMs, signal }) =>
+      this.#puts.add(put, timeoutMs, signal),
+    );
   }
 
   /**
@@ -222,16 +240,25 @@ export class Client implements AsyncDisposable {
    */
   async del(key: Bytes, options?: WriteOptions): Promise<Written & { existed: boolean }> {
     if (options && !isPlain(options)) return this.#writes.del(keyOf(key), options);
-    // A plain delete has a request of its own, which must not overtake earlier writes.
-    this.#writeBatcher.flush();
     checkWriteOptions(options, WRITE_OPTIONS, 'del');
-    const request = {
-      name: 'del',
-      envelope: delRequest(bytesOf(key, 'key')),
-      idempotent: false,
-      parse: this.#parseDel,
+    const envelope = delRequest(bytesOf(key, 'key'));
+    const send = ({ timeoutMs, signal }: CallLimits) => {
+      // A plain delete has a request of its own, behind those of earlier writes.
+      this.#writeBatcher.flush();
+      const { components } = this.#calls;
+      return perform(components, {
+        name: 'del',
+        envelope,
+        idempotent: false,
+        place: components.line.join(PLAIN_DELETE),
+        route: components.pool.leaderRoute,
+        parse: this.#parseDel,
+        timeoutMs,
+        signal,
+      });
     };
-    return this.#calls.perform(request, options);
+    const limits = this.#calls.limits(options);
+    return this.#gate.tryPass() ? send(limits) : this.#gate.pass(limits, send);
   }
 
   /**
@@ -601,6 +628,7 @@ export class Client implements AsyncDisposable {
     if (this.#queues.workers.size > 0) await this.#queues.close();
     if (this.#sessions.isInUse) await this.#sessions.close();
     const closed = components.pool.close();
+    this.#gate.close();
     components.queue.close();
     await closed;
   }

@@ -6,6 +6,7 @@ export { checkChangedOnce } from './changed-once.js';
 export * from './commands.js';
 export * from './dumps.js';
 export * from './held-locks.js';
+export { writeUint32 } from './integers.js';
 export * from './limits.js';
 export * from './members.js';
 export {
@@ -16,11 +17,12 @@ export {
   UNKNOWN_OP,
   UNKNOWN_OPERATION,
 } from './message.js';
+export { type OrderMark, orderStateIn, outOfOrder } from './order.js';
 export * from './outcomes.js';
 export { checkPairs, type Pair, PairsWriter, pairBytes, readPairs } from './pairs.js';
 export { parseRequest } from './parse-request.js';
 export { checkKeyLength, checkValueLength, payloadChecksum } from './payload.js';
-export { MAX_PUTS, newPut, type Put, type Puts, putBytes, writeUint32 } from './puts.js';
+export { MAX_PUTS, newPut, type Put, type Puts, putBytes } from './puts.js';
 export * from './queues.js';
 export * from './ranges.js';
 export * from './reads.js';

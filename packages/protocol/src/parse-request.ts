@@ -13,6 +13,7 @@ import {
   TOKEN_HASH_BYTES,
 } from './limits.js';
 import { type Forwardable, UNKNOWN_OP } from './message.js';
+import { ORDER_MARK_BYTES, type OrderMark, readOrderMark } from './order.js';
 import { checkChecksum, checkKeyLength } from './payload.js';
 import { parsePuts } from './puts.js';
 import { type KeyBounds, type RangeRequest, readBounds } from './ranges.js';
@@ -41,7 +42,7 @@ type MappedOp = Exclude<ClientRequest['op'], 'put'>;
  * newer client would make its write unconditional.
  */
 const FIELDS: Readonly<Record<MappedOp, ReadonlySet<string>>> = {
-  txn: new Set(['op', 'repeated', 'forwarded', 'caller']),
+  txn: new Set(['op', 'repeated', 'order', 'forwarded', 'caller']),
   wait: new Set(['op', 'repeated', 'waitMs', 'forwarded', 'caller']),
   commands: new Set([
     'op',
@@ -65,7 +66,7 @@ const FIELDS: Readonly<Record<MappedOp, ReadonlySet<string>>> = {
   finishUpgrade: new Set(['op', 'forwarded', 'caller']),
   range: new Set(['op', 'cursor', 'maxBytes', 'level', 'limit', 'reverse', 'keysOnly']),
   watch: new Set(['op', 'after', 'waitMs']),
-  del: new Set(['op', 'keyLength', 'checksum', 'forwarded', 'caller']),
+  del: new Set(['op', 'keyLength', 'checksum', 'order', 'forwarded', 'caller']),
   get: new Set(['op', 'level', 'forwarded', 'caller']),
   addMember: new Set(['op', 'id', 'address', 'forwarded', 'caller']),
   promoteMember: new Set(['op', 'id', 'forwarded', 'caller']),
@@ -106,15 +107,17 @@ const WITH_RAW: ReadonlySet<MappedOp> = new Set<MappedOp>([
 export function parseRequest(control: unknown, raw: Uint8Array): ClientRequest {
   const fields = new FieldReader(control, badRequest);
   if (fields.isEmpty) {
-    const { puts, forwarded, caller } = parsePuts(raw);
-    return { op: 'put', puts, forwarded, caller };
+    const { puts, forwarded, caller, order } = parsePuts(raw);
+    return { op: 'put', puts, forwarded, caller, order };
   }
   const op = readOp(fields);
   fields.checkNames(FIELDS[op]);
   if (raw.length > 0 && !WITH_RAW.has(op)) throw badRequest(`${op} takes no raw bytes`);
   switch (op) {
-    case 'txn':
-      return { op, raw, repeated: fields.flag('repeated'), ...readForwarding(fields) };
+    case 'txn': {
+      const order = readOrder(fields);
+      return { op, raw, repeated: fields.flag('repeated'), order, ...readForwarding(fields) };
+    }
     case 'wait': {
       const waitMs = fields.integer('waitMs');
       return { op, raw, waitMs, repeated: fields.flag('repeated'), ...readForwarding(fields) };
@@ -213,7 +216,14 @@ function parseDel(fields: FieldReader, raw: Uint8Array): DelRequest {
   if (keyLength !== raw.length) throw badRequest('keyLength does not match the key');
   const checksum = fields.integer('checksum', 0xffff_ffff);
   checkChecksum(checksum, crc32(raw));
-  return { op: 'del', key: raw, checksum, ...readForwarding(fields) };
+  return { op: 'del', key: raw, checksum, order: readOrder(fields), ...readForwarding(fields) };
+}
+
+function readOrder(fields: FieldReader): OrderMark | undefined {
+  const bytes = fields.optionalBytes('order');
+  if (bytes === undefined) return undefined;
+  if (bytes.length === ORDER_MARK_BYTES) return readOrderMark(bytes, 0);
+  throw badRequest(`order must have ${ORDER_MARK_BYTES} bytes`);
 }
 
 function parseRange(fields: FieldReader, raw: Uint8Array): RangeRequest {

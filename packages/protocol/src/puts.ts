@@ -1,7 +1,15 @@
 import { crc32Between } from '@dle/common/internal';
 import { badRequest } from './field-reader.js';
+import { readUint32, writeUint32 } from './integers.js';
 import { TOKEN_HASH_BYTES } from './limits.js';
 import { type Forwardable, UNKNOWN_OP } from './message.js';
+import {
+  ORDER_MARK_BYTES,
+  type Ordered,
+  type OrderMark,
+  readOrderMark,
+  writeOrderMark,
+} from './order.js';
 import { checkChecksum, checkKeyLength, checkValueLength, payloadChecksum } from './payload.js';
 
 /*
@@ -9,8 +17,8 @@ import { checkChecksum, checkKeyLength, checkValueLength, payloadChecksum } from
  * puts of one turn of the event loop. Separate requests would spend most of their time on headers
  * and checksums.
  *
- *    0    1       2        34
- *    ├ op ┼ flags ┼ caller ┤    `caller` only with its flag
+ *    0    1       2        34      59
+ *    ├ op ┼ flags ┼ caller ┼ order ┤    `caller` and `order` only with their flags
  *
  *    0          4           8             12
  *    ├ checksum ┼ keyLength ┼ valueLength ┼ key ┼ value ┤
@@ -21,6 +29,8 @@ const OP_PUT = 1;
 const FLAG_FORWARDED = 1;
 /** The SHA-256 of the client's token follows the header. */
 const FLAG_CALLER = 2;
+/** An order mark follows. */
+const FLAG_ORDER = 4;
 
 /**
  * Maximum number of puts in one request. Each becomes a log entry. They are accepted or refused
@@ -117,24 +127,50 @@ export function encodePuts(puts: readonly Put[]): Uint8Array {
 }
 
 /** Returns the puts as a member forwards them. `caller`: SHA-256 of the client's token. */
-export function forwardPuts({ bytes }: Puts, caller?: Uint8Array): readonly Uint8Array[] {
-  if (caller === undefined) return [Uint8Array.of(OP_PUT, FLAG_FORWARDED), bytes];
-  return [Uint8Array.of(OP_PUT, FLAG_FORWARDED | FLAG_CALLER), caller, bytes];
+export function forwardPuts(
+  { bytes }: Puts,
+  caller?: Uint8Array,
+  order?: OrderMark,
+): readonly Uint8Array[] {
+  return [headOf(FLAG_FORWARDED, caller, order), bytes];
+}
+
+/** Adds a mark to the result of `encodePuts`. */
+export function markPuts(encoded: Uint8Array, order: OrderMark): readonly Uint8Array[] {
+  return [headOf(0, undefined, order), encoded.subarray(HEAD_BYTES)];
+}
+
+function headOf(
+  flags: number,
+  caller: Uint8Array | undefined,
+  order: OrderMark | undefined,
+): Uint8Array {
+  const orderAt = HEAD_BYTES + (caller?.length ?? 0);
+  const head = new Uint8Array(orderAt + (order === undefined ? 0 : ORDER_MARK_BYTES));
+  head[0] = OP_PUT;
+  head[1] =
+    flags | (caller === undefined ? 0 : FLAG_CALLER) | (order === undefined ? 0 : FLAG_ORDER);
+  if (caller !== undefined) head.set(caller, HEAD_BYTES);
+  return order === undefined ? head : writeOrderMark(head, orderAt, order);
 }
 
 /**
  * Validates the lengths and the checksum of every put. Refuses unknown ops and flags. Throws the
  * `DLE_INVALID_ARGUMENT`, `DLE_KEY_TOO_LARGE`, `DLE_VALUE_TOO_LARGE` and `DLE_CORRUPT`.
  */
-export function parsePuts(raw: Uint8Array): Required<Forwardable> & { puts: Puts } {
+export function parsePuts(raw: Uint8Array): Required<Forwardable & Ordered> & { puts: Puts } {
   if (raw.length < HEAD_BYTES) throw badRequest('the header is missing');
   if (raw[0] !== OP_PUT) throw badRequest(`${UNKNOWN_OP}${raw[0]}`);
   const flags = raw[1]!;
-  if (flags > (FLAG_FORWARDED | FLAG_CALLER)) throw badRequest(`unknown flags: ${flags}`);
+  if (flags > (FLAG_FORWARDED | FLAG_CALLER | FLAG_ORDER))
+    throw badRequest(`unknown flags: ${flags}`);
   const hasCaller = (flags & FLAG_CALLER) !== 0;
-  const head = HEAD_BYTES + (hasCaller ? TOKEN_HASH_BYTES : 0);
+  const hasOrder = (flags & FLAG_ORDER) !== 0;
+  const orderAt = HEAD_BYTES + (hasCaller ? TOKEN_HASH_BYTES : 0);
+  const head = orderAt + (hasOrder ? ORDER_MARK_BYTES : 0);
   if (raw.length < head) throw badRequest('a put is truncated');
-  const caller = hasCaller ? raw.subarray(HEAD_BYTES, head) : undefined;
+  const caller = hasCaller ? raw.subarray(HEAD_BYTES, orderAt) : undefined;
+  const order = hasOrder ? readOrderMark(raw, orderAt) : undefined;
   const bytes = new Uint8Array(raw.buffer, raw.byteOffset + head, raw.length - head);
   const starts: number[] = [];
   let at = 0;
@@ -145,7 +181,7 @@ export function parsePuts(raw: Uint8Array): Required<Forwardable> & { puts: Puts
     at = checkPut(bytes, at);
   } while (at < bytes.length);
   const forwarded = (flags & FLAG_FORWARDED) !== 0;
-  return { puts: new Puts(bytes, starts), forwarded, caller };
+  return { puts: new Puts(bytes, starts), forwarded, caller, order };
 }
 
 /** Returns the offset after the put at `at`. */
@@ -159,18 +195,4 @@ function checkPut(bytes: Uint8Array, at: number): number {
   if (length > bytes.length - start) throw badRequest('a put is truncated');
   checkChecksum(readUint32(bytes, at), crc32Between(bytes, start, start + length));
   return start + length;
-}
-
-// Plain array accesses are faster than a DataView for a few numbers.
-
-export function writeUint32(bytes: Uint8Array, offset: number, value: number): void {
-  bytes[offset] = value;
-  bytes[offset + 1] = value >>> 8;
-  bytes[offset + 2] = value >>> 16;
-  bytes[offset + 3] = value >>> 24;
-}
-
-export function readUint32(bytes: Uint8Array, offset: number): number {
-  const low = bytes[offset]! + bytes[offset + 1]! * 0x100;
-  return low + bytes[offset + 2]! * 0x1_0000 + bytes[offset + 3]! * 0x100_0000;
 }

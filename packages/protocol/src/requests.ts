@@ -22,7 +22,8 @@ import {
   transferRequest,
 } from './members.js';
 import type { Envelope } from './message.js';
-import { forwardPuts } from './puts.js';
+import { ORDER_MARK_BYTES, type OrderMark, writeOrderMark } from './order.js';
+import { forwardPuts, markPuts } from './puts.js';
 import type { RangeRequest } from './ranges.js';
 import type { GetRequest, ReadRequest } from './reads.js';
 import { type KeepAliveRequest, keepAliveRequest, type LockRequest } from './sessions.js';
@@ -70,14 +71,26 @@ export type ClientRequest =
 
 /**
  * Returns the request as a member forwards it to the leader. `caller`: SHA-256 of the client's
- * token.
+ * token. `order`: the mark of the request, if the leader knows marks.
  */
-export function forwardRequest(request: LeaderRequest, caller?: Uint8Array): Envelope {
+export function forwardRequest(
+  request: LeaderRequest,
+  caller?: Uint8Array,
+  order?: OrderMark,
+): Envelope {
   if (request.op === 'put') {
-    return { control: EMPTY_CONTROL, raw: forwardPuts(request.puts, caller) };
+    return { control: EMPTY_CONTROL, raw: forwardPuts(request.puts, caller, order) };
   }
   const { control, raw } = envelopeOf(request);
-  return { control: { ...control, forwarded: true, caller }, raw };
+  const forwarded = { control: { ...control, forwarded: true, caller }, raw };
+  return order === undefined ? forwarded : withOrder(forwarded, order);
+}
+
+/** Adds a mark to the result of `putRequest`, `delRequest` or `transactionsRequest`. */
+export function withOrder({ control, raw }: Envelope, mark: OrderMark): Envelope {
+  if (control === EMPTY_CONTROL) return { control, raw: markPuts(raw[0]!, mark) };
+  const order = writeOrderMark(new Uint8Array(ORDER_MARK_BYTES), 0, mark);
+  return { control: { ...control, order }, raw };
 }
 
 function envelopeOf(request: Exclude<LeaderRequest, PutRequest>): Envelope {

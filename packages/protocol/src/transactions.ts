@@ -9,6 +9,7 @@ import {
   UNKNOWN_CONDITION,
   UNKNOWN_OPERATION,
 } from './message.js';
+import type { Ordered } from './order.js';
 import {
   checkChecksum,
   checkKeyLength,
@@ -117,7 +118,7 @@ export interface Transaction {
 }
 
 /** Transactions that are accepted or refused together. Each becomes a log entry. */
-export interface TransactionsRequest extends Forwardable {
+export interface TransactionsRequest extends Forwardable, Ordered {
   readonly op: 'txn';
   /** `readTransactions` decodes the transactions. */
   readonly raw: Uint8Array;

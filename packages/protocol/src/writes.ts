@@ -1,14 +1,16 @@
 import { crc32 } from '@dle/common';
 import { EMPTY_CONTROL } from '@dle/net';
 import { badAnswer, FieldReader } from './field-reader.js';
+import { readUint32, writeUint32 } from './integers.js';
 import { type Envelope, type Forwardable, type LeaderHint, readHint } from './message.js';
+import type { Ordered } from './order.js';
 import { checkKeyLength } from './payload.js';
-import { encodePuts, type Put, type Puts, readUint32, writeUint32 } from './puts.js';
+import { encodePuts, type Put, type Puts } from './puts.js';
 
 const INDEX_BYTES = 8;
 const TWO_32 = 0x1_0000_0000;
 
-export interface PutRequest extends Forwardable {
+export interface PutRequest extends Forwardable, Ordered {
   readonly op: 'put';
   /**
    * The client computed the checksums. `parsePuts` has verified them, and the records store them
@@ -17,7 +19,7 @@ export interface PutRequest extends Forwardable {
   readonly puts: Puts;
 }
 
-export interface DelRequest extends Forwardable {
+export interface DelRequest extends Forwardable, Ordered {
   readonly op: 'del';
   readonly key: Uint8Array;
   /** CRC-32 of the key. */

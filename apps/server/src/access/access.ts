@@ -123,18 +123,35 @@ export class Access {
   }
 }
 
+/** The place of a request among the writes of its client. See `WriteOrders`. */
+export interface Turn {
+  /** See `OrderMark`. */
+  readonly keepsOutcomes: boolean;
+  /** @throws DleError `DLE_UNAVAILABLE` if the request is out of order */
+  begin(): void;
+  /** Call it as soon as a write of the request has failed, before the next write begins. */
+  failed(error: DleError): void;
+}
+
 /** The client that sent a request, identified by its token. */
 export class Caller {
   /** SHA-256 of the token. */
   readonly hash: Uint8Array | undefined;
+  /** Set for the caller of one write with an order mark. */
+  readonly turn: Turn | undefined;
   readonly #access: Access;
   readonly #hasLease: (() => boolean) | undefined;
 
   /** `hasLease`: for a forwarded request, see `MemberLeases`. */
-  constructor(access: Access, hash: Uint8Array | undefined, hasLease?: () => boolean) {
+  constructor(access: Access, hash: Uint8Array | undefined, hasLease?: () => boolean, turn?: Turn) {
+    this.turn = turn;
     this.#access = access;
     this.hash = hash;
     this.#hasLease = hasLease;
+  }
+
+  withTurn(turn: Turn): Caller {
+    return new Caller(this.#access, this.hash, this.#hasLease, turn);
   }
 
   /** False if the node that has forwarded the request may have reported a failure. */
@@ -145,6 +162,7 @@ export class Caller {
   /** Call it when a write begins. @throws DleError `DLE_UNAVAILABLE` */
   requireWaiting(): void {
     if (!this.isWaiting) throw unavailable('the write has reached the leader too late; try again');
+    this.turn?.begin();
   }
 
   /** Whether the requests of this caller are checked at all. */

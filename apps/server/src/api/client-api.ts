@@ -10,6 +10,7 @@ import {
   type KeepAliveRequest,
   type LeaderRequest,
   NEWEST_LEVEL,
+  type OrderMark,
   type PutRequest,
   parseRequest,
   putResult,
@@ -28,6 +29,7 @@ import type { ErrorMapper } from '../repair/error-mapper.js';
 import type { Replica } from '../replica/replica.js';
 import type { Busy } from '../shared/busy.js';
 import { unavailable } from '../shared/errors.js';
+import { levelOf, ORDER_LEVEL } from '../shared/level.js';
 import { PutEntries } from '../state/put-entries.js';
 import { LargeWrites } from '../waiting/large-writes.js';
 import { renewAtBusyLeader, STATUS_DELAY_MS } from './busy-leader.js';
@@ -45,6 +47,7 @@ import { PacedRequests } from './paced-requests.js';
 import { PagedReads } from './paged-reads.js';
 import { Reads } from './reads.js';
 import { Responder } from './responder.js';
+import { WriteOrders } from './write-orders.js';
 
 export interface ClientApiComponents {
   readonly clock: Clock;
@@ -108,6 +111,7 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
   readonly #components: ClientApiComponents;
   readonly #forwardedRequests: ForwardedRequests;
   readonly #leases: MemberLeases;
+  readonly #orders: WriteOrders;
   readonly #leaderTime: LeaderTime;
   readonly #paced: PacedRequests;
   readonly #pagedReads: PagedReads;
@@ -120,6 +124,7 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
     const toClientError = (thrown: unknown): DleError => this.#toClientError(thrown);
     const { clock } = components;
     this.#leases = new MemberLeases(clock, () => components.runningConsensus()?.raft.core.term);
+    this.#orders = new WriteOrders(() => components.runningConsensus()?.raft.core.term ?? 0);
     const leaderTime = new LeaderTime({ clock, forwardedRequests: this.#forwardedRequests });
     this.#leaderTime = leaderTime;
     const parts = { ...components, consensus: () => this.#consensus(), toClientError, leaderTime };
@@ -140,6 +145,13 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
       coordinator: () => components.consensus()?.coordinator,
       atLeader: (request, caller, serve) => this.#atLeader(request, caller, serve),
     });
+  }
+
+  /** The era for the order marks of a new client. 0 if no leader is known to check them. */
+  get era(): number {
+    const consensus = this.#components.runningConsensus();
+    const isLed = consensus !== undefined && consensus.raft.core.leader !== 0;
+    return isLed && checksOrder(consensus) ? this.#orders.era : 0;
   }
 
   /** Throws, or fails later, with the error that the client gets. */
@@ -214,18 +226,19 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
       case 'del': {
         const consensus = this.#consensus();
         return isLeader(consensus)
-          ? this.#write(consensus, request, caller)
+          ? this.#write(consensus, request, this.#inOrder(consensus, request.order, caller))
           : this.#forwardedRequests.forward(consensus, request, caller);
       }
       case 'get':
       case 'read':
         return this.#reads.get(request, request.level, caller);
       case 'txn':
-        return this.#coordinate(request, caller, ({ coordinator }) => {
+        return this.#coordinate(request, caller, (consensus) => {
           const transactions = readTransactions(request.raw);
-          const options = { isRetry: request.repeated, caller };
+          const writer = this.#inOrder(consensus, request.order, caller);
+          const options = { isRetry: request.repeated, caller: writer };
           return this.#responder.defer((settle) =>
-            coordinator.transact(transactions, options, settle),
+            consensus.coordinator.transact(transactions, options, settle),
           );
         });
       case 'wait':
@@ -348,6 +361,11 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
     return later;
   }
 
+  #inOrder(consensus: Consensus, order: OrderMark | undefined, caller: Caller): Caller {
+    if (order === undefined || !checksOrder(consensus)) return caller;
+    return caller.withTurn(this.#orders.turnOf(order));
+  }
+
   /**
    * Proposes puts directly. They take the slower way through the coordinator if they have to be
    * authorized, if they end a lifetime, or if other writes are waiting that they must not overtake.
@@ -365,10 +383,12 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
     if (caller.isChecked || !caller.isWaiting || !coordinator.arePlain(request.puts)) {
       return this.#responder.defer((settle) => coordinator.put(request, caller, settle));
     }
+    caller.turn?.begin();
     const later = new DeferredAnswer();
     // The callback must not hold the keys and values in memory until the answer.
     const { count } = request.puts;
     raft.propose(new PutEntries(request.puts), (error, index) => {
+      if (error !== undefined) caller.turn?.failed(error);
       if (error !== undefined) this.#responder.fail(later, error);
       else later.answer(putResult({ index: index - count + 1 }));
     });
@@ -414,6 +434,10 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
     if (consensus === undefined) throw unavailable('the cluster is still being formed; try again');
     return consensus;
   }
+}
+
+function checksOrder({ raft }: Consensus): boolean {
+  return levelOf(raft.core.configuration?.configuration) >= ORDER_LEVEL;
 }
 
 function forMembersOnly(): DleError {

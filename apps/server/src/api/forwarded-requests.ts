@@ -15,7 +15,7 @@ import type { Consensus } from '../consensus/raft-runner.js';
 import { LOCK_WAIT_MS } from '../coordination/locks.js';
 import type { Peer } from '../peers/peer.js';
 import { unavailable, upgradeNotFinished } from '../shared/errors.js';
-import { ACCESS_LEVEL, COORDINATION_LEVEL } from '../shared/level.js';
+import { ACCESS_LEVEL, COORDINATION_LEVEL, ORDER_LEVEL } from '../shared/level.js';
 import type { Member } from '../shared/member.js';
 import { type WaitSettings, waitsOf } from '../shared/waits.js';
 import { type LeaseComponents, OwnLease } from './forward-leases.js';
@@ -107,10 +107,15 @@ export class ForwardedRequests {
     if (rpc === undefined) {
       throw unavailable(`the leader, node ${leader}, cannot be reached at ${address}; try again`);
     }
-    const knowsTokens = (rpc.welcome.level ?? FIRST_LEVEL) >= ACCESS_LEVEL;
+    const { level = FIRST_LEVEL } = rpc.welcome;
+    const order = level >= ORDER_LEVEL && 'order' in request ? request.order : undefined;
     // Sent even if this node needs no token: while nodes restart with an administrator token, the
     // leader may need it already.
-    const envelope = forwardRequest(request, knowsTokens ? caller.hash : undefined);
+    const envelope = forwardRequest(
+      request,
+      level >= ACCESS_LEVEL ? caller.hash : undefined,
+      order,
+    );
     const timeoutMs = this.#timeoutMs + waitMs;
     const isLeading = (): boolean => raft.core.leader === leader;
     // A long poll is meant to take effect later. Its client ends it through its slot.

@@ -76,8 +76,13 @@ export class TransactionsRequest {
   settled(place: number, error: DleError | undefined): void {
     if (error !== undefined) {
       this.#failed++;
-      if (this.#error?.effect !== 'unknown') this.#error = error;
-      this.#outcomes[place] = retryableOutcome(error);
+      const { turn } = this.caller;
+      turn?.failed(error);
+      // The first error is the reason for the later ones.
+      if (this.#error === undefined || error.effect === 'unknown') this.#error = error;
+      // Later writes pass one for which the disk is full, so it must not be sent again.
+      const isFinal = turn !== undefined && error.code === 'DLE_DISK_FULL';
+      this.#outcomes[place] = isFinal ? refusedOutcome(error) : retryableOutcome(error);
     }
     if (++this.#settled < this.writes.length) return;
     // If one transaction may have taken effect, the client has to retry the whole request.
@@ -125,7 +130,11 @@ class TransactionWrite implements Write {
 
 /** The outcome of a failed transaction if others of its request succeeded. */
 export function retryableOutcome(cause: DleError): EncodedOutcome {
-  return { revision: 0, outcome: encodeOutcome({ refusal: unavailable(cause.message, cause) }) };
+  return refusedOutcome(unavailable(cause.message, cause));
+}
+
+function refusedOutcome(refusal: DleError): EncodedOutcome {
+  return { revision: 0, outcome: encodeOutcome({ refusal }) };
 }
 
 /**
@@ -230,7 +239,10 @@ function indexedWrite(
       caller.authorize(batch.state, request);
       index = add(batch);
     },
-    settle: (error) => settle(error, error === undefined ? resultOf({ index }) : undefined),
+    settle: (error) => {
+      if (error !== undefined) caller.turn?.failed(error);
+      settle(error, error === undefined ? resultOf({ index }) : undefined);
+    },
   };
 }
 
@@ -279,6 +291,7 @@ export class DeleteWrite implements Write {
 
   settle(error: DleError | undefined): void {
     const existed = this.#existed;
+    if (error !== undefined) this.#caller.turn?.failed(error);
     if (error !== undefined) this.#settle(error, undefined);
     else if (existed === undefined) this.#settle(existedUnknown(), undefined);
     else this.#settle(undefined, delResult({ index: this.#index, existed }));

@@ -114,7 +114,7 @@ export class Evaluator {
     } catch (thrown) {
       // The slot is not changed: it may contain the outcome of another call.
       const isGone = isDleError(thrown, 'DLE_SESSION_ENDED');
-      return this.#refuse(batch, isGone && isRetry ? outcomeUnknown(thrown) : thrown);
+      return this.#refuse(batch, caller, isGone && isRetry ? outcomeUnknown(thrown) : thrown);
     }
     const [first] = transaction.whenMet;
     let draft = new EntryDraft(first?.type !== 'closeSession');
@@ -124,11 +124,11 @@ export class Evaluator {
       if (slot?.isNew === true && first?.type !== 'release') sessions.checkSlotLimit();
       outcome = this.#execute(transaction, { batch, draft, call, maxReadBytes });
     } catch (thrown) {
-      if (!isDleError(thrown, ...REFUSALS)) return this.#refuse(batch, thrown);
+      if (!isDleError(thrown, ...REFUSALS)) return this.#refuse(batch, caller, thrown);
       draft = new EntryDraft();
       outcome = { refusal: thrown };
     }
-    const isNeeded = isRetry || !draft.isEmpty;
+    const isNeeded = isRetry || !draft.isEmpty || caller.turn?.keepsOutcomes === true;
     if (slot !== undefined && mustKeepOutcome(transaction, outcome, isNeeded)) {
       keepOutcome(sessions, draft, slot, call!, outcome);
     }
@@ -159,8 +159,9 @@ export class Evaluator {
   }
 
   /** Returns a refusal and changes nothing. */
-  #refuse(batch: Batch, thrown: unknown): EncodedOutcome {
+  #refuse(batch: Batch, caller: Caller, thrown: unknown): EncodedOutcome {
     const refusal = this.#refusalFor(thrown);
+    caller.turn?.failed(refusal);
     return { revision: batch.index - 1, outcome: encodeOutcome({ refusal }) };
   }
 
@@ -398,7 +399,8 @@ function checkSingle({ conditions, whenMet, otherwise }: Transaction): void {
 
 /**
  * Whether the slot of the call stores the outcome for retries. `isNeeded`: the call has
- * changed something, or another copy of the request may still arrive.
+ * changed something, another copy of the request may still arrive, or a retry could come after
+ * later writes of its client.
  */
 function mustKeepOutcome(
   { whenMet }: Transaction,

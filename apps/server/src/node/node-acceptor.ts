@@ -47,7 +47,7 @@ export class NodeAcceptor implements Acceptor {
   }
 
   hello(hello: Hello, _remote = '', tls?: PeerTls): Welcome {
-    const { node, credentials } = this.#components;
+    const { node, credentials, api } = this.#components;
     const { self } = node;
     // The admission has checked clients.
     if (hello.role === 'member') credentials.checkPeer(hello, tls, this.#hostOf(hello));
@@ -62,7 +62,9 @@ export class NodeAcceptor implements Acceptor {
     }
     const protocol = commonProtocol(hello.protocol);
     const { id, instance } = self;
-    const welcome = { protocol, node: id, instance, level: NEWEST_LEVEL };
+    const knowsMarks = hello.role === 'client' && hello.level !== undefined;
+    const era = knowsMarks && { era: api.era };
+    const welcome = { protocol, node: id, instance, level: NEWEST_LEVEL, ...era };
     if (cluster === undefined) return welcome;
     const others = hello.role === 'client' ? this.#othersFor(hello) : [];
     return { ...welcome, cluster, ...(others.length > 0 && { others }) };

@@ -13,7 +13,7 @@ import type { Configuration } from '@dle/raft';
  *   4  Redis commands run exactly once, their keys expire by the real hand of the cluster's clock,
  *      and a member can ask the leader for its time.
  *   5  A Redis step has any size, and a busy leader says so from a thread. Collections and large
- *      strings have their newer formats.
+ *      strings have their newer formats. The leader keeps the order of each client's writes.
  */
 
 /** From this cluster version on, the cluster stores its own records beside those of clients. */
@@ -24,6 +24,8 @@ export const ACCESS_LEVEL = 3;
 export const REDIS_LEVEL = 4;
 /** From this cluster version on, a step can be several entries that take effect together. */
 export const LARGE_STEPS_LEVEL = 5;
+/** From this cluster version on, the leader checks the order marks of writes. */
+export const ORDER_LEVEL = 5;
 
 /**
  * Returns the level in `configuration`. A leader uses the newest configuration in its log, because

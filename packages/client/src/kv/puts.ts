@@ -4,6 +4,7 @@ import type { Batch, Batcher } from '../base/batcher.js';
 import { Written } from '../base/written.js';
 import { begin, type CallComponents } from '../transport/call.js';
 import type { NodeConnection } from '../transport/node-connection.js';
+import { PLAIN_PUT } from '../transport/write-line.js';
 
 /**
  * Maximum size of a request with several puts, in bytes. A larger put is sent alone. With hundreds
@@ -89,13 +90,14 @@ class PutBatch implements Batch {
   }
 
   send(): void {
-    const { pool } = this.#components;
+    const { pool, line } = this.#components;
     const waiters = this.#waiters;
     const call = {
       name: 'put',
       envelope: putRequest(this.#puts),
       operations: waiters.length,
       idempotent: false,
+      place: line.join(PLAIN_PUT),
       isBatched: true,
       route: pool.leaderRoute,
       parse: this.#parse,

@@ -18,6 +18,8 @@ export interface PartsOptions {
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
   readonly onProgress: ((progress: DeleteProgress) => void) | undefined;
+  /** Called when it is decided which keys are old. */
+  readonly onBegun: () => void;
   /**
    * Deletes `keys` in one step if all conditions are met. Returns the revision, or undefined if a
    * key has changed.
@@ -38,7 +40,7 @@ export interface PartsOptions {
 export async function deleteInParts(
   calls: Calls,
   { gte, lt }: KeyBounds,
-  { deleteKeys, onProgress, ...limits }: PartsOptions,
+  { deleteKeys, onBegun, onProgress, ...limits }: PartsOptions,
 ): Promise<Written & DeleteProgress> {
   let from: Uint8Array | undefined = gte;
   let began: number | undefined;
@@ -48,6 +50,7 @@ export async function deleteInParts(
     while (from !== undefined) {
       const found = await nextEntries(calls, { gte: from, lt }, limits);
       if (found.length === 0) break;
+      if (began === undefined) onBegun();
       began ??= found[0]!.asOf;
       const old = found.filter((entry) => entry.revision <= began!);
       const keys = old.map(({ key }) => key);

@@ -18,7 +18,7 @@ import {
   type Outcome,
 } from '@dle/protocol';
 import { type Bytes, copyBytes } from '../base/bytes.js';
-import { CALL_OPTIONS, type CallOptions } from '../base/client-options.js';
+import { CALL_OPTIONS, type CallLimits, type CallOptions } from '../base/client-options.js';
 import { NO_TIMEOUT_MS } from '../base/duration.js';
 import { deletedBoundsOf, type KeyRange } from '../base/key-range.js';
 import { Written, writtenWith } from '../base/written.js';
@@ -26,6 +26,7 @@ import type { Lock } from '../sessions/locks.js';
 import type { Session } from '../sessions/session.js';
 import type { Sessions } from '../sessions/sessions.js';
 import type { ReadOutcome, TransactionContent, Transactions } from '../sessions/transactions.js';
+import type { Leave, WriteGate } from '../sessions/write-gate.js';
 import {
   checkFlag,
   checkSession,
@@ -100,6 +101,7 @@ export interface WritesComponents {
   readonly calls: Calls;
   readonly transactions: Transactions;
   readonly sessions: Sessions;
+  readonly gate: WriteGate;
 }
 
 /**
@@ -153,15 +155,15 @@ export class Writes {
     checkFlag(inParts, 'inParts');
     const whenMet = [{ type: 'deleteRange', range: bounds } as const];
     const content = { conditions: held, whenMet, otherwise: NOTHING };
-    const session = inParts ? 'own' : ownSessionIf(options);
-    try {
-      const done = await this.#send('deleteRange', content, options, session, readDeleteRange);
+    const { calls, gate } = this.#components;
+    const report = (done: Written & DeleteProgress): Written & DeleteProgress => {
       onProgress?.({ deleted: done.deleted });
       return done;
-    } catch (thrown) {
-      if (!inParts || !isDleError(thrown, 'DLE_LIMIT')) throw thrown;
+    };
+    if (!inParts) {
+      const session = ownSessionIf(options);
+      return report(await this.#send('deleteRange', content, options, session, readDeleteRange));
     }
-    const { calls } = this.#components;
     const deleteKeys: PartsOptions['deleteKeys'] = (keys, conditions) => {
       const part = {
         conditions: [...held, ...conditions],
@@ -170,7 +172,22 @@ export class Writes {
       };
       return this.#send('deleteRange', part, options, 'own', readDeletedPart);
     };
-    return deleteInParts(calls, bounds, { ...calls.limits(options), onProgress, deleteKeys });
+    // Later writes wait until it is decided which keys are old. Otherwise they would be deleted.
+    return gate.hold(gate.nextNumber(), calls.limits(options), async (limits, leave) => {
+      try {
+        const { sessions, transactions } = this.#components;
+        const done = await sessions.use('own', limits, (session, remaining) => {
+          const sending = { name: 'deleteRange', session, ...remaining, leave: () => {} };
+          return transactions.send(content, sending, readDeleteRange);
+        });
+        leave();
+        return report(done);
+      } catch (thrown) {
+        if (!isDleError(thrown, 'DLE_LIMIT')) throw thrown;
+      }
+      const parts = { ...calls.limits(options), onBegun: leave, onProgress, deleteKeys };
+      return deleteInParts(calls, bounds, parts);
+    });
   }
 
   increment(
@@ -271,16 +288,44 @@ export class Writes {
     readOutcome: ReadOutcome<Result>,
     isRead: boolean = false,
   ): Promise<Result> {
-    const { calls, transactions, sessions } = this.#components;
+    const { calls, transactions, sessions, gate } = this.#components;
     const limits = calls.limits(options);
-    if (session === undefined) {
-      const { timeoutMs, signal } = limits;
-      return transactions.send(content, { name, session, isRead, timeoutMs, signal }, readOutcome);
-    }
-    return sessions.use(session, limits, (used, { timeoutMs, signal }) =>
-      transactions.send(content, { name, session: used, isRead, timeoutMs, signal }, readOutcome),
-    );
+    if (isRead)
+      return transactions.send(
+        content,
+        { name, session: undefined, isRead, ...limits },
+        readOutcome,
+      );
+    const number = gate.nextNumber();
+    /** The session in which the write has left the gate. */
+    let sentIn: Session | undefined;
+    const enter = (remaining: CallLimits, leaveGate: Leave): Promise<Result> => {
+      const leave: Leave = (used) => {
+        sentIn = used;
+        leaveGate(used);
+      };
+      const send = (used: Session | undefined, { timeoutMs, signal }: CallLimits) =>
+        transactions.send(content, { name, session: used, timeoutMs, signal, leave }, readOutcome);
+      if (session === undefined) return send(undefined, remaining);
+      sentIn = undefined;
+      return sessions.use(session, remaining, send, () => sentIn === undefined);
+    };
+    const sent = gate.hold(number, limits, enter);
+    if (session !== 'own') return sent;
+    const repeat = (thrown: unknown): Promise<Result> => {
+      if (sentIn === undefined || !isDleError(thrown, 'DLE_SESSION_ENDED')) throw thrown;
+      if (!gate.mayRepeat(number, sentIn)) throw overtakenError(name, thrown);
+      return gate.hold(number, limits, enter).catch(repeat);
+    };
+    return sent.catch(repeat);
   }
+}
+
+function overtakenError(name: string, cause: DleError): DleError {
+  const message =
+    `the ${name} had no effect, because the session of the client had ended. ` +
+    'It was not sent again, since later writes have passed it: call again';
+  return new DleError('DLE_UNAVAILABLE', message, { cause, retryable: true });
 }
 
 function ownSessionIf({ exactlyOnce = false }: WriteOptions = {}): 'own' | undefined {

@@ -8,7 +8,8 @@ import { keepAliveMs, sendKeepAlive } from './keep-alive.js';
 import { Session, sessionEndedError } from './session.js';
 import { closedError, notOpenedError, SharedSession } from './shared-session.js';
 import type { StateEvents } from './state-events.js';
-import type { Transactions } from './transactions.js';
+import type { SendOptions, TransactionContent, Transactions } from './transactions.js';
+import type { WriteGate } from './write-gate.js';
 
 /** Time to live of the client's own session. */
 const DEFAULT_TTL_MS = 30_000;
@@ -40,6 +41,7 @@ const OPTIONS: OptionNames<SessionOptions> = { ttlMs: true, ...CALL_OPTIONS };
 export interface SessionsComponents {
   readonly calls: Calls;
   readonly transactions: Transactions;
+  readonly gate: WriteGate;
   /**
    * Opens separate connections for keep-alive requests. Otherwise they could wait behind a large
    * answer, and the session would end.
@@ -88,15 +90,18 @@ export class Sessions {
   /**
    * Calls `work` with `owner`, or with the client's own session. The first call after a freeze of
    * the process comes before the timer that would end the session, and would be sent in vain. So it
-   * waits for that decision.
+   * waits for that decision. `mayRepeat`: whether `work` is called again if the client's own
+   * session has ended.
    */
   use<Result>(
     owner: Session | 'own',
     limits: CallLimits,
     work: (session: Session, limits: CallLimits) => Promise<Result>,
+    mayRepeat?: () => boolean,
   ): Promise<Result> {
     const session = owner === 'own' ? this.#own.current : owner;
-    const run = () => (owner === 'own' ? this.#withOwn(limits, work) : work(owner, limits));
+    const run = () =>
+      owner === 'own' ? this.#withOwn(limits, work, mayRepeat) : work(owner, limits);
     if (session?.signal.aborted !== false || !this.#mayExpire(session)) return run();
     this.#lateCheck ??= this.#checkLate();
     return this.#lateCheck.then(run);
@@ -109,6 +114,7 @@ export class Sessions {
   async #withOwn<Result>(
     limits: CallLimits,
     work: (session: Session, limits: CallLimits) => Promise<Result>,
+    mayRepeat: (() => boolean) | undefined,
   ): Promise<Result> {
     for (let remaining = limits; ; ) {
       let session = this.#own.current;
@@ -126,6 +132,7 @@ export class Sessions {
         if (!isDleError(thrown, 'DLE_SESSION_ENDED')) throw thrown;
         if (this.#isClosed) throw closedError(true, undefined);
         session.markEnded(thrown);
+        if (mayRepeat?.() === false) throw thrown;
       }
     }
   }
@@ -170,14 +177,14 @@ export class Sessions {
    * or the session has ended and its locks with it.
    */
   async releaseLock(owner: Session, lockSlot: LockSlot, key: Uint8Array): Promise<void> {
-    const { calls, transactions } = this.#components;
+    const { calls } = this.#components;
     const { signal } = lockSlot.session;
     const content = { conditions: [], whenMet: [{ type: 'release', key } as const], otherwise: [] };
     const sending = { name: 'release of a lock', ...lockSlot, timeoutMs: RELEASE_MS, signal };
     // `signal` reports the end of the session. Every other error may be temporary.
     const policy = { backoff: BACKOFFS.release, signal, canRetry: () => true };
     await retry(calls.components, policy, async () => {
-      if (!signal.aborted) await transactions.send(content, sending, () => {});
+      if (!signal.aborted) await this.#sendInOrder(content, sending);
     });
     this.releaseLockSlot(owner, lockSlot);
   }
@@ -305,7 +312,7 @@ export class Sessions {
   }
 
   async #end(session: Session): Promise<void> {
-    const { calls, transactions } = this.#components;
+    const { calls } = this.#components;
     if (session.signal.aborted) return;
     const content = { conditions: [], whenMet: [{ type: 'closeSession' } as const], otherwise: [] };
     const sending = { name: 'end of a session', session, slot: session.lastSlot };
@@ -313,12 +320,20 @@ export class Sessions {
     // The cluster may grant the locks of the session to other clients before it answers.
     session.markEnded(sessionEndedError('the application closed it'));
     try {
-      await transactions.send(content, { ...sending, ...calls.limits(undefined) }, () => {});
+      await this.#sendInOrder(content, { ...sending, ...calls.limits(undefined) });
     } catch (thrown) {
       // The session has already ended in the cluster.
       if (!isDleError(thrown, 'DLE_SESSION_ENDED', 'DLE_OUTCOME_UNKNOWN')) throw thrown;
     }
     await Promise.all(further.map((one) => one?.close()));
+  }
+
+  /** The end of a lock or a session follows the writes that rely on it. */
+  #sendInOrder(content: TransactionContent, options: SendOptions): Promise<void> {
+    const { gate, transactions } = this.#components;
+    return gate.hold(gate.nextNumber(), options, ({ timeoutMs }, leave) =>
+      transactions.send(content, { ...options, timeoutMs, leave }, () => {}),
+    );
   }
 
   #scheduleCheck(): void {

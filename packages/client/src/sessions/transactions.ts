@@ -19,7 +19,9 @@ import { BACKOFFS, backOff } from '../base/retry.js';
 import { type CallComponents, perform } from '../transport/call.js';
 import { outcomeUnknown } from '../transport/call-errors.js';
 import type { NodeConnection } from '../transport/node-connection.js';
+import type { Place } from '../transport/write-line.js';
 import { type Session, sessionEndedError } from './session.js';
+import type { Leave } from './write-gate.js';
 
 /** Approximate size of a request with several transactions, in bytes. See `Puts`. */
 const MAX_BATCH_BYTES: number = 16 * 1024;
@@ -43,6 +45,8 @@ const RECENT: ReadonlySet<string> = new Set([
   'countJobs',
 ]);
 
+const DELETING: ReadonlySet<string> = new Set(['delete', 'deleteRange', 'release', 'closeSession']);
+
 export interface SendOptions {
   /** Names the call in error messages. */
   readonly name: string;
@@ -56,6 +60,8 @@ export interface SendOptions {
   readonly signal: AbortSignal | undefined;
   /** The cluster waits until this time for the conditions to be met. */
   readonly waitUntil?: number | undefined;
+  /** Set for a write that keeps its order. Called when it has joined its request. */
+  readonly leave?: Leave | undefined;
 }
 
 export type TransactionContent = Omit<Transaction, 'call'>;
@@ -119,6 +125,8 @@ class PendingTransaction<Result> implements PendingCall {
   }
 }
 
+type SendBatch = (batch: TransactionBatch, isEndOfTurn: boolean) => void;
+
 /** Transactions that are sent in one request. */
 class TransactionBatch implements Batch {
   /** Those of the first transaction. */
@@ -130,9 +138,11 @@ class TransactionBatch implements Batch {
   readonly isRecent: boolean;
   waiting: PendingCall[] = [];
   bytes = 0;
-  readonly #send: (batch: TransactionBatch) => void;
+  /** Undefined if the transactions keep no order. */
+  place: Place | undefined;
+  readonly #send: SendBatch;
 
-  constructor(send: (batch: TransactionBatch) => void, options: SendOptions, isRecent: boolean) {
+  constructor(send: SendBatch, options: SendOptions, isRecent: boolean) {
     this.#send = send;
     this.options = options;
     this.isRecent = isRecent;
@@ -143,8 +153,8 @@ class TransactionBatch implements Batch {
     return hasRoom && this.isRecent === isRecent && canShareRequest(this.options, options);
   }
 
-  send(): void {
-    this.#send(this);
+  send(isEndOfTurn: boolean): void {
+    this.#send(this, isEndOfTurn);
   }
 }
 
@@ -155,8 +165,17 @@ class TransactionBatch implements Batch {
 export class Transactions {
   readonly #components: CallComponents;
   readonly #batcher: Batcher;
-  readonly #sendBatch = (batch: TransactionBatch): void =>
-    this.#perform(batch, false, batch.options.timeoutMs);
+  readonly #sendBatch: SendBatch = (batch, isEndOfTurn) => {
+    const { options, waiting } = batch;
+    if (options.leave !== undefined) {
+      const { line } = this.#components;
+      const hasSession = options.session !== undefined;
+      const isSingle = isEndOfTurn && waiting.length === 1 && line.isEmpty;
+      const isAlone = hasSession && isSingle && options.slot === undefined;
+      batch.place = line.join({ hasSession, isAlone, deletes: waiting.some(onlyDeletes) });
+    }
+    this.#perform(batch, false, options.timeoutMs, false);
+  };
   readonly #parse = (
     { control, raw }: Reply,
     connection: NodeConnection,
@@ -212,9 +231,10 @@ export class Transactions {
       : this.#batcher.begin(new TransactionBatch(this.#sendBatch, options, isRecent));
     batch.waiting.push(waiting);
     batch.bytes += sizeOf(waiting);
+    options.leave?.(options.session);
   }
 
-  #perform(batch: TransactionBatch, wasRetry: boolean, timeoutMs: number): void {
+  #perform(batch: TransactionBatch, wasRetry: boolean, timeoutMs: number, isRest: boolean): void {
     const { pool, clock } = this.#components;
     const { name, session, isRead = false, signal, waitUntil } = batch.options;
     const deadline = clock.now() + timeoutMs;
@@ -239,6 +259,9 @@ export class Transactions {
       idempotent: session !== undefined || isRead,
       retryEnvelope: session === undefined ? undefined : retryEnvelope,
       isRetry,
+      place: batch.place,
+      isUnfinished: hasUnavailable,
+      isRest: isRest && batch.place !== undefined,
       isBatched: true,
       route: pool.leaderRoute,
       parse: this.#parse,
@@ -262,6 +285,9 @@ export class Transactions {
     const { options, waiting } = batch;
     const { session, signal } = options;
     const retries: PendingCall[] = [];
+    // Without a session, a second evaluation could take effect after a later write.
+    const isFinal = session === undefined && (batch.place?.sequence ?? 0) > 0;
+    const lastDone = isFinal ? outcomes.findLastIndex((one) => !isUnavailable(one)) : -1;
     for (let at = 0; at < waiting.length; at++) {
       const one = waiting[at]!;
       const answer = outcomes[at];
@@ -273,17 +299,35 @@ export class Transactions {
           session?.markEnded(sessionEndedError('the cluster has removed it', refusal));
         }
         one.fail(refusal);
-      } else if (clock.now() + BACKOFFS.transaction.maxMs + MIN_ATTEMPT_MS < deadline)
+      } else if (
+        at > lastDone &&
+        clock.now() + BACKOFFS.transaction.maxMs + MIN_ATTEMPT_MS < deadline
+      )
         retries.push(one);
       else one.fail(isRetry ? outcomeUnknown(options, refusal) : refusal);
     }
-    if (retries.length === 0) return;
+    if (retries.length === 0) {
+      if (batch.place !== undefined) this.#components.line.leave(batch.place);
+      return;
+    }
     batch.waiting = retries;
     void backOff(this.#components, BACKOFFS.transaction, 1, signal).then(() => {
       const remainingMs = Math.max(1, deadline - clock.now());
-      this.#perform(batch, isRetry, remainingMs);
+      this.#perform(batch, isRetry, remainingMs, true);
     });
   }
+}
+
+function isUnavailable({ outcome }: TransactionsResult['outcomes'][number]): boolean {
+  return outcome.refusal?.code === 'DLE_UNAVAILABLE';
+}
+
+function hasUnavailable(outcomes: TransactionsResult['outcomes']): boolean {
+  return outcomes.some(isUnavailable);
+}
+
+function onlyDeletes({ whenMet }: Transaction): boolean {
+  return whenMet.length > 0 && whenMet.every(({ type }) => DELETING.has(type));
 }
 
 /** Whether nodes of earlier releases do not know the condition or operation. */
@@ -299,7 +343,8 @@ function canShareRequest(one: SendOptions, other: SendOptions): boolean {
     one.session === other.session &&
     one.timeoutMs === other.timeoutMs &&
     one.signal === other.signal &&
-    one.isRead === other.isRead
+    one.isRead === other.isRead &&
+    (one.leave === undefined) === (other.leave === undefined)
   );
 }
 

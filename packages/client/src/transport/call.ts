@@ -1,7 +1,7 @@
 import { type Clock, DleError, type Random } from '@dle/common';
 import type { KeepAlive } from '@dle/common/internal';
 import type { Reply, Waiter } from '@dle/net';
-import { type Envelope, LEADER_HINT } from '@dle/protocol';
+import { type Envelope, LEADER_HINT, orderStateIn, withOrder } from '@dle/protocol';
 import type { Notifier } from '../base/notifier.js';
 import { BACKOFFS, backOff } from '../base/retry.js';
 import {
@@ -19,6 +19,7 @@ import type { ConnectionPool } from './connection-pool.js';
 import type { NodeConnection } from './node-connection.js';
 import type { Route } from './route.js';
 import type { WatchStarts } from './watch-starts.js';
+import type { Place, WriteLine } from './write-line.js';
 
 export interface Call<Result> {
   /** Names the call in error messages. */
@@ -44,6 +45,12 @@ export interface Call<Result> {
   readonly retryEnvelope?: (() => Envelope) | undefined;
   /** Whether an earlier call may have sent the same request. */
   readonly isRetry?: boolean;
+  /** Set for a write that keeps its order. The call gives the place up when it ends. */
+  readonly place?: Place | undefined;
+  /** Whether the caller will send a part of the request again, at the same `place`. */
+  readonly isUnfinished?: ((result: Result) => boolean) | undefined;
+  /** Whether this is such a part. It must not queue behind the writes that wait for it. */
+  readonly isRest?: boolean;
   /** Whether the request may change keys. Default: it does if it is not idempotent. */
   readonly isWrite?: boolean;
   /**
@@ -84,6 +91,7 @@ export interface CallComponents {
   readonly random: Random;
   readonly pool: ConnectionPool;
   readonly queue: CallQueue;
+  readonly line: WriteLine;
   readonly keepAlive: KeepAlive;
   readonly watchStarts: WatchStarts;
 }
@@ -179,7 +187,7 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
   }
 
   get #isQueued(): boolean {
-    return this.#call.anyNode !== true && !this.#waits;
+    return this.#call.anyNode !== true && this.#call.isRest !== true && !this.#waits;
   }
 
   get #waits(): boolean {
@@ -212,6 +220,9 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
       this.#failed(connection, new DleError(code, message, { cause, effect }));
       return;
     }
+    const { place, isUnfinished } = this.#call;
+    if (place !== undefined)
+      this.#components.line.succeeded(place, isUnfinished?.(result) === true);
     this.#ended(true);
     this.#resolve(result);
   }
@@ -223,15 +234,21 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
   }
 
   #attempt(now: number): void {
-    const { route } = this.#call;
-    const { pool, watchStarts } = this.#components;
+    const { route, place } = this.#call;
+    const { pool, watchStarts, line } = this.#components;
     const refusal = this.#refusal(now);
+    if (refusal === undefined && place !== undefined && !line.hasTurn(place)) {
+      this.#attemptAfter(line.turnOf(place), now);
+      return;
+    }
     const connection = refusal === undefined ? route.pick(now) : undefined;
     const end = refusal ?? (connection === undefined ? route.refusal() : undefined);
     if (end !== undefined) this.#end(end);
     else if (connection === undefined) this.#attemptAfter(pool.connected, now);
     else if (watchStarts.isUndecided(this.#watches) && this.#isWrite) {
       this.#attemptAfter(watchStarts.decided, now);
+    } else if (place !== undefined && !line.hasTurn(place, connection)) {
+      this.#attemptAfter(line.turnOf(place), now);
     } else this.#ask(connection, now);
   }
 
@@ -252,7 +269,7 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
   /** Returns the error that ends the call before another attempt, if there is one. */
   #refusal(now: number): DleError | undefined {
     const call = this.#call;
-    const refusal = stopError(this.#components.pool, call);
+    const refusal = stopError(this.#components.pool, call) ?? call.place?.overtaken;
     if (refusal !== undefined) return refusal;
     return isTooLate(call, this.#deadline - now) ? timeoutError(call, this.#failures) : undefined;
   }
@@ -279,12 +296,23 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
       late: late && ((reply: Reply) => late(reply, connection)),
     };
     const request = isMarkedRetry ? retryEnvelope() : (renewed?.() ?? envelope);
-    connection.ask(request, this, options, now, anyNode, this.#waits);
+    const { place } = this.#call;
+    const mark = place && this.#components.line.send(place, connection);
+    connection.ask(
+      mark === undefined ? request : withOrder(request, mark),
+      this,
+      options,
+      now,
+      anyNode,
+      this.#waits,
+    );
     if (isBatched === true) connection.rpc?.flush();
   }
 
   #failed(connection: NodeConnection, error: DleError): void {
-    const { instead, timeoutMs } = this.#call;
+    const { instead, timeoutMs, place } = this.#call;
+    const { line } = this.#components;
+    if (place !== undefined) line.failed(place, error);
     if (instead !== undefined) {
       this.#ended(false);
       this.#resolve(instead(timeoutMs - this.#remainingMs(this.#components.clock.now())));
@@ -293,7 +321,8 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
     this.#mayHaveEffect ||= mayHaveEffect(error);
     const isUnknown = hasCode(error, 'DLE_UNSUPPORTED') && error.cause !== undefined;
     const mayRetry = isUnknown ? this.#mayOtherSupport(connection) : canRetry(this.#call, error);
-    if (mayRetry) this.#retry(connection, error);
+    const givesWay = place !== undefined && line.blocksDeletes(place, error);
+    if (mayRetry && !givesWay) this.#retry(connection, error);
     else this.#end(finalError(this.#call, connection, error, this.#components.pool.closed));
   }
 
@@ -314,6 +343,11 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
     if (pool.closed) {
       // Ends the call at once, because the process may end soon after its client is closed.
       this.#attempt(clock.now());
+      return;
+    }
+    if (orderStateIn(error) !== undefined) {
+      // The node works, and the line knows when to send the write again.
+      this.#attemptWhen(Promise.resolve());
       return;
     }
     this.#failures ??= new Map();
@@ -338,6 +372,8 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
   }
 
   #rejectWith(error: DleError): void {
+    const { place } = this.#call;
+    if (place !== undefined) this.#components.line.leave(place);
     const isUnknown = this.#mayHaveEffect && this.#call.retryEnvelope !== undefined;
     this.#reject(isUnknown ? outcomeUnknown(this.#call, error) : error);
   }

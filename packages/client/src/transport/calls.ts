@@ -12,6 +12,7 @@ import { CallQueue } from './call-queue.js';
 import { ConnectionPool, type PoolComponents } from './connection-pool.js';
 import type { Route } from './route.js';
 import { WatchStarts } from './watch-starts.js';
+import { WriteLine } from './write-line.js';
 
 /** A call without its timeout. `route`: default the leader. */
 export type Request<Result> = Omit<Call<Result>, keyof CallLimits | 'route'> & {
@@ -28,7 +29,8 @@ export function openTransport(
   // know the leader.
   const pool = new ConnectionPool(components, endpoints, randomBelow(random, endpoints.length));
   const queue = new CallQueue({ clock });
-  return { clock, random, pool, queue, keepAlive, watchStarts: new WatchStarts({ clock }) };
+  const line = new WriteLine({ clock, random });
+  return { clock, random, pool, queue, line, keepAlive, watchStarts: new WatchStarts({ clock }) };
 }
 
 /** Sends the requests of a client, with the timeout and the signal of each caller. */

@@ -40,6 +40,7 @@ export function readWelcome(control: Control): Welcome {
     cluster,
     level,
     others,
+    era: optionalInteger(control.era, 'welcome', 'era'),
   }) as unknown as Welcome;
 }
 

@@ -32,6 +32,8 @@ export interface Welcome {
   readonly level?: number;
   /** For a client: the addresses of other members, which know whether this node is busy. */
   readonly others?: readonly string[];
+  /** For a client: the era for the order marks of its writes, or 0. Undefined: it must send none. */
+  readonly era?: number;
 }
 
 /**

@@ -5,6 +5,7 @@ import { isOfRedis, isSystemKey } from './system-records.js';
 
 /** Most examples in the report of a broken cluster. */
 const MOST_PROOFS = 5;
+const CALL = /^(client\d+)\.(\d+)(?:\.(\d+))?$/;
 
 /** Whether only plain puts and deletes write `key`, so that the history contains all of them. */
 export function isOfPlainClients(key: string): boolean {
@@ -38,8 +39,28 @@ export function writeProblems(operations: readonly Operation[], ledger: Ledger):
   const tooMany = [...left].filter(([, times]) => times > 0);
   return [
     ...problems,
+    ...orderProblems(writes),
     ...tooMany.map(([name, times]) => `${times} times more than requested: ${name}`),
   ].slice(0, MOST_PROOFS);
+}
+
+/**
+ * The puts of a `Client` are in the log in the order of their calls, whatever their outcome. Their
+ * values name the client, its operation, and the place in a burst.
+ */
+function orderProblems(writes: readonly Write[]): string[] {
+  const newest = new Map<string, { readonly rank: number; readonly write: Write }>();
+  const problems: string[] = [];
+  for (const write of writes) {
+    const [, client, number, place = 0] = CALL.exec(write.value ?? '') ?? [];
+    if (client === undefined) continue;
+    const rank = Number(number) * 1_000 + Number(place);
+    const later = newest.get(client);
+    if (later === undefined || later.rank <= rank) newest.set(client, { rank, write });
+    else
+      problems.push(`${nameOf(write)} at ${write.index} follows the later ${nameOf(later.write)}`);
+  }
+  return problems;
 }
 
 function timesOf(writes: readonly Write[]): Map<string, number> {

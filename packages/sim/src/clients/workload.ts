@@ -48,7 +48,8 @@ interface Result {
 
 /** The resources of one worker. */
 interface Hands {
-  readonly put: (key: string, value: Uint8Array) => Promise<Result>;
+  /** Puts with different `request` numbers do not share a request. */
+  readonly put: (key: string, value: Uint8Array, request?: number) => Promise<Result>;
   readonly del: (key: string) => Promise<Result>;
   readonly get: (key: string, level: ReadLevel) => Promise<Uint8Array | undefined>;
   readonly close: () => Promise<void>;
@@ -209,14 +210,14 @@ export class Workload {
     return outcome === 'ok';
   }
 
-  /** Puts several values at once, which the client sends in one request. */
+  /** Puts several values at once, which the client sends in up to three requests. */
   async #putMany(hands: Hands, client: string, name: string, dice: Dice): Promise<boolean> {
     const puts = Array.from({ length: dice.between(2, MOST_AT_ONCE) }, (_, at) => {
       const value = `${name}.${at}`;
       const key = dice.chance(0.5) ? ONCE + value : `k${dice.between(1, this.#plan.keys)}`;
       const payload = payloadOf(value, dice.magnitude(this.#maxValueBytes));
       return this.#history.record({ client, key, kind: 'put', value }, () =>
-        this.#checked(hands.put(key, payload)),
+        this.#checked(hands.put(key, payload, Math.max(0, at - 1))),
       );
     });
     const outcomes = await Promise.all(puts);
@@ -241,7 +242,8 @@ export class Workload {
     const components = { clock: life.clock, random: dice.random, logger: silentLogger, sockets };
     const client = new Client(components, { endpoints, requestTimeoutMs: REQUEST_TIMEOUT_MS });
     return {
-      put: (key, value) => client.put(key, value),
+      put: (key, value, request = 0) =>
+        client.put(key, value, { timeoutMs: REQUEST_TIMEOUT_MS + request }),
       del: (key) => client.del(key),
       get: (key, level) => client.get(key, { level }),
       close: () => client.close(),

@@ -1,0 +1,97 @@
+import type { DleError } from '@dle/common';
+import { type OrderMark, outOfOrder } from '@dle/protocol';
+import type { Turn } from '../access/access.js';
+
+/** The leader forgets all writers when it knows this many, and begins a new era. */
+const MAX_WRITERS = 65_536;
+const ERAS_PER_TERM = 65_536;
+
+/** The attempts that a client has sent one behind the other, without waiting for answers. */
+interface Run {
+  /** The last attempt that has begun. */
+  sequence: number;
+  /** An attempt was refused, and its client will send it again. Later ones must not pass it. */
+  isBroken: boolean;
+}
+
+/**
+ * Lets the writes of each client begin only in the order of their marks. This needs no record in
+ * the log: a mark names an era of one leader, and the entries of later leaders follow its own.
+ */
+export class WriteOrders {
+  readonly #term: () => number;
+  readonly #maxWriters: number;
+  readonly #runs = new Map<number, Run>();
+  #era = 0;
+
+  constructor(term: () => number, maxWriters: number = MAX_WRITERS) {
+    this.#term = term;
+    this.#maxWriters = maxWriters;
+  }
+
+  /** At a follower, this is the first era of the leader. */
+  get era(): number {
+    const first = this.#term() * ERAS_PER_TERM;
+    if (this.#era < first) this.#beginEra(first);
+    return this.#era;
+  }
+
+  turnOf(mark: OrderMark): Turn {
+    return new MarkedTurn(this, mark);
+  }
+
+  /** Returns the run that `mark` begins or continues. @throws DleError `DLE_UNAVAILABLE` */
+  admit({ writer, era, sequence, isFirst }: OrderMark): Run {
+    const isCurrent = era === this.era;
+    const run = this.#runs.get(writer);
+    if (!isCurrent || sequence <= (run?.sequence ?? 0)) throw this.refusal(run);
+    if (!isFirst) {
+      if (run?.isBroken !== false || sequence !== run.sequence + 1) throw this.refusal(run);
+      run.sequence = sequence;
+      return run;
+    }
+    if (run === undefined && this.#runs.size >= this.#maxWriters) {
+      // To forget a single writer would let its late writes in.
+      this.#beginEra(this.#era + ((this.#era + 1) % ERAS_PER_TERM === 0 ? 0 : 1));
+      throw this.refusal(undefined);
+    }
+    const begun = { sequence, isBroken: false };
+    this.#runs.set(writer, begun);
+    return begun;
+  }
+
+  refusal(run: Run | undefined): DleError {
+    return outOfOrder({ era: this.#era, sequence: run?.sequence ?? 0 });
+  }
+
+  #beginEra(era: number): void {
+    this.#era = era;
+    this.#runs.clear();
+  }
+}
+
+class MarkedTurn implements Turn {
+  readonly #orders: WriteOrders;
+  readonly #mark: OrderMark;
+  #run: Run | undefined;
+
+  constructor(orders: WriteOrders, mark: OrderMark) {
+    this.#orders = orders;
+    this.#mark = mark;
+  }
+
+  get keepsOutcomes(): boolean {
+    return this.#mark.keepsOutcomes;
+  }
+
+  begin(): void {
+    this.#run ??= this.#orders.admit(this.#mark);
+    if (this.#run.isBroken) throw this.#orders.refusal(this.#run);
+  }
+
+  failed({ code, retryable }: DleError): void {
+    // On a full disk, the deletes behind a put must go on. The client then gives up the put.
+    const isSentAgain = code === 'DLE_UNAVAILABLE' || (retryable && code !== 'DLE_DISK_FULL');
+    if (isSentAgain && this.#run !== undefined) this.#run.isBroken = true;
+  }
+}

@@ -1,0 +1,154 @@
+import { type Clock, DleError } from '@dle/common';
+import type { CallLimits } from '../base/client-options.js';
+import { describeDuration } from '../base/duration.js';
+import { CallQueue, type QueuedCall } from '../transport/call-queue.js';
+import type { Session } from './session.js';
+import { closedError } from './shared-session.js';
+
+/** Stands for the call that is in the gate. */
+const HOLDER: QueuedCall = {
+  operations: 1,
+  bytes: 0,
+  timeoutMs: 0,
+  signal: undefined,
+  queuedAt: 0,
+  run: () => {},
+  expire: () => {},
+};
+
+/** Lets the next call in. `session`: the session in which the write will be sent. */
+export type Leave = (session?: Session) => void;
+
+/**
+ * Lets writes join their requests in the order of their calls. While one waits for a session or a
+ * slot, the later ones wait here. `WriteLine` keeps the order of the requests.
+ */
+export class WriteGate {
+  readonly #clock: Clock;
+  readonly #queue: CallQueue;
+  /** The calls that are in the gate or wait for it. */
+  #calls = 0;
+  #lastNumber = 0;
+  /** The newest write that is in the gate or waits for it. */
+  #lastWaiting = 0;
+  /** The newest write that has left, its session, and the newest write outside that session. */
+  #newest = 0;
+  #newestSession: Session | undefined;
+  #newestOther = 0;
+  #leftAt = 0;
+  #isClosed = false;
+
+  constructor(components: { readonly clock: Clock }) {
+    this.#clock = components.clock;
+    this.#queue = new CallQueue(components, 1);
+  }
+
+  /** Returns the number of a new write. */
+  nextNumber(): number {
+    return ++this.#lastNumber;
+  }
+
+  /** For a write that needs no session: returns true if it may join its request at once. */
+  tryPass(): boolean {
+    if (this.#calls > 0) return false;
+    this.#note(this.nextNumber(), undefined);
+    return true;
+  }
+
+  /** Calls `send` after all earlier writes. It must add its write to a request before it returns. */
+  pass<Result>(limits: CallLimits, send: (limits: CallLimits) => Promise<Result>): Promise<Result> {
+    return this.hold(this.nextNumber(), limits, (remaining, leave) => {
+      const sent = send(remaining);
+      leave();
+      return sent;
+    });
+  }
+
+  /**
+   * Calls `work` after all earlier writes. Later ones wait until it leaves or settles.
+   *
+   * @throws DleError `DLE_TIMEOUT`, `DLE_ABORTED`, `DLE_CLOSED`
+   */
+  hold<Result>(
+    number: number,
+    limits: CallLimits,
+    work: (limits: CallLimits, leave: Leave) => Promise<Result>,
+  ): Promise<Result> {
+    this.#lastWaiting = this.#calls === 0 ? number : Math.max(this.#lastWaiting, number);
+    if (this.#calls++ === 0) {
+      this.#queue.tryStart(HOLDER);
+      return this.#run(number, limits, work);
+    }
+    const { timeoutMs, signal } = limits;
+    const since = this.#clock.now();
+    return new Promise((resolve, reject) => {
+      const run = (): void => {
+        // The time counts in which no earlier write has got on.
+        const waitedMs = this.#clock.now() - Math.max(since, this.#leftAt);
+        const remainingMs = Math.max(1, timeoutMs - 100 * Math.floor(waitedMs / 100));
+        resolve(this.#run(number, { timeoutMs: remainingMs, signal }, work));
+      };
+      const expire = (): void => {
+        this.#calls--;
+        const isStopped = this.#isClosed || signal?.aborted === true;
+        reject(isStopped ? closedError(this.#isClosed, signal) : notSentError(timeoutMs));
+      };
+      this.#queue.tryStart({ ...HOLDER, timeoutMs, signal, run, expire });
+    });
+  }
+
+  /**
+   * Whether a write that was refused because `session` has ended may enter again: all later ones
+   * are in that session too, so they follow it.
+   */
+  mayRepeat(number: number, session: Session): boolean {
+    if (this.#calls > 0 && this.#lastWaiting > number) return false;
+    return (session === this.#newestSession ? this.#newestOther : this.#newest) <= number;
+  }
+
+  /** Fails the calls that wait. */
+  close(): void {
+    this.#isClosed = true;
+    this.#queue.close();
+  }
+
+  #run<Result>(
+    number: number,
+    limits: CallLimits,
+    work: (limits: CallLimits, leave: Leave) => Promise<Result>,
+  ): Promise<Result> {
+    let isInside = true;
+    const end = (hasGotOn: boolean): void => {
+      if (!isInside) return;
+      isInside = false;
+      if (--this.#calls > 0 && hasGotOn) this.#leftAt = this.#clock.now();
+      this.#queue.finish(HOLDER, hasGotOn);
+    };
+    const leave: Leave = (session) => {
+      this.#note(number, session);
+      end(true);
+    };
+    try {
+      const result = work(limits, leave);
+      return isInside ? result.finally(() => end(false)) : result;
+    } catch (thrown) {
+      end(false);
+      return Promise.reject(thrown);
+    }
+  }
+
+  #note(number: number, session: Session | undefined): void {
+    if (session !== this.#newestSession) {
+      this.#newestOther = Math.max(this.#newestOther, Math.min(number, this.#newest));
+      if (number >= this.#newest) this.#newestSession = session;
+    }
+    this.#newest = Math.max(this.#newest, number);
+  }
+}
+
+function notSentError(timeoutMs: number): DleError {
+  const message =
+    `the write was not sent within ${describeDuration(timeoutMs)}: ` +
+    'an earlier write of this client still waits for the cluster';
+  return new DleError('DLE_TIMEOUT', message, { retryable: true });
+}

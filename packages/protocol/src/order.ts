@@ -1,0 +1,88 @@
+import { DleError } from '@dle/common';
+import { badRequest } from './field-reader.js';
+import { readUint32, writeUint32 } from './integers.js';
+
+/*
+ * An order mark, as described in docs/format.md ("Order marks").
+ *
+ *    0        8     16         24      25
+ *    ├ writer ┼ era ┼ sequence ┼ flags ┤
+ */
+export const ORDER_MARK_BYTES = 25;
+const FLAG_FIRST = 1;
+const FLAG_KEEPS_OUTCOMES = 2;
+const TWO_32 = 0x1_0000_0000;
+
+/** The place of one attempt of a write among those of its client. */
+export interface OrderMark {
+  /** The random id of the client. */
+  readonly writer: number;
+  /** Names a leader's memory of the writers. Only that leader accepts the write. 0: not known. */
+  readonly era: number;
+  /** Rises by one with each attempt. */
+  readonly sequence: number;
+  /** Whether the client awaits no earlier attempt. Otherwise the one before must have begun. */
+  readonly isFirst: boolean;
+  /** Whether slots store the outcomes without a change too, because later writes may follow. */
+  readonly keepsOutcomes: boolean;
+}
+
+/** The field of the requests that keep their order. */
+export interface Ordered {
+  readonly order?: OrderMark | undefined;
+}
+
+/** What the leader knows of a writer whose write it has refused. */
+export interface OrderState {
+  readonly era: number;
+  /** The last attempt that has begun, or 0. */
+  readonly sequence: number;
+}
+
+export function writeOrderMark(bytes: Uint8Array, at: number, mark: OrderMark): Uint8Array {
+  writeNumber(bytes, at, mark.writer);
+  writeNumber(bytes, at + 8, mark.era);
+  writeNumber(bytes, at + 16, mark.sequence);
+  bytes[at + 24] = (mark.isFirst ? FLAG_FIRST : 0) | (mark.keepsOutcomes ? FLAG_KEEPS_OUTCOMES : 0);
+  return bytes;
+}
+
+/** @throws DleError `DLE_INVALID_ARGUMENT` */
+export function readOrderMark(bytes: Uint8Array, at: number): OrderMark {
+  const flags = bytes[at + 24];
+  if (flags === undefined || flags > (FLAG_FIRST | FLAG_KEEPS_OUTCOMES)) throw invalidMark();
+  return {
+    writer: readNumber(bytes, at),
+    era: readNumber(bytes, at + 8),
+    sequence: readNumber(bytes, at + 16),
+    isFirst: (flags & FLAG_FIRST) !== 0,
+    keepsOutcomes: (flags & FLAG_KEEPS_OUTCOMES) !== 0,
+  };
+}
+
+/** The refusal of a write that would pass an earlier one, or follow a later one. */
+export function outOfOrder({ era, sequence }: OrderState): DleError {
+  const message = 'the write is not the next one of its client; send it again';
+  return new DleError('DLE_UNAVAILABLE', message, { retryable: true, details: { era, sequence } });
+}
+
+/** Undefined unless `error` is from `outOfOrder`. */
+export function orderStateIn({ details }: DleError): OrderState | undefined {
+  const { era, sequence } = details ?? {};
+  return typeof era === 'number' && typeof sequence === 'number' ? { era, sequence } : undefined;
+}
+
+function writeNumber(bytes: Uint8Array, at: number, value: number): void {
+  writeUint32(bytes, at, value);
+  writeUint32(bytes, at + 4, value / TWO_32);
+}
+
+function readNumber(bytes: Uint8Array, at: number): number {
+  const value = readUint32(bytes, at + 4) * TWO_32 + readUint32(bytes, at);
+  if (!Number.isSafeInteger(value)) throw invalidMark();
+  return value;
+}
+
+function invalidMark(): DleError {
+  return badRequest('the order mark is invalid');
+}
