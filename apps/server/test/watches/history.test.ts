@@ -113,3 +113,22 @@ it('a watch fails if its node has installed a snapshot and no other node can be 
   await cluster.startNode(away);
   await expect(event).rejects.toMatchObject({ code: 'DLE_HISTORY_GONE' });
 });
+
+it('a watch whose loop is busy keeps its place while other keys fill the log', async () => {
+  const cluster = await start(1, { ...FORGETFUL, logRetentionBytes: 2e5, maxLogBytes: 4e5 });
+  const { client } = cluster;
+  const { revision: after } = await client.put('order', 'new');
+  const { revision } = await client.put('order', 'paid');
+  const stop = new AbortController();
+  const events = client.watch({ key: 'order' }, { after, signal: stop.signal });
+  const next = async () => String((await events.next()).value!.changes[0]!.value);
+  expect(await next()).toBe('paid');
+  await world.sleep(100);
+  await purge(cluster, 1, revision);
+  for (const value of ['packed', 'sent', 'returned']) {
+    await purge(cluster, 1, (await client.put('order', value)).revision);
+  }
+  expect([await next(), await next()]).toEqual(['packed', 'sent']);
+  stop.abort();
+  await expect(events.next()).rejects.toMatchObject({ code: 'DLE_ABORTED' });
+});

@@ -7,6 +7,7 @@ import {
   pooledCopy,
   type StoredBytes,
 } from '@dle/common';
+import type { KeepAlive } from '@dle/common/internal';
 import type { Reply } from '@dle/net';
 import {
   type KeyBounds,
@@ -25,9 +26,11 @@ import { boundsOf, type KeyRange } from '../base/key-range.js';
 import { type Chunk, oneByOne } from '../base/one-by-one.js';
 import { BACKOFFS, retry } from '../base/retry.js';
 import { PAGE_BYTES, pagesOf } from '../kv/pages.js';
+import { closedError } from '../sessions/shared-session.js';
 import type { Calls } from '../transport/calls.js';
 import type { NodeConnection } from '../transport/node-connection.js';
 import { PollTurns } from './poll-turns.js';
+import { ReadAhead } from './read-ahead.js';
 import { WatchNodes } from './watch-nodes.js';
 import { FIRST_WAIT_MS, WatchPolls } from './watch-polls.js';
 
@@ -85,6 +88,8 @@ const PROGRESS_MS = MAX_WAIT_MS;
 const MAX_STATE_BYTES = 32 * 1024 * 1024;
 /** Timeout for one page of the state, in milliseconds. */
 const STATE_PAGE_MS = 10_000;
+/** The memory of an event or a change beside its key and value, in bytes. */
+const OVERHEAD_BYTES = 250;
 
 interface WatchState {
   readonly range: KeyBounds;
@@ -105,10 +110,13 @@ interface Found {
 export class Watches {
   readonly #calls: Calls;
   readonly #nodes: WatchNodes;
+  readonly #keepAlive: KeepAlive;
+  readonly #readAhead = { bytes: 0 };
 
   constructor(calls: Calls) {
-    this.#calls = calls;
-    this.#nodes = new WatchNodes(calls);
+    this.#keepAlive = calls.components.keepAlive;
+    this.#calls = calls.inBackground();
+    this.#nodes = new WatchNodes(this.#calls);
   }
 
   /** @throws DleError `DLE_INVALID_ARGUMENT` */
@@ -131,7 +139,7 @@ export class Watches {
     const left = new AbortController();
     const stop = signal === undefined ? left.signal : anySignal([left.signal, signal]);
     const request = { range: boundsOf(range, 'watch'), after, initial, until, signal: stop };
-    const events = oneByOne(this.#events(request, left.signal));
+    const events = oneByOne(this.#chunks(request, left));
     const end = events.return.bind(events);
     // Without this, `return` would wait for the next event.
     events.return = (value) => {
@@ -141,14 +149,36 @@ export class Watches {
     return events;
   }
 
+  async *#chunks(
+    request: WatchState,
+    left: AbortController,
+  ): AsyncGenerator<Chunk<WatchEvent>, void, undefined> {
+    const { clock, pool } = this.#calls.components;
+    const { signal } = request;
+    const pages = this.#events(request, left.signal);
+    const [keepAlive, total] = [this.#keepAlive, this.#readAhead];
+    const reader = new ReadAhead({ clock, keepAlive, pages, bytesOf, total });
+    try {
+      for (let page = await reader.next(); page !== undefined; page = await reader.next()) {
+        yield chunkOf(page);
+        if (!reader.isAhead) continue;
+        if (signal.aborted && !left.signal.aborted) throw closedError(false, signal);
+        if (signal.aborted || pool.closed) return;
+      }
+    } finally {
+      left.abort();
+      await reader.close();
+    }
+  }
+
   /**
-   * Ends without an error when the caller has left the loop, which aborts `left`, or has closed the
-   * client.
+   * Returns the events of each answer, the last one first. Ends without an error when the caller
+   * has left the loop, which aborts `left`, or has closed the client.
    */
   async *#events(
     { range, initial, until, signal, ...request }: WatchState,
     left: AbortSignal,
-  ): AsyncGenerator<Chunk<WatchEvent>, void, undefined> {
+  ): AsyncGenerator<WatchEvent[], void, undefined> {
     const { clock, pool } = this.#calls.components;
     const wasClosed = pool.closed;
     let { after } = request;
@@ -177,13 +207,13 @@ export class Watches {
         after = through;
         isResumed = true;
         if (events.length > 0) {
-          yield chunkOf(events);
+          yield events;
           progressAt = clock.now() + PROGRESS_MS;
           await PollTurns.of(clock).next();
         }
         if (unfinished.length > 0) continue;
         if (through === undefined || (clock.now() < progressAt && !isOver())) continue;
-        yield chunkOf([{ revision: through, reset: false, changes: [] }]);
+        yield [{ revision: through, reset: false, changes: [] }];
         progressAt = clock.now() + PROGRESS_MS;
       }
     } catch (thrown) {
@@ -262,6 +292,15 @@ async function changesOf(
     unfinished.length = 0;
     return { events: [], through: undefined };
   }
+}
+
+function bytesOf(events: readonly WatchEvent[]): number {
+  let bytes = events.length * OVERHEAD_BYTES;
+  for (const { changes } of events) {
+    for (const { key, value } of changes)
+      bytes += OVERHEAD_BYTES + key.length + (value?.length ?? 0);
+  }
+  return bytes;
 }
 
 /** Removes each event that it returns, because a waiting generator keeps its variables in memory. */

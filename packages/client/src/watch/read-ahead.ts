@@ -1,0 +1,101 @@
+import type { Clock } from '@dle/common';
+import type { KeepAlive } from '@dle/common/internal';
+
+/** A loop that comes back within this time, in milliseconds, needs no reading ahead. */
+const BUSY_MS = 20;
+/** Limits of what is read ahead, in bytes: for one watch, and for all watches of a client. */
+const MAX_WATCH_BYTES: number = 16 * 1024 * 1024;
+const MAX_CLIENT_BYTES: number = 256 * 1024 * 1024;
+
+export interface ReadAheadComponents<Page> {
+  readonly clock: Clock;
+  /** Keeps the process running while the loop waits. Reading ahead must not. */
+  readonly keepAlive: KeepAlive;
+  readonly pages: AsyncGenerator<Page, void, undefined>;
+  readonly bytesOf: (page: Page) => number;
+  /** What all watches of the client have read ahead. */
+  readonly total: { bytes: number };
+}
+
+interface Read<Page> {
+  readonly result: Promise<IteratorResult<Page, void>>;
+  bytes: number;
+}
+
+/**
+ * Goes on polling while the loop of a watch is busy. Nodes keep a limited log, so a watch that
+ * stood still would lose its place through the writes of any other keys.
+ */
+export class ReadAhead<Page> {
+  readonly #components: ReadAheadComponents<Page>;
+  /** The oldest first. Only the last one can be in progress. */
+  readonly #reads: Read<Page>[] = [];
+  #bytes = 0;
+  #isReading = false;
+  #isBusy = false;
+  #isOver = false;
+  #cancelTimer: (() => void) | undefined;
+
+  constructor(components: ReadAheadComponents<Page>) {
+    this.#components = components;
+  }
+
+  /** Whether `next` returns what was asked for earlier. */
+  get isAhead(): boolean {
+    return this.#reads.length > 0;
+  }
+
+  /** Resolves with the next page, or with undefined after the last one. */
+  async next(): Promise<Page | undefined> {
+    const { clock, keepAlive, pages } = this.#components;
+    this.#cancelTimer?.();
+    this.#isBusy = false;
+    const read = this.#reads[0];
+    const { done, value } = await keepAlive.hold(read?.result ?? pages.next());
+    if (read !== undefined) this.#count(-this.#reads.shift()!.bytes);
+    if (done === true) return undefined;
+    this.#cancelTimer = clock.setTimer(this.#becomeBusy, BUSY_MS);
+    return value;
+  }
+
+  /** Drops what was read. The caller must abort a read in progress. */
+  async close(): Promise<void> {
+    this.#isOver = true;
+    this.#cancelTimer?.();
+    this.#reads.length = 0;
+    this.#count(-this.#bytes);
+    await this.#components.keepAlive.hold(this.#components.pages.return());
+  }
+
+  readonly #becomeBusy = (): void => {
+    this.#isBusy = true;
+    this.#readOn();
+  };
+
+  #readOn(): void {
+    const { pages, total, bytesOf } = this.#components;
+    if (!this.#isBusy || this.#isReading || this.#isOver) return;
+    // A watch without any page always reads, so that a quiet one keeps its place.
+    const isFull = this.#bytes >= MAX_WATCH_BYTES || total.bytes >= MAX_CLIENT_BYTES;
+    if (isFull && this.isAhead) return;
+    const read = { result: pages.next(), bytes: 0 };
+    this.#reads.push(read);
+    this.#isReading = true;
+    read.result.then(
+      ({ done, value }) => {
+        this.#isReading = false;
+        if (done === true || this.#isOver) return;
+        read.bytes = bytesOf(value);
+        this.#count(read.bytes);
+        this.#readOn();
+      },
+      // The loop gets the error after the pages before it.
+      () => {},
+    );
+  }
+
+  #count(bytes: number): void {
+    this.#bytes += bytes;
+    this.#components.total.bytes += bytes;
+  }
+}
