@@ -10,6 +10,7 @@ let shared: Codec<unknown> | undefined;
  *
  * It writes only types that every MessagePack library knows: as in JSON, an undefined field is left
  * out, and an undefined element is null. A bigint is an int 64, and an int 64 is read as a bigint.
+ * A `Set` is read as an array, and a `Map` as a plain object.
  *
  * All calls return the same object, so that live maps can share their content.
  */

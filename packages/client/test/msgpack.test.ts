@@ -23,6 +23,12 @@ describe('msgpack', () => {
     expect(encode(undefined)).toBe('c0');
   });
 
+  it('reads a Set as an array and a Map as an object, as the manual says', () => {
+    const map = new Map([[7, new Set(['a'])]]);
+    expect(codec.decode(codec.encode(map) as Uint8Array)).toStrictEqual({ 7: ['a'] });
+    expect(codec.decode(codec.encode([...map]) as Uint8Array)).toStrictEqual([[7, ['a']]]);
+  });
+
   it('reads what it has written, and what earlier releases have written', () => {
     const released = new Packr({ useRecords: false });
     const value = {

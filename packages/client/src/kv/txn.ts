@@ -128,12 +128,17 @@ function isAbsent(test: object): boolean {
   throw new DleError('DLE_INVALID_ARGUMENT', message);
 }
 
+/** Also accepts one from another copy of this package, such as `dle` beside `@dle/client`. */
+function isQueueOperation(operation: TxnOperation): operation is QueueOperation {
+  return (operation as Partial<QueueOperation> | null)?.isQueueOperation === true;
+}
+
 /** Returns the lifetime of a put that names none. */
 export type UsualLifetime = (key: Uint8Array) => 'keep' | 'unlimited';
 
 /** @throws DleError `DLE_INVALID_ARGUMENT`, `DLE_KEY_TOO_LARGE`, `DLE_VALUE_TOO_LARGE` */
 export function operationOf(operation: TxnOperation, usual: UsualLifetime): Operation {
-  if (operation instanceof QueueOperation) return operation.operation;
+  if (isQueueOperation(operation)) return operation.operation;
   const kinds =
     '{ put, value }, { del }, { deleteRange }, { increment }, { get }, { append, value } or { move, to }';
   checkKind(operation, OPERATIONS, kinds);

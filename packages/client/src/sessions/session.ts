@@ -9,6 +9,12 @@ const FIRST_LOCK_SLOT: number = MAX_SLOTS / 2;
 /** Reserved for the call that ends the session, so that it never has to wait. */
 const LAST_SLOT: number = MAX_SLOTS - 1;
 
+/**
+ * Marks the sessions of all copies of this package, such as `dle` beside `@dle/client`. Change the
+ * number with the internal members of `Session`.
+ */
+const BRAND: symbol = Symbol.for('dle.session.1');
+
 export interface SessionComponents {
   readonly clock: Clock;
   readonly random: Random;
@@ -42,6 +48,10 @@ export class Session implements AsyncDisposable {
   readonly #freeLockSlots: number[] = [];
   #isClosing = false;
   #closing: Promise<void> | undefined;
+
+  static {
+    Object.defineProperty(Session.prototype, BRAND, { value: true });
+  }
 
   /** @internal */
   constructor(components: SessionComponents, id: Uint8Array, ttlMs: number, openedAt: number) {
@@ -118,6 +128,10 @@ export class Session implements AsyncDisposable {
     this.#forCalls.end(reason);
     this.#ending.abort(reason);
   }
+}
+
+export function isSession(value: unknown): boolean {
+  return typeof value === 'object' && value !== null && BRAND in value;
 }
 
 export function sessionEndedError(why: string, cause?: DleError): DleError {

@@ -2,7 +2,7 @@ import { DleError, type OptionNames } from '@dle/common';
 import { type Condition, type Lifetime, MAX_TTL_MS, type Outcome } from '@dle/protocol';
 import { type Bytes, keyOf } from '../base/bytes.js';
 import { CALL_OPTIONS, type CallOptions } from '../base/client-options.js';
-import { Session } from './session.js';
+import { isSession, type Session } from './session.js';
 
 /** A `Lock`, or the key and fencing token of a lock that another process holds. */
 export interface HeldLock {
@@ -91,8 +91,12 @@ export function heldOf(lock: HeldLock, name: string): Condition {
 
 /** @throws DleError `DLE_INVALID_ARGUMENT` */
 export function checkSession(session: Session | undefined): Session | undefined {
-  if (session === undefined || session instanceof Session) return session;
-  const message = 'session must be the result of client.session(); check for a missing await';
+  if (session === undefined || isSession(session)) return session;
+  const message =
+    session?.constructor?.name === 'Session'
+      ? 'the session and the client come from two copies of dle with different versions: ' +
+        "install the same version of 'dle' and '@dle/client' ('npm ls dle @dle/client' lists them)"
+      : 'session must be the result of client.session(); check for a missing await';
   throw new DleError('DLE_INVALID_ARGUMENT', message);
 }
 
