@@ -33,7 +33,7 @@ export interface Ordered {
 }
 
 /** What the leader knows of a writer whose write it has refused. */
-export interface OrderState {
+interface OrderState {
   readonly era: number;
   /** The last attempt that has begun, or 0. */
   readonly sequence: number;
