@@ -1,8 +1,8 @@
 /**
  * Checks the public packages as users get them. Packs them, checks them with publint and
  * are-the-types-wrong, installs them in an empty folder, checks that each stands alone, imports and
- * type-checks them, and uses them with and without the native addon. Does nothing if the packed
- * files have not changed since the last success.
+ * type-checks them, and uses them with and without the native addon, and under Jest. Does nothing
+ * if the packed files have not changed since the last success.
  */
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -31,9 +31,11 @@ const CHECKED_WITH = [
   'apps/dle/bundle',
   'package.json',
   'pnpm-lock.yaml',
+  'scripts/build-commonjs.mjs',
   'scripts/check-packages.mjs',
   'scripts/package-dle.mjs',
   'scripts/smoke.mjs',
+  'scripts/smoke-jest.cjs',
   'scripts/tarball-rules.mjs',
   'README.md',
   'docs',
@@ -45,22 +47,27 @@ const INSTALL_SCRIPTS = ['preinstall', 'install', 'postinstall'];
 /** Packages without a command, and what they must not install. */
 const LIBRARIES = ['@dle/common', '@dle/net', '@dle/protocol', '@dle/lua', '@dle/redis'];
 const ONLY_FOR_COMMANDS = ['yargs', 'csv-parse'];
+/** Internal entries. yargs is an ES module, and its types are not installed with it. */
+const NEEDS_YARGS = /\/cli(?:-kit)?$/;
+
+const JEST = 'jest@30.5.2';
 
 /** A command failed. The message is its output. */
 class CommandFailed extends Error {}
 
 /** @typedef {import('./workspace.mjs').WorkspacePackage} WorkspacePackage */
 
-/** @param {readonly WorkspacePackage[]} packages */
-async function checkPackages(packages) {
+/**
+ * @param {readonly WorkspacePackage[]} packages
+ * @param {Promise<string>} jest its program
+ */
+async function checkPackages(packages, jest) {
   const folder = mkdtempSync(join(tmpdir(), 'dle-packages-'));
   try {
     const tarballs = await Promise.all(packages.map((found) => pack(found, folder)));
     for (const tarball of tarballs) {
       await run('publint', ['run', tarball, '--strict'], folder);
-      // attw assumes that `require` cannot load ES modules, but Node 20.19 and later can.
-      const ignored = ['--ignore-rules', 'cjs-resolves-to-esm', 'false-cjs'];
-      await run('attw', [tarball, '--profile', 'node16', '--format', 'ascii', ...ignored], folder);
+      await run('attw', [tarball, '--profile', 'node16', '--format', 'ascii'], folder);
     }
     const consumer = join(folder, 'consumer');
     await install(packages, tarballs, consumer);
@@ -69,6 +76,7 @@ async function checkPackages(packages) {
     const problems = installed.flatMap(tarballProblems);
     if (problems.length > 0) throw new CommandFailed(problems.join('\n'));
     await importEverything(packages, consumer);
+    await runJest(packages, consumer, await jest);
     await run('npx', ['--no', 'dle', '--', '--version'], consumer);
     await run('npx', ['--no', 'dle-server', '--', '--help'], consumer);
     if (packages.includes(whole)) await compilePrograms(consumer);
@@ -156,11 +164,7 @@ function nativeModes(consumer) {
  * @param {string} consumer
  */
 async function importEverything(packages, consumer) {
-  const entries = packages.flatMap(({ manifest }) =>
-    Object.keys(manifest.exports)
-      .filter((entry) => entry !== './package.json')
-      .map((entry) => manifest.name + entry.slice(1)),
-  );
+  const entries = entriesOf(packages);
   const smoke = readFileSync(join(REPOSITORY, 'scripts/smoke.mjs'));
   writeFileSync(join(consumer, 'smoke.mjs'), smoke);
   for (const mode of nativeModes(consumer)) {
@@ -169,22 +173,64 @@ async function importEverything(packages, consumer) {
     await run(process.execPath, ['smoke.mjs', ...entries], consumer, environment);
   }
 
-  // These are internal, and their types need those of yargs.
-  const typed = entries.filter((entry) => !/\/cli(?:-kit)?$/.test(entry));
+  const typed = entries.filter((entry) => !NEEDS_YARGS.test(entry));
   const lines = typed.map((entry, index) => `import * as entry${index} from '${entry}';`);
-  writeFileSync(join(consumer, 'entries.ts'), lines.join('\n'));
   const typeRoots = join(REPOSITORY, 'node_modules/@types');
   const strict = ['--strict', '--exactOptionalPropertyTypes', '--noUncheckedIndexedAccess'];
-  const modules = [
-    '--module',
-    'nodenext',
-    '--target',
-    'es2022',
-    '--lib',
-    'es2023,esnext.disposable',
-  ];
+  const target = ['--target', 'es2022', '--lib', 'es2023,esnext.disposable'];
   const types = ['--types', 'node', '--typeRoots', typeRoots];
-  await run('tsc', ['--noEmit', ...strict, ...modules, ...types, 'entries.ts'], consumer);
+  for (const [file, module] of Object.entries({
+    'entries.mts': 'nodenext',
+    'entries.cts': 'node16',
+  })) {
+    writeFileSync(join(consumer, file), lines.join('\n'));
+    await run(
+      'tsc',
+      ['--noEmit', ...strict, '--module', module, ...target, ...types, file],
+      consumer,
+    );
+  }
+}
+
+/** @param {readonly WorkspacePackage[]} packages */
+function entriesOf(packages) {
+  return packages.flatMap(({ manifest }) =>
+    Object.keys(manifest.exports)
+      .filter((entry) => entry !== './package.json')
+      .map((entry) => manifest.name + entry.slice(1)),
+  );
+}
+
+/**
+ * Jest is no dependency of the repository, because an installation from git would fetch it too.
+ *
+ * @param {string} folder
+ * @returns {Promise<string>} its program
+ */
+async function installJest(folder) {
+  writeFileSync(join(folder, 'package.json'), '{ "private": true }');
+  const options = ['--no-audit', '--no-fund', '--prefer-offline', '--ignore-scripts'];
+  await run('npm', ['install', ...options, JEST], folder);
+  return join(folder, 'node_modules/jest/bin/jest.js');
+}
+
+/**
+ * Runs `smoke-jest.cjs` in the installation.
+ *
+ * @param {readonly WorkspacePackage[]} packages
+ * @param {string} consumer
+ * @param {string} jest its program
+ */
+async function runJest(packages, consumer, jest) {
+  const smoke = readFileSync(join(REPOSITORY, 'scripts/smoke-jest.cjs'));
+  writeFileSync(join(consumer, 'smoke.test.cjs'), smoke);
+  const entries = entriesOf(packages).filter((entry) => !NEEDS_YARGS.test(entry));
+  const environment = {
+    DLE_ENTRIES: entries.join(' '),
+    DLE_NATIVE: String(nativeModes(consumer).at(-1)),
+  };
+  const words = [jest, '--runInBand', '--cacheDirectory', join(consumer, '.jest')];
+  await run(process.execPath, words, consumer, environment);
 }
 
 /**
@@ -300,8 +346,10 @@ const stamp = fingerprint(workspacePackages());
 if (existsSync(PASSED_STAMP) && readFileSync(PASSED_STAMP, 'utf8') === stamp) {
   console.log(`${packages.length} packages have not changed since they passed`);
 } else {
+  const tools = mkdtempSync(join(tmpdir(), 'dle-jest-'));
   try {
-    await Promise.all([checkPackages(packages), checkPackages([whole])]);
+    const jest = installJest(tools);
+    await Promise.all([jest, checkPackages(packages, jest), checkPackages([whole], jest)]);
     mkdirSync(dirname(PASSED_STAMP), { recursive: true });
     writeFileSync(PASSED_STAMP, stamp);
     console.log(`${packages.length + 1} packages install, import and run`);
@@ -309,5 +357,7 @@ if (existsSync(PASSED_STAMP) && readFileSync(PASSED_STAMP, 'utf8') === stamp) {
     if (!(error instanceof CommandFailed)) throw error;
     console.log(error.message);
     process.exitCode = 1;
+  } finally {
+    rmSync(tools, { recursive: true, maxRetries: 3 });
   }
 }

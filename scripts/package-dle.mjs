@@ -17,6 +17,7 @@ import {
 } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { buildCommonJs } from './build-commonjs.mjs';
 import { install } from './setup.mjs';
 import { REPOSITORY, readJson, workspacePackages } from './workspace.mjs';
 
@@ -145,6 +146,7 @@ for (const name of ['playground', 'console']) {
 }
 runNode('apps/dle/bundle/build.mjs');
 copy(all);
+await buildCommonJs(REPOSITORY);
 for (const program of Object.values(readJson(join(REPOSITORY, 'package.json')).bin)) {
   chmodSync(join(REPOSITORY, program), 0o755);
 }

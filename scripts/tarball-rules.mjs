@@ -10,7 +10,7 @@ const RELATIVE_IMPORT = /\b(?:from |import |import\()'(\.[^']*)\.js'/g;
 const HELPER = /(?:^|\/)testing\//;
 const HARNESS = /(?:^|\/)(?:test|testdata|mutants)\/|\.test\.|vitest/;
 /** The endings of a source file and of what the compiler makes of it. */
-const ENDING = /(?:\.d)?\.[jt]s(?:\.map)?$/;
+const ENDING = /(?:\.d)?\.c?[jt]s(?:\.map)?$/;
 
 /**
  * @param {string} root the folder of an installed package
@@ -50,7 +50,7 @@ export function tarballProblems(root) {
   }
   const offered = entry === undefined ? new Set() : importedBy(root, entry);
   for (const path of paths) {
-    const module = path.replace(/^src\//, 'dist/').replace(ENDING, '');
+    const module = path.replace(/^(?:src|dist\/cjs\/types)\//, 'dist/').replace(ENDING, '');
     if (HARNESS.test(path) || (HELPER.test(path) && !offered.has(module))) {
       problems.push(
         `${path} is for tests, and no part of ${name}/testing: leave it out of "files"`,
