@@ -1,5 +1,5 @@
 /** The progress of a load. */
-export interface Snapshot {
+interface Snapshot {
   readonly records: number;
   readonly bytes: number;
   /** Undefined if the size is unknown, for example of a pipe. */
