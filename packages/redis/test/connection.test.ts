@@ -2,7 +2,13 @@ import { EventEmitter } from 'node:events';
 import { DleError } from '@dle/common';
 import { turns } from '@dle/common/testing';
 import { describe, expect, test, vi } from 'vitest';
-import { type HostedConnection, type PortHost, type PortSocket, RedisPort } from '../src/index.js';
+import {
+  type Backend,
+  type HostedConnection,
+  type PortHost,
+  type PortSocket,
+  RedisPort,
+} from '../src/index.js';
 import { MAX_COMMAND_BYTES } from '../src/protocol/request-parser.js';
 import { MemoryBackend, type MemoryBackendOptions } from '../src/testing/memory-backend.js';
 import { encodeCommand } from '../src/testing/raw-client.js';
@@ -420,7 +426,7 @@ test('a reply in slices leaves each turn to other clients after one slice', asyn
   const { backend, open, settle } = start();
   const slices = Array.from({ length: 20 }, () => Buffer.from(':1\r\n'));
   const rest = { next: () => slices.pop(), close: () => {} };
-  vi.spyOn(backend, 'run').mockImplementation((_, __, done) =>
+  vi.spyOn(backend as Backend, 'run').mockImplementation((_, __, done) =>
     done([Buffer.from('*20\r\n')], rest),
   );
   const wire = open();
