@@ -271,7 +271,8 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
     const call = this.#call;
     const refusal = stopError(this.#components.pool, call) ?? call.place?.overtaken;
     if (refusal !== undefined) return refusal;
-    return isTooLate(call, this.#deadline - now) ? timeoutError(call, this.#failures) : undefined;
+    if (!isTooLate(call, this.#deadline - now)) return undefined;
+    return timeoutError(call, this.#failures ?? (call.place && this.#components.line.failures));
   }
 
   #ask(connection: NodeConnection, now: number): void {
@@ -354,6 +355,7 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
     // Keep an earlier error of the node: it says more than a timeout.
     const isBetter = !hasCode(error, 'DLE_TIMEOUT') || !this.#failures.has(connection);
     if (isBetter) this.#failures.set(connection, error);
+    if (this.#call.place !== undefined) this.#components.line.failures = this.#failures;
     avoidNode(pool, connection, error);
     const { signal } = this.#call;
     const leftMs = this.#deadline - clock.now();

@@ -42,6 +42,8 @@ export class Place {
  * for all of them, and then begins again with the oldest request.
  */
 export class WriteLine {
+  /** Why the oldest request does not get on. The timeouts of those behind it name that too. */
+  failures: Map<NodeConnection, DleError> | undefined;
   readonly #clock: Clock;
   readonly #random: Random;
   /** The requests that are not in flight, the oldest first. */
@@ -111,6 +113,7 @@ export class WriteLine {
 
   /** `isUnfinished`: a part of the request will be sent again, and keeps the place. */
   succeeded(place: Place, isUnfinished: boolean): void {
+    this.failures = undefined;
     this.#effective = Math.max(this.#effective, place.sequence);
     if (isUnfinished) this.#putBack(place, true);
     this.#landed();
