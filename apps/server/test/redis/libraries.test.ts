@@ -120,7 +120,11 @@ it('BullMQ, redlock and a rate limiter lose nothing when leaders are killed', as
   const [added] = await Promise.all(
     [adding, addingExposed, counting, ...lockers].map((end) => end()),
   );
-  await eventually('all jobs', async () => (await queue.getCompletedCount()) === added);
+  await eventually('all jobs', async () => {
+    // After an error of the worker, its job stays locked.
+    expect(problems).toEqual([]);
+    return (await queue.getCompletedCount()) === added;
+  });
   await eventually('all acknowledged jobs', () => acknowledged.every((name) => done.has(name)));
   expect(problems).toEqual([]);
   expect([runs.size, new Set(runs.values())]).toEqual([added, new Set([1])]);

@@ -213,7 +213,9 @@ describe('many hostile connections', () => {
       await Promise.all(peers.filter((_, n) => n % 2 === 0).map(({ closed }) => closed));
       for (const peer of peers.filter((_, n) => n % 2 === 1)) await peer.heard(FrameKind.welcome);
       // Each connection may use 64 KiB before its hello, not the announced 16 MiB.
-      expect(bytesInUse() - before).toBeLessThan(40 * 1024 * 1024);
+      // V8 frees the buffers of the round before in the background, so one look may be too early.
+      const addedBytes = (): number => bytesInUse() - before;
+      await expect.poll(addedBytes, { timeout: 3_000 }).toBeLessThan(40 * 1024 * 1024);
       expect((await rpc.request({ n: 1 })).control).toEqual({ n: 1 });
       for (const { socket } of peers) socket.destroy();
       await until(() => server.stats().connections === 1);
