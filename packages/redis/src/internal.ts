@@ -5,7 +5,14 @@ export { isPop } from './commands/give-back.js';
 export { isListing, type KeyListing, listingOf } from './commands/key-listing.js';
 export { isFlush } from './commands/keys.js';
 export { readInSlices } from './commands/read-in-slices.js';
-export { isBasic, isOnMembers, isOnPart, isUnbounded, visitKeys } from './commands/run-step.js';
+export {
+  hasScript,
+  isBasic,
+  isOnMembers,
+  isOnPart,
+  isUnbounded,
+  visitKeys,
+} from './commands/run-step.js';
 export { SubscriberCounts } from './port/subscriber-counts.js';
 export { finish } from './port/work.js';
 export { copyBytes } from './protocol/copy-bytes.js';

@@ -9,7 +9,7 @@ import {
   type ReplyRest,
   type Step,
 } from '@dle/redis';
-import { isFlush, readInSlices } from '@dle/redis/internal';
+import { hasScript, isFlush, readInSlices } from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';
 import type { Permissions } from '../access/permissions.js';
 import type { WriteParts } from '../coordination/coordinator.js';
@@ -103,6 +103,8 @@ export function runSteps(
     if (at > 0 && isFull(keys, bytes)) break;
     if (call.call !== undefined && bytes > MAX_EARLIER_REPLY_BYTES && !isReadOnly(step)) break;
     keys.beginStep();
+    // A node loads Lua for its first script, and cold code takes far longer than its work says.
+    if (hasScript(step)) keys.work.renew();
     let reply: Uint8Array;
     try {
       const isAborted = state !== undefined && hasChanged(step, state, keys);

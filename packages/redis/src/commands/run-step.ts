@@ -3,6 +3,7 @@ import type { Keyspace } from '../keyspace.js';
 import { unknownCommand, wrongArity } from '../protocol/errors.js';
 import { arrayReply } from '../protocol/replies.js';
 import { checkReplyLength } from '../protocol/reply-list.js';
+import { isWord } from '../protocol/words.js';
 import { Refusal } from './access.js';
 import { BIT_COMMANDS } from './bits/commands.js';
 import { hasArity, type KeyCommand, NO_KEYS, ONE_KEY } from './command.js';
@@ -129,6 +130,16 @@ function isUnboundedCommand(words: Command): boolean {
   if (words.length > MANY_PARTS || UNBOUNDED_COMMANDS.has(name)) return true;
   const found = MEMBER_COMMANDS.find(words[0]!);
   return found !== undefined && found.keys !== ONE_KEY && !found.waits;
+}
+
+/** Whether the step runs or compiles a script. */
+export function hasScript({ commands }: Step): boolean {
+  for (const words of commands) {
+    const name = words[0]!;
+    if (isWord(name, 'evalsha') || isWord(name, 'eval') || isWord(name, 'script')) return true;
+    if (isWord(name, 'evalsha_ro') || isWord(name, 'eval_ro')) return true;
+  }
+  return false;
 }
 
 /** Whether the step is a single command on the members of collections. */
