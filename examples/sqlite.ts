@@ -23,7 +23,7 @@ const machine = sqliteMachine({
     1: 'CREATE TABLE booking (seat TEXT PRIMARY KEY, guest TEXT, time DEFAULT CURRENT_TIMESTAMP)',
   },
   commands: {
-    // Idempotent, so a guest who got no answer can ask again.
+    // Idempotent, so a booking can be retried after a timeout.
     book: `INSERT INTO booking (seat, guest) VALUES (:seat, :guest) ON CONFLICT DO NOTHING;
            SELECT guest FROM booking WHERE seat = :seat`,
   },

@@ -213,7 +213,7 @@ export class AnswerCheck {
         await client.txn(txn, { signal });
         return;
       } catch (thrown) {
-        // A copy that may only read can tell nobody but its application.
+        // A read-only copy cannot store the difference, so it only calls `onError`.
         if (isDleError(thrown, 'DLE_FORBIDDEN')) return;
         await sleep(clock, RETRY_MS, signal);
       }

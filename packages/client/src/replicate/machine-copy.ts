@@ -126,7 +126,7 @@ export class MachineCopy<Command = unknown, Result = unknown> implements AsyncDi
       copy.#onChange = options?.onChange;
       return copy;
     } catch (thrown) {
-      // Nobody else can handle it: the application does not get this copy.
+      // The start has failed, so the application has no copy on which to handle this.
       copy.closed.catch(() => {});
       copy.#end(DleError.from(thrown));
       await copy.#running;

@@ -12,7 +12,7 @@ interface Branch {
 }
 
 /**
- * Returns a key by chance, or undefined if there is none. It may have expired. Keys cannot be found
+ * Returns a random key, or undefined if there is none. It may have expired. Keys cannot be found
  * by their rank, so this walks down the tree of their prefixes. Each key can come, and keys of the
  * same form are about equally likely.
  */
