@@ -3,7 +3,7 @@ import { badRequest } from './field-reader.js';
 import { readUint32, writeUint32 } from './integers.js';
 
 /*
- * An order mark, as described in docs/format.md ("Order marks").
+ * An order mark, as described in FORMAT.md ("Order marks").
  *
  *    0        8     16         24      25
  *    ├ writer ┼ era ┼ sequence ┼ flags ┤

@@ -13,7 +13,7 @@ import {
 import { checkChecksum, checkKeyLength, checkValueLength, payloadChecksum } from './payload.js';
 
 /*
- * The raw part of a put request, as described in docs/format.md ("Client protocol"). It holds all
+ * The raw part of a put request, as described in FORMAT.md ("Client protocol"). It holds all
  * puts of one turn of the event loop. Separate requests would spend most of their time on headers
  * and checksums.
  *

@@ -49,7 +49,7 @@ export interface JobRecord {
 }
 
 /**
- * The keys of a queue, as in docs/format.md. The record of a job moves between them. The last part
+ * The keys of a queue, as in FORMAT.md. The record of a job moves between them. The last part
  * of its key is its position: a digit for the priority, and the serial number of the job. So the
  * first key below `ready` is the next job.
  */

@@ -6,7 +6,7 @@
 
 #include "bytes.h"
 
-/* The format is described in docs/format.md, section Record. */
+/* The format is described in FORMAT.md, section Record. */
 enum {
   RECORD_HEADER = 36,
   /* Magic, version and header length. */

@@ -6,7 +6,7 @@ import { LogStore } from '../src/index.js';
 import { EntryBatch, EntryBatchBuilder, Log, Namespace } from '../src/internal.js';
 import { MemVfs } from '../src/testing/index.js';
 
-// docs/format.md, field by field. A change here changes the files of users.
+// FORMAT.md, field by field. A change here changes the files of users.
 type Field = readonly [bytes: number, value: number | string];
 
 /** Encodes fields one after the other: text as its bytes, numbers in little-endian order. */
@@ -110,7 +110,7 @@ function entries(): EntryBatch {
 }
 
 describe('a record', () => {
-  it('has exactly the bytes of docs/format.md', () => {
+  it('has exactly the bytes of FORMAT.md', () => {
     expect(Buffer.from(entries().bytes)).toEqual(
       Buffer.concat([PUT, ...BATCH, OPAQUE].map(record)),
     );
@@ -136,7 +136,7 @@ describe('a record', () => {
 });
 
 describe('a log', () => {
-  it('has exactly the bytes of docs/format.md', async () => {
+  it('has exactly the bytes of FORMAT.md', async () => {
     const vfs = new MemVfs({ random: new SeededRandom(1), clock: systemClock });
     const components = { vfs, clock: systemClock, random: new SeededRandom(2) };
     const options = { directory: '/log', segmentSize: 4_096, idleFlushMs: 60_000 };

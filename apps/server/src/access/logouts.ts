@@ -5,7 +5,7 @@ import type { ReadableState } from './records.js';
 /*
  * The cluster does not store the logins to the console, only those that a logout has ended. The id
  * of a login has 24 hexadecimal digits. It begins with the time at which the login expires, so
- * older logins have smaller ids. docs/format.md describes the record under "Keys of the cluster".
+ * older logins have smaller ids. FORMAT.md describes the record under "Keys of the cluster".
  */
 
 /** How many ended logins the cluster remembers for each token. All older ones count as ended. */

@@ -1,7 +1,7 @@
 import { toBytes, toText } from '@dle/common';
 import type { Grants, TokenInfo } from '@dle/protocol';
 
-/* Roles and tokens are stored as JSON. docs/format.md describes it under "Keys of the cluster". */
+/* Roles and tokens are stored as JSON. FORMAT.md describes it under "Keys of the cluster". */
 
 /** The applied state, or the state after the last entry of the log. */
 export interface ReadableState {

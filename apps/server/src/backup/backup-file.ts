@@ -8,7 +8,7 @@ import type { SnapshotChunk } from '@dle/storage';
 import { giveToOwnerOf } from '@dle/storage/internal';
 
 /*
- * The format of a backup file, see docs/format.md. All numbers are little-endian.
+ * The format of a backup file, see FORMAT.md. All numbers are little-endian.
  *
  *   "dle backup 1\n"   length u32   header: JSON
  *   parts:   length u32   count u32   keyLength u16   last key   records

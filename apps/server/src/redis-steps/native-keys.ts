@@ -1,7 +1,8 @@
 import { latin1 } from '@dle/common/internal';
 
 /*
- * The queues and machines of `@dle/client` have ordinary keys in database 0: see docs/format.md.
+ * The queues and machines of `@dle/client` have ordinary keys in database 0: see FORMAT.md of
+ * `@dle/protocol`.
  * A Redis client may have keys of its own that begin alike, so the whole form of a key counts.
  */
 

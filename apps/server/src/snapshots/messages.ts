@@ -3,7 +3,7 @@ import type { Control } from '@dle/net';
 import type { Floor, SnapshotChunk } from '@dle/storage';
 
 /*
- * Requests of the lane `snapshot`, from the leader to a follower (docs/format.md, Snapshots):
+ * Requests of the lane `snapshot`, from the leader to a follower (FORMAT.md, Snapshots):
  *
  *   begin   term, index, entryTerm, bytes              raw: the state of the floor
  *           answer: after (if records have arrived), complete

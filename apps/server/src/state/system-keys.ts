@@ -13,7 +13,7 @@ import { DATABASES } from '@dle/redis';
 
 /*
  * The cluster stores its own records under keys with this prefix. It is not valid UTF-8, so text
- * keys of clients never have it. docs/format.md lists the keys.
+ * keys of clients never have it. FORMAT.md lists the keys.
  */
 const PREFIX = Uint8Array.of(0xff, 0x64, 0x6c, 0x65);
 

@@ -74,7 +74,7 @@ async function send(node: ThreePorts, port: PortName, bytes: Uint8Array): Promis
 }
 
 interface Rule {
-  /** How the rule begins in SECURITY.md, or its row in "Limits" of docs/operate.md. */
+  /** How the rule begins in SECURITY.md, or its row in the first part of docs/limits.md. */
   readonly texts: readonly string[];
   readonly check?: (port: PortName) => Promise<void>;
   /** Why the rule cannot apply to a port. */
@@ -418,7 +418,7 @@ for (const [name, { check, not }] of Object.entries(RULES)) {
 
 it('the table has each rule of SECURITY.md and each limit of the manual', () => {
   const security = readDoc('SECURITY.md').split('## What it does not')[0]!;
-  const limits = readDoc('docs/operate.md').split('\n## Limits')[1]!.split('| --- |\n')[1]!;
+  const limits = readDoc('docs/limits.md').split('\n| **')[1]!;
   const promised = [...security.matchAll(/^- (.*)/gm), ...limits.matchAll(/^\| (.*?) \|/gm)];
   const texts = Object.values(RULES).flatMap((rule) => rule.texts);
   const starts = promised.map(([, line]) => texts.find((text) => line!.startsWith(text)) ?? line);

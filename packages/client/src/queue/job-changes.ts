@@ -32,7 +32,7 @@ export function putJob(
   return new QueueOperation({ type: 'putJob', queue, position, id, delayMs, value });
 }
 
-/** Returns a transaction that adds the job in the way that a leader of `c5d1cfb` knows. */
+/** Returns a transaction that adds the job in the way that a leader of 0.1.0 knows. */
 export function addingAtOlderNode(keys: QueueKeys, random: Random, adding: QueueOperation): Txn {
   const { position, id, delayMs, value } = adding.operation as Operation & { type: 'putJob' };
   const timer = `timer-${random.nextUint32().toString(36)}${random.nextUint32().toString(36)}`;

@@ -1,4 +1,4 @@
-/** The keys of a replicated machine and their values. docs/format.md describes them. */
+/** The keys of a replicated machine and their values, as in packages/protocol/FORMAT.md. */
 
 import {
   bytesOf,

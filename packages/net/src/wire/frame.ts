@@ -1,7 +1,7 @@
 import { crc32Between } from '@dle/common/internal';
 
 /*
- * The header of a frame. docs/format.md ("Wire frame") describes it. All numbers are unsigned and
+ * The header of a frame. FORMAT.md ("Wire frame") describes it. All numbers are unsigned and
  * little-endian.
  *
  *   offset  0  magic           4 bytes

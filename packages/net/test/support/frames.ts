@@ -16,7 +16,7 @@ export interface HeaderFields {
 }
 
 /**
- * Encodes the header of docs/format.md with any field values. It is independent of the
+ * Encodes the header of FORMAT.md with any field values. It is independent of the
  * implementation.
  */
 export function encodeHeader(fields: HeaderFields): Uint8Array {

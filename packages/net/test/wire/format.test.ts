@@ -5,7 +5,7 @@ import { FrameKind, viewed, writeFrameHeader } from '../../src/wire/frame.js';
 import { FrameParser } from '../../src/wire/frame-parser.js';
 import { startServer, until } from '../support/world.js';
 
-// The frames of docs/format.md ("Wire frame"), byte by byte. A change here is a change of the
+// The frames of FORMAT.md ("Wire frame"), byte by byte. A change here is a change of the
 // protocol.
 const PUT = [
   ...[0x44, 0x4c, 0x45, 0x57], // magic: DLEW
@@ -36,7 +36,7 @@ const WELCOME = Buffer.from(
   'hex',
 );
 
-test('a request frame is written as in docs/format.md', () => {
+test('a request frame is written as in FORMAT.md', () => {
   const bytes = new Uint8Array(32);
   writeFrameHeader(viewed(bytes), 0, {
     kind: FrameKind.request,
@@ -48,7 +48,7 @@ test('a request frame is written as in docs/format.md', () => {
   expect([...bytes]).toEqual(PUT.slice(0, 32));
 });
 
-test('a request frame is read as in docs/format.md', () => {
+test('a request frame is read as in FORMAT.md', () => {
   const parser = new FrameParser(1024);
   parser.push(Uint8Array.from(PUT));
   expect(parser.next()).toBe(true);
@@ -59,7 +59,7 @@ test('a request frame is read as in docs/format.md', () => {
   expect(parser.next()).toBe(false);
 });
 
-test('the frame kinds have the numbers of docs/format.md', () => {
+test('the frame kinds have the numbers of FORMAT.md', () => {
   expect(FrameKind).toEqual({
     hello: 1,
     welcome: 2,

@@ -26,7 +26,7 @@ describe('encodeConfiguration', () => {
     );
   });
 
-  it('writes the format of docs/format.md', () => {
+  it('writes the format of apps/server/FORMAT.md', () => {
     const configuration = { voters: [1, 2], outgoing: [1], learners: [3], members: 'x' };
     const ids = [1, 2, 1, 3].flatMap((id) => [id, 0, 0, 0, 0, 0, 0, 0]);
     const expected = [1, 0, 2, 0, 1, 0, 1, 0, ...ids, 0xa1, 'x'.charCodeAt(0)];

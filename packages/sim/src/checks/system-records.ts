@@ -1,4 +1,4 @@
-/** Prefix of system keys (docs/format.md), with one character for each byte. */
+/** Prefix of system keys (apps/server/FORMAT.md), with one character for each byte. */
 const PREFIX = '\xffdle';
 
 /** The next character, by kind of record. */

@@ -10,7 +10,7 @@ const FIRST_WITH_TWO_TREES = 3;
 /**
  * Checks the Redis collections in the store of the node `name`: each head belongs to a key, its
  * trees reach each of its pages once, and there are no other pages. It reads the records as
- * docs/format.md describes them, and shares no code with the product.
+ * packages/redis/FORMAT.md describes them, and shares no code with the product.
  */
 export function pageProblems(name: string, store: Store, coverage: Coverage): string[] {
   const content = contentOf(store);

@@ -3,7 +3,7 @@ import { crc32Between } from '@dle/common/internal';
 import { corrupt, type Origin, unknownFormat } from '../shared/errors.js';
 import { headerChecksum, isIntact } from './header.js';
 
-/** The kinds of records. docs/format.md describes them in "Record". */
+/** The kinds of records. FORMAT.md describes them in "Record". */
 export const RecordKind = { put: 1, delete: 2, opaque: 3, localState: 4, clear: 5 } as const;
 export type RecordKind = (typeof RecordKind)[keyof typeof RecordKind];
 

@@ -56,7 +56,7 @@ interface KnownSegments extends EndEvidence {
 const STEP_BYTES = 1024 * 1024;
 
 /**
- * Recovers the log of a directory. docs/format.md, "Where the log ends", has the rules.
+ * Recovers the log of a directory. FORMAT.md, "Where the log ends", has the rules.
  *
  * 1. Follow the frames from the first one to the last valid one. `observer` receives them. Segments
  *    with a valid checkpoint are skipped.

@@ -1,4 +1,4 @@
-/** Size of a frame header (docs/format.md), and the offset of the length of the rest. */
+/** Size of a frame header (packages/net/FORMAT.md), and the offset of the length of the rest. */
 const HEADER_BYTES = 32;
 const KIND_AT = 5;
 const CONTROL_LENGTH_AT = 12;

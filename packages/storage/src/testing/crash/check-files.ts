@@ -5,7 +5,7 @@ import { DiskFiles } from './disk-files.js';
 import type { TurnRunner } from './turn-runner.js';
 import { DIRECTORY, type World } from './world.js';
 
-/** The file names in docs/format.md. */
+/** The file names in FORMAT.md. */
 const KNOWN_NAME =
   /^(?:[0-9a-f]{16}\.(?:segment|sorted|directory)|[0-9a-f-]+\.milestone|manifest|reserve|flushed|lock)$/;
 
