@@ -84,6 +84,9 @@ importers:
       '@dle/common':
         specifier: workspace:*
         version: link:../../packages/common
+      '@dle/harness':
+        specifier: workspace:*
+        version: link:../../packages/harness
       '@dle/redis':
         specifier: workspace:*
         version: link:../../packages/redis
@@ -195,6 +198,9 @@ importers:
       '@axe-core/playwright':
         specifier: 4.14.1
         version: 4.14.1(playwright-core@1.66.1)
+      '@dle/harness':
+        specifier: workspace:*
+        version: link:../../packages/harness
       '@dle/virtual':
         specifier: workspace:*
         version: link:../../packages/virtual
@@ -351,6 +357,18 @@ importers:
         specifier: 8.3.8
         version: 8.3.8(@types/node@20.19.43)(esbuild@0.28.2)(jiti@2.7.0)(terser@5.51.4)(tsx@4.23.16)(yaml@2.9.1)
 
+  packages/harness:
+    dependencies:
+      '@dle/client':
+        specifier: workspace:*
+        version: link:../client
+      '@dle/common':
+        specifier: workspace:*
+        version: link:../common
+      '@dle/net':
+        specifier: workspace:*
+        version: link:../net
+
   packages/lua:
     dependencies:
       '@dle/common':
@@ -432,6 +450,9 @@ importers:
         specifier: workspace:*
         version: link:../lua
     devDependencies:
+      '@dle/harness':
+        specifier: workspace:*
+        version: link:../harness
       fast-check:
         specifier: 4.10.2
         version: 4.10.2
@@ -493,6 +514,9 @@ importers:
       tape:
         specifier: 5.10.2
         version: 5.10.2
+      tsx:
+        specifier: 4.23.16
+        version: 4.23.16
 
   packages/virtual:
     dependencies:

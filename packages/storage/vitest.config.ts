@@ -19,7 +19,7 @@ const WITHOUT_ADDON = [
   'test/compaction/{disk-reserve,growth-rate,pace}.test.ts',
   'test/scan/block-cache.test.ts',
   'test/replicated/manifest.test.ts',
-  'test/store/crash-harness.test.ts',
+  'test/crash/crash-harness.test.ts',
   'test/vfs/{mem-vfs,replace-file}.test.ts',
 ];
 

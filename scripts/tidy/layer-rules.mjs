@@ -20,6 +20,7 @@ const ALLOWED_IMPORTS = {
   '@dle/virtual': ['@dle/common', '@dle/net', '@dle/raft'],
   '@dle/protocol': ['@dle/common', '@dle/net'],
   '@dle/client': ['@dle/common', '@dle/cli-kit', '@dle/net', '@dle/protocol'],
+  '@dle/harness': ['@dle/common', '@dle/net', '@dle/client'],
   '@dle/lua': ['@dle/common'],
   '@dle/redis': ['@dle/common', '@dle/lua'],
   // Only the built page, as one of its files.
@@ -93,7 +94,7 @@ const ROWS = {
 };
 const FOLDER = new RegExp(`^(${Object.keys(ROWS).join('|')})/src/(?!testing/)([^/]+)/`);
 
-const VIRTUAL = '@dle/virtual';
+const FOR_TESTS = new Set(['@dle/virtual', '@dle/harness']);
 const RAFT = /^packages\/raft\//;
 /** The only folders of @dle/raft that may import @dle/storage. */
 const RAFT_WITH_STORAGE = /^packages\/raft\/(?:src\/log|src\/testing|test)\//;
@@ -142,8 +143,8 @@ export function* layerProblems(tree) {
  */
 function layerProblem(owner, name) {
   if (!owner || !(owner in ALLOWED_IMPORTS) || !name?.startsWith('@dle/')) return undefined;
-  // Any package may use it in its tests. `entryPointProblem` keeps it out of published code.
-  if (name === VIRTUAL) return undefined;
+  // Any package may use them in its tests. `entryPointProblem` keeps them out of published code.
+  if (FOR_TESTS.has(name)) return undefined;
   if (name === owner || ALLOWED_IMPORTS[owner].includes(name)) return undefined;
   return `${owner} may not import ${name}: imports only point down; move the code, or pass it in`;
 }
@@ -186,7 +187,7 @@ function entryPointProblem(path, specifier) {
   if (!ENTRY_POINTS.has(entryPoint)) {
     return `${specifier} is not an entry point: import ${name}, or ${name}/internal`;
   }
-  if ((entryPoint === 'testing' || name === VIRTUAL) && !TESTS.test(path)) {
+  if ((entryPoint === 'testing' || FOR_TESTS.has(name)) && !TESTS.test(path)) {
     return `${specifier} is for tests: use it in test/ or src/testing/, not in published code`;
   }
   if (name === '@dle/storage' && RAFT.test(path) && !RAFT_WITH_STORAGE.test(path)) {

@@ -7,7 +7,7 @@ import {
   startMemoryServer,
   startRedis,
 } from '../src/testing/index.js';
-import { randomTableProgram } from '../src/testing/random-lua-tables.js';
+import { randomTableProgram } from './random-lua-tables.js';
 
 /** `DLE_REDIS_SEED` repeats one seed. `DLE_TEST_EFFORT` multiplies their number. */
 const seed = process.env.DLE_REDIS_SEED;

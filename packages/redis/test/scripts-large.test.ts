@@ -1,8 +1,8 @@
 // @module-tag long
 
 import { DleError } from '@dle/common';
+import { LARGE_OPERATIONS, largeScript } from '@dle/harness';
 import { expect, test } from 'vitest';
-import { LARGE_OPERATIONS, largeScript } from '../src/testing/large-scripts.js';
 import { MemoryKeyspace } from '../src/testing/memory-keyspace.js';
 
 const SIZE = 5_000_000;

@@ -1,7 +1,7 @@
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { untilAborted } from '@dle/common';
-import { buildCommit } from '@dle/server/testing';
+import { buildCommit } from '@dle/harness';
 import { fromWhereTyped } from '../data-directory.js';
 import type { BenchComponents } from '../in-turns.js';
 import { describeMachine } from '../machine.js';

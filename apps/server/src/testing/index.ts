@@ -1,5 +1,4 @@
 export type { BeatSettings, StartBeatThread } from '../peers/beats/beat-thread.js';
-export { buildCommit } from './build-commit.js';
 export { type CertificateOptions, Certificates } from './certificates.js';
 export { audit } from './history/audit.js';
 export { History, type Intent, type Operation, type Outcome } from './history/history.js';

@@ -1,11 +1,7 @@
+import { FencedFile, type FencedWrite, fencedProblems } from '@dle/harness';
 import { describe, expect, it } from 'vitest';
-import { FencedFile, type FencedWrite, fencedProblems } from '../../src/testing/history/fenced.js';
-import {
-  type ExpiringPut,
-  lifetimeProblem,
-  type Observation,
-} from '../../src/testing/history/lifetimes.js';
-import { type Transfer, transferProblems } from '../../src/testing/history/transfers.js';
+import { type ExpiringPut, lifetimeProblem, type Observation } from './history/lifetimes.js';
+import { type Transfer, transferProblems } from './history/transfers.js';
 
 function put(
   began: number,

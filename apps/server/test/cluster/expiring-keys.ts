@@ -1,11 +1,7 @@
 import type { Client } from '@dle/client';
 import { isDleError, type Random, randomBelow, SeededRandom, systemClock } from '@dle/common';
-import {
-  type ExpiringPut,
-  lifetimeProblem,
-  type Observation,
-} from '../../src/testing/history/lifetimes.js';
 import type { FaultyCluster } from './faulty-cluster.js';
+import { type ExpiringPut, lifetimeProblem, type Observation } from './history/lifetimes.js';
 import { APART, Loops, rest } from './loops.js';
 
 const PREFIX = `${APART}mortal/`;

@@ -1,12 +1,10 @@
 import { type ChildProcess, fork } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
 import { randomBelow, SeededRandom } from '@dle/common';
-import { FencedFile, type FencedWrite, fencedProblems } from '../../src/testing/history/fenced.js';
-import type { FromHolder, ToHolder } from '../../src/testing/lock-holder.js';
+import type { FromHolder, ToHolder } from '@dle/harness';
+import { FencedFile, type FencedWrite, fencedProblems, LOCK_HOLDER } from '@dle/harness';
 import type { FaultyCluster } from './faulty-cluster.js';
 import { APART, Loops, rest } from './loops.js';
 
-const PROGRAM = fileURLToPath(new URL('../../dist/testing/lock-holder.js', import.meta.url));
 const LOCK = `${APART}lock`;
 const KEY = `${APART}locked`;
 const HOLDERS = 3;
@@ -69,7 +67,7 @@ export class LockHolders {
 
   #start(): void {
     const args = [`${++this.#started}`, LOCK, KEY, ...this.#cluster.endpoints];
-    const holder = fork(PROGRAM, args, { execArgv: [] });
+    const holder = fork(LOCK_HOLDER, args, { execArgv: [] });
     this.#holders.add(holder);
     holder.on('message', (message: FromHolder) => this.#hear(holder, message));
     holder.on('exit', () => this.#holders.delete(holder));

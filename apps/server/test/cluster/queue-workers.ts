@@ -1,12 +1,11 @@
 import { type ChildProcess, fork } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
 import { type Client, type JobState, json, type Queue } from '@dle/client';
 import { isDleError, randomBelow, SeededRandom } from '@dle/common';
-import type { FromWorker, TestJob, ToWorker } from '../../src/testing/queue-worker.js';
+import type { FromWorker, TestJob, ToWorker } from '@dle/harness';
+import { QUEUE_WORKER } from '@dle/harness';
 import type { FaultyCluster } from './faulty-cluster.js';
 import { APART, Loops, rest } from './loops.js';
 
-const PROGRAM = fileURLToPath(new URL('../../dist/testing/queue-worker.js', import.meta.url));
 /** Prefix of the keys of all queues. */
 export const QUEUES = 'queue/';
 const QUEUE = 'jobs';
@@ -79,7 +78,7 @@ export class QueueWorkers {
 
   #start(): void {
     const args = [QUEUE, RESULTS, `${TRIES}`, ...this.#cluster.endpoints];
-    const worker = fork(PROGRAM, args, { execArgv: [] });
+    const worker = fork(QUEUE_WORKER, args, { execArgv: [] });
     this.#workers.add(worker);
     worker.on('message', (message: FromWorker) => {
       if (message.type === 'keeps') this.#onKept(worker, message.tries);

@@ -1,7 +1,7 @@
 import type { Client, Txn } from '@dle/client';
 import { isDleError, type Random, randomBelow, SeededRandom } from '@dle/common';
-import { type Transfer, transferProblems } from '../../src/testing/history/transfers.js';
 import type { FaultyCluster } from './faulty-cluster.js';
+import { type Transfer, transferProblems } from './history/transfers.js';
 import { APART, Loops, rest } from './loops.js';
 
 const ACCOUNTS = ['a', 'b', 'c', 'd'].map((name) => `${APART}account/${name}`);

@@ -3,12 +3,8 @@ import { WatchedState } from '@dle/client/testing';
 import { anySignal, isDleError, type Random, randomBelow, SeededRandom } from '@dle/common';
 import type { History } from '../../src/testing/history/history.js';
 import { nameOfPayload, payloadOf } from '../../src/testing/history/payload.js';
-import {
-  type SeenByWatch,
-  type SeenRevision,
-  watchProblems,
-} from '../../src/testing/history/watches.js';
 import type { FaultyCluster } from './faulty-cluster.js';
+import { type SeenByWatch, type SeenRevision, watchProblems } from './history/watches.js';
 import { ONCE } from './workload.js';
 
 /**

@@ -1,10 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Operation } from '../../src/testing/history/history.js';
-import {
-  type SeenByWatch,
-  type SeenChange,
-  watchProblems,
-} from '../../src/testing/history/watches.js';
+import { type SeenByWatch, type SeenChange, watchProblems } from './history/watches.js';
 
 /** Example: `{ 5: { a: '1' } }` is a put of `a` at revision 5. `{ a: undefined }` is a delete. */
 function watch(

@@ -1,6 +1,6 @@
 // @module-tag long
 
-import { GREEDY_SCRIPTS } from '@dle/redis/testing';
+import { GREEDY_SCRIPTS } from '@dle/harness';
 import { FlowProducer, Queue } from 'bullmq';
 import { Redis } from 'ioredis';
 import { expect, it, onTestFinished, vi } from 'vitest';

@@ -1,7 +1,7 @@
 /** Builds the released commits from the history of this clone, for the upgrade tests. */
 import { join } from 'node:path';
 import type { Client } from '@dle/client';
-import { buildCommit } from '../../src/testing/build-commit.js';
+import { buildCommit } from '@dle/harness';
 
 /** The released commits, oldest first. */
 export const RELEASES = ['2d7d81b', '3dd1630', 'c5d1cfb', 'ad45459'] as const;

@@ -1,6 +1,5 @@
 export { compareServers, type Difference } from './comparison.js';
 export { collectEvents, converse, DIALOGUES, DIALOGUES_OF_7_2 } from './dialogues.js';
-export { GREEDY_SCRIPTS } from './large-scripts.js';
 export { compareAtOnce } from './many-clients.js';
 export { MemoryBackend, type MemoryBackendOptions } from './memory-backend.js';
 export {

@@ -1,0 +1,97 @@
+/** Builds commits from the history of this clone, for upgrade tests and benchmarks. */
+import { execFile } from 'node:child_process';
+import { existsSync, statSync } from 'node:fs';
+import { mkdir, mkdtemp, readdir, rename, rm, symlink } from 'node:fs/promises';
+import { dirname, join, relative } from 'node:path';
+import { promisify } from 'node:util';
+
+const CHECKOUT = join(import.meta.dirname, '../../..');
+
+/** Holds a folder for each built commit. From here, Node finds the packages of the root. */
+const BUILDS = join(CHECKOUT, '.cache/releases');
+/** The only dependency of a release that the root does not have. */
+const CRC_32 = join(CHECKOUT, 'apps/server/node_modules/crc-32');
+
+const DRAFT = 'draft-';
+/** A draft of this age was left by an interrupted build. */
+const ABANDONED_MS = 3_600_000;
+
+/**
+ * Returns the folder with the build of a commit, which may have any name that git knows. The first
+ * call in a clone builds it, in a few seconds.
+ */
+export async function buildCommit(name: string): Promise<string> {
+  const words = ['rev-parse', '--verify', '--end-of-options', `${name}^{commit}`];
+  const found = await run(CHECKOUT, 'git', ...words).catch((cause) => {
+    throw new Error(
+      `the commit ${name} is not in this checkout: ` +
+        "use a git clone, and in a shallow one run 'git fetch --unshallow'",
+      { cause },
+    );
+  });
+  const commit = found.trim();
+  const folder = join(BUILDS, commit.slice(0, 7));
+  if (!existsSync(folder)) await buildAtomically(commit, folder);
+  return folder;
+}
+
+/** Builds in a draft folder and renames it, so that `folder` is either complete or absent. */
+async function buildAtomically(commit: string, folder: string): Promise<void> {
+  await mkdir(BUILDS, { recursive: true });
+  await removeAbandonedDrafts();
+  const draft = await mkdtemp(join(BUILDS, DRAFT));
+  try {
+    await checkOut(commit, draft);
+    await build(draft);
+    await rename(draft, folder).catch((thrown) => {
+      // Another process has built the same commit meanwhile.
+      if (!existsSync(folder)) throw thrown;
+    });
+  } finally {
+    await rm(draft, { recursive: true, force: true });
+  }
+}
+
+async function checkOut(commit: string, folder: string): Promise<void> {
+  const archive = join(folder, 'sources.tar');
+  const paths = ['tsconfig.base.json', 'apps/server', 'packages', ':(exclude)*/test/*'];
+  await run(CHECKOUT, 'git', 'archive', '--output', archive, commit, '--', ...paths);
+  await run(folder, 'tar', 'xf', archive);
+  await rm(archive);
+}
+
+/** Builds the server, the packages that it needs with their web pages, and the native addon. */
+async function build(folder: string): Promise<void> {
+  const links = join(folder, 'node_modules/@dle');
+  await mkdir(links, { recursive: true });
+  for (const name of await readdir(join(folder, 'packages'))) {
+    await symlink(join('../../packages', name), join(links, name));
+  }
+  const modules = dirname(links);
+  await symlink(relative(modules, CRC_32), join(modules, 'crc-32'));
+  const tsc = join(CHECKOUT, 'node_modules/.bin/tsc');
+  await run(folder, tsc, '--build', '--noCheck', 'apps/server');
+  for (const name of ['playground', 'console']) {
+    const page = join(folder, 'packages', name);
+    if (existsSync(page)) await run(page, join(CHECKOUT, 'node_modules/.bin/vite'), 'build');
+  }
+  await run(folder, process.execPath, 'packages/storage/native/build.mjs', '--if-possible');
+}
+
+async function removeAbandonedDrafts(): Promise<void> {
+  for (const name of await readdir(BUILDS)) {
+    if (!name.startsWith(DRAFT)) continue;
+    const draft = join(BUILDS, name);
+    const status = statSync(draft, { throwIfNoEntry: false });
+    const isAbandoned = status !== undefined && Date.now() - status.mtimeMs > ABANDONED_MS;
+    if (isAbandoned) await rm(draft, { recursive: true, force: true });
+  }
+}
+
+async function run(cwd: string, program: string, ...words: string[]): Promise<string> {
+  const { stdout } = await promisify(execFile)(program, words, { cwd }).catch((cause) => {
+    // tsc prints its errors on stdout, which the message lacks.
+    throw new Error(`${cause.message}${cause.stdout}`, { cause });
+  });
+  return stdout;
+}
