@@ -50,8 +50,8 @@ import { Gets } from './kv/gets.js';
 import { Puts } from './kv/puts.js';
 import { type RangeOptions, readDump, readRange } from './kv/ranges.js';
 import { type Entry, Reads } from './kv/reads.js';
-import { Turns } from './kv/turns.js';
 import type { Txn } from './kv/txn.js';
+import { UpdateOrder } from './kv/update-order.js';
 import { type Change, type UpdateOptions, Updates } from './kv/updates.js';
 import {
   type IncrementOptions,
@@ -174,7 +174,7 @@ export class Client implements AsyncDisposable {
     this.#gets = new Gets(calls);
     this.#reads = new Reads(calls);
     this.#writes = new Writes({ calls, transactions, sessions, gate });
-    const turns = new Turns({ clock, locks: this.#locks });
+    const turns = new UpdateOrder({ clock, locks: this.#locks });
     this.#updates = new Updates({ calls, reads: this.#reads, writes: this.#writes, turns });
     this.#watches = new Watches(calls);
     const background = calls.inBackground();

@@ -76,7 +76,7 @@ export interface WorkloadPlan {
 }
 
 /** Operations of a coordinating client. */
-export type Work =
+export type Activity =
   | 'write'
   | 'count'
   | 'transact'
@@ -97,7 +97,7 @@ export interface CoordinationPlan {
   /** Concurrent calls of each client. */
   readonly callsAtOnce: number;
   readonly keys: number;
-  readonly works: readonly Work[];
+  readonly works: readonly Activity[];
   /** Whether each client also watches keys. */
   readonly watches: boolean;
   readonly maxRestMs: number;
@@ -333,7 +333,7 @@ const CHANGES: readonly (readonly Change[])[] = [
 ];
 
 /** Operations of coordinating clients. One that is listed more often is more likely. */
-const MIXTURES: readonly (readonly Work[])[] = [
+const MIXTURES: readonly (readonly Activity[])[] = [
   ['write', 'write', 'write', 'count', 'transact', 'clear', 'read', 'lock', 'campaign'],
   ['write', 'write', 'write', 'read'],
   ['count', 'transact', 'transact', 'read', 'clear'],
@@ -341,7 +341,7 @@ const MIXTURES: readonly (readonly Work[])[] = [
   ['lock', 'campaign', 'write', 'changeSession'],
 ];
 /** Further operations of some runs: keys are handed from one client to another. */
-const HAND_OVER: readonly Work[] = ['append', 'append', 'take', 'take', 'take'];
+const HAND_OVER: readonly Activity[] = ['append', 'append', 'take', 'take', 'take'];
 const CLIENT_FAULTS: readonly (readonly ClientFault[])[] = [
   [],
   ['pause', 'sleep', 'cutOff'],

@@ -12,8 +12,8 @@ import {
 } from '@dle/protocol';
 import type { Caller } from '../access/access.js';
 import type { Consensus } from '../consensus/raft-runner.js';
-import { LOCK_WAIT_MS } from '../coordination/locks.js';
 import type { Peer } from '../peers/peer.js';
+import { LOCK_WAIT_MS } from '../sessions/locks.js';
 import { unavailable, upgradeNotFinished } from '../shared/errors.js';
 import { ACCESS_LEVEL, COORDINATION_LEVEL, ORDER_LEVEL } from '../shared/level.js';
 import type { Member } from '../shared/member.js';

@@ -4,13 +4,13 @@ import { parseTimeResult, timeResult } from '@dle/protocol';
 import type { Caller } from '../access/access.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { waitForReadIndex } from '../consensus/read-index.js';
-import type { Seen } from '../coordination/cluster-clock.js';
-import type { SettledTime } from '../coordination/expiry.js';
-import type { KeyState, Keyspace, KnownTime } from '../coordination/keyspace.js';
+import type { KeyState, KnownTime, RequestKeys } from '../keyspace/request-keys.js';
 import { unavailable } from '../shared/errors.js';
 import { REDIS_LEVEL } from '../shared/level.js';
 import { isUnreadable } from '../state/latest-state.js';
 import type { Moment } from '../state/system-keys.js';
+import type { Seen } from '../time/cluster-clock.js';
+import type { SettledTime } from '../time/expiry.js';
 import { type ForwardedRequests, isLeaderOutdated } from './forwarded-requests.js';
 
 /** A follower asks again when the answer of the leader is older than this, in milliseconds. */
@@ -43,7 +43,7 @@ export class LeaderTime {
   read<T>(
     consensus: Consensus,
     caller: Caller,
-    read: (keys: Keyspace) => T,
+    read: (keys: RequestKeys) => T,
     stateOf?: () => KeyState,
   ): T | Promise<T> {
     const { coordinator } = consensus;

@@ -24,7 +24,7 @@ import type { Caller, ReadableState } from '../access/access.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { waitForReadIndex } from '../consensus/read-index.js';
 import type { Coordinator } from '../coordination/coordinator.js';
-import { ABSENT, type Keyspace } from '../coordination/keyspace.js';
+import { ABSENT, type RequestKeys } from '../keyspace/request-keys.js';
 import { isNodeFailure } from '../repair/error-mapper.js';
 import type { Replica } from '../replica/replica.js';
 import { unavailable } from '../shared/errors.js';
@@ -276,7 +276,7 @@ function watchStart({ raft, replica }: Consensus): number | undefined {
  */
 function readAnswer(
   consensus: Consensus,
-  keys: Keyspace | undefined,
+  keys: RequestKeys | undefined,
   request: GetRequest | ReadRequest,
   caller: Caller,
   index: number = consensus.replica.store.appliedIndex,
@@ -309,7 +309,7 @@ function valueOfKey(store: LogStore, key: Uint8Array): Uint8Array | undefined {
 /** Reads keys with their lifetimes in one call of the store. */
 function entriesOf(
   store: LogStore,
-  keys: Keyspace | undefined,
+  keys: RequestKeys | undefined,
   asked: readonly Uint8Array[],
 ): FoundEntry[] {
   if (keys === undefined) {

@@ -18,14 +18,14 @@ import {
   transactionsResult,
 } from '@dle/protocol';
 import type { Caller } from '../access/access.js';
+import type { RequestKeysOf } from '../keyspace/request-keys.js';
 import { unavailable } from '../shared/errors.js';
 import { type Batch, EntryDraft, type Settle, type Write } from '../state/batch.js';
 import type { LatestState } from '../state/latest-state.js';
 import { PutEntries } from '../state/put-entries.js';
 import { BACKUP_KEY, EVENT_FLAGS_KEY, NOOP_KEY } from '../state/system-keys.js';
+import { lifetimeRecord } from '../time/lifetimes.js';
 import type { Evaluator } from './evaluator.js';
-import type { KeyspaceOf } from './keyspace.js';
-import { lifetimeRecord } from './lifetimes.js';
 
 /**
  * The transactions of one request. Each one is a separate write: on a full disk, deletes succeed
@@ -139,18 +139,18 @@ function refusedOutcome(refusal: DleError): EncodedOutcome {
 
 /**
  * Plain puts that have to be authorized, that arrived while other writes were waiting, or that end
- * a lifetime. `keyspaceOf` is undefined below `COORDINATION_LEVEL`.
+ * a lifetime. `requestKeysOf` is undefined below `COORDINATION_LEVEL`.
  */
 export function putsWrite(
   request: PutRequest,
   caller: Caller,
-  keyspaceOf: KeyspaceOf | undefined,
+  requestKeysOf: RequestKeysOf | undefined,
   settle: Settle,
 ): Write {
   const { puts } = request;
   const add = (batch: Batch): number => {
-    const isPlain = keyspaceOf === undefined || !endsLifetime(batch.state, puts);
-    const drafts = isPlain ? undefined : draftsOf(puts, batch, keyspaceOf);
+    const isPlain = requestKeysOf === undefined || !endsLifetime(batch.state, puts);
+    const drafts = isPlain ? undefined : draftsOf(puts, batch, requestKeysOf);
     if (drafts === undefined) return batch.addPrepared(new PutEntries(puts));
     const first = batch.index;
     for (const draft of drafts) batch.add(draft);
@@ -175,9 +175,13 @@ export function endsLifetime(state: LatestState, puts: Puts): boolean {
 }
 
 /** Returns an entry for each put, or undefined if a record that they replace is damaged. */
-function draftsOf(puts: Puts, batch: Batch, keyspaceOf: KeyspaceOf): EntryDraft[] | undefined {
+function draftsOf(
+  puts: Puts,
+  batch: Batch,
+  requestKeysOf: RequestKeysOf,
+): EntryDraft[] | undefined {
   try {
-    const all = keyspaceOf(batch.state);
+    const all = requestKeysOf(batch.state);
     for (const { key } of puts) all.isExpired(key);
     all.deleteExpired(batch);
     const seen = new Set<string>();
@@ -188,7 +192,7 @@ function draftsOf(puts: Puts, batch: Batch, keyspaceOf: KeyspaceOf): EntryDraft[
       if (seen.has(latin1(key))) draft.put(key, value, checksum);
       else {
         seen.add(latin1(key));
-        const keys = keyspaceOf(batch.state);
+        const keys = requestKeysOf(batch.state);
         keys.put(key, value, undefined, checksum);
         keys.write(batch, draft);
       }
@@ -250,22 +254,22 @@ function indexedWrite(
 export class DeleteWrite implements Write {
   readonly #request: DelRequest;
   readonly #caller: Caller;
-  readonly #keyspaceOf: KeyspaceOf | undefined;
+  readonly #requestKeysOf: RequestKeysOf | undefined;
   readonly #settle: Settle;
   #index = 0;
   /** Undefined if the record of the key may be damaged. */
   #existed: boolean | undefined;
 
-  /** `keyspaceOf` is undefined below `COORDINATION_LEVEL`. */
+  /** `requestKeysOf` is undefined below `COORDINATION_LEVEL`. */
   constructor(
     request: DelRequest,
     caller: Caller,
-    keyspaceOf: KeyspaceOf | undefined,
+    requestKeysOf: RequestKeysOf | undefined,
     settle: Settle,
   ) {
     this.#request = request;
     this.#caller = caller;
-    this.#keyspaceOf = keyspaceOf;
+    this.#requestKeysOf = requestKeysOf;
     this.#settle = settle;
   }
 
@@ -275,7 +279,7 @@ export class DeleteWrite implements Write {
     this.#caller.authorize(batch.state, this.#request);
     let draft = new EntryDraft();
     try {
-      const keys = this.#keyspaceOf?.(batch.state);
+      const keys = this.#requestKeysOf?.(batch.state);
       this.#existed = keys?.delete(key) ?? batch.state.has(key);
       keys?.deleteExpired(batch);
       keys?.write(batch, draft);

@@ -1,10 +1,10 @@
 import { equalBytes } from '@dle/common';
 import type { Condition, FailedCondition, KeyBounds } from '@dle/protocol';
 import type { StoredValue } from '@dle/storage';
-import { LIST_WORK } from '../shared/work.js';
+import type { RequestKeys } from '../keyspace/request-keys.js';
+import { LIST_WORK } from '../shared/work-meter.js';
 import type { LatestState } from '../state/latest-state.js';
 import { clientKeysIn, lockKey } from '../state/system-keys.js';
-import type { Keyspace } from './keyspace.js';
 
 /** A condition that depends on one key. */
 type KeyCondition = Exclude<Condition, { readonly range: KeyBounds }>;
@@ -12,7 +12,7 @@ type KeyCondition = Exclude<Condition, { readonly range: KeyBounds }>;
 /** Returns the first condition of a transaction that is not met. */
 export function findFailedCondition(
   state: LatestState,
-  keys: Keyspace,
+  keys: RequestKeys,
   conditions: readonly Condition[],
 ): FailedCondition | undefined {
   for (const [place, condition] of conditions.entries()) {
@@ -50,7 +50,7 @@ function isMet(condition: KeyCondition, found: StoredValue | undefined): boolean
 /** Returns the first key of clients in `range`. */
 export function firstKeyIn(
   state: LatestState,
-  keys: Keyspace,
+  keys: RequestKeys,
   range: KeyBounds,
 ): Uint8Array | undefined {
   for (const part of clientKeysIn(range)) {

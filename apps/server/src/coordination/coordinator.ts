@@ -15,11 +15,25 @@ import type { LogProposal, RaftNode, Role } from '@dle/raft';
 import type { LogStore } from '@dle/storage';
 import type { Caller } from '../access/access.js';
 import { AccessWrite, type AccessWriteOptions } from '../access/access-write.js';
+import { JobScheduler } from '../jobs/job-scheduler.js';
+import { Jobs } from '../jobs/jobs.js';
+import {
+  type KeyState,
+  type KnownTime,
+  RequestKeys,
+  type RequestKeysComponents,
+  type RequestKeysOf,
+} from '../keyspace/request-keys.js';
+import { PageSweeper } from '../redis-values/page-sweeper.js';
+import { Locks } from '../sessions/locks.js';
+import { endSession } from '../sessions/session-end.js';
+import { Sessions } from '../sessions/sessions.js';
+import { sessionEnded } from '../sessions/slots.js';
 import { unavailable, upgradeNotFinished } from '../shared/errors.js';
 import { ACCESS_LEVEL, COORDINATION_LEVEL, levelOf, REDIS_LEVEL } from '../shared/level.js';
 import type { SessionMirror } from '../shared/session-mirror.js';
 import type { Waits } from '../shared/waits.js';
-import type { WorkComponents } from '../shared/work.js';
+import type { WorkComponents } from '../shared/work-meter.js';
 import { AppliedState } from '../state/applied-state.js';
 import { type Batch, EntryDraft, type Settle, type Write } from '../state/batch.js';
 import type { KeyCounts } from '../state/key-counts.js';
@@ -34,6 +48,11 @@ import {
   slotsOf,
 } from '../state/system-keys.js';
 import { WriteQueue } from '../state/write-queue.js';
+import { ClusterClock } from '../time/cluster-clock.js';
+import type { DayClock } from '../time/day-clock.js';
+import { Expiry, type SettledTime } from '../time/expiry.js';
+import { KeyStats } from '../time/key-stats.js';
+import { Lifetimes } from '../time/lifetimes.js';
 import type { LongPolls } from '../waiting/long-polls.js';
 import {
   DeleteWrite,
@@ -42,26 +61,7 @@ import {
   settingWrite,
   TransactionsRequest,
 } from './client-writes.js';
-import { ClusterClock } from './cluster-clock.js';
-import type { DayClock } from './day-clock.js';
 import { Evaluator } from './evaluator.js';
-import { Expiry, type SettledTime } from './expiry.js';
-import { JobScheduler } from './job-scheduler.js';
-import { Jobs } from './jobs.js';
-import { KeyStats } from './key-stats.js';
-import {
-  type KeyState,
-  Keyspace,
-  type KeyspaceComponents,
-  type KeyspaceOf,
-  type KnownTime,
-} from './keyspace.js';
-import { Lifetimes } from './lifetimes.js';
-import { Locks } from './locks.js';
-import { PageSweeper } from './page-sweeper.js';
-import { endSession } from './session-end.js';
-import { Sessions } from './sessions.js';
-import { sessionEnded } from './slots.js';
 import { type WaitingCall, WaitingTransactions } from './waiting-transactions.js';
 
 /** Interval at which the leader looks for expired keys and sessions, in milliseconds. */
@@ -93,7 +93,7 @@ export interface WriteParts {
   readonly random: Random;
   /** For `redis.log`. */
   readonly logger?: Logger | undefined;
-  readonly keyspaceOf: KeyspaceOf;
+  readonly requestKeysOf: RequestKeysOf;
   readonly dayClock: DayClock;
   readonly keyStats: KeyStats;
   /** Evaluates the write, after those that wait already. */
@@ -113,7 +113,7 @@ export class Coordinator {
   readonly #applied: AppliedState;
   readonly #writes: WriteQueue;
   readonly #sessions: Sessions;
-  readonly #keyspaceParts: KeyspaceComponents;
+  readonly #requestKeysParts: RequestKeysComponents;
   readonly #locks: Locks;
   readonly #expiry: Expiry;
   readonly #sweeper: PageSweeper;
@@ -148,10 +148,11 @@ export class Coordinator {
       deadlineSet: (deadline) => this.#expiry.deadlineSet(deadline),
     });
     this.#expiry = new Expiry({ store, clock: this.clock, lifetimes, push });
-    this.#keyspaceParts = { ...components, lifetimes, level: () => this.#level };
+    this.#requestKeysParts = { ...components, lifetimes, level: () => this.#level };
     const time = (): KnownTime => this.#timeNow(false);
-    const keyspaceOf: KeyspaceOf = (state) => new Keyspace(this.#keyspaceParts, state, time);
-    const parts = { clock, sessions, lifetimes, keyspaceOf, push, failed };
+    const requestKeysOf: RequestKeysOf = (state) =>
+      new RequestKeys(this.#requestKeysParts, state, time);
+    const parts = { clock, sessions, lifetimes, requestKeysOf, push, failed };
     const { keyStats } = this;
     this.writeParts = {
       ...parts,
@@ -162,8 +163,8 @@ export class Coordinator {
     };
     this.#sweeper = new PageSweeper({ clock, raft: components.raft, store, counts, push });
     this.#locks = new Locks({ ...parts, polls });
-    const appliedKeys = (): Keyspace => this.appliedKeys(this.#timeNow(true));
-    this.#scheduler = new JobScheduler({ clock, store, counts, keyspaceOf, appliedKeys, push });
+    const appliedKeys = (): RequestKeys => this.appliedKeys(this.#timeNow(true));
+    this.#scheduler = new JobScheduler({ clock, store, counts, requestKeysOf, appliedKeys, push });
     const jobs = new Jobs({ clock, counts, appliedKeys });
     this.#evaluator = new Evaluator({ ...parts, locks: this.#locks, jobs });
     const { awaitChange } = components;
@@ -219,13 +220,13 @@ export class Coordinator {
   }
 
   put(request: PutRequest, caller: Caller, settle: Settle): void {
-    this.#writes.push(putsWrite(request, caller, this.#keyspaceOf, settle));
+    this.#writes.push(putsWrite(request, caller, this.#requestKeysOf, settle));
   }
 
   /** @throws DleError `DLE_INVALID_ARGUMENT` if the key belongs to the cluster itself */
   delete(request: DelRequest, caller: Caller, settle: Settle): void {
     if (this.isEnabled) refuseSystemKey(request.key);
-    this.#writes.push(new DeleteWrite(request, caller, this.#keyspaceOf, settle));
+    this.#writes.push(new DeleteWrite(request, caller, this.#requestKeysOf, settle));
   }
 
   /** `isRetry`: the client may have sent the request before. */
@@ -253,8 +254,8 @@ export class Coordinator {
   }
 
   /** Returns the applied keys for a request that only reads. */
-  appliedKeys(time: KnownTime, state: KeyState = this.#applied): Keyspace {
-    return new Keyspace(this.#keyspaceParts, state, time);
+  appliedKeys(time: KnownTime, state: KeyState = this.#applied): RequestKeys {
+    return new RequestKeys(this.#requestKeysParts, state, time);
   }
 
   /** Whether this node leads, and has taken over the sessions and deadlines. */
@@ -448,8 +449,8 @@ export class Coordinator {
     return levelOf(this.#components.raft.core.configuration?.configuration);
   }
 
-  get #keyspaceOf(): KeyspaceOf | undefined {
-    return this.isEnabled ? this.writeParts.keyspaceOf : undefined;
+  get #requestKeysOf(): RequestKeysOf | undefined {
+    return this.isEnabled ? this.writeParts.requestKeysOf : undefined;
   }
 
   /** Notes a new stamp of the leader at once, so that this node's clock is not late. */

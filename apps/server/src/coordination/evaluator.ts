@@ -20,25 +20,20 @@ import {
 } from '@dle/protocol';
 import type { Caller } from '../access/access.js';
 import { authorizeTransaction } from '../access/permissions.js';
+import type { Jobs, JobsEvaluation } from '../jobs/jobs.js';
+import type { RequestKeys, RequestKeysOf } from '../keyspace/request-keys.js';
+import type { Locks } from '../sessions/locks.js';
+import { endSession } from '../sessions/session-end.js';
+import type { Sessions } from '../sessions/sessions.js';
+import { keepOutcome, type Slot, sessionEnded, slotOf } from '../sessions/slots.js';
 import { unavailable } from '../shared/errors.js';
-import { KEY_WORK, LIST_WORK } from '../shared/work.js';
+import { KEY_WORK, LIST_WORK } from '../shared/work-meter.js';
 import { type Batch, EntryDraft } from '../state/batch.js';
 import { isUnreadable, type LatestState } from '../state/latest-state.js';
-import {
-  clientKeysIn,
-  encodeNumber,
-  refuseSystemKey,
-  type StoredLifetime,
-  sessionKey,
-} from '../state/system-keys.js';
+import type { StoredLifetime } from '../state/lifetime-records.js';
+import { clientKeysIn, encodeNumber, refuseSystemKey, sessionKey } from '../state/system-keys.js';
+import type { Lifetimes } from '../time/lifetimes.js';
 import { canStillBeMet, findFailedCondition, firstKeyIn } from './conditions.js';
-import type { Jobs, JobsEvaluation } from './jobs.js';
-import type { Keyspace, KeyspaceOf } from './keyspace.js';
-import type { Lifetimes } from './lifetimes.js';
-import type { Locks } from './locks.js';
-import { endSession } from './session-end.js';
-import type { Sessions } from './sessions.js';
-import { keepOutcome, type Slot, sessionEnded, slotOf } from './slots.js';
 
 /**
  * Refusals that answer the call. If an earlier copy of the request may still arrive, they are
@@ -59,7 +54,7 @@ export interface EvaluatorComponents {
   readonly sessions: Sessions;
   readonly locks: Locks;
   readonly jobs: Jobs;
-  readonly keyspaceOf: KeyspaceOf;
+  readonly requestKeysOf: RequestKeysOf;
   /** Called when the store could not be read. */
   readonly failed: (error: DleError) => void;
 }
@@ -147,7 +142,7 @@ export class Evaluator {
     try {
       if (call !== undefined && slotOf(state, call).kept !== undefined) return undefined;
       caller.check(state, (permissions) => authorizeTransaction(permissions, transaction));
-      const failed = findFailedCondition(state, this.#components.keyspaceOf(state), conditions);
+      const failed = findFailedCondition(state, this.#components.requestKeysOf(state), conditions);
       const condition = failed && conditions[failed.place];
       return condition !== undefined && canStillBeMet(condition) ? condition : undefined;
     } catch (thrown) {
@@ -184,7 +179,7 @@ export class Evaluator {
     checkSingle(transaction);
     checkChangedOnce(whenMet);
     checkChangedOnce(otherwise);
-    const keys = this.#components.keyspaceOf(batch.state);
+    const keys = this.#components.requestKeysOf(batch.state);
     for (;;) {
       const { index } = batch;
       const evaluation = { batch, draft, call, maxReadBytes, keys, index, added: 0, bytesRead: 0 };
@@ -306,7 +301,7 @@ export class Evaluator {
     return value;
   }
 
-  #get(key: Uint8Array, evaluation: Evaluation, keys: Keyspace = evaluation.keys): FoundEntry {
+  #get(key: Uint8Array, evaluation: Evaluation, keys: RequestKeys = evaluation.keys): FoundEntry {
     const found = keys.describe(keys.stored(key));
     countRead(evaluation, found.value);
     return found;
@@ -352,14 +347,14 @@ export class Evaluator {
  *
  * @throws DleError `DLE_INVALID_ARGUMENT`
  */
-function refuseRepeat(keys: Keyspace, key: Uint8Array): void {
+function refuseRepeat(keys: RequestKeys, key: Uint8Array): void {
   if (!keys.hasChanged(key)) return;
   const message = `a transaction can change each key only once, but it changes "${toText(key)}" twice`;
   throw new DleError('DLE_INVALID_ARGUMENT', message);
 }
 
 /** Returns the keys of clients in `range`. @throws DleError `DLE_LIMIT` */
-function keysIn(state: LatestState, { work }: Keyspace, range: KeyBounds): Uint8Array[] {
+function keysIn(state: LatestState, { work }: RequestKeys, range: KeyBounds): Uint8Array[] {
   const keys = clientKeysIn(range).flatMap((part) => state.keysIn(part, MAX_CALL_KEYS));
   work.spend(LIST_WORK + keys.length * KEY_WORK);
   if (keys.length <= MAX_CALL_KEYS) return keys;

@@ -10,12 +10,12 @@ import {
   transactionsResult,
 } from '@dle/protocol';
 import type { Caller } from '../access/access.js';
+import { slotReused } from '../sessions/slots.js';
 import { unavailable } from '../shared/errors.js';
 import type { Batch, Settle, Write } from '../state/batch.js';
 import type { LongPolls, PollKind } from '../waiting/long-polls.js';
 import { retryableOutcome, TransactionsRequest } from './client-writes.js';
 import type { Evaluator } from './evaluator.js';
-import { slotReused } from './slots.js';
 
 export interface WaitingTransactionsComponents {
   readonly clock: Clock;

@@ -14,7 +14,7 @@ const DAMAGED_DIRECTORY = 'damaged';
  * 2. `fresh`: create an empty store.
  * 3. `catchUp`: receive the data from the other members.
  */
-type Step = 'aside' | 'fresh' | 'catchUp';
+type Phase = 'aside' | 'fresh' | 'catchUp';
 
 /** The empty store that replaces a damaged one. */
 export interface EmptyStore {
@@ -25,7 +25,7 @@ export interface EmptyStore {
 }
 
 interface ResetRecord {
-  readonly step: Step;
+  readonly step: Phase;
   /** What is damaged, for error messages and the status. */
   readonly damage: string;
   readonly storeId: string;

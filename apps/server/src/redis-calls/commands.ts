@@ -18,7 +18,7 @@ import type { ApiParts, MemberCommands } from '../api/client-api.js';
 import { isLeaderOutdated, requireCoordination } from '../api/forwarded-requests.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { waitForReadIndex } from '../consensus/read-index.js';
-import type { KeyState, Keyspace } from '../coordination/keyspace.js';
+import type { KeyState, RequestKeys } from '../keyspace/request-keys.js';
 import { readReplies, readSteps, writeReplies, writeSteps } from '../redis-steps/encoding.js';
 import { NEEDS_LEADER, RedisKeyspace } from '../redis-steps/redis-keyspace.js';
 import {
@@ -284,7 +284,7 @@ export class Commands implements MemberCommands {
         state = new PinnedState(replica.store, replica.counts);
         return state;
       };
-      const open = (keys: Keyspace, permissions: Permissions | undefined): SlicedRead => {
+      const open = (keys: RequestKeys, permissions: Permissions | undefined): SlicedRead => {
         const keyspace = new RedisKeyspace(keys, permissions, this.#components);
         return new SlicedRead(this.#components, state!, keyspace, { step: steps[0]!, protocol });
       };
@@ -313,10 +313,10 @@ export class Commands implements MemberCommands {
   #readKeys<T>(
     consensus: Consensus,
     caller: Caller,
-    read: (keys: Keyspace, permissions: Permissions | undefined) => T,
+    read: (keys: RequestKeys, permissions: Permissions | undefined) => T,
     stateOf?: () => KeyState,
   ): T | Promise<T> {
-    const checked = (keys: Keyspace): T => {
+    const checked = (keys: RequestKeys): T => {
       if (!caller.isChecked) return read(keys, undefined);
       let result: T;
       caller.check(consensus.replica.state, (permissions) => {

@@ -1,10 +1,10 @@
 import { equalBytes, MAX_VALUE_BYTES } from '@dle/common';
 import type { Step } from '@dle/redis';
 import { isOnPart } from '@dle/redis/internal';
-import { lifetimeRecord } from '../coordination/lifetimes.js';
 import type { Replica } from '../replica/replica.js';
-import { stringIn } from '../state/string-records.js';
+import { stringIn } from '../state/lifetime-records.js';
 import { databaseKey } from '../state/system-keys.js';
+import { lifetimeRecord } from '../time/lifetimes.js';
 
 /** Knows from the applied state which strings are too long for watches, which see only a label. */
 export class LongStrings {

@@ -12,7 +12,7 @@ import {
   type Collection,
   type CollectionStore,
   type CollectionType,
-  type Keyspace as CommandKeyspace,
+  type Keyspace,
   type Protocol,
   runStep,
   type Step,
@@ -21,18 +21,13 @@ import {
   type StringStore,
 } from '@dle/redis';
 import type { Permissions } from '../access/permissions.js';
-import { isSameCollection } from '../coordination/collections.js';
-import type { DayClock } from '../coordination/day-clock.js';
-import type { Keyspace } from '../coordination/keyspace.js';
+import type { RequestKeys } from '../keyspace/request-keys.js';
+import { isSameCollection } from '../redis-values/collections.js';
 import type { KeyEvent } from '../state/key-events.js';
+import type { StoredLifetime } from '../state/lifetime-records.js';
 import { PLAIN_BYTES } from '../state/string-records.js';
-import {
-  DATABASE_KEYS,
-  databaseKey,
-  databaseRanges,
-  keyInDatabase,
-  type StoredLifetime,
-} from '../state/system-keys.js';
+import { DATABASE_KEYS, databaseKey, databaseRanges, keyInDatabase } from '../state/system-keys.js';
+import type { DayClock } from '../time/day-clock.js';
 import { isNativeKey } from './native-keys.js';
 
 /**
@@ -75,9 +70,9 @@ interface LivingString extends StoredString {
   readonly lifetime: StoredLifetime | undefined;
 }
 
-/** Shows a `Keyspace` to the commands of `@dle/redis`, as far as the role of the caller allows. */
-export class RedisKeyspace implements CommandKeyspace, CollectionStore {
-  readonly keys: Keyspace;
+/** Shows `RequestKeys` to the commands of `@dle/redis`, as far as the role of the caller allows. */
+export class RedisKeyspace implements Keyspace, CollectionStore {
+  readonly keys: RequestKeys;
   /** They name stored keys. */
   readonly events: KeyEvent[] = [];
   database = 0;
@@ -99,7 +94,7 @@ export class RedisKeyspace implements CommandKeyspace, CollectionStore {
 
   /** A role has the same permissions in all databases. */
   constructor(
-    keys: Keyspace,
+    keys: RequestKeys,
     permissions: Permissions | undefined,
     components: RedisKeyspaceComponents,
     leader?: LeaderParts,

@@ -13,8 +13,8 @@ import { hasScript, isFlush, readInSlices } from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';
 import type { Permissions } from '../access/permissions.js';
 import type { WriteParts } from '../coordination/coordinator.js';
-import type { Keyspace } from '../coordination/keyspace.js';
-import { keepBytes, type Slot, slotOf } from '../coordination/slots.js';
+import type { RequestKeys } from '../keyspace/request-keys.js';
+import { keepBytes, type Slot, slotOf } from '../sessions/slots.js';
 import { type Batch, EntryDraft, type Write } from '../state/batch.js';
 import { needsUpgrade } from '../state/large-draft.js';
 import { isUnreadable, type LatestState } from '../state/latest-state.js';
@@ -141,12 +141,12 @@ export function runSteps(
   return { replies, keyspace, changing };
 }
 
-function isFull(keys: Keyspace, replyBytes: number): boolean {
+function isFull(keys: RequestKeys, replyBytes: number): boolean {
   if (replyBytes >= MAX_RUN_BYTES || keys.bytes >= MAX_ENTRY_BYTES) return true;
   return keys.changed >= MAX_ENTRY_KEYS || keys.work.isTurnOver;
 }
 
-function hasChanged(step: Step, state: LatestState, keys: Keyspace): boolean {
+function hasChanged(step: Step, state: LatestState, keys: RequestKeys): boolean {
   for (const watched of watchedBy(step)) if (watched.hasChanged(state, keys)) return true;
   return false;
 }
@@ -210,12 +210,12 @@ class StepsWrite implements Write {
   }
 
   #run(batch: Batch, slot: Slot | undefined, permissions: Permissions | undefined): void {
-    const { keyspaceOf, sessions } = this.#components;
+    const { requestKeysOf, sessions } = this.#components;
     const { state } = batch;
     const { dayClock } = this.#components;
     const leader = { dayClock, countSubscribers: this.#call.countSubscribers };
     const begin = (): RedisKeyspace => {
-      const keys = keyspaceOf(state);
+      const keys = requestKeysOf(state);
       if (batch.isDiskFull) keys.scripts.isDiskFull = true;
       const keyspace = new RedisKeyspace(keys, permissions, this.#components, leader);
       keyspace.clearsLittle = this.#clearsLittle || batch.isDiskFull;

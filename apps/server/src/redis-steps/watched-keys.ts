@@ -1,5 +1,5 @@
 import type { Step, Watch } from '@dle/redis';
-import type { Keyspace } from '../coordination/keyspace.js';
+import type { RequestKeys } from '../keyspace/request-keys.js';
 import type { LatestState } from '../state/latest-state.js';
 
 const NO_KEYS: readonly never[] = [];
@@ -19,7 +19,7 @@ export class WatchedKey {
   }
 
   /** Whether the key was changed, also if it has the same value again. */
-  hasChanged(state: LatestState, keys: Keyspace): boolean {
+  hasChanged(state: LatestState, keys: RequestKeys): boolean {
     if (keys.hasChanged(this.key)) return true;
     const revision = keys.stored(this.key)?.index ?? 0;
     if (revision !== this.revision) return true;

@@ -1,15 +1,14 @@
 import { concatBytes, MAX_VALUE_BYTES } from '@dle/common';
 import { latin1, type PackedPage, PackedReader } from '@dle/common/internal';
 import type { LogStore, Snapshot } from '@dle/storage';
-import { keyIndexOf, stringIn } from '../state/string-records.js';
 import {
   collectionIn,
   decodeLifetime,
   isDue,
-  keyInLifetime,
-  lifetimeKey,
-  type Moment,
-} from '../state/system-keys.js';
+  keyIndexOf,
+  stringIn,
+} from '../state/lifetime-records.js';
+import { keyInLifetime, lifetimeKey, type Moment } from '../state/system-keys.js';
 import { boundsOf } from './range-strings.js';
 
 const LISTED_AT_ONCE = 1_024;

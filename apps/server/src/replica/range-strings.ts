@@ -1,7 +1,8 @@
 import { compareBytes, MAX_VALUE_BYTES } from '@dle/common';
 import { latin1, PackedEntries, type PackedPage, PackedReader } from '@dle/common/internal';
 import type { LogStore, Snapshot, StoredValue } from '@dle/storage';
-import { keyIndexOf, readString, stringIn, valueOfString } from '../state/string-records.js';
+import { keyIndexOf, stringIn } from '../state/lifetime-records.js';
+import { readString, valueOfString } from '../state/string-records.js';
 import { keyInLifetime, lifetimeKey, pagedKey } from '../state/system-keys.js';
 
 /** Entries of a range. One that is a paged string has to be assembled first, and is alone. */

@@ -76,10 +76,6 @@ const SCRIPT_AGE: Uint8Array = tag('v');
 const DATABASE_TAGS = Array.from({ length: DATABASES }, (_, at) => tag(String.fromCharCode(at)));
 const TAG_BYTES = SESSION.length;
 export const ID_BYTES = 8;
-/** A lifetime record with a collection is longer than all others. */
-const MIN_COLLECTION_BYTES = 18;
-/** In the first byte of the lifetime record of a paged string, which is as long. */
-export const STRING_FLAG = 128;
 export const STRING_ID_BYTES = 9;
 const STRING_PAGE_KEY_BYTES = TAG_BYTES + STRING_ID_BYTES + 3;
 const SLOT_NUMBER = new Uint8Array(2);
@@ -396,73 +392,6 @@ export interface Deadline {
   readonly due: number;
   /** The time of day that a Redis client has asked for, in milliseconds since 1970. */
   readonly expiresAt?: number | undefined;
-}
-
-/** A key lives until a deadline, or as long as `session`. */
-export type StoredLifetime = Deadline | { readonly session: Uint8Array };
-
-export function isDue(lifetime: StoredLifetime | undefined, now: Moment): boolean {
-  return lifetime !== undefined && 'due' in lifetime && lifetime.due <= now[lifetime.clock];
-}
-
-/** The lengths tell the kinds apart. A deadline of the real hand ends with the byte 1. */
-export function encodeLifetime(lifetime: StoredLifetime): Uint8Array {
-  if ('session' in lifetime) return lifetime.session;
-  const { clock, due, expiresAt } = lifetime;
-  if (expiresAt === undefined) return encodeNumber(due);
-  const value = pooledBytes(clock === 'real' ? 17 : 16);
-  const view = new DataView(value.buffer, value.byteOffset);
-  writeUint64(view, 0, due);
-  writeUint64(view, 8, expiresAt);
-  if (clock === 'real') value[16] = 1;
-  return value;
-}
-
-/** Undefined for the record of a collection or a paged string that does not expire. */
-export function decodeLifetime(value: Uint8Array): StoredLifetime | undefined {
-  if (value.length >= MIN_COLLECTION_BYTES) {
-    const length = value[0]! % STRING_FLAG;
-    return length === 0 ? undefined : decodeLifetime(value.subarray(1, 1 + length));
-  }
-  if (value.length === SESSION_ID_BYTES) return { session: value };
-  const view = new DataView(value.buffer, value.byteOffset, value.length);
-  const expiresAt = value.length === 8 ? undefined : readUint64(view, 8);
-  return { clock: value.length === 17 ? 'real' : 'slow', due: readUint64(view, 0), expiresAt };
-}
-
-/** Whether a lifetime record has the head of a paged string. See `string-records.ts`. */
-export function isStringRecord(value: Uint8Array): boolean {
-  return value.length >= MIN_COLLECTION_BYTES && value[0]! >= STRING_FLAG;
-}
-
-/** The part of a lifetime record that makes its key a Redis collection. */
-export interface StoredCollection {
-  readonly id: Uint8Array;
-  /** See `Collection.head`. */
-  readonly head: Uint8Array;
-}
-
-/** The length of the lifetime, the lifetime, the id, the head, and zeros up to the least length. */
-export function encodeCollection(
-  lifetime: StoredLifetime | undefined,
-  { id, head }: StoredCollection,
-): Uint8Array {
-  const own = lifetime && encodeLifetime(lifetime);
-  const start = 1 + (own?.length ?? 0);
-  const end = start + ID_BYTES + head.length;
-  const value = pooledBytes(Math.max(end, MIN_COLLECTION_BYTES));
-  value[0] = start - 1;
-  if (own !== undefined) value.set(own, 1);
-  value.set(id, start);
-  value.set(head, start + ID_BYTES);
-  return value;
-}
-
-/** Returns the collection in a lifetime record, if it has one. */
-export function collectionIn(value: Uint8Array): StoredCollection | undefined {
-  if (value.length < MIN_COLLECTION_BYTES || isStringRecord(value)) return undefined;
-  const start = 1 + value[0]!;
-  return { id: value.subarray(start, start + ID_BYTES), head: value.subarray(start + ID_BYTES) };
 }
 
 export interface StoredLock {

@@ -1,6 +1,7 @@
 import { equalBytes } from '@dle/common';
 import { RecordKind, RecordView } from '@dle/storage/internal';
-import { STRING_LABEL, stringIn } from '../state/string-records.js';
+import { stringIn } from '../state/lifetime-records.js';
+import { STRING_LABEL } from '../state/string-records.js';
 import { isSystemKey, KINDS, keyInLifetime, kindOf } from '../state/system-keys.js';
 import type { StringChange } from './string-history.js';
 

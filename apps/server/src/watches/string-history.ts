@@ -3,7 +3,8 @@ import { latin1 } from '@dle/common/internal';
 import { recordOfPage, StringPage } from '@dle/redis/internal';
 import type { LogStore } from '@dle/storage';
 import { RecordKind, type RecordView } from '@dle/storage/internal';
-import { KEPT_BASE, readString, STRING_LABEL, type StoredPages } from '../state/string-records.js';
+import type { StoredPages } from '../state/lifetime-records.js';
+import { KEPT_BASE, readString, STRING_LABEL } from '../state/string-records.js';
 import { stringPageIn, stringPageKey } from '../state/system-keys.js';
 
 /** The newest values that were rebuilt stay in memory, up to this size in all. */

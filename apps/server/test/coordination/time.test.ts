@@ -1,13 +1,8 @@
 import { DleError, EMPTY_BYTES, toBytes } from '@dle/common';
 import { onVirtualTime } from '@dle/virtual/testing';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import {
-  CLOCK_KEY,
-  deadlineKey,
-  encodeLifetime,
-  encodeNumber,
-  lifetimeKey,
-} from '../../src/state/system-keys.js';
+import { encodeLifetime } from '../../src/state/lifetime-records.js';
+import { CLOCK_KEY, deadlineKey, encodeNumber, lifetimeKey } from '../../src/state/system-keys.js';
 import { del, put, revisionIs, ScriptedNode } from './support/scripted-node.js';
 
 onVirtualTime();

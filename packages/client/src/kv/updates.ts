@@ -14,7 +14,7 @@ import { type Written, writtenWith } from '../base/written.js';
 import type { PutOptions } from '../sessions/write-options.js';
 import type { Calls } from '../transport/calls.js';
 import type { Reads } from './reads.js';
-import type { Turns } from './turns.js';
+import type { UpdateOrder } from './update-order.js';
 import type { Writes } from './writes.js';
 
 export type UpdateOptions = Omit<PutOptions, 'ifRevision' | 'ifExists' | 'exactlyOnce'>;
@@ -37,7 +37,7 @@ export interface UpdatesComponents {
   readonly calls: Calls;
   readonly reads: Reads;
   readonly writes: Writes;
-  readonly turns: Turns;
+  readonly turns: UpdateOrder;
 }
 
 /** Reads a value, changes it and writes it back with compare-and-swap. */

@@ -15,8 +15,8 @@ import { closedError } from '../sessions/shared-session.js';
 import type { Calls } from '../transport/calls.js';
 import { AnswerCheck } from './answer-check.js';
 import { Applier } from './applier.js';
+import { CommandFeed } from './command-feed.js';
 import { lateError, messageOf } from './copy-errors.js';
-import { Follower } from './follower.js';
 import { MachineKeys, revisionOf } from './layout.js';
 import { adapterOf, checkMachine, codecFor, isVersion, type StateMachine } from './machine.js';
 import { MachineLog } from './machine-log.js';
@@ -70,7 +70,7 @@ export interface CopyComponents {
 interface Parts {
   readonly log: MachineLog;
   readonly check: AnswerCheck;
-  readonly follower: Follower;
+  readonly follower: CommandFeed;
   readonly sender: Sender;
   readonly snapshots: SnapshotWriter;
 }
@@ -228,7 +228,7 @@ export class MachineCopy<Command = unknown, Result = unknown> implements AsyncDi
     const onChange = (): void => {
       if (this.#onChange) void callListener('handler of changes', this.#onChange, this.revision);
     };
-    const follower = new Follower({ ...shared, runtime, check, onChange });
+    const follower = new CommandFeed({ ...shared, runtime, check, onChange });
     const sync = (): Promise<void> => this.#sync(calls.limits(undefined));
     const snapshots = new SnapshotWriter(
       { ...shared, check, sync },

@@ -16,7 +16,7 @@ import { Dropped } from '../protocol/request-parser.js';
 import { isWord } from '../protocol/words.js';
 import type { Answer } from './answers.js';
 import { block } from './blocking.js';
-import { type Client, stepOf } from './client.js';
+import { type PortClient, stepOf } from './client.js';
 import { COMMANDS } from './commands.js';
 import { refusalOfDatabase } from './database-commands.js';
 import { refusalOfLong } from './long-commands.js';
@@ -56,7 +56,7 @@ const SUBSCRIBER_COMMANDS = new Set([
 const BROWSER_WORDS = new Set(['post', 'host:']);
 
 /** Decides how to answer a command. */
-export function answer(words: Command, client: Client): Answer {
+export function answer(words: Command, client: PortClient): Answer {
   client.kind = 'other';
   if (words instanceof Dropped) return refuseDropped(words, client);
   let command = COMMANDS.find(words[0]!);
@@ -102,7 +102,7 @@ export function answer(words: Command, client: Client): Answer {
   return command.hasCursor ? () => scan(words, client) : stepOf(words, client.database);
 }
 
-function queue(command: AnyCommand, words: Command, client: Client): Uint8Array {
+function queue(command: AnyCommand, words: Command, client: PortClient): Uint8Array {
   const transaction = client.transaction!;
   const isForBackend = isKeyCommand(command);
   const database = command.name === 'select' ? parseInteger(words[1]!) : Number.NaN;
@@ -127,30 +127,30 @@ function queue(command: AnyCommand, words: Command, client: Client): Uint8Array 
   return refusal === undefined ? reply : refuse(client, refusal);
 }
 
-async function scan(words: Command, client: Client): Promise<Uint8Array> {
+async function scan(words: Command, client: PortClient): Promise<Uint8Array> {
   const step = stepOf(await withPosition(words, client), client.database);
   return withCursor(await client.runOne(step), client);
 }
 
 /** A transaction with a refused command does not run. */
-function refuse(client: Client, error: Uint8Array): Uint8Array {
+function refuse(client: PortClient, error: Uint8Array): Uint8Array {
   client.transaction?.break();
   return error;
 }
 
-function refuseDropped({ name, isOversized }: Dropped, client: Client): Uint8Array {
+function refuseDropped({ name, isOversized }: Dropped, client: PortClient): Uint8Array {
   if (isWord(name, 'watch')) client.hasLostWatch = true;
   return refuse(client, isOversized ? TOO_LONG : errorReply(client.link.memory.shortage()));
 }
 
 /** After a wrong `EXEC`, the transaction is over. */
-function abort(client: Client): Uint8Array {
+function abort(client: PortClient): Uint8Array {
   client.transaction = undefined;
   client.unwatch();
   return ABORTED;
 }
 
-function refuseUnknown(words: Command, client: Client): Answer {
+function refuseUnknown(words: Command, client: PortClient): Answer {
   if (!BROWSER_WORDS.has(latin1(words[0]!).toLowerCase())) {
     return refuse(client, unknownCommand(words));
   }

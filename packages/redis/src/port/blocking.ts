@@ -5,7 +5,7 @@ import type { Wait } from '../commands/command.js';
 import { errorMessage, nullArrayReply } from '../protocol/replies.js';
 import { splitArray } from '../protocol/split-array.js';
 import type { Answer } from './answers.js';
-import { type Client, stepOf } from './client.js';
+import { type PortClient, stepOf } from './client.js';
 import { NAME_OVERHEAD } from './names.js';
 import { BACKOFF_MS, isPassing } from './returns.js';
 import { Waiter } from './waiters.js';
@@ -20,7 +20,7 @@ const MAX_TIMER_MS = 2 ** 30;
 const NULL = /^(\*-1|\$-1|_)\r/;
 
 /** Answers a blocking command outside a transaction. */
-export function block(words: Command, wait: Wait, client: Client): Answer {
+export function block(words: Command, wait: Wait, client: PortClient): Answer {
   if (client.port.backend.observe === undefined) return NOT_SUPPORTED;
   if (wait.keys.length > MAX_KEYS) return TOO_MANY_KEYS;
   return () => {
@@ -39,13 +39,13 @@ export function block(words: Command, wait: Wait, client: Client): Answer {
  * replies must not hold up the waiters behind it.
  */
 class BlockingCall {
-  readonly #client: Client;
+  readonly #client: PortClient;
   readonly #waiter: Waiter;
   #cancelTimeout: (() => void) | undefined;
   /** Whether the waiter was woken, and no attempt has found since that there is nothing. */
   #owesWake = false;
 
-  constructor(wait: Wait, client: Client) {
+  constructor(wait: Wait, client: PortClient) {
     this.#client = client;
     this.#waiter = new Waiter(wait);
   }

@@ -13,7 +13,7 @@ import {
 } from '../protocol/replies.js';
 import { isWord } from '../protocol/words.js';
 import { type Answer, Task, type TaskWork, waitFor } from './answers.js';
-import { type Client, DEFAULT_USER } from './client.js';
+import { DEFAULT_USER, type PortClient } from './client.js';
 import { describeClient, listClients } from './client-list.js';
 import { isPrintable, MAX_NAME_BYTES, setName } from './greeting.js';
 import {
@@ -60,13 +60,13 @@ export const CLIENT_COMMAND: PortCommand = {
   subcommands: SUBCOMMANDS,
 };
 
-function setSwitch(words: Command, client: Client, name: 'noEvict' | 'noTouch'): Uint8Array {
+function setSwitch(words: Command, client: PortClient, name: 'noEvict' | 'noTouch'): Uint8Array {
   if (!isWord(words[2]!, 'on') && !isWord(words[2]!, 'off')) return SYNTAX_ERROR;
   client[name] = isWord(words[2]!, 'on');
   return OK;
 }
 
-function setLibrary(words: Command, client: Client): Uint8Array {
+function setLibrary(words: Command, client: PortClient): Uint8Array {
   const [option, value] = [words[2]!, words[3]!];
   const shown = latin1(option.subarray(0, MAX_VALUE_BYTES));
   const isName = isWord(option, 'lib-name');
@@ -83,7 +83,7 @@ function setLibrary(words: Command, client: Client): Uint8Array {
   return OK;
 }
 
-function setReplyMode(words: Command, client: Client): Answer {
+function setReplyMode(words: Command, client: PortClient): Answer {
   const [mode] = textsOf(words);
   if (mode !== 'on' && mode !== 'off' && mode !== 'skip') return SYNTAX_ERROR;
   return () => {
@@ -93,7 +93,7 @@ function setReplyMode(words: Command, client: Client): Answer {
   };
 }
 
-function list(words: Command, client: Client): Answer {
+function list(words: Command, client: PortClient): Answer {
   const [name, ...values] = textsOf(words);
   const isByType = name === 'type' && values.length === 1;
   const isById = name === 'id' && values.length > 0;
@@ -104,7 +104,7 @@ function list(words: Command, client: Client): Answer {
   return new Task(listAll(filter, isById, client));
 }
 
-function* listAll(filter: Command, isById: boolean, client: Client): TaskWork {
+function* listAll(filter: Command, isById: boolean, client: PortClient): TaskWork {
   const { clients, backend } = client.port;
   const expected = isById ? 0 : sizeOfList(client);
   const refusal = client.link.refusalOf(expected);
@@ -116,7 +116,7 @@ function* listAll(filter: Command, isById: boolean, client: Client): TaskWork {
 }
 
 /** Estimates the bytes of the list of all clients, from those of this node. */
-function sizeOfList({ port }: Client): number {
+function sizeOfList({ port }: PortClient): number {
   let bytes = 0;
   for (const { name, libraryName, libraryVersion } of port.clients.values()) {
     bytes += LINE_BYTES + name.length + libraryName.length + libraryVersion.length;
@@ -124,7 +124,7 @@ function sizeOfList({ port }: Client): number {
   return bytes * (1 + port.backend.endpoints().others.length);
 }
 
-function kill(words: Command, client: Client): Answer {
+function kill(words: Command, client: PortClient): Answer {
   const texts = textsOf(words);
   const isByAddress = texts.length === 1;
   const options = isByAddress ? ['addr', texts[0]!, 'skipme', 'no'] : texts;
@@ -157,7 +157,7 @@ function unknownType(type: string): Uint8Array {
   return errorMessage(`ERR Unknown client type '${type}'`);
 }
 
-function unblock(words: Command, client: Client): Answer {
+function unblock(words: Command, client: PortClient): Answer {
   const [, reason = 'timeout', ...more] = textsOf(words);
   if (more.length > 0) return SYNTAX_ERROR;
   if (reason !== 'timeout' && reason !== 'error') return BAD_REASON;
@@ -168,7 +168,7 @@ function unblock(words: Command, client: Client): Answer {
 
 /** Lets all ports act on their clients, and adds up how many they have found. */
 async function countEverywhere(
-  client: Client,
+  client: PortClient,
   name: PeerRequestName,
   words: Command,
 ): Promise<number> {

@@ -1,7 +1,7 @@
 import { latin1 } from '@dle/common/internal';
 import type { Command } from '../backend.js';
 import { errorMessage, nullArrayReply } from '../protocol/replies.js';
-import { type Client, NAMES_AT_ONCE } from './client.js';
+import { NAMES_AT_ONCE, type PortClient } from './client.js';
 import { bytesOf, numberWord } from './peer-request-words.js';
 import type { Work } from './work.js';
 
@@ -12,10 +12,10 @@ import type { Work } from './work.js';
 
 const UNBLOCKED = errorMessage('UNBLOCKED client unblocked via CLIENT UNBLOCK');
 
-type Clients = ReadonlyMap<number, Client>;
+type Clients = ReadonlyMap<number, PortClient>;
 
 /** The fields of Redis 7.2, in its order. There are no buffers of a fixed size, so theirs are 0. */
-export function describeClient(client: Client): string {
+export function describeClient(client: PortClient): string {
   const { id, name, addresses, channels, patterns, shardChannels, transaction, link } = client;
   const { receivedBytes, unsentBytes, unsentWrites, isReading } = link.buffers;
   const secondsSince = (time: number): number => Math.floor((link.host.now() - time) / 1_000);
@@ -33,7 +33,7 @@ export function describeClient(client: Client): string {
   );
 }
 
-function flagsOf(client: Client): string {
+function flagsOf(client: PortClient): string {
   let flags = client.subscriptionCount > 0 ? 'P' : '';
   if (client.transaction !== undefined) flags += 'x';
   if (client.waiter?.isBlocked) flags += 'b';
@@ -69,21 +69,21 @@ export function* killClients(clients: Clients, asker: number, filter: Command): 
 }
 
 /** Returns whether the client was blocked. */
-export function unblockClient(client: Client | undefined, withError: boolean): boolean {
+export function unblockClient(client: PortClient | undefined, withError: boolean): boolean {
   const waiter = client?.waiter;
   if (waiter === undefined || waiter.end !== undefined) return false;
   waiter.interrupt(withError ? UNBLOCKED : nullArrayReply(client!.protocol));
   return true;
 }
 
-function* matching(clients: Clients, filter: Command): Iterable<readonly Client[]> {
+function* matching(clients: Clients, filter: Command): Iterable<readonly PortClient[]> {
   const wanted = new Map<string, Set<string>>();
   for (let at = 0; at + 1 < filter.length; at += 2) {
     const name = latin1(filter[at]!);
     wanted.set(name, (wanted.get(name) ?? new Set<string>()).add(latin1(filter[at + 1]!)));
   }
   const allows = (name: string, value: string): boolean => wanted.get(name)?.has(value) ?? true;
-  const isWanted = ({ id, user, addresses, subscriptionCount }: Client): boolean =>
+  const isWanted = ({ id, user, addresses, subscriptionCount }: PortClient): boolean =>
     allows('id', `${id}`) &&
     allows('user', user) &&
     allows('addr', addresses.remote) &&

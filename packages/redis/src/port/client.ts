@@ -30,7 +30,7 @@ export interface PortState {
   readonly backend: Backend;
   readonly clock: Clock;
   readonly waiters: Waiters;
-  readonly clients: Map<number, Client>;
+  readonly clients: Map<number, PortClient>;
   readonly subscriptions: Subscriptions;
   readonly masters: Masters;
   readonly returns: Returns;
@@ -86,7 +86,7 @@ export const NAMES_AT_ONCE = 256;
 export const DEFAULT_USER = 'default';
 
 /** What a port knows about the client of one connection. */
-export class Client implements Subscriber {
+export class PortClient implements Subscriber {
   protocol: Protocol = 2;
   name = '';
   /** The name that the client has given with its password. Only the password gives it rights. */

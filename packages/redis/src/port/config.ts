@@ -7,7 +7,7 @@ import { parseInteger } from '../protocol/integers.js';
 import { errorMessage, mapReply, OK, textReply } from '../protocol/replies.js';
 import { MAX_STRING_BYTES } from '../strings/content.js';
 import { type Answer, Task, type TaskWork } from './answers.js';
-import type { Client, PortState } from './client.js';
+import type { PortClient, PortState } from './client.js';
 import { normalizeFlags, shownFlags } from './event-flags.js';
 import { peerRequest } from './peer-request-words.js';
 import { type PortCommand, portCommand } from './port-command.js';
@@ -76,12 +76,12 @@ function settingsOf({ backend, encodings }: PortState): Readonly<Record<string, 
   };
 }
 
-function getSettings(words: Command, client: Client): Answer {
+function getSettings(words: Command, client: PortClient): Answer {
   const patterns = words.slice(2);
   return refuseLong('patterns', patterns) ?? new Task(listSettings(patterns, client));
 }
 
-function* listSettings(patterns: Command, client: Client): TaskWork {
+function* listSettings(patterns: Command, client: PortClient): TaskWork {
   const all = Object.entries(settingsOf(client.port));
   const names = all.map(([name]) => Buffer.from(name));
   const found = new Set<number>();
@@ -94,7 +94,7 @@ function* listSettings(patterns: Command, client: Client): TaskWork {
   return mapReply(items.map(textReply), client.protocol);
 }
 
-function changeSettings(words: Command, client: Client): Answer {
+function changeSettings(words: Command, client: PortClient): Answer {
   if (words.length % 2 !== 0) return SYNTAX_ERROR;
   const { backend, encodings } = client.port;
   const settings = settingsOf(client.port);
@@ -135,7 +135,7 @@ function changeSettings(words: Command, client: Client): Answer {
   };
 }
 
-function resetStats(_words: Command, { port }: Client): Answer {
+function resetStats(_words: Command, { port }: PortClient): Answer {
   return () => {
     port.totals.reset();
     port.backend.resetStats?.();

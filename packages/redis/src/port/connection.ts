@@ -13,7 +13,7 @@ import {
 } from '../protocol/request-parser.js';
 import { answer } from './answer.js';
 import { type Answer, Message, Task, type TaskWork, workOf } from './answers.js';
-import type { Buffers, Client, Link } from './client.js';
+import type { Buffers, Link, PortClient } from './client.js';
 import {
   ALWAYS_ALLOWED_BYTES,
   type ConnectionMemory,
@@ -70,7 +70,7 @@ const NOWHERE = Number.POSITIVE_INFINITY;
  * meanwhile joins the next one. All this takes its time and memory from the host.
  */
 export class Connection implements HostedConnection, Link {
-  readonly client: Client;
+  readonly client: PortClient;
   readonly host: PortHost;
   readonly memory: ConnectionMemory;
   readonly #socket: PortSocket;
@@ -120,7 +120,7 @@ export class Connection implements HostedConnection, Link {
   /** The replies of pops that an error has replaced. Their elements have gone back. */
   #replaced: WeakSet<Uint8Array> | undefined;
 
-  constructor(socket: PortSocket, host: PortHost, clientOf: (link: Link) => Client) {
+  constructor(socket: PortSocket, host: PortHost, clientOf: (link: Link) => PortClient) {
     this.#socket = socket;
     this.host = host;
     this.client = clientOf(this);

@@ -16,7 +16,7 @@ import {
 } from '../protocol/replies.js';
 import { isWord } from '../protocol/words.js';
 import { type Answer, Task, type TaskWork } from './answers.js';
-import { type Client, DEFAULT_USER } from './client.js';
+import { DEFAULT_USER, type PortClient } from './client.js';
 import { NO_AUTH, NOT_IN_TRANSACTION, type PortCommand, portCommand } from './port-command.js';
 
 const RESET = statusReply('RESET');
@@ -35,11 +35,11 @@ const NO_HELLO = errorMessage(
     'version at the same time',
 );
 const BAD_NAME = errorMessage(
-  'ERR Client names cannot contain spaces, newlines or special characters.',
+  'ERR PortClient names cannot contain spaces, newlines or special characters.',
 );
 /** `CLIENT LIST` shows the names of all clients in one reply. */
 export const MAX_NAME_BYTES = 1_024;
-const LONG_NAME = errorMessage(`ERR Client names have at most ${MAX_NAME_BYTES} characters.`);
+const LONG_NAME = errorMessage(`ERR PortClient names have at most ${MAX_NAME_BYTES} characters.`);
 /** `CLIENT LIST` shows so many characters of a user. */
 const SHOWN_USER = 128;
 
@@ -52,7 +52,7 @@ export const GREETING_COMMANDS: readonly PortCommand[] = [
   portCommand('reset', 1, (_words, client) => new Task(reset(client)), NO_AUTH),
 ];
 
-function hello(words: Command, client: Client): Answer {
+function hello(words: Command, client: PortClient): Answer {
   let protocol = client.protocol;
   if (words.length > 1) {
     const version = parseInteger(words[1]!);
@@ -102,7 +102,7 @@ function facts(id: number, protocol: Protocol): Uint8Array {
   );
 }
 
-function authenticate(words: Command, client: Client): Answer {
+function authenticate(words: Command, client: PortClient): Answer {
   if (words.length > 3) return errorMessage('ERR syntax error');
   const password = utf8(words.at(-1)!);
   if (words.length === 2 && client.port.backend.anonymous !== undefined) return NO_PASSWORD_SET;
@@ -112,7 +112,7 @@ function authenticate(words: Command, client: Client): Answer {
 
 /** Returns an error reply if the password is wrong. */
 async function enter(
-  client: Client,
+  client: PortClient,
   user: string,
   password: string,
 ): Promise<Uint8Array | undefined> {
@@ -138,7 +138,7 @@ function utf8(word: Uint8Array): string {
 }
 
 /** Returns an error reply if the name is not allowed. */
-function rename(client: Client, name: Uint8Array): Uint8Array | undefined {
+function rename(client: PortClient, name: Uint8Array): Uint8Array | undefined {
   if (name.length > MAX_NAME_BYTES) return LONG_NAME;
   if (!isPrintable(name)) return BAD_NAME;
   client.name = latin1(name);
@@ -150,18 +150,18 @@ export function isPrintable(word: Uint8Array): boolean {
   return word.every((byte) => byte >= 33 && byte <= 126);
 }
 
-export function setName(words: Command, client: Client): Uint8Array {
+export function setName(words: Command, client: PortClient): Uint8Array {
   return rename(client, words[2]!) ?? OK;
 }
 
-function leave(_words: Command, client: Client): Answer {
+function leave(_words: Command, client: PortClient): Answer {
   return () => {
     client.isLeaving = true;
     return OK;
   };
 }
 
-function* reset(client: Client): TaskWork {
+function* reset(client: PortClient): TaskWork {
   while (client.unsubscribeSome()) yield;
   client.reset();
   return RESET;

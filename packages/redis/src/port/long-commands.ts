@@ -1,6 +1,6 @@
 import type { Command } from '../backend.js';
 import { errorMessage } from '../protocol/replies.js';
-import type { Client } from './client.js';
+import type { PortClient } from './client.js';
 import { NAME_OVERHEAD } from './names.js';
 
 /** Limit for the words of a command that the port answers in one piece. */
@@ -25,7 +25,7 @@ const LONGER: Readonly<Record<string, number>> = {
 export function refusalOfLong(
   name: string,
   words: Command,
-  client: Client,
+  client: PortClient,
 ): Uint8Array | undefined {
   const most = words.length > MAX_WORDS ? (LONGER[name] ?? MAX_WORDS) : MAX_WORDS;
   if (words.length > most) {

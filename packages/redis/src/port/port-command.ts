@@ -4,11 +4,11 @@ import type { CommandTable } from '../commands/table.js';
 import { arrayReply, statusReply } from '../protocol/replies.js';
 import { isWord } from '../protocol/words.js';
 import type { Answer } from './answers.js';
-import type { Client } from './client.js';
+import type { PortClient } from './client.js';
 
 /** A command that the port itself answers. */
 export interface PortCommand extends CommandFacts {
-  readonly run: (words: Command, client: Client) => Answer;
+  readonly run: (words: Command, client: PortClient) => Answer;
   /** Commands whose names have two words, such as `CLIENT ID`. */
   readonly subcommands?: CommandTable<PortCommand>;
 }

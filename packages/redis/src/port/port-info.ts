@@ -1,10 +1,10 @@
 import { type Backend, type Command, DATABASES } from '../backend.js';
 import { type Facts, infoReply, type Sections, sectionsIn } from '../commands/info.js';
 import type { Later } from './answers.js';
-import type { Client } from './client.js';
+import type { PortClient } from './client.js';
 
 /** Answers `INFO`, with what the port and its backend know. */
-export function info(words: Command, client: Client): Later {
+export function info(words: Command, client: PortClient): Later {
   const sections = sectionsIn(words);
   const { backend } = client.port;
   return async () => {
@@ -17,7 +17,7 @@ export function info(words: Command, client: Client): Later {
 }
 
 /** None of this may look at each client: thousands connect at once. */
-function sectionsOf({ port, link }: Client): Sections {
+function sectionsOf({ port, link }: PortClient): Sections {
   const { backend, clients, subscriptions, totals, waiters } = port;
   const { stats, limits } = backend;
   return {

@@ -15,7 +15,7 @@ import {
   textReply,
 } from '../protocol/replies.js';
 import { type Answer, Message, Task, type TaskWork, waitFor } from './answers.js';
-import { type Client, NAMES_AT_ONCE } from './client.js';
+import { NAMES_AT_ONCE, type PortClient } from './client.js';
 import { unpackTopics } from './packed-topics.js';
 import { bytesOf, numberIn, peerRequest } from './peer-request-words.js';
 import { askAll } from './peer-requests.js';
@@ -55,7 +55,7 @@ export const PUBSUB_COMMANDS: readonly PortCommand[] = [
   },
 ];
 
-function ping(words: Command, client: Client): Uint8Array {
+function ping(words: Command, client: PortClient): Uint8Array {
   if (words.length > 2) return wrongArity('ping');
   const text = words[1];
   // Clients of RESP2 tell replies from messages by their shape.
@@ -66,7 +66,7 @@ function ping(words: Command, client: Client): Uint8Array {
 }
 
 function subscribeTo(kind: Kind, name: string): PortCommand['run'] {
-  function* subscribe(topics: Command, client: Client): TaskWork {
+  function* subscribe(topics: Command, client: PortClient): TaskWork {
     const { backend, subscriptions } = client.port;
     if (!subscriptions.eventsAfter.has(client) && topics.some((one) => hasEvents(kind, one))) {
       // A node that is behind still has to apply old writes. Their events are not for this client.
@@ -97,7 +97,7 @@ function subscribeTo(kind: Kind, name: string): PortCommand['run'] {
 }
 
 function unsubscribeFrom(kind: Kind, name: string): PortCommand['run'] {
-  function* unsubscribe(words: Command, client: Client): TaskWork {
+  function* unsubscribe(words: Command, client: PortClient): TaskWork {
     if (words.length === 1 && client[kind].size === 0) {
       return confirm(subscriptionReply(name, kind, nullReply(client.protocol), client), client);
     }
@@ -116,7 +116,7 @@ function unsubscribeFrom(kind: Kind, name: string): PortCommand['run'] {
  * no message comes before its confirmation.
  */
 function* confirmEach<T>(
-  client: Client,
+  client: PortClient,
   topics: Iterable<T>,
   change: (topic: T) => Uint8Array,
   begin?: (topic: T) => void,
@@ -140,7 +140,7 @@ function* confirmEach<T>(
 }
 
 /** Confirmations are sent like messages, also after `CLIENT REPLY OFF`. */
-function confirm(confirmations: Uint8Array, client: Client): Uint8Array {
+function confirm(confirmations: Uint8Array, client: PortClient): Uint8Array {
   if (client.replyMode === 'on') return confirmations;
   client.push(confirmations);
   return EMPTY_BYTES;
@@ -150,7 +150,7 @@ function subscriptionReply(
   name: string,
   kind: Kind,
   topic: Uint8Array,
-  client: Client,
+  client: PortClient,
 ): Uint8Array {
   const sharded = client.shardChannels.size;
   const count = integerReply(
@@ -159,7 +159,7 @@ function subscriptionReply(
   return pushReply([textReply(name), topic, count], client.protocol);
 }
 
-function publish(words: Command, client: Client, isSharded: boolean): Answer {
+function publish(words: Command, client: PortClient, isSharded: boolean): Answer {
   const [channel, message] = [words[1]!, words[2]!];
   if (channel.length > MAX_BYTES.channels) return refuseLong('channels', [channel])!;
   const send = async (): Promise<Uint8Array> =>
@@ -174,7 +174,7 @@ function publish(words: Command, client: Client, isSharded: boolean): Answer {
 
 /** Replies with the channels or patterns of all nodes that match `pattern`, each once. */
 function* listTopics(
-  client: Client,
+  client: PortClient,
   kind: Kind,
   pattern: Uint8Array,
   reply: (topics: readonly Uint8Array[]) => Uint8Array,
@@ -202,7 +202,7 @@ function listOf(kind: Kind): PortCommand['run'] {
   };
 }
 
-function countPatterns(_words: Command, client: Client): Answer {
+function countPatterns(_words: Command, client: PortClient): Answer {
   return new Task(listTopics(client, 'patterns', EVERYTHING, (all) => integerReply(all.length)));
 }
 

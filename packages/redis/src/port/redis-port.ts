@@ -10,7 +10,7 @@ import {
 import { latin1 } from '@dle/common/internal';
 import type { Backend, Command, KeyChange } from '../backend.js';
 import { isWord } from '../protocol/words.js';
-import { Client, type PortState } from './client.js';
+import { PortClient, type PortState } from './client.js';
 import { Connection } from './connection.js';
 import { NO_HOST, type PortHost } from './host.js';
 import { Masters } from './masters.js';
@@ -103,7 +103,8 @@ export class RedisPort {
   /** Tells the subscribers that events up to `revision` were lost, by ending their connections. */
   lostEvents(revision: number): void {
     const { eventsAfter } = this.#state.subscriptions;
-    const hasMissed = (client: Client): boolean => (eventsAfter.get(client) ?? revision) < revision;
+    const hasMissed = (client: PortClient): boolean =>
+      (eventsAfter.get(client) ?? revision) < revision;
     this.#drop(hasMissed, 'this node has lost key-space events');
   }
 
@@ -194,7 +195,7 @@ export class RedisPort {
     for (const socket of this.#connections.keys()) socket.destroy();
   }
 
-  #drop(isAffected: (subscriber: Client) => boolean, reason: string): void {
+  #drop(isAffected: (subscriber: PortClient) => boolean, reason: string): void {
     for (const [socket, { client, host }] of this.#connections) {
       if (socket.destroyed || client.subscriptionCount === 0 || !isAffected(client)) continue;
       host.logClosed(client.addresses.remote, new DleError('DLE_OVERLOADED', reason));
@@ -214,7 +215,11 @@ function serve(state: PortState, id: number, ...[socket, host = NO_HOST]: Arriva
     local: `${localAddress}:${localPort}`,
     descriptor: (socket as { _handle?: { fd?: number } })._handle?.fd ?? -1,
   };
-  const connection = new Connection(socket, host, (link) => new Client(state, id, addresses, link));
+  const connection = new Connection(
+    socket,
+    host,
+    (link) => new PortClient(state, id, addresses, link),
+  );
   state.totals.connections++;
   state.clients.set(id, connection.client);
   socket.on('close', () => state.clients.delete(id));

@@ -4,7 +4,7 @@ import type { Command } from '../backend.js';
 import { SCAN_START } from '../commands/scan.js';
 import { arrayReply, textReply } from '../protocol/replies.js';
 import { contentOf, splitArray } from '../protocol/split-array.js';
-import type { Client } from './client.js';
+import type { PortClient } from './client.js';
 import { numberWord, peerRequest, tell } from './peer-request-words.js';
 import { nodeOf } from './scan-cursors.js';
 
@@ -16,13 +16,13 @@ const CURSOR = /^[0-9]{1,20}$/;
  * Clients know `SCAN` with numbers for cursors, and backends with positions. Returns the command
  * for the backend.
  */
-export async function withPosition(words: Command, client: Client): Promise<Command> {
+export async function withPosition(words: Command, client: PortClient): Promise<Command> {
   const [name, cursor, ...options] = words;
   return [name!, (await findPosition(latin1(cursor!), client)) ?? NO_POSITION, ...options];
 }
 
 /** Returns the reply for the client, in which a number stands for the position. */
-export function withCursor(reply: Uint8Array, { port }: Client): Uint8Array {
+export function withCursor(reply: Uint8Array, { port }: PortClient): Uint8Array {
   const parts = splitArray(reply);
   if (parts instanceof Uint8Array) return reply;
   const position = contentOf(parts[0]!);
@@ -32,7 +32,7 @@ export function withCursor(reply: Uint8Array, { port }: Client): Uint8Array {
   return arrayReply([textReply(`${cursor}`), parts[1]!]);
 }
 
-async function findPosition(text: string, { port }: Client): Promise<Uint8Array | undefined> {
+async function findPosition(text: string, { port }: PortClient): Promise<Uint8Array | undefined> {
   if (!CURSOR.test(text)) return undefined;
   const cursor = Number(text);
   if (cursor === 0) return SCAN_START;

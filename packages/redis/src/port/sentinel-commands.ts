@@ -10,7 +10,7 @@ import {
   mapReply,
   textReply,
 } from '../protocol/replies.js';
-import type { Client } from './client.js';
+import type { PortClient } from './client.js';
 import { type PortCommand, portCommand } from './port-command.js';
 
 const NO_MASTER = errorMessage('ERR No such master with that name');
@@ -43,7 +43,7 @@ export const SENTINEL_COMMAND: PortCommand = {
   ]),
 };
 
-async function describeMaster(name: string, client: Client): Promise<Uint8Array | undefined> {
+async function describeMaster(name: string, client: PortClient): Promise<Uint8Array | undefined> {
   const master = await client.port.masters.find(name);
   if (master === undefined) return undefined;
   const { others } = client.port.backend.endpoints();

@@ -15,7 +15,7 @@ import {
   verbatimReply,
 } from '../protocol/replies.js';
 import { isWord } from '../protocol/words.js';
-import type { Client } from './client.js';
+import type { PortClient } from './client.js';
 import { type PortCommand, portCommand } from './port-command.js';
 import { info } from './port-info.js';
 
@@ -70,13 +70,13 @@ export const SERVER_COMMANDS: readonly PortCommand[] = [
 ];
 
 /** A write has its reply only when a majority has it, so there is nothing to wait for. */
-function waitForReplicas(words: Command, { port }: Client): Uint8Array {
+function waitForReplicas(words: Command, { port }: PortClient): Uint8Array {
   if (Number.isNaN(parseInteger(words[1]!))) return NOT_AN_INTEGER;
   return refusalOfTimeout(words[2]!) ?? integerReply(port.backend.replicas ?? 0);
 }
 
 /** That majority has also flushed it to disk. */
-function waitForDisks(words: Command, { port }: Client): Uint8Array {
+function waitForDisks(words: Command, { port }: PortClient): Uint8Array {
   const local = parseInteger(words[1]!);
   if (Number.isNaN(local)) return NOT_AN_INTEGER;
   if (local !== 0 && local !== 1) return NOT_0_OR_1;
@@ -92,7 +92,7 @@ function refusalOfTimeout(word: Uint8Array): Uint8Array | undefined {
 }
 
 /** Without the art, as Redis answers for a version that has none. */
-function showVersion(words: Command, { protocol }: Client): Uint8Array {
+function showVersion(words: Command, { protocol }: PortClient): Uint8Array {
   const hasVersion = words.length > 2 && isWord(words[1]!, 'version');
   if (hasVersion && Number.isNaN(parseInteger(words[2]!))) return NOT_AN_INTEGER;
   return verbatimReply(`dle ${DLE_VERSION}, as Redis ver. ${VERSION}\n`, protocol);

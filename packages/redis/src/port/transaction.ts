@@ -12,7 +12,7 @@ import { WORD_MEMORY } from '../protocol/request-parser.js';
 import { splitArray } from '../protocol/split-array.js';
 import { isWord } from '../protocol/words.js';
 import { type Answer, Task, type TaskWork, waitFor, workOf } from './answers.js';
-import type { Client } from './client.js';
+import type { PortClient } from './client.js';
 import { NAME_OVERHEAD } from './names.js';
 import { NOT_IN_TRANSACTION, type PortCommand, portCommand } from './port-command.js';
 import { withCursor, withPosition } from './scan-positions.js';
@@ -47,25 +47,25 @@ export const TRANSACTION_COMMANDS: readonly PortCommand[] = [
   }),
 ];
 
-function begin(_words: Command, client: Client): Uint8Array {
+function begin(_words: Command, client: PortClient): Uint8Array {
   if (client.transaction !== undefined) return NESTED;
   client.transaction = new TransactionQueue();
   return OK;
 }
 
-function discard(_words: Command, client: Client): Uint8Array {
+function discard(_words: Command, client: PortClient): Uint8Array {
   if (client.transaction === undefined) return NOTHING_TO_DISCARD;
   client.transaction = undefined;
   client.unwatch();
   return OK;
 }
 
-function watch(words: Command, client: Client): Answer {
+function watch(words: Command, client: PortClient): Answer {
   if (client.transaction !== undefined) return WATCH_INSIDE;
   return new Task(watchAll(words, client));
 }
 
-function* watchAll(words: Command, client: Client): TaskWork {
+function* watchAll(words: Command, client: PortClient): TaskWork {
   const hadLostWatch = client.hasLostWatch;
   // It stays so if anything fails.
   client.hasLostWatch = true;
@@ -96,7 +96,7 @@ function* watchAll(words: Command, client: Client): TaskWork {
   return OK;
 }
 
-function execute(_words: Command, client: Client): Answer {
+function execute(_words: Command, client: PortClient): Answer {
   const { transaction } = client;
   if (transaction === undefined) return NO_MULTI;
   client.transaction = undefined;
@@ -121,7 +121,7 @@ function execute(_words: Command, client: Client): Answer {
 }
 
 /** The messages of a script are sent first, unless the others are a part of the step too. */
-function withMessagesInOrder(queued: readonly Queued[], { port }: Client): readonly Queued[] {
+function withMessagesInOrder(queued: readonly Queued[], { port }: PortClient): readonly Queued[] {
   const isMessage = ({ words, answer }: Queued): boolean =>
     answer !== undefined && PUBLISH_COMMANDS.some(({ name }) => isWord(words[0]!, name));
   const isScript = ({ words }: Queued): boolean => isWord(words[0]!.subarray(0, 4), 'eval');
@@ -134,7 +134,7 @@ function withMessagesInOrder(queued: readonly Queued[], { port }: Client): reado
 function* executeMixed(
   queued: readonly Queued[],
   watches: readonly Watch[],
-  client: Client,
+  client: PortClient,
 ): TaskWork {
   const commands: Command[] = [];
   const { database } = client;

@@ -8,7 +8,7 @@ import { FENCED } from '../checks/lock-problems.js';
 import type { Condition, Content, Found, Lifetime, Operation } from '../checks/model.js';
 import { COORDINATED } from '../checks/replay.js';
 import type { SimCluster } from '../cluster/sim-cluster.js';
-import type { CoordinationPlan, Work } from '../plan.js';
+import type { Activity, CoordinationPlan } from '../plan.js';
 import { type CallLog, describe } from './call-log.js';
 import { MapReader, type MapRecord } from './map-reader.js';
 import { type Means, perform } from './perform.js';
@@ -150,7 +150,7 @@ export class CoordinatingClient implements ClientProcess {
     watcher.stop();
   }
 
-  #do(work: Work): Promise<boolean> {
+  #do(work: Activity): Promise<boolean> {
     const { dice } = this.#components;
     switch (work) {
       case 'write':

@@ -5,7 +5,7 @@ import type { ManifestWriter } from '../files/manifest-writer.js';
 import { keyFileBytes } from '../key-files/key-file-format.js';
 import type { KeyFiles } from '../key-files/key-files.js';
 import { SORTED_HEADER_BYTES } from '../key-files/sorted-segment.js';
-import type { Keyspace } from '../keyspace/keyspace.js';
+import type { KeyApplier } from '../keyspace/key-applier.js';
 import type { Log } from '../log/log.js';
 import type { FileStats } from './choose-inputs.js';
 import type { Relocation } from './relocation.js';
@@ -19,7 +19,7 @@ export interface FileStatisticsComponents {
   readonly keyFiles: KeyFiles;
   readonly relocation: Relocation;
   readonly manifestWriter: ManifestWriter;
-  readonly keys: Keyspace;
+  readonly keys: KeyApplier;
   readonly reserve: DiskReserve;
   readonly retention: CompactionScope;
 }

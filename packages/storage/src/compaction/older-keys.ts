@@ -9,7 +9,7 @@ import { KeyFileReader } from '../key-files/key-file-reader.js';
 import type { Vfs } from '../vfs/vfs.js';
 
 /** Looks up increasing keys in a key file and skips the blocks between them. */
-class Follower {
+class KeySeeker {
   readonly firstIndex: number;
   readonly #file: KeyFileReader;
   /**
@@ -67,7 +67,7 @@ export class OlderKeys {
   readonly #vfs: Vfs;
   readonly #directory: string;
   readonly #others: readonly { readonly id: number; readonly firstIndex: number }[];
-  #followers: Follower[] | undefined;
+  #seekers: KeySeeker[] | undefined;
 
   constructor(
     vfs: Vfs,
@@ -81,28 +81,30 @@ export class OlderKeys {
 
   /** Whether there is a record of `key` with a lower index. Throws `DLE_CORRUPT`, `DLE_IO`. */
   async holds(key: Uint8Array, index: number): Promise<boolean> {
-    this.#followers ??= await this.#open();
+    this.#seekers ??= await this.#open();
     let found = false;
-    for (const follower of this.#followers) {
-      if (follower.firstIndex >= index) continue;
-      const there = await follower.indexOf(key);
+    for (const seeker of this.#seekers) {
+      if (seeker.firstIndex >= index) continue;
+      const there = await seeker.indexOf(key);
       if (there >= 0 && there < index) found = true;
     }
     return found;
   }
 
   async close(): Promise<void> {
-    for (const follower of this.#followers ?? []) await follower.close();
+    for (const seeker of this.#seekers ?? []) await seeker.close();
   }
 
-  async #open(): Promise<Follower[]> {
-    const followers: Follower[] = [];
-    this.#followers = followers;
+  async #open(): Promise<KeySeeker[]> {
+    const seekers: KeySeeker[] = [];
+    this.#seekers = seekers;
     for (const { id } of this.#others) {
-      followers.push(
-        new Follower(await KeyFileReader.open(this.#vfs, this.#directory, id, this.#others.length)),
+      seekers.push(
+        new KeySeeker(
+          await KeyFileReader.open(this.#vfs, this.#directory, id, this.#others.length),
+        ),
       );
     }
-    return followers;
+    return seekers;
   }
 }

@@ -8,13 +8,13 @@ import { drawSeed, KeyIndex } from '../key-index/key-index.js';
 import { SegmentSlots } from '../key-index/position.js';
 import type { SegmentFiles } from '../log/segment-files.js';
 import { nativeBinding } from '../native/native.js';
+import { KeyApplier } from './key-applier.js';
 import { KeyReader } from './key-reader.js';
-import { Keyspace } from './keyspace.js';
 import { ManyReader } from './many-reader.js';
 
 /** The keys of a store: the index, and the objects that read and update it. */
 export interface KeyState {
-  readonly space: Keyspace;
+  readonly space: KeyApplier;
   readonly reader: KeyReader;
   readonly many: ManyReader;
   readonly index: KeyIndex;
@@ -50,7 +50,7 @@ export function createKeyState(
   });
   const reader = new KeyReader({ index, segments, native, clears });
   return {
-    space: new Keyspace({ index, slots, live, segments, native, clears }),
+    space: new KeyApplier({ index, slots, live, segments, native, clears }),
     reader,
     many: new ManyReader({ index, segments, native, clears, reader }),
     index,

@@ -4,7 +4,7 @@ import type { BlockSource } from '../key-files/key-file-reader.js';
 import type { KeyFiles } from '../key-files/key-files.js';
 import { DONE } from '../key-files/key-merge.js';
 import type { SegmentInfo } from '../key-files/read-log-segment.js';
-import type { Keyspace } from './keyspace.js';
+import type { KeyApplier } from './key-applier.js';
 
 /** The keys of `segment` could not be read. */
 class SourceFailed extends Error {
@@ -23,7 +23,7 @@ class SourceFailed extends Error {
  * `DLE_FORMAT`, `DLE_IO`.
  */
 export async function restoreKeys(
-  keys: Keyspace,
+  keys: KeyApplier,
   keyFiles: KeyFiles,
   runs: readonly (readonly SegmentInfo[])[],
 ): Promise<void> {
@@ -41,7 +41,7 @@ export async function restoreKeys(
 }
 
 async function merge(
-  keys: Keyspace,
+  keys: KeyApplier,
   keyFiles: KeyFiles,
   runs: readonly (readonly SegmentInfo[])[],
 ): Promise<void> {

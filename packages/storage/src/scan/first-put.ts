@@ -3,7 +3,7 @@ import type { KeySource } from './key-source.js';
 import type { Bound } from './range.js';
 import { DONE, MORE, placeOf, type Scan, type ScanOptions } from './scan.js';
 import { startScan } from './start-scan.js';
-import type { Task, TimeSlices } from './task.js';
+import type { ScanTask, TimeSlices } from './task.js';
 
 export interface ScanHost {
   readonly slices: TimeSlices;
@@ -26,7 +26,7 @@ export function* findFirstPut(
   sources: readonly KeySource[],
   { start, end, reverse }: Pick<ScanOptions, 'start' | 'end' | 'reverse'>,
   check: () => void,
-): Task<FirstPut> {
+): ScanTask<FirstPut> {
   let passed = 0;
   if (sources.length === 0) return { key: undefined, passed };
   const { slices } = host;

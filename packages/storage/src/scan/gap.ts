@@ -15,7 +15,7 @@ import { countFrom, findFirstPut, type ScanHost } from './first-put.js';
 import type { Bound, Range } from './range.js';
 import { DONE, type ScanOptions } from './scan.js';
 import { type EmptySpan, entranceOf, exitOf } from './span-list.js';
-import type { Task } from './task.js';
+import type { ScanTask } from './task.js';
 import type { View } from './view.js';
 
 /** A gap is worth a span if passing its records takes longer than starting another scan. */
@@ -89,7 +89,7 @@ export class Gap {
    * Skips deleted keys at `start`, if they are a long gap or a span has them. Returns where the
    * next scan begins, or `DONE` if the rest of the range is empty.
    */
-  *skip(start: Bound | undefined): Task<Bound | undefined | typeof DONE> {
+  *skip(start: Bound | undefined): ScanTask<Bound | undefined | typeof DONE> {
     const { lower, upper, reverse } = this.#range;
     if (!this.#isOpen) this.#openAt(start, false);
     const isLong = this.#passed >= this.#long;
@@ -171,7 +171,7 @@ export class Gap {
   }
 
   /** Returns the cut before the first key from `start` on that may exist, or else `end`. */
-  *#walk(start: Cut, end: Cut, reverse: boolean): Task<Cut> {
+  *#walk(start: Cut, end: Cut, reverse: boolean): ScanTask<Cut> {
     const { sources } = this.#view;
     const { slices } = this.#host;
     for (let cut = start; cut !== end; ) {

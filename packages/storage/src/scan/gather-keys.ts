@@ -5,7 +5,7 @@ import { allocate } from '../shared/bytes.js';
 import type { VfsFile } from '../vfs/vfs.js';
 import { type FoundStarts, findStarts, mostRecords, type RecordPiece } from './find-starts.js';
 import { type MemoryRun, RunBuilder } from './memory-run.js';
-import type { Step, Task } from './task.js';
+import type { ScanTask, ScanWait } from './task.js';
 
 /** The result of gathering the keys of a piece. */
 export interface Gathered extends FoundStarts {
@@ -20,7 +20,7 @@ export interface KeyGatherer {
   /** Sorts the keys of all complete entries in `piece`. Throws `DLE_CORRUPT`, `DLE_FORMAT`. */
   gather(piece: RecordPiece): Gathered;
   /** Merges runs of the segment at `slot`. Later runs replace the records of earlier ones. */
-  merge(runs: readonly MemoryRun[], slot: number, pause: Step): Task<MemoryRun>;
+  merge(runs: readonly MemoryRun[], slot: number, pause: ScanWait): ScanTask<MemoryRun>;
   /**
    * Reads `length` bytes at `position` if the system has them in memory. The result is valid until
    * the next call.
@@ -65,7 +65,11 @@ export const typescriptGatherer: KeyGatherer = {
   },
 };
 
-function* mergeRuns(runs: readonly MemoryRun[], slot: number, pause: Step): Task<MemoryRun> {
+function* mergeRuns(
+  runs: readonly MemoryRun[],
+  slot: number,
+  pause: ScanWait,
+): ScanTask<MemoryRun> {
   const merge = new KeyMerge();
   let firstIndex = Number.POSITIVE_INFINITY;
   const next = runs.map(() => 1);

@@ -10,7 +10,7 @@ import type { VfsFile } from '../vfs/vfs.js';
 import type { BlockCache } from './block-cache.js';
 import { KeyExtent } from './key-extent.js';
 import type { KeySource, SealedSource } from './key-source.js';
-import { readFrom, type Task } from './task.js';
+import { readFrom, type ScanTask } from './task.js';
 
 /** Largest number of blocks in one read. */
 const MAX_AHEAD = 16;
@@ -27,7 +27,7 @@ export interface KeyFileSourceComponents {
    */
   readonly readCached: (file: VfsFile, length: number, position: number) => Uint8Array | undefined;
   /** Reads the keys of a segment from its records, because its key file is damaged. */
-  readonly rebuild: (file: SealedFile, damage: Error) => Task<KeySource>;
+  readonly rebuild: (file: SealedFile, damage: Error) => ScanTask<KeySource>;
 }
 
 /**
@@ -61,7 +61,7 @@ export class KeyFileSource implements SealedSource {
     return !this.#components.hasLiveRecords(file);
   }
 
-  *load(number: number, last: number): Task<readonly KeyBlock[]> {
+  *load(number: number, last: number): ScanTask<readonly KeyBlock[]> {
     if (this.#rebuilt !== undefined) return yield* this.#rebuilt.load(number, last);
     const cached = this.#components.cache.get(this.file.id, number);
     if (cached !== undefined) return [cached];
@@ -94,7 +94,7 @@ export class KeyFileSource implements SealedSource {
     return fence === undefined ? -1 : blockBehind(fence, key);
   }
 
-  *find(key: Uint8Array): Task<number> {
+  *find(key: Uint8Array): ScanTask<number> {
     const { blocks, fences } = this.file.header;
     if (fences === 0) return 0;
     if (this.#rebuilt !== undefined) return yield* this.#rebuilt.find(key);
@@ -112,7 +112,7 @@ export class KeyFileSource implements SealedSource {
   }
 
   /** Returns the lowest key. */
-  *firstKey(): Task<Uint8Array> {
+  *firstKey(): ScanTask<Uint8Array> {
     if (this.#firstKey === undefined) {
       const [block] = yield* this.load(0, 0);
       this.#firstKey = copyOf(firstKeyOf(block!));
@@ -125,13 +125,13 @@ export class KeyFileSource implements SealedSource {
     return this.#firstKey;
   }
 
-  *#loadOne(number: number): Task<KeyBlock> {
+  *#loadOne(number: number): ScanTask<KeyBlock> {
     const cached = this.#components.cache.get(this.file.id, number);
     return cached ?? (yield* this.#read(number, number))[0]!;
   }
 
   /** Reads the block `number` and some of the blocks up to `last`. */
-  *#read(number: number, last: number): Task<readonly KeyBlock[]> {
+  *#read(number: number, last: number): ScanTask<readonly KeyBlock[]> {
     const { cache, keyFiles, readCached: readNow, slots } = this.#components;
     const { id, header } = this.file;
     const count = Math.min(Math.abs(last - number) + 1, MAX_AHEAD);
@@ -158,7 +158,7 @@ export class KeyFileSource implements SealedSource {
     return number === first ? blocks : blocks.reverse();
   }
 
-  *#rebuild(thrown: unknown): Task<KeySource> {
+  *#rebuild(thrown: unknown): ScanTask<KeySource> {
     if (!isDleError(thrown, 'DLE_CORRUPT', 'DLE_FORMAT', 'DLE_IO')) throw thrown;
     this.#rebuilt ??= yield* this.#components.rebuild(this.file, thrown);
     return this.#rebuilt;

@@ -8,7 +8,7 @@ import {
 import { type Position, positionOf } from '../key-index/position.js';
 import type { RecordKind } from '../log/record.js';
 import type { KeyExtent } from './key-extent.js';
-import { runAll, type Step, type Task } from './task.js';
+import { runAll, type ScanTask, type ScanWait } from './task.js';
 
 /** Sorted keys in numbered blocks. A scan merges several sources. */
 export interface KeySource {
@@ -19,11 +19,11 @@ export interface KeySource {
    * Loads the block `number`, and some of the blocks up to `last` if that costs little. `last` may
    * be lower than `number`. Throws `DLE_CORRUPT`, `DLE_FORMAT`, `DLE_IO`, `DLE_CLOSED`.
    */
-  load(number: number, last: number): Task<readonly KeyBlock[]>;
+  load(number: number, last: number): ScanTask<readonly KeyBlock[]>;
   /** Returns the block `number` if it is in memory. */
   cached(number: number): KeyBlock | undefined;
   /** Returns the number of the last block whose first key is `key` or lower; 0 if there is none. */
-  find(key: Uint8Array): Task<number>;
+  find(key: Uint8Array): ScanTask<number>;
   /** As `find`, but returns -1 instead of reading a file. */
   findCached(key: Uint8Array): number;
 }
@@ -51,8 +51,8 @@ const ASKED_AT_ONCE = 256;
 export function* lookUp(
   sources: readonly KeySource[],
   key: Uint8Array,
-  pause: Step,
-): Task<FoundEntry | undefined> {
+  pause: ScanWait,
+): ScanTask<FoundEntry | undefined> {
   let newest: FoundEntry | undefined;
   for (let from = 0; from < sources.length; from += ASKED_AT_ONCE) {
     if (from > 0) yield pause;
@@ -64,7 +64,7 @@ export function* lookUp(
   return newest;
 }
 
-function* lookIn(source: KeySource, key: Uint8Array): Task<FoundEntry | undefined> {
+function* lookIn(source: KeySource, key: Uint8Array): ScanTask<FoundEntry | undefined> {
   const number = yield* source.find(key);
   const [block] = yield* source.load(number, number);
   const place = firstFrom(block!, key, false);

@@ -12,7 +12,7 @@ import { copyRange } from '../shared/bytes.js';
 import { FirstKeys } from './first-keys.js';
 import { KeyExtent } from './key-extent.js';
 import type { KeySource } from './key-source.js';
-import type { Task } from './task.js';
+import type { ScanTask } from './task.js';
 
 /** Size of all blocks of a run but the last. */
 export const RUN_BLOCK_BYTES = 16_384;
@@ -37,7 +37,7 @@ export class MemoryBlocks implements KeySource {
   }
 
   // biome-ignore lint/correctness/useYield: the interface requires a generator
-  *load(number: number): Task<readonly KeyBlock[]> {
+  *load(number: number): ScanTask<readonly KeyBlock[]> {
     return [this.#blocks[number]!];
   }
 
@@ -46,7 +46,7 @@ export class MemoryBlocks implements KeySource {
   }
 
   // biome-ignore lint/correctness/useYield: the interface requires a generator
-  *find(key: Uint8Array): Task<number> {
+  *find(key: Uint8Array): ScanTask<number> {
     return this.findCached(key);
   }
 

@@ -6,7 +6,7 @@ import { allocate } from '../shared/bytes.js';
 import { findStarts, mostRecords, type RecordPiece } from './find-starts.js';
 import { type Gathered, type KeyGatherer, typescriptGatherer } from './gather-keys.js';
 import { MemoryRun, RUN_BLOCK_BYTES } from './memory-run.js';
-import type { Step, Task } from './task.js';
+import type { ScanTask, ScanWait } from './task.js';
 
 /** Size of a piece, which takes one or two milliseconds. */
 const PIECE_BYTES = 1024 * 1024;
@@ -97,8 +97,8 @@ function runOf(
 function* merge(
   lookup: Lookup,
   runs: readonly MemoryRun[],
-  { slot, pause, memory }: { slot: number; pause: Step; memory: Memory },
-): Task<MemoryRun> {
+  { slot, pause, memory }: { slot: number; pause: ScanWait; memory: Memory },
+): ScanTask<MemoryRun> {
   const sources = runs.map(({ bytes }) => bytes);
   const used = sources.reduce((sum, { length }) => sum + length, 0);
   // In the worst case, each block lacks the space for one more entry.

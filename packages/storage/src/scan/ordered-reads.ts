@@ -28,7 +28,7 @@ import { type ClearedKeys, removeCleared } from './remove-cleared.js';
 import type { Scan, ScanOptions, Shape } from './scan.js';
 import { SealedSources } from './sealed-sources.js';
 import { type IteratorHost, StoreIterator } from './store-iterator.js';
-import { run, runSync, type Task, TimeSlices } from './task.js';
+import { run, runSync, type ScanTask, TimeSlices } from './task.js';
 import type { IteratorOptions, Snapshot, SnapshotStats } from './types.js';
 import { checkEntry, readEntry, TypescriptScan } from './typescript-scan.js';
 import { type AppliedLog, UnindexedFiles, type UnindexedSegment } from './unindexed-files.js';
@@ -326,7 +326,7 @@ export class OrderedReads implements IteratorHost {
     return new TypescriptScan(segments, options);
   }
 
-  run<T>(task: Task<T>): T | Promise<T> {
+  run<T>(task: ScanTask<T>): T | Promise<T> {
     const result = run(task);
     return result instanceof Promise ? this.#track(() => result) : result;
   }
@@ -416,7 +416,7 @@ export class OrderedReads implements IteratorHost {
   }
 
   /** Finds the newest record of `key` in the view. Returns `undefined` if it is a delete. */
-  *#lookUp(view: View, key: Uint8Array): Task<FoundEntry | undefined> {
+  *#lookUp(view: View, key: Uint8Array): ScanTask<FoundEntry | undefined> {
     const { sources } = view;
     const since = yield* sources.since(clearedAt(sources.clears, key));
     const entry = yield* lookUp(since, key, this.slices.pause);

@@ -4,7 +4,7 @@ import { type Position, positionOf } from '../key-index/position.js';
 import type { Clear } from '../log/clears.js';
 import { RecordKind, recordBytes } from '../log/record.js';
 import type { KeySource } from './key-source.js';
-import type { Task, TimeSlices } from './task.js';
+import type { ScanTask, TimeSlices } from './task.js';
 
 /** The part of the keyspace that loses the cleared keys. */
 export interface ClearedKeys {
@@ -23,7 +23,7 @@ export function* removeCleared(
   { from, to }: Clear,
   sources: readonly KeySource[],
   slices: TimeSlices,
-): Task<Set<number>> {
+): ScanTask<Set<number>> {
   const slots = new Set<number>();
   let since = slices.now();
   for (const source of sources) {

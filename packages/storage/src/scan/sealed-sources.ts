@@ -11,7 +11,7 @@ import { KeyFileSource, type KeyFileSourceComponents } from './key-file-source.j
 import type { KeySource, SealedSource } from './key-source.js';
 import { MemoryBlocks, type MemoryRun } from './memory-run.js';
 import { SortedRunSource } from './sorted-run-source.js';
-import type { Step, Task } from './task.js';
+import type { ScanTask, ScanWait } from './task.js';
 import { UnindexedFile, type UnindexedFileComponents } from './unindexed-file.js';
 
 /** Number of blocks that are encoded without a pause, which takes a millisecond. */
@@ -110,7 +110,7 @@ export class SealedSources {
   }
 
   /** Reads the keys of a segment from its records, and reports the damaged key file. */
-  *#rebuild({ id, kind, header }: SealedFile, damage: Error): Task<KeySource> {
+  *#rebuild({ id, kind, header }: SealedFile, damage: Error): ScanTask<KeySource> {
     const { damages, unindexed } = this.#components;
     const found = damageIn('directory', this.#keyFiles.pathOf(id), damage);
     if (found !== undefined) damages.add(found);
@@ -127,7 +127,11 @@ export class SealedSources {
  * Divides the keys of a run into the same blocks as the damaged key file with this header. A reader
  * of the key file can therefore continue at the next block.
  */
-function* encodeBlocks(run: MemoryRun, header: KeyFileHeader, pause: Step): Task<MemoryBlocks> {
+function* encodeBlocks(
+  run: MemoryRun,
+  header: KeyFileHeader,
+  pause: ScanWait,
+): ScanTask<MemoryBlocks> {
   const { segment, firstIndex } = header;
   const encoder = new KeyFileEncoder(segment, firstIndex);
   const blocks: KeyBlock[] = [];

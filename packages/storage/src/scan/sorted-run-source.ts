@@ -3,7 +3,7 @@ import type { KeyBlock } from '../key-files/key-block.js';
 import { KeyExtent } from './key-extent.js';
 import type { KeyFileSource } from './key-file-source.js';
 import type { SealedSource } from './key-source.js';
-import type { Task } from './task.js';
+import type { ScanTask } from './task.js';
 
 /**
  * The sorted segments of a run as one source. Their keys are disjoint and ascend with the segment
@@ -32,7 +32,7 @@ export class SortedRunSource implements SealedSource {
     this.lastIndex = files.reduce((highest, { lastIndex }) => Math.max(highest, lastIndex), 0);
   }
 
-  *load(number: number, last: number): Task<readonly KeyBlock[]> {
+  *load(number: number, last: number): ScanTask<readonly KeyBlock[]> {
     const place = lastNotAbove(this.#starts, number);
     const start = this.#starts[place]!;
     const file = this.#files[place]!;
@@ -58,7 +58,7 @@ export class SortedRunSource implements SealedSource {
     return found < 0 ? -1 : this.#starts[low]! + found;
   }
 
-  *find(key: Uint8Array): Task<number> {
+  *find(key: Uint8Array): ScanTask<number> {
     let [low, high] = [0, this.#files.length];
     while (high - low > 1) {
       const middle = (low + high) >>> 1;

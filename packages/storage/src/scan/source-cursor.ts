@@ -1,7 +1,7 @@
 import type { KeyBlock } from '../key-files/key-block.js';
 import type { KeySource } from './key-source.js';
 import type { Bound } from './range.js';
-import type { Task } from './task.js';
+import type { ScanTask } from './task.js';
 
 /** Largest number of blocks in one read. */
 const MAX_AHEAD = 16;
@@ -43,13 +43,13 @@ export class SourceCursor {
   }
 
   /** Returns the block that may contain `start`, or the first block. */
-  *start(start: Bound | undefined): Task<KeyBlock> {
+  *start(start: Bound | undefined): ScanTask<KeyBlock> {
     if (start !== undefined) this.#next = yield* this.#blocks.find(start.key);
     return (yield* this.next())!;
   }
 
   /** Returns the next block, or `undefined` at the end. */
-  *next(): Task<KeyBlock | undefined> {
+  *next(): ScanTask<KeyBlock | undefined> {
     if (this.#taken < this.#ahead.length) {
       this.#block = this.#ahead[this.#taken++];
       return this.#block;

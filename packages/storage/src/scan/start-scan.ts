@@ -1,7 +1,7 @@
 import type { KeySource } from './key-source.js';
 import { AT_START, type Scan, type ScanOptions } from './scan.js';
 import { SourceCursor } from './source-cursor.js';
-import { runAll, type Step, type Task } from './task.js';
+import { runAll, type ScanTask, type ScanWait } from './task.js';
 
 /** Number of sources that are started without a pause, which takes one or two milliseconds. */
 const BEGUN_AT_ONCE = 256;
@@ -13,9 +13,9 @@ export function* startScan(
   scan: Scan,
   sources: readonly KeySource[],
   { start, end, reverse }: ScanOptions,
-  pause: Step,
+  pause: ScanWait,
   check: () => void,
-): Task<SourceCursor[]> {
+): ScanTask<SourceCursor[]> {
   const cursors = sources.map((blocks) => new SourceCursor(blocks, reverse));
   const [lower, upper] = reverse ? [end, start] : [start, end];
   for (let from = 0; from < cursors.length; from += BEGUN_AT_ONCE) {

@@ -8,7 +8,7 @@ import { type Bound, inner, isWithin, type Range } from './range.js';
 import { DONE, MORE, type Scan, type ScanOutput, type Shape } from './scan.js';
 import type { SourceCursor } from './source-cursor.js';
 import { startScan } from './start-scan.js';
-import { runSync, type Task } from './task.js';
+import { runSync, type ScanTask } from './task.js';
 import type { View } from './view.js';
 
 /**
@@ -29,7 +29,7 @@ export interface IteratorHost extends GapHost {
    * Runs a task, synchronously if it does not have to wait. `close` of the store waits for the
    * task.
    */
-  run<T>(work: Task<T>): T | Promise<T>;
+  run<T>(work: ScanTask<T>): T | Promise<T>;
   /** Counts an ordered read. Compaction merges files that are often read in order. */
   countRead(view: View): void;
   readonly isClosed: boolean;
@@ -202,7 +202,7 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
   }
 
   /** Runs a task after all previous calls. */
-  #inTurn<R>(work: () => Task<R>): Promise<R> {
+  #inTurn<R>(work: () => ScanTask<R>): Promise<R> {
     const before = this.#pending;
     if (before !== undefined) {
       return this.#waitFor(
@@ -241,7 +241,7 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
     return promise;
   }
 
-  *#nextOne(): Task<IteratorResult<T, undefined>> {
+  *#nextOne(): ScanTask<IteratorResult<T, undefined>> {
     if (this.#taken === this.#ahead.length) {
       const count = Math.min(this.#aheadSize, this.#left);
       this.#ahead = yield* this.#fetch<T[]>([], count, MAX_AHEAD_BYTES);
@@ -253,7 +253,7 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
     return { done: false, value: this.#ahead[this.#taken++]! };
   }
 
-  *#take(wanted: number): Task<T[]> {
+  *#take(wanted: number): ScanTask<T[]> {
     const count = Math.min(wanted, this.#left);
     const some = this.#ahead.slice(this.#taken, this.#taken + count);
     this.#taken += some.length;
@@ -262,7 +262,7 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
     return some;
   }
 
-  *#takePacked(wanted: number, maxBytes: number): Task<PackedEntries> {
+  *#takePacked(wanted: number, maxBytes: number): ScanTask<PackedEntries> {
     const packed = new PackedEntries();
     const count = Math.min(wanted, this.#left);
     while (packed.length < count && this.#taken < this.#ahead.length) {
@@ -279,7 +279,7 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
   }
 
   /** Adds results to `into` until it holds `count` results, or about `maxBytes` more bytes. */
-  *#fetch<Into extends ScanOutput>(into: Into, count: number, maxBytes: number): Task<Into> {
+  *#fetch<Into extends ScanOutput>(into: Into, count: number, maxBytes: number): ScanTask<Into> {
     if (this.#failure !== undefined && into.length > 0) return into;
     if (this.#failure !== undefined) throw this.#failure;
     try {
@@ -292,7 +292,7 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
     return into;
   }
 
-  *#scanInto(into: ScanOutput, count: number, maxBytes: number): Task<void> {
+  *#scanInto(into: ScanOutput, count: number, maxBytes: number): ScanTask<void> {
     const { slices } = this.#host;
     let since = slices.now();
     for (let bytes = 0; into.length < count && bytes < maxBytes && !this.#ended; ) {
@@ -332,7 +332,7 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
   }
 
   /** Creates the scan and moves all sources to its start. Returns nothing if no key is left. */
-  *#begin(): Task<Scan | undefined> {
+  *#begin(): ScanTask<Scan | undefined> {
     const { range, shape, view } = this.#parts;
     const { reverse } = range;
     const start = this.#gap.maySkip ? yield* this.#gap.skip(this.#start) : this.#start;

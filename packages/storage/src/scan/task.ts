@@ -5,7 +5,7 @@ import type { VfsFile } from '../vfs/vfs.js';
 /**
  * A step of a task that waits, for example for a read. It can run synchronously or asynchronously.
  */
-export interface Step {
+export interface ScanWait {
   runSync(): void;
   run(): Promise<void>;
 }
@@ -14,16 +14,16 @@ export interface Step {
  * A task that can run synchronously (`runSync`) or asynchronously (`run`). It yields each step that
  * waits. A task without such steps never creates a promise.
  */
-export type Task<T> = Generator<Step, T, void>;
+export type ScanTask<T> = Generator<ScanWait, T, void>;
 
 /**
  * Runs a task and blocks the thread until it is done. `first` is a step that the task has already
  * yielded.
  */
-export function runSync<T>(work: Task<T>, first?: Step): T {
+export function runSync<T>(work: ScanTask<T>, first?: ScanWait): T {
   let wait = first;
   for (;;) {
-    let step: IteratorResult<Step, T>;
+    let step: IteratorResult<ScanWait, T>;
     try {
       wait?.runSync();
       step = work.next();
@@ -36,15 +36,15 @@ export function runSync<T>(work: Task<T>, first?: Step): T {
 }
 
 /** Runs a task. Returns a promise only if the task has to wait. */
-export function run<T>(work: Task<T>): T | Promise<T> {
+export function run<T>(work: ScanTask<T>): T | Promise<T> {
   const step = work.next();
   return step.done === true ? step.value : finish(work, step.value);
 }
 
-async function finish<T>(work: Task<T>, first: Step): Promise<T> {
+async function finish<T>(work: ScanTask<T>, first: ScanWait): Promise<T> {
   let wait = first;
   for (;;) {
-    let step: IteratorResult<Step, T>;
+    let step: IteratorResult<ScanWait, T>;
     try {
       await wait.run();
       step = work.next();
@@ -60,7 +60,11 @@ async function finish<T>(work: Task<T>, first: Step): Promise<T> {
  * Reads from a file into `target` and returns the number of bytes. Calls `open` for each read,
  * because the store may close files to limit the number of open ones.
  */
-export function* readFrom(open: () => VfsFile, target: Uint8Array, position: number): Task<number> {
+export function* readFrom(
+  open: () => VfsFile,
+  target: Uint8Array,
+  position: number,
+): ScanTask<number> {
   let count = 0;
   yield {
     runSync: () => {
@@ -79,7 +83,7 @@ const TOGETHER = 32;
 /**
  * Runs several tasks, so that they wait at the same time. Returns their results in the same order.
  */
-export function* runAll<T>(works: readonly Task<T>[]): Task<T[]> {
+export function* runAll<T>(works: readonly ScanTask<T>[]): ScanTask<T[]> {
   const results: T[] = [];
   let waiting: Waiting<T>[] = [];
   for (const [place, work] of works.entries()) {
@@ -98,12 +102,12 @@ export function* runAll<T>(works: readonly Task<T>[]): Task<T[]> {
 }
 
 interface Waiting<T> {
-  readonly work: Task<T>;
+  readonly work: ScanTask<T>;
   readonly place: number;
-  readonly wait: Step;
+  readonly wait: ScanWait;
 }
 
-function waitForAll<T>(waiting: readonly Waiting<T>[], results: T[]): Step {
+function waitForAll<T>(waiting: readonly Waiting<T>[], results: T[]): ScanWait {
   return {
     runSync: () => {
       for (const { work, place, wait } of waiting) results[place] = runSync(work, wait);
@@ -127,7 +131,7 @@ const SLICE_MS = 3;
  */
 export class TimeSlices {
   /** Lets other work of the thread run. */
-  readonly pause: Step;
+  readonly pause: ScanWait;
   readonly #clock: Clock;
   #spentMs = 0;
 

@@ -7,7 +7,7 @@ import { allocate } from '../shared/bytes.js';
 import { corrupt } from '../shared/errors.js';
 import type { KeyGatherer } from './gather-keys.js';
 import type { MemoryRun } from './memory-run.js';
-import { readFrom, type Step, type Task } from './task.js';
+import { readFrom, type ScanTask, type ScanWait } from './task.js';
 
 /** Number of runs that are merged if they are together about as large as the run before them. */
 const MERGED_RUNS = 8;
@@ -22,7 +22,7 @@ export interface UnindexedFileComponents {
   /** Returns the positions of replaced entries in a segment. */
   readonly dead: (file: number) => readonly Extent[];
   /** Lets other work of the thread run. */
-  readonly pause: Step;
+  readonly pause: ScanWait;
   /** Bytes that all files together have gathered since the last pause. */
   readonly unpaused: { bytes: number };
 }
@@ -95,7 +95,7 @@ export class UnindexedFile {
   }
 
   /** Returns the runs with exactly the keys of a prefix. Throws `DLE_CORRUPT`, `DLE_IO`. */
-  *runsOf(prefix: FilePrefix): Task<readonly MemoryRun[]> {
+  *runsOf(prefix: FilePrefix): ScanTask<readonly MemoryRun[]> {
     while (prefix.runs === undefined) {
       const next = this.#waiting[0]!;
       if (this.#offset < next.end) {
@@ -110,7 +110,7 @@ export class UnindexedFile {
   }
 
   /** Returns the keys of the first `end` bytes in a single run. Undefined if there are none. */
-  *allKeys(end: number): Task<MemoryRun | undefined> {
+  *allKeys(end: number): ScanTask<MemoryRun | undefined> {
     const { gatherer, slots, pause } = this.#components;
     const runs = yield* this.runsOf(this.prefix(end));
     if (runs.length < 2) return runs[0];
@@ -118,7 +118,7 @@ export class UnindexedFile {
   }
 
   /** Reads the next piece. Does nothing if another task has read it in the meantime. */
-  *#readOn({ end: prefixEnd, lastIndex }: FilePrefix): Task<void> {
+  *#readOn({ end: prefixEnd, lastIndex }: FilePrefix): ScanTask<void> {
     const { files, slots, gatherer, dead, pause, unpaused } = this.#components;
     const { id } = this;
     const [offset, frameEnd] = [this.#offset, this.#frameEnd];
@@ -169,7 +169,7 @@ export class UnindexedFile {
    * them. This way, each key is merged only a few times, and there are never more than some dozen
    * runs.
    */
-  *#mergeSome(): Task<void> {
+  *#mergeSome(): ScanTask<void> {
     const runs = this.#runs;
     let from = runs.length;
     let keys = 0;

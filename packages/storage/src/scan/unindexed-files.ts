@@ -1,4 +1,4 @@
-import type { AppliedEnd } from '../keyspace/keyspace.js';
+import type { AppliedEnd } from '../keyspace/key-applier.js';
 import { type FilePrefix, UnindexedFile, type UnindexedFileComponents } from './unindexed-file.js';
 
 /** A segment that had no key file when the store was opened. */

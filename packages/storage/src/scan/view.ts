@@ -2,7 +2,7 @@ import { DleError } from '@dle/common';
 import type { Hold } from '../files/catalog.js';
 import type { Clear } from '../log/clears.js';
 import type { KeySource, SealedSource } from './key-source.js';
-import type { Task } from './task.js';
+import type { ScanTask } from './task.js';
 import type { Snapshot } from './types.js';
 import type { UnindexedPart } from './unindexed-files.js';
 
@@ -47,21 +47,21 @@ export class ViewSources {
    * Returns the sources that may hold records from `index` on. Throws `DLE_CORRUPT`,
    * `DLE_FORMAT`, `DLE_IO`.
    */
-  *since(index: number): Task<readonly KeySource[]> {
+  *since(index: number): ScanTask<readonly KeySource[]> {
     if (index > 0) return yield* this.#select(this.#unspent, (lastIndex) => lastIndex >= index);
     this.#all ??= yield* this.#select(this.#unspent, () => true);
     return this.#all;
   }
 
   /** Returns the sources that hold only records from before `clearedAt`. Throws as `since` does. */
-  before(clearedAt: number): Task<readonly KeySource[]> {
+  before(clearedAt: number): ScanTask<readonly KeySource[]> {
     return this.#select(this.sealed, (lastIndex) => lastIndex < clearedAt);
   }
 
   *#select(
     sealed: readonly SealedSource[],
     isWanted: (lastIndex: number) => boolean,
-  ): Task<readonly KeySource[]> {
+  ): ScanTask<readonly KeySource[]> {
     const found: KeySource[] = sealed.filter(({ lastIndex }) => isWanted(lastIndex));
     for (const { file, prefix, lastIndex } of this.unindexed) {
       if (!isWanted(lastIndex)) continue;

@@ -6,7 +6,7 @@ import type { CompactOptions } from '../compaction/compactor.js';
 import type { FoundDamage } from '../files/damage.js';
 import { takeSpace, withReserve } from '../files/disk-reserve.js';
 import type { Floor } from '../files/log-floor.js';
-import type { OnFound } from '../keyspace/keyspace.js';
+import type { OnFound } from '../keyspace/key-applier.js';
 import type { Log } from '../log/log.js';
 import { repair } from '../repair/repair.js';
 import type { RepairReport } from '../repair/report.js';

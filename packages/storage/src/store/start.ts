@@ -5,7 +5,7 @@ import { openFiles, reachedSegment } from '../files/open-files.js';
 import type { KeyFileHeader } from '../key-files/key-file-format.js';
 import type { KeyFiles } from '../key-files/key-files.js';
 import type { SegmentInfo } from '../key-files/read-log-segment.js';
-import type { Keyspace } from '../keyspace/keyspace.js';
+import type { KeyApplier } from '../keyspace/key-applier.js';
 import { restoreKeys } from '../keyspace/restore-keys.js';
 import type { Clear } from '../log/clears.js';
 import { DeadExtents } from '../log/dead-extents.js';
@@ -21,7 +21,7 @@ interface StartComponents {
   readonly vfs: Vfs;
   readonly files: SegmentFiles;
   readonly keyFiles: KeyFiles;
-  readonly keys: Keyspace;
+  readonly keys: KeyApplier;
 }
 
 export interface StartOptions {

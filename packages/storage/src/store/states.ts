@@ -3,7 +3,7 @@ import type { OrderedReads } from '../scan/ordered-reads.js';
 import type { Snapshot } from '../scan/types.js';
 import { closeAll } from '../shared/close-all.js';
 import { ReadOnlyVfs } from '../vfs/read-only-vfs.js';
-import { Follower } from './follower.js';
+import { LogTailer } from './log-tailer.js';
 import { closeParts, type StoreParts } from './store-parts.js';
 
 /**
@@ -12,7 +12,7 @@ import { closeParts, type StoreParts } from './store-parts.js';
  */
 export class StoreStates {
   #current: StoreParts;
-  #follower: Follower | undefined;
+  #tailer: LogTailer | undefined;
   readonly #open: () => Promise<StoreParts>;
   readonly #earlier = new Set<StoreParts>();
   readonly #refreshes = new TaskQueue();
@@ -22,7 +22,7 @@ export class StoreStates {
   /** `open` opens the store again. */
   constructor(current: StoreParts, open: () => Promise<StoreParts>) {
     this.#current = current;
-    this.#follower = followerOf(current);
+    this.#tailer = tailerOf(current);
     this.#open = open;
   }
 
@@ -36,7 +36,7 @@ export class StoreStates {
   refresh(show: (current: StoreParts) => void): Promise<void> {
     this.#next ??= this.#refreshes.run(async () => {
       this.#next = undefined;
-      if ((await this.#follower?.catchUp()) !== true) await this.#reopen(show);
+      if ((await this.#tailer?.catchUp()) !== true) await this.#reopen(show);
     });
     return this.#next;
   }
@@ -44,7 +44,7 @@ export class StoreStates {
   async #reopen(show: (current: StoreParts) => void): Promise<void> {
     const earlier = this.#current;
     this.#current = await this.#open();
-    this.#follower = followerOf(this.#current);
+    this.#tailer = tailerOf(this.#current);
     show(this.#current);
     this.#earlier.add(earlier);
     earlier.catalog.whenUnheld(() => {
@@ -69,7 +69,7 @@ export class StoreStates {
   }
 }
 
-function followerOf(parts: StoreParts): Follower | undefined {
+function tailerOf(parts: StoreParts): LogTailer | undefined {
   const { vfs } = parts.place;
-  return parts.log.isReadOnly && vfs instanceof ReadOnlyVfs ? new Follower(parts, vfs) : undefined;
+  return parts.log.isReadOnly && vfs instanceof ReadOnlyVfs ? new LogTailer(parts, vfs) : undefined;
 }

@@ -2,7 +2,7 @@ import { toBytes } from '@dle/common';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import type { LogStore } from '../../src/index.js';
 import { EntryBatchBuilder } from '../../src/internal.js';
-import { Keyspace } from '../../src/keyspace/keyspace.js';
+import { KeyApplier } from '../../src/keyspace/key-applier.js';
 import { Machine } from '../support/logs.js';
 import { crashStore, openStore, textOf } from '../support/stores.js';
 
@@ -32,7 +32,7 @@ it('a start applies only the entries that the key files cannot give it', async (
   await write(store, 1, 60);
   await store.setFloor(FLOOR);
   await store.close();
-  const apply = vi.spyOn(Keyspace.prototype, 'apply');
+  const apply = vi.spyOn(KeyApplier.prototype, 'apply');
   onTestFinished(() => apply.mockRestore());
   await using again = await crashStore(machine, REPLICATED);
   expect(apply.mock.calls.reduce((sum, [, batch]) => sum + batch.count, 0)).toBeLessThan(7);

@@ -22,7 +22,7 @@ const SLICE_MS = 10;
 /** A copy that catches up applies groups in one transaction until it has so many commands. */
 const TRANSACTION_COMMANDS = 250;
 
-export interface FollowerComponents {
+export interface CommandFeedComponents {
   readonly client: KvCalls;
   readonly runtime: RetryComponents & { readonly clock: Clock };
   readonly log: MachineLog;
@@ -37,8 +37,8 @@ export interface FollowerComponents {
 }
 
 /** Brings the commands of the log to the applier: in order, each once, and without gaps. */
-export class Follower {
-  readonly #components: FollowerComponents;
+export class CommandFeed {
+  readonly #components: CommandFeedComponents;
   readonly #progress: Notifier;
   #head: Head | undefined;
   #watch: AsyncGenerator<WatchEvent, void> | undefined;
@@ -47,7 +47,7 @@ export class Follower {
   #patienceMs = PATIENCE_MS;
   #busyMs = 0;
 
-  constructor(components: FollowerComponents) {
+  constructor(components: CommandFeedComponents) {
     this.#components = components;
     this.#progress = new Notifier(components.runtime.clock);
   }

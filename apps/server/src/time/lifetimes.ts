@@ -3,28 +3,36 @@ import { MAX_OWNED_KEY_BYTES, MAX_TTL_MS } from '@dle/protocol';
 import type { StoredValue } from '@dle/storage';
 import { type Batch, EntryDraft } from '../state/batch.js';
 import type { LatestState } from '../state/latest-state.js';
-import { encodeString, keyIndexOf, type StoredPages } from '../state/string-records.js';
 import {
-  type Deadline,
-  deadlineKey,
   decodeLifetime,
   encodeCollection,
   encodeLifetime,
-  isStringRecord,
+  encodeString,
+  keyIndexOf,
+  kindOfLifetime,
+  type StoredCollection,
+  type StoredLifetime,
+  type StoredPages,
+} from '../state/lifetime-records.js';
+import {
+  type Deadline,
+  deadlineKey,
   lifetimeKey,
   type Moment,
   ownedKey,
   pagedKey,
-  type StoredCollection,
-  type StoredLifetime,
 } from '../state/system-keys.js';
 import type { ClusterClock } from './cluster-clock.js';
 import type { KeyStats } from './key-stats.js';
-import type { Sessions } from './sessions.js';
 
 export interface LifetimesComponents {
   readonly clock: ClusterClock;
-  readonly sessions: Sessions;
+  /** See `Sessions`. */
+  readonly sessions: {
+    reserveKey(session: Uint8Array, key: Uint8Array, owned: EntryDraft['owned']): void;
+    keyAdded(session: Uint8Array, key: Uint8Array): void;
+    keyRemoved(session: Uint8Array, key: Uint8Array): void;
+  };
   readonly keyStats: KeyStats;
   /** Whether all members know the real hand of the clock. */
   readonly hasRealHand: () => boolean;
@@ -87,7 +95,7 @@ export class Lifetimes {
     else if (string !== undefined) draft.put(recordKey, encodeString(after, string));
     else if (after !== undefined) draft.put(recordKey, encodeLifetime(after));
     else if (record !== undefined) draft.delete(recordKey);
-    if (record === undefined || !isStringRecord(record.value)) {
+    if (record === undefined || kindOfLifetime(record.value) !== 'string') {
       if (string !== undefined) draft.put(pagedKey(key), EMPTY_BYTES);
     } else if (string === undefined) draft.delete(pagedKey(key));
     const before = record && decodeLifetime(record.value);

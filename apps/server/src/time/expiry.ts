@@ -1,20 +1,23 @@
 import { isDleError } from '@dle/common';
 import type { LogStore } from '@dle/storage';
+import { dropPages } from '../redis-values/collections.js';
+import { endString } from '../redis-values/strings.js';
 import { type Batch, EntryDraft, evaluated, type Write } from '../state/batch.js';
+import { addEvents, type KeyEvent } from '../state/key-events.js';
+import { collectionIn, decodeLifetime, isDue, keyIndexOf } from '../state/lifetime-records.js';
 import {
   CLOCK_NAMES,
   type ClockName,
   type Deadline,
   deadlineIn,
   deadlinesFrom,
-  decodeLifetime,
-  isDue,
   type Moment,
 } from '../state/system-keys.js';
 import type { ClusterClock } from './cluster-clock.js';
-import { deleteExpired, MAX_EXPIRED_PER_ENTRY } from './keyspace.js';
 import { type Lifetimes, lifetimeRecord } from './lifetimes.js';
 
+/** Maximum number of expired keys that one entry deletes. Millions may expire in the same second. */
+export const MAX_EXPIRED_PER_ENTRY = 500;
 /** Each value is read to see that it is the one that expires. One entry reads about so many bytes. */
 const MAX_READ_BYTES: number = 16 * 1024 * 1024;
 
@@ -173,4 +176,32 @@ export class Expiry {
 
 function ignoreFullDisk(thrown: unknown): void {
   if (!isDleError(thrown, 'DLE_DISK_FULL')) throw thrown;
+}
+
+/**
+ * Adds the deletes of keys whose deadline is over, with their lifetimes and the event `expired`.
+ * A key whose value is newer than its lifetime stays.
+ */
+export function deleteExpired(
+  lifetimes: Lifetimes,
+  batch: Batch,
+  draft: EntryDraft,
+  keys: readonly Uint8Array[],
+): void {
+  const events: KeyEvent[] = [];
+  for (const key of keys) {
+    const record = lifetimeRecord(batch.state, key)!;
+    endString(batch, draft, key, record);
+    lifetimes.replace(draft, key, record, undefined);
+    const collection = collectionIn(record.value);
+    if (collection !== undefined) dropPages(batch, draft, collection);
+    // A later plain put has replaced the value and does not expire.
+    const isSame = batch.state.read(key)?.index === keyIndexOf(record);
+    if (!isSame) continue;
+    draft.delete(key);
+    events.push({ name: 'expired', key });
+  }
+  if (events.length === 0) return;
+  addEvents(batch, draft, events);
+  lifetimes.countExpired(draft, events.length);
 }

@@ -1,10 +1,9 @@
 import { equalBytes } from '@dle/common';
+import { endString } from '../redis-values/strings.js';
 import type { Batch, EntryDraft } from '../state/batch.js';
-import { keyIndexOf } from '../state/string-records.js';
+import { decodeLifetime, keyIndexOf, kindOfLifetime } from '../state/lifetime-records.js';
 import {
-  decodeLifetime,
   decodeLock,
-  isStringRecord,
   lifetimeKey,
   lockNameIn,
   ownedBy,
@@ -15,7 +14,6 @@ import {
 } from '../state/system-keys.js';
 import type { Locks } from './locks.js';
 import type { Sessions } from './sessions.js';
-import { endString } from './strings.js';
 
 /** Adds to `draft` the deletes that end a session: its keys, its locks and its slots. */
 export function endSession(
@@ -40,7 +38,7 @@ export function endSession(
     const owner = lifetime && decodeLifetime(lifetime.value);
     const isOwned = owner !== undefined && 'session' in owner && equalBytes(owner.session, session);
     if (!isOwned) continue;
-    if (isStringRecord(lifetime!.value)) draft.delete(pagedKey(key));
+    if (kindOfLifetime(lifetime!.value) === 'string') draft.delete(pagedKey(key));
     endString(batch, draft, key, lifetime!);
     draft.delete(lifetimeKey(key));
     // A value that was put later without the session stays.

@@ -40,7 +40,7 @@ interface NewSegment {
  * Applies what another process has appended to the log of a read-only store. Frames are verified
  * and applied as in recovery, so the store always shows a prefix of the log.
  */
-export class Follower {
+export class LogTailer {
   readonly #parts: StoreParts;
   readonly #vfs: ReadOnlyVfs;
   readonly #directory: string;

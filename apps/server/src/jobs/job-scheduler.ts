@@ -9,10 +9,10 @@ import {
   WORKER,
 } from '@dle/protocol';
 import type { LogStore } from '@dle/storage';
+import type { RequestKeys, RequestKeysOf } from '../keyspace/request-keys.js';
 import { type Batch, EntryDraft, type Write } from '../state/batch.js';
 import type { KeyCounts } from '../state/key-counts.js';
 import type { IndexedQueue, Owner } from '../state/queue-index.js';
-import type { Keyspace, KeyspaceOf } from './keyspace.js';
 
 /** Maximum number of jobs of a queue that one review starts, and of owners that it checks. */
 const MAX_PER_REVIEW = 10_000;
@@ -26,16 +26,16 @@ export interface JobSchedulerComponents {
   readonly clock: Clock;
   readonly store: LogStore;
   readonly counts: KeyCounts;
-  readonly keyspaceOf: KeyspaceOf;
-  readonly appliedKeys: () => Keyspace;
+  readonly requestKeysOf: RequestKeysOf;
+  readonly appliedKeys: () => RequestKeys;
   readonly push: (write: Write) => void;
 }
 
 /** A change that tests what it needs, because the state may have changed since it was planned. */
-interface Step {
-  /** Steps run in this order, so that workers take the jobs of several entries in theirs. */
+interface Move {
+  /** Moves run in this order, so that workers take the jobs of several entries in theirs. */
   readonly position: string;
-  readonly run: (keys: Keyspace) => void;
+  readonly run: (keys: RequestKeys) => void;
 }
 
 /**
@@ -73,9 +73,9 @@ export class JobScheduler {
     const from = queue.nextDueAt;
     try {
       const due = from <= now ? await this.#dueSteps(queue, now, signal) : [];
-      const steps = due.concat(this.#orphanSteps(queue));
-      steps.sort((one, other) => (one.position < other.position ? -1 : 1));
-      for (let at = 0; at < steps.length; ) at = await this.#write(steps, at);
+      const moves = due.concat(this.#orphanSteps(queue));
+      moves.sort((one, other) => (one.position < other.position ? -1 : 1));
+      for (let at = 0; at < moves.length; ) at = await this.#write(moves, at);
     } catch (thrown) {
       queue.nextDueAt = Math.min(queue.nextDueAt, from);
       throw thrown;
@@ -83,35 +83,35 @@ export class JobScheduler {
   }
 
   /** Starts at `nextDueAt`, which avoids reading the tombstones of earlier jobs again. */
-  async #dueSteps(queue: IndexedQueue, now: number, signal: AbortSignal): Promise<Step[]> {
+  async #dueSteps(queue: IndexedQueue, now: number, signal: AbortSignal): Promise<Move[]> {
     const layout = queue.keys;
     const [gte, lt] = [layout.delayed(queue.nextDueAt, ''), `${layout.byTime}9`];
     // The index lowers it again for jobs that are applied while the keys are read.
     queue.nextDueAt = Number.POSITIVE_INFINITY;
-    const steps: Step[] = [];
+    const moves: Move[] = [];
     for await (const found of this.#components.store.keys({ gte, lt, signal })) {
       const text = toText(found) ?? '';
       const [dueAt = Number.NaN, position] = [layout.dueAtIn(text), positionIn(text)];
       if (!isPosition(position) || text !== layout.delayed(dueAt, position)) continue;
-      if (dueAt > now || steps.length === MAX_PER_REVIEW) {
+      if (dueAt > now || moves.length === MAX_PER_REVIEW) {
         queue.nextDueAt = Math.min(queue.nextDueAt, dueAt);
         break;
       }
-      const run = (keys: Keyspace): void => {
+      const run = (keys: RequestKeys): void => {
         const value = take(keys, text);
         if (value === undefined) return;
         keys.delete(Buffer.from(layout.dueOf(position.slice(1))));
         keys.put(Buffer.from(layout.ready + position), value);
       };
-      steps.push({ position, run });
+      moves.push({ position, run });
     }
-    return steps;
+    return moves;
   }
 
   /** An owner that is gone stays unchecked until its jobs have moved. */
-  #orphanSteps(queue: IndexedQueue): Step[] {
+  #orphanSteps(queue: IndexedQueue): Move[] {
     const applied = this.#components.appliedKeys();
-    const steps: Step[] = [];
+    const moves: Move[] = [];
     let checked = 0;
     for (const owner of queue.unchecked) {
       if (++checked > MAX_PER_REVIEW) break;
@@ -124,26 +124,26 @@ export class JobScheduler {
         continue;
       }
       if (owner.hasKey) {
-        steps.push({ position: '', run: (keys) => isAlive(keys, key) || keys.delete(key) });
+        moves.push({ position: '', run: (keys) => isAlive(keys, key) || keys.delete(key) });
       }
       if (isLeftToWorkers(queue, owner)) continue;
       for (const position of owner.jobs) {
-        const run = (keys: Keyspace): void => {
+        const run = (keys: RequestKeys): void => {
           if (!isAlive(keys, key)) returnJob(keys, queue, owner.name, position);
         };
-        steps.push({ position, run });
+        moves.push({ position, run });
       }
     }
-    return steps;
+    return moves;
   }
 
-  /** Writes one entry with steps from `first` on. Resolves with the next step when it is applied. */
-  #write(steps: readonly Step[], first: number): Promise<number> {
+  /** Writes one entry with moves from `first` on. Resolves with the next move when it is applied. */
+  #write(moves: readonly Move[], first: number): Promise<number> {
     let at = first;
     const evaluate = (batch: Batch): void => {
-      const keys = this.#components.keyspaceOf(batch.state);
-      const end = Math.min(steps.length, first + MAX_ENTRY_JOBS);
-      for (at = first; at < end && keys.bytes < MAX_ENTRY_BYTES; at++) steps[at]!.run(keys);
+      const keys = this.#components.requestKeysOf(batch.state);
+      const end = Math.min(moves.length, first + MAX_ENTRY_JOBS);
+      for (at = first; at < end && keys.bytes < MAX_ENTRY_BYTES; at++) moves[at]!.run(keys);
       keys.deleteExpired(batch);
       const draft = new EntryDraft();
       keys.write(batch, draft);
@@ -157,7 +157,7 @@ export class JobScheduler {
 }
 
 /** The key of an owner ends with its session or its time. One from a dump would never end. */
-function isAlive(keys: Keyspace, ownerKey: Uint8Array): boolean {
+function isAlive(keys: RequestKeys, ownerKey: Uint8Array): boolean {
   return keys.stored(ownerKey)?.lifetime !== undefined;
 }
 
@@ -173,7 +173,7 @@ function isLeftToWorkers({ owners }: IndexedQueue, { name }: Owner): boolean {
   return true;
 }
 
-function returnJob(keys: Keyspace, queue: IndexedQueue, owner: string, position: string): void {
+function returnJob(keys: RequestKeys, queue: IndexedQueue, owner: string, position: string): void {
   const held = take(keys, queue.keys.heldBy(owner) + position);
   if (held === undefined) return;
   const { state, value } = owner.startsWith(WORKER)
@@ -187,7 +187,7 @@ function returnJob(keys: Keyspace, queue: IndexedQueue, owner: string, position:
 }
 
 /** Deletes a key, and returns its value. */
-function take(keys: Keyspace, text: string): Uint8Array | undefined {
+function take(keys: RequestKeys, text: string): Uint8Array | undefined {
   const key = Buffer.from(text);
   const value = keys.stored(key)?.value;
   if (value !== undefined) keys.deleteListed(key);

@@ -2,13 +2,8 @@ import { EMPTY_BYTES, equalBytes } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
 import { Collection, type CollectionHost, type CollectionType } from '@dle/redis';
 import type { Batch, EntryDraft } from '../state/batch.js';
-import {
-  collectionId,
-  droppedKey,
-  ID_BYTES,
-  pageKey,
-  type StoredCollection,
-} from '../state/system-keys.js';
+import type { StoredCollection } from '../state/lifetime-records.js';
+import { collectionId, droppedKey, ID_BYTES, pageKey } from '../state/system-keys.js';
 import { abandonedKey, encodeSubtrees } from './abandoned-pages.js';
 
 /** Smaller pages save bytes in the log, and cost more records. */

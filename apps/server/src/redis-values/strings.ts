@@ -3,21 +3,9 @@ import { latin1 } from '@dle/common/internal';
 import { PagedString, type StringHost } from '@dle/redis/internal';
 import type { StoredValue } from '@dle/storage';
 import type { Batch, EntryDraft } from '../state/batch.js';
-import {
-  KEPT_BASE,
-  PLAIN_BYTES,
-  STRING_LABEL,
-  type StoredPages,
-  stringIn,
-  valueOfString,
-} from '../state/string-records.js';
-import {
-  endedStringKey,
-  isSystemKey,
-  type StoredLifetime,
-  stringId,
-  stringPageKey,
-} from '../state/system-keys.js';
+import { type StoredLifetime, type StoredPages, stringIn } from '../state/lifetime-records.js';
+import { KEPT_BASE, PLAIN_BYTES, STRING_LABEL, valueOfString } from '../state/string-records.js';
+import { endedStringKey, isSystemKey, stringId, stringPageKey } from '../state/system-keys.js';
 
 /** Smaller pages save bytes in the log, and cost more records. */
 const PAGE_BYTES = 512;

@@ -3,11 +3,11 @@ import { latin1, timeOfDayOn } from '@dle/common/internal';
 import { type LockCall, lockResult, MAX_OWNED_KEY_BYTES, type SessionCall } from '@dle/protocol';
 import type { Caller } from '../access/access.js';
 import { authorizeLock } from '../access/permissions.js';
+import type { RequestKeys, RequestKeysOf } from '../keyspace/request-keys.js';
 import { type Batch, EntryDraft, type Settle, type Write } from '../state/batch.js';
 import { isUnreadable, type LatestState } from '../state/latest-state.js';
 import { decodeLock, encodeLock, isSystemKey, lockKey, ownedKey } from '../state/system-keys.js';
 import { type LongPoll, type LongPolls, MAX_POLLS, type PollKind } from '../waiting/long-polls.js';
-import type { Keyspace, KeyspaceOf } from './keyspace.js';
 import type { Sessions } from './sessions.js';
 import { keepOutcome, type Slot, slotOf, slotReused } from './slots.js';
 
@@ -29,7 +29,7 @@ export interface LocksComponents {
   readonly clock: Clock;
   readonly polls: LongPolls;
   readonly sessions: Sessions;
-  readonly keyspaceOf: KeyspaceOf;
+  readonly requestKeysOf: RequestKeysOf;
   readonly push: (write: Write) => void;
   /** Called when the store could not be read. */
   readonly failed: (error: DleError) => void;
@@ -95,7 +95,7 @@ export class Locks {
    */
   release(
     state: LatestState,
-    keys: Keyspace,
+    keys: RequestKeys,
     draft: EntryDraft,
     name: Uint8Array,
     call: SessionCall,
@@ -188,7 +188,7 @@ export class Locks {
     const { state } = batch;
     // The role of the caller may have changed while the call waited.
     caller.check(state, (permissions) => authorizeLock(permissions, waiter));
-    const { clock, sessions, keyspaceOf } = this.#components;
+    const { clock, sessions, requestKeysOf } = this.#components;
     const { session } = call;
     const key = lockKey(name);
     const draft = new EntryDraft();
@@ -201,7 +201,7 @@ export class Locks {
       this.#remove(waiter);
     });
     if (value !== undefined) {
-      const keys = keyspaceOf(state);
+      const keys = requestKeysOf(state);
       keys.put(name, value, { session });
       keys.deleteExpired(batch);
       keys.write(batch, draft);
@@ -295,7 +295,7 @@ class GrantLock implements Write {
 }
 
 /** Deletes the value that was put with the lock, unless it has been replaced. */
-function deleteValue(keys: Keyspace, name: Uint8Array, session: Uint8Array): void {
+function deleteValue(keys: RequestKeys, name: Uint8Array, session: Uint8Array): void {
   const owner = keys.ownerOf(name);
   if (owner !== undefined && equalBytes(owner, session)) keys.delete(name);
 }

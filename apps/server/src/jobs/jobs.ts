@@ -12,10 +12,10 @@ import {
   serialOf,
   sortable,
 } from '@dle/protocol';
-import { KEY_WORK } from '../shared/work.js';
+import type { RequestKeys } from '../keyspace/request-keys.js';
+import { KEY_WORK } from '../shared/work-meter.js';
 import type { KeyCounts } from '../state/key-counts.js';
 import { IndexedQueue, isQueueKey } from '../state/queue-index.js';
-import type { Keyspace } from './keyspace.js';
 
 /** Clients of earlier releases add a job with an `append` to such a key. */
 const APPENDED_JOB = /^queue\/([^/]+)\/(?:ready|held\/timer-\w+)\/\d$/;
@@ -24,12 +24,12 @@ export interface JobsComponents {
   readonly clock: Clock;
   readonly counts: KeyCounts;
   /** Returns the applied keys, which the index of the queues describes. */
-  readonly appliedKeys: () => Keyspace;
+  readonly appliedKeys: () => RequestKeys;
 }
 
 /** What the operations of one transaction share. */
 export interface JobsEvaluation {
-  readonly keys: Keyspace;
+  readonly keys: RequestKeys;
   /** Index of the entry of the transaction. */
   readonly index: number;
   /** How many jobs the transaction has added. */
@@ -78,8 +78,8 @@ export class Jobs {
   find(
     name: string,
     id: string,
-    { work }: Keyspace,
-  ): { key: Uint8Array; keys: Keyspace } | undefined | false {
+    { work }: RequestKeys,
+  ): { key: Uint8Array; keys: RequestKeys } | undefined | false {
     const queue = this.#components.counts.queues.get(name);
     if (queue === undefined) return undefined;
     const keys = this.#components.appliedKeys();
@@ -98,7 +98,7 @@ export class Jobs {
   }
 
   /** Returns the counts of one queue, or of all if `name` is empty. */
-  count(name: string, { work }: Keyspace): QueueCounts[] {
+  count(name: string, { work }: RequestKeys): QueueCounts[] {
     const { queues } = this.#components.counts;
     if (name !== '') return [(queues.get(name) ?? new IndexedQueue(name)).report()];
     const all = queues.report();
@@ -107,7 +107,7 @@ export class Jobs {
   }
 
   /** A dump has no times to live, so the key of a job that is done also holds its time. */
-  #isTaken(keys: Keyspace, idKey: Uint8Array): boolean {
+  #isTaken(keys: RequestKeys, idKey: Uint8Array): boolean {
     const found = keys.get(idKey);
     if (found === undefined || found.lifetime !== undefined) return found !== undefined;
     const freeAt = freeAtIn(toText(found.value) ?? '');
@@ -122,7 +122,7 @@ function nextSerial(queue: IndexedQueue, evaluation: JobsEvaluation): string {
 }
 
 /** Returns each key that the job with this serial number can have. */
-function possibleKeys(queue: IndexedQueue, keys: Keyspace, serial: string): string[] {
+function possibleKeys(queue: IndexedQueue, keys: RequestKeys, serial: string): string[] {
   const layout = queue.keys;
   const holder = queue.holders.get(serial);
   const due = keys.get(Buffer.from(layout.dueOf(serial)));

@@ -26,7 +26,7 @@ const MAX_WAIT_MS = 3_000;
 /** The lock with the name key ‖ suffix is held by the client whose turn it is in the cluster. */
 const SUFFIX: Uint8Array = toBytes('\0update');
 
-export interface TurnsComponents {
+export interface UpdateOrderComponents {
   readonly clock: Clock;
   readonly locks: Pick<Locks, 'take'>;
 }
@@ -43,11 +43,11 @@ interface Line {
  * Lets the updates of a key run one after the other: those of a client always, and those of several
  * clients after a conflict. This only saves conflicts. The revision protects the value.
  */
-export class Turns {
-  readonly #components: TurnsComponents;
+export class UpdateOrder {
+  readonly #components: UpdateOrderComponents;
   readonly #lines = new Map<string, Line>();
 
-  constructor(components: TurnsComponents) {
+  constructor(components: UpdateOrderComponents) {
     this.#components = components;
   }
 
@@ -74,7 +74,7 @@ export class Turns {
 
 /** The turn of one update. It ends with `end`, or when it has taken too long. */
 export class Turn {
-  readonly #components: TurnsComponents;
+  readonly #components: UpdateOrderComponents;
   readonly #key: Uint8Array;
   readonly #line: Line;
   readonly #makeWay: () => void;
@@ -82,7 +82,7 @@ export class Turn {
   #tookTooLong = false;
   #cancelTimer: () => void;
 
-  constructor(components: TurnsComponents, key: Uint8Array, line: Line, makeWay: () => void) {
+  constructor(components: UpdateOrderComponents, key: Uint8Array, line: Line, makeWay: () => void) {
     this.#components = components;
     this.#key = key;
     this.#line = line;

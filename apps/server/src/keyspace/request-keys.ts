@@ -12,36 +12,39 @@ import {
 import { Collection, type CollectionType } from '@dle/redis';
 import type { PagedString } from '@dle/redis/internal';
 import type { StoredValue } from '@dle/storage';
+import { Collections, type CollectionsHost, dropPages } from '../redis-values/collections.js';
+import { StoredScripts } from '../redis-values/stored-scripts.js';
+import { endString, PagedEntry, Strings } from '../redis-values/strings.js';
 import { unavailable } from '../shared/errors.js';
 import { LARGE_STEPS_LEVEL } from '../shared/level.js';
 import { type StepLimits, tooManyBytes, tooManyKeys } from '../shared/step-limits.js';
-import { KEY_WORK, LIST_WORK, Work, type WorkComponents } from '../shared/work.js';
+import { KEY_WORK, LIST_WORK, type WorkComponents, WorkMeter } from '../shared/work-meter.js';
 import { type Batch, EntryDraft, tooManyChanges } from '../state/batch.js';
 import { addEvents, eventFlagsIn, type KeyEvent } from '../state/key-events.js';
 import { LargeDraft } from '../state/large-draft.js';
 import { isWithin, type LatestState, successor } from '../state/latest-state.js';
-import { keyIndexOf, STRING_LABEL, stringIn } from '../state/string-records.js';
 import {
   collectionIn,
-  type Deadline,
-  databaseOf,
   decodeLifetime,
   isDue,
-  isStringRecord,
+  keyIndexOf,
+  kindOfLifetime,
+  type StoredCollection,
+  type StoredLifetime,
+  stringIn,
+} from '../state/lifetime-records.js';
+import { STRING_LABEL } from '../state/string-records.js';
+import {
+  type Deadline,
+  databaseOf,
   isSystemKey,
   type Moment,
   refuseSystemKey,
-  type StoredCollection,
-  type StoredLifetime,
 } from '../state/system-keys.js';
+import { deleteExpired, MAX_EXPIRED_PER_ENTRY } from '../time/expiry.js';
+import { checkOwnedKey, type Lifetimes, lifetimeOf, lifetimeRecord } from '../time/lifetimes.js';
 import { Changes, type Packing } from './changes.js';
-import { Collections, type CollectionsHost, dropPages } from './collections.js';
-import { checkOwnedKey, type Lifetimes, lifetimeOf, lifetimeRecord } from './lifetimes.js';
-import { StoredScripts } from './stored-scripts.js';
-import { endString, PagedEntry, Strings } from './strings.js';
 
-/** Maximum number of expired keys that one entry deletes. Millions may expire in the same second. */
-export const MAX_EXPIRED_PER_ENTRY = 500;
 /** A larger value is read only once, because each read verifies its checksum. */
 const LARGE_BYTES = 16 * 1024;
 /** A request keeps about so many collections as objects. Each takes more than a kilobyte. */
@@ -127,14 +130,14 @@ const PACKING: Packing<Change> = {
     }) as Change,
 };
 
-export interface KeyspaceComponents extends WorkComponents {
+export interface RequestKeysComponents extends WorkComponents {
   readonly lifetimes: Lifetimes;
   /** Returns the cluster version. */
   readonly level: () => number;
 }
 
 /** Returns the keys for one write at the leader. */
-export type KeyspaceOf = (state: LatestState) => Keyspace;
+export type RequestKeysOf = (state: LatestState) => RequestKeys;
 
 /**
  * The keys of clients, as one request sees and changes them. Every request does so through this
@@ -147,8 +150,8 @@ export type KeyspaceOf = (state: LatestState) => Keyspace;
  * - A Redis collection is replaced, deleted and expired as a whole, with its pages.
  * - The changes take effect as a whole, with limits for their size and for the time to make them.
  */
-export class Keyspace {
-  readonly work: Work;
+export class RequestKeys {
+  readonly work: WorkMeter;
   /** Whether nodes below `LARGE_STEPS_LEVEL` may have to read what the request writes. */
   readonly keepsOldFormats: boolean;
   /** The size of the keys and values of all changes. */
@@ -193,7 +196,7 @@ export class Keyspace {
 
   /** A function for `time` is called once, if the request needs the time. */
   constructor(
-    components: KeyspaceComponents,
+    components: RequestKeysComponents,
     state: KeyState,
     time: KnownTime | (() => KnownTime),
   ) {
@@ -201,7 +204,7 @@ export class Keyspace {
     this.#lifetimes = components.lifetimes;
     this.#state = state;
     this.#time = time;
-    this.work = new Work(components);
+    this.work = new WorkMeter(components);
     this.stepLimits = components.stepLimits;
     this.keepsOldFormats = components.level() < LARGE_STEPS_LEVEL;
   }
@@ -514,7 +517,11 @@ export class Keyspace {
       const isSame = before !== undefined && after !== undefined && equalBytes(before.id, after.id);
       if (collection !== undefined && !isSame) this.#collections!.noteMoved(collection);
       const string = paged && this.#strings!.write(batch, draft, key, paged);
-      if (record && isStringRecord(record.value) && string?.baseIndex !== keyIndexOf(record)) {
+      if (
+        record &&
+        kindOfLifetime(record.value) === 'string' &&
+        string?.baseIndex !== keyIndexOf(record)
+      ) {
         ended ??= [];
         ended.push([key, record]);
       }
@@ -714,34 +721,6 @@ export class Keyspace {
     else if (this.#isStep) this.#leftToExpiry ??= [];
     else throw stillExpiring();
   }
-}
-
-/**
- * Adds the deletes of keys whose deadline is over, with their lifetimes and the event `expired`.
- * A key whose value is newer than its lifetime stays.
- */
-export function deleteExpired(
-  lifetimes: Lifetimes,
-  batch: Batch,
-  draft: EntryDraft,
-  keys: readonly Uint8Array[],
-): void {
-  const events: KeyEvent[] = [];
-  for (const key of keys) {
-    const record = lifetimeRecord(batch.state, key)!;
-    endString(batch, draft, key, record);
-    lifetimes.replace(draft, key, record, undefined);
-    const collection = collectionIn(record.value);
-    if (collection !== undefined) dropPages(batch, draft, collection);
-    // A later plain put has replaced the value and does not expire.
-    const isSame = batch.state.read(key)?.index === keyIndexOf(record);
-    if (!isSame) continue;
-    draft.delete(key);
-    events.push({ name: 'expired', key });
-  }
-  if (events.length === 0) return;
-  addEvents(batch, draft, events);
-  lifetimes.countExpired(draft, events.length);
 }
 
 function stillExpiring(): DleError {

@@ -35,7 +35,7 @@ export interface WorkComponents {
  * client of dle is refused before it delays the heartbeats. A Redis step may take `stepTimeoutMs`.
  * Between steps, the request can go on in the next turn of the event loop.
  */
-export class Work {
+export class WorkMeter {
   /** Called when a step turns out to be long. It may end the step with an error. */
   whenLong: (() => void) | undefined;
   readonly #components: WorkComponents;

@@ -35,7 +35,7 @@ export interface AppliedEnd {
   readonly index: number;
 }
 
-export interface KeyspaceComponents {
+export interface KeyApplierComponents {
   readonly index: KeyIndex;
   readonly slots: SegmentSlots;
   readonly live: LiveBytes;
@@ -50,7 +50,7 @@ const LEAST_PREPARED_BYTES = 2 * 1024;
 const MAX_PREPARED_BYTES = 1024 * 1024;
 
 /** Applies log entries to the key index, in log order. */
-export class Keyspace {
+export class KeyApplier {
   readonly clears: ClearList;
   readonly #index: KeyIndex;
   readonly #slots: SegmentSlots;
@@ -63,7 +63,7 @@ export class Keyspace {
   #end: AppliedEnd = { segment: 0, offset: 0, index: 0 };
   #finished: AppliedEnd[] = [];
 
-  constructor({ index, slots, live, segments, native, clears }: KeyspaceComponents) {
+  constructor({ index, slots, live, segments, native, clears }: KeyApplierComponents) {
     this.clears = clears;
     this.#index = index;
     this.#slots = slots;

@@ -1,0 +1,157 @@
+import { readUint64, writeUint64 } from '@dle/common';
+import { pooledBytes } from '@dle/common/internal';
+import { SESSION_ID_BYTES } from '@dle/protocol';
+import { decodeHead, encodeHead, type StringHead } from '@dle/redis/internal';
+import type { StoredValue } from '@dle/storage';
+import {
+  type Deadline,
+  encodeNumber,
+  ID_BYTES,
+  type Moment,
+  STRING_ID_BYTES,
+} from './system-keys.js';
+
+/* The value under `lifetimeKey`: how long a key lives, and the head of its pages if it has any. */
+
+/** A record with a head is longer than all others. */
+const MIN_HEAD_RECORD_BYTES = 18;
+/** In the first byte of a record with the head of a paged string. */
+const STRING_FLAG = 128;
+const INDEX_BYTES = 6;
+
+type LifetimeKind = 'session' | 'ttl' | 'slowExpiry' | 'realExpiry' | 'collection' | 'string';
+
+/**
+ * Tells the kinds of a record apart. `ttl` is the deadline of the option `ttlMs`. An expiry is that
+ * of a Redis key, on the slow or the real hand. The last two begin with one of the others, or none.
+ */
+export function kindOfLifetime(value: Uint8Array): LifetimeKind {
+  const { length } = value;
+  if (length >= MIN_HEAD_RECORD_BYTES) return value[0]! >= STRING_FLAG ? 'string' : 'collection';
+  if (length === SESSION_ID_BYTES) return 'session';
+  if (length === 8) return 'ttl';
+  return length === 16 ? 'slowExpiry' : 'realExpiry';
+}
+
+/** Returns where a record with a head goes on after its lifetime. */
+function endOfLifetime(value: Uint8Array): number {
+  return 1 + (value[0]! % STRING_FLAG);
+}
+
+/** A key lives until a deadline, or as long as `session`. */
+export type StoredLifetime = Deadline | { readonly session: Uint8Array };
+
+export function isDue(lifetime: StoredLifetime | undefined, now: Moment): boolean {
+  return lifetime !== undefined && 'due' in lifetime && lifetime.due <= now[lifetime.clock];
+}
+
+export function encodeLifetime(lifetime: StoredLifetime): Uint8Array {
+  if ('session' in lifetime) return lifetime.session;
+  const { clock, due, expiresAt } = lifetime;
+  if (expiresAt === undefined) return encodeNumber(due);
+  const value = pooledBytes(clock === 'real' ? 17 : 16);
+  const view = new DataView(value.buffer, value.byteOffset);
+  writeUint64(view, 0, due);
+  writeUint64(view, 8, expiresAt);
+  if (clock === 'real') value[16] = 1;
+  return value;
+}
+
+/** Undefined for the record of a collection or a paged string that does not expire. */
+export function decodeLifetime(value: Uint8Array): StoredLifetime | undefined {
+  const kind = kindOfLifetime(value);
+  if (kind === 'collection' || kind === 'string') {
+    const end = endOfLifetime(value);
+    return end === 1 ? undefined : decodeLifetime(value.subarray(1, end));
+  }
+  if (kind === 'session') return { session: value };
+  const view = new DataView(value.buffer, value.byteOffset, value.length);
+  const expiresAt = kind === 'ttl' ? undefined : readUint64(view, 8);
+  return { clock: kind === 'realExpiry' ? 'real' : 'slow', due: readUint64(view, 0), expiresAt };
+}
+
+/** The part of a lifetime record that makes its key a Redis collection. */
+export interface StoredCollection {
+  readonly id: Uint8Array;
+  /** See `Collection.head`. */
+  readonly head: Uint8Array;
+}
+
+/** The length of the lifetime, the lifetime, the id, the head, and zeros up to the least length. */
+export function encodeCollection(
+  lifetime: StoredLifetime | undefined,
+  { id, head }: StoredCollection,
+): Uint8Array {
+  const own = lifetime && encodeLifetime(lifetime);
+  const start = 1 + (own?.length ?? 0);
+  const end = start + ID_BYTES + head.length;
+  const value = pooledBytes(Math.max(end, MIN_HEAD_RECORD_BYTES));
+  value[0] = start - 1;
+  if (own !== undefined) value.set(own, 1);
+  value.set(id, start);
+  value.set(head, start + ID_BYTES);
+  return value;
+}
+
+/** Returns the collection in a lifetime record, if it has one. */
+export function collectionIn(value: Uint8Array): StoredCollection | undefined {
+  if (kindOfLifetime(value) !== 'collection') return undefined;
+  const start = endOfLifetime(value);
+  return { id: value.subarray(start, start + ID_BYTES), head: value.subarray(start + ID_BYTES) };
+}
+
+/** The part of a lifetime record that makes its key a paged string. */
+export interface StoredPages {
+  readonly id: Uint8Array;
+  /** The index of the record of the key, if that is the base. Otherwise 0. */
+  readonly baseIndex: number;
+  /** The pages that were written with this head are in the entries from this one on. */
+  readonly firstIndex: number;
+  readonly head: StringHead;
+}
+
+export function encodeString(
+  lifetime: StoredLifetime | undefined,
+  { id, baseIndex, firstIndex, head }: StoredPages,
+): Uint8Array {
+  const [own, encoded] = [lifetime && encodeLifetime(lifetime), encodeHead(head)];
+  const start = 1 + (own?.length ?? 0);
+  const value = pooledBytes(start + 2 * INDEX_BYTES + STRING_ID_BYTES + encoded.length);
+  value[0] = STRING_FLAG + start - 1;
+  if (own !== undefined) value.set(own, 1);
+  putIndex(value, start, baseIndex);
+  putIndex(value, start + INDEX_BYTES, firstIndex);
+  value.set(id, start + 2 * INDEX_BYTES);
+  value.set(encoded, start + 2 * INDEX_BYTES + STRING_ID_BYTES);
+  return value;
+}
+
+/** Returns the paged string in a lifetime record, if it has one. */
+export function stringIn(value: Uint8Array): StoredPages | undefined {
+  if (kindOfLifetime(value) !== 'string') return undefined;
+  const start = endOfLifetime(value);
+  const idStart = start + 2 * INDEX_BYTES;
+  return {
+    id: value.subarray(idStart, idStart + STRING_ID_BYTES),
+    baseIndex: indexAt(value, start),
+    firstIndex: indexAt(value, start + INDEX_BYTES),
+    head: decodeHead(value.subarray(idStart + STRING_ID_BYTES)),
+  };
+}
+
+/** A lifetime record counts only if the record of its key has this index. */
+export function keyIndexOf({ value, index }: StoredValue): number {
+  return (kindOfLifetime(value) === 'string' && indexAt(value, endOfLifetime(value))) || index;
+}
+
+function putIndex(bytes: Uint8Array, start: number, index: number): void {
+  for (let at = 0, rest = index; at < INDEX_BYTES; at++, rest = Math.floor(rest / 256)) {
+    bytes[start + at] = rest % 256;
+  }
+}
+
+function indexAt(bytes: Uint8Array, start: number): number {
+  let index = 0;
+  for (let at = INDEX_BYTES - 1; at >= 0; at--) index = index * 256 + bytes[start + at]!;
+  return index;
+}
