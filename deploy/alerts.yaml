@@ -35,10 +35,12 @@ groups:
           action: "Run dle status. Look at the disk of the node."
       - alert: DleDiskSpace
         # Others may fill the disk as well, so a small store needs room too.
+        # The first allocations of a new node are no trend, so a forecast needs 30 minutes.
         expr: |
           dle_disk_free_bytes < 0.15 * (dle_disk_free_bytes + dle_data_bytes)
           or dle_disk_free_bytes < 1e9
           or predict_linear(dle_disk_free_bytes[1h], 4 * 3600) < 0
+            and dle_disk_free_bytes offset 30m
         for: 10m
         labels: { severity: page }
         annotations:

@@ -44,16 +44,32 @@ export function durationText(ms: number | undefined): string {
 }
 
 /** A shorter time says nothing about a trend, in milliseconds. */
-const TREND_MS = 120_000;
+const TREND_MS = 15 * 60_000;
+const HOUR_MS = 3_600_000;
 const MONTH_MS = 30 * 86_400_000;
 
 /** Says whether a disk is filling up. `history` is its free space over `ms` milliseconds. */
 export function trendText(history: readonly number[], ms: number): string {
   if (ms < TREND_MS) return 'too early for a trend';
-  const free = history.at(-1)!;
-  const used = history[0]! - free;
-  const time = `${Math.round(ms / 60_000)} min`;
-  const leftMs = (free / used) * ms;
-  if (used <= 0 || leftMs > MONTH_MS) return `not filling up in the last ${time}`;
-  return `${sizeText(used)} less in ${time}: full in ${durationText(leftMs)} at this rate`;
+  // Compactions take space and give it back. Only a new low counts.
+  let lowest = Infinity;
+  const lows = history.map((free) => (lowest = Math.min(lowest, free)));
+  const stepMs = ms / (lows.length - 1);
+  const recent = lows.slice(-1 - Math.round(TREND_MS / stepMs));
+  const perMs = Math.max(steadyFall(lows), steadyFall(recent)) / stepMs;
+  const leftMs = history.at(-1)! / perMs;
+  if (!(leftMs <= MONTH_MS)) return `not filling up in the last ${Math.round(ms / 60_000)} min`;
+  const hourly = sizeText(Math.round(perMs * HOUR_MS));
+  return `${hourly} less an hour: full in ${durationText(leftMs)} at this rate`;
+}
+
+/**
+ * Returns the fall from one value to the next, in the third of `values` that falls least. So a
+ * single step is no trend, such as the files that a node allocates when it starts.
+ */
+function steadyFall(values: readonly number[]): number {
+  const steps = Math.floor((values.length - 1) / 3);
+  if (steps === 0) return 0;
+  const at = (thirds: number) => values.at(-1 - thirds * steps)!;
+  return Math.min(at(3) - at(2), at(2) - at(1), at(1) - at(0)) / steps;
 }

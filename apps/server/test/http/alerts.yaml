@@ -53,6 +53,19 @@ tests:
           - { labels: '{alertname="DleMemberDown", peer="3"}', value: 1 }
           - { labels: '{alertname="DleElections"}', value: 1 }
 
+  - name: one node allocates its first files, and the disk of another one fills steadily
+    interval: 1m
+    input_series:
+      - { series: 'dle_disk_free_bytes{job="dle",instance="1"}', values: "2e9-4e7x8 1.68e9x60" }
+      - { series: 'dle_disk_free_bytes{job="dle",instance="2"}', values: "8e9-4e7x60" }
+    promql_expr_test:
+      - expr: 'count by (instance) (ALERTS{alertname="DleDiskSpace",alertstate="firing"})'
+        eval_time: 15m
+        exp_samples: []
+      - expr: 'count by (instance) (ALERTS{alertname="DleDiskSpace",alertstate="firing"})'
+        eval_time: 45m
+        exp_samples: [{ labels: '{instance="2"}', value: 1 }]
+
   - name: no spare voter, as only the leader knows, and requests that fail
     interval: 30s
     input_series:
