@@ -25,8 +25,8 @@ describe('a link', () => {
     expect(formatLink(opened.player)).toBe(link);
   });
 
-  it('in the manual works', () => {
-    const page = readFileSync(new URL('../../../docs/playground.md', import.meta.url), 'utf8');
+  it('in the README works', () => {
+    const page = readFileSync(new URL('../README.md', import.meta.url), 'utf8');
     const link = /^#nodes=.+$/m.exec(page)![0];
     const { player, problem } = openLink(link);
     expect(`#${formatLink(player)}`).toBe(link);
