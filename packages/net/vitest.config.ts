@@ -1,3 +1,9 @@
 import { packageTests } from '../../vitest.shared.ts';
 
-export default packageTests();
+const project = (name: string, mode: string, exclude: string[] = []) =>
+  packageTests({ name, root: import.meta.dirname, exclude, env: { DLE_DIRECT_IO: mode } });
+
+// A quick run takes only the last project.
+export default packageTests({
+  projects: [project('streams', '0', ['test/sockets/direct-io.test.ts']), project('direct', '1')],
+});

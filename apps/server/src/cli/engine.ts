@@ -24,10 +24,10 @@ const CALLS_BEFORE_OPTIMIZING = 450;
 /** Newest version of Node whose flags are known. V8 prints an error for an unknown flag. */
 const NEWEST_KNOWN_NODE = 26;
 
-/** Sets flags of V8 that suit a process that runs only a node. */
+/** Sets flags of V8 that suit a process that runs only a node, unless `DLE_V8_FLAGS` is 0. */
 export function tuneEngine(nodeVersion: string = process.versions.node): void {
   const major = Number.parseInt(nodeVersion, 10);
-  if (major > NEWEST_KNOWN_NODE) return;
+  if (major > NEWEST_KNOWN_NODE || process.env.DLE_V8_FLAGS === '0') return;
   const setGrowth = (percent: number) => setFlagsFromString(`--heap-growing-percent=${percent}`);
   followLoad(systemClock, cpuMs, setGrowth);
   // Requests that wait for a flush survive a collection. In some runs, V8 concludes that all later

@@ -15,6 +15,22 @@ it('sets only V8 flags that this version of Node knows', () => {
   expect({ status, stderr }).toEqual({ status: 0, stderr: '' });
 });
 
+it.each([
+  ['1', 'false'],
+  ['0', 'true'],
+])('with DLE_V8_FLAGS=%s, it is %s that V8 keeps its flags', (DLE_V8_FLAGS, expected) => {
+  // The tag is a hash of the version and the flags.
+  const program = `
+    import { cachedDataVersionTag } from 'node:v8';
+    import { tuneEngine } from '${MODULE}';
+    const before = cachedDataVersionTag();
+    tuneEngine();
+    process.stdout.write(String(cachedDataVersionTag() === before));`;
+  const options = { encoding: 'utf8', env: { DLE_V8_FLAGS } } as const;
+  const { stdout } = spawnSync(process.execPath, ['--input-type=module', '-e', program], options);
+  expect(stdout).toBe(expected);
+});
+
 it('lets the heap grow only while the node is busy', () => {
   const clock = new ManualClock();
   const growths: number[] = [];

@@ -1,6 +1,6 @@
 import { isDleError } from '@dle/common';
 import { rounds } from '@dle/common/testing';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { ProcessCluster } from '../../src/testing/index.js';
 
 /** Only a cluster that hangs needs this long, even on a busy machine. */
@@ -8,7 +8,20 @@ const TIMEOUT_MS = 60_000;
 /** Acknowledged writes of each writer before a kill, and after it. */
 const WRITES = 25;
 
-it('a cluster of processes loses no acknowledged write when its leader is killed under load', async () => {
+it(
+  'a cluster of processes loses no acknowledged write when its leader is killed under load',
+  { timeout: 300_000 },
+  killLeader,
+);
+
+it('it loses none without direct I/O and the flags of V8', { tags: 'long' }, () => {
+  vi.stubEnv('DLE_DIRECT_IO', '0');
+  vi.stubEnv('DLE_V8_FLAGS', '0');
+  onTestFinished(() => void vi.unstubAllEnvs());
+  return killLeader();
+});
+
+async function killLeader(): Promise<void> {
   const cluster = await ProcessCluster.create();
   onTestFinished(() => cluster.destroy());
   cluster.startAll();
@@ -52,6 +65,9 @@ it('a cluster of processes loses no acknowledged write when its leader is killed
   await writing;
   await cluster.converged(TIMEOUT_MS);
 
+  for (const server of cluster.servers)
+    expect(server.log()).not.toMatch(/DLE_(DIRECT_IO|V8_FLAGS)/);
+
   // Each node has all writes in its own store, also the one that was killed.
   for (const endpoint of cluster.endpoints) {
     await using client = cluster.client([endpoint]);
@@ -63,4 +79,4 @@ it('a cluster of processes loses no acknowledged write when its leader is killed
     for (const key of unknown) stored.delete(key);
     expect([...stored].sort()).toEqual(acknowledged.flat().sort());
   }
-}, 300_000);
+}

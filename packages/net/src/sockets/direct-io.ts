@@ -10,10 +10,11 @@ import type { Borrower, DirectIo } from './shortcuts.js';
  *
  * They use parts of a socket that Node does not document. Where one is missing, the socket is left
  * as it is. Bun and Deno have their own sockets. An application that observes a socket, with its
- * own `write` or `data` listener, still sees all bytes.
+ * own `write` or `data` listener, still sees all bytes. `DLE_DIRECT_IO=0` switches them off.
  */
 
 const isNode = process.versions.bun === undefined && process.versions.deno === undefined;
+const isOn = (): boolean => isNode && process.env.DLE_DIRECT_IO !== '0';
 
 /** The errors of a lost connection. The operating system may report them only once. */
 const LOST: ReadonlySet<string | undefined> = new Set(['ECONNRESET', 'EPIPE', 'ETIMEDOUT']);
@@ -38,13 +39,13 @@ let fields: { readonly buffer: symbol | undefined; readonly callback: symbol | u
 
 /** Adds `lend` to a socket, with or without TLS. */
 export function withDirectReads(socket: Socket): Socket {
-  if (isNode) (socket as Inner).lend = lend;
+  if (isOn()) (socket as Inner).lend = lend;
   return socket;
 }
 
 /** Adds `lend` and `writeNow` to a socket without TLS. */
 export function withDirectIo(socket: Socket): Socket {
-  if (isNode) (socket as Inner).writeNow = writeNow;
+  if (isOn()) (socket as Inner).writeNow = writeNow;
   return withDirectReads(socket);
 }
 

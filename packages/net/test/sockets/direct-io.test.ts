@@ -51,6 +51,14 @@ const numbered = (length: number): Buffer => {
   return Buffer.from(words.buffer);
 };
 
+test('DLE_DIRECT_IO=0 leaves sockets as they are', async () => {
+  vi.stubEnv('DLE_DIRECT_IO', '0');
+  onTestFinished(() => void vi.unstubAllEnvs());
+  for (const { lend, writeNow } of Object.values(await connectedSockets())) {
+    expect([lend, writeNow]).toEqual([undefined, undefined]);
+  }
+});
+
 describe('lend', () => {
   test.each(['dialed', 'accepted'] as const)('works on this Node for a %s socket', async (side) => {
     const pair = await connectedSockets();

@@ -143,7 +143,7 @@ test('a reader that pauses after each chunk still holds up the sender', async ()
     if (waiting.push(reader.readableLength) < 200) setTimeout(() => reader.resume(), 1);
   };
   reader.on('data', take);
-  reader.lend!(take);
+  reader.lend?.(take);
   await until(() => waiting.length >= 200);
   expect(Math.max(...waiting)).toBeLessThan(256 * 1024);
 });
