@@ -1,6 +1,7 @@
 // @module-tag long
 
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -33,6 +34,19 @@ async function refusal(...words: readonly string[]): Promise<string> {
   const exit = new Promise((resolve) => child.once('exit', resolve));
   return `${await text(child.stderr)}${await exit}`;
 }
+
+it('a node starts with ulimit -n 256', async () => {
+  const words = ['-c', 'ulimit -n 256 && exec "$@"', 'sh', process.execPath, PROGRAM];
+  const child = spawn('sh', [...words, '--port', '0'], { cwd: root });
+  const [error, closed] = [text(child.stderr), once(child, 'close')];
+  let log = '';
+  child.stdout.on('data', (chunk) => {
+    log += chunk;
+    if (log.includes('leader in term') && !child.killed) child.kill();
+  });
+  expect([await error, await closed]).toEqual(['', [0, null]]);
+  expect(log).toContain('leader in term');
+});
 
 const HELP = 'see "dle-server --help"';
 

@@ -11,7 +11,7 @@ const SIGNALS = new URL('../../dist/cli/stop-signals.js', import.meta.url);
 
 /** Makes a process report on standard error when it begins to handle SIGTERM. */
 const SAYS_WHEN = `data:text/javascript,process.on('newListener', (name) => {
-  if (name === 'SIGTERM') setImmediate(() => process.stderr.write('handled'));
+  if (name === 'SIGTERM') process.stderr.write('handled');
 });`;
 
 function handlesSigterm({ stderr }: ChildProcess): Promise<void> {
