@@ -79,7 +79,7 @@ const ROWS = {
   'apps/server': [
     ['shared', 'metrics', 'security'],
     ['membership', 'state'],
-    ['access', 'peers'],
+    ['access', 'peers', 'feed'],
     ['waiting'],
     ['redis-values'],
     ['time'],

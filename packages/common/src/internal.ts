@@ -20,6 +20,8 @@ export {
 export { doubledDelay, endOfTurn, realSleep, sleep } from './sleep.js';
 export { pooledBytes } from './stored-bytes.js';
 export { TaskQueue } from './task-queue.js';
+export * from './turns.js';
 export { TypedRecords } from './typed-records.js';
 export { BUILD_VERSION, compareVersions, VERSION } from './version.js';
+export { type ObserveLine, WaitingLines } from './waiting-lines.js';
 export { type Resolvers, withResolvers } from './with-resolvers.js';

@@ -14,10 +14,12 @@ export {
   visitKeys,
 } from './commands/run-step.js';
 export { SubscriberCounts } from './port/subscriber-counts.js';
-export { finish } from './port/work.js';
+export { hasEvents } from './port/subscriptions.js';
 export { copyBytes } from './protocol/copy-bytes.js';
-export { MAX_REPLY_BYTES } from './protocol/replies.js';
+export { failureOf, isPassing } from './protocol/errors.js';
+export { isError, isNull, MAX_REPLY_BYTES } from './protocol/replies.js';
 export { withRest } from './protocol/reply-rest.js';
+export { contentOf, splitArray } from './protocol/split-array.js';
 export { decodeHead, encodeHead, type StringHead } from './strings/head.js';
 export { Page as StringPage } from './strings/page.js';
 export { PagedString, recordOfPage, type StringHost } from './strings/paged-string.js';

@@ -1,9 +1,9 @@
 import { DleError, randomBelow, SeededRandom } from '@dle/common';
+import type { TimeBudget } from '@dle/common/internal';
 import { VERSION } from '@dle/common/internal';
 import { turns as passTurns } from '@dle/common/testing';
 import { expect, test } from 'vitest';
 import { GlobMatch, matchesGlob } from '../src/commands/glob.js';
-import type { TimeBudget } from '../src/port/work.js';
 import { receive, send, startPort, words } from './support.js';
 
 /** A budget that allows one or two slices of work in each turn, and none while it is held. */

@@ -1,5 +1,6 @@
 import { FIRST_WAIT_MS } from '@dle/client/internal';
 import { DleError, isDleError } from '@dle/common';
+import { type TurnComponents, whenTime } from '@dle/common/internal';
 import { type Answer, type Control, DeferredAnswer, type Rpc } from '@dle/net';
 import {
   type ClientRequest,
@@ -50,7 +51,7 @@ const READ_AT_ONCE = 16;
 /** The waiting time with which clients of earlier releases begin a watch, in milliseconds. */
 const EARLIER_FIRST_WAIT_MS = 1_000;
 
-export interface ReadsComponents {
+export interface ReadsComponents extends TurnComponents {
   readonly responder: Responder;
   readonly leaderTime: LeaderTime;
   /** Undefined while the cluster is being formed. */
@@ -235,7 +236,7 @@ export class Reads {
       responder.respond(later, () => this.#answer(consensus, request, caller, start));
     consensus.raft.read((error) => {
       if (error !== undefined) responder.fail(later, error);
-      else responder.inTurn(respond);
+      else whenTime(this.#components, respond);
     }, level);
     return later;
   }

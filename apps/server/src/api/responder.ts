@@ -1,10 +1,8 @@
-import type { Clock, DleError } from '@dle/common';
-import { type Answer, DeferredAnswer, type FairTurns } from '@dle/net';
+import type { DleError } from '@dle/common';
+import { type Answer, DeferredAnswer } from '@dle/net';
 import type { Settle } from '../state/batch.js';
 
 export interface ResponderComponents {
-  readonly clock: Clock;
-  readonly turns: FairTurns;
   /** Returns the error that the client gets. */
   readonly toClientError: (thrown: unknown) => DleError;
 }
@@ -34,13 +32,6 @@ export class Responder {
     const later = new DeferredAnswer();
     this.#follow(later, answer);
     return later;
-  }
-
-  /** Calls `work` now, or in a later turn of the event loop if requests have used up this one. */
-  inTurn(work: () => void): void {
-    const { clock, turns } = this.#components;
-    if (turns.hasTime(clock.now())) work();
-    else turns.postpone(work);
   }
 
   /** Answers `later` with what `read` returns or throws. */

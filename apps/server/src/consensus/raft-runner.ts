@@ -4,6 +4,8 @@ import type { FairTurns } from '@dle/net';
 import { NEWEST_LEVEL } from '@dle/protocol';
 import { type CoreOptions, DEFAULT_RAFT_CONFIG, type LogProposal, RaftNode } from '@dle/raft';
 import { Coordinator } from '../coordination/coordinator.js';
+import type { ChangeFeed } from '../feed/change-feed.js';
+import type { ObservedKeys } from '../feed/observed-keys.js';
 import type { IdentifyComponents } from '../peers/identify.js';
 import type { PeerTransport } from '../peers/peer-transport.js';
 import type { Replica } from '../replica/replica.js';
@@ -36,6 +38,7 @@ export interface Consensus {
   readonly coordinator: Coordinator;
   readonly polls: LongPolls;
   readonly watches: Watches;
+  readonly feed: ChangeFeed;
 }
 
 /** What a running member does, with what exists meanwhile. */
@@ -66,6 +69,8 @@ export interface RaftRunnerComponents extends IdentifyComponents {
   readonly busy: Busy;
   readonly patientClock: PatientClock;
   readonly waits: Waits;
+  readonly feed: ChangeFeed;
+  readonly observed: ObservedKeys;
 }
 
 export interface RaftRunnerOptions {
@@ -143,15 +148,16 @@ export class RaftRunner {
     const { failedToRead, stepLimits } = this.#options;
     const drift = core?.maxClockDriftPercent ?? DEFAULT_RAFT_CONFIG.maxClockDriftPercent;
     const { store, counts } = replica;
+    const { feed, observed } = this.#components;
     const polls = new LongPolls({ clock, turns, hasLeader: () => raft.core.leader !== 0 });
     const parts = { clock, turns, busy, store, polls, stepLimits };
     const watches = new Watches({
       ...parts,
       random,
+      feed,
       retention: replica.retention,
       groups: raft.core.groups,
     });
-    const awaitChange = watches.awaitChange.bind(watches);
     const freeBytesAt = (node: number) => transport.peer(node)?.report?.freeBytes;
     const coordinator = new Coordinator(
       {
@@ -166,7 +172,7 @@ export class RaftRunner {
         counts,
         electionTimeoutMs,
         failed: failedToRead,
-        awaitChange,
+        observed,
       },
       drift,
     );
@@ -174,7 +180,7 @@ export class RaftRunner {
       { ...this.#components, raft, coordinator },
       { self, retryMs: electionTimeoutMs, silentMs: electionTimeoutMs / 2 },
     );
-    const consensus = { replica, raft, transport, changes, coordinator, polls, watches };
+    const consensus = { replica, raft, transport, changes, coordinator, polls, watches, feed };
     this.#consensus = consensus;
     const enterRole = (): void => {
       if (raft.stopped !== undefined) return;

@@ -15,6 +15,7 @@ import type { LogProposal, RaftNode, Role } from '@dle/raft';
 import type { LogStore } from '@dle/storage';
 import type { Caller } from '../access/access.js';
 import { AccessWrite, type AccessWriteOptions } from '../access/access-write.js';
+import type { ObservedKeys } from '../feed/observed-keys.js';
 import { JobScheduler } from '../jobs/job-scheduler.js';
 import { Jobs } from '../jobs/jobs.js';
 import {
@@ -83,8 +84,7 @@ export interface CoordinatorComponents extends WorkComponents {
   readonly freeBytesAt?: (node: number) => number | undefined;
   /** Called when the store could not be read. */
   readonly failed: (error: DleError) => void;
-  /** Calls `changed` once, after the next change in `range` or earlier. */
-  readonly awaitChange: (range: KeyBounds, changed: () => void) => void;
+  readonly observed: Pick<ObservedKeys, 'observe'>;
 }
 
 /** What a write that is defined elsewhere needs of the coordinator. */
@@ -167,9 +167,9 @@ export class Coordinator {
     this.#scheduler = new JobScheduler({ clock, store, counts, requestKeysOf, appliedKeys, push });
     const jobs = new Jobs({ clock, counts, appliedKeys });
     this.#evaluator = new Evaluator({ ...parts, locks: this.#locks, jobs });
-    const { awaitChange } = components;
+    const { observed } = components;
     const evaluator = this.#evaluator;
-    this.#waiting = new WaitingTransactions({ clock, polls, push, awaitChange, evaluator });
+    this.#waiting = new WaitingTransactions({ clock, polls, push, observed, evaluator });
     this.#cancelReview = clock.setTimer(() => this.#review(), REVIEW_MS);
     this.#readStamp();
   }

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
-import { type Clock, concatBytes, DleError } from '@dle/common';
-import { latin1 } from '@dle/common/internal';
+import { type Clock, DleError } from '@dle/common';
+import { latin1, WaitingLines } from '@dle/common/internal';
 import {
   type Condition,
   type KeyBounds,
@@ -10,6 +10,7 @@ import {
   transactionsResult,
 } from '@dle/protocol';
 import type { Caller } from '../access/access.js';
+import { type ObservedKeys, onlyKey } from '../feed/observed-keys.js';
 import { slotReused } from '../sessions/slots.js';
 import { unavailable } from '../shared/errors.js';
 import type { Batch, Settle, Write } from '../state/batch.js';
@@ -22,8 +23,7 @@ export interface WaitingTransactionsComponents {
   readonly polls: LongPolls;
   readonly evaluator: Evaluator;
   readonly push: (write: Write) => void;
-  /** Calls `changed` once, after the next change in `range` or earlier. */
-  readonly awaitChange: (range: KeyBounds, changed: () => void) => void;
+  readonly observed: Pick<ObservedKeys, 'observe'>;
 }
 
 export interface WaitingCall {
@@ -42,29 +42,24 @@ interface Waiter extends WaitingCall {
   readonly bytes: number;
   /** The session and slot of the transaction, if it has one. */
   readonly slot: string | undefined;
-  /** Undefined until the transaction was evaluated. */
-  group: Group | undefined;
-}
-
-/** The transactions that wait for the same condition, in order of arrival. */
-interface Group {
-  readonly name: string;
-  readonly range: KeyBounds;
-  readonly waiters: Set<Waiter>;
-  /** If not, the first waiter is being evaluated. */
-  isWatched: boolean;
+  /** Whether a change has woken it, and it has not been evaluated since. */
+  isWoken: boolean;
 }
 
 /**
- * Keeps transactions until their conditions are met. They are only in the memory of the leader, and
- * clients retry them at the next one. A change wakes only the first transaction that waits for it.
- * The next one is evaluated when the first no longer waits for this change.
+ * Keeps transactions until their conditions are met, in one line for each condition. They are only
+ * in the memory of the leader, and clients retry them at the next one.
  */
 export class WaitingTransactions {
   readonly #components: WaitingTransactionsComponents;
   /** The transactions of sessions, by session and slot. */
   readonly #bySlot = new Map<string, Waiter>();
-  readonly #groups = new Map<string, Group>();
+  readonly #lines = new WaitingLines<Waiter>((waiter) => {
+    if (waiter.isWoken) return false;
+    waiter.isWoken = true;
+    this.#evaluate(waiter);
+    return false;
+  });
   readonly #kind: PollKind<Waiter> = {
     name: 'transactions',
     isLeadersOnly: true,
@@ -89,7 +84,7 @@ export class WaitingTransactions {
     if (slot !== undefined) this.#endEarlier(slot, call);
     const bytes = bytesOf(call.transaction);
     const until = this.#components.clock.now() + Math.min(call.waitMs, MAX_WAIT_MS);
-    const waiter: Waiter = { ...call, until, settle, bytes, slot, group: undefined };
+    const waiter: Waiter = { ...call, until, settle, bytes, slot, isWoken: false };
     this.#components.polls.add(this.#kind, waiter);
     if (slot !== undefined) this.#bySlot.set(slot, waiter);
     this.#evaluate(waiter);
@@ -145,49 +140,19 @@ export class WaitingTransactions {
 
   #park(waiter: Waiter, condition: Condition): void {
     const name = nameOf(condition);
-    let group = this.#groups.get(name);
-    if (group === undefined) {
-      group = { name, range: copyOf(rangeOf(condition)), waiters: new Set(), isWatched: false };
-      this.#groups.set(name, group);
-    }
-    if (waiter.group !== group) {
-      this.#leaveGroup(waiter);
-      waiter.group = group;
-      group.waiters.add(waiter);
-    }
-    if (!group.isWatched) this.#watch(group);
-  }
-
-  #watch(group: Group): void {
-    group.isWatched = true;
-    this.#components.awaitChange(group.range, () => {
-      group.isWatched = false;
-      this.#wake(group);
-    });
-  }
-
-  /** Evaluates the first transaction of the group. */
-  #wake(group: Group): void {
-    const [first] = group.waiters;
-    if (first !== undefined) this.#evaluate(first);
-    else this.#groups.delete(group.name);
+    if (!this.#lines.has(name, waiter)) this.#lines.leave(waiter, waiter.isWoken);
+    waiter.isWoken = false;
+    this.#lines.join(name, waiter, (changed) =>
+      this.#components.observed.observe(rangeOf(condition), changed),
+    );
   }
 
   /** Returns whether `waiter` was still waiting. */
   #remove(waiter: Waiter): boolean {
     if (!this.#components.polls.remove(waiter)) return false;
     if (waiter.slot !== undefined) this.#bySlot.delete(waiter.slot);
-    this.#leaveGroup(waiter);
+    this.#lines.leave(waiter, waiter.isWoken);
     return true;
-  }
-
-  /** If a change has woken `waiter`, the next one may use this change. */
-  #leaveGroup(waiter: Waiter): void {
-    const { group } = waiter;
-    if (group === undefined) return;
-    waiter.group = undefined;
-    group.waiters.delete(waiter);
-    if (!group.isWatched) this.#wake(group);
   }
 }
 
@@ -214,9 +179,7 @@ class Attempt implements Write {
 }
 
 function rangeOf(condition: Condition): KeyBounds {
-  if ('range' in condition) return condition.range;
-  const { key } = condition;
-  return { gte: key, lt: concatBytes([key, Uint8Array.of(0)]) };
+  return 'range' in condition ? condition.range : onlyKey(condition.key);
 }
 
 /** Returns the size of all bytes in `part`, a transaction or a part of it. */
@@ -227,11 +190,6 @@ function bytesOf(part: object): number {
   return bytes;
 }
 
-/** The group may exist for longer than the request that contains `gte` and `lt`. */
-function copyOf({ gte, lt }: KeyBounds): KeyBounds {
-  return { gte: gte.slice(), lt: lt?.slice() };
-}
-
 /** Returns the same text for all calls of a slot. */
 function slotNameOf({ session, slot }: SessionCall): string {
   return `${slot} ${latin1(session)}`;
@@ -240,7 +198,7 @@ function slotNameOf({ session, slot }: SessionCall): string {
 /** Returns the same text for the same condition. */
 function nameOf(condition: Condition): string {
   const { gte, lt } = rangeOf(condition);
-  // A hash, because a group may exist for longer than its transactions.
+  // A hash, because a line may exist for longer than its transactions.
   const hash =
     condition.type === 'value' ? createHash('sha256').update(condition.value).digest() : undefined;
   return [condition.type, gte, lt, hash]

@@ -1,17 +1,21 @@
 import type { Client } from '@dle/client';
-import { type Clock, DleError, type DleErrorCode, isDleError, toBytes } from '@dle/common';
+import { type Clock, DleError, isDleError, toBytes } from '@dle/common';
+import { atOnce } from '@dle/common/internal';
 import type { Backend } from '@dle/redis';
-import { finish, withRest } from '@dle/redis/internal';
+import {
+  contentOf,
+  failureOf,
+  isError,
+  isNull,
+  isPassing,
+  splitArray,
+  withRest,
+} from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';
+import { unavailable } from '../shared/errors.js';
 import { bufferOf } from './query.js';
 
-/** How the error replies begin that stand for failures of the cluster. */
-const ERRORS: readonly (readonly [start: string, code: DleErrorCode])[] = [
-  ['LOADING ', 'DLE_UNAVAILABLE'],
-  ['NOAUTH ', 'DLE_UNAUTHENTICATED'],
-  ['NOPERM ', 'DLE_FORBIDDEN'],
-  ['ERR DLE_UNSUPPORTED ', 'DLE_UNSUPPORTED'],
-];
+const COLON = 58;
 
 export type Words = readonly (string | Uint8Array)[];
 /** A reply in RESP2. */
@@ -46,10 +50,10 @@ export async function runCommands(
   while (replies.length < steps.length) {
     const some = await new Promise<readonly Uint8Array[]>((resolve) => {
       commands.run(steps.slice(replies.length), { protocol: 2, caller }, (...result) =>
-        resolve(finish(withRest(result[0], result[1]))),
+        resolve(atOnce(withRest(result[0], result[1]))),
       );
     });
-    for (const reply of some) replies.push(parseReply(bufferOf(reply)));
+    for (const reply of some) replies.push(toReply(reply));
   }
   return replies;
 }
@@ -81,26 +85,12 @@ function startsWith(bytes: Uint8Array, start: Uint8Array): boolean {
   return bufferOf(start).equals(bytes.subarray(0, start.length));
 }
 
-function errorOf(text: string): DleError {
-  const [start, code] = ERRORS.find(([one]) => text.startsWith(one)) ?? ['', 'DLE_LIMIT'];
-  return new DleError(code, text.slice(start.length), { retryable: code === 'DLE_UNAVAILABLE' });
-}
-
-/** The reply is complete and comes from this program. */
-function parseReply(bytes: Buffer): Reply {
-  let at = 0;
-  const next = (): Reply => {
-    const end = bytes.indexOf('\r\n', at);
-    const [kind, line] = [String.fromCharCode(bytes[at]!), bytes.subarray(at + 1, end)];
-    at = end + 2;
-    if (kind === '+') return line;
-    if (kind === '-') throw errorOf(line.toString());
-    const number = Number(line.toString());
-    if (kind === ':') return number;
-    if (number < 0) return undefined;
-    if (kind === '*') return Array.from({ length: number }, next);
-    at += number + 2;
-    return bytes.subarray(at - number - 2, at - 2);
-  };
-  return next();
+function toReply(reply: Uint8Array): Reply {
+  if (isPassing(reply)) throw unavailable(failureOf(reply)!.message);
+  if (isError(reply))
+    throw failureOf(reply) ?? new DleError('DLE_LIMIT', `${bufferOf(contentOf(reply))}`);
+  if (isNull(reply)) return undefined;
+  if (reply[0] === COLON) return Number(`${bufferOf(contentOf(reply))}`);
+  const items = splitArray(reply);
+  return items instanceof Uint8Array ? bufferOf(contentOf(reply)) : items.map(toReply);
 }

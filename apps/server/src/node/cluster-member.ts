@@ -11,6 +11,8 @@ import {
 import { type DamageFoundBy, missingDirectory } from '../data/damage.js';
 import { IdentityKeeper } from '../data/identity.js';
 import type { OpenedReplica } from '../data/open-replica.js';
+import type { ChangeFeed } from '../feed/change-feed.js';
+import type { ObservedKeys } from '../feed/observed-keys.js';
 import { membershipOf } from '../membership/membership.js';
 import type { Roster } from '../membership/roster.js';
 import type { NodeMetrics } from '../metrics/node-metrics.js';
@@ -43,6 +45,8 @@ export interface ClusterMemberComponents extends NodeComponents {
   readonly busy: BusySections;
   readonly patientClock: PatientClock;
   readonly waits: Waits;
+  readonly feed: ChangeFeed;
+  readonly observed: ObservedKeys;
   /** See `BeatsComponents`. */
   readonly tls: () => MemberTls | undefined;
   /** The members that this node knows. */
@@ -233,7 +237,6 @@ export class ClusterMember {
     this.#components.metrics.applied(index, this.consensus?.raft.isLeader === true);
     this.#checkRemoval();
     this.consensus?.coordinator.applied();
-    this.consensus?.watches.applied();
     if (this.#isConfigurationPending) this.#updateConfiguration();
     this.repairs.checkProgress();
   }

@@ -1,6 +1,7 @@
 import { withResolvers } from '@dle/common/internal';
 import type { Vfs } from '@dle/storage/internal';
 import { type OpenedReplica, openReplica } from '../data/open-replica.js';
+import type { ChangeFeed } from '../feed/change-feed.js';
 import type { NodeMetrics } from '../metrics/node-metrics.js';
 import { type AwaitRepairOptions, awaitRepair } from '../repair/await-repair.js';
 import type { Busy } from '../shared/busy.js';
@@ -11,6 +12,7 @@ export interface NodeDataComponents extends NodeComponents {
   readonly vfs: Vfs;
   readonly life: Life;
   readonly busy: Busy;
+  readonly feed: ChangeFeed;
   readonly metrics: NodeMetrics;
 }
 

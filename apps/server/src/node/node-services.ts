@@ -1,7 +1,9 @@
-import { DleError, type Logger } from '@dle/common';
+import { DleError, type Logger, type Random } from '@dle/common';
 import { Admission, type FairTurns } from '@dle/net';
 import type { Vfs } from '@dle/storage/internal';
 import { Access } from '../access/access.js';
+import { ChangeFeed } from '../feed/change-feed.js';
+import { ObservedKeys } from '../feed/observed-keys.js';
 import { Monitoring } from '../http/monitoring.js';
 import { NodeMetrics } from '../metrics/node-metrics.js';
 import type { IdentifyComponents } from '../peers/identify.js';
@@ -24,6 +26,8 @@ export interface NodeServices {
   readonly busy: BusySections;
   readonly patientClock: PatientClock;
   readonly waits: Waits;
+  readonly feed: ChangeFeed;
+  readonly observed: ObservedKeys;
   readonly monitoring: Monitoring | undefined;
   close(): Promise<void>;
 }
@@ -35,7 +39,7 @@ export interface NodeServices {
  * @throws DleError `DLE_INVALID_ARGUMENT`, `DLE_ADDRESS_IN_USE`
  */
 export async function openServices(
-  components: IdentifyComponents & LowerLimits,
+  components: IdentifyComponents & LowerLimits & { readonly random: Random },
   options: ResolvedOptions,
   wantsTokens: () => boolean,
 ): Promise<NodeServices> {
@@ -59,6 +63,8 @@ export async function openServices(
     components.limits,
   );
   const { turns } = admission;
+  const feed = new ChangeFeed({ clock });
+  const observed = new ObservedKeys({ ...components, turns, feed });
   const metrics = new NodeMetrics({ clock, admission });
   let monitoring: Monitoring | undefined;
   try {
@@ -83,6 +89,8 @@ export async function openServices(
     busy,
     patientClock,
     waits,
+    feed,
+    observed,
     monitoring,
     close,
   };

@@ -98,9 +98,9 @@ export class DleNode {
     const parts = { ...components, startBeatThread, ...(sockets && { sockets }) };
     const life = new Life(components);
     const stopping = new AbortController();
-    const { metrics, busy } = services;
+    const { metrics, busy, feed } = services;
     const data = openData(
-      { ...parts, vfs, life, metrics, busy },
+      { ...parts, vfs, life, metrics, busy, feed },
       options,
       directory,
       stopping.signal,
@@ -351,10 +351,9 @@ export class DleNode {
   async #startMember(cluster: string, opened: OpenedReplica): Promise<void> {
     const { life, roster, self, parts } = this.#state;
     const { vfs, directory, open } = this.#data;
-    const { metrics, turns, busy, patientClock, waits, credentials } = this.#services;
-    const tls = () => credentials.forMembers;
+    const tls = () => this.#services.credentials.forMembers;
     const member = new ClusterMember(
-      { ...this.#components, vfs, metrics, turns, busy, patientClock, waits, tls, roster, open },
+      { ...this.#components, ...this.#services, vfs, tls, roster, open },
       {
         node: this.#options,
         self,

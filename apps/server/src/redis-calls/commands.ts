@@ -1,4 +1,5 @@
 import { concatBytes, DleError, EMPTY_BYTES } from '@dle/common';
+import { whenTime } from '@dle/common/internal';
 import { type Answer, type Control, DeferredAnswer, type Rpc } from '@dle/net';
 import {
   type CommandsRequest,
@@ -158,7 +159,7 @@ export class Commands implements MemberCommands {
     const consensus = this.#consensus();
     const { raft, replica } = consensus;
     await waitForReadIndex(raft, raft.isLeader ? 'linearizable' : 'follower');
-    await new Promise<void>((resolve) => this.#components.responder.inTurn(resolve));
+    await new Promise<void>((resolve) => whenTime(this.#components, resolve));
     return this.#readKeys(consensus, caller, (keyspace, permissions) => {
       const seenAt = replica.store.appliedIndex;
       keyspace.hasDatabases = true;
@@ -265,7 +266,7 @@ export class Commands implements MemberCommands {
     };
     raft.read(
       (error) => {
-        if (error === undefined) this.#components.responder.inTurn(attempt);
+        if (error === undefined) whenTime(this.#components, attempt);
         else settle(error);
       },
       raft.isLeader ? 'linearizable' : 'follower',

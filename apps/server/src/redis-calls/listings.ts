@@ -1,10 +1,9 @@
 import { DleError, prefixEnd } from '@dle/common';
-import { PackedReader } from '@dle/common/internal';
+import { inTurns, PackedReader, type Sliced, type TurnComponents } from '@dle/common/internal';
 import type { RangeRequest } from '@dle/protocol';
 import { type KeyListing, MAX_REPLY_BYTES } from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';
 import type { PagedReads } from '../api/paged-reads.js';
-import type { Responder } from '../api/responder.js';
 import type { Replica } from '../replica/replica.js';
 import { keyInDatabase } from '../state/system-keys.js';
 
@@ -17,9 +16,8 @@ const MAX_BYTES = MAX_REPLY_BYTES;
 /** The range ends with the command, and not with a connection. */
 const HOLDER = { closedReason: undefined };
 
-export interface RedisListingsComponents {
+export interface RedisListingsComponents extends TurnComponents {
   readonly pagedReads: PagedReads;
-  readonly responder: Responder;
   readonly replica: () => Replica;
 }
 
@@ -40,7 +38,8 @@ export class RedisListings {
     this.#running.add(listing);
     try {
       for (;;) {
-        for (const entries of page.entries) await this.#add(listing, entries);
+        for (const entries of page.entries)
+          await inTurns(this.#components, this.#add(listing, entries));
         if (page.cursor === undefined) return listing.reply();
         page = await ranges.next(page.cursor, PAGE_BYTES, HOLDER);
       }
@@ -50,22 +49,14 @@ export class RedisListings {
     }
   }
 
-  async #add(listing: KeyListing, entries: Uint8Array): Promise<void> {
-    const reader = new PackedReader(entries);
-    const { responder } = this.#components;
-    await new Promise<void>((resolve) => {
-      const addSome = (): void => {
-        for (let steps = 0; steps < STEPS_AT_ONCE; ) {
-          if (!reader.next()) {
-            resolve();
-            return;
-          }
-          steps += listing.add(keyInDatabase(entries.subarray(reader.keyStart, reader.valueStart)));
-        }
-        responder.inTurn(addSome);
-      };
-      responder.inTurn(addSome);
-    });
+  *#add(listing: KeyListing, entries: Uint8Array): Sliced {
+    let steps = 0;
+    for (const reader = new PackedReader(entries); reader.next(); ) {
+      steps += listing.add(keyInDatabase(entries.subarray(reader.keyStart, reader.valueStart)));
+      if (steps < STEPS_AT_ONCE) continue;
+      steps = 0;
+      yield;
+    }
     listing.checkSize();
     let bytes = 0;
     for (const one of this.#running) bytes += one.bytes;

@@ -1,4 +1,5 @@
 import { DleError, EMPTY_BYTES } from '@dle/common';
+import { inTurns, type Sliced } from '@dle/common/internal';
 import type { Protocol, ReplyRest, Step } from '@dle/redis';
 import { readInSlices } from '@dle/redis/internal';
 import type { ApiParts } from '../api/client-api.js';
@@ -12,7 +13,7 @@ import type { PinnedState } from '../state/pinned-state.js';
  */
 const IDLE_MS = 300_000;
 
-type Components = Pick<ApiParts, 'busy' | 'clock' | 'responder' | 'toClientError'>;
+type Components = Pick<ApiParts, 'busy' | 'clock' | 'toClientError' | 'turns'>;
 
 /** A read of many members. It sees one moment, and goes on only as fast as its client reads. */
 export class SlicedRead implements ReplyRest {
@@ -42,11 +43,7 @@ export class SlicedRead implements ReplyRest {
   /** Resolves with the first bytes of the reply. Until then, an error can take its place. */
   async begin(): Promise<StepsResult> {
     await this.#state.prepare();
-    let first = this.#first;
-    while (first?.length === 0) {
-      await new Promise<void>((resolve) => this.#components.responder.inTurn(resolve));
-      first = this.#read();
-    }
+    const first = await inTurns(this.#components, this.#findFirst());
     this.#review();
     return { replies: [first ?? EMPTY_BYTES], slices: this };
   }
@@ -67,6 +64,12 @@ export class SlicedRead implements ReplyRest {
     this.#isClosed = true;
     this.#cancelTimer();
     this.#state.close();
+  }
+
+  *#findFirst(): Sliced<Uint8Array | undefined> {
+    let first = this.#first;
+    for (; first?.length === 0; first = this.#read()) yield;
+    return first;
   }
 
   #read(): Uint8Array | undefined {

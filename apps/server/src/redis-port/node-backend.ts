@@ -1,9 +1,12 @@
 import { type Clock, DleError, type Logger } from '@dle/common';
 import { type Address, type Admission, parseAddress } from '@dle/net';
 import type { Backend, Command, Endpoint, TopicKind, Watch } from '@dle/redis';
+import { hasEvents } from '@dle/redis/internal';
 import type { Access, Caller, ReadableState } from '../access/access.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { waitForReadIndex } from '../consensus/read-index.js';
+import { type ObservedKeys, onlyKey } from '../feed/observed-keys.js';
+import type { Subscription } from '../feed/subscription.js';
 import type { Peer } from '../peers/peer.js';
 import {
   CommandRunner,
@@ -15,7 +18,6 @@ import { unavailable, upgradeNotFinished } from '../shared/errors.js';
 import { LARGE_STEPS_LEVEL, levelOf } from '../shared/level.js';
 import { eventFlagsIn } from '../state/key-events.js';
 import { databaseKey } from '../state/system-keys.js';
-import { ObservedKeys } from './observed-keys.js';
 import { PeerQuestions } from './peer-questions.js';
 
 export interface NodeBackendComponents extends CommandRunnerComponents {
@@ -24,6 +26,7 @@ export interface NodeBackendComponents extends CommandRunnerComponents {
   readonly access: Access;
   readonly admission: Admission;
   readonly commands: Commands;
+  readonly observed: ObservedKeys;
   readonly consensus: () => Consensus | undefined;
   /** The applied state. Undefined while the node has no open store. */
   readonly state: () => ReadableState | undefined;
@@ -33,8 +36,8 @@ export interface NodeBackendOptions {
   readonly id: number;
   /** Where clients reach the Redis port of this node. */
   readonly own: Address;
-  /** Called when `catchUp` is about to resolve. */
-  readonly caughtUp: () => void;
+  /** Runs while clients have subscribed to key-space events. */
+  readonly events: Pick<Subscription, 'start' | 'stop'>;
 }
 
 /** The store of a node and its cluster, as `@dle/redis` sees them. */
@@ -44,7 +47,8 @@ export class NodeBackend implements Backend {
   readonly #options: NodeBackendOptions;
   readonly #waitMs: number;
   readonly #runner: CommandRunner;
-  readonly #observed: ObservedKeys;
+  /** The number of subscriptions that can get key-space events. */
+  #eventTopics = 0;
   readonly #questions: PeerQuestions;
   /** When this node last had a leader, by the patient clock. */
   #ledAt: number;
@@ -56,7 +60,6 @@ export class NodeBackend implements Backend {
     this.#options = options;
     this.#waitMs = components.waits.answerMs;
     this.#runner = new CommandRunner(components);
-    this.#observed = new ObservedKeys({ ...components, turns: components.admission.turns });
     this.#questions = new PeerQuestions(() => components.consensus()?.transport, this.#waitMs);
     this.node = options.id;
     this.#ledAt = components.patientClock.now();
@@ -90,7 +93,7 @@ export class NodeBackend implements Backend {
   }
 
   observe(key: Uint8Array, database: number, changed: (mayExist: boolean) => void): Watch {
-    return this.#observed.observe(databaseKey(database, key), changed);
+    return this.#components.observed.observe(onlyKey(databaseKey(database, key)), changed);
   }
 
   requireAdmin(caller: object): void {
@@ -125,6 +128,10 @@ export class NodeBackend implements Backend {
 
   countSubscriber(kind: TopicKind, name: string, by: number): void {
     this.#components.commands.subscribers.change(kind, name, by);
+    if (!hasEvents(kind, Buffer.from(name, 'latin1'))) return;
+    this.#eventTopics += by;
+    if (this.#eventTopics > 0) this.#options.events.start();
+    else this.#options.events.stop();
   }
 
   whenCounted(): Promise<void> | undefined {
@@ -133,6 +140,7 @@ export class NodeBackend implements Backend {
 
   close(): void {
     this.#runner.close();
+    this.#options.events.stop();
   }
 
   ask(question: Command, node?: number): Promise<readonly Command[]> {
@@ -150,7 +158,6 @@ export class NodeBackend implements Backend {
       return waitForReadIndex(raft, raft.isLeader ? 'linearizable' : 'follower');
     }, this.#waitMs);
     this.#ledAt = this.#components.patientClock.now();
-    this.#options.caughtUp();
     return revision;
   }
 

@@ -1,8 +1,9 @@
 import type { Clock } from '@dle/common';
 import { type Address, formatAddress, type Listening, parseAddress } from '@dle/net';
 import { RedisPort } from '@dle/redis';
+import type { SubscriptionComponents } from '../feed/subscription.js';
 import type { Waits } from '../shared/waits.js';
-import { KeyChanges } from './key-changes.js';
+import { keySpaceEvents } from './key-space-events.js';
 import { NodeBackend, type NodeBackendComponents } from './node-backend.js';
 import { listenForRedis, type RedisListenerComponents } from './redis-listener.js';
 
@@ -17,7 +18,7 @@ export interface RedisServiceOptions {
   readonly redisAdvertise?: string | undefined;
 }
 
-type Components = NodeBackendComponents & RedisListenerComponents;
+type Components = NodeBackendComponents & RedisListenerComponents & SubscriptionComponents;
 
 /** The port of a node for Redis clients. */
 export class RedisService {
@@ -25,7 +26,6 @@ export class RedisService {
   readonly port: number;
   readonly #listening: Listening;
   readonly #port: RedisPort;
-  readonly #changes: KeyChanges;
   readonly #clock: Clock;
   readonly #backend: NodeBackend;
   readonly #waits: Waits;
@@ -56,8 +56,8 @@ export class RedisService {
       redisAdvertise === undefined
         ? { host: parseAddress(advertised).host, port: listening.port }
         : parseAddress(redisAdvertise);
-    const caughtUp = (): void => this.#changes.begin();
-    const backend = new NodeBackend(components, { id, own, caughtUp });
+    const events = keySpaceEvents({ ...components, port: () => this.#port });
+    const backend = new NodeBackend(components, { id, own, events });
     const port = new RedisPort(backend, {
       clock,
       turns: admission.turns,
@@ -66,7 +66,6 @@ export class RedisService {
     this.#backend = backend;
     this.#port = port;
     commands.port = port;
-    this.#changes = new KeyChanges({ ...components, port });
     const review = (): void => {
       this.#cancelTimer = clock.setTimer(review, electionTimeoutMs);
       if (backend.isCutOff) port.hangUp();
@@ -88,7 +87,6 @@ export class RedisService {
   /** Resolves when the clients have their last replies, and all connections are closed. */
   async close(): Promise<void> {
     await this.finish();
-    this.#changes.close();
     this.#cancelTimer();
     this.#backend.close();
     await this.#within(this.#waits.forwardMs, this.#closed!);

@@ -8,6 +8,7 @@ import {
   type LogStoreOptions,
 } from '@dle/storage';
 import type { ReadableState } from '../access/access.js';
+import type { ChangeFeed } from '../feed/change-feed.js';
 import type { Busy } from '../shared/busy.js';
 import { KeyCounts } from '../state/key-counts.js';
 import { BackupExports } from './backup-exports.js';
@@ -18,6 +19,7 @@ export interface ReplicaComponents {
   readonly clock: Clock;
   readonly random: Random;
   readonly busy: Busy;
+  readonly feed: ChangeFeed;
   readonly vfs?: NonNullable<LogStoreComponents['vfs']>;
 }
 
@@ -69,42 +71,38 @@ class ReportingLog extends RaftLog {
   }
 }
 
+export interface StoreMachineComponents {
+  readonly store: LogStore;
+  /** Its source must be `store`. */
+  readonly feed: Pick<ChangeFeed, 'apply'>;
+  readonly retention?: LogRetention | undefined;
+  readonly busy?: Busy;
+}
+
 /** The state machine of Raft: applies entries to the store. */
 export class StoreMachine implements StateMachine {
-  readonly #store: LogStore;
+  readonly #components: StoreMachineComponents;
   readonly #applied: (index: number) => void;
-  readonly #counts: KeyCounts | undefined;
-  readonly #retention: LogRetention | undefined;
-  readonly #busy: Busy | undefined;
 
   /** `applied` is called with the applied index after entries have been applied. */
-  constructor(
-    store: LogStore,
-    applied: (index: number) => void,
-    counts?: KeyCounts,
-    retention?: LogRetention,
-    busy?: Busy,
-  ) {
-    this.#busy = busy;
-    this.#store = store;
-    this.#counts = counts;
-    this.#retention = retention;
+  constructor(components: StoreMachineComponents, applied: (index: number) => void) {
+    this.#components = components;
     this.#applied = applied;
   }
 
   get appliedIndex(): number {
-    return this.#store.appliedIndex;
+    return this.#components.store.appliedIndex;
   }
 
   get usefulLogBytes(): number | undefined {
-    return this.#retention?.bytes;
+    return this.#components.retention?.bytes;
   }
 
   apply(index: number): void {
-    const { log, appliedIndex } = this.#store;
-    const hasMarks = (log.opaqueIndexes().at(-1) ?? 0) > appliedIndex;
+    const { store, feed } = this.#components;
+    const hasMarks = (store.log.opaqueIndexes().at(-1) ?? 0) > store.appliedIndex;
     if (hasMarks) this.#applyMarked(index);
-    else this.#applyUpTo(index);
+    else feed.apply(index);
     this.#applied(index);
   }
 
@@ -113,23 +111,18 @@ export class StoreMachine implements StateMachine {
    * reader sees a part, but one by one, so that the memory holds only one.
    */
   #applyMarked(index: number): void {
-    const store = this.#store;
-    this.#busy?.begin();
+    const { store, feed, busy } = this.#components;
+    busy?.begin();
     try {
       for (const marked of store.log.opaqueIndexes()) {
         if (marked <= store.appliedIndex || marked >= index) continue;
-        this.#busy?.renew();
-        this.#applyUpTo(marked);
+        busy?.renew();
+        feed.apply(marked);
       }
-      this.#applyUpTo(index);
+      feed.apply(index);
     } finally {
-      this.#busy?.end();
+      busy?.end();
     }
-  }
-
-  #applyUpTo(index: number): void {
-    this.#counts?.beforeApply(index);
-    this.#store.apply(index);
   }
 }
 
@@ -165,6 +158,7 @@ export class Replica {
   readonly machine: StoreMachine;
   readonly ranges: RangeCursors;
   readonly backups: BackupExports;
+  readonly #feed: ChangeFeed;
   /** The figures at the time when the replica was closed. */
   #last: ReplicaFigures | undefined;
 
@@ -188,13 +182,10 @@ export class Replica {
     this.retention = options.isRetentionFixed
       ? undefined
       : new LogRetention({ ...components, store });
-    this.machine = new StoreMachine(
-      store,
-      options.applied,
-      this.counts,
-      this.retention,
-      components.busy,
-    );
+    const { retention } = this;
+    this.machine = new StoreMachine({ ...components, store, retention }, options.applied);
+    this.#feed = components.feed;
+    this.#feed.source = this;
     this.ranges = new RangeCursors({ ...components, store });
     this.backups = new BackupExports({ ...components, store });
     store.log.onSubmitted(() => options.appended?.(store.log.lastIndex));
@@ -233,6 +224,7 @@ export class Replica {
   /** Ends all range reads and backups, flushes the store and unlocks the directory. Idempotent. */
   async close(): Promise<void> {
     this.#last ??= this.figures;
+    if (this.#feed.source === this) this.#feed.source = undefined;
     this.counts.close();
     this.ranges.closeAll();
     this.backups.closeAll();

@@ -1,5 +1,5 @@
 import { type Clock, DleError, EMPTY_BYTES, equalBytes, isDleError } from '@dle/common';
-import { latin1, timeOfDayOn } from '@dle/common/internal';
+import { latin1, timeOfDayOn, WaitingLines } from '@dle/common/internal';
 import { type LockCall, lockResult, MAX_OWNED_KEY_BYTES, type SessionCall } from '@dle/protocol';
 import type { Caller } from '../access/access.js';
 import { authorizeLock } from '../access/permissions.js';
@@ -13,7 +13,7 @@ import { keepOutcome, type Slot, slotOf, slotReused } from './slots.js';
 
 /** A call that waits this long, in milliseconds, is answered without the lock and retried. */
 export const LOCK_WAIT_MS = 10_000;
-/** A call leaves the queue if the client does not retry it within this time, in milliseconds. */
+/** A call leaves the line if the client does not retry it within this time, in milliseconds. */
 const ABANDONED_AFTER_MS = 15_000;
 
 /** Errors that concern only the call. After other errors the lock can be granted later. */
@@ -35,16 +35,13 @@ export interface LocksComponents {
   readonly failed: (error: DleError) => void;
 }
 
-/** A call stays in the queue without its client, which may come back on another connection. */
+/** A call stays in the line without its client, which may come back on another connection. */
 interface Waiter extends LockCall, LongPoll {
   readonly caller: Caller;
   /** Undefined after the call was answered without the lock. The client may retry it. */
   settle: Settle | undefined;
   until: number;
 }
-
-/** The calls that wait for one lock, by `waiterKey`, in order of arrival. */
-type Queue = Map<string, Waiter>;
 
 /**
  * Grants locks. The store contains the holders. The waiting calls are only in the memory of the
@@ -53,7 +50,9 @@ type Queue = Map<string, Waiter>;
 export class Locks {
   readonly #components: LocksComponents;
   /** By the name of the lock. */
-  readonly #queues = new Map<string, Queue>();
+  readonly #lines = new WaitingLines<Waiter>();
+  /** By `waiterKey`. */
+  readonly #waiters = new Map<string, Waiter>();
   /** Names of free locks that could not be granted, for example because the disk is full. */
   readonly #stalled = new Map<string, Uint8Array>();
   readonly #kind: PollKind<Waiter> = {
@@ -81,12 +80,12 @@ export class Locks {
   }
 
   countWaiting(name: Uint8Array): number {
-    return this.#queues.get(latin1(name))?.size ?? 0;
+    return this.#lines.count(latin1(name));
   }
 
   /** Grants the lock to the next waiting call, directly after the entry of `draft`. */
   grantNext(draft: EntryDraft, name: Uint8Array): void {
-    if (this.#queues.has(latin1(name))) draft.evaluateNext(new GrantLock(this, name));
+    if (this.countWaiting(name) > 0) draft.evaluateNext(new GrantLock(this, name));
   }
 
   /**
@@ -123,12 +122,12 @@ export class Locks {
     this.#stalled.clear();
   }
 
-  /** Adds a call to the queue of its lock. A retried call keeps its place. */
+  /** Adds a call to the line of its lock. A retried call keeps its place. */
   enqueue(state: LatestState, call: LockCall & Pick<Waiter, 'caller'>, settle: Settle): void {
     const name = latin1(call.key);
-    const key = waiterKey(call.call);
+    const key = waiterKey(name, call.call);
     const until = this.#components.clock.now() + LOCK_WAIT_MS;
-    const known = this.#queues.get(name)?.get(key);
+    const known = this.#waiters.get(key);
     if (known !== undefined && known.call.sequence > call.call.sequence) throw slotReused();
     if (known?.call.sequence === call.call.sequence) {
       if (known.settle !== settle) answer(known);
@@ -140,18 +139,17 @@ export class Locks {
     if (known !== undefined) this.#cancelEarlierCall(call.key, call.call);
     // Calls for free locks have as many places of their own. Otherwise waiting calls could keep a
     // holder from taking the second lock that it needs to finish.
-    const isFree = !this.#queues.has(name) && state.read(lockKey(call.key)) === undefined;
+    const isFree = this.#lines.count(name) === 0 && state.read(lockKey(call.key)) === undefined;
     const waiter = { ...call, settle, until, bytes: call.key.length + (call.value?.length ?? 0) };
     this.#components.polls.add(this.#kind, waiter, isFree ? 2 * MAX_POLLS : MAX_POLLS);
-    const queue = this.#queues.get(name) ?? new Map<string, Waiter>();
-    this.#queues.set(name, queue);
-    queue.set(key, waiter);
+    this.#lines.join(name, waiter);
+    this.#waiters.set(key, waiter);
     settle.wait?.();
   }
 
   /** Adds the entry that grants a free lock to the next waiting call. Used by `GrantLock`. */
   grant(batch: Batch, name: Uint8Array): Granted | undefined {
-    const [waiter] = this.#queues.get(latin1(name))?.values() ?? [];
+    const waiter = this.#lines.first(latin1(name));
     if (waiter === undefined) return undefined;
     try {
       if (batch.state.read(lockKey(name)) !== undefined) return undefined;
@@ -211,9 +209,9 @@ export class Locks {
   }
 
   /** Removes a waiting call if its slot has a later call. */
-  #cancelEarlierCall(name: Uint8Array, { session, slot, sequence }: SessionCall): void {
-    const waiter = this.#queues.get(latin1(name))?.get(waiterKey({ session, slot }));
-    if (waiter === undefined || waiter.call.sequence >= sequence) return;
+  #cancelEarlierCall(name: Uint8Array, call: SessionCall): void {
+    const waiter = this.#waiters.get(waiterKey(latin1(name), call));
+    if (waiter === undefined || waiter.call.sequence >= call.sequence) return;
     this.#remove(waiter);
     answer(waiter);
   }
@@ -221,11 +219,9 @@ export class Locks {
   #remove(waiter: Waiter): void {
     if (!this.#components.polls.remove(waiter)) return;
     const name = latin1(waiter.key);
-    const queue = this.#queues.get(name)!;
-    queue.delete(waiterKey(waiter.call));
-    if (queue.size > 0) return;
-    this.#queues.delete(name);
-    this.#stalled.delete(name);
+    this.#waiters.delete(waiterKey(name, waiter.call));
+    this.#lines.leave(waiter);
+    if (this.#lines.count(name) === 0) this.#stalled.delete(name);
   }
 }
 
@@ -234,7 +230,7 @@ interface Granted {
   readonly token: number;
 }
 
-/** Adds a call to the queue of a lock. */
+/** Adds a call to the line of a lock. */
 class AcquireLock implements Write {
   readonly #locks: Locks;
   readonly #call: LockCall & Pick<Waiter, 'caller'>;
@@ -307,7 +303,7 @@ function answer(waiter: Waiter): void {
   settle?.(undefined, lockResult({}));
 }
 
-/** A session has at most one waiting call per slot. */
-function waiterKey({ session, slot }: Pick<SessionCall, 'session' | 'slot'>): string {
-  return `${slot} ${latin1(session)}`;
+/** A session has at most one waiting call per slot and lock. */
+function waiterKey(name: string, { session, slot }: SessionCall): string {
+  return `${slot} ${latin1(session)}${name}`;
 }

@@ -140,25 +140,16 @@ export class KeyCounts {
     return { keys, averageTtlMs: Math.max(0, Math.round(totalMs / keys)) };
   }
 
-  /** To be called just before the store applies the entries up to `index`. Never throws. */
+  /** To be called when the records up to `index` are noted, just before the store applies them. */
   beforeApply(index: number): void {
-    const store = this.#store;
-    if (index <= store.appliedIndex) return;
-    try {
-      store.log.entries.visit(store.appliedIndex + 1, index, (batch, first, last) => {
-        batch.slice(first, last).forEachRecord(this.#note);
-      });
-      for (const [text, { key, isPut }] of this.#changes) {
-        if (store.has(key) === isPut) continue;
-        if (isSystemKey(key)) this.#tally.add(key, isPut ? 1 : -1);
-        else this.#queues.add(text, isPut ? 1 : -1);
-      }
-      if (this.#isComplete && index >= this.#forgetAt) {
-        this.#queues.forgetEmpty(index);
-        this.#forgetAt = index + FORGET_EVERY;
-      }
-    } catch {
-      this.#retry();
+    for (const [text, { key, isPut }] of this.#changes) {
+      if (this.#store.has(key) === isPut) continue;
+      if (isSystemKey(key)) this.#tally.add(key, isPut ? 1 : -1);
+      else this.#queues.add(text, isPut ? 1 : -1);
+    }
+    if (this.#isComplete && index >= this.#forgetAt) {
+      this.#queues.forgetEmpty(index);
+      this.#forgetAt = index + FORGET_EVERY;
     }
     // After `clear`, the old table of a map points to the new one. That chain keeps all later keys
     // alive until a full garbage collection.
@@ -169,7 +160,8 @@ export class KeyCounts {
     this.#cancel();
   }
 
-  readonly #note = (record: RecordView): void => {
+  /** The feed calls it for each record that the store is about to apply. */
+  readonly note = (record: RecordView): void => {
     const { bytes, keyStart, keyLength, kind } = record;
     // This runs for every record, so it makes no view of the key before it has to.
     if (keyLength < SYSTEM_KEYS.gte.length) return;
@@ -187,7 +179,7 @@ export class KeyCounts {
     this.#cancel = () => controller.abort();
     this.#count(controller.signal).catch((thrown: unknown) => {
       const isOver = controller.signal.aborted || DleError.from(thrown).code === 'DLE_CLOSED';
-      if (!isOver) this.#retry();
+      if (!isOver) this.lost();
     });
   }
 
@@ -225,8 +217,9 @@ export class KeyCounts {
     }
   }
 
-  /** The store reports damage by itself, and a repair replaces the store and its counts. */
-  #retry(): void {
+  /** Counts again after an error of the store, unless a repair replaces the store before that. */
+  lost(): void {
+    this.#changes = new Map();
     this.#cancel();
     this.#isComplete = false;
     this.#cancel = this.#clock.setTimer(() => this.#begin(), RETRY_MS);

@@ -74,7 +74,7 @@ const SCRIPT: Uint8Array = tag('y');
 const SCRIPT_AGE: Uint8Array = tag('v');
 /** The keys of the Redis databases 1 to 15 have their number in place of a letter. */
 const DATABASE_TAGS = Array.from({ length: DATABASES }, (_, at) => tag(String.fromCharCode(at)));
-const TAG_BYTES = SESSION.length;
+export const TAG_BYTES: number = SESSION.length;
 export const ID_BYTES = 8;
 export const STRING_ID_BYTES = 9;
 const STRING_PAGE_KEY_BYTES = TAG_BYTES + STRING_ID_BYTES + 3;
@@ -143,9 +143,9 @@ export function databaseKey(database: number, key: Uint8Array): Uint8Array {
 }
 
 /** Returns the Redis database of a stored key. Undefined for other records of the cluster. */
-export function databaseOf(stored: Uint8Array): number | undefined {
-  if (!isSystemKey(stored)) return 0;
-  const kind = kindOf(stored);
+export function databaseOf(stored: Uint8Array, start: number = 0): number | undefined {
+  if (!isSystemKey(stored, start)) return 0;
+  const kind = kindOf(stored, start);
   return kind > 0 && kind < DATABASES ? kind : undefined;
 }
 

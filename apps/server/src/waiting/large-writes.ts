@@ -1,7 +1,8 @@
 import type { Clock } from '@dle/common';
 import { DleError } from '@dle/common';
+import { inTurns, type Sliced } from '@dle/common/internal';
 import { DEFAULT_RAFT_CONFIG } from '@dle/raft';
-import { inTurns, type TurnComponents } from './in-turns.js';
+import { MIN_SLICE_MS, type NodeTurns } from '../shared/node-turns.js';
 import { WriteWindow } from './write-window.js';
 
 /** A write of this size is large, in bytes. A client's batch of small puts stays below it. */
@@ -14,7 +15,7 @@ const STALL_MS = 5_000;
 /** Called once, when a write no longer needs its place in the window. */
 export type Leave = (hasSucceeded: boolean) => void;
 
-export interface LargeWritesComponents extends TurnComponents {
+export interface LargeWritesComponents extends NodeTurns {
   /** See `PatientClock`. */
   readonly patientClock: Clock;
 }
@@ -130,10 +131,12 @@ export class LargeWrites {
   #schedule(): void {
     if (this.#isStarting || this.#lines.size === 0) return;
     this.#isStarting = true;
-    this.#components.clock.defer(() => inTurns(this.#components, this.#startAll()));
+    this.#components.clock.defer(
+      () => void inTurns(this.#components, this.#startAll(), MIN_SLICE_MS),
+    );
   }
 
-  *#startAll(): Generator<void> {
+  *#startAll(): Sliced {
     for (let line = this.#byDue.at(-1); line !== undefined; line = this.#byDue.at(-1)) {
       const write = line.writes[0]!;
       const bytes = weightOf(write);

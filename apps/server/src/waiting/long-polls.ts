@@ -1,6 +1,7 @@
 import { DleError } from '@dle/common';
+import { inTurns, type Sliced } from '@dle/common/internal';
 import { unavailable } from '../shared/errors.js';
-import { inTurns, type TurnComponents } from './in-turns.js';
+import { MIN_SLICE_MS, type NodeTurns } from '../shared/node-turns.js';
 
 /** Maximum number of long polls of one kind. */
 export const MAX_POLLS = 10_000;
@@ -35,7 +36,7 @@ export interface PollKind<Poll extends LongPoll> {
   fail(poll: Poll, error: DleError): void;
 }
 
-export interface LongPollsComponents extends TurnComponents {
+export interface LongPollsComponents extends NodeTurns {
   /** Whether this node leads, or hears from a leader. */
   readonly hasLeader: () => boolean;
 }
@@ -116,11 +117,11 @@ export class LongPolls {
   }
 
   #sweepLater(): void {
-    const sweep = (): void => inTurns(this.#components, this.#sweep());
+    const sweep = (): void => void inTurns(this.#components, this.#sweep(), MIN_SLICE_MS);
     this.#cancelSweep = this.#components.clock.setTimer(sweep, SWEEP_MS);
   }
 
-  *#sweep(): Generator<void> {
+  *#sweep(): Sliced {
     const { clock, hasLeader } = this.#components;
     const hadNoLeader = this.#hadNoLeader;
     this.#hadNoLeader = !hasLeader();

@@ -1,16 +1,13 @@
 import { DleError, MAX_VALUE_BYTES, type Random } from '@dle/common';
+import type { Sliced } from '@dle/common/internal';
 import { ByteWriter, writeChange } from '@dle/protocol';
-import { type EntryBatch, RecordKind, RecordView } from '@dle/storage/internal';
-import { isSystemKey } from '../state/system-keys.js';
+import { type ChangeCursor, ChangeKind } from '../feed/changes.js';
+import { RangeIndex, type RangeNode } from '../feed/range-index.js';
+import { stringIn } from '../state/lifetime-records.js';
 import type { Poll } from './poll.js';
-import { RangeIndex, type RangeNode } from './range-index.js';
-import { isStringLabel, stringChangeIn } from './string-changes.js';
-import type { StringChange, StringHistory } from './string-history.js';
+import type { StringHistory } from './string-history.js';
 
-/** First byte of all keys of the cluster itself. */
-const SYSTEM_BYTE = 0xff;
-
-/** A scan can pause after it has compared so many records and polls. */
+/** A scan can pause after it has compared so many changes and polls. */
 const STEP_WORK = 20_000;
 /** A scan ends with the entry in which it has found so many changes for all its polls together. */
 const MAX_CHANGES = 1_000_000;
@@ -53,48 +50,42 @@ export class PollGroup {
   }
 
   /**
-   * Scans consecutive entries, and answers the polls that have changes there. Returns the revision
+   * Scans changes, and answers the polls that have changes there. Returns the revision
    * at which it has ended. While it pauses, polls may be removed, but none may be added.
    */
-  *scan(batches: readonly EntryBatch[], history: StringHistory): Generator<void, number> {
+  *scan(change: ChangeCursor, history: StringHistory): Sliced<number> {
     // Polls with overlapping ranges share the changes.
     const changes = new ByteWriter();
     const changed: Poll[] = [];
     let [work, found, through] = [0, 0, 0];
-    let record: RecordView;
-    let entryBytes: number;
     /** Where the change begins in `changes`; -1 until a poll accepts it. */
     let start = -1;
     const offer = (poll: Poll): void => {
-      const { index: revision, kind } = record;
+      const { revision, kind } = change;
       work++;
-      if (!poll.accepts(revision, entryBytes)) return;
+      if (!poll.accepts(revision, change.entryBytes)) return;
       if (start < 0) {
         start = changes.length;
-        const value = kind === RecordKind.delete ? undefined : record.value;
-        writeChange(changes, { revision, key: record.key, value });
+        const value = kind === ChangeKind.delete ? undefined : change.value;
+        writeChange(changes, { revision, key: change.key, value });
       }
       if (!poll.hasChanges) changed.push(poll);
       poll.add(start, changes.length);
       found++;
     };
-    scanning: for (const batch of batches) {
-      record = new RecordView(batch.bytes);
-      while (record.end < batch.bytes.length) {
-        record.moveTo(record.end);
-        const isFull = found >= MAX_CHANGES || changes.length >= MAX_BYTES;
-        if (isFull && record.index > through) break scanning;
-        through = record.index;
-        entryBytes = batch.bytesAt(through);
-        start = -1;
-        if (!isClientChange(record)) {
-          const string = stringChangeIn(record);
-          if (string) yield* this.#offerString(string, entryBytes, history, changes, changed);
-        } else if (!isStringLabel(record)) this.#ranges.find(record, offer);
-        if (++work < STEP_WORK) continue;
-        work = 0;
-        yield;
-      }
+    for (;;) {
+      const hasNext = change.next();
+      if (!hasNext) through = change.through;
+      const isFull = found >= MAX_CHANGES || changes.length >= MAX_BYTES;
+      if (!hasNext || (isFull && change.revision > through)) break;
+      through = change.revision;
+      start = -1;
+      if (!change.isOfKey || !change.isNative) continue;
+      if (change.kind !== ChangeKind.string) this.#ranges.find(change, offer);
+      else yield* this.#offerString(change, history, changes, changed);
+      if (++work < STEP_WORK) continue;
+      work = 0;
+      yield;
     }
     const bytes = changes.finish();
     for (const poll of changed) {
@@ -106,21 +97,21 @@ export class PollGroup {
 
   /** Adds a change of a paged string to its polls. Its value is built only if one accepts it. */
   *#offerString(
-    change: StringChange,
-    entryBytes: number,
+    change: ChangeCursor,
     history: StringHistory,
     changes: ByteWriter,
     changed: Poll[],
-  ): Generator<void> {
-    const { key, revision } = change;
-    const { length } = change.stored.head;
+  ): Sliced {
+    const { key, revision, entryBytes } = change;
+    const stored = stringIn(change.value)!;
+    const { length } = stored.head;
     const bytes = entryBytes + (length > MAX_VALUE_BYTES ? 0 : length);
     const polls: Poll[] = [];
-    this.#ranges.find({ bytes: key, keyStart: 0, keyLength: key.length }, (poll) => {
+    this.#ranges.find(change, (poll) => {
       if (poll.accepts(revision, bytes)) polls.push(poll);
     });
     if (polls.length === 0) return;
-    const value = yield* history.valueAt(change);
+    const value = yield* history.valueAt({ key, revision, stored });
     const start = changes.length;
     if (value !== undefined) writeChange(changes, { revision, key, value });
     for (const poll of polls) {
@@ -140,11 +131,4 @@ function stringGone(revision: number): DleError {
     'Read the current state, and watch from its revision';
   const details = { after: revision - 1, first: revision + 1 };
   return new DleError('DLE_HISTORY_GONE', message, { details });
-}
-
-/** Whether the record puts or deletes a key of a client. */
-function isClientChange(record: RecordView): boolean {
-  const { kind, bytes, keyStart } = record;
-  if (kind !== RecordKind.put && kind !== RecordKind.delete) return false;
-  return bytes[keyStart] !== SYSTEM_BYTE || !isSystemKey(record.key);
 }

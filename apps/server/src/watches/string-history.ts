@@ -1,8 +1,9 @@
 import { equalBytes, MAX_VALUE_BYTES } from '@dle/common';
-import { latin1 } from '@dle/common/internal';
+import { latin1, type Sliced } from '@dle/common/internal';
 import { recordOfPage, StringPage } from '@dle/redis/internal';
 import type { LogStore } from '@dle/storage';
 import { RecordKind, type RecordView } from '@dle/storage/internal';
+import { endOfRead } from '../feed/change-feed.js';
 import type { StoredPages } from '../state/lifetime-records.js';
 import { KEPT_BASE, readString, STRING_LABEL } from '../state/string-records.js';
 import { stringPageIn, stringPageKey } from '../state/system-keys.js';
@@ -38,7 +39,7 @@ export class StringHistory {
   }
 
   /** Returns undefined if the history is gone. The value is valid until the next call. */
-  *valueAt(change: StringChange): Generator<void, Uint8Array | undefined> {
+  *valueAt(change: StringChange): Sliced<Uint8Array | undefined> {
     const { id, head } = change.stored;
     if (head.length > MAX_VALUE_BYTES) return STRING_LABEL;
     const nameOf = (version: number): string => latin1(id) + (version >>> 0);
@@ -65,7 +66,7 @@ export class StringHistory {
   *#advance(
     { revision, stored }: StringChange,
     before: Uint8Array | undefined,
-  ): Generator<void, Uint8Array | undefined> {
+  ): Sliced<Uint8Array | undefined> {
     if (before === undefined) return undefined;
     const { length, pageBytes } = stored.head;
     const value = before.length === length ? before : withLength(before, length);
@@ -77,7 +78,7 @@ export class StringHistory {
     return isRead ? value : undefined;
   }
 
-  *#rebuild(change: StringChange): Generator<void, Uint8Array | undefined> {
+  *#rebuild(change: StringChange): Sliced<Uint8Array | undefined> {
     const { revision, stored } = change;
     const { length, pageBytes, pageCount } = stored.head;
     const store = this.#store;
@@ -113,7 +114,7 @@ export class StringHistory {
     return found === pageCount ? value : undefined;
   }
 
-  *#baseOf({ key, stored }: StringChange): Generator<void, Uint8Array | undefined> {
+  *#baseOf({ key, stored }: StringChange): Sliced<Uint8Array | undefined> {
     const { id, baseIndex } = stored;
     if (baseIndex === 0) return new Uint8Array(0);
     const present = this.#store.getEntry(key);
@@ -128,18 +129,12 @@ export class StringHistory {
   }
 
   /** Visits the puts of entries for about as long as `visit` returns true. Returns false if they are gone. */
-  *#scan(
-    first: number,
-    last: number,
-    visit: (record: RecordView) => boolean,
-  ): Generator<void, boolean> {
+  *#scan(first: number, last: number, visit: (record: RecordView) => boolean): Sliced<boolean> {
     const { log } = this.#store;
     let goesOn = true;
     for (let from = first; from <= last && goesOn; ) {
       if (from < log.firstIndex) return false;
-      const rest = log.bytesFrom(from) - STEP_BYTES;
-      let to = last;
-      while (to > from && log.bytesFrom(to + 1) < rest) to = from + Math.floor((to - from) / 2);
+      const to = endOfRead(log, from, last, STEP_BYTES);
       log.entries.visit(from, to, (batch, ...part) => {
         batch.slice(...part).forEachRecord((record) => {
           if (record.kind === RecordKind.put) goesOn = visit(record);

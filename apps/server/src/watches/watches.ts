@@ -1,15 +1,13 @@
 import { DleError, EMPTY_BYTES, type Random } from '@dle/common';
-import { type KeyBounds, MAX_WAIT_MS, type RevisionGroup, type WatchRequest } from '@dle/protocol';
+import { inTurns, type Sliced } from '@dle/common/internal';
+import type { RevisionGroup, WatchRequest } from '@dle/protocol';
 import type { LogStore } from '@dle/storage';
-import type { EntryBatch } from '@dle/storage/internal';
-import { inTurns, type TurnComponents } from '../waiting/in-turns.js';
-import { type LongPolls, type PollKind, SWEEP_MS } from '../waiting/long-polls.js';
+import { type ChangeFeed, lowest, READ_BYTES } from '../feed/change-feed.js';
+import { MIN_SLICE_MS, type NodeTurns } from '../shared/node-turns.js';
+import type { LongPolls, PollKind } from '../waiting/long-polls.js';
 import { Poll, type SettlePoll } from './poll.js';
 import { PollGroup } from './poll-group.js';
 import { type HistoryStore, StringHistory } from './string-history.js';
-
-/** Bytes of entries that one scan reads. This takes a few milliseconds. */
-const SCAN_BYTES = 512 * 1024;
 
 /**
  * A poll is answered without a change when the log has grown by this part of its size, and by at
@@ -19,10 +17,11 @@ const SCAN_BYTES = 512 * 1024;
 const OUTDATED_PART = 1 / 4;
 const MIN_OUTDATED_BYTES = 1024 * 1024;
 
-export interface WatchesComponents extends TurnComponents {
+export interface WatchesComponents extends NodeTurns {
   readonly random: Random;
   readonly store: Pick<LogStore, 'appliedIndex'> & HistoryStore;
   readonly polls: LongPolls;
+  readonly feed: Pick<ChangeFeed, 'awaitChanges' | 'read'>;
   /** The entries that take effect together. Default: none. */
   readonly groups?: { between(first: number, last: number): readonly RevisionGroup[] };
   /** Keeps more of the log for a watch that is far behind. */
@@ -35,8 +34,8 @@ type Query = Omit<WatchRequest, 'op'>;
 
 /**
  * Answers watches from the log. A watch is a series of long polls. Each poll asks for the changes
- * in a range after a revision, and the node keeps no state between two polls. One scan of new
- * entries serves all waiting polls.
+ * in a range after a revision, and the node keeps no state between two polls. One scan of the
+ * feed serves all waiting polls.
  */
 export class Watches {
   readonly #components: WatchesComponents;
@@ -45,7 +44,7 @@ export class Watches {
   /** Polls that have seen all entries up to `#position`. */
   readonly #synced: PollGroup;
   #position = 0;
-  /** Polls that are at most `SCAN_BYTES` behind `#position`. */
+  /** Polls that are at most `READ_BYTES` behind `#position`. */
   readonly #near: PollGroup;
   /** Polls that are further behind. They need several scans. */
   readonly #behind: PollGroup;
@@ -61,19 +60,19 @@ export class Watches {
     },
     fail: (poll, error) => poll.fail(error),
   };
-  /** The polls of `awaitChange`, which must not take the place of watches. */
-  readonly #changes: PollKind<Poll> = { ...this.#watches, name: 'changes' };
   readonly #history: StringHistory;
-  readonly #entryListeners = new Set<() => void>();
   /** The groups at the beginning of a scan. The log may purge them while it pauses. */
   #scannedGroups: readonly RevisionGroup[] | undefined;
   /** Whether a round of scans is scheduled or running. */
   #isScanning = false;
   /** The result of `#outdatedRevision`, until more entries are applied. */
-  #outdated: number | undefined;
+  #outdated = { appliedIndex: -1, revision: 0 };
   readonly #isOutdated = (after: number): boolean => {
-    this.#outdated ??= this.#outdatedRevision();
-    return after < this.#outdated;
+    const { appliedIndex } = this.#components.store;
+    if (this.#outdated.appliedIndex !== appliedIndex) {
+      this.#outdated = { appliedIndex, revision: this.#outdatedRevision() };
+    }
+    return after < this.#outdated.revision;
   };
 
   constructor(components: WatchesComponents) {
@@ -97,33 +96,7 @@ export class Watches {
    * @throws DleError `DLE_LIMIT`, `DLE_OVERLOADED`, `DLE_UNAVAILABLE`
    */
   poll(query: Query, isGone: () => boolean, settle: SettlePoll, maxPolls?: number): void {
-    this.#poll(this.#watches, query, isGone, settle, maxPolls);
-    this.#components.retention?.watched(query.after);
-  }
-
-  /** Calls `changed` once: after the next change in `range`, after `MAX_WAIT_MS`, or on failure. */
-  awaitChange(range: KeyBounds, changed: () => void): void {
-    const { clock, store } = this.#components;
-    try {
-      const query = { range, after: store.appliedIndex, waitMs: MAX_WAIT_MS };
-      this.#poll(this.#changes, query, () => false, changed);
-    } catch {
-      clock.setTimer(changed, SWEEP_MS);
-    }
-  }
-
-  /** Calls `applied` once, soon after the next entries are applied, however often it was added. */
-  awaitEntries(applied: () => void): void {
-    this.#entryListeners.add(applied);
-  }
-
-  #poll(
-    kind: PollKind<Poll>,
-    { range, after, waitMs }: Query,
-    isGone: () => boolean,
-    settle: SettlePoll,
-    maxPolls?: number,
-  ): void {
+    const { range, after, waitMs } = query;
     const { clock, polls } = this.#components;
     const poll = new Poll({
       range,
@@ -139,7 +112,8 @@ export class Watches {
         settle(error, groups?.length ? { ...answer!, groups } : answer);
       },
     });
-    polls.add(kind, poll, maxPolls);
+    polls.add(this.#watches, poll, maxPolls);
+    this.#components.retention?.watched(after);
     this.#arrived.add(poll);
     this.#schedule();
   }
@@ -149,23 +123,23 @@ export class Watches {
     return all?.filter(({ first, last }) => last >= from && first <= to);
   }
 
-  /** To be called when more entries have been applied. */
-  applied(): void {
-    this.#outdated = undefined;
-    if (this.size > 0) this.#schedule();
-    if (this.#entryListeners.size === 0) return;
-    for (const listener of this.#entryListeners) this.#components.clock.defer(listener);
-    this.#entryListeners.clear();
-  }
-
   #schedule(): void {
     if (this.#isScanning) return;
     this.#isScanning = true;
-    this.#components.clock.defer(() => inTurns(this.#components, this.#scanAll()));
+    this.#components.clock.defer(() => this.#beginScans());
+  }
+
+  readonly #applied = (): void => {
+    if (!this.#isScanning && this.size > 0) this.#beginScans();
+  };
+
+  #beginScans(): void {
+    this.#isScanning = true;
+    void inTurns(this.#components, this.#scanAll(), MIN_SLICE_MS);
   }
 
   /** Scans once for each group. */
-  *#scanAll(): Generator<void> {
+  *#scanAll(): Sliced {
     const { store } = this.#components;
     if (this.#synced.size === 0) this.#position = store.appliedIndex;
     else this.#position = yield* this.#scan(this.#synced, this.#position, store.appliedIndex);
@@ -178,10 +152,11 @@ export class Watches {
     this.#isScanning = false;
     const isBehind = this.#synced.size > 0 && this.#position < store.appliedIndex;
     if (isBehind || this.size > this.#synced.size) this.#schedule();
+    else if (this.size > 0) this.#components.feed.awaitChanges(this.#applied);
   }
 
   /** Scans once from the lowest position. Polls that the scan reaches move on with it. */
-  *#advance(group: PollGroup): Generator<void> {
+  *#advance(group: PollGroup): Sliced {
     if (group.size === 0) return;
     const to = yield* this.#scan(group, group.lowestPosition, this.#position);
     const isMoving = this.#groupAt(to) !== group;
@@ -207,29 +182,25 @@ export class Watches {
    * Scans some entries after `from`, at most up to `last`, and answers the polls that have changes
    * there. Returns the revision that it has reached.
    */
-  *#scan(group: PollGroup, from: number, last: number): Generator<void, number> {
+  *#scan(group: PollGroup, from: number, last: number): Sliced<number> {
     const { log } = this.#components.store;
     const start = Math.max(from + 1, log.firstIndex);
-    const to = this.#scanEnd(from, last);
-    const batches: EntryBatch[] = [];
     this.#scannedGroups = this.#components.groups?.between(0, log.lastIndex);
     try {
-      if (start <= to) {
-        log.entries.visit(start, to, (batch, ...part) => batches.push(batch.slice(...part)));
-      }
+      const changes = start <= last ? this.#components.feed.read(start - 1, last) : undefined;
       // The log may have purged entries that some polls have not seen.
       for (const poll of start > from + 1 ? group : []) {
         const position = Math.max(poll.position, from);
         if (position + 1 < start) poll.fail(historyGone(position, start));
         yield;
       }
-      if (start <= to) return yield* group.scan(batches, this.#history);
+      if (changes !== undefined) return yield* group.scan(changes, this.#history);
     } catch (thrown) {
       for (const poll of group) poll.fail(DleError.from(thrown));
     } finally {
       this.#scannedGroups = undefined;
     }
-    return to;
+    return last;
   }
 
   /** Polls that ask for changes after a lower revision than this are answered without a change. */
@@ -247,35 +218,13 @@ export class Watches {
     if (position >= this.#position) return this.#synced;
     if (position + 1 < this.#components.store.log.firstIndex) return this.#behind;
     const bytes = this.#bytesAfter(position) - this.#bytesAfter(this.#position);
-    return bytes <= SCAN_BYTES ? this.#near : this.#behind;
-  }
-
-  /** Returns the last index of a scan that begins after `from`. It is at most `last`. */
-  #scanEnd(from: number, last: number): number {
-    const start = Math.max(from, this.#components.store.log.firstIndex - 1);
-    if (start >= last) return last;
-    const rest = this.#bytesAfter(start) - SCAN_BYTES;
-    return lowest(start + 1, last, (index) => this.#bytesAfter(index) <= rest);
+    return bytes <= READ_BYTES ? this.#near : this.#behind;
   }
 
   /** Returns the size of the entries after the one at `index`. */
   #bytesAfter(index: number): number {
     return this.#components.store.log.bytesFrom(index + 1);
   }
-}
-
-/**
- * Binary search: returns the lowest number from `low` to `high` for which `test` is true, or `high`.
- * If `test` is true for a number, it must be true for all higher ones.
- */
-function lowest(low: number, high: number, test: (number: number) => boolean): number {
-  let [from, to] = [low, high];
-  while (from < to) {
-    const middle = Math.floor((from + to) / 2);
-    if (test(middle)) to = middle;
-    else from = middle + 1;
-  }
-  return from;
 }
 
 function historyGone(after: number, firstIndex: number): DleError {

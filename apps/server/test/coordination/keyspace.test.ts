@@ -242,10 +242,15 @@ it('the counts of keys equal a scan, whatever has written them', async () => {
   const property = fc.asyncProperty(fc.array(action, { maxLength: 8 }), async (actions) => {
     // This one counts the records that exist while the others change.
     const late = new KeyCounts({ store: node.store, clock: node.clock });
-    const spy = vi.spyOn(node.counts, 'beforeApply').mockImplementation((index) => {
-      KeyCounts.prototype.beforeApply.call(node.counts, index);
-      late.beforeApply(index);
-    });
+    const both = [node.counts, late];
+    node.feed.source = {
+      store: node.store,
+      counts: {
+        note: (record) => both.map((counts) => counts.note(record)),
+        beforeApply: (index) => both.map((counts) => counts.beforeApply(index)),
+        lost: () => expect.unreachable(),
+      },
+    };
     await Promise.all(actions.map((act) => act()));
     await node.live(250);
     const keys = await node.keys();
@@ -253,11 +258,10 @@ it('the counts of keys equal a scan, whatever has written them', async () => {
       keys.map((name) => node.store.getEntry(Buffer.from(`\xffdlet${name}`, 'latin1'))),
     );
     const expiring = lifetimes.filter((found) => found && found.value.length !== 12).length;
-    for (const counts of [node.counts, late]) {
+    for (const counts of both) {
       expect(counts.keyCount(0)).toBe(keys.length);
       expect(counts.expiring(node.coordinator.clock.now()).keys).toBe(expiring);
     }
-    spy.mockRestore();
   });
   await fc.assert(property, { seed: 43, numRuns: 60 });
 });

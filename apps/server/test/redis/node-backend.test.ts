@@ -1,10 +1,10 @@
 import { silentLogger } from '@dle/common';
 import { ManualClock } from '@dle/common/testing';
-import { encodeWords } from '@dle/redis';
+import { encodeWords, type KeyChange } from '@dle/redis';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it, onTestFinished } from 'vitest';
 import type { Peer } from '../../src/peers/peer.js';
-import { KeyChanges } from '../../src/redis-port/key-changes.js';
+import { keySpaceEvents } from '../../src/redis-port/key-space-events.js';
 import { NodeBackend, type NodeBackendComponents } from '../../src/redis-port/node-backend.js';
 import { PeerQuestions } from '../../src/redis-port/peer-questions.js';
 import { waitsOf } from '../../src/shared/waits.js';
@@ -25,7 +25,7 @@ function startBackend(electionTimeoutMs: number) {
     consensus: () => ({ raft }),
   } as unknown as NodeBackendComponents;
   const own = { host: '127.0.0.1', port: 1 };
-  const options = { id: 1, own, caughtUp: () => {} };
+  const options = { id: 1, own, events: { start: () => {}, stop: () => {} } };
   return { clock, raft, backend: new NodeBackend(components, options) };
 }
 
@@ -82,27 +82,31 @@ it('the port is told of the events that a snapshot has replaced, and gets the la
   });
   await cluster.converged();
   const heard: string[] = [];
-  const changes = new KeyChanges({
+  const { feed } = cluster.node(id).internals.consensus!;
+  const port = {
+    report: async (all: Iterable<KeyChange>) =>
+      void heard.push(...Array.from(all, ({ key }) => `${Buffer.from(key)}`)),
+    lostEvents: () => heard.push('lost'),
+  };
+  const state = () => cluster.node(id).internals.consensus?.replica.state;
+  keySpaceEvents({
     clock: world.clock,
     logger: silentLogger,
-    consensus: () => cluster.nodes[id - 1]?.internals.consensus,
-    port: {
-      hasSubscribers: true,
-      report: async (all) =>
-        void heard.push(...Array.from(all, ({ key }) => `${Buffer.from(key)}`)),
-      lostEvents: () => heard.push('lost'),
-    },
-  });
-  onTestFinished(() => changes.close());
+    feed,
+    state,
+    port: () => port,
+  }).start();
   const last = cluster.node(id).status().applied;
-  await cluster.stopNode(id);
+  cluster.partition(id);
+  await cluster.missed(id);
   await world.until('a purged log', async () => {
     await client.put('filler', Buffer.alloc(64 * 1024));
-    return leader.replica.store.log.firstIndex > last + 1;
+    return leader.replica.store.log.firstIndex > last + 100;
   });
-  await cluster.startNode(id);
+  cluster.heal();
   await cluster.converged();
   await client.put('later', '');
   await world.until('the later event', () => heard.includes('later'));
-  expect(heard[0]).toBe('lost');
+  // Entries that were on their way still arrive.
+  expect(heard.filter((key) => key !== 'filler')).toEqual(['lost', 'later']);
 });

@@ -1,6 +1,7 @@
 import { toBytes } from '@dle/common';
 import { EntryBatchBuilder } from '@dle/storage/internal';
 import { expect, it } from 'vitest';
+import { ChangeFeed } from '../../src/feed/change-feed.js';
 import { Replica } from '../../src/replica/replica.js';
 import { BusySections } from '../../src/shared/busy.js';
 import { diskOf } from '../support/disk.js';
@@ -10,7 +11,7 @@ it('a damaged frame without needed entries is reported as harmless', async () =>
   const { vfs } = disk;
   const told: string[] = [];
   const replica = await Replica.open(
-    { ...disk, busy: new BusySections(disk, { beatMs: 50 }) },
+    { ...disk, feed: new ChangeFeed(disk), busy: new BusySections(disk, { beatMs: 50 }) },
     {
       directory: '/replica',
       store: { segmentSize: 64 * 1024, scrub: { automatic: false } },

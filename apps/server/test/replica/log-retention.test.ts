@@ -7,7 +7,7 @@ import { LogStore } from '@dle/storage';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it, onTestFinished } from 'vitest';
 import { firstConfiguration } from '../../src/membership/membership.js';
-import { KeyChanges } from '../../src/redis-port/key-changes.js';
+import { keySpaceEvents } from '../../src/redis-port/key-space-events.js';
 import { type ClusterOptions, endpointOf, VirtualCluster } from '../support/virtual-cluster.js';
 
 onVirtualTime();
@@ -91,7 +91,6 @@ it('a node keeps the log for key-space events that its port sends slowly', async
   await (await cluster.connect(1)).request(control, raw);
   const seen = { events: 0, losses: 0 };
   const port = {
-    hasSubscribers: true,
     report: (events: Iterable<unknown>) => {
       seen.events += [...events].length;
       return world.sleep(200);
@@ -99,10 +98,13 @@ it('a node keeps the log for key-space events that its port sends slowly', async
     lostEvents: () => void seen.losses++,
   };
   const { clock } = world;
-  const changes = new KeyChanges({ clock, logger: silentLogger, consensus: () => consensus, port });
+  const { feed, replica } = consensus;
+  const parts = { clock, feed, logger: silentLogger, state: () => replica.state };
+  const events = keySpaceEvents({ ...parts, port: () => port });
+  events.start();
   await write(cluster, 56, 2);
   await world.sleep(25_000);
-  changes.close();
+  events.stop();
   expect(seen).toEqual({ events: 112, losses: 0 });
 });
 

@@ -5,6 +5,7 @@ import { type Floor, LogStore, type SnapshotImporter } from '@dle/storage';
 import { EntryBatchBuilder } from '@dle/storage/internal';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { describe, expect, it } from 'vitest';
+import { ChangeFeed } from '../../src/feed/change-feed.js';
 import { Replica } from '../../src/replica/replica.js';
 import { BusySections } from '../../src/shared/busy.js';
 import { SnapshotReceiver } from '../../src/snapshots/snapshot-receiver.js';
@@ -39,7 +40,11 @@ class Setup {
     const setup = new Setup();
     const { leaderDisk } = setup;
     setup.replica = await Replica.open(
-      { ...leaderDisk, busy: new BusySections(leaderDisk, { beatMs: 50 }) },
+      {
+        ...leaderDisk,
+        feed: new ChangeFeed(leaderDisk),
+        busy: new BusySections(leaderDisk, { beatMs: 50 }),
+      },
       {
         directory: '/leader',
         store: { segmentSize: 64 * 1024 },

@@ -2,6 +2,7 @@ import { EMPTY_BYTES, SeededRandom } from '@dle/common';
 import { ManualClock } from '@dle/common/testing';
 import { FairTurns } from '@dle/net';
 import { expect, it } from 'vitest';
+import { ChangeFeed } from '../../src/feed/change-feed.js';
 import { LongPolls } from '../../src/waiting/long-polls.js';
 import { Watches, type WatchesComponents } from '../../src/watches/watches.js';
 
@@ -13,11 +14,13 @@ it('a node does not hang if an answer starts the next poll while a large entry i
   const parts = { clock, turns: new FairTurns({ clock }), random: new SeededRandom(1), store };
   const watches = new Watches({
     ...parts,
+    feed: new ChangeFeed({ clock }),
     polls: new LongPolls({ ...parts, hasLeader: () => true }),
   });
+  const query = { range: { gte: EMPTY_BYTES, lt: undefined }, after: 1, waitMs: 10_000 };
   let polls = 0;
   const poll = (): void => {
-    if (++polls < 100) watches.awaitChange({ gte: EMPTY_BYTES, lt: undefined }, poll);
+    if (++polls < 100) watches.poll(query, () => false, poll);
   };
   poll();
   clock.pass(500);

@@ -3,6 +3,7 @@ import { FairTurns } from '@dle/net';
 import { parseWatchPage, type WatchPage } from '@dle/protocol';
 import { onVirtualTime } from '@dle/virtual/testing';
 import { afterEach, beforeEach, expect, it } from 'vitest';
+import { ChangeFeed } from '../../src/feed/change-feed.js';
 import { LongPolls, SWEEP_MS } from '../../src/waiting/long-polls.js';
 import { Poll } from '../../src/watches/poll.js';
 import { Watches } from '../../src/watches/watches.js';
@@ -18,6 +19,8 @@ const { accepts } = Poll.prototype;
 let node: ScriptedNode;
 let clock: ManualTurns;
 let watches: Watches;
+/** The watches have a feed of their own, on their clock. */
+let applied: () => void;
 
 // Comparing a change with a poll takes 0.5 µs, and an answer 0.1 ms.
 beforeEach(async () => {
@@ -25,7 +28,10 @@ beforeEach(async () => {
   clock = new ManualTurns();
   const parts = { clock, turns: new FairTurns({ clock }) };
   const polls = new LongPolls({ ...parts, hasLeader: () => true });
-  watches = new Watches({ ...parts, polls, store: node.store, random: new SeededRandom(1) });
+  const feed = new ChangeFeed({ clock });
+  feed.source = { store: node.store };
+  applied = () => feed.apply(node.store.appliedIndex);
+  watches = new Watches({ ...parts, polls, feed, store: node.store, random: new SeededRandom(1) });
   Poll.prototype.accepts = function (this: Poll, revision, entryBytes) {
     clock.spend(0.000_5);
     return accepts.call(this, revision, entryBytes);
@@ -71,7 +77,7 @@ function pollAll(after: number, waitMs: number): Answers {
 async function write(keys: number): Promise<number> {
   const puts = Array.from({ length: keys }, (_, at) => put(`key/${at}`, 'x'));
   const { revision } = await node.txn({ do: puts });
-  watches.applied();
+  applied();
   return revision;
 }
 

@@ -1,13 +1,7 @@
 import type { Command, Step } from '../backend.js';
-import { contentOf, splitArray } from '../protocol/split-array.js';
+import { stringsIn } from '../protocol/split-array.js';
 import { isWord } from '../protocol/words.js';
 import { CommandTable } from './table.js';
-
-const COMMA = 44;
-const DOLLAR = 36;
-const DASH = 45;
-const STAR = 42;
-const TILDE = 126;
 
 interface Pop {
   readonly name: string;
@@ -64,12 +58,4 @@ export function giveBackOf(step: Step, reply: Uint8Array): Command | undefined {
   const items = stringsIn(reply);
   if (items.length === 0) return undefined;
   return namesKey ? undo(items[0]!, items.slice(1), words) : undo(words[1]!, items, words);
-}
-
-/** Returns the strings and scores in a reply, whatever arrays and sets they are in. */
-function stringsIn(reply: Uint8Array): Uint8Array[] {
-  if (reply[0] === COMMA) return [reply.subarray(1, -2)];
-  if (reply[0] === DOLLAR) return reply[1] === DASH ? [] : [contentOf(reply)];
-  const items = splitArray(reply[0] === TILDE ? Uint8Array.from(reply).fill(STAR, 0, 1) : reply);
-  return items instanceof Uint8Array ? [] : items.flatMap(stringsIn);
 }

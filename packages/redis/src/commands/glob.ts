@@ -1,3 +1,5 @@
+import type { Sliced } from '@dle/common/internal';
+
 const STAR = 42;
 const QUESTION = 63;
 const OPEN = 91;
@@ -98,4 +100,20 @@ export function globPrefix(pattern: Uint8Array): Uint8Array {
     (byte) => byte === STAR || byte === QUESTION || byte === OPEN || byte === BACKSLASH,
   );
   return end < 0 ? pattern : pattern.subarray(0, end);
+}
+
+/** So many comparisons of bytes are one slice. */
+export const STEPS_PER_SLICE = 100_000;
+
+export function* matchInSlices(
+  match: GlobMatch,
+  pattern: Uint8Array,
+  text: Uint8Array,
+): Sliced<boolean> {
+  const retries = Math.ceil(STEPS_PER_SLICE / (pattern.length + 1));
+  for (;;) {
+    const isMatch = match.advance(pattern, text, retries);
+    if (isMatch !== undefined) return isMatch;
+    yield;
+  }
 }

@@ -20,7 +20,7 @@ export const SCAN_START: Uint8Array = Buffer.from('0');
 /** Commands that list keys. */
 export const LISTING_COMMANDS: readonly KeyCommand[] = [
   read('keys', 2, NO_KEYS, listKeys),
-  { ...read('scan', -2, NO_KEYS, scan), hasCursor: true },
+  { ...read('scan', -2, NO_KEYS, (words, keyspace) => scan(words, keyspace)), hasCursor: true },
   read('randomkey', 1, NO_KEYS, randomKey),
 ];
 
@@ -58,8 +58,12 @@ function listKeys(words: Command, keyspace: Keyspace): Uint8Array {
   }
 }
 
-/** Replies with a position in place of the cursor, from which the port makes a cursor. */
-function scan(words: Command, keyspace: Keyspace): Uint8Array {
+/** `cursorOf` turns the next position into a cursor. Without it, the port does that. */
+export function scan(
+  words: Command,
+  keyspace: Keyspace,
+  cursorOf: (position: Uint8Array) => Uint8Array = (position) => position,
+): Uint8Array {
   const position = words[1]!;
   if (position[0] !== POSITION && !equalBytes(position, SCAN_START)) throw INVALID_CURSOR;
   const { pattern, limit, type } = scanOptionsIn(words, 2);
@@ -72,7 +76,7 @@ function scan(words: Command, keyspace: Keyspace): Uint8Array {
     if (pattern !== undefined && !matches(pattern, key, keyspace)) continue;
     if (type === undefined || isWord(type, typeOf(keyspace.get(key)))) found.push(bulkReply(key));
   }
-  const next = page.length < limit ? SCAN_START : positionAt(successor(page.at(-1)!));
+  const next = page.length < limit ? SCAN_START : cursorOf(positionAt(successor(page.at(-1)!)));
   return arrayReply([bulkReply(next), arrayReply(found)]);
 }
 

@@ -1,4 +1,3 @@
-import { equalBytes } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
 import type { Command, Protocol } from '../backend.js';
 import type { Keyspace } from '../keyspace.js';
@@ -10,9 +9,7 @@ import {
   integerReply,
   OK,
   statusReply,
-  textReply,
 } from '../protocol/replies.js';
-import { contentOf, splitArray } from '../protocol/split-array.js';
 import { isWord } from '../protocol/words.js';
 import { BoundedCache } from '../scripts/bounded-cache.js';
 import type { ScriptHost } from '../scripts/redis-library.js';
@@ -23,7 +20,7 @@ import { keysOf } from './command-keys.js';
 import { infoReply, lastSave, sectionsIn } from './info.js';
 import { isFlush } from './keys.js';
 import { SYSTEM_CALL_WORK } from './memory.js';
-import { SCAN_START } from './scan.js';
+import { SCAN_START, scan } from './scan.js';
 import type { Slices } from './slices.js';
 import { CommandTable } from './table.js';
 import { TIME_COMMAND, timeIn } from './time.js';
@@ -92,7 +89,7 @@ export class ScriptCalls implements ScriptHost {
     if (command.slices !== undefined) return this.#slices(command, words);
     try {
       if (command === TIME_COMMAND) return this.#readTime();
-      if (command.hasCursor) return this.#scan(command, words);
+      if (command.hasCursor) return this.#scan(words);
       const reply = command.run(words, this.#keyspace, this.protocol);
       if (reply === OK && isFlush(words[0]!)) this.#keyspace.reportFlush?.(command.name);
       return reply;
@@ -134,17 +131,14 @@ export class ScriptCalls implements ScriptHost {
   }
 
   /** Scripts know cursors as numbers, and commands as positions. */
-  #scan(command: KeyCommand, words: Command): Uint8Array {
+  #scan(words: Command): Uint8Array {
     const cursor = latin1(words[1]!);
     const from = cursor === '0' ? SCAN_START : (positions.get(cursor) ?? new Uint8Array(0));
-    const reply = command.run(words.with(1, from), this.#keyspace, this.protocol);
-    const parts = splitArray(reply);
-    if (parts instanceof Uint8Array) return reply;
-    const position = contentOf(parts[0]!);
-    if (equalBytes(position, SCAN_START)) return reply;
-    const next = `${Number.parseInt(sha1(position).slice(0, CURSOR_DIGITS), 16) + 1}`;
-    positions.set(next, new Uint8Array(position), 256 + position.length);
-    return arrayReply([textReply(next), parts[1]!]);
+    return scan(words.with(1, from), this.#keyspace, (position) => {
+      const next = `${Number.parseInt(sha1(position).slice(0, CURSOR_DIGITS), 16) + 1}`;
+      positions.set(next, new Uint8Array(position), 256 + position.length);
+      return Buffer.from(next);
+    });
   }
 }
 

@@ -1,22 +1,11 @@
+import type { Sliced } from '@dle/common/internal';
 import type { Step } from '../backend.js';
 
 /** What follows when all earlier commands of the client have been answered. */
 export type Later = () => Uint8Array | Promise<Uint8Array>;
 
-/**
- * Work that may take several turns of the event loop. It yields nothing where it can pause, or
- * a promise that it has to wait for.
- */
-export type TaskWork<Result = Uint8Array> = Generator<Promise<void> | undefined, Result>;
-
-/** As `Later`, for long work. */
-export class Task {
-  readonly work: TaskWork;
-
-  constructor(work: TaskWork) {
-    this.work = work;
-  }
-}
+/** As `Later`, for long work. Its connection runs it, and also waits for a promise that it yields. */
+export type PortWork<Result = Uint8Array> = Sliced<Result, Promise<void>>;
 
 /** A message to subscribers. Several of them can be on their way at once. */
 export class Message {
@@ -28,18 +17,23 @@ export class Message {
 }
 
 /** The reply of a command, or how to get it. */
-export type Answer = Uint8Array | Step | Later | Task | Message;
+export type Answer = Uint8Array | Step | Later | PortWork | Message;
+
+/** Whether the answer has to wait for those of all earlier commands. */
+export function isLater(answer: Answer): answer is Later | PortWork {
+  return typeof answer === 'function' || 'next' in answer;
+}
 
 /** Returns the work that gets the reply of a command of the port. */
-export function* workOf(answer: Answer): TaskWork {
+export function* workOf(answer: Answer): PortWork {
   if (answer instanceof Uint8Array) return answer;
-  if (answer instanceof Task) return yield* answer.work;
+  if ('next' in answer) return yield* answer;
   const reply = answer instanceof Message ? answer.send() : (answer as Later)();
   return reply instanceof Uint8Array ? reply : yield* waitFor(reply);
 }
 
 /** What `await` is in an async function. */
-export function* waitFor<Result>(promise: Promise<Result>): TaskWork<Result> {
+export function* waitFor<Result>(promise: Promise<Result>): PortWork<Result> {
   let settled: (() => Result) | undefined;
   yield promise.then(
     (result) => {

@@ -1,13 +1,14 @@
 import { EMPTY_BYTES } from '@dle/common';
-import { latin1 } from '@dle/common/internal';
+import { nextTurn } from '@dle/common/internal';
 import type { Command, Step } from '../backend.js';
 import type { Wait } from '../commands/command.js';
-import { errorMessage, nullArrayReply } from '../protocol/replies.js';
+import { isPassing } from '../protocol/errors.js';
+import { errorMessage, isNull, nullArrayReply } from '../protocol/replies.js';
 import { splitArray } from '../protocol/split-array.js';
 import type { Answer } from './answers.js';
 import { type PortClient, stepOf } from './client.js';
 import { NAME_OVERHEAD } from './names.js';
-import { BACKOFF_MS, isPassing } from './returns.js';
+import { BACKOFF_MS } from './returns.js';
 import { Waiter } from './waiters.js';
 
 /** All keys of a command are noted in one turn of the event loop. */
@@ -16,8 +17,6 @@ const TOO_MANY_KEYS = errorMessage(`ERR DLE_LIMIT a command can wait for ${MAX_K
 const NOT_SUPPORTED = errorMessage('ERR DLE_UNSUPPORTED this store has no blocking commands');
 /** Timers cannot be longer than about 24 days. */
 const MAX_TIMER_MS = 2 ** 30;
-
-const NULL = /^(\*-1|\$-1|_)\r/;
 
 /** Answers a blocking command outside a transaction. */
 export function block(words: Command, wait: Wait, client: PortClient): Answer {
@@ -82,7 +81,7 @@ class BlockingCall {
     const step = { ...stepOf(words, database), isWoken: true };
     for (;;) {
       await waiter.next();
-      if (!link.host.hasTime(link.host.now())) await this.#nextTurn();
+      if (!link.host.hasTime(link.host.now())) await nextTurn(link.host);
       link.endWait();
       if (waiter.end !== undefined) return waiter.end;
       [waiter.isWoken, this.#owesWake] = [false, true];
@@ -107,7 +106,7 @@ class BlockingCall {
         this.#client.run([step], resolve),
       );
       if (reply !== undefined) return reply;
-      await this.#nextTurn();
+      await nextTurn(this.#client.link.host);
     }
   }
 
@@ -127,12 +126,4 @@ class BlockingCall {
       this.#cancelTimeout = port.clock.setTimer(() => this.#endAt(deadline), delayMs);
     }
   }
-
-  #nextTurn(): Promise<void> {
-    return new Promise((resolve) => this.#client.link.host.postpone(resolve));
-  }
-}
-
-function isNull(reply: Uint8Array): boolean {
-  return reply.length <= 5 && NULL.test(latin1(reply));
 }

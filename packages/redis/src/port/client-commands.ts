@@ -12,7 +12,7 @@ import {
   verbatimReply,
 } from '../protocol/replies.js';
 import { isWord } from '../protocol/words.js';
-import { type Answer, Task, type TaskWork, waitFor } from './answers.js';
+import { type Answer, type PortWork, waitFor } from './answers.js';
 import { DEFAULT_USER, type PortClient } from './client.js';
 import { describeClient, listClients } from './client-list.js';
 import { isPrintable, MAX_NAME_BYTES, setName } from './greeting.js';
@@ -101,10 +101,10 @@ function list(words: Command, client: PortClient): Answer {
   if (isByType && !TYPES.includes(values[0]!)) return unknownType(values[0]!);
   if (isById && words.slice(3).some((id) => Number.isNaN(parseInteger(id)))) return INVALID_ID;
   const filter = values.flatMap((value) => [name!, value]).map(bytesOf);
-  return new Task(listAll(filter, isById, client));
+  return listAll(filter, isById, client);
 }
 
-function* listAll(filter: Command, isById: boolean, client: PortClient): TaskWork {
+function* listAll(filter: Command, isById: boolean, client: PortClient): PortWork {
   const { clients, backend } = client.port;
   const expected = isById ? 0 : sizeOfList(client);
   const refusal = client.link.refusalOf(expected);

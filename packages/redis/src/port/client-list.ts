@@ -1,9 +1,8 @@
-import { latin1 } from '@dle/common/internal';
+import { latin1, type Sliced } from '@dle/common/internal';
 import type { Command } from '../backend.js';
 import { errorMessage, nullArrayReply } from '../protocol/replies.js';
 import { NAMES_AT_ONCE, type PortClient } from './client.js';
 import { bytesOf, numberWord } from './peer-request-words.js';
-import type { Work } from './work.js';
 
 /*
  * What a port does with its own clients when a client of any node sends CLIENT LIST, KILL or
@@ -44,7 +43,7 @@ function flagsOf(client: PortClient): string {
 }
 
 /** Returns the lines about the clients, in parts. */
-export function* listClients(clients: Clients, filter: Command): Work<Command> {
+export function* listClients(clients: Clients, filter: Command): Sliced<Command> {
   const parts: Uint8Array[] = [];
   for (const some of matching(clients, filter)) {
     if (some.length > 0) parts.push(bytesOf(some.map(describeClient).join('')));
@@ -54,7 +53,7 @@ export function* listClients(clients: Clients, filter: Command): Work<Command> {
 }
 
 /** Ends the connections. Returns their number. `asker`: the id of the client that gets the reply. */
-export function* killClients(clients: Clients, asker: number, filter: Command): Work<Command> {
+export function* killClients(clients: Clients, asker: number, filter: Command): Sliced<Command> {
   let count = 0;
   for (const some of matching(clients, filter)) {
     for (const client of some) {

@@ -1,5 +1,5 @@
 import { type Clock, DleError, EMPTY_BYTES } from '@dle/common';
-import { latin1 } from '@dle/common/internal';
+import { latin1, type TimeBudget } from '@dle/common/internal';
 import type {
   Backend,
   Caller,
@@ -11,7 +11,9 @@ import type {
   Watch,
 } from '../backend.js';
 import { isFlush } from '../commands/keys.js';
+import { failureOf } from '../protocol/errors.js';
 import { hasMessages } from '../protocol/messages.js';
+import { isError, isNull } from '../protocol/replies.js';
 import { withRest } from '../protocol/reply-rest.js';
 import type { CommandKind, ConnectionMemory, PortHost } from './host.js';
 import type { Masters } from './masters.js';
@@ -19,16 +21,18 @@ import { Names } from './names.js';
 import { publishAttached } from './publishing.js';
 import type { Returns } from './returns.js';
 import type { ScanCursors } from './scan-cursors.js';
+import type { SlicedQueue } from './sliced-queue.js';
 import type { Subscriber, Subscriptions } from './subscriptions.js';
 import type { Totals } from './totals.js';
 import type { TransactionQueue } from './transaction-queue.js';
 import type { Waiter, Waiters } from './waiters.js';
-import type { WorkQueue } from './work.js';
 
 /** What the connections of a port share. */
 export interface PortState {
   readonly backend: Backend;
   readonly clock: Clock;
+  /** For long work that belongs to no connection, such as a delivery. */
+  readonly turns: TimeBudget;
   readonly waiters: Waiters;
   readonly clients: Map<number, PortClient>;
   readonly subscriptions: Subscriptions;
@@ -39,7 +43,7 @@ export interface PortState {
   readonly encodings: Map<string, string>;
   readonly totals: Totals;
   /** Joins the slices of large reads, one reply at a time: each can take much memory. */
-  readonly wholeReads: WorkQueue;
+  readonly wholeReads: SlicedQueue;
 }
 
 /** The addresses of a connection, as `CLIENT LIST` shows them. */
@@ -300,8 +304,7 @@ export class PortClient implements Subscriber {
 
 /** Whether a step was refused or aborted. */
 function hasFailed(reply: Uint8Array): boolean {
-  const text = latin1(reply.subarray(0, 24));
-  return /^(-|\*-1|_)/.test(text) && !text.includes('DLE_OUTCOME_UNKNOWN');
+  return isNull(reply) || (isError(reply) && failureOf(reply)?.effect !== 'unknown');
 }
 
 const NO_WATCHES: readonly Watch[] = [];

@@ -6,7 +6,7 @@ import { SYNTAX_ERROR } from '../protocol/errors.js';
 import { parseInteger } from '../protocol/integers.js';
 import { errorMessage, mapReply, OK, textReply } from '../protocol/replies.js';
 import { MAX_STRING_BYTES } from '../strings/content.js';
-import { type Answer, Task, type TaskWork } from './answers.js';
+import type { Answer, PortWork } from './answers.js';
 import type { PortClient, PortState } from './client.js';
 import { normalizeFlags, shownFlags } from './event-flags.js';
 import { peerRequest } from './peer-request-words.js';
@@ -78,10 +78,10 @@ function settingsOf({ backend, encodings }: PortState): Readonly<Record<string, 
 
 function getSettings(words: Command, client: PortClient): Answer {
   const patterns = words.slice(2);
-  return refuseLong('patterns', patterns) ?? new Task(listSettings(patterns, client));
+  return refuseLong('patterns', patterns) ?? listSettings(patterns, client);
 }
 
-function* listSettings(patterns: Command, client: PortClient): TaskWork {
+function* listSettings(patterns: Command, client: PortClient): PortWork {
   const all = Object.entries(settingsOf(client.port));
   const names = all.map(([name]) => Buffer.from(name));
   const found = new Set<number>();

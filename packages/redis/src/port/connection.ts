@@ -12,7 +12,7 @@ import {
   WORD_MEMORY,
 } from '../protocol/request-parser.js';
 import { answer } from './answer.js';
-import { type Answer, Message, Task, type TaskWork, workOf } from './answers.js';
+import { type Answer, isLater, Message, type PortWork, workOf } from './answers.js';
 import type { Buffers, Link, PortClient } from './client.js';
 import {
   ALWAYS_ALLOWED_BYTES,
@@ -85,7 +85,7 @@ export class Connection implements HostedConnection, Link {
   /** A message that is sent when all commands before it are answered. */
   #nextMessage: Message | undefined;
   /** A command that runs when all before it are answered. */
-  #work: TaskWork | undefined;
+  #work: PortWork | undefined;
   /** The rest of a reply whose beginning is sent. */
   #rest: ReplyRest | undefined;
   /** Messages that have to wait for the end of a reply. */
@@ -483,7 +483,7 @@ export class Connection implements HostedConnection, Link {
       return found.length;
     }
     client.runningBytes += words.length * WORD_MEMORY;
-    if (typeof found === 'function' || found instanceof Task) {
+    if (isLater(found)) {
       this.#replies.pop();
       this.#work = workOf(found);
     } else if (found instanceof Message) {
@@ -600,7 +600,7 @@ export class Connection implements HostedConnection, Link {
   }
 
   /** Does the next piece of a command of the port. */
-  #continue(work: TaskWork): void {
+  #continue(work: PortWork): void {
     let reply: Uint8Array;
     try {
       const { done, value } = work.next();

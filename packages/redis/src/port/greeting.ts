@@ -15,7 +15,7 @@ import {
   textReply,
 } from '../protocol/replies.js';
 import { isWord } from '../protocol/words.js';
-import { type Answer, Task, type TaskWork } from './answers.js';
+import type { Answer, PortWork } from './answers.js';
 import { DEFAULT_USER, type PortClient } from './client.js';
 import { NO_AUTH, NOT_IN_TRANSACTION, type PortCommand, portCommand } from './port-command.js';
 
@@ -35,11 +35,11 @@ const NO_HELLO = errorMessage(
     'version at the same time',
 );
 const BAD_NAME = errorMessage(
-  'ERR PortClient names cannot contain spaces, newlines or special characters.',
+  'ERR Client names cannot contain spaces, newlines or special characters.',
 );
 /** `CLIENT LIST` shows the names of all clients in one reply. */
 export const MAX_NAME_BYTES = 1_024;
-const LONG_NAME = errorMessage(`ERR PortClient names have at most ${MAX_NAME_BYTES} characters.`);
+const LONG_NAME = errorMessage(`ERR Client names have at most ${MAX_NAME_BYTES} characters.`);
 /** `CLIENT LIST` shows so many characters of a user. */
 const SHOWN_USER = 128;
 
@@ -49,7 +49,7 @@ export const GREETING_COMMANDS: readonly PortCommand[] = [
   portCommand('auth', -2, authenticate, NO_AUTH, NOT_IN_TRANSACTION),
   portCommand('echo', 2, (words) => bulkReply(words[1]!)),
   portCommand('quit', -1, leave, NO_AUTH),
-  portCommand('reset', 1, (_words, client) => new Task(reset(client)), NO_AUTH),
+  portCommand('reset', 1, (_words, client) => reset(client), NO_AUTH),
 ];
 
 function hello(words: Command, client: PortClient): Answer {
@@ -161,7 +161,7 @@ function leave(_words: Command, client: PortClient): Answer {
   };
 }
 
-function* reset(client: PortClient): TaskWork {
+function* reset(client: PortClient): PortWork {
   while (client.unsubscribeSome()) yield;
   client.reset();
   return RESET;

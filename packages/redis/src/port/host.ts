@@ -1,4 +1,5 @@
 import { DleError, systemClock } from '@dle/common';
+import type { TimeBudget } from '@dle/common/internal';
 import type { Caller } from '../backend.js';
 
 /** Commands that read keys, those that change them, and all others. `EXEC` counts as a write. */
@@ -8,13 +9,9 @@ export type CommandKind = 'read' | 'write' | 'other';
 export type Outcome = 'ok' | 'refused' | 'unavailable' | 'unknown';
 
 /** The process around a port. It shares its time and memory among all clients, and keeps metrics. */
-export interface PortHost {
+export interface PortHost extends TimeBudget {
   /** Monotonic milliseconds. */
   now(): number;
-  /** Whether clients may take more time of this turn of the event loop. */
-  hasTime(now: number): boolean;
-  /** Calls `work` in one of the next turns. */
-  postpone(work: () => void): void;
   /** Called once for each connection. */
   open(connection: HostedConnection): ConnectionMemory;
   /** Counts commands that were answered after `ms` milliseconds. */

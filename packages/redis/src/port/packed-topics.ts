@@ -1,14 +1,14 @@
 import { EMPTY_BYTES } from '@dle/common';
+import type { Sliced } from '@dle/common/internal';
 import type { Command } from '../backend.js';
 import { decodeWords, encodeWords } from '../protocol/steps.js';
 import type { Topics } from './subscriptions.js';
-import type { Work } from './work.js';
 
 /** So many names are one word of an answer. A word for each name would be encoded in one piece. */
 const NAMES_PER_WORD = 256;
 
 /** Returns the names for another port. Two empty words come first: a plain list has no name twice. */
-export function* packTopics(topics: Topics): Work<Command> {
+export function* packTopics(topics: Topics): Sliced<Command> {
   const words: Uint8Array[] = [EMPTY_BYTES, EMPTY_BYTES];
   const names: Uint8Array[] = [];
   for (const { bytes } of topics.all) {

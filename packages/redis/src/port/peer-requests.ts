@@ -1,16 +1,15 @@
-import { latin1 } from '@dle/common/internal';
+import { inTurns, latin1, type Sliced } from '@dle/common/internal';
 import type { Command } from '../backend.js';
 import type { PortState } from './client.js';
 import { killClients, listClients, unblockClient } from './client-list.js';
 import { packTopics } from './packed-topics.js';
 import { numberIn, numberWord, type PeerRequestName } from './peer-request-words.js';
-import type { Work } from './work.js';
 
 /** Answers a request. `run` says whether long work may continue in later turns. */
 export function answerRequest(
   request: Command,
   { backend, subscriptions, cursors, clients, masters }: PortState,
-  run: (work: Work<Command>) => Command | Promise<Command>,
+  run: (work: Sliced<Command>) => Command | Promise<Command>,
 ): Command | Promise<Command> {
   const words = request.slice(1);
   const name = latin1(request[0]!) as PeerRequestName;
@@ -67,7 +66,7 @@ export function answerRequest(
 
 /** Answers within the time budget. */
 export function answerInTurns(request: Command, state: PortState): Command | Promise<Command> {
-  return answerRequest(request, state, (work) => state.subscriptions.turns.run(work));
+  return answerRequest(request, state, (work) => inTurns(state, work));
 }
 
 /** Asks all ports, this one first. */

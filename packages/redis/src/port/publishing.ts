@@ -1,4 +1,5 @@
 import { DleError } from '@dle/common';
+import { nextTurn, type TimeBudget } from '@dle/common/internal';
 import type { Backend } from '../backend.js';
 import { errorReply } from '../protocol/errors.js';
 import { detachMessages, type StepMessage } from '../protocol/messages.js';
@@ -10,6 +11,7 @@ const MESSAGES_AT_ONCE = 256;
 
 interface Publisher {
   readonly backend: Backend;
+  readonly turns: TimeBudget;
   readonly subscriptions: Subscriptions;
 }
 
@@ -42,7 +44,7 @@ export async function publishAttached(
     .filter(({ channel }) => channel.length <= MAX_BYTES.channels);
   try {
     for (let at = 0; at < messages.length; at += MESSAGES_AT_ONCE) {
-      if (at > 0) await port.subscriptions.turns.next();
+      if (at > 0) await nextTurn(port.turns);
       const part = messages.slice(at, at + MESSAGES_AT_ONCE);
       await Promise.all(part.map((message) => publishEverywhere(port, message)));
     }

@@ -1,7 +1,7 @@
 import { EMPTY_BYTES } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
 import type { Command } from '../backend.js';
-import { GlobMatch } from '../commands/glob.js';
+import { GlobMatch, matchInSlices } from '../commands/glob.js';
 import { CommandTable } from '../commands/table.js';
 import { wrongArity } from '../protocol/errors.js';
 import {
@@ -14,7 +14,7 @@ import {
   statusReply,
   textReply,
 } from '../protocol/replies.js';
-import { type Answer, Message, Task, type TaskWork, waitFor } from './answers.js';
+import { type Answer, Message, type PortWork, waitFor } from './answers.js';
 import { NAMES_AT_ONCE, type PortClient } from './client.js';
 import { unpackTopics } from './packed-topics.js';
 import { bytesOf, numberIn, peerRequest } from './peer-request-words.js';
@@ -22,7 +22,6 @@ import { askAll } from './peer-requests.js';
 import { NOT_IN_TRANSACTION, type PortCommand, portCommand } from './port-command.js';
 import { publishEverywhere } from './publishing.js';
 import { hasEvents, type Kind, MAX_BYTES, refuseLong } from './subscriptions.js';
-import { matchInSlices } from './work.js';
 
 const EVERYTHING = Buffer.from('*');
 const PACKED = Buffer.from('packed');
@@ -66,7 +65,7 @@ function ping(words: Command, client: PortClient): Uint8Array {
 }
 
 function subscribeTo(kind: Kind, name: string): PortCommand['run'] {
-  function* subscribe(topics: Command, client: PortClient): TaskWork {
+  function* subscribe(topics: Command, client: PortClient): PortWork {
     const { backend, subscriptions } = client.port;
     if (!subscriptions.eventsAfter.has(client) && topics.some((one) => hasEvents(kind, one))) {
       // A node that is behind still has to apply old writes. Their events are not for this client.
@@ -92,12 +91,12 @@ function subscribeTo(kind: Kind, name: string): PortCommand['run'] {
   }
   return (words, client) => {
     const topics = words.slice(1);
-    return refuseLong(kind, topics) ?? new Task(subscribe(topics, client));
+    return refuseLong(kind, topics) ?? subscribe(topics, client);
   };
 }
 
 function unsubscribeFrom(kind: Kind, name: string): PortCommand['run'] {
-  function* unsubscribe(words: Command, client: PortClient): TaskWork {
+  function* unsubscribe(words: Command, client: PortClient): PortWork {
     if (words.length === 1 && client[kind].size === 0) {
       return confirm(subscriptionReply(name, kind, nullReply(client.protocol), client), client);
     }
@@ -108,7 +107,7 @@ function unsubscribeFrom(kind: Kind, name: string): PortCommand['run'] {
       return subscriptionReply(name, kind, bulkReply(bytesOf(topic)), client);
     });
   }
-  return (words, client) => new Task(unsubscribe(words, client));
+  return (words, client) => unsubscribe(words, client);
 }
 
 /**
@@ -120,9 +119,9 @@ function* confirmEach<T>(
   topics: Iterable<T>,
   change: (topic: T) => Uint8Array,
   begin?: (topic: T) => void,
-): TaskWork {
+): PortWork {
   const part: T[] = [];
-  function* changePart(): TaskWork {
+  function* changePart(): PortWork {
     const replies = part.map(change);
     const counted = client.port.backend.whenCounted?.();
     if (counted !== undefined) yield counted;
@@ -178,7 +177,7 @@ function* listTopics(
   kind: Kind,
   pattern: Uint8Array,
   reply: (topics: readonly Uint8Array[]) => Uint8Array,
-): TaskWork {
+): PortWork {
   const seen = new Set<string>();
   const found: Uint8Array[] = [];
   const match = new GlobMatch();
@@ -198,12 +197,12 @@ function listOf(kind: Kind): PortCommand['run'] {
   return (words, client) => {
     const pattern = words[2] ?? EVERYTHING;
     const refusal = refuseLong('patterns', [pattern]);
-    return refusal ?? new Task(listTopics(client, kind, pattern, arrayReply));
+    return refusal ?? listTopics(client, kind, pattern, arrayReply);
   };
 }
 
 function countPatterns(_words: Command, client: PortClient): Answer {
-  return new Task(listTopics(client, 'patterns', EVERYTHING, (all) => integerReply(all.length)));
+  return listTopics(client, 'patterns', EVERYTHING, (all) => integerReply(all.length));
 }
 
 function countOf(request: 'subscribers' | 'shardSubscribers'): PortCommand['run'] {

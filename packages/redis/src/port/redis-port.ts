@@ -7,7 +7,7 @@ import {
   systemClock,
   systemRandom,
 } from '@dle/common';
-import { latin1 } from '@dle/common/internal';
+import { atOnce, latin1, type TimeBudget } from '@dle/common/internal';
 import type { Backend, Command, KeyChange } from '../backend.js';
 import { isWord } from '../protocol/words.js';
 import { PortClient, type PortState } from './client.js';
@@ -19,13 +19,14 @@ import { answerInTurns, answerRequest } from './peer-requests.js';
 import type { PortSocket } from './port-socket.js';
 import { Returns } from './returns.js';
 import { firstNumberOf, ScanCursors } from './scan-cursors.js';
+import { SlicedQueue } from './sliced-queue.js';
 import { Subscriptions } from './subscriptions.js';
 import { Totals } from './totals.js';
 import { Waiters } from './waiters.js';
-import { finish, type TimeBudget, Turns, WorkQueue } from './work.js';
 
 /** `reviewWaits` looks at so many connections. */
 const REVIEWED_AT_ONCE = 500;
+const NO_LIMIT: TimeBudget = { hasTime: () => true, postpone: (work) => work() };
 
 export interface RedisPortOptions {
   /** Default: random numbers of the operating system. */
@@ -48,15 +49,21 @@ export class RedisPort {
   #unreviewed: Iterator<Connection> = this.#connections.values();
 
   constructor(backend: Backend, options: RedisPortOptions = {}) {
-    const { random = systemRandom, clock = systemClock, turns, reviewMs = 500 } = options;
+    const {
+      random = systemRandom,
+      clock = systemClock,
+      turns = NO_LIMIT,
+      reviewMs = 500,
+    } = options;
     // Clients of different nodes have different ids.
     this.#lastId = firstNumberOf(backend.node);
     const overflow = (): void => this.#drop(() => true, 'too many messages wait for delivery');
-    const subscriptions = new Subscriptions(new Turns(clock, turns), overflow);
+    const subscriptions = new Subscriptions({ clock, turns }, overflow);
     const publish = subscriptions.publish.bind(subscriptions);
     this.#state = {
       backend,
       clock,
+      turns,
       waiters: new Waiters(backend),
       clients: new Map(),
       subscriptions,
@@ -65,7 +72,7 @@ export class RedisPort {
       cursors: new ScanCursors(backend.node, random),
       encodings: new Map(),
       totals: new Totals(),
-      wholeReads: new WorkQueue(subscriptions.turns),
+      wholeReads: new SlicedQueue({ clock, turns }),
     };
   }
 
@@ -118,7 +125,7 @@ export class RedisPort {
    * only the subscribers of its channel, and none of patterns.
    */
   answer(request: Command): Command {
-    const answer = answerRequest(request, this.#state, finish);
+    const answer = answerRequest(request, this.#state, atOnce);
     if (!(answer instanceof Promise)) return answer;
     const kind = isWord(request[0]!, 'spublish') ? 'shardChannels' : 'channels';
     const topic = this.#state.subscriptions[kind].of(latin1(request[1] ?? EMPTY_BYTES));

@@ -2,10 +2,11 @@ import type { Clock } from '@dle/common';
 import { latin1, sleep } from '@dle/common/internal';
 import type { Backend, Caller, Step } from '../backend.js';
 import { giveBackOf } from '../commands/give-back.js';
+import { isPassing } from '../protocol/errors.js';
+import { isError } from '../protocol/replies.js';
 
 /** The backoff after an attempt that the cluster could not serve, in milliseconds. */
 export const BACKOFF_MS = 250;
-const MINUS = 45;
 
 type Replies = readonly Uint8Array[];
 
@@ -50,7 +51,7 @@ export class Returns {
       if (words === undefined) continue;
       const step = { commands: [words], isTransaction: false, watches: [], database };
       const reply = await this.#run(step, caller);
-      if (reply[0] === MINUS) lost(latin1(reply.subarray(1, -2)));
+      if (isError(reply)) lost(latin1(reply.subarray(1, -2)));
     }
   }
 
@@ -63,9 +64,4 @@ export class Returns {
       await sleep(this.#clock, reply === undefined ? 1 : BACKOFF_MS);
     }
   }
-}
-
-/** Whether the step has had no effect, and may succeed later. */
-export function isPassing(reply: Uint8Array): boolean {
-  return reply[0] === MINUS && latin1(reply.subarray(1, 9)) === 'LOADING ';
 }

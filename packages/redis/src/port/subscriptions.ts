@@ -1,10 +1,10 @@
-import { latin1 } from '@dle/common/internal';
+import { latin1, type Sliced, type TurnComponents } from '@dle/common/internal';
 import { DATABASES, type KeyChange, type Protocol, type TopicKind } from '../backend.js';
-import { GlobMatch, globPrefix } from '../commands/glob.js';
+import { GlobMatch, globPrefix, matchInSlices, STEPS_PER_SLICE } from '../commands/glob.js';
 import { bulkReply, errorMessage, pushReply, textReply } from '../protocol/replies.js';
 import { includesEvent } from './event-flags.js';
 import { bytesOf } from './peer-request-words.js';
-import { matchInSlices, STEPS_PER_SLICE, type Turns, type Work, WorkQueue } from './work.js';
+import { SlicedQueue } from './sliced-queue.js';
 
 export type Kind = TopicKind;
 
@@ -87,19 +87,17 @@ export class Subscriptions {
   readonly shardChannels: Topics = new Topics();
   /** The subscribers of key-space events, each with the revision after which it gets them. */
   readonly eventsAfter: WeakMap<Subscriber, number> = new WeakMap();
-  readonly turns: Turns;
   /** Messages do not wait for events, which come by the thousand. */
-  readonly #messages: WorkQueue;
-  readonly #events: WorkQueue;
+  readonly #messages: SlicedQueue;
+  readonly #events: SlicedQueue;
   readonly #overflow: () => void;
   #lastNumber = 0;
   #backlogBytes = 0;
 
   /** `overflow` is called when a message is dropped because too many are waiting. */
-  constructor(turns: Turns, overflow: () => void) {
-    this.turns = turns;
-    this.#messages = new WorkQueue(turns);
-    this.#events = new WorkQueue(turns);
+  constructor(time: TurnComponents, overflow: () => void) {
+    this.#messages = new SlicedQueue(time);
+    this.#events = new SlicedQueue(time);
     this.#overflow = overflow;
   }
 
@@ -144,7 +142,7 @@ export class Subscriptions {
     return this.#events.run(this.#report(changes, flags, this.#lastNumber));
   }
 
-  *#report(changes: Iterable<KeyChange>, flags: string, last: number): Work<void> {
+  *#report(changes: Iterable<KeyChange>, flags: string, last: number): Sliced<void> {
     for (const change of changes) {
       if (!includesEvent(flags, change.name)) continue;
       const name = Buffer.from(change.name);
@@ -160,12 +158,12 @@ export class Subscriptions {
     }
   }
 
-  *#deliverSharded(delivery: Delivery): Work<number> {
+  *#deliverSharded(delivery: Delivery): Sliced<number> {
     const topic = this.shardChannels.of(latin1(delivery.channel));
     return topic === undefined ? 0 : yield* this.#send(topic, [SHARD_MESSAGE], delivery);
   }
 
-  *#deliver(delivery: Delivery): Work<number> {
+  *#deliver(delivery: Delivery): Sliced<number> {
     const { channel } = delivery;
     const direct = this.channels.of(latin1(channel));
     let count = direct === undefined ? 0 : yield* this.#send(direct, [MESSAGE], delivery);
@@ -190,7 +188,7 @@ export class Subscriptions {
     return count;
   }
 
-  *#send({ since }: Topic, head: readonly Uint8Array[], delivery: Delivery): Work<number> {
+  *#send({ since }: Topic, head: readonly Uint8Array[], delivery: Delivery): Sliced<number> {
     const { channel, message, last, change } = delivery;
     const items = [...head, bulkReply(channel), bulkReply(message)];
     const encoded: Partial<Record<Protocol, Uint8Array>> = {};

@@ -11,7 +11,7 @@ import {
 import { WORD_MEMORY } from '../protocol/request-parser.js';
 import { splitArray } from '../protocol/split-array.js';
 import { isWord } from '../protocol/words.js';
-import { type Answer, Task, type TaskWork, waitFor, workOf } from './answers.js';
+import { type Answer, type PortWork, waitFor, workOf } from './answers.js';
 import type { PortClient } from './client.js';
 import { NAME_OVERHEAD } from './names.js';
 import { NOT_IN_TRANSACTION, type PortCommand, portCommand } from './port-command.js';
@@ -62,10 +62,10 @@ function discard(_words: Command, client: PortClient): Uint8Array {
 
 function watch(words: Command, client: PortClient): Answer {
   if (client.transaction !== undefined) return WATCH_INSIDE;
-  return new Task(watchAll(words, client));
+  return watchAll(words, client);
 }
 
-function* watchAll(words: Command, client: PortClient): TaskWork {
+function* watchAll(words: Command, client: PortClient): PortWork {
   const hadLostWatch = client.hasLostWatch;
   // It stays so if anything fails.
   client.hasLostWatch = true;
@@ -117,7 +117,7 @@ function execute(_words: Command, client: PortClient): Answer {
     const commands = queued.map(({ words }) => words);
     return { commands, isTransaction: true, watches, database: client.database };
   }
-  return new Task(executeMixed(queued, watches, client));
+  return executeMixed(queued, watches, client);
 }
 
 /** The messages of a script are sent first, unless the others are a part of the step too. */
@@ -135,7 +135,7 @@ function* executeMixed(
   queued: readonly Queued[],
   watches: readonly Watch[],
   client: PortClient,
-): TaskWork {
+): PortWork {
   const commands: Command[] = [];
   const { database } = client;
   // The backend gets only a `SELECT` that changes the database: older releases know none.

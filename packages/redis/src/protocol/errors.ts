@@ -1,7 +1,7 @@
-import type { DleError } from '@dle/common';
+import type { DleError, DleErrorCode } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
 import type { Command } from '../backend.js';
-import { errorMessage } from './replies.js';
+import { errorMessage, isError } from './replies.js';
 
 export const SYNTAX_ERROR: Uint8Array = errorMessage('ERR syntax error');
 export const NOT_AN_INTEGER: Uint8Array = errorMessage(
@@ -40,32 +40,49 @@ function beginOf(word: Uint8Array, length: number): string {
   return latin1(word).slice(0, length).split('\0', 1)[0]!;
 }
 
+/** The failures behind the replies that this process has made with `errorReply`. */
+const failures = new WeakMap<Uint8Array, DleError>();
+const PASSING = new Set<DleErrorCode>([
+  'DLE_NOT_LEADER',
+  'DLE_UNAVAILABLE',
+  'DLE_TIMEOUT',
+  'DLE_CONNECTION_LOST',
+  'DLE_OVERLOADED',
+  'DLE_CLOSED',
+]);
+/** The codes of Redis that stand for codes of dle. */
+const CODES: Partial<Record<DleErrorCode, string>> = {
+  DLE_DISK_FULL: 'OOM',
+  DLE_UNAUTHENTICATED: 'NOAUTH',
+  DLE_FORBIDDEN: 'NOPERM',
+};
+
 /**
  * Turns the failure of a step into the reply that clients handle correctly: they retry a command
  * after `LOADING`, so it is the answer only if the command has not changed anything.
  */
 export function errorReply(error: DleError): Uint8Array {
-  const { code, effect, retryable } = error;
-  const message = Buffer.from(error.message).toString('latin1');
-  if (effect === 'unknown') return errorMessage(`ERR DLE_OUTCOME_UNKNOWN ${message}`);
-  switch (code) {
-    case 'DLE_KEY_TOO_LARGE':
-    case 'DLE_VALUE_TOO_LARGE':
-      return TOO_LONG;
-    case 'DLE_DISK_FULL':
-      return errorMessage(`OOM ${message}`);
-    case 'DLE_UNAUTHENTICATED':
-      return errorMessage(`NOAUTH ${message}`);
-    case 'DLE_FORBIDDEN':
-      return errorMessage(`NOPERM ${message}`);
-    case 'DLE_NOT_LEADER':
-    case 'DLE_UNAVAILABLE':
-    case 'DLE_TIMEOUT':
-    case 'DLE_CONNECTION_LOST':
-    case 'DLE_OVERLOADED':
-    case 'DLE_CLOSED':
-      return errorMessage(`LOADING ${message}`);
-    default:
-      return errorMessage(`${retryable ? 'LOADING' : 'ERR'} ${code} ${message}`);
-  }
+  const isTooLong = error.code === 'DLE_KEY_TOO_LARGE' || error.code === 'DLE_VALUE_TOO_LARGE';
+  if (isTooLong && error.effect !== 'unknown') return TOO_LONG;
+  const reply = errorMessage(`${codeOf(error)} ${Buffer.from(error.message).toString('latin1')}`);
+  failures.set(reply, error);
+  return reply;
+}
+
+function codeOf({ code, effect, retryable }: DleError): string {
+  if (effect === 'unknown') return 'ERR DLE_OUTCOME_UNKNOWN';
+  if (PASSING.has(code)) return 'LOADING';
+  return CODES[code] ?? `${retryable ? 'LOADING' : 'ERR'} ${code}`;
+}
+
+/** Returns what `errorReply` has made this reply of. Undefined for the refusals of commands. */
+export function failureOf(reply: Uint8Array): DleError | undefined {
+  return isError(reply) ? failures.get(reply) : undefined;
+}
+
+/** Whether the step has had no effect, and may succeed later. */
+export function isPassing(reply: Uint8Array): boolean {
+  const error = failureOf(reply);
+  if (error === undefined || error.effect === 'unknown' || error.code in CODES) return false;
+  return error.retryable || PASSING.has(error.code);
 }

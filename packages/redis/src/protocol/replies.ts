@@ -1,4 +1,4 @@
-import { EMPTY_BYTES } from '@dle/common';
+import { EMPTY_BYTES, equalBytes } from '@dle/common';
 import type { Protocol } from '../backend.js';
 import { copyBytes } from './copy-bytes.js';
 
@@ -14,11 +14,13 @@ export const EMPTY_ARRAY: Uint8Array = Buffer.from('*0\r\n');
 const NULL_BULK = Buffer.from('$-1\r\n');
 const NULL_ARRAY = Buffer.from('*-1\r\n');
 const NULL = Buffer.from('_\r\n');
+const NULLS = [NULL_BULK, NULL_ARRAY, NULL];
 
 const SMALL_INTEGERS = Array.from({ length: 1_024 }, (_, value) => Buffer.from(`:${value}\r\n`));
 
 const CR = 13;
 const LF = 10;
+const MINUS = 45;
 const ZERO = 48;
 
 /** The reply for an absent value. */
@@ -29,6 +31,14 @@ export function nullReply(protocol: Protocol): Uint8Array {
 /** The reply for an absent array. */
 export function nullArrayReply(protocol: Protocol): Uint8Array {
   return protocol === 2 ? NULL_ARRAY : NULL;
+}
+
+export function isNull(reply: Uint8Array): boolean {
+  return reply.length <= 5 && NULLS.some((one) => equalBytes(one, reply));
+}
+
+export function isError(reply: Uint8Array): boolean {
+  return reply[0] === MINUS;
 }
 
 /** The reply of a transaction that was aborted because a watched key has changed. */

@@ -1,16 +1,16 @@
 import { concatBytes, DleError } from '@dle/common';
+import type { Sliced } from '@dle/common/internal';
 import type { ReplyRest } from '../backend.js';
 import { errorReply } from './errors.js';
 import { checkReplyLength } from './reply-list.js';
 
 /**
  * Returns the replies of a run with the whole last one, for a caller that cannot take it in slices.
- * It yields where it can pause.
  */
 export function* withRest(
   replies: readonly Uint8Array[],
   rest: ReplyRest | undefined,
-): Generator<undefined, readonly Uint8Array[]> {
+): Sliced<readonly Uint8Array[]> {
   if (rest === undefined) return replies;
   const slices = replies.slice(-1);
   try {

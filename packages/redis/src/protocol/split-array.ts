@@ -1,4 +1,10 @@
 import { parseInteger } from './integers.js';
+import { isNull } from './replies.js';
+
+/*
+ * Replies come from the leader in the encoding of their client, and slots store them so. This file
+ * is the one reader of that encoding, for the few commands that their port has to complete.
+ */
 
 const LF = 10;
 /** The signs of strings, which have a line for their length: `$`, `=` and `!`. */
@@ -11,11 +17,15 @@ const ARRAYS = new Map([
   [37, 2],
 ]);
 const STAR = 42;
+const COMMA = 44;
 
 /** Returns the items of an encoded array, or the reply itself if it is none. */
 export function splitArray(reply: Uint8Array): Uint8Array[] | Uint8Array {
-  const count = reply[0] === STAR ? lengthAt(reply, 0) : -1;
-  if (count < 0) return reply;
+  return reply[0] === STAR && !isNull(reply) ? itemsOf(reply) : reply;
+}
+
+function itemsOf(reply: Uint8Array): Uint8Array[] {
+  const count = lengthAt(reply, 0);
   const items: Uint8Array[] = [];
   let start = nextLine(reply, 0);
   for (let item = 0; item < count; item++) {
@@ -26,9 +36,16 @@ export function splitArray(reply: Uint8Array): Uint8Array[] | Uint8Array {
   return items;
 }
 
-/** Returns the bytes of an encoded string. */
+/** Returns the text of a string, or of a reply of one line such as a number. */
 export function contentOf(reply: Uint8Array): Uint8Array {
-  return reply.subarray(nextLine(reply, 0), -2);
+  return reply.subarray(STRINGS.has(reply[0]!) ? nextLine(reply, 0) : 1, -2);
+}
+
+/** Returns the strings and scores in a reply, whatever arrays and sets they are in. */
+export function stringsIn(reply: Uint8Array): Uint8Array[] {
+  if (isNull(reply)) return [];
+  if (ARRAYS.get(reply[0]!) === 1) return itemsOf(reply).flatMap(stringsIn);
+  return STRINGS.has(reply[0]!) || reply[0] === COMMA ? [contentOf(reply)] : [];
 }
 
 /** Returns the position after the reply that begins at `start`, or -1 if it is not complete. */

@@ -1,8 +1,15 @@
-import { DleError, EMPTY_BYTES, isDleError, SeededRandom, toBytes, toText } from '@dle/common';
+import {
+  DleError,
+  EMPTY_BYTES,
+  isDleError,
+  SeededRandom,
+  silentLogger,
+  toBytes,
+  toText,
+} from '@dle/common';
 import { type Answer, FairTurns } from '@dle/net';
 import {
   type Condition,
-  type KeyBounds,
   type Lifetime,
   newPut,
   type Operation,
@@ -25,6 +32,8 @@ import { MemVfs } from '@dle/storage/testing';
 import { world } from '@dle/virtual/testing';
 import type { Caller } from '../../../src/access/access.js';
 import { Coordinator } from '../../../src/coordination/coordinator.js';
+import { ChangeFeed } from '../../../src/feed/change-feed.js';
+import { ObservedKeys } from '../../../src/feed/observed-keys.js';
 import {
   type StepsCall,
   type StepsResult,
@@ -103,6 +112,7 @@ export class ScriptedNode {
   readonly vfs: MemVfs;
   readonly store: LogStore;
   readonly counts: KeyCounts;
+  readonly feed: ChangeFeed;
   coordinator: Coordinator;
   level = 4;
   /** Errors that the coordinator has reported. */
@@ -120,7 +130,6 @@ export class ScriptedNode {
   #queued: { readonly proposal: LogProposal; readonly settle: Settle }[] = [];
   #proposed: Proposed[] = [];
   #reads: Settle[] = [];
-  #awaiting: (() => void)[] = [];
 
   /** Starts a node that leads and has committed an entry of its own term. */
   static async start(seed = 1): Promise<ScriptedNode> {
@@ -140,6 +149,8 @@ export class ScriptedNode {
     this.store = store;
     this.#log = log;
     this.counts = new KeyCounts({ store, clock: this.clock });
+    this.feed = new ChangeFeed({ clock: this.clock });
+    this.feed.source = this;
     this.coordinator = this.#begin();
   }
 
@@ -177,10 +188,8 @@ export class ScriptedNode {
     if (term !== this.#term) return;
     if (index > this.store.appliedIndex) {
       this.#log.setCommit(index);
-      this.counts.beforeApply(index);
-      this.store.apply(index);
+      this.feed.apply(index);
       this.coordinator.applied();
-      for (const changed of this.#awaiting.splice(0)) changed();
     }
     while ((this.#proposed[0]?.last ?? Number.POSITIVE_INFINITY) <= index) {
       const { settle, last } = this.#proposed.shift()!;
@@ -367,9 +376,7 @@ export class ScriptedNode {
   #begin(): Coordinator {
     const failed = (error: DleError): void => void this.failures.push(error);
     const raft = this.#raft() as unknown as RaftNode<LogProposal>;
-    const awaitChange = (_: KeyBounds, changed: () => void): void =>
-      void this.#awaiting.push(changed);
-    const { clock, store, counts } = this;
+    const { clock, store, counts, feed } = this;
     const turns = new FairTurns({ clock });
     this.#polls = new LongPolls({ clock, turns, hasLeader: () => true });
     this.#busy = new BusySections({ clock }, { beatMs: 50 });
@@ -388,7 +395,13 @@ export class ScriptedNode {
       electionTimeoutMs: 500,
       stepLimits: DEFAULT_STEP_LIMITS,
       failed,
-      awaitChange,
+      observed: new ObservedKeys({
+        clock,
+        turns,
+        feed,
+        logger: silentLogger,
+        random: new SeededRandom(2),
+      }),
     };
     return new Coordinator(parts, DRIFT);
   }

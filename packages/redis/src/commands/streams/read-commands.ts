@@ -3,6 +3,7 @@ import type { Command, Protocol } from '../../backend.js';
 import type { Keyspace } from '../../keyspace.js';
 import { nullArrayReply } from '../../protocol/replies.js';
 import { bulkText, ReplyList, replyOf } from '../../protocol/reply-list.js';
+import { stringsIn } from '../../protocol/split-array.js';
 import { blocking, refusal } from '../arguments.js';
 import { type KeyCommand, NO_KEYS, type Wait, write } from '../command.js';
 import { type Slices, sliced } from '../slices.js';
@@ -166,7 +167,10 @@ function waitOf(words: Command, isGroup: boolean): Wait | undefined {
   const pinned = (replies: readonly Uint8Array[]): Command => {
     const fixed = [...words];
     const first = words.length - ids.length;
-    for (const [nth, at] of open.entries()) fixed[first + at] = lastIdIn(replies[nth]!);
+    for (const [nth, at] of open.entries()) {
+      // Without a last entry, every later one is new.
+      fixed[first + at] = Buffer.from(stringsIn(replies[nth]!)[0] ?? FROM_THE_START);
+    }
     return fixed;
   };
   return { ...wait, pin: { commands, words: pinned } };
@@ -177,10 +181,4 @@ function hasNews(keyspace: Keyspace, key: Uint8Array, name: Uint8Array): boolean
   if (keyspace.get(key)?.collection?.type !== 'stream') return true;
   const group = Group.find(Stream.find(keyspace, key), name);
   return group === undefined || group.stream.hasEntryAfter(group.lastId);
-}
-
-/** Returns the id of the one entry in a reply. If there is none, every later entry is new. */
-function lastIdIn(reply: Uint8Array): Uint8Array {
-  const id = /^\*1\r\n\*2\r\n\$\d+\r\n([\d-]+)/.exec(latin1(reply.subarray(0, 64)))?.[1];
-  return id === undefined ? FROM_THE_START : Buffer.from(id);
 }

@@ -1,0 +1,141 @@
+import type { Clock } from '@dle/common';
+import type { LogStore } from '@dle/storage';
+import type { KeyCounts } from '../state/key-counts.js';
+import { type ChangeCursor, Changes } from './changes.js';
+
+/** About so many bytes of entries are read at once. This takes a few milliseconds. */
+export const READ_BYTES: number = 512 * 1024;
+
+/** The open replica of the node. */
+export interface FeedSource {
+  readonly store: Pick<LogStore, 'log' | 'appliedIndex' | 'apply'>;
+  /** The one subscriber that sees each entry before the store applies it. */
+  readonly counts?: Pick<KeyCounts, 'note' | 'beforeApply' | 'lost'> | undefined;
+  /** Keeps more of the log for a subscriber that is far behind. */
+  readonly retention?: { watched(revision: number): void } | undefined;
+}
+
+/**
+ * The changes that this node applies, for all that follow them: counts, watches, waiting calls and
+ * Redis clients. An entry is decoded once, as it is applied, and subscribers that keep up share the
+ * result. For those that are behind, the log is the backlog. The feed outlasts the replica.
+ */
+export class ChangeFeed {
+  readonly #clock: Clock;
+  #source: FeedSource | undefined;
+  #listeners = new Set<() => void>();
+  #isAnnouncing = false;
+  /** The changes that the listeners are about to hear of. */
+  #next: Changes | undefined;
+  /** Those that they have heard of last. */
+  #latest: Changes | undefined;
+
+  constructor(components: { readonly clock: Clock }) {
+    this.#clock = components.clock;
+  }
+
+  /** Undefined while the node has no open store. */
+  get source(): FeedSource | undefined {
+    return this.#source;
+  }
+
+  set source(source: FeedSource | undefined) {
+    this.#source = source;
+    this.#next = undefined;
+    this.#latest = undefined;
+    this.#announceSoon();
+  }
+
+  /** Lets the store apply the entries up to `index`. */
+  apply(index: number): void {
+    const { store, counts } = this.#source!;
+    if (index > store.appliedIndex) {
+      try {
+        this.#decode(store, index, counts?.note);
+        counts?.beforeApply(index);
+      } catch {
+        // The store reports damage by itself, and the subscribers meet it when they read.
+        this.#next = undefined;
+        counts?.lost();
+      }
+    }
+    store.apply(index);
+    this.#announceSoon();
+  }
+
+  /** Calls `listener` once, soon after the next entries are applied or the store is replaced. */
+  awaitChanges(listener: () => void): void {
+    this.#listeners.add(listener);
+  }
+
+  /**
+   * Returns the first changes after the revision `after`, at most up to `last`.
+   *
+   * @throws DleError if the log lacks these entries, or cannot read them
+   */
+  read(after: number, last: number): ChangeCursor {
+    const latest = this.#latest;
+    if (latest && latest.after <= after && after < latest.through && latest.through <= last) {
+      return latest.from(after);
+    }
+    const { log } = this.#source!.store;
+    const changes = new Changes(after);
+    const to = endOfRead(log, after + 1, last, READ_BYTES);
+    log.entries.visit(after + 1, to, (batch, ...part) => changes.add(batch.slice(...part)));
+    return changes.from(after);
+  }
+
+  #decode(store: FeedSource['store'], index: number, note: KeyCounts['note'] | undefined): void {
+    const { log, appliedIndex } = store;
+    const after = this.#next?.after ?? appliedIndex;
+    const isKept = this.#listeners.size > 0 && bytesBetween(log, after + 1, index) <= READ_BYTES;
+    const changes = isKept ? (this.#next ?? new Changes(after)) : undefined;
+    this.#next = changes;
+    log.entries.visit(appliedIndex + 1, index, (batch, first, last) => {
+      if (changes !== undefined) changes.add(batch.slice(first, last), note);
+      else if (note !== undefined) batch.slice(first, last).forEachRecord(note);
+    });
+  }
+
+  /** Not at once: entries are applied in the middle of a step of consensus. */
+  #announceSoon(): void {
+    if (this.#listeners.size === 0) this.#latest = undefined;
+    if (this.#listeners.size === 0 || this.#isAnnouncing) return;
+    this.#isAnnouncing = true;
+    this.#clock.defer(this.#announce);
+  }
+
+  readonly #announce = (): void => {
+    const listeners = this.#listeners;
+    this.#listeners = new Set();
+    this.#isAnnouncing = false;
+    this.#latest = this.#next;
+    this.#next = undefined;
+    for (const listener of listeners) listener();
+  };
+}
+
+type Log = Pick<LogStore['log'], 'bytesFrom'>;
+
+/** Returns the entry with which a read from the entry `from` on has `bytes`. At most `last`. */
+export function endOfRead(log: Log, from: number, last: number, bytes: number): number {
+  return lowest(from, last, (to) => bytesBetween(log, from, to) >= bytes);
+}
+
+/**
+ * Binary search: returns the lowest number from `low` to `high` for which `test` is true, or `high`.
+ * If `test` is true for a number, it must be true for all higher ones.
+ */
+export function lowest(low: number, high: number, test: (number: number) => boolean): number {
+  let [from, to] = [low, high];
+  while (from < to) {
+    const middle = Math.floor((from + to) / 2);
+    if (test(middle)) to = middle;
+    else from = middle + 1;
+  }
+  return from;
+}
+
+function bytesBetween(log: Log, from: number, to: number): number {
+  return log.bytesFrom(from) - log.bytesFrom(to + 1);
+}

@@ -1,0 +1,85 @@
+import type { Random } from '@dle/common';
+import { inTurns, type Sliced } from '@dle/common/internal';
+import type { KeyBounds } from '@dle/protocol';
+import { MIN_SLICE_MS, type NodeTurns } from '../shared/node-turns.js';
+import { successor } from '../state/latest-state.js';
+import { type ChangeCursor, ChangeKind } from './changes.js';
+import { RangeIndex } from './range-index.js';
+import { Subscription, type SubscriptionComponents } from './subscription.js';
+
+/** A scan can pause after it has compared so many changes and observers. */
+const SLICE_WORK = 5_000;
+
+export interface ObservedKeysComponents extends NodeTurns, SubscriptionComponents {
+  readonly random: Random;
+}
+
+interface Observer {
+  /** `mayExist` is false if keys were only deleted. */
+  readonly changed: (mayExist: boolean) => void;
+}
+
+/**
+ * Tells waiting transactions and blocked Redis clients when this node applies a change of their
+ * keys. Without new entries they cost nothing. No leader is needed.
+ */
+export class ObservedKeys {
+  readonly #observers = new Set<Observer>();
+  readonly #ranges: RangeIndex<Observer>;
+  readonly #subscription: Subscription;
+
+  constructor(components: ObservedKeysComponents) {
+    this.#ranges = new RangeIndex(components);
+    this.#subscription = new Subscription(components, {
+      take: (changes) => inTurns(components, this.#scan(changes), MIN_SLICE_MS),
+      lost: () => {
+        const all = new Map(Array.from(this.#observers, (observer) => [observer, true]));
+        return inTurns(components, this.#tell(all), MIN_SLICE_MS);
+      },
+    });
+  }
+
+  /** Calls `changed` after changes in a range of stored keys, and whenever the node is in doubt. */
+  observe({ gte, lt }: KeyBounds, changed: Observer['changed']): { close(): void } {
+    const observer = { changed };
+    // Copies, because a key keeps all bytes in memory that have arrived with it.
+    const node = this.#ranges.add(
+      { gte: new Uint8Array(gte), lt: lt && new Uint8Array(lt) },
+      observer,
+    );
+    this.#observers.add(observer);
+    this.#subscription.start();
+    const close = (): void => {
+      if (this.#observers.delete(observer)) this.#ranges.remove(node);
+      if (this.#observers.size === 0) this.#subscription.stop();
+    };
+    return { close };
+  }
+
+  *#scan(change: ChangeCursor): Sliced {
+    const found = new Map<Observer, boolean>();
+    let work = 0;
+    const note = (observer: Observer): void => {
+      work++;
+      found.set(observer, change.kind !== ChangeKind.delete || found.get(observer) === true);
+    };
+    while (change.next()) {
+      if (change.isOfKey) this.#ranges.find(change, note);
+      if (++work < SLICE_WORK) continue;
+      work = 0;
+      yield;
+    }
+    yield* this.#tell(found);
+  }
+
+  *#tell(found: ReadonlyMap<Observer, boolean>): Sliced {
+    for (const [observer, mayExist] of found) {
+      if (this.#observers.has(observer)) observer.changed(mayExist);
+      yield;
+    }
+  }
+}
+
+export function onlyKey(key: Uint8Array): KeyBounds {
+  return { gte: key, lt: successor(key) };
+}

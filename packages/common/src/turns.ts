@@ -1,0 +1,76 @@
+import type { Clock } from './clock.js';
+
+/*
+ * Long work for clients must not delay heartbeats or other clients. It is written as a generator,
+ * and pauses at a `yield` when its turn of the event loop has no more time.
+ */
+
+/** A slice, from one `yield` to the next, takes about a millisecond at most. */
+export type Sliced<Result = void, Wait = never> = Generator<Wait | undefined, Result>;
+
+/** The time that all work for clients may take of each turn of the event loop. */
+export interface TimeBudget {
+  /** Whether there is time left in this turn. `now` is the time of the clock. */
+  hasTime(now: number): boolean;
+  /** Calls `work` in one of the next turns. */
+  postpone(work: () => void): void;
+}
+
+export interface TurnComponents {
+  readonly clock: Pick<Clock, 'now'>;
+  readonly turns: TimeBudget;
+}
+
+/** Runs one slice: now, or in a later turn if this one is used up. */
+export function whenTime({ clock, turns }: TurnComponents, slice: () => void): void {
+  if (turns.hasTime(clock.now())) slice();
+  else turns.postpone(slice);
+}
+
+/** Resolves in one of the next turns. */
+export function nextTurn(turns: TimeBudget): Promise<void> {
+  return new Promise((resolve) => turns.postpone(resolve));
+}
+
+/**
+ * Runs `work` to its end. Returns a promise only if it continues in later turns. In each turn it
+ * goes on for `minMs`, even if requests have used up the time.
+ */
+export function inTurns<T>(
+  { clock, turns }: TurnComponents,
+  work: Sliced<T>,
+  minMs: number = 0,
+): T | Promise<T> {
+  const runSome = (isResumed: boolean): { readonly value: T } | undefined => {
+    const began = clock.now();
+    // Work that has waited always makes progress.
+    for (let now = began; isResumed || turns.hasTime(now) || now < began + minMs; ) {
+      const slice = work.next();
+      if (slice.done) return slice;
+      [now, isResumed] = [clock.now(), false];
+    }
+    return undefined;
+  };
+  const end = runSome(false);
+  if (end !== undefined) return end.value;
+  return new Promise((resolve, reject) => {
+    const resume = (): void => {
+      try {
+        const end = runSome(true);
+        if (end === undefined) turns.postpone(resume);
+        else resolve(end.value);
+      } catch (thrown) {
+        reject(thrown);
+      }
+    };
+    turns.postpone(resume);
+  });
+}
+
+/** Runs work without a pause. */
+export function atOnce<T>(work: Sliced<T>): T {
+  for (;;) {
+    const slice = work.next();
+    if (slice.done) return slice.value;
+  }
+}
