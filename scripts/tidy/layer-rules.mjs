@@ -75,7 +75,12 @@ const ROWS = {
     ['cli'],
   ],
   'packages/lua': [['runtime'], ['syntax', 'library'], ['compiler']],
-  'packages/redis': [['protocol', 'collections', 'strings'], ['scripts'], ['commands'], ['port']],
+  'packages/redis': [
+    ['protocol', 'collections', 'strings'],
+    ['scripts', 'rdb'],
+    ['commands'],
+    ['port'],
+  ],
   'apps/server': [
     ['shared', 'metrics', 'security'],
     ['membership', 'state'],

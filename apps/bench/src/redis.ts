@@ -41,11 +41,24 @@ interface Workload {
   readonly pipeline: number;
   /** What `redis-benchmark` sends, if it is not its own test with the name `command`. */
   readonly words?: readonly string[];
+  /** What it sends once before that, to have something to read. */
+  readonly fill?: readonly string[];
   /** The throughput of one node and of three, relative to that of Redis. */
   readonly goals?: { readonly oneNode?: number; readonly threeNodes: number };
 }
 
 const JOBS = 'BullMQ jobs';
+/** Adds members with the names of `__rand_int__`, about ten to the square kilometer. */
+const ADD_PLACES = `math.randomseed(1)
+for at = 0, ARGV[1] - 1, 100 do
+  local words = {}
+  for member = at, at + 99 do
+    table.insert(words, 13 + 1.4 * math.random())
+    table.insert(words, 52 + math.random())
+    table.insert(words, string.format('%012d', member))
+  end
+  redis.call('GEOADD', KEYS[1], unpack(words))
+end`;
 const OF_TYPES = { oneNode: 0.4, threeNodes: 0.25 };
 
 const WORKLOADS: readonly Workload[] = [
@@ -73,6 +86,14 @@ const WORKLOADS: readonly Workload[] = [
     pipeline: 1,
     words: ['ZADD', 'sorted', '__rand_int__', 'member:__rand_int__'],
     goals: { oneNode: 0.3, threeNodes: 0.2 },
+  },
+  { command: 'PFADD', pipeline: 1, words: ['PFADD', 'counter', '__rand_int__'], goals: OF_TYPES },
+  {
+    command: 'GEOSEARCH',
+    pipeline: 1,
+    fill: ['EVAL', ADD_PLACES, '1', 'places', `${KEYS}`],
+    words: 'GEOSEARCH places FROMMEMBER __rand_int__ BYRADIUS 1 km ASC COUNT 10'.split(' '),
+    goals: OF_TYPES,
   },
   {
     command: 'script of ten calls',
@@ -104,6 +125,7 @@ const COLUMNS: readonly Column<Row>[] = [
 const NOTES = [
   `redis-benchmark with ${CONNECTIONS} connections, ${KEYS.toLocaleString('en-US')} random keys and values of ${VALUE_BYTES} bytes.`,
   'HSET, LPUSH, XADD and ZADD change one key, with members of 20 bytes. The script changes one of the random keys.',
+  'PFADD adds random keys to one counter. GEOSEARCH asks for the nearest ten of about 30 points within a kilometer.',
   `BullMQ: ${CONNECTIONS} jobs at a time are added, run by one worker and removed. Times are from the add to the end of a job.`,
   'redis: one redis-server that flushes each write before its reply, as dle does. It has no replica.',
   'three nodes: the clients use the port of the leader. All nodes share the processors of this machine.',
@@ -189,6 +211,9 @@ async function measure(
   const least = 10 * CONNECTIONS * pipeline;
   const requests = Math.max(least, operations * (pipeline === 1 ? 1 : 4));
   const isTrial = operations < MIN_OPERATIONS;
+  for (const port of workload.fill === undefined ? [] : ports) {
+    await promisify(execFile)('redis-cli', ['-p', `${port}`, ...workload.fill!], { signal });
+  }
   // The first round only warms up.
   for (let round = isTrial ? 1 : 0; round <= (isTrial ? 1 : counted); round++) {
     for (const [at, port] of ports.entries()) {

@@ -229,18 +229,19 @@ describe.skipIf(!hasRedis())('dle import-redis (needs redis-server)', () => {
       ['RPUSH', 'members', 'small', tooLarge],
       'PFADD visitors a',
       'GEOADD places 13 52 berlin',
+      'FCALL missing 0',
       'SELECT 20',
       'SET far away',
     );
     const { code, out } = await dle([source.url, target.url]);
     expect(code).toBe(1);
-    expect(out).toMatch(/^4 keys copied\n1 key of HyperLogLog copied as strings/);
+    expect(out).toMatch(/^4 keys copied\n/);
     expect(out).toMatch(/1 key NOT copied: dle has no database 20/);
     expect(out).toMatch(/1 key NOT copied: the key has more than 4096 bytes\n {2}"k{100}…" in/);
     expect(out).toContain('2 keys NOT copied: a member has more than 8 MiB');
     expect(out).toContain('  "\\x00\\xff\\x0d\\x0a \\xc3" in database 0');
-    expect(out).toContain('that dle does not have: GEOADD, PFADD');
-    expect(await target.send('DBSIZE')).toEqual([':4\r\n']);
+    expect(out).toContain('that dle does not have: FCALL\n');
+    expect(await target.send('DBSIZE', 'PFCOUNT visitors')).toEqual([':4\r\n', ':1\r\n']);
 
     expect(await dle([`${source.url}/20`, `${target.url}/3`])).toMatchObject({
       code: 0,

@@ -59,6 +59,8 @@ describe.skipIf(!hasRedis('7.2'))('COMMAND answers as Redis (needs Redis 7.2)', 
     const differences = new Map<string, string>();
     for (const [at, question] of questions.entries()) {
       const [one, other] = [plain(left[at]!), plain(right[at]!)];
+      // Redis cannot tell the key of a `PFMERGE` without sources.
+      if (question.length === 4 && /pfmerge/i.test(`${question[2]}`)) continue;
       if (one !== other) differences.set(`${question[2]}`, `${question}: ${one} / ${other}`);
     }
     expect([...differences.values()]).toEqual([]);
@@ -75,8 +77,8 @@ describe.skipIf(!hasRedis('7.2'))('COMMAND answers as Redis (needs Redis 7.2)', 
     const OTHERWISE = /^(memory|object|script|xgroup|xinfo|function\|flush|lolwut|swapdb)$/;
     const isCommon = (name: string): boolean =>
       !OTHERWISE.test(name) && all.every((names) => names.includes(name));
-    const categories = `bitmap blocking connection hash keyspace list pubsub read scripting set
-      sortedset stream string transaction write`.split(/\s+/);
+    const categories = `bitmap blocking connection geo hash hyperloglog keyspace list pubsub read
+      scripting set sortedset stream string transaction write`.split(/\s+/);
     for (const category of categories) {
       const lists = await listed(` FILTERBY ACLCAT ${category}`);
       const [expected, actual] = lists.map((names) => names.filter(isCommon).sort());

@@ -2,7 +2,7 @@ import { MAX_KEY_BYTES } from '@dle/common';
 import { Connection, type Server, type Words } from './connection.js';
 import { Refused } from './replies.js';
 import type { Report } from './report.js';
-import { type Deadline, type Found, Source, type Value } from './source.js';
+import { type Deadline, type Found, Source } from './source.js';
 import { type Move, survey } from './survey.js';
 import { Target } from './target.js';
 import { bytesOf, type Take, type Write } from './writes.js';
@@ -101,7 +101,6 @@ class Copy {
       const value = singles[at]!;
       this.#report.add(value.key, outcome);
       this.#count(value.writes);
-      if (outcome === 'copied' && isHyperLogLog(value)) this.#report.hyperLogLogs++;
     }
     for (const { key, writes, deadline } of values) {
       if (writes.length > 1) await this.#build(key, (take) => take(writes).then(() => deadline));
@@ -122,8 +121,4 @@ class Copy {
   #count(writes: readonly Write[]): void {
     for (const write of writes) this.#report.bytes += bytesOf(write) - write[0].length;
   }
-}
-
-function isHyperLogLog({ writes: [write] }: Value): boolean {
-  return write![0] === 'SET' && write![1]!.startsWith('HYLL');
 }

@@ -19,7 +19,6 @@ export class Report {
   gone = 0;
   /** The keys in databases that were not asked for. */
   otherKeys = 0;
-  hyperLogLogs = 0;
   /** The hashes of the source that have fields with an expiry of their own. */
   expiringFields = 0;
   readonly missingCommands: string[] = [];
@@ -54,7 +53,6 @@ export class Report {
     add(this.kept, 'already in dle, and left unchanged; --replace overwrites them');
     add(this.gone, 'expired or deleted during the import');
     add(this.otherKeys, 'in other databases; a URL without a number copies all');
-    add(this.hyperLogLogs, 'of HyperLogLog copied as strings; dle has no PFADD and PFCOUNT');
     add(this.expiringFields, 'with fields that expire in the source, and do not expire in dle');
     for (const [reason, { count, keys: shown }] of this.#skipped) {
       add(count, `NOT copied: ${reason}`);

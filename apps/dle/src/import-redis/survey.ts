@@ -4,8 +4,8 @@ import type { Report } from './report.js';
 
 export const DATABASES = 16;
 
-/** The commands of geo, HyperLogLog, functions and modules, as `INFO` counts their calls. */
-const MISSING_COMMAND = /^cmdstat_((?:geo|pf|fcall)\w*|\w+\.\w+)$/;
+/** The commands of functions and modules, as `INFO` counts their calls. */
+const MISSING_COMMAND = /^cmdstat_(fcall\w*|\w+\.\w+)$/;
 
 /** One database to copy. */
 export interface Move {

@@ -7,6 +7,7 @@ import { Client } from '@dle/client';
 import { rounds } from '@dle/common/testing';
 import type { Endpoint } from '@dle/redis';
 import {
+  COMMANDS_BY_TYPE,
   collectEvents,
   compareAtOnce,
   compareServers,
@@ -74,6 +75,14 @@ describe.skipIf(!hasRedis())('a cluster answers as redis-server (needs redis-ser
   test('so do random commands of all types on the same keys', async () => {
     for (const seed of seeds) {
       const scenario = randomScenario(seed, COMMANDS, MIXED_COMMANDS);
+      const difference = await compareServers(redis, actual, scenario);
+      expect(difference, `DLE_REDIS_SEED=${seed}`).toBeUndefined();
+    }
+  });
+
+  test.each(['hyperloglog', 'geo', 'payloads'])('so do those of %s', async (type) => {
+    for (const seed of seeds.filter((_, at) => at % 4 === 0)) {
+      const scenario = randomScenario(seed, COMMANDS, COMMANDS_BY_TYPE[type]);
       const difference = await compareServers(redis, actual, scenario);
       expect(difference, `DLE_REDIS_SEED=${seed}`).toBeUndefined();
     }

@@ -21,6 +21,7 @@ const FINDERS = new Map<string, Finder>(
       ['zunionstore zinterstore zdiffstore', stored],
       ['xread xreadgroup', streams],
       ['sort sort_ro', sorted],
+      ['georadius georadiusbymember', searched],
     ] satisfies [string, Finder][]
   ).flatMap(([names, find]) => names.split(' ').map((name) => [name, find] as const)),
 );
@@ -64,6 +65,14 @@ function streams(words: Command): Command | undefined {
   const start = 1 + words.findIndex((word, at) => at >= from && isWord(word, 'streams'));
   const count = (words.length - start) / 2;
   return start > 0 && count >= 1 ? words.slice(start, start + count) : undefined;
+}
+
+function searched(words: Command): Command {
+  const keys = [words[1]!];
+  for (let at = 5; at + 1 < words.length; at++) {
+    if (isWord(words[at]!, 'store') || isWord(words[at]!, 'storedist')) keys[1] = words[++at]!;
+  }
+  return keys;
 }
 
 function sorted(words: Command): Command {

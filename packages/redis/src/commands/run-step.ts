@@ -8,14 +8,18 @@ import { Refusal } from './access.js';
 import { BIT_COMMANDS } from './bits/commands.js';
 import { hasArity, type KeyCommand, NO_KEYS, ONE_KEY } from './command.js';
 import { SELECT_COMMAND, useDatabase } from './databases.js';
+import { GEO_COMMANDS } from './geo/commands.js';
 import { FIELD_COMMANDS } from './hashes/fields.js';
 import { HASH_LISTING_COMMANDS } from './hashes/listing.js';
+import { HYPERLOGLOG_COMMANDS } from './hyperloglog/commands.js';
 import { copiesToDatabase, GENERIC_COMMANDS, MOVE_COMMANDS } from './keys.js';
 import { LCS_COMMAND } from './lcs.js';
 import { ELEMENT_COMMANDS } from './lists/elements.js';
 import { END_COMMANDS } from './lists/ends.js';
 import { NUMBER_COMMANDS } from './numbers.js';
 import { OBJECT_COMMAND } from './object.js';
+import { DUMP_COMMAND } from './payloads/dump.js';
+import { RESTORE_COMMAND } from './payloads/restore.js';
 import { PUBLISH_COMMANDS } from './publish.js';
 import { LISTING_COMMANDS } from './scan.js';
 import { scriptCommands } from './scripts.js';
@@ -40,6 +44,7 @@ const BASIC_COMMANDS = new CommandTable([
 /** The commands on the members of collections. */
 const MEMBER_COMMANDS = new CommandTable([
   ...SORTED_SET_COMMANDS,
+  ...GEO_COMMANDS,
   ...FIELD_COMMANDS,
   ...HASH_LISTING_COMMANDS,
   ...SET_MEMBER_COMMANDS,
@@ -57,8 +62,11 @@ export const KEY_COMMANDS: CommandTable<KeyCommand> = new CommandTable([
   TIME_COMMAND,
   ...BIT_COMMANDS,
   LCS_COMMAND,
+  ...HYPERLOGLOG_COMMANDS,
   ...MEMBER_COMMANDS.rows,
   ...MOVE_COMMANDS,
+  DUMP_COMMAND,
+  RESTORE_COMMAND,
   ...SORT_COMMANDS,
   OBJECT_COMMAND,
   ...scriptCommands(() => KEY_COMMANDS),
@@ -128,6 +136,7 @@ export function isUnbounded({ commands, isWoken }: Step): boolean {
 function isUnboundedCommand(words: Command): boolean {
   const name = KEY_COMMANDS.find(words[0]!)?.name.replace(/_ro$/, '') ?? '';
   if (words.length > MANY_PARTS || UNBOUNDED_COMMANDS.has(name)) return true;
+  if (name === 'restore') return (words[3]?.length ?? 0) > MANY_PARTS;
   const found = MEMBER_COMMANDS.find(words[0]!);
   return found !== undefined && found.keys !== ONE_KEY && !found.waits;
 }
@@ -142,9 +151,10 @@ export function hasScript({ commands }: Step): boolean {
   return false;
 }
 
-/** Whether the step is a single command on the members of collections. */
+/** Whether the step is a single command on the members of collections, or adds to a counter. */
 export function isOnMembers({ commands, isTransaction }: Step): boolean {
-  return !isTransaction && MEMBER_COMMANDS.find(commands[0]![0]!) !== undefined;
+  if (isTransaction) return false;
+  return MEMBER_COMMANDS.find(commands[0]![0]!) !== undefined || isWord(commands[0]![0]!, 'pfadd');
 }
 
 const PATCHING_COMMANDS = new Set(['setbit', 'bitfield', 'setrange', 'append']);

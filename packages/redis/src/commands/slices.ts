@@ -8,9 +8,9 @@ import { type KeyCommand, type KeyPositions, read } from './command.js';
 
 export const SLICE_BYTES: number = 64 * 1024;
 /** A search pauses after so many items. */
-const SLICE_ITEMS = 512;
+export const SLICE_ITEMS = 512;
 /** A search keeps so much of its reply while it counts. For a longer one, it runs twice. */
-const KEPT_BYTES = 1024 * 1024;
+export const KEPT_BYTES: number = 1024 * 1024;
 
 /** The pieces of an encoded reply. An empty one is only a chance to pause. */
 export type Slices = Iterable<string>;

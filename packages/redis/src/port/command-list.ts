@@ -19,7 +19,7 @@ const TOPICS = new Map(
     hash: /^h(?!ello)/,
     hyperloglog: /^pf/,
     keyspace:
-      /^(copy|dbsize|del$|exists|p?expire|flush|keys|move|object|persist|p?ttl|randomkey|rename|scan|swapdb|touch|type|unlink)/,
+      /^(copy|dbsize|del$|dump|exists|p?expire|flush|keys|move|object|persist|p?ttl|randomkey|rename|restore|scan|swapdb|touch|type|unlink)/,
     list: /^(b?l(?!ast|atency|cs|olwut)|b?rp|sort)/,
     pubsub: /publish|subscribe|^pubsub\|/,
     scripting: /^(eval|function\||script)/,

@@ -24,6 +24,7 @@ const CATCH_UP = peerRequest('catchUp', []);
 const ENCODINGS: Readonly<Record<string, string>> = {
   'hash-max-listpack-entries': '512',
   'hash-max-listpack-value': '64',
+  'hll-sparse-max-bytes': '3000',
   'list-compress-depth': '0',
   'list-max-listpack-size': '-2',
   'set-max-intset-entries': '512',

@@ -7,12 +7,12 @@ const MAX_FLAGS = 256;
 
 /** The names of events by their flag. Others, such as `del`, have the flag `g`. */
 const EVENTS = {
-  $: 'set incrby incrbyfloat append setrange setbit',
+  $: 'set incrby incrbyfloat append setrange setbit pfadd',
   l: 'lpush rpush lpop rpop linsert lset lrem ltrim sortstore',
   s: 'sadd srem spop sinterstore sunionstore sdiffstore',
   h: 'hset hdel hincrby hincrbyfloat',
   z: `zadd zincr zrem zremrangebyscore zremrangebyrank zremrangebylex zpopmin zpopmax zunionstore
-    zinterstore zdiffstore zrangestore`,
+    zinterstore zdiffstore zrangestore georadiusstore geosearchstore`,
   t: `xadd xtrim xdel xsetid xgroup-create xgroup-setid xgroup-destroy xgroup-createconsumer
     xgroup-delconsumer`,
   x: 'expired',

@@ -19,6 +19,10 @@ export const FREE_REPLIES: Readonly<Record<string, AreAlike>> = {
   pexpiretime: within(60_000),
   keys: same(inAnyOrder(1)),
   scan: same(scanned(1)),
+  // A value has several encodings.
+  dump: same(shapeOf),
+  // `PFCOUNT` of Redis stores its result in the header of the counter.
+  get: same((reply) => latin1(reply).replace(/(?<=^\$\d+\r\nHYLL.{4}).{8}/s, '')),
 
   xpending: equalButForTimes,
   xinfo: equalButForTimes,

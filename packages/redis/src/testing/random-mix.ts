@@ -1,7 +1,10 @@
 import { BIT_COMMANDS } from './random-bits.js';
 import { COMPANION_COMMANDS, type RandomCommands, STRING_COMMANDS } from './random-commands.js';
+import { COUNTER_COMMANDS } from './random-counters.js';
+import { GEO_COMMANDS } from './random-geo.js';
 import { HASH_COMMANDS } from './random-hashes.js';
 import { LIST_COMMANDS } from './random-lists.js';
+import { PAYLOAD_COMMANDS } from './random-payloads.js';
 import { SET_COMMANDS } from './random-sets.js';
 import { SORT_COMMANDS } from './random-sort.js';
 import { SORTED_SET_COMMANDS } from './random-sorted-sets.js';
@@ -17,6 +20,9 @@ export const COMMANDS_BY_TYPE: Readonly<Record<string, RandomCommands>> = {
   'sorted-sets': [...SORTED_SET_COMMANDS, ...COMPANION_COMMANDS],
   streams: [...STREAM_COMMANDS, ...COMPANION_COMMANDS],
   sort: [...SORT_COMMANDS, ...COMPANION_COMMANDS],
+  hyperloglog: [...COUNTER_COMMANDS, ...COMPANION_COMMANDS],
+  geo: [...GEO_COMMANDS, ...COMPANION_COMMANDS],
+  payloads: [...PAYLOAD_COMMANDS, ...COMPANION_COMMANDS],
 };
 
 /**

@@ -19,7 +19,7 @@ const MANY_INCREMENTS = errorMessage('ERR INCR option supports a single incremen
 const NO_NUMBER = errorMessage('ERR resulting score is not a number (NaN)');
 
 const FLAGS = ['nx', 'xx', 'gt', 'lt', 'ch', 'incr'] as const;
-type Flags = Record<(typeof FLAGS)[number], boolean>;
+type Flags = Record<'nx' | 'xx' | 'gt' | 'lt' | 'ch' | 'incr', boolean>;
 
 export const ADD_COMMANDS: readonly KeyCommand[] = [
   write('zadd', -4, ONE_KEY, (words, keyspace, protocol) => add(words, keyspace, protocol, false)),
@@ -27,28 +27,41 @@ export const ADD_COMMANDS: readonly KeyCommand[] = [
 ];
 
 function add(words: Command, keyspace: Keyspace, protocol: Protocol, incr: boolean): Uint8Array {
-  const flags: Flags = { nx: false, xx: false, gt: false, lt: false, ch: false, incr };
+  const flags = noFlags();
+  flags.incr = incr;
   let first = 2;
-  while (first < words.length && readFlag(words[first]!, flags)) first++;
+  while (first < words.length && readFlag(words[first]!, flags, FLAGS)) first++;
   const conflict = findConflict(flags, words.length - first);
   if (conflict !== undefined) return conflict;
   const scores: number[] = [];
   for (let at = first; at < words.length; at += 2) scores.push(parseScore(words[at]!));
   if (scores.includes(Number.NaN)) return NOT_A_FLOAT;
+  return addMembers(words, 2, scores, flags, keyspace, protocol);
+}
 
+/** The words end with `width` words for each score, the last of which is its member. */
+export function addMembers(
+  words: Command,
+  width: number,
+  scores: readonly number[],
+  flags: Flags,
+  keyspace: Keyspace,
+  protocol: Protocol,
+): Uint8Array {
+  const first = words.length - 1 - width * (scores.length - 1);
   const set = openCollection(keyspace, words[1]!, 'zset');
   const oldSize = set.items.size;
   let changed = 0;
   let score = 0;
   const areMany = scores.length >= MANY_MEMBERS;
   if (areMany) {
-    const members = scores.map((_, pair) => latin1(words[first + 2 * pair + 1]!));
+    const members = scores.map((_, pair) => latin1(words[first + width * pair]!));
     changed = changeMembers(set, members, (pair, old) =>
       isRuledOut(flags, old, scores[pair]!) ? old : scores[pair],
     );
   }
   for (let pair = 0; pair < scores.length && !areMany; pair++) {
-    const member = latin1(words[first + 2 * pair + 1]!);
+    const member = latin1(words[first + width * pair]!);
     const at = set.index.find(member);
     const old = at.key === member ? scoreIn(at.value) : undefined;
     score = flags.incr && old !== undefined ? old + scores[pair]! : scores[pair]!;
@@ -65,9 +78,13 @@ function add(words: Command, keyspace: Keyspace, protocol: Protocol, incr: boole
   return integerReply(flags.ch ? changed : set.items.size - oldSize);
 }
 
-/** Returns whether the word is a flag. */
-function readFlag(word: Uint8Array, flags: Flags): boolean {
-  const flag = FLAGS.find((name) => isWord(word, name));
+export function noFlags(): Flags {
+  return { nx: false, xx: false, gt: false, lt: false, ch: false, incr: false };
+}
+
+/** Returns whether the word is one of the flags with these names. */
+export function readFlag(word: Uint8Array, flags: Flags, names: readonly (keyof Flags)[]): boolean {
+  const flag = names.find((name) => isWord(word, name));
   if (flag !== undefined) flags[flag] = true;
   return flag !== undefined;
 }

@@ -4,7 +4,7 @@ import type { Keyspace } from '../../keyspace.js';
 import { integerReply } from '../../protocol/replies.js';
 import { newCollection, save } from '../access.js';
 import { fitsListpack, LISTPACK_MEMBERS } from '../compact.js';
-import { HeldTexts, orderOfTexts, updateAll } from '../ordering.js';
+import { HeldTexts, orderOfNumbers, orderOfTexts, updateAll } from '../ordering.js';
 
 /*
  * How a sorted set uses its two trees. A key of `items` is an entry: the encoded score, followed by
@@ -139,6 +139,28 @@ export function buildIndex({ items, index }: Collection): void {
   const { texts } = members;
   index.build((builder) => {
     for (const at of orderOfTexts(texts, index)) builder.add(texts[at]!, encodeScore(scores[at]!));
+  });
+}
+
+/** Fills an empty set with members in any order. They must differ. */
+export function buildSortedSet(
+  { items, index }: Collection,
+  members: readonly string[],
+  scores: readonly number[],
+  order: Uint32Array = orderOfTexts(members, index),
+): void {
+  index.build((builder) => {
+    for (const at of order) builder.add(members[at]!, encodeScore(scores[at]!));
+  });
+  // The sort is stable, so members with the same score keep their order.
+  const places = orderOfNumbers(
+    Float64Array.from(order, (at) => scores[at]!),
+    items,
+  );
+  items.build((builder) => {
+    for (const place of places) {
+      builder.add(encodeScore(scores[order[place]!]!) + members[order[place]!]!, '');
+    }
   });
 }
 

@@ -19,18 +19,25 @@ export function withLength(text: string): string {
   return length + String.fromCharCode(rest) + text;
 }
 
-/** Returns an entry as replies show it. */
-export function entryText(id: Id, packed: string): string {
-  let fields = '';
-  let count = 0;
-  for (let at = 0; at < packed.length; count++) {
+/** Returns the fields and values by turns. */
+export function unpackFields(packed: string): string[] {
+  const fields: string[] = [];
+  for (let at = 0; at < packed.length; ) {
     let length = 0;
     for (let shift = 0, byte = 128; byte >= 128; shift += 7) {
       byte = packed.charCodeAt(at++);
       length |= (byte & 127) << shift;
     }
-    fields += bulkText(packed.slice(at, at + length));
+    fields.push(packed.slice(at, at + length));
     at += length;
   }
-  return `*2\r\n${bulkId(id)}*${count}\r\n${fields}`;
+  return fields;
+}
+
+/** Returns an entry as replies show it. */
+export function entryText(id: Id, packed: string): string {
+  const fields = unpackFields(packed);
+  let text = `*2\r\n${bulkId(id)}*${fields.length}\r\n`;
+  for (const field of fields) text += bulkText(field);
+  return text;
 }

@@ -1,5 +1,6 @@
 import { latin1 } from '@dle/common/internal';
 import type { Tree } from '../../collections/tree.js';
+import { updateAll } from '../ordering.js';
 import { withLength } from './entries.js';
 import { ID_BYTES, type Id, MIN_ID } from './ids.js';
 import { type Stream, UNKNOWN } from './stream.js';
@@ -134,19 +135,34 @@ export class Group {
     const old = value === undefined ? undefined : consumerOf(consumer, value);
     if (old !== undefined && Math.abs(now - old.seenAt) < SEEN_EVERY_MS) return false;
     const activeAt = isActive ? now : (old?.activeAt ?? UNKNOWN);
-    const times = keyspace.keepsOldFormats ? `${now}` : `${now} ${activeAt}`;
+    const times = this.#timesText(now, activeAt);
     if (this.#index.set(item, times) === undefined) keyspace.event('xgroup-createconsumer', key);
     return true;
   }
 
   /** Returns the number of its pending entries, which are dropped. */
   deleteConsumer(consumer: string): number {
-    const owned = this.#ownedBy(consumer);
-    const ids = Array.from(itemsUnder(this.#index, owned), ([id]) => id);
+    const ids = [...this.idsOf(consumer)];
     for (const id of ids) this.#index.delete(`p${this.#part}${id}`);
-    removeUnder(this.#index, owned);
+    removeUnder(this.#index, this.#ownedBy(consumer));
     this.#index.delete(`c${this.#part}${consumer}`);
     return ids.length;
+  }
+
+  /** Lists the pending entries of a consumer. */
+  *idsOf(consumer: string): Generator<Id> {
+    for (const [id] of itemsUnder(this.#index, this.#ownedBy(consumer))) yield id;
+  }
+
+  /** Gives a new group its consumers and their pending entries, without events. */
+  fill(consumers: Iterable<Consumer>, pending: readonly Pending[]): void {
+    for (const { name, seenAt, activeAt } of consumers) {
+      this.#index.set(`c${this.#part}${name}`, this.#timesText(seenAt, activeAt));
+    }
+    const items = pending.map(({ id }) => `p${this.#part}${id}`);
+    updateAll(this.#index, items, (at) => pendingText(pending[at]!));
+    const owned = pending.map(({ id, consumer }) => this.#ownedBy(consumer) + id);
+    updateAll(this.#index, owned, () => '');
   }
 
   /** Counts the pending entries of the group, or of one consumer. */
@@ -175,9 +191,9 @@ export class Group {
   }
 
   /** Makes an entry pending for a consumer, and takes it from any other. */
-  assign({ id, consumer, deliveredAt, deliveries }: Pending): void {
-    const value = `${deliveredAt} ${counterOf(deliveries)} ${consumer}`;
-    const old = this.#index.set(`p${this.#part}${id}`, value);
+  assign(pending: Pending): void {
+    const { id, consumer } = pending;
+    const old = this.#index.set(`p${this.#part}${id}`, pendingText(pending));
     const owner = old === undefined ? undefined : pendingOf(id, old).consumer;
     if (owner === consumer) return;
     if (owner !== undefined) this.#index.delete(this.#ownedBy(owner) + id);
@@ -191,6 +207,10 @@ export class Group {
     return old !== undefined;
   }
 
+  #timesText(seenAt: number, activeAt: number): string {
+    return this.stream.keyspace.keepsOldFormats ? `${seenAt}` : `${seenAt} ${activeAt}`;
+  }
+
   #ownedBy(consumer: string): string {
     return `o${this.#part}${withLength(consumer)}`;
   }
@@ -201,6 +221,10 @@ function consumerOf(name: string, value: string): Consumer {
   const space = value.indexOf(' ');
   const activeAt = Number(value.slice(space + 1));
   return { name, seenAt: space < 0 ? activeAt : Number(value.slice(0, space)), activeAt };
+}
+
+function pendingText({ consumer, deliveredAt, deliveries }: Pending): string {
+  return `${deliveredAt} ${counterOf(deliveries)} ${consumer}`;
 }
 
 function pendingOf(id: Id, value: string): Pending {

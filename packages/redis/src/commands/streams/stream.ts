@@ -23,7 +23,7 @@ export class Stream {
   maxDeletedId: Id = MIN_ID;
   entriesAdded = 0;
 
-  private constructor(keyspace: Keyspace, key: Uint8Array, collection: Collection) {
+  constructor(keyspace: Keyspace, key: Uint8Array, collection: Collection) {
     this.keyspace = keyspace;
     this.key = key;
     this.collection = collection;
@@ -62,8 +62,12 @@ export class Stream {
     return this.lastId > id && this.topId > id;
   }
 
-  save(event?: string): void {
+  noteFacts(): void {
     this.collection.facts = this.lastId + this.maxDeletedId + this.entriesAdded;
+  }
+
+  save(event?: string): void {
+    this.noteFacts();
     save(this.keyspace, this.key, this.collection, event);
   }
 

@@ -1,0 +1,105 @@
+import type { Protocol } from '../../backend.js';
+import type { Keyspace } from '../../keyspace.js';
+import { bulkText } from '../../protocol/reply-list.js';
+import { HeldTexts, orderOfNumbers } from '../ordering.js';
+import { foundSlices, SLICE_BYTES, SLICE_ITEMS, type Slices } from '../slices.js';
+import {
+  buildSortedSet,
+  encodeScore,
+  memberIn,
+  scoreIn,
+  storeResult,
+} from '../sorted-sets/members.js';
+import { cellsOf, distanceWithin } from './area.js';
+import { pointOf } from './points.js';
+import type { Query } from './query.js';
+import { distanceText, pointText } from './words.js';
+
+/** The work of measuring a distance. See `Keyspace.spend`. */
+const POINT_WORK = 150;
+/** A search with a count drops the surplus when it has so many more than twice that count. */
+const SURPLUS = 1_024;
+
+interface Found {
+  /** See `members.ts`. */
+  readonly entry: string;
+  readonly meters: number;
+}
+
+export function searchSlices(query: Query, keyspace: Keyspace, protocol: Protocol): Slices {
+  const { withDistance, withScore, withPoint, unit } = query;
+  const details = Number(withDistance) + Number(withScore) + Number(withPoint);
+  const textOf = ({ entry, meters }: Found): string => {
+    if (details === 0) return bulkText(memberIn(entry));
+    let text = `*${details + 1}\r\n${bulkText(memberIn(entry))}`;
+    if (withDistance) text += distanceText(meters / unit);
+    if (withScore) text += `:${BigInt(Math.trunc(scoreIn(entry)))}\r\n`;
+    return withPoint ? text + pointText(pointOf(scoreIn(entry)), protocol) : text;
+  };
+  if (query.direction === 0) return foundSlices('*', () => search(query, keyspace), textOf);
+  return sortedSlices(query, keyspace, textOf);
+}
+
+export function storeSearch(query: Query, keyspace: Keyspace, event: string): Uint8Array {
+  const collecting = collect(query, keyspace);
+  let step = collecting.next();
+  while (!step.done) step = collecting.next();
+  const found = step.value;
+  const members = found.map(({ entry }) => memberIn(entry));
+  const scores = found.map(({ entry, meters }) =>
+    query.storesDistance ? meters / query.unit : scoreIn(entry),
+  );
+  return storeResult(keyspace, query.target!, event, (set) => buildSortedSet(set, members, scores));
+}
+
+function* sortedSlices(query: Query, keyspace: Keyspace, textOf: (found: Found) => string): Slices {
+  const all = yield* collect(query, keyspace);
+  let text = `*${all.length}\r\n`;
+  for (const found of all) {
+    text += textOf(found);
+    if (text.length < SLICE_BYTES) continue;
+    yield text;
+    text = '';
+  }
+  yield text;
+}
+
+/** Returns the result in its order. It yields where it can pause. */
+function* collect(query: Query, keyspace: Keyspace): Generator<string, Found[]> {
+  let all: Found[] = [];
+  let held = new HeldTexts();
+  const best = (): Found[] => {
+    const distances = all.map(({ meters }) => meters * query.direction);
+    const order = orderOfNumbers(distances, keyspace).subarray(0, query.count);
+    return Array.from(order, (at) => all[at]!);
+  };
+  let seen = 0;
+  for (const found of search(query, keyspace)) {
+    if (++seen % SLICE_ITEMS === 0) yield '';
+    if (found === undefined) continue;
+    held.add(found.entry);
+    if (all.push(found) < 2 * query.count + SURPLUS) continue;
+    all = best();
+    held = new HeldTexts();
+    for (const { entry } of all) held.add(entry);
+  }
+  return best();
+}
+
+/** Yields the members within the shape, and undefined for each other one in its cells. */
+function* search(query: Query, keyspace: Keyspace): Generator<Found | undefined> {
+  const { set, center, shape } = query;
+  if (set === undefined) return;
+  let left = query.takesAny ? query.count : Number.POSITIVE_INFINITY;
+  for (const { from, to } of cellsOf(center, shape)) {
+    for (const at = set.items.seek(encodeScore(from)); at.isItem; at.next()) {
+      const entry = at.key;
+      const score = scoreIn(entry);
+      if (score >= to) break;
+      keyspace.spend?.(POINT_WORK);
+      const meters = distanceWithin(center, shape, pointOf(score));
+      yield meters === undefined ? undefined : { entry, meters };
+      if (meters !== undefined && --left === 0) return;
+    }
+  }
+}

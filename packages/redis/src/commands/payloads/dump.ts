@@ -1,0 +1,111 @@
+import { latin1 } from '@dle/common/internal';
+import type { Command, Protocol } from '../../backend.js';
+import type { Collection } from '../../collections/collection.js';
+import type { Keyspace, StoredString } from '../../keyspace.js';
+import { wrongArity } from '../../protocol/errors.js';
+import { nullReply } from '../../protocol/replies.js';
+import { replyOf } from '../../protocol/reply-list.js';
+import { isWord } from '../../protocol/words.js';
+import { Checksum } from '../../rdb/checksum.js';
+import { CODES } from '../../rdb/format.js';
+import { doubleText, lengthText, stringText } from '../../rdb/output.js';
+import type { Content } from '../../strings/content.js';
+import { Refusal } from '../access.js';
+import { type KeyCommand, ONE_KEY } from '../command.js';
+import { isListpack, itemsInOrder } from '../compact.js';
+import { memberOf } from '../sets/member-keys.js';
+import {
+  type ItemText,
+  itemSlices,
+  KEPT_BYTES,
+  SLICE_BYTES,
+  type Slices,
+  sliced,
+} from '../slices.js';
+import { memberIn, scoreIn } from '../sorted-sets/members.js';
+import { Stream } from '../streams/stream.js';
+import { contentOf } from '../string-content.js';
+import { streamSlices } from './dump-stream.js';
+
+/** The work of the checksum for each byte. See `Keyspace.spend`. */
+export const CHECKSUM_WORK = 4;
+/** The version, and the checksum of all in front of it. */
+export const FOOTER_BYTES = 10;
+
+/** Redis refuses a payload that is newer than itself. Other codes have the first version, 6. */
+const VERSIONS: Readonly<Record<number, number>> = {
+  [CODES.zset]: 8,
+  [CODES.stream]: 9,
+  [CODES.streamWithCounts]: 10,
+  [CODES.streamWithActivity]: 11,
+};
+
+const ITEM_TEXTS: Readonly<Record<'list' | 'set' | 'zset' | 'hash', ItemText>> = {
+  list: (_key, value) => stringText(value),
+  set: (key) => stringText(memberOf(key)),
+  zset: (entry) => stringText(memberIn(entry)) + doubleText(scoreIn(entry)),
+  hash: (field, value) => stringText(field) + stringText(value),
+};
+
+export const DUMP_COMMAND: KeyCommand = {
+  ...sliced('dump', -2, ONE_KEY, dump),
+  checkSubcommand: refusalOf,
+};
+
+function refusalOf(words: Command): Uint8Array | undefined {
+  const isRight = words.length === 2 || (words.length === 3 && isWord(words[2]!, 'redis6'));
+  return isRight ? undefined : wrongArity('dump');
+}
+
+/** The reply begins with its length, so a large value is read twice. */
+function* dump(words: Command, keyspace: Keyspace, protocol: Protocol): Slices {
+  const refusal = refusalOf(words);
+  if (refusal !== undefined) throw new Refusal(refusal);
+  const stored = keyspace.get(words[1]!);
+  if (stored === undefined) return yield latin1(nullReply(protocol));
+  const slices = (): Slices => valueSlices(stored, keyspace, words);
+  let kept = '';
+  let length = 0;
+  for (const slice of slices()) {
+    length += slice.length;
+    if (length <= KEPT_BYTES) kept += slice;
+    if (length > SLICE_BYTES) yield '';
+  }
+  const checksum = new Checksum();
+  let text = `$${length + FOOTER_BYTES}\r\n`;
+  for (const slice of length <= KEPT_BYTES ? [kept] : slices()) {
+    keyspace.spend?.(CHECKSUM_WORK * slice.length);
+    checksum.add(replyOf(slice));
+    text += slice;
+    if (length <= KEPT_BYTES) break;
+    yield text;
+    text = '';
+  }
+  const version = String.fromCharCode(VERSIONS[kept.charCodeAt(0)] ?? 6, 0);
+  yield `${text}${version}${latin1(checksum.add(replyOf(version)).bytes)}\r\n`;
+}
+
+/** Yields the code and the value, in the oldest encoding that holds all of it. */
+function valueSlices(stored: StoredString, keyspace: Keyspace, words: Command): Slices {
+  const { collection } = stored;
+  if (collection === undefined) return stringSlices(contentOf(stored));
+  const { type } = collection;
+  if (type !== 'stream') return memberSlices(collection, CODES[type], ITEM_TEXTS[type]);
+  return streamSlices(new Stream(keyspace, words[1]!, collection), words.length === 3);
+}
+
+function* stringSlices(content: Content): Slices {
+  yield String.fromCharCode(CODES.string) + lengthText(content.length);
+  for (let at = 0; at < content.length; at += SLICE_BYTES) {
+    yield latin1(content.read(at, Math.min(at + SLICE_BYTES, content.length)));
+  }
+}
+
+function* memberSlices(collection: Collection, code: number, textOf: ItemText): Slices {
+  const { items } = collection;
+  yield String.fromCharCode(code) + lengthText(items.size);
+  if (!isListpack(collection))
+    return yield* itemSlices('', items.first(), items.size, false, textOf);
+  const { keys, values } = itemsInOrder(collection);
+  yield keys.map((key, at) => textOf(key, values[at]!)).join('');
+}
