@@ -1,4 +1,5 @@
 import type { FlagOptions } from './load-flags.js';
+import { textOption } from './options.js';
 import { isFile, openOutput } from './output.js';
 import { FORMAT_NAMES, type FormatName, writerFor } from './records/formats.js';
 import type { WrittenPair } from './records/record-format.js';
@@ -16,11 +17,7 @@ export function dumpFlags(otherwise: FormatName): FlagOptions<DumpFlags> {
       choices: FORMAT_NAMES,
       requiresArg: true,
     },
-    out: {
-      describe: 'Write to this file; an existing one is replaced when the dump is complete',
-      type: 'string',
-      requiresArg: true,
-    },
+    out: textOption('Write to this file; an existing one is replaced when the dump is complete'),
   };
 }
 

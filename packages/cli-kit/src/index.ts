@@ -23,7 +23,8 @@ export {
   readOptionsOf,
 } from './load-flags.js';
 export { describeProgress, showProgress } from './load-progress.js';
-export { openOutput } from './output.js';
+export { operand, switchOption, textOption } from './options.js';
+export { openOutput, print } from './output.js';
 export { runProgram } from './program.js';
 export { bytesToJson, jsonlWriter } from './records/json.js';
 export { type ReadOptions, readRecords } from './records/read-records.js';

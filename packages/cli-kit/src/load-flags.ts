@@ -1,4 +1,5 @@
 import { complain, UsageError } from './failure.js';
+import { operand } from './options.js';
 import { FORMAT_NAMES, type FormatName } from './records/formats.js';
 import type { ReadOptions } from './records/read-records.js';
 
@@ -24,11 +25,7 @@ const TEXT = { type: 'string', requiresArg: true } as const;
 const BOOLEAN_FLAG = { type: 'boolean', default: false } as const;
 
 export const LOAD_FLAGS: FlagOptions<LoadFlags> = {
-  file: {
-    describe: 'TSV, CSV, JSON or JSON lines; - reads standard input',
-    type: 'string',
-    demandOption: true,
-  },
+  file: operand('TSV, CSV, JSON or JSON lines; - reads standard input'),
   format: {
     describe: 'Format of the file [default: from its name and content]',
     choices: FORMAT_NAMES,

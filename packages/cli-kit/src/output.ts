@@ -21,7 +21,7 @@ export interface Output {
  * mode and links. Its content changes only after the new content is complete.
  */
 export async function openOutput(path: string | undefined): Promise<Output> {
-  return new Batches(isFile(path) ? await openFile(path) : new StandardOutput());
+  return new Batches(isFile(path) ? await openFile(path) : STDOUT);
 }
 
 /** Whether the output is not standard output. */
@@ -63,14 +63,12 @@ class Batches implements Output {
 }
 
 /** Errors of standard output end the program: see `program.ts`. */
-class StandardOutput implements Target {
-  write(bytes: Uint8Array): Promise<void> {
-    return new Promise((resolve) => {
-      process.stdout.write(bytes, () => resolve());
-    });
-  }
-
-  async finish(): Promise<void> {}
-
-  async abandon(): Promise<void> {}
+/** Resolves when standard output has taken the text, so a slow reader slows the command down. */
+export function print(text: string | Uint8Array): Promise<void> {
+  return new Promise((resolve) => {
+    // `runProgram` handles errors of the stream.
+    process.stdout.write(text, () => resolve());
+  });
 }
+
+const STDOUT: Target = { write: print, finish: async () => {}, abandon: async () => {} };

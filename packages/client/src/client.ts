@@ -15,7 +15,9 @@ import {
 import { KeepAlive, transientBytesOf } from '@dle/common/internal';
 import { idleSockets, type Reply, type Sockets, TlsSockets } from '@dle/net';
 import {
+  addMemberRequest,
   delRequest,
+  finishUpgradeRequest,
   type KeyEntry,
   type LockStatus,
   type NodeStatus,
@@ -24,11 +26,18 @@ import {
   type Pair,
   type Put,
   parseDelResult,
+  parseStatus,
+  parseUsage,
+  promoteMemberRequest,
   type QueueCounts,
+  removeMemberRequest,
+  replaceMemberRequest,
+  statusRequest,
+  usageRequest,
 } from '@dle/protocol';
 import { Access } from './admin/access.js';
 import { type BackupOptions, noteBackup, type ReadPart, readBackup } from './admin/backups.js';
-import { Membership } from './admin/membership.js';
+import { askNode, changeMembers, transferLeadership } from './admin/membership.js';
 import { Batcher } from './base/batcher.js';
 import { type Bytes, keyOf, transientKeyOf } from './base/bytes.js';
 import {
@@ -49,7 +58,7 @@ import { type Written, writtenWith } from './base/written.js';
 import { Gets } from './kv/gets.js';
 import { Puts } from './kv/puts.js';
 import { type RangeOptions, readDump, readRange } from './kv/ranges.js';
-import { type Entry, Reads } from './kv/reads.js';
+import { type Entry, readEntries, readEntry } from './kv/reads.js';
 import type { Txn } from './kv/txn.js';
 import { UpdateOrder } from './kv/update-order.js';
 import { type Change, type UpdateOptions, Updates } from './kv/updates.js';
@@ -119,7 +128,7 @@ export class Client implements AsyncDisposable {
   readonly #gate: WriteGate;
   readonly #puts: Puts;
   readonly #gets: Gets;
-  readonly #reads: Reads;
+
   readonly #writes: Writes;
   readonly #updates: Updates;
   readonly #sessions: Sessions;
@@ -128,7 +137,7 @@ export class Client implements AsyncDisposable {
   readonly #liveMaps: LiveMaps;
   readonly #queues: Queues;
   readonly #copies: CopyComponents['copies'] = new Set();
-  readonly #membership: Membership;
+
   readonly #states: StateEvents;
   #closing: Promise<void> | undefined;
   // Created once, because thousands of calls may be queued.
@@ -172,10 +181,10 @@ export class Client implements AsyncDisposable {
     this.#locks = new Locks({ calls, sessions, holder });
     this.#puts = new Puts(components, this.#writeBatcher);
     this.#gets = new Gets(calls);
-    this.#reads = new Reads(calls);
+
     this.#writes = new Writes({ calls, transactions, sessions, gate });
     const turns = new UpdateOrder({ clock, locks: this.#locks });
-    this.#updates = new Updates({ calls, reads: this.#reads, writes: this.#writes, turns });
+    this.#updates = new Updates({ calls, writes: this.#writes, turns });
     this.#watches = new Watches(calls);
     const background = calls.inBackground();
     const watches = new Watches(background);
@@ -192,7 +201,7 @@ export class Client implements AsyncDisposable {
       openSession: (sessionOptions) => this.#sessions.open(sessionOptions),
       txnIn: async (session, txn, txnOptions) => this.#writes.txn(txn, txnOptions, session),
     });
-    this.#membership = new Membership(calls);
+
     this.access = new Access(calls);
   }
 
@@ -285,15 +294,13 @@ export class Client implements AsyncDisposable {
    * `put` and `del` take it as `ifRevision`.
    */
   async entry(key: Bytes, options?: ReadOptions): Promise<Entry> {
-    return this.#reads.entry(bytesOf(key, 'key'), options);
+    return readEntry(this.#calls, bytesOf(key, 'key'), options);
   }
 
   /** Returns the entries of `keys` in the same order, all read at one revision. */
   async getMany(keys: readonly Bytes[], options?: ReadOptions): Promise<readonly Entry[]> {
-    return this.#reads.getMany(
-      keys.map((key) => transientBytesOf(key, 'key')),
-      options,
-    );
+    const all = keys.map((key) => transientBytesOf(key, 'key'));
+    return readEntries(this.#calls, all, options);
   }
 
   /**
@@ -488,7 +495,12 @@ export class Client implements AsyncDisposable {
    *   `DLE_OUTCOME_UNKNOWN`: check the members with `status`, then call again
    */
   addMember(id: number, address: string, options?: CallOptions): Promise<{ index: number }> {
-    return this.#membership.add(id, address, options);
+    return changeMembers(
+      this.#calls,
+      'addition of a member',
+      addMemberRequest(id, address),
+      options,
+    );
   }
 
   /**
@@ -496,7 +508,7 @@ export class Client implements AsyncDisposable {
    * those of `addMember`.
    */
   promoteMember(id: number, options?: CallOptions): Promise<{ index: number }> {
-    return this.#membership.promote(id, options);
+    return changeMembers(this.#calls, 'promotion of a member', promoteMemberRequest(id), options);
   }
 
   /**
@@ -504,7 +516,7 @@ export class Client implements AsyncDisposable {
    * `addMember`.
    */
   removeMember(id: number, options?: CallOptions): Promise<{ index: number }> {
-    return this.#membership.remove(id, options);
+    return changeMembers(this.#calls, 'removal of a member', removeMemberRequest(id), options);
   }
 
   /**
@@ -519,13 +531,19 @@ export class Client implements AsyncDisposable {
    *
    * @throws DleError `DLE_INVALID_ARGUMENT`: `id` and `by` are equal
    */
-  replaceMember(
+  async replaceMember(
     id: number,
     by: number,
     address: string,
     options?: CallOptions,
   ): Promise<{ index: number }> {
-    return this.#membership.replace(id, by, address, options);
+    if (by === id) {
+      const message = `node ${id} cannot replace itself: give the new node another id`;
+      throw new DleError('DLE_INVALID_ARGUMENT', message);
+    }
+    await this.addMember(by, address, options);
+    const request = replaceMemberRequest(id, by);
+    return changeMembers(this.#calls, 'replacement of a member', request, options);
   }
 
   /**
@@ -538,7 +556,7 @@ export class Client implements AsyncDisposable {
    *   earlier release; `DLE_OUTCOME_UNKNOWN`: call again
    */
   finishUpgrade(options?: CallOptions): Promise<{ index: number }> {
-    return this.#membership.finishUpgrade(options);
+    return changeMembers(this.#calls, 'end of the upgrade', finishUpgradeRequest(), options);
   }
 
   /**
@@ -549,7 +567,7 @@ export class Client implements AsyncDisposable {
    * @throws DleError `DLE_TRANSFER_FAILED` (`details.reason` says why), `DLE_OUTCOME_UNKNOWN`
    */
   transferLeadership(target?: number, options?: CallOptions): Promise<{ node: number }> {
-    return this.#membership.transfer(target, options);
+    return transferLeadership(this.#calls, target, options);
   }
 
   /**
@@ -557,12 +575,12 @@ export class Client implements AsyncDisposable {
    * node by default.
    */
   async status(endpoint?: string, options?: CallOptions): Promise<NodeStatus> {
-    return this.#membership.status(endpoint, options);
+    return askNode(this.#calls, statusRequest(), parseStatus, endpoint, options);
   }
 
   /** Returns the load of one node, its memory and its free disk space. Default: any node. */
   usage(endpoint?: string, options?: CallOptions): Promise<NodeUsage> {
-    return this.#membership.usage(endpoint, options);
+    return askNode(this.#calls, usageRequest(), parseUsage, endpoint, options);
   }
 
   /**

@@ -69,7 +69,7 @@ export interface DleErrorOptions {
   readonly retryable?: boolean;
   /** Default `none`. */
   readonly effect?: Effect;
-  readonly details?: ErrorDetails;
+  readonly details?: ErrorDetails | undefined;
 }
 
 const BRAND: symbol = Symbol.for('dle.error');

@@ -4,5 +4,6 @@
  */
 
 export { maxDescriptors } from './admission/max-connections.js';
+export { isAddress } from './sockets/address.js';
 export { certificatesIn, chainOf, textIn } from './tls/pem.js';
 export { ALWAYS_HELD_BYTES } from './wire/shared-memory.js';

@@ -1,7 +1,14 @@
 import { mkdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { complain, failureLine, showProgress, UsageError } from '@dle/cli-kit';
+import {
+  complain,
+  failureLine,
+  showProgress,
+  switchOption,
+  textOption,
+  UsageError,
+} from '@dle/cli-kit';
 import type { Client } from '@dle/client';
 import {
   type ClusterArguments,
@@ -37,24 +44,13 @@ export const backupCommand: FurtherCommand = {
         describe: 'The new file; with --every or --keep, the directory of the files',
       })
       .options({
-        verify: {
-          describe: 'Test the backup by restoring it into a temporary directory',
-          type: 'boolean',
-          default: false,
-        },
-        every: {
-          describe: 'Make a backup at this interval, such as 6h or 1d, until Ctrl-C',
-          type: 'string',
-          requiresArg: true,
-        },
-        keep: {
-          describe:
-            'Retention in a directory: keep this many backups, such as 14, or those up to ' +
+        verify: switchOption('Test the backup by restoring it into a temporary directory'),
+        every: textOption('Make a backup at this interval, such as 6h or 1d, until Ctrl-C'),
+        keep: textOption(
+          'Retention in a directory: keep this many backups, such as 14, or those up to ' +
             `this age, such as 14d or 8w [default with --every: ${DEFAULT_KEEP.newest}]`,
-          type: 'string',
-          requiresArg: true,
-        },
-        quiet: { describe: 'Show no progress', type: 'boolean', default: false },
+        ),
+        quiet: switchOption('Show no progress'),
       })
       .example([
         ['$0 backup today.backup --verify', ''],

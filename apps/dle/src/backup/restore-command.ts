@@ -1,5 +1,5 @@
 import { dirname, join, resolve } from 'node:path';
-import { showProgress, UsageError } from '@dle/cli-kit';
+import { showProgress, switchOption, UsageError } from '@dle/cli-kit';
 import { type FurtherCommand, interruptible } from '@dle/client/cli';
 import { NEWEST_LEVEL } from '@dle/protocol';
 
@@ -33,17 +33,11 @@ export const restoreCommand: FurtherCommand = {
           requiresArg: true,
           default: '127.0.0.1:9001',
         },
-        'with-tokens': {
-          describe: 'Keep roles and tokens; without them, clients need no token at first',
-          type: 'boolean',
-          default: false,
-        },
-        verify: {
-          describe: 'Only test whether the file can be restored',
-          type: 'boolean',
-          default: false,
-        },
-        quiet: { describe: 'Show no progress', type: 'boolean', default: false },
+        'with-tokens': switchOption(
+          'Keep roles and tokens; without them, clients need no token at first',
+        ),
+        verify: switchOption('Only test whether the file can be restored'),
+        quiet: switchOption('Show no progress'),
       })
       .hide('endpoints')
       .hide('timeout')

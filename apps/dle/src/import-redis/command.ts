@@ -4,6 +4,7 @@ import {
   EXIT_FAILED,
   failureLine,
   showProgress,
+  switchOption,
   UsageError,
   variableIn,
 } from '@dle/cli-kit';
@@ -46,8 +47,8 @@ export const importRedisCommand: FurtherCommand = {
       })
       .positional('target', { describe: 'URL of the --redis-port of a node', type: 'string' })
       .options({
-        replace: { describe: 'Overwrite keys that dle has', type: 'boolean', default: false },
-        quiet: { describe: 'Show no progress', type: 'boolean', default: false },
+        replace: switchOption('Overwrite keys that dle has'),
+        quiet: switchOption('Show no progress'),
         'source-ca': { ...FILE, describe: 'File with the CA certificates of the Redis' },
         'source-cert': { ...FILE, describe: 'File with a client certificate for the Redis' },
         'source-key': { ...FILE, describe: 'File with the key of that certificate' },

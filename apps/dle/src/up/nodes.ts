@@ -60,16 +60,8 @@ async function serverArguments(
 async function consolePort(port: number, members: readonly Member[]): Promise<number> {
   for (const wanted of [port + CONSOLE_OFFSET, 0]) {
     if (wanted > MAX_PORT || members.some(({ redisPort }) => redisPort === wanted)) continue;
-    const server = createServer().listen(wanted, HOST);
-    try {
-      await once(server, 'listening');
-    } catch {
-      continue;
-    }
-    const { port: found } = server.address() as AddressInfo;
-    server.close();
-    await once(server, 'close');
-    return found;
+    const found = await tryPort(wanted).catch(() => undefined);
+    if (found !== undefined) return found;
   }
   throw new DleError('DLE_IO', `no port of ${HOST} is free for the console`);
 }
@@ -121,9 +113,8 @@ export async function checkPortsAreFree(members: readonly Member[]): Promise<voi
 
 async function checkPortIsFree(port: number, flag: string): Promise<void> {
   const address = `${HOST}:${port}`;
-  const server = createServer().listen(port, HOST);
   try {
-    await once(server, 'listening');
+    await tryPort(port);
   } catch (cause) {
     const { code } = cause as NodeJS.ErrnoException;
     const [errorCode, message] =
@@ -132,6 +123,13 @@ async function checkPortIsFree(port: number, flag: string): Promise<void> {
         : (['DLE_IO', `cannot listen on ${address} (${code}):`] as const);
     throw new DleError(errorCode, `${message} choose another ${flag}`, { cause });
   }
-  server.close();
-  await once(server, 'close');
+}
+
+/** Listens on the port for a moment, and returns its number. 0 is any free port. */
+async function tryPort(port: number): Promise<number> {
+  const server = createServer().listen(port, HOST);
+  await once(server, 'listening');
+  const { port: found } = server.address() as AddressInfo;
+  await once(server.close(), 'close');
+  return found;
 }

@@ -6,6 +6,7 @@ import {
   EMPTY_BYTES,
   isDleError,
   type Logger,
+  silentLogger,
   systemRandom,
   timeOfDay,
 } from '@dle/common';
@@ -205,9 +206,8 @@ async function survivorOf(store: LogStore, dataDir: string, id: number): Promise
   if (membership === undefined) {
     throw new DleError('DLE_INVALID_ARGUMENT', `node ${id} in ${dataDir} is not in a cluster`);
   }
-  const vfs = new NodeVfs();
-  const logger = { debug() {}, info() {}, warn() {}, error() {} };
-  const identity = await readIdentity({ vfs, logger }, nodeDirectory(dataDir, id));
+  const parts = { vfs: new NodeVfs(), logger: silentLogger };
+  const identity = await readIdentity(parts, nodeDirectory(dataDir, id));
   const { cluster } = membership;
   const members = identity?.members ?? membership.members;
   return { cluster, term, lastIndex: store.log.lastIndex, commit, members };

@@ -364,7 +364,7 @@ function changeUnderWay(): DleError {
 function withoutRetry(error: DleError, code: DleErrorCode): DleError {
   if (error.code !== code) return error;
   const { message, details, cause } = error;
-  return new DleError(code, message, { cause, ...(details !== undefined && { details }) });
+  return new DleError(code, message, { cause, details });
 }
 
 function unknownOutcome(cause: DleError): DleError {

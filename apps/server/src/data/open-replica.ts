@@ -111,10 +111,5 @@ function withDiskAdvice(cause: DleError, directory: string): DleError {
   const advice =
     code === 'DLE_DISK_FULL' ? 'free space on the disk' : 'check the disk and the system log';
   const text = `${cause.message}. The data in ${directory} is unchanged: ${advice}`;
-  return new DleError(code, text, {
-    cause: cause.cause,
-    retryable,
-    effect,
-    ...(details !== undefined && { details }),
-  });
+  return new DleError(code, text, { cause: cause.cause, retryable, effect, details });
 }

@@ -111,5 +111,5 @@ function withAdvice(error: DleError, why: string): DleError {
     "this member with 'dle member replace'";
   // Keeps the system error, which distinguishes damage from other failures.
   const cause = error.cause ?? error;
-  return new DleError(code, text, { cause, ...(details !== undefined && { details }) });
+  return new DleError(code, text, { cause, details });
 }

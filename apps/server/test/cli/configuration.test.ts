@@ -11,9 +11,9 @@ import { UsageError } from '@dle/cli-kit';
 import { DleError } from '@dle/common';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { describeConfiguration, readConfiguration } from '../../src/cli/configuration.js';
-import { configurationSchema } from '../../src/cli/configuration-schema.js';
 import { withOwner } from '../../src/cli/owner.js';
 import { freePorts } from '../../src/testing/index.js';
+import { configurationSchema } from './configuration-schema.js';
 
 const SCHEMA = new URL('../../../../docs/config.schema.json', import.meta.url);
 const PROGRAM = fileURLToPath(new URL('../../bin/dle-server.js', import.meta.url));

@@ -129,24 +129,14 @@ export class Access {
 
   async #ask(change: AccessChange, options: CallOptions | undefined): Promise<AccessPage> {
     checkOptions(options, CALL_OPTIONS, 'access');
-    const { pool } = this.#calls.components;
+
     const request = {
       name: 'request about access',
       envelope: accessRequest(change),
       // Doing these twice has the same effect as doing them once.
       idempotent: ['list', 'addToken', 'logOut'].includes(change.action),
     };
-    return this.#calls.perform(
-      {
-        ...request,
-        parse: ({ control }, connection) => {
-          const list = parseAccessList(control);
-          pool.followLeader(connection, list.leader);
-          return list;
-        },
-      },
-      options,
-    );
+    return this.#calls.askLeader(request, parseAccessList, options);
   }
 }
 

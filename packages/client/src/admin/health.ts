@@ -2,7 +2,15 @@ import { timeOfDay } from '@dle/common';
 import { type MemberStatus, type NodeStatus, spareVoters } from '@dle/protocol';
 import { describeInstability, isUnstable } from './instability.js';
 import { describeUpgrade } from './programs.js';
-import { type Finding, followerOf, refusalIn, type Survey, whyNoLeader } from './survey.js';
+import {
+  type Finding,
+  followerOf,
+  refusalIn,
+  type Survey,
+  statusesIn,
+  statusOf,
+  whyNoLeader,
+} from './survey.js';
 
 /** A lag of this many entries is normal under load. */
 const USUAL_LAG = 10_000;
@@ -18,7 +26,7 @@ const CONNECT_MS = 10_000;
 export function describeHealth(survey: Survey, now: number = timeOfDay()): string[] {
   const { findings, leader } = survey;
   if (findings.every(({ status }) => status === undefined)) return [withoutAnswer(survey)];
-  const source = findings.find(({ node, status }) => node === leader && status)?.status;
+  const source = statusOf(findings, leader);
   const view = source ?? followerOf(survey);
   const instability = describeInstability(survey);
   if (view === undefined) {
@@ -83,7 +91,7 @@ function withoutLeader(survey: Survey): string[] {
  */
 function canElectIn({ findings }: Survey, view: NodeStatus): (member: MemberStatus) => boolean {
   return (member) => {
-    const status = findings.find(({ node, status }) => node === member.id && status)?.status;
+    const status = statusOf(findings, member.id);
     if (status === undefined) return isReachedBy(view, member);
     return status.cluster === view.cluster && !['failed', 'removed'].includes(status.role);
   };
@@ -93,9 +101,7 @@ function canElectIn({ findings }: Survey, view: NodeStatus): (member: MemberStat
 function withoutContact({ findings }: Survey, view: NodeStatus): string | undefined {
   const isInContact = spareVoters(view.members, ({ reachable }) => reachable === true) >= 0;
   if (isInContact) return undefined;
-  const running = findings.flatMap(({ status }) =>
-    status === undefined || status.cluster !== view.cluster ? [] : [status],
-  );
+  const running = statusesIn({ findings, cluster: view.cluster });
   const isEarly = running.some(({ uptimeMs }) => uptimeMs < CONNECT_MS);
   if (isEarly || !running.some((status) => hasMoved(status, view))) return undefined;
   const peers = running.map(({ address }) => address).join(',');
@@ -123,7 +129,7 @@ function describeSpares(survey: Survey, view: NodeStatus): string {
 function countsIn({ findings }: Survey, view: NodeStatus): (member: MemberStatus) => boolean {
   return (member) => {
     const { id, lag = 0, caughtUp, reachable } = member;
-    const status = findings.find(({ node, status }) => node === id && status)?.status;
+    const status = statusOf(findings, id);
     if (status === undefined) return isReachedBy(view, { caughtUp, reachable });
     if (hasProblem(status) || status.cluster !== view.cluster || isCutOff(member, view)) {
       return false;

@@ -1,12 +1,8 @@
 /** Says that a cluster cannot keep a leader, and why. */
+
 import type { NodeStatus } from '@dle/protocol';
 import type { Survey } from './survey.js';
-
-function statusesIn({ findings, cluster }: Survey): NodeStatus[] {
-  return findings.flatMap(({ status }) =>
-    status === undefined || status.cluster !== cluster ? [] : [status],
-  );
-}
+import { statusesIn } from './survey.js';
 
 /** Whether the trouble is that of the cluster, and not of a few nodes that the others do without. */
 export function isUnstable(survey: Survey): boolean {

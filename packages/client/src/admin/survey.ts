@@ -146,9 +146,7 @@ export function followerOf({
 
 /** Whether only a follower says that the leader works. It may not have noticed its failure yet. */
 function isLeaderInDoubt(survey: Survey): boolean {
-  const { findings, leader } = survey;
-  const isAnswered = findings.some(({ node, status }) => node === leader && status !== undefined);
-  return !isAnswered && followerOf(survey) !== undefined;
+  return statusOf(survey.findings, survey.leader) === undefined && followerOf(survey) !== undefined;
 }
 
 function settled(found: ReadonlyMap<string, Finding | undefined>): Finding[] {
@@ -238,8 +236,7 @@ function newestStatus(
   findings: readonly Finding[],
   cluster: string | undefined,
 ): NodeStatus | undefined {
-  return findings
-    .flatMap(({ status }) => (status === undefined || status.cluster !== cluster ? [] : [status]))
+  return statusesIn({ findings, cluster })
     .filter(({ role, members }) => role !== 'removed' && members.length > 0)
     .sort((a, b) => b.term - a.term || b.commit - a.commit)[0];
 }
@@ -248,10 +245,23 @@ function newestLeader(
   findings: readonly Finding[],
   cluster: string | undefined,
 ): number | undefined {
-  const statuses = findings.flatMap(({ status }) =>
-    status === undefined || status.cluster !== cluster ? [] : [status],
-  );
-  const newest = statuses.sort((a, b) => b.term - a.term);
+  const newest = statusesIn({ findings, cluster }).sort((a, b) => b.term - a.term);
   const term = newest[0]?.term;
   return newest.find((status) => status.term === term && status.leader !== undefined)?.leader;
+}
+
+/** Returns what the nodes of one cluster have answered. */
+export function statusesIn({
+  findings,
+  cluster,
+}: Pick<Survey, 'findings' | 'cluster'>): NodeStatus[] {
+  return findings.flatMap(({ status }) => (status && status.cluster === cluster ? [status] : []));
+}
+
+/** Returns what the node with this id has answered. */
+export function statusOf(
+  findings: readonly Finding[],
+  id: number | undefined,
+): NodeStatus | undefined {
+  return findings.find(({ node, status }) => node === id && status)?.status;
 }

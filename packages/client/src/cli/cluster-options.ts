@@ -1,7 +1,8 @@
-import { UsageError, variableIn } from '@dle/cli-kit';
-import { parseAddress } from '@dle/net';
+import { complain, EXIT_FAILED, UsageError, variableIn } from '@dle/cli-kit';
+import { isAddress } from '@dle/net/internal';
 import type { Argv, CommandModule } from 'yargs';
 import { DEFAULT_ENDPOINTS } from '../admin/default-endpoints.js';
+import { type Survey, surveyCluster, whyNoLeader } from '../admin/survey.js';
 import { describeDuration, NO_TIMEOUT_MS } from '../base/duration.js';
 import { Client } from '../client.js';
 import { reportSilence } from './connection-notice.js';
@@ -10,6 +11,9 @@ import { durationOf } from './duration.js';
 
 /** Default of `--timeout`, in milliseconds. */
 const DEFAULT_TIMEOUT_MS = 10_000;
+
+/** A running node answers within milliseconds. */
+export const SURVEY_TIMEOUT_MS = 2_000;
 
 const ENDPOINTS = {
   describe: 'Nodes of the cluster, separated by commas; DLE_ENDPOINTS sets the default',
@@ -40,12 +44,8 @@ export type FurtherCommand = CommandModule<ClusterArguments, ClusterArguments>;
 
 function parseEndpoints(text: string): readonly string[] {
   return text.split(',').map((endpoint) => {
-    try {
-      parseAddress(endpoint.trim());
-    } catch {
-      throw new UsageError(`--endpoints takes addresses such as 127.0.0.1:9001, not "${endpoint}"`);
-    }
-    return endpoint.trim();
+    if (isAddress(endpoint.trim())) return endpoint.trim();
+    throw new UsageError(`--endpoints takes addresses such as 127.0.0.1:9001, not "${endpoint}"`);
   });
 }
 
@@ -69,4 +69,15 @@ export async function withClient<Result>(
   } finally {
     stopNotice();
   }
+}
+
+/** Asks all nodes for their status. Each has `--timeout` to answer. */
+export function surveyFor(options: ClusterArguments): Promise<Survey> {
+  const { endpoints, timeout = SURVEY_TIMEOUT_MS } = options;
+  return withClient({ ...options, timeout }, (client) => surveyCluster(client, endpoints, timeout));
+}
+
+export function failWithoutLeader(survey: Survey): void {
+  complain('dle', `DLE_UNAVAILABLE: ${whyNoLeader(survey)}`);
+  process.exitCode = EXIT_FAILED;
 }

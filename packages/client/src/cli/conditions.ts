@@ -1,4 +1,4 @@
-import { UsageError } from '@dle/cli-kit';
+import { textOption, UsageError } from '@dle/cli-kit';
 import { MAX_TTL_MS } from '@dle/protocol';
 import type { Argv } from 'yargs';
 import type { WriteOptions } from '../sessions/write-options.js';
@@ -21,11 +21,10 @@ export function withConditions<T>(yargs: Argv<T>): Argv<T & ConditionArguments> 
       requiresArg: true,
       coerce: revisionOf('--if-revision'),
     })
-    .option('while-held', {
-      describe: 'Only while the "dle lock" that runs this command holds the lock of this name',
-      type: 'string',
-      requiresArg: true,
-    }) as unknown as Argv<T & ConditionArguments>;
+    .option(
+      'while-held',
+      textOption('Only while the "dle lock" that runs this command holds the lock of this name'),
+    ) as unknown as Argv<T & ConditionArguments>;
 }
 
 /** @throws UsageError */

@@ -1,4 +1,4 @@
-import { UsageError } from '@dle/cli-kit';
+import { textOption, UsageError } from '@dle/cli-kit';
 import type { Argv } from 'yargs';
 import type { KeyRange } from '../base/key-range.js';
 
@@ -15,16 +15,8 @@ export function withRange<T>(yargs: Argv<T>): Argv<T & RangeArguments> {
       describe: 'Only keys that begin with this text [default: all]',
       type: 'string',
     })
-    .option('from', {
-      describe: 'First key of the range',
-      type: 'string',
-      requiresArg: true,
-    })
-    .option('to', {
-      describe: 'End of the range, which is not included',
-      type: 'string',
-      requiresArg: true,
-    });
+    .option('from', textOption('First key of the range'))
+    .option('to', textOption('End of the range, which is not included'));
 }
 
 /** @throws UsageError */

@@ -1,4 +1,4 @@
-import { UsageError } from '@dle/cli-kit';
+import { switchOption, UsageError } from '@dle/cli-kit';
 import { READ_LEVELS, type ReadLevel } from '@dle/protocol';
 import type { Argv } from 'yargs';
 
@@ -18,11 +18,7 @@ export function withReadLevel<T>(yargs: Argv<T>): Argv<T & ReadLevelArguments> {
       choices: READ_LEVELS,
       requiresArg: true,
     })
-    .option('stale', {
-      describe: 'Same as --level stale',
-      type: 'boolean',
-      default: false,
-    });
+    .option('stale', switchOption('Same as --level stale'));
 }
 
 /** @throws UsageError */

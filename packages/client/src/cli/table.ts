@@ -1,5 +1,5 @@
 import { styleText } from 'node:util';
-import { type Finding, refusalIn } from '../admin/survey.js';
+import { type Finding, refusalIn, statusOf } from '../admin/survey.js';
 
 const HEADINGS = 'id address role member term commit applied lag keys leader'.split(' ');
 
@@ -39,8 +39,7 @@ function coloured(cell: string): string {
  * differ.
  */
 export function statusTable(findings: readonly Finding[], leader: number | undefined): string {
-  const leaders = findings.find(({ node, status }) => node === leader && status !== undefined);
-  const members = new Map(leaders?.status?.members.map((member) => [member.id, member]));
+  const members = new Map(statusOf(findings, leader)?.members.map((member) => [member.id, member]));
   const rows = findings.map((finding) => {
     const { node, address, status } = finding;
     const member = node === undefined ? undefined : members.get(node);

@@ -1,8 +1,14 @@
-import { checkOptions, type OptionNames, type StoredBytes } from '@dle/common';
-import { type FoundEntry, parseReadResult, readRequest } from '@dle/protocol';
+import { checkOptions, type StoredBytes } from '@dle/common';
+import {
+  type FoundEntry,
+  isLeadersRead,
+  parseReadResult,
+  type ReadResult,
+  readRequest,
+} from '@dle/protocol';
 import { copyBytes } from '../base/bytes.js';
 import { READ_OPTIONS, type ReadOptions } from '../base/client-options.js';
-import type { Calls } from '../transport/calls.js';
+import type { Calls, Request } from '../transport/calls.js';
 
 /** The value of a key with its revision. */
 export interface Entry extends FoundEntry {
@@ -12,51 +18,33 @@ export interface Entry extends FoundEntry {
   readonly asOf: number;
 }
 
-const OPTIONS: OptionNames<ReadOptions> = READ_OPTIONS;
+export async function readEntry(
+  calls: Calls,
+  key: Uint8Array,
+  options: ReadOptions | undefined,
+): Promise<Entry> {
+  return (await readEntries(calls, [key], options))[0]!;
+}
 
-/** The reads of a client that return revisions. */
-export class Reads {
-  readonly #calls: Calls;
-
-  constructor(calls: Calls) {
-    this.#calls = calls;
-  }
-
-  async entry(key: Uint8Array, options: ReadOptions | undefined): Promise<Entry> {
-    return (await this.getMany([key], options))[0]!;
-  }
-
-  /** Returns the entries of `keys` in the same order, all read at one revision. */
-  async getMany(
-    keys: readonly Uint8Array[],
-    options: ReadOptions | undefined,
-  ): Promise<readonly Entry[]> {
-    const { level = 'linearizable', ...callOptions } = options ?? {};
-    checkOptions(options, OPTIONS, 'entry');
-    const { pool } = this.#calls.components;
-    const { index: asOf, entries } = await this.#calls.perform(
-      {
-        name: 'read',
-        envelope: readRequest(keys, level),
-        idempotent: true,
-        route: this.#calls.route(level),
-        parse: ({ control, raw }, connection) => {
-          const result = parseReadResult(control, raw, keys.length);
-          if (level === 'linearizable' || level === 'lease')
-            pool.followLeader(connection, result.leader);
-          return result;
-        },
-      },
-      callOptions,
-    );
-    const isAlone = entries.length === 1;
-    return entries.map(({ value, revision, ttlMs }) => {
-      return {
-        value: isAlone ? (value as StoredBytes | undefined) : value && copyBytes(value),
-        revision,
-        ttlMs,
-        asOf,
-      };
-    });
-  }
+/** Returns the entries of `keys` in the same order, all read at one revision. */
+export async function readEntries(
+  calls: Calls,
+  keys: readonly Uint8Array[],
+  options: ReadOptions | undefined,
+): Promise<readonly Entry[]> {
+  checkOptions(options, READ_OPTIONS, 'entry');
+  const { level = 'linearizable' } = options ?? {};
+  const parse: Request<ReadResult>['parse'] = ({ control, raw }, connection) => {
+    const result = parseReadResult(control, raw, keys.length);
+    if (isLeadersRead(level)) calls.components.pool.followLeader(connection, result.leader);
+    return result;
+  };
+  const envelope = readRequest(keys, level);
+  const request = { name: 'read', envelope, idempotent: true, route: calls.route(level), parse };
+  const { index: asOf, entries } = await calls.perform(request, options);
+  const isAlone = entries.length === 1;
+  return entries.map(({ value, revision, ttlMs }) => {
+    const own = isAlone ? (value as StoredBytes | undefined) : value && copyBytes(value);
+    return { value: own, revision, ttlMs, asOf };
+  });
 }

@@ -13,7 +13,7 @@ import { BACKOFFS, backOff } from '../base/retry.js';
 import { type Written, writtenWith } from '../base/written.js';
 import type { PutOptions } from '../sessions/write-options.js';
 import type { Calls } from '../transport/calls.js';
-import type { Reads } from './reads.js';
+import { readEntry } from './reads.js';
 import type { UpdateOrder } from './update-order.js';
 import type { Writes } from './writes.js';
 
@@ -35,7 +35,7 @@ export type Change = (
 
 export interface UpdatesComponents {
   readonly calls: Calls;
-  readonly reads: Reads;
+
   readonly writes: Writes;
   readonly turns: UpdateOrder;
 }
@@ -85,10 +85,10 @@ export class Updates {
     change: Change,
     options: UpdateOptions = {},
   ): Promise<(Written & { value: StoredBytes | undefined }) | DleError> {
-    const { reads, writes } = this.#components;
+    const { calls, writes } = this.#components;
     const { ttlMs, session, ...common } = options;
     const { whileHeld: _, ...limits } = common;
-    const { value: before, revision } = await reads.entry(key, limits);
+    const { value: before, revision } = await readEntry(calls, key, limits);
     const next = await change(before);
     const value = next === undefined ? undefined : new StoredBytes(bytesOf(next, 'value'));
     if (value === undefined && before === undefined) return writtenWith(revision, { value });

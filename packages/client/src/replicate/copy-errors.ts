@@ -46,3 +46,7 @@ export function lateError(what: string, timeoutMs: number): DleError {
 export function messageOf(thrown: unknown): string {
   return thrown instanceof Error ? thrown.message : String(thrown);
 }
+
+export function invalid(message: string): DleError {
+  return new DleError('DLE_INVALID_ARGUMENT', message);
+}

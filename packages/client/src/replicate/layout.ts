@@ -9,6 +9,7 @@ import {
   writeUint64,
 } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
+import { sortable } from '@dle/protocol';
 import { changedKeysError, stoppedError } from './copy-errors.js';
 
 /** The value of the key `id`. */
@@ -27,7 +28,7 @@ export type Place = string;
 export const START: Place = '';
 
 export function placeOf(base: number, revision: number): Place {
-  return `${padded(base)}/${padded(revision)}`;
+  return `${sortable(base)}/${sortable(revision)}`;
 }
 
 export function baseOf(place: Place): number {
@@ -46,10 +47,6 @@ export function isPlace(text: unknown): text is Place {
 /** Returns the `applied` of the same log before its first command. */
 export function originOf(applied: string): string {
   return applied.slice(0, applied.lastIndexOf('/', applied.lastIndexOf('/') - 1) + 1) + START;
-}
-
-function padded(number: number): string {
-  return String(number).padStart(DIGITS, '0');
 }
 
 export class MachineKeys {
@@ -96,7 +93,7 @@ export class MachineKeys {
 
   /** Returns the key to which `append` adds the revision. */
   appendTo(base: number): string {
-    return `${this.log}${padded(base)}/`;
+    return `${this.log}${sortable(base)}/`;
   }
 
   /** Returns the place of a key of the log. @throws DleError `DLE_COPY_STOPPED` */
@@ -107,7 +104,7 @@ export class MachineKeys {
   }
 
   part(snapshot: string, number: number): string {
-    return `${this.parts}${snapshot}/${padded(number)}`;
+    return `${this.parts}${snapshot}/${sortable(number)}`;
   }
 }
 

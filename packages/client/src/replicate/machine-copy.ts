@@ -16,7 +16,7 @@ import type { Calls } from '../transport/calls.js';
 import { AnswerCheck } from './answer-check.js';
 import { Applier } from './applier.js';
 import { CommandFeed } from './command-feed.js';
-import { lateError, messageOf } from './copy-errors.js';
+import { invalid, lateError, messageOf } from './copy-errors.js';
 import { MachineKeys, revisionOf } from './layout.js';
 import { adapterOf, checkMachine, codecFor, isVersion, type StateMachine } from './machine.js';
 import { MachineLog } from './machine-log.js';
@@ -339,8 +339,4 @@ export class MachineCopy<Command = unknown, Result = unknown> implements AsyncDi
     this.#parts?.sender.end(error);
     this.#ending.abort(error);
   }
-}
-
-function invalid(message: string): DleError {
-  return new DleError('DLE_INVALID_ARGUMENT', message);
 }

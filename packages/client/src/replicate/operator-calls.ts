@@ -2,6 +2,7 @@
 
 import { DleError } from '@dle/common';
 import type { KvCalls } from '../kv-calls.js';
+import { invalid } from './copy-errors.js';
 import {
   decodeGroup,
   MachineKeys,
@@ -77,8 +78,4 @@ async function placeOfRevision(
     if (revisionOf(place) <= revision) return revisionOf(place) === revision ? place : undefined;
   }
   return undefined;
-}
-
-function invalid(message: string): DleError {
-  return new DleError('DLE_INVALID_ARGUMENT', message);
 }

@@ -9,7 +9,7 @@ import {
 } from '@dle/protocol';
 import { CALL_OPTIONS, type CallOptions } from '../base/client-options.js';
 import { boundsOf, type KeyRange } from '../base/key-range.js';
-import type { Calls, Request } from '../transport/calls.js';
+import type { Calls } from '../transport/calls.js';
 
 /** Returns how this process appears as the holder of a lock. */
 export function nameOfProcess(): Uint8Array {
@@ -23,14 +23,10 @@ export async function* listLocks(
   options: CallOptions | undefined,
 ): AsyncGenerator<LockStatus, void, undefined> {
   checkOptions(options, CALL_OPTIONS, 'locks');
-  const parse: Request<readonly LockStatus[]>['parse'] = ({ control, raw }, connection) => {
-    const { locks, leader } = parseLocksResult(control, raw);
-    calls.components.pool.followLeader(connection, leader);
-    return locks;
-  };
+
   for (let bounds = boundsOf(range, 'locks'); ; ) {
     const request = { name: 'list of locks', envelope: locksRequest(bounds), idempotent: true };
-    const locks = await calls.perform({ ...request, parse }, options);
+    const { locks } = await calls.askLeader(request, parseLocksResult, options);
     yield* locks;
     if (locks.length < LOCKS_PER_PAGE) return;
     bounds = { ...bounds, gte: concatBytes([locks.at(-1)!.key, Uint8Array.of(0)]) };

@@ -7,7 +7,6 @@ import {
   StoredBytes,
 } from '@dle/common';
 import { allowListeners, latin1 } from '@dle/common/internal';
-import type { Reply } from '@dle/net';
 import { lockRequest, parseLockResult } from '@dle/protocol';
 import {
   CALL_OPTIONS,
@@ -18,7 +17,6 @@ import {
 import { describeDuration, NO_TIMEOUT_MS } from '../base/duration.js';
 import { endedByApplication } from '../base/quiet-end.js';
 import type { Calls } from '../transport/calls.js';
-import type { NodeConnection } from '../transport/node-connection.js';
 import { LockQueue } from './lock-queue.js';
 import type { Session } from './session.js';
 import type { LockSlot, Sessions } from './sessions.js';
@@ -128,11 +126,6 @@ export class Locks {
   /** The locks that this client holds, by name. */
   readonly #held = new Map<string, Lock>();
   #hasWarned = false;
-  readonly #parseLock = ({ control }: Reply, connection: NodeConnection): number | undefined => {
-    const { token, leader } = parseLockResult(control);
-    this.#components.calls.components.pool.followLeader(connection, leader);
-    return token;
-  };
 
   constructor(components: LocksComponents) {
     this.#components = components;
@@ -275,14 +268,13 @@ export class Locks {
       idempotent: true,
       isWrite: true,
       waitMs: MAX_WAIT_MS,
-      parse: this.#parseLock,
     };
     const signal = eitherSignal(session.signal, limits.signal);
     for (let timeoutMs: number; ; ) {
       timeoutMs = this.#remainingMs(call);
       if (timeoutMs <= 0) break;
       try {
-        const token = await calls.perform(request, { timeoutMs, signal });
+        const { token } = await calls.askLeader(request, parseLockResult, { timeoutMs, signal });
         if (token !== undefined) return token;
         this.#warnIfHeld(call);
       } catch (thrown) {
@@ -290,8 +282,9 @@ export class Locks {
       }
     }
     // The leader answers a waiting request at once when it gets another copy of it.
-    const options = { timeoutMs: call.answerMs, signal };
-    return Promise.race([calls.perform(request, options), calls.perform(request, options)]);
+    const ask = () =>
+      calls.askLeader(request, parseLockResult, { timeoutMs: call.answerMs, signal });
+    return (await Promise.race([ask(), ask()])).token;
   }
 
   #remainingMs({ deadline }: LockCall): number {
@@ -331,9 +324,5 @@ function unansweredError(timeoutMs: number, cause: DleError): DleError {
     `the cluster did not answer within ${describeDuration(timeoutMs)}, so it is not known whether ` +
     `the lock is free: ${cause.message}`;
   const { details } = cause;
-  return new DleError('DLE_UNAVAILABLE', message, {
-    cause,
-    retryable: true,
-    ...(details && { details }),
-  });
+  return new DleError('DLE_UNAVAILABLE', message, { cause, retryable: true, details });
 }

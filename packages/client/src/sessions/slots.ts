@@ -1,18 +1,7 @@
 import { type Clock, DleError } from '@dle/common';
 import type { CallLimits } from '../base/client-options.js';
 import { describeDuration } from '../base/duration.js';
-import { CallQueue, type QueuedCall } from '../transport/call-queue.js';
-
-/** Stands for each call that holds a slot. */
-const SLOT: QueuedCall = {
-  operations: 1,
-  bytes: 0,
-  timeoutMs: 0,
-  signal: undefined,
-  queuedAt: 0,
-  run: () => {},
-  expire: () => {},
-};
+import { CallQueue, ONE_CALL } from '../transport/call-queue.js';
 
 /** A group of slots of a session. If no slot is free, calls wait in order. */
 export class Slots {
@@ -30,7 +19,7 @@ export class Slots {
   acquire({ timeoutMs, signal }: CallLimits): number | Promise<number> {
     if (this.#ended !== undefined) throw this.#ended;
     if (this.#free.length > 0) {
-      this.#queue.tryStart(SLOT);
+      this.#queue.tryStart(ONE_CALL);
       return this.#free.pop()!;
     }
     return new Promise((resolve, reject) => {
@@ -51,7 +40,7 @@ export class Slots {
    */
   release(slot: number, isAnswered: boolean): void {
     this.#free.push(slot);
-    this.#queue.finish(SLOT, isAnswered);
+    this.#queue.finish(ONE_CALL, isAnswered);
   }
 
   /** Ends the session: every waiting and later call fails with `reason`. */

@@ -1,20 +1,9 @@
 import { type Clock, DleError } from '@dle/common';
 import type { CallLimits } from '../base/client-options.js';
 import { describeDuration } from '../base/duration.js';
-import { CallQueue, type QueuedCall } from '../transport/call-queue.js';
+import { CallQueue, ONE_CALL } from '../transport/call-queue.js';
 import type { Session } from './session.js';
 import { closedError } from './shared-session.js';
-
-/** Stands for the call that is in the gate. */
-const HOLDER: QueuedCall = {
-  operations: 1,
-  bytes: 0,
-  timeoutMs: 0,
-  signal: undefined,
-  queuedAt: 0,
-  run: () => {},
-  expire: () => {},
-};
 
 /** Lets the next call in. `session`: the session in which the write will be sent. */
 export type Leave = (session?: Session) => void;
@@ -76,7 +65,7 @@ export class WriteGate {
   ): Promise<Result> {
     this.#lastWaiting = this.#calls === 0 ? number : Math.max(this.#lastWaiting, number);
     if (this.#calls++ === 0) {
-      this.#queue.tryStart(HOLDER);
+      this.#queue.tryStart(ONE_CALL);
       return this.#run(number, limits, work);
     }
     const { timeoutMs, signal } = limits;
@@ -93,7 +82,7 @@ export class WriteGate {
         const isStopped = this.#isClosed || signal?.aborted === true;
         reject(isStopped ? closedError(this.#isClosed, signal) : notSentError(timeoutMs));
       };
-      this.#queue.tryStart({ ...HOLDER, timeoutMs, signal, run, expire });
+      this.#queue.tryStart({ ...ONE_CALL, timeoutMs, signal, run, expire });
     });
   }
 
@@ -122,7 +111,7 @@ export class WriteGate {
       if (!isInside) return;
       isInside = false;
       if (--this.#calls > 0 && hasGotOn) this.#leftAt = this.#clock.now();
-      this.#queue.finish(HOLDER, hasGotOn);
+      this.#queue.finish(ONE_CALL, hasGotOn);
     };
     const leave: Leave = (session) => {
       this.#note(number, session);

@@ -53,8 +53,7 @@ export const PUT_OPTIONS: OptionNames<PutOptions> = {
 };
 
 /** Whether a write uses none of the options that need a transaction. */
-export function isPlain(options: PutOptions | null | undefined): boolean {
-  if (options === undefined || options === null) return true;
+export function isPlain(options: PutOptions): boolean {
   const { ifRevision, ifExists, whileHeld, exactlyOnce, ttlMs, session } = options;
   return (
     ifRevision === undefined &&

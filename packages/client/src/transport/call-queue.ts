@@ -131,3 +131,14 @@ export class CallQueue {
     for (const call of over) call.expire();
   }
 }
+
+/** A call that takes one place, for a queue that only limits how many calls run at once. */
+export const ONE_CALL: QueuedCall = {
+  operations: 1,
+  bytes: 0,
+  timeoutMs: 0,
+  signal: undefined,
+  queuedAt: 0,
+  run: () => {},
+  expire: () => {},
+};

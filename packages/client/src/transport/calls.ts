@@ -1,6 +1,6 @@
 import { randomBelow } from '@dle/common';
 import { KeepAlive } from '@dle/common/internal';
-import { isLeadersRead, type ReadLevel } from '@dle/protocol';
+import { isLeadersRead, type LeaderHint, type ReadLevel } from '@dle/protocol';
 import {
   type CallLimits,
   type CallOptions,
@@ -52,6 +52,20 @@ export class Calls {
   perform<Result>(request: Request<Result>, options: CallOptions | undefined): Promise<Result> {
     const { leaderRoute: route } = this.components.pool;
     return perform(this.components, { route, ...request, ...this.limits(options) });
+  }
+
+  /** Performs a request for the leader. If its answer names another leader, the client goes there. */
+  askLeader<Result extends LeaderHint>(
+    request: Omit<Request<Result>, 'parse'>,
+    read: (control: unknown, raw: Uint8Array) => Result,
+    options: CallOptions | undefined,
+  ): Promise<Result> {
+    const parse: Request<Result>['parse'] = ({ control, raw }, connection) => {
+      const result = read(control, raw);
+      this.components.pool.followLeader(connection, result.leader);
+      return result;
+    };
+    return this.perform({ ...request, parse }, options);
   }
 
   /** Returns the route for a read of this consistency level. */

@@ -1,6 +1,7 @@
 import { DleError, randomBelow } from '@dle/common';
 import type { KeepAlive } from '@dle/common/internal';
 import { parseAddress } from '@dle/net';
+import { isAddress } from '@dle/net/internal';
 import { Notifier } from '../base/notifier.js';
 import { ExpectedCluster, mixedEndpoints } from './expected-cluster.js';
 import { type ConnectionComponents, NodeConnection } from './node-connection.js';
@@ -386,12 +387,7 @@ export class ConnectionPool {
   }
 
   #discover(address: string): NodeConnection | undefined {
-    if (this.#closed) return undefined;
-    try {
-      parseAddress(address);
-    } catch {
-      return undefined;
-    }
+    if (this.#closed || !isAddress(address)) return undefined;
     if (this.#discovered.size >= MAX_DISCOVERED && !this.#forgetUnused()) return undefined;
     const connection = this.#open(address, this.expectedCluster);
     this.#discovered.set(address, connection);

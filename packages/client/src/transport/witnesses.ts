@@ -1,4 +1,4 @@
-import { parseAddress } from '@dle/net';
+import { isAddress } from '@dle/net/internal';
 import type { Notifier } from '../base/notifier.js';
 import type { ExpectedCluster } from './expected-cluster.js';
 import { type ConnectionComponents, NodeConnection } from './node-connection.js';
@@ -51,14 +51,5 @@ export class Witnesses {
 
   async close(): Promise<void> {
     await Promise.all([...this.#connections.values()].map((connection) => connection.close()));
-  }
-}
-
-function isAddress(text: string): boolean {
-  try {
-    parseAddress(text);
-    return true;
-  } catch {
-    return false;
   }
 }

@@ -8,7 +8,6 @@ import {
   type StoredBytes,
 } from '@dle/common';
 import type { KeepAlive } from '@dle/common/internal';
-import type { Reply } from '@dle/net';
 import {
   type KeyBounds,
   MAX_WAIT_MS,
@@ -28,7 +27,6 @@ import { BACKOFFS, retry } from '../base/retry.js';
 import { PAGE_BYTES, pagesOf } from '../kv/pages.js';
 import { closedError } from '../sessions/shared-session.js';
 import type { Calls } from '../transport/calls.js';
-import type { NodeConnection } from '../transport/node-connection.js';
 import { PollTurns } from './poll-turns.js';
 import { ReadAhead } from './read-ahead.js';
 import { WatchNodes } from './watch-nodes.js';
@@ -262,18 +260,10 @@ export class Watches {
 
   /** Returns the revision after which a watch starts that begins now. */
   async #start(signal: AbortSignal): Promise<number> {
-    const request = {
-      name: 'watch',
-      envelope: readRequest([], 'linearizable'),
-      idempotent: true,
-      parse: ({ control, raw }: Reply, connection: NodeConnection) => {
-        const result = parseReadResult(control, raw);
-        this.#calls.components.pool.followLeader(connection, result.leader);
-        return result;
-      },
-    };
+    const request = { name: 'watch', envelope: readRequest([], 'linearizable'), idempotent: true };
+    const limits = { timeoutMs: NO_TIMEOUT_MS, signal };
     return this.#calls.components.watchStarts.decide(async () => {
-      return (await this.#calls.perform(request, { timeoutMs: NO_TIMEOUT_MS, signal })).index;
+      return (await this.#calls.askLeader(request, parseReadResult, limits)).index;
     });
   }
 }

@@ -1,4 +1,4 @@
-import { type Clock, DleError, type Logger } from '@dle/common';
+import { type Clock, DleError, type Logger, untilAborted } from '@dle/common';
 import { type Address, formatAddress } from './address.js';
 import { isMisconfigured, reasonOf } from './connect-error.js';
 import type { Socket, Sockets } from './sockets.js';
@@ -33,10 +33,11 @@ export async function openSocket(
   const { sockets, clock } = components;
   const { host, port } = address;
   try {
+    // A name server may take much longer to respond than the caller waits.
     const hosts =
       sockets.addressesOf === undefined
         ? [host]
-        : await unlessAborted(sockets.addressesOf(host), signal);
+        : await untilAborted(signal, sockets.addressesOf(host));
     return await firstOf(clock, hosts, signal, (one, stop, accepted) =>
       openSocketTo(components, { host: one, port }, address, stop, accepted),
     );
@@ -46,16 +47,6 @@ export async function openSocket(
     const message = `${formatAddress(address)} cannot be reached: ${reasonOf(failure)}`;
     throw new DleError(code, message, { cause: failure, retryable: true });
   }
-}
-
-/** A name server may take much longer to respond than the caller waits. */
-function unlessAborted<Value>(pending: Promise<Value>, signal: AbortSignal): Promise<Value> {
-  return new Promise((resolve, reject) => {
-    const abort = (): void => reject(signal.reason);
-    if (signal.aborted) abort();
-    else signal.addEventListener('abort', abort);
-    pending.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort));
-  });
 }
 
 /**

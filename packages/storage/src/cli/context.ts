@@ -1,19 +1,22 @@
 import { existsSync, readdirSync } from 'node:fs';
-import { UsageError } from '@dle/cli-kit';
+import { print, UsageError } from '@dle/cli-kit';
 import { DleError } from '@dle/common';
 import { isStoreName } from '../files/store-names.js';
 import { isUnfinishedName } from '../files/unfinished.js';
+import type { TaskOptions, TaskProgress } from '../shared/types.js';
 import { LogStore } from '../store/log-store.js';
 import type { LogStoreOptions } from '../store/types.js';
 import { describeLostLink } from '../vfs/system-error.js';
 import type { Encoding } from './bytes-text.js';
-import { Progress } from './progress.js';
 
 export const PROGRAM = 'dle-store';
 
 export const DIRECTORY_FIRST = 'the directory of the store comes first: dle-store DIR <command>';
 
 /** Options of all commands. */
+const PROGRESS_MS = 200;
+const CLEAR_LINE = '\r\u001b[K';
+
 export interface CommonArguments {
   readonly json: boolean;
   readonly encoding: Encoding;
@@ -78,13 +81,28 @@ export class Context {
   async showing<T>(
     what: string,
     { json }: CommonArguments,
-    work: (progress: Progress) => Promise<T>,
+    work: (options: Required<TaskOptions>) => Promise<T>,
   ): Promise<T> {
-    const progress = new Progress(what, json);
+    const isShown = !json && process.stderr.isTTY;
+    let shownAt = 0;
+    const onProgress = ({ doneBytes, totalBytes }: TaskProgress): void => {
+      if (!isShown || performance.now() - shownAt < PROGRESS_MS) return;
+      shownAt = performance.now();
+      const percent =
+        totalBytes === 0 ? 100 : Math.floor(100 * Math.min(1, doneBytes / totalBytes));
+      process.stderr.write(
+        `${CLEAR_LINE}${what}: ${percent} % of ${(totalBytes / 1e6).toFixed(1)} MB`,
+      );
+    };
     try {
-      return await work(progress);
+      return await work({ signal: this.signal, onProgress });
     } finally {
-      progress.end();
+      if (shownAt > 0) process.stderr.write(CLEAR_LINE);
     }
   }
+}
+
+/** Prints the result of a command: as JSON with `--json`, or else the text. */
+export function report({ json }: CommonArguments, result: object, text: string): Promise<void> {
+  return print(json ? `${JSON.stringify(result)}\n` : `${text}\n`);
 }

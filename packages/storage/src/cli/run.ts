@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { commandLine, failureOf, reportFailure, UsageError } from '@dle/cli-kit';
+import { commandLine, failureOf, reportFailure, switchOption, UsageError } from '@dle/cli-kit';
 import { DleError } from '@dle/common';
 import type { Argv, CommandModule } from 'yargs';
 import { ENCODINGS, type Encoding } from './bytes-text.js';
@@ -74,11 +74,9 @@ function parser(words: readonly string[], context: Context) {
 }
 
 function withCommonOptions(yargs: Argv): Argv<CommonArguments> {
-  return yargs
-    .option('json', { describe: 'Print JSON', type: 'boolean', default: false })
-    .option('encoding', {
-      describe: 'How keys and values are written on the command line and printed',
-      choices: ENCODINGS,
-      default: 'text' as Encoding,
-    });
+  return yargs.option('json', switchOption('Print JSON')).option('encoding', {
+    describe: 'How keys and values are written on the command line and printed',
+    choices: ENCODINGS,
+    default: 'text' as Encoding,
+  });
 }

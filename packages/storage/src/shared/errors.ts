@@ -23,10 +23,7 @@ export function withAdvice(thrown: unknown): unknown {
   if (!isDleError(thrown, 'DLE_CORRUPT')) return thrown;
   const { message, details, cause } = thrown;
   const advice = "restore a backup, or save the rest with 'dle-store repair'";
-  return new DleError('DLE_CORRUPT', `${message}: ${advice}`, {
-    ...(cause !== undefined && { cause }),
-    ...(details !== undefined && { details }),
-  });
+  return new DleError('DLE_CORRUPT', `${message}: ${advice}`, { cause, details });
 }
 
 /** System errors that say that a file, or a part of it, is lost. */

@@ -2,7 +2,7 @@ import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { inspect } from 'node:util';
 import { DleError } from '@dle/common';
-import { fromSystemError } from './system-error.js';
+import { attemptSync } from './system-error.js';
 
 /** `URL` writes the scheme in lower case. */
 const FILE_URL = /^file:\/\//;
@@ -16,12 +16,8 @@ const FILE_URL = /^file:\/\//;
 export function absolutePath(directory: string | URL, call: string): string {
   const path = isUrl(directory) ? pathOf(directory, call) : directory;
   if (typeof path !== 'string') throw noDirectory(call, directory);
-  let absolute: string;
-  try {
-    absolute = resolve(path);
-  } catch (thrown) {
-    throw fromSystemError(thrown, 'open', path);
-  }
+
+  const absolute = attemptSync('open', path, () => resolve(path));
   // Such a path is valid, but hardly ever intended.
   if (path === '' || FILE_URL.test(path)) {
     const advice = path === '' ? "for the current directory, pass '.'" : 'pass a URL object';

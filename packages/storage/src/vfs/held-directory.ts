@@ -2,7 +2,7 @@ import * as fs from 'node:fs';
 import { resolve, sep } from 'node:path';
 import { DleError } from '@dle/common';
 import { systemCode } from '../shared/errors.js';
-import { fromSystemError } from './system-error.js';
+import { attemptSync } from './system-error.js';
 
 /** System errors that say that a path leads to no directory. */
 const NOWHERE = new Set(['ENOENT', 'ENOTDIR', 'ELOOP']);
@@ -30,9 +30,9 @@ export function holdDirectory(directory: string): HeldDirectory {
   const descriptor =
     process.platform === 'win32'
       ? undefined
-      : attempt(directory, () => fs.openSync(directory, 'r'));
+      : attemptSync('lock', directory, () => fs.openSync(directory, 'r'));
   try {
-    const { dev: device, ino: inode } = attempt(directory, () =>
+    const { dev: device, ino: inode } = attemptSync('lock', directory, () =>
       descriptor === undefined
         ? fs.statSync(directory, { bigint: true })
         : fs.fstatSync(descriptor, { bigint: true }),
@@ -74,12 +74,4 @@ export function checkInPlace({ path, device, inode }: HeldDirectory): void {
 /** Whether `file`, an absolute path, is the directory or lies in it. */
 export function isWithin({ path }: HeldDirectory, file: string): boolean {
   return file === path || file.startsWith(path.endsWith(sep) ? path : `${path}${sep}`);
-}
-
-function attempt<T>(directory: string, call: () => T): T {
-  try {
-    return call();
-  } catch (thrown) {
-    throw fromSystemError(thrown, 'lock', directory);
-  }
 }

@@ -4,7 +4,7 @@ import { randomId, systemRandom } from '@dle/common';
 import { nativeBinding } from '../native/native.js';
 import { systemCode } from '../shared/errors.js';
 import { namespaceOf, readText } from './lock-holder.js';
-import { errorOf, fromSystemError } from './system-error.js';
+import { attemptSync, errorOf, fromSystemError } from './system-error.js';
 
 /**
  * Size of `sun_path` on Linux. Bun accepts one byte less. The kernel then sees another name, but
@@ -110,29 +110,17 @@ function isOwnSocket(inode: string): boolean {
 }
 
 export function statOf(directory: string): fs.BigIntStats {
-  try {
-    return fs.statSync(directory, { bigint: true });
-  } catch (thrown) {
-    throw fromSystemError(thrown, 'lock', directory);
-  }
+  return attemptSync('lock', directory, () => fs.statSync(directory, { bigint: true }));
 }
 
 function takeLock(directory: string, shared: boolean): KernelGuard | undefined {
   const native = nativeBinding();
   if (native === undefined) return undefined;
-  const descriptor = openDirectory(directory);
+  const descriptor = attemptSync('lock', directory, () => fs.openSync(directory, 'r'));
   const outcome = shared ? native.shareFile(descriptor) : native.lockFile(descriptor);
   if (outcome === 0) return { name: 'directory', free: () => fs.closeSync(descriptor) };
   fs.closeSync(descriptor);
   if (systemCode(errorOf(outcome, 'flock')) === 'EAGAIN') throw new Taken(false);
   // A network file system may not support such locks, or only for files open for writing.
   return undefined;
-}
-
-function openDirectory(directory: string): number {
-  try {
-    return fs.openSync(directory, 'r');
-  } catch (thrown) {
-    throw fromSystemError(thrown, 'lock', directory);
-  }
 }

@@ -30,12 +30,17 @@ export function isDeleted(name: string): boolean {
 }
 
 /** Renames a file. Waits for others that read the file to be replaced, or a new file, for a moment. */
-export async function renamePatiently(from: string, to: string): Promise<void> {
+export function renamePatiently(from: string, to: string): Promise<void> {
+  return patiently(IN_USE, () => rename(from, to));
+}
+
+/** Retries `call` for ten seconds, while it fails with one of these system errors. */
+export async function patiently<T>(codes: ReadonlySet<string>, call: () => Promise<T>): Promise<T> {
   for (let retries = 0; ; retries++) {
     try {
-      return await rename(from, to);
+      return await call();
     } catch (thrown) {
-      if (!IN_USE.has(systemCode(thrown)) || retries === MAX_RETRIES) throw thrown;
+      if (!codes.has(systemCode(thrown)) || retries === MAX_RETRIES) throw thrown;
     }
     await realSleep(RETRY_MS);
   }

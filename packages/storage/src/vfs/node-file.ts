@@ -2,7 +2,7 @@ import * as fs from 'node:fs';
 import { assert, DleError } from '@dle/common';
 import { nativeBinding } from '../native/native.js';
 import { systemCode } from '../shared/errors.js';
-import { errorOf, fromSystemError } from './system-error.js';
+import { attemptSync, errorOf, fromSystemError } from './system-error.js';
 import type { VfsFile, VfsOperation } from './vfs.js';
 
 const ZEROS: Uint8Array = new Uint8Array(256 * 1024);
@@ -135,11 +135,7 @@ export class NodeFile implements VfsFile {
         this.#onIdle = resolve;
       });
     }
-    try {
-      fs.closeSync(this.descriptor);
-    } catch (thrown) {
-      throw fromSystemError(thrown, 'close', this.path);
-    }
+    attemptSync('close', this.path, () => fs.closeSync(this.descriptor));
   }
 
   /** Allocates space without writing. Returns false if the system does not support that. */

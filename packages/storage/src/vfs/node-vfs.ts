@@ -1,7 +1,6 @@
 import * as fs from 'node:fs';
 import { chmod, link, mkdir, readdir, rmdir, stat, unlink } from 'node:fs/promises';
 import { dirname, join, relative, resolve } from 'node:path';
-import { realSleep } from '@dle/common/internal';
 import { systemCode } from '../shared/errors.js';
 import {
   copiesOnWrite,
@@ -17,11 +16,11 @@ import {
   isWithin,
   releaseDirectory,
 } from './held-directory.js';
-import { freeName, isDeleted, renamePatiently } from './names-in-use.js';
+import { freeName, isDeleted, patiently, renamePatiently } from './names-in-use.js';
 import { NodeFile } from './node-file.js';
 import { lockDirectory, lockForReading } from './node-lock.js';
 import { giveDirectoryToOwnerOf } from './owner.js';
-import { fromSystemError } from './system-error.js';
+import { attemptSync, fromSystemError } from './system-error.js';
 import type { Vfs, VfsFile, VfsLock, VfsOperation } from './vfs.js';
 
 /** Error codes where a hard link is not possible. */
@@ -36,9 +35,6 @@ const CANNOT_FLUSH = new Set([
 ]);
 
 const OUT_OF_DESCRIPTORS = new Set(['EMFILE', 'ENFILE']);
-const RETRY_MS = 20;
-/** Ten seconds in total. */
-const MAX_RETRIES = 500;
 
 /**
  * The file system of the operating system. In a directory that is locked through this object, it
@@ -144,19 +140,11 @@ export class NodeVfs implements Vfs {
   }
 
   unlinkSync(path: string): void {
-    try {
-      fs.unlinkSync(freeName(this.#toChange(path)));
-    } catch (thrown) {
-      throw fromSystemError(thrown, 'unlink', path);
-    }
+    attemptSync('unlink', path, () => fs.unlinkSync(freeName(this.#toChange(path))));
   }
 
   freeBytes(directory: string): number {
-    try {
-      return freeBytesOf(directory);
-    } catch (thrown) {
-      throw fromSystemError(thrown, 'measure', directory);
-    }
+    return attemptSync('measure', directory, () => freeBytesOf(directory));
   }
 
   copiesOnWrite(directory: string): boolean {
@@ -220,15 +208,8 @@ export class NodeVfs implements Vfs {
  * Opens `directory`, and waits while the process has no free file descriptors. Connections can use
  * up all of them for a moment, which must not look like a failed flush.
  */
-async function openPatiently(directory: string): Promise<fs.promises.FileHandle> {
-  for (let retries = 0; ; retries++) {
-    try {
-      return await fs.promises.open(directory, 'r');
-    } catch (thrown) {
-      if (!OUT_OF_DESCRIPTORS.has(systemCode(thrown)) || retries === MAX_RETRIES) throw thrown;
-    }
-    await realSleep(RETRY_MS);
-  }
+function openPatiently(directory: string): Promise<fs.promises.FileHandle> {
+  return patiently(OUT_OF_DESCRIPTORS, () => fs.promises.open(directory, 'r'));
 }
 
 /**
@@ -257,11 +238,7 @@ async function makeMissing(directory: string): Promise<string[]> {
 }
 
 function fileOf(operation: 'open' | 'create', path: string, open: () => number): VfsFile {
-  try {
-    return new NodeFile(path, open());
-  } catch (thrown) {
-    throw fromSystemError(thrown, operation, path);
-  }
+  return new NodeFile(path, attemptSync(operation, path, open));
 }
 
 async function attempt<T>(

@@ -75,3 +75,12 @@ export function errorOf(errno: number, call: string): Error {
     syscall: call,
   });
 }
+
+/** Runs a system call, and throws its error as `fromSystemError` describes it. */
+export function attemptSync<T>(operation: VfsOperation, operand: string, call: () => T): T {
+  try {
+    return call();
+  } catch (thrown) {
+    throw fromSystemError(thrown, operation, operand);
+  }
+}

@@ -4,6 +4,8 @@ import {
   EXIT_FAILED,
   jsonlWriter,
   openOutput,
+  switchOption,
+  textOption,
   tsvWriter,
 } from '@dle/cli-kit';
 import type { ReadLevel } from '@dle/protocol';
@@ -27,22 +29,17 @@ export const getCommand: CommandModule<ClusterArguments, GetArguments> = {
   describe: 'Print the value of a key, byte for byte',
   builder: (yargs) =>
     withReadLevel(yargs.positional('key', KEY))
-      .option('out', {
-        describe: 'Write the value to this file',
-        type: 'string',
-        requiresArg: true,
-      })
-      .option('revision-info', {
-        describe:
+      .option('out', textOption('Write the value to this file'))
+      .option(
+        'revision-info',
+        switchOption(
           'Print revision, time to live and value, a line each, in the format of "dle dump"',
-        type: 'boolean',
-        default: false,
-      })
-      .option('json', {
-        describe: 'Print key and value as JSON, as "dle dump --format jsonl" does',
-        type: 'boolean',
-        default: false,
-      })
+        ),
+      )
+      .option(
+        'json',
+        switchOption('Print key and value as JSON, as "dle dump --format jsonl" does'),
+      )
       .example([
         ['$0 get greeting', ''],
         ['$0 get logo --out logo.png', ''],

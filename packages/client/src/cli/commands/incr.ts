@@ -1,4 +1,4 @@
-import { UsageError } from '@dle/cli-kit';
+import { operand, switchOption, UsageError } from '@dle/cli-kit';
 import type { CommandModule } from 'yargs';
 import { type ClusterArguments, withClient } from '../cluster-options.js';
 import { KEY_TTL } from '../conditions.js';
@@ -15,11 +15,7 @@ export const incrCommand: CommandModule<ClusterArguments, IncrArguments> = {
   describe: 'Add to the number under a key, and print the sum',
   builder: (yargs) =>
     yargs
-      .positional('key', {
-        describe: 'Text, taken as UTF-8; an absent key counts as 0',
-        type: 'string',
-        demandOption: true,
-      })
+      .positional('key', operand('Text, taken as UTF-8; an absent key counts as 0'))
       .positional('by', {
         describe: 'A whole number, also a negative one',
         type: 'string',
@@ -29,11 +25,7 @@ export const incrCommand: CommandModule<ClusterArguments, IncrArguments> = {
         ...KEY_TTL,
         describe: 'Delete the key after this time, if the command creates it [default: never]',
       })
-      .option('json', {
-        describe: 'Print {"value":…,"revision":…}',
-        type: 'boolean',
-        default: false,
-      })
+      .option('json', switchOption('Print {"value":…,"revision":…}'))
       .example([
         ['$0 incr visits', ''],
         ['$0 incr stock/17 -3', ''],

@@ -8,6 +8,7 @@ import {
   openInput,
   readOptionsOf,
   showProgress,
+  switchOption,
   UsageError,
 } from '@dle/cli-kit';
 import type { Argv, CommandModule } from 'yargs';
@@ -42,11 +43,7 @@ export const loadCommand: CommandModule<ClusterArguments, LoadArguments> = {
         requiresArg: true,
         default: String(DEFAULT_CONCURRENCY),
       })
-      .option('json', {
-        describe: 'Print {"stored":…,"unsure":…,"storedBeforeLine":…}',
-        type: 'boolean',
-        default: false,
-      })
+      .option('json', switchOption('Print {"stored":…,"unsure":…,"storedBeforeLine":…}'))
       .example([
         ['$0 load cities.tsv', ''],
         ['zcat names.jsonl.gz | $0 load -', ''],

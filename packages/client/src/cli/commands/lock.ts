@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { complain, UsageError } from '@dle/cli-kit';
+import { complain, operand, UsageError } from '@dle/cli-kit';
 import { isDleError } from '@dle/common';
 import { MAX_SESSION_TTL_MS, MIN_SESSION_TTL_MS } from '@dle/protocol';
 import type { Argv, CommandModule } from 'yargs';
@@ -48,12 +48,8 @@ export const lockCommand = (
           maxMs: NO_TIMEOUT_MS,
         }),
       })
-      .positional('name', { describe: 'Name of the lock', type: 'string', demandOption: true })
-      .positional('command', {
-        describe: 'The command and its arguments',
-        type: 'string',
-        demandOption: true,
-      })
+      .positional('name', operand('Name of the lock'))
+      .positional('command', operand('The command and its arguments'))
       .option('ttl', {
         describe: 'How long the lock stays taken if dle is killed, 5s to 10m [default: 30s]',
         type: 'string',

@@ -1,7 +1,8 @@
-import { UsageError } from '@dle/cli-kit';
+import { operand } from '@dle/cli-kit';
 import type { Argv, CommandModule } from 'yargs';
 import { resolveDifference, skipCommand } from '../../replicate/operator-calls.js';
 import { type ClusterArguments, withClient } from '../cluster-options.js';
+import { numberOf } from '../common-options.js';
 
 interface MachineArguments extends ClusterArguments {
   readonly name: string;
@@ -12,7 +13,7 @@ interface SkipArguments extends MachineArguments {
   readonly number: string | undefined;
 }
 
-const NAME = { describe: 'Name of the machine', type: 'string', demandOption: true } as const;
+const NAME = operand('Name of the machine');
 
 const skip: CommandModule<ClusterArguments, SkipArguments> = {
   command: 'skip <name> <revision> [number]',
@@ -20,19 +21,15 @@ const skip: CommandModule<ClusterArguments, SkipArguments> = {
   builder: (yargs) =>
     yargs
       .positional('name', NAME)
-      .positional('revision', {
-        describe: 'The revision that the error of the copies names',
-        type: 'string',
-        demandOption: true,
-      })
+      .positional('revision', operand('The revision that the error of the copies names'))
       .positional('number', {
         describe: 'The command that it names, if the revision has several',
         type: 'string',
       })
       .example('$0 machine skip orders 5127 2', '') as unknown as Argv<SkipArguments>,
   async handler(options) {
-    const revision = numberOf('the revision', options.revision);
-    const number = options.number === undefined ? undefined : numberOf('number', options.number);
+    const revision = numberOf('the revision')(options.revision);
+    const number = options.number === undefined ? undefined : numberOf('number')(options.number);
     await withClient(options, (client) => skipCommand(client, options.name, revision, number));
     process.stdout.write(
       `command ${number ?? 1} of revision ${revision} is skipped: start the copies again\n`,
@@ -63,8 +60,3 @@ export const machineCommand: CommandModule<ClusterArguments, ClusterArguments> =
   builder: (yargs) => yargs.command(skip).command(resolve).demandCommand(1),
   handler: () => {},
 };
-
-function numberOf(what: string, text: string): number {
-  if (/^\d{1,15}$/.test(text)) return Number(text);
-  throw new UsageError(`${what} must be a whole number, not "${text}"`);
-}

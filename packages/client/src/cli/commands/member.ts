@@ -1,9 +1,14 @@
-import { complain, EXIT_FAILED, UsageError } from '@dle/cli-kit';
-import { parseAddress } from '@dle/net';
+import { operand, UsageError } from '@dle/cli-kit';
+import { isAddress } from '@dle/net/internal';
 import { MAX_NODE_ID, type NodeStatus } from '@dle/protocol';
 import type { CommandModule } from 'yargs';
-import { surveyCluster, whyNoLeader } from '../../admin/survey.js';
-import { type ClusterArguments, withClient } from '../cluster-options.js';
+import { statusOf } from '../../admin/survey.js';
+import {
+  type ClusterArguments,
+  failWithoutLeader,
+  surveyFor,
+  withClient,
+} from '../cluster-options.js';
 import { type JsonArguments, printResult, withJson } from '../common-options.js';
 import { table } from '../table.js';
 
@@ -11,9 +16,6 @@ import { table } from '../table.js';
 const CATCH_UP_TIMEOUT_MS = 60_000;
 
 const CATCH_UP_TIMEOUT = 'How long to wait until the node has caught up [default: 60s]';
-
-/** A running node answers within milliseconds. */
-const DEFAULT_TIMEOUT_MS = 2_000;
 
 const listCommand: CommandModule<ClusterArguments, ClusterArguments & JsonArguments> = {
   command: 'list',
@@ -24,17 +26,9 @@ const listCommand: CommandModule<ClusterArguments, ClusterArguments & JsonArgume
       'leader and members as JSON',
     ),
   async handler(options) {
-    const { endpoints, timeout = DEFAULT_TIMEOUT_MS } = options;
-    const survey = await withClient({ ...options, timeout }, (client) =>
-      surveyCluster(client, endpoints, timeout),
-    );
-    const { findings, leader } = survey;
-    const source = findings.find(({ node, status }) => status && node === leader)?.status;
-    if (source === undefined) {
-      complain('dle', `DLE_UNAVAILABLE: ${whyNoLeader(survey)}`);
-      process.exitCode = EXIT_FAILED;
-      return;
-    }
+    const survey = await surveyFor(options);
+    const source = statusOf(survey.findings, survey.leader);
+    if (source === undefined) return failWithoutLeader(survey);
     const { members, node } = source;
     if (options.json) process.stdout.write(`${JSON.stringify({ leader: node, members })}\n`);
     else process.stdout.write(table(['id', 'address', 'member', 'lag', 'reachable'], rows(source)));
@@ -59,16 +53,8 @@ const addCommand: CommandModule<ClusterArguments, AddArguments> = {
   builder: (yargs) =>
     withJson(
       yargs
-        .positional('id', {
-          describe: 'The --id of the new node, which was never used in this cluster',
-          type: 'string',
-          demandOption: true,
-        })
-        .positional('address', {
-          describe: 'host:port of the new node; start it first, with --join',
-          type: 'string',
-          demandOption: true,
-        }),
+        .positional('id', operand('The --id of the new node, which was never used in this cluster'))
+        .positional('address', operand('host:port of the new node; start it first, with --join')),
       '{"index":…}',
     ).example([
       ['dle-server --id 4 --port 9004 --join', 'start it'],
@@ -102,7 +88,7 @@ const promoteCommand: CommandModule<ClusterArguments, PromoteArguments> = {
     withJson(
       yargs
         .describe('timeout', CATCH_UP_TIMEOUT)
-        .positional('id', { describe: 'Id of the learner', type: 'string', demandOption: true })
+        .positional('id', operand('Id of the learner'))
         .epilogue(
           'Three voters survive the loss of one, and five the loss of two. Four survive only ' +
             'one loss, like three: add voters in pairs.',
@@ -127,7 +113,7 @@ const removeCommand: CommandModule<ClusterArguments, RemoveArguments> = {
   builder: (yargs) =>
     withJson(
       yargs
-        .positional('id', { describe: 'Id of the member', type: 'string', demandOption: true })
+        .positional('id', operand('Id of the member'))
         .epilogue(
           'The leader refuses if too few of the remaining voters are up and up to date. Stop ' +
             'the removed node afterwards, and never use its id again. To replace a member by a ' +
@@ -155,12 +141,11 @@ const replaceCommand: CommandModule<ClusterArguments, ReplaceArguments> = {
     withJson(
       yargs
         .describe('timeout', CATCH_UP_TIMEOUT)
-        .positional('old', { describe: 'Id of the member', type: 'string', demandOption: true })
-        .positional('new', {
-          describe: 'id@host:port of the new node; start it there first, with --join',
-          type: 'string',
-          demandOption: true,
-        })
+        .positional('old', operand('Id of the member'))
+        .positional(
+          'new',
+          operand('id@host:port of the new node; start it there first, with --join'),
+        )
         .epilogue(
           'The new node becomes a learner. Once it has caught up, it becomes a voter and the old ' +
             'one is removed, in one step, so the number of voters stays the same. Retry the ' +
@@ -251,12 +236,6 @@ function parseMemberId(text: string): number {
 
 /** @throws UsageError */
 function parseMemberAddress(text: string): string {
-  try {
-    parseAddress(text);
-    return text;
-  } catch {
-    throw new UsageError(
-      `the address of a node is host:port, such as 127.0.0.1:9004, not "${text}"`,
-    );
-  }
+  if (isAddress(text)) return text;
+  throw new UsageError(`the address of a node is host:port, such as 127.0.0.1:9004, not "${text}"`);
 }

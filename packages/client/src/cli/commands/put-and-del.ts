@@ -1,4 +1,12 @@
-import { complain, EXIT_FAILED, readValue, STANDARD_INPUT, UsageError } from '@dle/cli-kit';
+import {
+  complain,
+  EXIT_FAILED,
+  readValue,
+  STANDARD_INPUT,
+  switchOption,
+  textOption,
+  UsageError,
+} from '@dle/cli-kit';
 import type { Argv, CommandModule } from 'yargs';
 import type { DeleteProgress } from '../../kv/range-deletes.js';
 import type { PutOptions } from '../../sessions/write-options.js';
@@ -31,27 +39,15 @@ export const putCommand: CommandModule<ClusterArguments, PutArguments> = {
           describe: 'Text; - reads the value from standard input',
           type: 'string',
         })
-        .option('value-file', {
-          describe: 'Store the content of this file',
-          type: 'string',
-          requiresArg: true,
-        })
+        .option('value-file', textOption('Store the content of this file'))
         .option('ttl', {
           ...KEY_TTL,
           describe: 'Delete the key after this time, such as 30s, 5m or 2h [default: never]',
         }),
     )
-      .option('if-absent', {
-        describe: 'Only if there is no such key',
-        type: 'boolean',
-        default: false,
-      })
-      .option('if-exists', {
-        describe: 'Only if there is such a key',
-        type: 'boolean',
-        default: false,
-      })
-      .option('json', { describe: 'Print {"index":…}', type: 'boolean', default: false })
+      .option('if-absent', switchOption('Only if there is no such key'))
+      .option('if-exists', switchOption('Only if there is such a key'))
+      .option('json', switchOption('Print {"index":…}'))
       .example([
         ['$0 put greeting hello', ''],
         ['$0 put logo --value-file logo.png', ''],
@@ -98,17 +94,17 @@ export const delCommand: CommandModule<ClusterArguments, DelArguments> = {
   describe: 'Delete a key, or all keys that begin with a text',
   builder: (yargs) =>
     withConditions(
-      yargs.positional('key', { describe: KEY.describe, type: 'string' }).option('prefix', {
-        describe: 'Delete all keys that begin with this text, and print how many',
-        type: 'string',
-        requiresArg: true,
-      }),
+      yargs
+        .positional('key', { describe: KEY.describe, type: 'string' })
+        .option(
+          'prefix',
+          textOption('Delete all keys that begin with this text, and print how many'),
+        ),
     )
-      .option('json', {
-        describe: 'Print {"index":…,"existed":…}, or {"index":…,"deleted":…} with --prefix',
-        type: 'boolean',
-        default: false,
-      })
+      .option(
+        'json',
+        switchOption('Print {"index":…,"existed":…}, or {"index":…,"deleted":…} with --prefix'),
+      )
       .example([
         ['$0 del greeting', ''],
         ['$0 del --prefix jobs/2025/', '"dle range jobs/2025/ --keys-only" shows them first'],

@@ -2,6 +2,7 @@ import {
   bytesToJson,
   complain,
   EXIT_FAILED,
+  operand,
   readValue,
   STANDARD_INPUT,
   tsvWriter,
@@ -14,7 +15,7 @@ import { NO_TIMEOUT_MS } from '../../base/duration.js';
 import type { Client } from '../../client.js';
 import { printable, type Queue, type QueuedJob } from '../../queue/queue.js';
 import { type ClusterArguments, withClient } from '../cluster-options.js';
-import { type JsonArguments, printResult, withJson } from '../common-options.js';
+import { type JsonArguments, numberOf, printResult, withJson } from '../common-options.js';
 import { durationOf } from '../duration.js';
 import { interruptible } from '../interruption.js';
 import { runJobs } from '../job-command.js';
@@ -48,7 +49,7 @@ interface WorkArguments extends QueueArguments {
   readonly tries: number | undefined;
 }
 
-const NAME = { describe: 'Name of the queue', type: 'string', demandOption: true } as const;
+const NAME = operand('Name of the queue');
 
 /** The same queue as in applications. Jobs are the text or bytes that the application stores. */
 function queueOf(client: Client, { name }: QueueArguments): Queue<Uint8Array> {
@@ -61,11 +62,7 @@ const addCommand: CommandModule<ClusterArguments, AddArguments> = {
   builder: (yargs) =>
     withJson(yargs, '{"id":…,"added":…}')
       .positional('name', NAME)
-      .positional('job', {
-        describe: 'Text; - reads the job from standard input',
-        type: 'string',
-        demandOption: true,
-      })
+      .positional('job', operand('Text; - reads the job from standard input'))
       .option('id', { describe: 'Add a job with this id only once', type: 'string' })
       .option('delay', {
         describe: 'Start the job after this time, such as 30s or 2h',
@@ -148,7 +145,7 @@ const getCommand: CommandModule<ClusterArguments, JobArguments> = {
   builder: (yargs) =>
     withJson(yargs, 'the job with its attempts and its last error')
       .positional('name', NAME)
-      .positional('id', { describe: 'Id of the job', type: 'string', demandOption: true })
+      .positional('id', operand('Id of the job'))
       .example('$0 queue get mail auto-1042 --json', '') as unknown as Argv<JobArguments>,
   async handler(options) {
     const { id, json } = options;
@@ -183,7 +180,7 @@ const removeCommand: CommandModule<ClusterArguments, JobArguments> = {
   builder: (yargs) =>
     withJson(yargs, '{"removed":…}')
       .positional('name', NAME)
-      .positional('id', { describe: 'Id of the job', type: 'string', demandOption: true })
+      .positional('id', operand('Id of the job'))
       .example('$0 queue remove mail auto-1042', '') as unknown as Argv<JobArguments>,
   async handler(options) {
     const { id, json } = options;
@@ -206,11 +203,7 @@ const workCommand = (
     yargs
       .usage('$0 queue work <name> -- <command..>\n\nRun a command for each job, until Ctrl-C')
       .positional('name', NAME)
-      .positional('command', {
-        describe: 'The command and its arguments',
-        type: 'string',
-        demandOption: true,
-      })
+      .positional('command', operand('The command and its arguments'))
       .option('concurrency', {
         describe: 'How many commands run at the same time [default: 1]',
         type: 'string',
@@ -289,14 +282,6 @@ function switchCommand(
       await withClient(options, (client) => queueOf(client, options)[name]());
       process.stdout.write(`the queue ${printable(options.name)} ${state}\n`);
     },
-  };
-}
-
-/** Returns a parser for a whole number. The client checks its limits. */
-function numberOf(option: string): (text: string) => number {
-  return (text) => {
-    if (/^\d{1,15}$/.test(text)) return Number(text);
-    throw new UsageError(`${option} must be a whole number, not "${text}"`);
   };
 }
 

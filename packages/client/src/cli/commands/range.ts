@@ -1,4 +1,4 @@
-import { type DumpFlags, dumpFlags, dumpRecords } from '@dle/cli-kit';
+import { type DumpFlags, dumpFlags, dumpRecords, switchOption } from '@dle/cli-kit';
 import type { Omitted } from '@dle/protocol';
 import type { Argv, CommandModule } from 'yargs';
 import { type ClusterArguments, withClient } from '../cluster-options.js';
@@ -30,8 +30,8 @@ export const rangeCommand: CommandModule<ClusterArguments, RangeCommandArguments
         requiresArg: true,
         coerce: parseLimit,
       })
-      .option('reverse', { describe: 'Begin at the last key', type: 'boolean', default: false })
-      .option('keys-only', { describe: 'Print no values', type: 'boolean', default: false })
+      .option('reverse', switchOption('Begin at the last key'))
+      .option('keys-only', switchOption('Print no values'))
       .options(dumpFlags(FORMAT))
       .example([
         ['$0 range jobs/', ''],

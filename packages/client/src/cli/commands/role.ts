@@ -1,4 +1,4 @@
-import { WORDS_AS_THEY_STAND } from '@dle/cli-kit';
+import { operand, switchOption, WORDS_AS_THEY_STAND } from '@dle/cli-kit';
 import { DleError } from '@dle/common';
 import { ADMIN_ROLE, type Grants } from '@dle/protocol';
 import type { CommandModule } from 'yargs';
@@ -33,22 +33,14 @@ const setCommand: CommandModule<ClusterArguments, SetArguments> = {
       yargs
         // Lets `--read` and `--write` appear several times.
         .parserConfiguration({ ...WORDS_AS_THEY_STAND, 'duplicate-arguments-array': true })
-        .positional('name', {
-          describe: 'Letters, digits, . - _',
-          type: 'string',
-          demandOption: true,
-        })
+        .positional('name', operand('Letters, digits, . - _'))
         .option('read', { ...PREFIX, describe: 'Read keys that begin with this text; "" for all' })
         .option('write', {
           ...PREFIX,
           describe: 'Write keys that begin with this text: put, delete, lock',
         })
-        .option('backup', { describe: 'Back up all data', type: 'boolean', default: false })
-        .option('metrics', {
-          describe: 'Read metrics and status over HTTP',
-          type: 'boolean',
-          default: false,
-        }),
+        .option('backup', switchOption('Back up all data'))
+        .option('metrics', switchOption('Read metrics and status over HTTP')),
       'the role as JSON',
     ).example([
       ['$0 role set shop --read config/ --write jobs/ --read jobs/', ''],

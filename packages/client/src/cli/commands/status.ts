@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { complain, EXIT_FAILED } from '@dle/cli-kit';
+import { complain, switchOption } from '@dle/cli-kit';
 import { DleError } from '@dle/common';
 import type { NodeStatus } from '@dle/protocol';
 import type { CommandModule } from 'yargs';
 import { describeHealth } from '../../admin/health.js';
 import { type Finding, type Survey, surveyCluster, whyNoLeader } from '../../admin/survey.js';
 import { Client } from '../../client.js';
-import { type ClusterArguments, withClient } from '../cluster-options.js';
+import { type ClusterArguments, failWithoutLeader, surveyFor } from '../cluster-options.js';
 import { credentialsOf } from '../credentials.js';
 import { interruptible } from '../interruption.js';
 import { statusTable } from '../table.js';
@@ -15,9 +15,6 @@ interface StatusArguments extends ClusterArguments {
   readonly json: boolean;
   readonly watch: boolean;
 }
-
-/** A running node answers within milliseconds. */
-const DEFAULT_TIMEOUT_MS = 2_000;
 
 /** Short enough to update the output each second while a node is down. */
 const WATCH_TIMEOUT_MS = 900;
@@ -36,16 +33,8 @@ export const statusCommand: CommandModule<ClusterArguments, StatusArguments> = {
   builder: (yargs) =>
     yargs
       .describe('timeout', 'How long to wait for each node [default: 2s]')
-      .option('watch', {
-        describe: 'Refresh the output each second until Ctrl-C',
-        type: 'boolean',
-        default: false,
-      })
-      .option('json', {
-        describe: 'Print all that the nodes report, as JSON',
-        type: 'boolean',
-        default: false,
-      })
+      .option('watch', switchOption('Refresh the output each second until Ctrl-C'))
+      .option('json', switchOption('Print all that the nodes report, as JSON'))
       .example([
         ['$0 status --watch', ''],
         ['$0 status --endpoints 127.0.0.1:9001', 'one node names the others'],
@@ -54,16 +43,10 @@ export const statusCommand: CommandModule<ClusterArguments, StatusArguments> = {
 };
 
 async function showStatus(options: StatusArguments): Promise<void> {
-  const { endpoints, timeout = DEFAULT_TIMEOUT_MS } = options;
-  const survey = await withClient({ ...options, timeout }, (client) =>
-    surveyCluster(client, endpoints, timeout),
-  );
+  const survey = await surveyFor(options);
   process.stdout.write(formatStatus(survey, options));
   if (!options.json) for (const line of unreachable(survey)) complain('dle', line);
-  if (survey.leader === undefined) {
-    complain('dle', `DLE_UNAVAILABLE: ${whyNoLeader(survey)}`);
-    process.exitCode = EXIT_FAILED;
-  }
+  if (survey.leader === undefined) failWithoutLeader(survey);
 }
 
 async function watchStatus(options: StatusArguments): Promise<void> {

@@ -1,4 +1,4 @@
-import { UsageError } from '@dle/cli-kit';
+import { switchOption, UsageError } from '@dle/cli-kit';
 import { ADMIN_ROLE } from '@dle/protocol';
 import type { CommandModule } from 'yargs';
 import { type ClusterArguments, withClient } from '../cluster-options.js';
@@ -67,11 +67,7 @@ const revokeCommand: CommandModule<ClusterArguments, RevokeArguments> = {
     withJson(
       yargs
         .positional('id', { describe: 'As "dle token list" shows it', type: 'string' })
-        .option('all', {
-          describe: 'Revoke all tokens; clients then need none',
-          type: 'boolean',
-          default: false,
-        }),
+        .option('all', switchOption('Revoke all tokens; clients then need none')),
       '{"revoked":…}',
     ),
   async handler(options) {

@@ -1,4 +1,11 @@
-import { bytesToJson, EXIT_NOT_MET, readWholeText, tsvWriter } from '@dle/cli-kit';
+import {
+  bytesToJson,
+  EXIT_NOT_MET,
+  operand,
+  readWholeText,
+  switchOption,
+  tsvWriter,
+} from '@dle/cli-kit';
 import { DleError } from '@dle/common';
 import type { CommandModule } from 'yargs';
 import type { Bytes } from '../../base/bytes.js';
@@ -16,16 +23,8 @@ export const txnCommand: CommandModule<ClusterArguments, TxnArguments> = {
   describe: 'Test and change several keys in one step',
   builder: (yargs) =>
     yargs
-      .positional('txn', {
-        describe: 'JSON, or a file that holds it; - reads standard input',
-        type: 'string',
-        demandOption: true,
-      })
-      .option('json', {
-        describe: 'Print {"succeeded":…,"revision":…,"results":[…]}',
-        type: 'boolean',
-        default: false,
-      })
+      .positional('txn', operand('JSON, or a file that holds it; - reads standard input'))
+      .option('json', switchOption('Print {"succeeded":…,"revision":…,"results":[…]}'))
       .example([
         [`$0 txn '{"do":[{"put":"a","value":"1"},{"del":"b"}]}'`, ''],
         [`$0 txn order.json`, ''],

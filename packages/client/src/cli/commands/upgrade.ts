@@ -1,4 +1,3 @@
-import { complain, EXIT_FAILED } from '@dle/cli-kit';
 import { DleError } from '@dle/common';
 import type { CommandModule } from 'yargs';
 import {
@@ -10,17 +9,20 @@ import {
   programOf,
   programsIn,
 } from '../../admin/programs.js';
-import { type Finding, surveyCluster, whyNoLeader } from '../../admin/survey.js';
-import { type ClusterArguments, withClient } from '../cluster-options.js';
+import { type Finding, surveyCluster } from '../../admin/survey.js';
+import {
+  type ClusterArguments,
+  failWithoutLeader,
+  SURVEY_TIMEOUT_MS,
+  surveyFor,
+  withClient,
+} from '../cluster-options.js';
 import { type JsonArguments, printResult, withJson } from '../common-options.js';
 import { table } from '../table.js';
 
 interface UpgradeArguments extends ClusterArguments, JsonArguments {
   readonly step: 'finish' | undefined;
 }
-
-/** A running node answers within milliseconds. */
-const SURVEY_TIMEOUT_MS = 2_000;
 
 export const upgradeCommand: CommandModule<ClusterArguments, UpgradeArguments> = {
   command: 'upgrade [step]',
@@ -68,20 +70,13 @@ function refuseBelow(level: number, findings: readonly Finding[]): void {
 }
 
 async function show(options: UpgradeArguments) {
-  const { endpoints, timeout = SURVEY_TIMEOUT_MS, json } = options;
-  const survey = await withClient({ ...options, timeout }, (client) =>
-    surveyCluster(client, endpoints, timeout),
-  );
+  const survey = await surveyFor(options);
   const { findings, leader } = survey;
-  if (leader === undefined) {
-    complain('dle', `DLE_UNAVAILABLE: ${whyNoLeader(survey)}`);
-    process.exitCode = EXIT_FAILED;
-    return;
-  }
+  if (leader === undefined) return failWithoutLeader(survey);
   const level = clusterLevel(findings);
   const newest = newestProgram(findings);
   const nodes = findings.map((finding) => viewOf(finding, newest));
-  if (json) {
+  if (options.json) {
     process.stdout.write(`${JSON.stringify({ level, newestLevel: newest.level, nodes })}\n`);
     return;
   }

@@ -1,4 +1,4 @@
-import { bytesToJson, tsvWriter } from '@dle/cli-kit';
+import { bytesToJson, print, switchOption, tsvWriter } from '@dle/cli-kit';
 import type { Argv, CommandModule } from 'yargs';
 import { NO_TIMEOUT_MS } from '../../base/duration.js';
 import type { Change, WatchEvent } from '../../watch/watch.js';
@@ -26,22 +26,17 @@ export const watchCommand: CommandModule<ClusterArguments, WatchArguments> = {
         requiresArg: true,
         coerce: revisionOf('--after'),
       })
-      .option('initial', {
-        describe: 'Start with the existing keys',
-        type: 'boolean',
-        default: false,
-      })
+      .option('initial', switchOption('Start with the existing keys'))
       .option('limit', {
         describe: 'End after this number of changes',
         type: 'string',
         requiresArg: true,
         coerce: parseLimit,
       })
-      .option('json', {
-        describe: 'Print {"revision":…,"reset":…,"changes":[…]}, a line for each revision',
-        type: 'boolean',
-        default: false,
-      })
+      .option(
+        'json',
+        switchOption('Print {"revision":…,"reset":…,"changes":[…]}, a line for each revision'),
+      )
       .example([
         ['$0 watch flags/ --initial', ''],
         ['$0 watch config --limit 1 && ./reload.sh', 'wait for the next change'],
@@ -55,7 +50,8 @@ export const watchCommand: CommandModule<ClusterArguments, WatchArguments> = {
         let count = 0;
         try {
           for await (const event of client.watch(range, watchOptions)) {
-            await print(json ? jsonOf(event) : textOf(event));
+            const text = json ? jsonOf(event) : textOf(event);
+            if (text !== '') await print(text);
             count += event.changes.length;
             if (count >= limit) return;
           }
@@ -65,14 +61,6 @@ export const watchCommand: CommandModule<ClusterArguments, WatchArguments> = {
       });
     }),
 };
-
-/** Resolves when the output has accepted the text. A slow reader therefore slows down the watch. */
-function print(text: string): Promise<void> {
-  return new Promise((resolve) => {
-    if (text === '') resolve();
-    else process.stdout.write(text, () => resolve());
-  });
-}
 
 /** Formats changes as `revision<TAB>put<TAB>key<TAB>value`, with the escapes of `dle dump`. */
 function textOf({ revision, reset, changes }: WatchEvent): string {

@@ -1,9 +1,9 @@
 /** A command carries its SQL. So copies run the same statements, whatever code they have. */
 
 import { isDate } from 'node:util/types';
-import { type Codec, DleError, isBytes } from '@dle/common';
+import { type Codec, isBytes } from '@dle/common';
 import { msgpack } from '../../msgpack.js';
-import { messageOf } from '../copy-errors.js';
+import { invalid, messageOf } from '../copy-errors.js';
 import type { Stored } from './connection.js';
 import { type Statement, statementsOf } from './statements.js';
 
@@ -80,8 +80,4 @@ function storedOf(value: unknown): Stored | undefined {
   if (typeof value === 'bigint') return BigInt.asIntN(64, value) === value ? value : undefined;
   if (typeof value === 'string' || typeof value === 'number' || isBytes(value)) return value;
   return isDate(value) ? (value.toJSON() ?? undefined) : undefined;
-}
-
-function invalid(message: string): DleError {
-  return new DleError('DLE_INVALID_ARGUMENT', message);
 }

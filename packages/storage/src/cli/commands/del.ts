@@ -1,9 +1,8 @@
-import { EXIT_FAILED } from '@dle/cli-kit';
+import { EXIT_FAILED, operand } from '@dle/cli-kit';
 import type { CommandModule } from 'yargs';
 import { parseBytes } from '../bytes-text.js';
 import type { CommonArguments, Context } from '../context.js';
-import { report } from '../output.js';
-import { KEY } from './key.js';
+import { report } from '../context.js';
 
 interface DelArguments extends CommonArguments {
   readonly key: string;
@@ -13,7 +12,7 @@ export function delCommand(context: Context): CommandModule<CommonArguments, Del
   return {
     command: 'del <key>',
     describe: 'Delete a key',
-    builder: (yargs) => yargs.positional('key', KEY),
+    builder: (yargs) => yargs.positional('key', operand('The key')),
     async handler(args) {
       const key = parseBytes(args.key, args.encoding);
       await context.writing(async (store) => {

@@ -1,7 +1,6 @@
 import { type DumpFlags, dumpFlags, dumpRecords } from '@dle/cli-kit';
 import type { Argv, CommandModule } from 'yargs';
 import type { CommonArguments, Context } from '../context.js';
-import { pairsOf } from '../pairs.js';
 
 interface DumpArguments extends CommonArguments, DumpFlags {}
 
@@ -15,7 +14,7 @@ export function dumpCommand(context: Context): CommandModule<CommonArguments, Du
     describe: 'Write all keys and values, sorted by key',
     builder: (yargs) => yargs.options(dumpFlags(FORMAT)) as unknown as Argv<DumpArguments>,
     async handler(args) {
-      await context.reading((store) => dumpRecords(pairsOf(store, { signal }), args, FORMAT));
+      await context.reading((store) => dumpRecords(store.entries({ signal }), args, FORMAT));
     },
   };
 }

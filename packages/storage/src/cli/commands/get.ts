@@ -1,9 +1,7 @@
-import { complain, EXIT_FAILED, jsonlWriter } from '@dle/cli-kit';
+import { complain, EXIT_FAILED, jsonlWriter, operand, print } from '@dle/cli-kit';
 import type { CommandModule } from 'yargs';
 import { formatBytes, parseBytes } from '../bytes-text.js';
 import { type CommonArguments, type Context, PROGRAM } from '../context.js';
-import { print } from '../output.js';
-import { KEY } from './key.js';
 
 interface GetArguments extends CommonArguments {
   readonly key: string;
@@ -13,7 +11,7 @@ export function getCommand(context: Context): CommandModule<CommonArguments, Get
   return {
     command: 'get <key>',
     describe: 'Print the value of a key, byte for byte',
-    builder: (yargs) => yargs.positional('key', KEY),
+    builder: (yargs) => yargs.positional('key', operand('The key')),
     async handler({ key: word, encoding, json }) {
       const key = parseBytes(word, encoding);
       const value = await context.reading((store) => store.get(key));

@@ -12,8 +12,7 @@ import {
 import { DleError } from '@dle/common';
 import type { Argv, CommandModule } from 'yargs';
 import type { LogStore } from '../../store/log-store.js';
-import { type CommonArguments, type Context, PROGRAM } from '../context.js';
-import { report } from '../output.js';
+import { type CommonArguments, type Context, PROGRAM, report } from '../context.js';
 
 interface LoadArguments extends CommonArguments, LoadFlags {}
 

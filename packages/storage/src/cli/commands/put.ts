@@ -1,9 +1,8 @@
-import { readValue, STANDARD_INPUT, UsageError } from '@dle/cli-kit';
+import { operand, readValue, STANDARD_INPUT, textOption, UsageError } from '@dle/cli-kit';
 import type { CommandModule } from 'yargs';
 import { parseBytes } from '../bytes-text.js';
 import type { CommonArguments, Context } from '../context.js';
-import { report } from '../output.js';
-import { KEY } from './key.js';
+import { report } from '../context.js';
 
 interface PutArguments extends CommonArguments {
   readonly key: string;
@@ -17,16 +16,12 @@ export function putCommand(context: Context): CommandModule<CommonArguments, Put
     describe: 'Store a value under a key',
     builder: (yargs) =>
       yargs
-        .positional('key', KEY)
+        .positional('key', operand('The key'))
         .positional('value', {
           describe: 'The value; - reads it from standard input',
           type: 'string',
         })
-        .option('value-file', {
-          describe: 'Store the content of this file',
-          type: 'string',
-          requiresArg: true,
-        }),
+        .option('value-file', textOption('Store the content of this file')),
     async handler(args) {
       const key = parseBytes(args.key, args.encoding);
       const value = await givenValue(args, context.signal);

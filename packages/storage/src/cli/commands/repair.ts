@@ -1,19 +1,17 @@
-import { bytesToJson } from '@dle/cli-kit';
+import { bytesToJson, print } from '@dle/cli-kit';
 import type { CommandModule } from 'yargs';
 import { LogStore } from '../../store/log-store.js';
 import type { CommonArguments, Context } from '../context.js';
-import { print } from '../output.js';
 
 /** The command needs no confirmation, because the damaged files are kept. */
 export function repairCommand(context: Context): CommandModule<CommonArguments, CommonArguments> {
-  const { signal } = context;
   return {
     command: 'repair',
     describe: 'Repair a damaged store, and report what is lost',
     async handler(args) {
       context.mustExist();
-      const found = await context.showing('repair', args, ({ bytes: onProgress }) =>
-        LogStore.repair(context.directory, { signal, onProgress }),
+      const found = await context.showing('repair', args, (task) =>
+        LogStore.repair(context.directory, task),
       );
       const shown = (_: string, value: unknown): unknown =>
         value instanceof Uint8Array ? bytesToJson(value) : value;

@@ -1,10 +1,11 @@
-import { bytesToJson, jsonlWriter, UsageError } from '@dle/cli-kit';
+import { bytesToJson, jsonlWriter, print, switchOption, UsageError } from '@dle/cli-kit';
 import type { CommandModule } from 'yargs';
+import type { IteratorOptions } from '../../scan/types.js';
+import type { LogStore } from '../../store/log-store.js';
 import { formatBytes, parseBytes } from '../bytes-text.js';
 import type { CommonArguments, Context } from '../context.js';
-import { print } from '../output.js';
-import { printPairs } from '../pairs.js';
 
+const PAGE_PAIRS = 1_000;
 const BOUNDS = ['prefix', 'gt', 'gte', 'lt', 'lte'] as const;
 const SHOWN = ['pairs', 'keys', 'values', 'count'] as const;
 
@@ -34,7 +35,7 @@ export function scanCommand(context: Context): CommandModule<CommonArguments, Sc
         .option('gte', { describe: 'Only keys greater than or equal to this one', ...text })
         .option('lt', { describe: 'Only keys less than this one', ...text })
         .option('lte', { describe: 'Only keys less than or equal to this one', ...text })
-        .option('reverse', { describe: 'In descending order', type: 'boolean', default: false })
+        .option('reverse', switchOption('In descending order'))
         .option('limit', {
           describe: 'Stop after this number of keys',
           ...text,
@@ -75,4 +76,23 @@ function parseLimit(word: string): number {
   const limit = Number(word);
   if (Number.isSafeInteger(limit) && limit >= 0) return limit;
   throw new UsageError(`--limit must be a whole number, not ${word}`);
+}
+
+/** Returns the number of pairs. It prints a page at a time, because each write is a system call. */
+async function printPairs(
+  store: LogStore,
+  range: IteratorOptions,
+  format: ReturnType<typeof formatOf>,
+): Promise<number> {
+  const iterator = store.iterator(range);
+  try {
+    for (let count = 0; ; ) {
+      const page = await iterator.nextv(PAGE_PAIRS);
+      if (page.length === 0) return count;
+      count += page.length;
+      await print(Buffer.concat(page.map(([key, value]) => Buffer.from(format(key, value)))));
+    }
+  } finally {
+    await iterator.close();
+  }
 }

@@ -1,7 +1,7 @@
+import { print } from '@dle/cli-kit';
 import type { CommandModule } from 'yargs';
 import type { LogStoreStats } from '../../store/types.js';
 import type { CommonArguments, Context } from '../context.js';
-import { print } from '../output.js';
 
 const NAME_COLUMNS = 16;
 

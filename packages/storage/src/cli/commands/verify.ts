@@ -1,18 +1,15 @@
-import { EXIT_FAILED } from '@dle/cli-kit';
+import { EXIT_FAILED, print } from '@dle/cli-kit';
 import type { CommandModule } from 'yargs';
 import type { CommonArguments, Context } from '../context.js';
-import { print, report } from '../output.js';
+import { report } from '../context.js';
 
 export function verifyCommand(context: Context): CommandModule<CommonArguments, CommonArguments> {
-  const { signal } = context;
   return {
     command: 'verify',
     describe: 'Read all data, and report damage',
     async handler(args) {
       const found = await context.reading((store) =>
-        context.showing('verify', args, ({ bytes: onProgress }) =>
-          store.verify({ signal, onProgress }),
-        ),
+        context.showing('verify', args, (task) => store.verify(task)),
       );
       const { files, bytes, records, damage, harmless } = found;
       if (!args.json) {

@@ -1,5 +1,5 @@
-import { schemasOfOptions } from '../node/options.js';
-import { LOG_LEVELS, SETTING_NAMES, SETTINGS } from './settings.js';
+import { LOG_LEVELS, SETTING_NAMES, SETTINGS } from '../../src/cli/settings.js';
+import { schemasOfOptions } from '../../src/node/options.js';
 
 const ADDRESS = ':\\d+$';
 const PORT = { type: 'integer', minimum: 1, maximum: 65_535 };
