@@ -1,3 +1,4 @@
+import { SlowCalls } from './slow-calls';
 import type { LatencyMinuteView, LatencyView } from '@dle/console';
 import type { JSX } from 'preact';
 import { milliseconds } from './format';
@@ -34,6 +35,7 @@ export function Latency({ node }: { readonly node: number }): JSX.Element {
           />
         </>
       )}
+      <SlowCalls />
     </>
   );
 }

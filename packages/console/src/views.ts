@@ -244,3 +244,17 @@ export interface LatencyView {
   readonly commits: readonly LatencyMinuteView[];
   readonly flushes: readonly LatencyMinuteView[];
 }
+
+/** The newest calls that have held up a node. */
+export interface SlowCallsView {
+  readonly calls: readonly {
+    /** Milliseconds since 1970. */
+    readonly at: number;
+    readonly ms: number;
+    readonly call: string;
+    readonly node: number;
+    readonly address: string;
+    readonly name: string;
+    readonly token?: string | undefined;
+  }[];
+}

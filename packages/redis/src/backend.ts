@@ -17,6 +17,21 @@ export interface Step {
   readonly database?: number | undefined;
   /** Set for the attempts of a blocking command after the first. */
   readonly isWoken?: boolean | undefined;
+  /** What the reply has to bring along: `REPORTS_KEYS`, `REPORTS_CALLS`, or both. */
+  reports?: number | undefined;
+  /** The backend sets it to the milliseconds for which the step has run, without waiting. */
+  runMs?: number | undefined;
+}
+
+/** The keys that the step has read and written. See `StepMessages.note`. */
+export const REPORTS_KEYS = 1;
+/** The commands that its scripts have called. */
+export const REPORTS_CALLS = 2;
+
+/** See `Backend.follow`. */
+export interface Following extends Watch {
+  /** Resolves when all writes that were acknowledged before the call are reported. */
+  caughtUp(): Promise<void>;
 }
 
 /** Notes whether keys change after `WATCH`. */
@@ -103,6 +118,12 @@ export interface Backend {
    */
   observe?(key: Uint8Array, database: number, changed: (mayExist: boolean) => void): Watch;
   /**
+   * Reports the keys that change from now on, in all databases and at any node. Undefined stands
+   * for all keys: after a flush, and whenever the backend is in doubt. The next call waits for the
+   * result. `CLIENT TRACKING` needs this method.
+   */
+  follow?(changed: (keys: Iterable<Uint8Array | undefined>) => void | Promise<void>): Following;
+  /**
    * Sends a request of this port to the ports of the other nodes, or to that of `node` alone.
    * Resolves with what `RedisPort.answer` returns there. Nodes that do not answer are left out.
    */
@@ -126,6 +147,10 @@ export interface Backend {
   mayRead(caller: Caller, key?: Uint8Array): boolean;
   /** @throws DleError if the caller may not end the connections and waits of other clients */
   requireAdmin?(caller: Caller): void;
+  /** Whether `requireAdmin` would accept it. Default: true. */
+  isAdmin?(caller: Caller): boolean;
+  /** Returns a name for its password that is no secret. */
+  tokenOf?(caller: Caller): string | undefined;
   /** The caller of a connection without a password. Undefined if a password is needed. */
   readonly anonymous: Caller | undefined;
   /**

@@ -12,6 +12,7 @@ export type {
 } from './port/host.js';
 export type { PortSocket } from './port/port-socket.js';
 export { RedisPort, type RedisPortOptions } from './port/redis-port.js';
+export { type SlowCall, SlowLog } from './port/slow-log.js';
 export { errorReply } from './protocol/errors.js';
 export { StepMessages } from './protocol/messages.js';
 export { abortedReply, MAX_RUN_BYTES } from './protocol/replies.js';

@@ -119,4 +119,6 @@ export interface Keyspace {
   subscribersOf?(channel: Uint8Array, isSharded: boolean): number;
   /** Tells the port of the client that a script has run `flushdb` or `flushall`. */
   reportFlush?(command: string): void;
+  /** Does the same for each command that a script calls, if the step has `REPORTS_CALLS`. */
+  reportCall?(words: readonly Uint8Array[]): void;
 }

@@ -139,6 +139,8 @@ export class Caller {
   readonly hash: Uint8Array | undefined;
   /** Set for the caller of one write with an order mark. */
   readonly turn: Turn | undefined;
+  /** `host:port` of a client of the node's own port. */
+  address = '';
   readonly #access: Access;
   readonly #hasLease: (() => boolean) | undefined;
 
@@ -151,7 +153,14 @@ export class Caller {
   }
 
   withTurn(turn: Turn): Caller {
-    return new Caller(this.#access, this.hash, this.#hasLease, turn);
+    const caller = new Caller(this.#access, this.hash, this.#hasLease, turn);
+    caller.address = this.address;
+    return caller;
+  }
+
+  /** The id of its token is the beginning of the hash. Undefined if clients need no token. */
+  get tokenId(): string | undefined {
+    return this.isChecked ? this.hash && Buffer.from(this.hash).toString('hex', 0, 6) : undefined;
   }
 
   /** False if the node that has forwarded the request may have reported a failure. */

@@ -21,7 +21,9 @@ import {
   transferResult,
   type WaitRequest,
 } from '@dle/protocol';
+import type { SlowLog } from '@dle/redis';
 import type { Access, Caller } from '../access/access.js';
+import { noteIfSlow } from '../access/slow-calls.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import type { WaitingCall } from '../coordination/waiting-transactions.js';
 import type { RequestMetrics } from '../metrics/request-metrics.js';
@@ -79,6 +81,7 @@ export interface ClientApiComponents {
   readonly electionTimeoutMs: number;
   readonly stepTimeoutMs: number;
   readonly metrics: RequestMetrics;
+  readonly slowLog: SlowLog;
 }
 
 /** What the calls of Redis clients share with those of other clients. */
@@ -156,7 +159,7 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
 
   /** Throws, or fails later, with the error that the client gets. */
   handle(control: Control, raw: Uint8Array, rpc: Rpc, caller: Caller): Answer | DeferredAnswer {
-    const { metrics, clock } = this.#components;
+    const { metrics, clock, slowLog } = this.#components;
     const startedAt = clock.now();
     const request = parseRequest(control, raw);
     try {
@@ -165,6 +168,7 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
       const answer = this.#paced.concerns(request, raw.length, rpc)
         ? this.#answerPaced(request, raw.length, rpc, caller)
         : this.#answer(request, rpc, caller);
+      noteIfSlow(slowLog, clock.now() - startedAt, caller, request);
       return metrics.watch(request.op, startedAt, answer);
     } catch (thrown) {
       const error = this.#toClientError(thrown);
@@ -218,7 +222,8 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
     rpc: Rpc,
     caller: Caller,
   ): Answer | DeferredAnswer | Promise<Answer> {
-    caller.requireToken();
+    // Only members get here with a question. They ask for themselves, and have no token.
+    if (request.op !== 'question') caller.requireToken();
     // Throws at a removed member. It gets no new data, so its answers would be outdated.
     if (request.op !== 'status' && request.op !== 'release') this.#components.consensus();
     switch (request.op) {

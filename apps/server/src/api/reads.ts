@@ -20,8 +20,10 @@ import {
   type WatchRequest,
   watchResult,
 } from '@dle/protocol';
+import type { SlowLog } from '@dle/redis';
 import type { LogStore } from '@dle/storage';
 import type { Caller, ReadableState } from '../access/access.js';
+import { noteIfSlow } from '../access/slow-calls.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { waitForReadIndex } from '../consensus/read-index.js';
 import type { Coordinator } from '../coordination/coordinator.js';
@@ -53,6 +55,7 @@ const EARLIER_FIRST_WAIT_MS = 1_000;
 
 export interface ReadsComponents extends TurnComponents {
   readonly responder: Responder;
+  readonly slowLog: SlowLog;
   readonly leaderTime: LeaderTime;
   /** Undefined while the cluster is being formed. */
   readonly coordinator: () => Coordinator | undefined;
@@ -228,12 +231,15 @@ export class Reads {
     level: IndexedLevel,
     caller: Caller,
   ): DeferredAnswer {
-    const { responder } = this.#components;
+    const { responder, clock, slowLog } = this.#components;
     const later = new DeferredAnswer();
     const isStart = request.op === 'read' && request.raw.length === 0;
     const start = isStart ? watchStart(consensus) : undefined;
-    const respond = (): void =>
+    const respond = (): void => {
+      const beganAt = clock.now();
       responder.respond(later, () => this.#answer(consensus, request, caller, start));
+      noteIfSlow(slowLog, clock.now() - beganAt, caller, request);
+    };
     consensus.raft.read((error) => {
       if (error !== undefined) responder.fail(later, error);
       else whenTime(this.#components, respond);

@@ -3,6 +3,7 @@ import { TaskQueue } from '@dle/common/internal';
 import type { FairTurns } from '@dle/net';
 import { NEWEST_LEVEL } from '@dle/protocol';
 import { type CoreOptions, DEFAULT_RAFT_CONFIG, type LogProposal, RaftNode } from '@dle/raft';
+import type { SlowLog } from '@dle/redis';
 import { Coordinator } from '../coordination/coordinator.js';
 import type { ChangeFeed } from '../feed/change-feed.js';
 import type { ObservedKeys } from '../feed/observed-keys.js';
@@ -71,6 +72,7 @@ export interface RaftRunnerComponents extends IdentifyComponents {
   readonly waits: Waits;
   readonly feed: ChangeFeed;
   readonly observed: ObservedKeys;
+  readonly slowLog: SlowLog;
 }
 
 export interface RaftRunnerOptions {
@@ -148,7 +150,7 @@ export class RaftRunner {
     const { failedToRead, stepLimits } = this.#options;
     const drift = core?.maxClockDriftPercent ?? DEFAULT_RAFT_CONFIG.maxClockDriftPercent;
     const { store, counts } = replica;
-    const { feed, observed } = this.#components;
+    const { feed, observed, slowLog } = this.#components;
     const polls = new LongPolls({ clock, turns, hasLeader: () => raft.core.leader !== 0 });
     const parts = { clock, turns, busy, store, polls, stepLimits };
     const watches = new Watches({
@@ -173,6 +175,7 @@ export class RaftRunner {
         electionTimeoutMs,
         failed: failedToRead,
         observed,
+        slowLog,
       },
       drift,
     );

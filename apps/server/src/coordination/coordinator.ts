@@ -12,6 +12,7 @@ import {
   type Transaction,
 } from '@dle/protocol';
 import type { LogProposal, RaftNode, Role } from '@dle/raft';
+import type { SlowLog } from '@dle/redis';
 import type { LogStore } from '@dle/storage';
 import type { Caller } from '../access/access.js';
 import { AccessWrite, type AccessWriteOptions } from '../access/access-write.js';
@@ -85,6 +86,7 @@ export interface CoordinatorComponents extends WorkComponents {
   /** Called when the store could not be read. */
   readonly failed: (error: DleError) => void;
   readonly observed: Pick<ObservedKeys, 'observe'>;
+  readonly slowLog: SlowLog;
 }
 
 /** What a write that is defined elsewhere needs of the coordinator. */
@@ -130,7 +132,7 @@ export class Coordinator {
 
   /** `maxDriftPercent`: how much the clocks of members may differ in speed. */
   constructor(components: CoordinatorComponents, maxDriftPercent: number) {
-    const { clock, store, counts, polls, random, failed } = components;
+    const { clock, store, counts, polls, random, failed, slowLog } = components;
     this.#components = components;
     this.#state = new LatestState(store, counts);
     this.#applied = new AppliedState(store, counts);
@@ -166,7 +168,7 @@ export class Coordinator {
     const appliedKeys = (): RequestKeys => this.appliedKeys(this.#timeNow(true));
     this.#scheduler = new JobScheduler({ clock, store, counts, requestKeysOf, appliedKeys, push });
     const jobs = new Jobs({ clock, counts, appliedKeys });
-    this.#evaluator = new Evaluator({ ...parts, locks: this.#locks, jobs });
+    this.#evaluator = new Evaluator({ ...parts, locks: this.#locks, jobs, slowLog });
     const { observed } = components;
     const evaluator = this.#evaluator;
     this.#waiting = new WaitingTransactions({ clock, polls, push, observed, evaluator });

@@ -1,4 +1,12 @@
-import { concatBytes, DleError, isDleError, prefixEnd, toBytes, toText } from '@dle/common';
+import {
+  type Clock,
+  concatBytes,
+  DleError,
+  isDleError,
+  prefixEnd,
+  toBytes,
+  toText,
+} from '@dle/common';
 import {
   type Condition,
   checkChangedOnce,
@@ -18,8 +26,10 @@ import {
   serialOf,
   type Transaction,
 } from '@dle/protocol';
+import type { SlowLog } from '@dle/redis';
 import type { Caller } from '../access/access.js';
 import { authorizeTransaction } from '../access/permissions.js';
+import { noteIfSlow } from '../access/slow-calls.js';
 import type { Jobs, JobsEvaluation } from '../jobs/jobs.js';
 import type { RequestKeys, RequestKeysOf } from '../keyspace/request-keys.js';
 import type { Locks } from '../sessions/locks.js';
@@ -50,6 +60,8 @@ const REFUSALS = [
 const MAX_NUMBER_LENGTH = 100;
 
 export interface EvaluatorComponents {
+  readonly clock: Clock;
+  readonly slowLog: SlowLog;
   readonly lifetimes: Lifetimes;
   readonly sessions: Sessions;
   readonly locks: Locks;
@@ -93,7 +105,15 @@ export class Evaluator {
    * Adds the entry of the transaction to `batch`, if the transaction changes anything. The client
    * retries a transaction that is refused with `DLE_UNAVAILABLE`.
    */
-  evaluate(
+  evaluate(transaction: Transaction, batch: Batch, options: EvaluationOptions): EncodedOutcome {
+    const { clock, slowLog } = this.#components;
+    const beganAt = clock.now();
+    const outcome = this.#outcomeOf(transaction, batch, options);
+    noteIfSlow(slowLog, clock.now() - beganAt, options.caller, transaction);
+    return outcome;
+  }
+
+  #outcomeOf(
     transaction: Transaction,
     batch: Batch,
     { isRetry, caller, maxReadBytes }: EvaluationOptions,

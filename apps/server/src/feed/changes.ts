@@ -4,6 +4,7 @@ import { kindOfLifetime } from '../state/lifetime-records.js';
 import {
   databaseOf,
   EVENTS_KEY,
+  FLUSH_KEY,
   isSystemKey,
   KINDS,
   kindOf,
@@ -19,6 +20,8 @@ export const ChangeKind = {
   events: 3,
   /** The entry is a piece of a step, and more pieces follow. */
   piece: 4,
+  /** The entry is a `FLUSHDB` or `FLUSHALL`, or a part of one. */
+  flush: 5,
 } as const;
 
 /** The numbers in a row: revision, size of the entry, kind, key start, key length, value length. */
@@ -90,7 +93,7 @@ function changeKindOf(record: RecordView): number | undefined {
   if (isShort || databaseOf(bytes, keyStart) !== undefined) {
     return isPut ? ChangeKind.put : ChangeKind.delete;
   }
-  if (!isPut) return undefined;
+  if (!isPut) return record.hasKey(FLUSH_KEY) ? ChangeKind.flush : undefined;
   if (record.hasKey(EVENTS_KEY)) return ChangeKind.events;
   const isLifetime = kindOf(bytes, keyStart) === KINDS.lifetime;
   return isLifetime && kindOfLifetime(record.value) === 'string' ? ChangeKind.string : undefined;

@@ -22,6 +22,9 @@ export class Subscription {
   /** The subscriber has got the changes up to this revision. Undefined while it is stopped. */
   #position: number | undefined;
   #isTaking = false;
+  /** The position before the changes that it is taking. */
+  #taken = 0;
+  #waiting: { readonly revision: number; readonly resolve: () => void }[] = [];
 
   constructor(components: SubscriptionComponents, subscriber: Subscriber) {
     this.#components = components;
@@ -37,6 +40,20 @@ export class Subscription {
 
   stop(): void {
     this.#position = undefined;
+    this.#resolveUpTo(Number.POSITIVE_INFINITY);
+  }
+
+  /** Resolves when the subscriber has finished with the changes up to `revision`, or stops. */
+  whenTaken(revision: number): void | Promise<void> {
+    const taken = this.#isTaking ? this.#taken : this.#position;
+    if (taken === undefined || taken >= revision) return;
+    return new Promise((resolve) => this.#waiting.push({ revision, resolve }));
+  }
+
+  #resolveUpTo(taken: number): void {
+    if (this.#waiting.length === 0) return;
+    for (const { revision, resolve } of this.#waiting) if (revision <= taken) resolve();
+    this.#waiting = this.#waiting.filter(({ revision }) => revision > taken);
   }
 
   readonly #review = (): void => {
@@ -47,11 +64,13 @@ export class Subscription {
     if (source === undefined || this.#position >= source.store.appliedIndex) return;
     const taken = (): void => {
       this.#isTaking = false;
+      this.#resolveUpTo(this.#position ?? Number.POSITIVE_INFINITY);
       const isBehind = this.#position! < (feed.source?.store.appliedIndex ?? 0);
       if (isBehind) clock.defer(this.#review);
       else if (this.#position !== undefined) feed.awaitChanges(this.#review);
     };
     this.#isTaking = true;
+    this.#taken = this.#position;
     const taking = this.#take(source, this.#position);
     if (taking instanceof Promise) void taking.finally(taken);
     else taken();

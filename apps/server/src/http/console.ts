@@ -1,8 +1,14 @@
 import type { Client } from '@dle/client';
 import { type Clock, DleError, isDleError, MAX_VALUE_BYTES, timeOfDay, toText } from '@dle/common';
-import { type ClusterView, findAsset, type LatencyView, type ProblemView } from '@dle/console';
+import {
+  type ClusterView,
+  findAsset,
+  type LatencyView,
+  type ProblemView,
+  type SlowCallsView,
+} from '@dle/console';
 import type { NodeStatus } from '@dle/protocol';
-import type { Backend } from '@dle/redis';
+import type { Backend, SlowLog } from '@dle/redis';
 import type { Permissions } from '../access/permissions.js';
 import type { CredentialOptions } from '../security/credentials.js';
 import { isLoopback } from '../security/hosts.js';
@@ -35,6 +41,7 @@ const MAX_LOGIN_BYTES = 2_048;
 const MAX_WRITE_BYTES = 512 * 1024;
 /** Maximum number of requests for keys in progress. */
 const MAX_RUNNING = 8;
+const MAX_SLOW_CALLS = 50;
 const PREFIX = '/console/';
 /** The requests that change something. */
 const POSTED: ReadonlySet<string> = new Set(['login', 'logout', 'write', 'queue']);
@@ -61,6 +68,8 @@ export interface ConsoleNode extends Omit<LoginsNode, 'endpoints'> {
   readonly status: () => NodeStatus;
   readonly latency: () => LatencyView;
   readonly commands: Pick<Backend, 'run'>;
+  /** Asks the slow logs of all nodes. */
+  readonly slowCalls: (request: Parameters<SlowLog['askAll']>[0]) => ReturnType<SlowLog['askAll']>;
   /** `host:port` at which it listens for HTTP. */
   readonly http: string;
   readonly others: () => readonly ConsoleAddress[];
@@ -154,11 +163,25 @@ export class Console {
         'open the console there, create a token, or start the node with --insecure';
       throw new DleError('DLE_FORBIDDEN', message);
     }
+    if (what === 'GET slow') return json(await this.#slowCalls(visitor));
     const text = await body();
     return this.#keyRequests.run(() => {
       if (READS_VALUES.has(name)) request.reserve(MAX_VALUE_BYTES);
       return this.#keys(what, this.#readerFor(visitor), request.query, text);
     });
+  }
+
+  /** The calls show keys and values, so only administrators get those of other tokens. */
+  async #slowCalls({ caller }: Visitor): Promise<SlowCallsView> {
+    const token =
+      this.#permissionsOf(caller)?.allows('admin') === false ? caller.tokenId : undefined;
+    const { calls } = await this.#node.slowCalls({ token, count: MAX_SLOW_CALLS });
+    return {
+      calls: calls.map(({ id, micros, words, ...source }) => {
+        const call = Buffer.from(words.join(' '), 'latin1').toString();
+        return { ...source, at: id / 1_000, ms: micros / 1_000, call };
+      }),
+    };
   }
 
   #readerFor({ client, caller }: Visitor): KeyReader {

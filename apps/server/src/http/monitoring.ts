@@ -11,7 +11,7 @@ import type { Replica } from '../replica/replica.js';
 import { isLoopback } from '../security/hosts.js';
 import type { PatientClock } from '../shared/patient-clock.js';
 import { bearerIn, isPrivate, NEEDS_TLS } from './channel.js';
-import { Console, type ConsoleOptions } from './console.js';
+import { Console, type ConsoleNode, type ConsoleOptions } from './console.js';
 import { Health, type HealthView } from './health.js';
 import {
   type HttpAnswer,
@@ -39,6 +39,7 @@ export interface MonitoredNode {
   readonly status: () => NodeStatus;
   readonly usage: Usage;
   readonly commands: Pick<Backend, 'run'>;
+  readonly slowCalls: ConsoleNode['slowCalls'];
   readonly certificateExpiresAt: () => number | undefined;
   readonly options: ConsoleOptions;
 }
@@ -82,6 +83,7 @@ export class Monitoring {
       status: node.status,
       options: node.options,
       commands: node.commands,
+      slowCalls: node.slowCalls,
       http: this.address,
       replica: () => node.node.openReplica,
       catchUp: () => health.catchUp(),

@@ -1,6 +1,7 @@
 import { DleError } from '@dle/common';
 import type { FairTurns } from '@dle/net';
 import { DEFAULT_RAFT_CONFIG } from '@dle/raft';
+import type { SlowLog } from '@dle/redis';
 import type { Vfs } from '@dle/storage/internal';
 import {
   type Consensus,
@@ -47,6 +48,7 @@ export interface ClusterMemberComponents extends NodeComponents {
   readonly waits: Waits;
   readonly feed: ChangeFeed;
   readonly observed: ObservedKeys;
+  readonly slowLog: SlowLog;
   /** See `BeatsComponents`. */
   readonly tls: () => MemberTls | undefined;
   /** The members that this node knows. */

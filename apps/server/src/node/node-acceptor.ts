@@ -91,6 +91,7 @@ export class NodeAcceptor implements Acceptor {
     const { role, lane } = rpc.hello;
     if (role === 'client') {
       const caller = access.callerWith(rpc.hello.token);
+      caller.address = rpc.remote;
       return { request: (control, raw, rpc) => api.handle(control, raw, rpc, caller) };
     }
     if (lane === FORMING_LANE) {

@@ -1,5 +1,6 @@
 import { DleError, type Logger, type Random } from '@dle/common';
 import { Admission, type FairTurns } from '@dle/net';
+import { SlowLog } from '@dle/redis';
 import type { Vfs } from '@dle/storage/internal';
 import { Access } from '../access/access.js';
 import { ChangeFeed } from '../feed/change-feed.js';
@@ -26,6 +27,7 @@ export interface NodeServices {
   readonly busy: BusySections;
   readonly patientClock: PatientClock;
   readonly waits: Waits;
+  readonly slowLog: SlowLog;
   readonly feed: ChangeFeed;
   readonly observed: ObservedKeys;
   readonly monitoring: Monitoring | undefined;
@@ -89,6 +91,7 @@ export async function openServices(
     busy,
     patientClock,
     waits,
+    slowLog: new SlowLog(options.id),
     feed,
     observed,
     monitoring,

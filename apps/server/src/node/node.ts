@@ -18,6 +18,7 @@ import { startBeatWorker } from '../peers/beats/start-worker.js';
 import type { NodeInfo } from '../peers/identify.js';
 import { CommandRunner } from '../redis-calls/command-runner.js';
 import { Commands } from '../redis-calls/commands.js';
+import { PeerQuestions } from '../redis-port/peer-questions.js';
 import { RedisService } from '../redis-port/redis-service.js';
 import { ErrorMapper } from '../repair/error-mapper.js';
 import { unavailable } from '../shared/errors.js';
@@ -67,7 +68,7 @@ export class DleNode {
   readonly #api: ClientApi;
   readonly #server: TcpServer;
   readonly #openRedisPort: () => Promise<RedisService | undefined>;
-  readonly #monitored: Pick<MonitoredNode, 'usage' | 'commands'>;
+  readonly #monitored: Pick<MonitoredNode, 'usage' | 'commands' | 'slowCalls'>;
   #redis: RedisService | undefined;
   readonly #startedAt: number;
   /** Aborts when the node does not lead any more, or cannot hand over the leadership. */
@@ -164,6 +165,7 @@ export class DleNode {
       electionTimeoutMs: options.electionTimeoutMs,
       stepTimeoutMs: options.stepTimeoutMs,
       metrics: metrics.requests,
+      slowLog: services.slowLog,
       errorMapper: new ErrorMapper({
         self: options.id,
         consensus: () => state.consensus,
@@ -179,7 +181,10 @@ export class DleNode {
       commands: api.commands,
       consensus: () => state.consensus,
     };
-    this.#monitored = { usage, commands: new CommandRunner(runner) };
+    const questions = new PeerQuestions(() => state.consensus?.transport, services.waits.answerMs);
+    const slowCalls: MonitoredNode['slowCalls'] = (request) =>
+      services.slowLog.askAll(request, (words) => questions.ask(words));
+    this.#monitored = { usage, commands: new CommandRunner(runner), slowCalls };
     this.#openRedisPort = () => openRedisPort(components, options, state, services, api.commands);
     const asked = (caller: NodeInfo, at: string): void => this.#handleCaller(caller, at);
     this.#acceptor = new NodeAcceptor({ node: state, api, credentials, access, asked });

@@ -109,7 +109,7 @@ export class Commands implements MemberCommands {
         this.#components.responder.fail(later, error);
         return;
       }
-      const replies = writeReplies(result.replies);
+      const replies = writeReplies(result.replies, steps);
       let bytes = 0;
       for (const { length } of replies) bytes += length;
       if (bytes <= PART_BYTES || isOutdated) {
@@ -146,7 +146,8 @@ export class Commands implements MemberCommands {
       control: {},
       raw: encodeWords(words),
     });
-    const words = this.port?.answerInTurns(decodeWords(raw)) ?? [];
+    const request = decodeWords(raw);
+    const words = this.port?.answerInTurns(request) ?? this.#components.slowLog.answer(request);
     return words instanceof Promise ? words.then(answerOf) : answerOf(words);
   }
 
@@ -217,8 +218,13 @@ export class Commands implements MemberCommands {
   }
 
   #list({ steps, caller }: StepsCall, settle: SettleSteps): void {
-    this.#listings.run(listingOf(steps[0]!), caller, steps[0]!.database ?? 0).then(
-      (reply) => settle(undefined, { replies: [reply] }),
+    const { clock } = this.#components;
+    const [step, beganAt] = [steps[0]!, clock.now()];
+    this.#listings.run(listingOf(step), caller, step.database ?? 0).then(
+      (reply) => {
+        step.runMs = clock.now() - beganAt;
+        settle(undefined, { replies: [reply] });
+      },
       (thrown: unknown) => settleFailedRead(settle, thrown),
     );
   }
@@ -389,7 +395,7 @@ export class Commands implements MemberCommands {
       parcel === undefined
         ? (answer.raw as Uint8Array)
         : await fetchParcel(forwardedRequests.askerOf(consensus), parcel).catch(replyLost);
-    return { replies: readReplies(replies), rest, isLargeRead };
+    return { replies: readReplies(replies, steps), rest, isLargeRead };
   }
 
   /** @throws DleError `DLE_UNSUPPORTED` until the upgrade of the cluster is finished */

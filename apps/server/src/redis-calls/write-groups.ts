@@ -60,8 +60,8 @@ export class WriteGroups {
     const [first] = this.#parts;
     if (first !== undefined && !isAlike(first, write)) this.#flush();
     const bytes = this.#claimKeys(write);
-    // The others must not wait with a large write.
-    if (bytes >= LARGE_WRITE_BYTES || mayBeginWithLargeRead(write)) {
+    // The others must not wait with a large write, or share the entry of one that reports keys.
+    if (bytes >= LARGE_WRITE_BYTES || mayBeginWithLargeRead(write) || write.steps[0]!.reports) {
       this.#send(write);
       return;
     }

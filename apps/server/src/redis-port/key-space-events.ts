@@ -45,7 +45,7 @@ function eventsIn(change: ChangeCursor, after: number): readonly KeyChange[] {
   let done = after;
   while (change.next()) {
     const { kind, revision } = change;
-    if (revision <= done || kind === ChangeKind.string) continue;
+    if (revision <= done || kind === ChangeKind.string || kind === ChangeKind.flush) continue;
     if (change.isOfKey) {
       add(kind === ChangeKind.put ? 'set' : 'del', change.key.slice());
       continue;

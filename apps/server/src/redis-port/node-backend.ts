@@ -1,12 +1,13 @@
 import { type Clock, DleError, type Logger } from '@dle/common';
 import { type Address, type Admission, parseAddress } from '@dle/net';
-import type { Backend, Command, Endpoint, TopicKind, Watch } from '@dle/redis';
+import type { Backend, Command, Endpoint, Following, TopicKind, Watch } from '@dle/redis';
 import { hasEvents } from '@dle/redis/internal';
 import type { Access, Caller, ReadableState } from '../access/access.js';
+import type { Permissions } from '../access/permissions.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { waitForReadIndex } from '../consensus/read-index.js';
 import { type ObservedKeys, onlyKey } from '../feed/observed-keys.js';
-import type { Subscription } from '../feed/subscription.js';
+import type { Subscription, SubscriptionComponents } from '../feed/subscription.js';
 import type { Peer } from '../peers/peer.js';
 import {
   CommandRunner,
@@ -18,9 +19,10 @@ import { unavailable, upgradeNotFinished } from '../shared/errors.js';
 import { LARGE_STEPS_LEVEL, levelOf } from '../shared/level.js';
 import { eventFlagsIn } from '../state/key-events.js';
 import { databaseKey } from '../state/system-keys.js';
+import { followKeys } from './changed-keys.js';
 import { PeerQuestions } from './peer-questions.js';
 
-export interface NodeBackendComponents extends CommandRunnerComponents {
+export interface NodeBackendComponents extends CommandRunnerComponents, SubscriptionComponents {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly access: Access;
@@ -96,6 +98,18 @@ export class NodeBackend implements Backend {
     return this.#components.observed.observe(onlyKey(databaseKey(database, key)), changed);
   }
 
+  follow(changed: Parameters<typeof followKeys>[1]): Following {
+    return followKeys(this.#components, changed, () => this.catchUp());
+  }
+
+  tokenOf(caller: object): string | undefined {
+    return (caller as Caller).tokenId;
+  }
+
+  isAdmin(caller: object): boolean {
+    return this.#allows(caller, (permissions) => permissions.allows('admin'));
+  }
+
   requireAdmin(caller: object): void {
     const { access, state } = this.#components;
     if (!access.isOn) return;
@@ -107,18 +121,26 @@ export class NodeBackend implements Backend {
   mayRead(caller: object, key?: Uint8Array): boolean {
     const { access, state } = this.#components;
     if (!access.isOn) return true;
-    const applied = state();
     // The token was valid when the node last had its data.
-    if (applied === undefined) return key === undefined;
-    let mayRead = false;
+    if (state() === undefined) return key === undefined;
+    return this.#allows(
+      caller,
+      (permissions) => key === undefined || permissions.allowsKey('read', key, 0, key.length),
+    );
+  }
+
+  #allows(caller: object, test: (permissions: Permissions) => boolean): boolean {
+    const applied = this.#components.state();
+    let allows = !this.#components.access.isOn;
     try {
+      if (applied === undefined) return allows;
       (caller as Caller).check(applied, (permissions) => {
-        mayRead = key === undefined || permissions.allowsKey('read', key, 0, key.length);
+        allows = test(permissions);
       });
     } catch {
       // The token is revoked, or its record cannot be read.
     }
-    return mayRead;
+    return allows;
   }
 
   get hasClock(): boolean {

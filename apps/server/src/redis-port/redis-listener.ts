@@ -23,8 +23,6 @@ import type { NodeMetrics } from '../metrics/node-metrics.js';
 const AUTHENTICATE_MS = 10_000;
 /** Libraries recognize this text. */
 const TOO_MANY = Buffer.from('-ERR max number of clients reached\r\n');
-/** The id of a token is the beginning of its hash. */
-const ID_BYTES = 6;
 const OPS = { read: 'redisRead', write: 'redisWrite', other: 'redisOther' } as const;
 
 export interface RedisListenerComponents {
@@ -107,8 +105,7 @@ class NodeHost implements PortHost, Served {
   }
 
   logFlush(remote: string, caller: object, command: string): void {
-    const { hash, isChecked } = caller as Caller;
-    const token = isChecked ? hash && Buffer.from(hash).toString('hex', 0, ID_BYTES) : undefined;
+    const token = (caller as Caller).tokenId;
     const who = `the Redis client ${remote}${token === undefined ? '' : ` with the token ${token}`}`;
     this.#components.logger.info({ remote, token, command }, `${who} has sent ${command}`);
   }

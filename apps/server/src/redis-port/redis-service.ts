@@ -1,7 +1,6 @@
 import type { Clock } from '@dle/common';
 import { type Address, formatAddress, type Listening, parseAddress } from '@dle/net';
-import { RedisPort } from '@dle/redis';
-import type { SubscriptionComponents } from '../feed/subscription.js';
+import { RedisPort, type SlowLog } from '@dle/redis';
 import type { Waits } from '../shared/waits.js';
 import { keySpaceEvents } from './key-space-events.js';
 import { NodeBackend, type NodeBackendComponents } from './node-backend.js';
@@ -18,7 +17,7 @@ export interface RedisServiceOptions {
   readonly redisAdvertise?: string | undefined;
 }
 
-type Components = NodeBackendComponents & RedisListenerComponents & SubscriptionComponents;
+type Components = NodeBackendComponents & RedisListenerComponents & { readonly slowLog: SlowLog };
 
 /** The port of a node for Redis clients. */
 export class RedisService {
@@ -62,6 +61,7 @@ export class RedisService {
       clock,
       turns: admission.turns,
       reviewMs: electionTimeoutMs,
+      slowLog: components.slowLog,
     });
     this.#backend = backend;
     this.#port = port;

@@ -44,13 +44,21 @@ export function readSteps(raw: Uint8Array): Step[] {
   }));
 }
 
-export function writeReplies(replies: readonly Uint8Array[]): readonly Uint8Array[] {
+/** The `runMs` of their steps follow the replies, in microseconds. */
+export function writeReplies(
+  replies: readonly Uint8Array[],
+  steps: readonly Step[],
+): readonly Uint8Array[] {
   const lengths = pooledBytes(4 + 4 * replies.length);
   writeLengths(lengths, replies);
-  return [lengths, ...replies];
+  const times = pooledBytes(4 * replies.length);
+  for (let at = 0; at < replies.length; at++) {
+    writeUint32(times, 4 * at, Math.round((steps[at]?.runMs ?? 0) * 1_000));
+  }
+  return [lengths, ...replies, times];
 }
 
-/** Does the same as `writeReplies`, in one array. */
+/** Does the same as `writeReplies`, in one array and without times. */
 export function joinReplies(replies: readonly Uint8Array[]): Uint8Array {
   let at = 4 + 4 * replies.length;
   const bytes = pooledBytes(replies.reduce((sum, { length }) => sum + length, at));
@@ -67,14 +75,18 @@ function writeLengths(bytes: Uint8Array, replies: readonly Uint8Array[]): void {
   for (let at = 0; at < replies.length; at++) writeUint32(bytes, 4 + 4 * at, replies[at]!.length);
 }
 
-/** @throws DleError `DLE_INVALID_ARGUMENT` */
-export function readReplies(raw: Uint8Array): Uint8Array[] {
+/** Sets the `runMs` of `steps`. @throws DleError `DLE_INVALID_ARGUMENT` */
+export function readReplies(raw: Uint8Array, steps?: readonly Step[]): Uint8Array[] {
   const reader = new ByteReader(raw, invalid);
   const lengths = reader.bytes(4 * reader.uint32());
   const view = new DataView(lengths.buffer, lengths.byteOffset, lengths.length);
   const replies: Uint8Array[] = [];
   for (let at = 0; at < lengths.length; at += 4)
     replies.push(reader.bytes(view.getUint32(at, true)));
+  // An older leader sends no times.
+  for (let at = 0; at < (steps?.length ?? 0) && reader.at < raw.length; at++) {
+    steps![at]!.runMs = reader.uint32() / 1_000;
+  }
   return replies;
 }
 

@@ -14,6 +14,8 @@ import {
   type CollectionType,
   type Keyspace,
   type Protocol,
+  REPORTS_CALLS,
+  REPORTS_KEYS,
   runStep,
   type Step,
   StepMessages,
@@ -91,6 +93,10 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
   #eventFlags: string | undefined;
   #messages: StepMessages | undefined;
   #strings: StringStore | undefined;
+  /** The `reports` of the step that is running. */
+  #reports = 0;
+  /** The keys that it may have changed, as it has named and as they are stored. */
+  #touched: (readonly [Uint8Array, Uint8Array])[] | undefined;
 
   /** A role has the same permissions in all databases. */
   constructor(
@@ -137,12 +143,16 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
   /** Runs a step, and returns its reply with the messages that it has published. */
   run(step: Step, protocol: Protocol): Uint8Array {
     this.#messages = undefined;
+    this.#reports = step.reports ?? 0;
+    this.#touched = this.#reports & REPORTS_KEYS ? [] : undefined;
     const reply = runStep(step, this, protocol);
+    if (this.#touched !== undefined) this.#noteWritten(this.#touched);
     return (this.#messages as StepMessages | undefined)?.attachTo(reply) ?? reply;
   }
 
   get(key: Uint8Array): LivingString | undefined {
     const entry = this.keys.get(this.#storedKey('read', key));
+    if (this.#touched !== undefined && this.countsLookups) this.#notes.note('read', key);
     if (entry === undefined) {
       if (this.countsLookups) this.misses++;
       return undefined;
@@ -278,8 +288,7 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
   }
 
   publish(channel: Uint8Array, message: Uint8Array, isSharded: boolean): number {
-    this.#messages ??= new StepMessages();
-    this.#messages.add(channel, message, isSharded);
+    this.#notes.add(channel, message, isSharded);
     return this.#leaderParts.countSubscribers(channel, isSharded, (work) => this.spend(work));
   }
 
@@ -291,8 +300,25 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
   reportFlush(command: string): void {
     // A port of 0.2.0 would publish it.
     if (this.keepsOldFormats) return;
+    this.#notes.addFlush(command);
+  }
+
+  reportCall(words: readonly Uint8Array[]): void {
+    if (this.#reports & REPORTS_CALLS) this.#notes.addCall(this.database, words);
+  }
+
+  /** A key that the step has put and deleted again leaves no record. */
+  #noteWritten(touched: readonly (readonly [Uint8Array, Uint8Array])[]): void {
+    const { keys } = this;
+    for (const [key, stored] of touched) {
+      const isWritten = keys.hasChanged(stored) && (keys.get(stored) ?? keys.stored(stored));
+      if (isWritten) this.#notes.note('written', key);
+    }
+  }
+
+  get #notes(): StepMessages {
     this.#messages ??= new StepMessages();
-    this.#messages.addFlush(command);
+    return this.#messages;
   }
 
   get #leaderParts(): LeaderParts {
@@ -302,7 +328,10 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
 
   #storedKey(access: 'read' | 'write', key: Uint8Array): Uint8Array {
     this.#permissions?.requireKey(access, key);
-    return databaseKey(this.database, key);
+    const stored = databaseKey(this.database, key);
+    const touched = access === 'write' ? this.#touched : undefined;
+    if (touched !== undefined && touched.length < MAX_CALL_KEYS) touched.push([key, stored]);
+    return stored;
   }
 
   /** Reports the key if it is new. */

@@ -18,6 +18,7 @@ import { keepBytes, type Slot, slotOf } from '../sessions/slots.js';
 import { type Batch, EntryDraft, type Write } from '../state/batch.js';
 import { needsUpgrade } from '../state/large-draft.js';
 import { isUnreadable, type LatestState } from '../state/latest-state.js';
+import { FLUSH_KEY } from '../state/system-keys.js';
 import { joinReplies, readReplies } from './encoding.js';
 import { type LeaderParts, RedisKeyspace } from './redis-keyspace.js';
 import { watchedBy } from './watched-keys.js';
@@ -97,6 +98,7 @@ export function runSteps(
     if (!call.readsWhole && readInSlices(steps[replies.length]!, keyspace, protocol))
       throw LARGE_READ;
   };
+  let beganAt = keys.work.now();
   for (const step of steps) {
     const { version } = keys;
     const at = replies.length;
@@ -132,6 +134,10 @@ export function runSteps(
       if (isPassing) throw error;
       if (isChanged) return refused(error);
       reply = errorReply(error);
+    } finally {
+      const now = keys.work.now();
+      step.runMs = now - beganAt;
+      beganAt = now;
     }
     bytes += reply.length;
     replies.push(reply);
@@ -228,6 +234,7 @@ class StepsWrite implements Write {
     try {
       if (keys?.keepsOldFormats === false) dayClock.reserve(batch);
       keys?.deleteExpired(batch);
+      if (hasCleared && !keys!.keepsOldFormats) draft.delete(FLUSH_KEY);
       keys?.write(batch, draft, events);
     } catch (thrown) {
       const error = DleError.from(thrown);

@@ -53,6 +53,10 @@ export class WorkMeter {
     this.#components = components;
   }
 
+  now(): number {
+    return this.#components.clock.now();
+  }
+
   /** Begins another call, with limits of its own. */
   beginCall(): void {
     this.#looksAt = this.#done + FREE_WORK;

@@ -86,6 +86,8 @@ export const CLOCK_KEY: Uint8Array = tag('c');
 export const TIME_LIMIT_KEY: Uint8Array = tag('w');
 /** Never stored. An entry that deletes this key changes nothing. */
 export const NOOP_KEY: Uint8Array = tag('n');
+/** Never stored. An entry that begins with its delete flushes Redis databases. */
+export const FLUSH_KEY: Uint8Array = tag('F');
 
 /** Random value that changes with every change of roles and tokens. */
 export const ACCESS_KEY: Uint8Array = tag('a');

@@ -306,3 +306,11 @@ it('a node that returns from a partition confirms no subscription that it is abo
   await redis.set('new', 'x');
   expect((await heard)[1]).toBe('new');
 });
+
+it('a message reaches the subscribers of other nodes in a cluster with tokens', async () => {
+  const { clients } = await start(3, { adminToken });
+  const heard = once(clients[2]!, 'message');
+  await clients[2]!.subscribe('news');
+  expect(await clients[1]!.publish('news', 'hello')).toBe(1);
+  expect(await heard).toEqual(['news', 'hello']);
+});

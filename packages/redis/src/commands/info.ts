@@ -18,6 +18,8 @@ const SECTIONS = [
   'Replication',
   'CPU',
   'Modules',
+  'Commandstats',
+  'Errorstats',
   'Cluster',
   'Keyspace',
 ] as const;
@@ -25,7 +27,6 @@ const SECTIONS = [
 export type Section = (typeof SECTIONS)[number];
 export type Sections = Partial<Record<Section, () => Facts>>;
 
-const ALL = ['all', 'default', 'everything'];
 /** No section has a longer name. */
 const MAX_NAME_BYTES = 16;
 
@@ -104,8 +105,11 @@ export function sectionsIn(words: Command): readonly Section[] {
   const asked = new Set(
     words.slice(1).map((word) => latin1(word.subarray(0, MAX_NAME_BYTES)).toLowerCase()),
   );
-  if (asked.size === 0 || ALL.some((name) => asked.has(name))) return SECTIONS;
-  return SECTIONS.filter((name) => asked.has(name.toLowerCase()));
+  if (asked.has('all') || asked.has('everything')) return SECTIONS;
+  const hasDefault = asked.size === 0 || asked.has('default');
+  return SECTIONS.filter(
+    (name) => asked.has(name.toLowerCase()) || (hasDefault && name !== 'Commandstats'),
+  );
 }
 
 /** Returns the reply of `INFO`: what the process knows, and `more`. */

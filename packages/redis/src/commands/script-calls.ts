@@ -86,6 +86,7 @@ export class ScriptCalls implements ScriptHost {
     if (command.isWrite && !this.#mayWrite) return READ_ONLY;
     this.#keyspace.countsLookups = !command.isWrite;
     this.#keyspace.nextCommand?.();
+    this.#keyspace.reportCall?.(words);
     if (command.slices !== undefined) return this.#slices(command, words);
     try {
       if (command === TIME_COMMAND) return this.#readTime();

@@ -14,7 +14,7 @@ import { parseInteger } from '../protocol/integers.js';
 import { errorMessage, QUEUED } from '../protocol/replies.js';
 import { Dropped } from '../protocol/request-parser.js';
 import { isWord } from '../protocol/words.js';
-import type { Answer } from './answers.js';
+import { type Answer, isStep } from './answers.js';
 import { block } from './blocking.js';
 import { type PortClient, stepOf } from './client.js';
 import { COMMANDS } from './commands.js';
@@ -22,6 +22,7 @@ import { refusalOfDatabase } from './database-commands.js';
 import { refusalOfLong } from './long-commands.js';
 import {
   type AnyCommand,
+  BEFORE_KEYS,
   helpFor,
   isKeyCommand,
   NO_AUTH,
@@ -58,10 +59,23 @@ const BROWSER_WORDS = new Set(['post', 'host:']);
 /** Decides how to answer a command. */
 export function answer(words: Command, client: PortClient): Answer {
   client.kind = 'other';
+  client.stats = undefined;
+  const found = decide(words, client);
+  const { monitors } = client.port;
+  if (monitors.isOn && client.stats !== undefined) {
+    monitors.show(client.database, client.addresses.remote, words);
+  }
+  client.tracker?.taken(isStep(found) ? found : undefined);
+  return found;
+}
+
+function decide(words: Command, client: PortClient): Answer {
   if (words instanceof Dropped) return refuseDropped(words, client);
   let command = COMMANDS.find(words[0]!);
   if (command === undefined) return refuseUnknown(words, client);
   if (command === TIME_COMMAND && client.port.backend.hasClock !== true) command = OWN_TIME;
+  const { totals } = client.port;
+  client.stats = totals.statsOf(command.name);
   if (!hasArity(command, words)) {
     return command.name === 'exec' ? abort(client) : refuse(client, wrongArity(command.name));
   }
@@ -74,6 +88,7 @@ export function answer(words: Command, client: PortClient): Answer {
       return refuse(client, unknownSubcommand(name, words[1]!));
     }
     name += `|${command.name}`;
+    client.stats = totals.statsOf(name);
     if (!hasArity(command, words)) return refuse(client, wrongArity(name));
   }
   client.lastCommand = name;
@@ -121,6 +136,7 @@ function queue(command: AnyCommand, words: Command, client: PortClient): Uint8Ar
     words,
     hasCursor: isForBackend && command.hasCursor,
     answer: isForBackend ? undefined : () => command.run(words, client),
+    isEarly: command.flags.includes(BEFORE_KEYS),
     selects,
   });
   const refusal = reply === QUEUED && !transaction.isBroken ? client.link.refusalOf(0) : undefined;
@@ -135,6 +151,8 @@ async function scan(words: Command, client: PortClient): Promise<Uint8Array> {
 /** A transaction with a refused command does not run. */
 function refuse(client: PortClient, error: Uint8Array): Uint8Array {
   client.transaction?.break();
+  if (client.stats !== undefined) client.stats.rejected++;
+  client.stats = undefined;
   return error;
 }
 

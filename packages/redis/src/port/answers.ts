@@ -19,6 +19,10 @@ export class Message {
 /** The reply of a command, or how to get it. */
 export type Answer = Uint8Array | Step | Later | PortWork | Message;
 
+export function isStep(answer: Answer): answer is Step {
+  return 'commands' in answer;
+}
+
 /** Whether the answer has to wait for those of all earlier commands. */
 export function isLater(answer: Answer): answer is Later | PortWork {
   return typeof answer === 'function' || 'next' in answer;

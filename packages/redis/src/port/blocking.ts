@@ -77,9 +77,9 @@ class BlockingCall {
     const first = await this.#attempt(stepOf(words, database));
     if (!isNull(first)) return first;
     port.waiters.block(waiter);
-    link.beginWait();
     const step = { ...stepOf(words, database), isWoken: true };
     for (;;) {
+      link.beginWait();
       await waiter.next();
       if (!link.host.hasTime(link.host.now())) await nextTurn(link.host);
       link.endWait();

@@ -25,6 +25,7 @@ import {
 } from './peer-request-words.js';
 import { askAll } from './peer-requests.js';
 import { NOT_IN_TRANSACTION, type PortCommand, portCommand } from './port-command.js';
+import { TRACKING_COMMANDS } from './tracking-commands.js';
 
 const TYPES = ['normal', 'pubsub', 'master', 'replica', 'slave'];
 const NO_SUCH_CLIENT = errorMessage('ERR No such client');
@@ -52,6 +53,7 @@ const SUBCOMMANDS = new CommandTable([
   portCommand('reply', 3, setReplyMode, NOT_IN_TRANSACTION),
   portCommand('kill', -3, kill),
   portCommand('unblock', -3, unblock),
+  ...TRACKING_COMMANDS,
 ]);
 
 /** `CLIENT` and what follows it. */

@@ -27,15 +27,20 @@ export function describeClient(client: PortClient): string {
     `multi-mem=${transaction?.size ?? 0} rbs=0 rbp=0 obl=0 oll=${unsentWrites} ` +
     `omem=${unsentBytes} tot-mem=${link.memory.bytes} ` +
     `events=${isReading ? 'r' : ''}${unsentBytes > 0 ? 'w' : ''} cmd=${client.lastCommand} ` +
-    `user=${client.user} redir=-1 resp=${client.protocol} lib-name=${client.libraryName} ` +
-    `lib-ver=${client.libraryVersion}\n`
+    `user=${client.user} redir=${client.tracker?.redirect ?? -1} resp=${client.protocol} ` +
+    `lib-name=${client.libraryName} lib-ver=${client.libraryVersion}\n`
   );
 }
 
 function flagsOf(client: PortClient): string {
-  let flags = client.subscriptionCount > 0 ? 'P' : '';
+  const { tracker } = client;
+  let flags = client.port.monitors.clients.has(client) ? 'O' : '';
+  if (client.subscriptionCount > 0) flags += 'P';
   if (client.transaction !== undefined) flags += 'x';
   if (client.waiter?.isBlocked) flags += 'b';
+  if (tracker !== undefined) flags += 't';
+  if (tracker?.isBroken) flags += 'R';
+  if (tracker?.mode === 'bcast') flags += 'B';
   if (client.isLeaving) flags += 'c';
   if (client.noEvict) flags += 'e';
   if (client.noTouch) flags += 'T';

@@ -1,29 +1,36 @@
 import { type Clock, DleError, EMPTY_BYTES } from '@dle/common';
 import { latin1, type TimeBudget } from '@dle/common/internal';
-import type {
-  Backend,
-  Caller,
-  Command,
-  Protocol,
-  ReplyRest,
-  Step,
-  TopicKind,
-  Watch,
+import {
+  type Backend,
+  type Caller,
+  type Command,
+  type Protocol,
+  REPORTS_CALLS,
+  type ReplyRest,
+  type Step,
+  type TopicKind,
+  type Watch,
 } from '../backend.js';
 import { isFlush } from '../commands/keys.js';
+import { hasScript } from '../commands/run-step.js';
 import { failureOf } from '../protocol/errors.js';
-import { hasMessages } from '../protocol/messages.js';
+import { hasMessages, type StepNote } from '../protocol/messages.js';
 import { isError, isNull } from '../protocol/replies.js';
 import { withRest } from '../protocol/reply-rest.js';
+import { decodeWords } from '../protocol/steps.js';
 import type { CommandKind, ConnectionMemory, PortHost } from './host.js';
 import type { Masters } from './masters.js';
+import type { Monitors } from './monitors.js';
 import { Names } from './names.js';
 import { publishAttached } from './publishing.js';
 import type { Returns } from './returns.js';
 import type { ScanCursors } from './scan-cursors.js';
 import type { SlicedQueue } from './sliced-queue.js';
+import type { CallSource, SlowLog } from './slow-log.js';
 import type { Subscriber, Subscriptions } from './subscriptions.js';
-import type { Totals } from './totals.js';
+import type { CommandStats, Totals } from './totals.js';
+import type { Tracker } from './tracker.js';
+import type { TrackingTable } from './tracking-table.js';
 import type { TransactionQueue } from './transaction-queue.js';
 import type { Waiter, Waiters } from './waiters.js';
 
@@ -42,6 +49,9 @@ export interface PortState {
   /** What clients have set for the encodings of Redis. */
   readonly encodings: Map<string, string>;
   readonly totals: Totals;
+  readonly tracking: TrackingTable;
+  readonly slowLog: SlowLog;
+  readonly monitors: Monitors;
   /** Joins the slices of large reads, one reply at a time: each can take much memory. */
   readonly wholeReads: SlicedQueue;
 }
@@ -70,7 +80,7 @@ export interface Link {
   readonly isOpen: boolean;
   /** Whether the client has closed the connection, or its own side of it. */
   readonly isGone: boolean;
-  /** Called when a blocking command begins to wait. */
+  /** Called whenever a blocking command begins to wait. */
   beginWait(): void;
   /** Called whenever it goes on. The time before does not count in the metrics. */
   endWait(): void;
@@ -122,6 +132,12 @@ export class PortClient implements Subscriber {
   isLeaving = false;
   /** What the last command counts as in the metrics. */
   kind: CommandKind = 'other';
+  /** Where `INFO` counts it. Undefined if it was refused. */
+  stats: CommandStats | undefined;
+  /** For how long the present command has run, if the port answers it later. */
+  readonly work: { runMs: number } = { runMs: 0 };
+  /** Set by `CLIENT TRACKING ON`. */
+  tracker: Tracker | undefined;
   /** The memory of the commands that are running, without the received bytes. */
   runningBytes = 0;
   /** The memory of the subscriptions when the command that is running has added its own. */
@@ -162,7 +178,22 @@ export class PortClient implements Subscriber {
   get bytes(): number {
     const names = Math.max(this.subscriptionBytes, this.reservedBytes) + this.watchedKeys.bytes;
     const texts = this.name.length + this.libraryName.length + this.libraryVersion.length;
-    return names + texts + this.runningBytes + (this.transaction?.bytes ?? 0);
+    const more = (this.transaction?.bytes ?? 0) + (this.tracker?.bytes ?? 0);
+    return names + texts + this.runningBytes + more;
+  }
+
+  get isAdmin(): boolean {
+    return this.caller !== undefined && (this.port.backend.isAdmin?.(this.caller) ?? true);
+  }
+
+  get source(): CallSource {
+    const token = this.caller && this.port.backend.tokenOf?.(this.caller);
+    return { address: this.addresses.remote, name: this.name, token };
+  }
+
+  stopTracking(): void {
+    this.tracker?.close();
+    this.tracker = undefined;
   }
 
   mayRead(key?: Uint8Array): boolean {
@@ -228,6 +259,8 @@ export class PortClient implements Subscriber {
     this.transaction = undefined;
     this.unwatch();
     this.unsubscribeAll();
+    this.stopTracking();
+    this.port.monitors.clients.delete(this);
     this.protocol = 2;
     this.name = '';
     this.user = DEFAULT_USER;
@@ -255,6 +288,7 @@ export class PortClient implements Subscriber {
   /** Runs steps, closes their watches, and calls `done` with the replies. Some may be left. */
   run(steps: readonly Step[], done: (replies: readonly Uint8Array[]) => void): void {
     this.runInSlices(steps, (replies, rest) => {
+      for (const { runMs = 0 } of steps) this.work.runMs += runMs;
       if (rest === undefined) done(replies);
       else void Promise.resolve(this.port.wholeReads.run(withRest(replies, rest))).then(done);
     });
@@ -265,9 +299,13 @@ export class PortClient implements Subscriber {
     steps: readonly Step[],
     done: (replies: readonly Uint8Array[], rest?: ReplyRest) => void,
   ): void {
-    const { protocol, caller } = this;
+    const { protocol, caller, tracker } = this;
+    // An older leader would not know the flag.
+    if (this.port.monitors.isOn && this.port.backend.hasClock) {
+      for (const step of steps) if (hasScript(step)) step.reports = REPORTS_CALLS;
+    }
     const options = { protocol, caller: caller!, isGone: this.#isGone, late: this.giveBack };
-    this.port.backend.run(steps, options, (replies, rest) => {
+    this.port.backend.run(tracker?.begin(steps) ?? steps, options, (replies, rest) => {
       for (let at = 0; at < replies.length; at++) {
         const { watches, commands } = steps[at]!;
         for (const watch of watches) watch.close();
@@ -275,9 +313,22 @@ export class PortClient implements Subscriber {
           if (isFlush(words[0]!) && !hasFailed(replies[at]!)) this.#logFlush(words[0]!, caller!);
         }
       }
-      if (!replies.some(hasMessages)) return done(replies, rest);
+      const isBare = !replies.some(hasMessages);
+      if (isBare && tracker === undefined) return done(replies, rest);
+      const notes: StepNote[] = [];
+      const end = (bare: readonly Uint8Array[]): void =>
+        tracker === undefined ? done(bare) : tracker.end(notes, () => done(bare, rest));
+      if (isBare) return end(replies);
       this.link.holdMessages();
-      void publishAttached(this.port, replies, (name) => this.#logFlush(name, caller!)).then(done);
+      const noted = (note: StepNote): void => {
+        if (note.kind === 'flush') this.#logFlush(note.word, caller!);
+        else if (note.kind !== 'call') notes.push(note);
+        else {
+          const [database, ...words] = decodeWords(note.word);
+          this.port.monitors.show(database![0]!, 'lua', words);
+        }
+      };
+      void publishAttached(this.port, replies, noted).then(end);
     });
   }
 
@@ -310,5 +361,5 @@ function hasFailed(reply: Uint8Array): boolean {
 const NO_WATCHES: readonly Watch[] = [];
 
 export function stepOf(words: Command, database: number): Step {
-  return { commands: [words], isTransaction: false, watches: NO_WATCHES, database };
+  return { commands: [words], isTransaction: false, watches: NO_WATCHES, database, runMs: 0 };
 }

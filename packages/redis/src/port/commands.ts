@@ -19,6 +19,7 @@ import { CONFIG_COMMAND } from './config.js';
 import { DATABASE_COMMANDS } from './database-commands.js';
 import { GREETING_COMMANDS } from './greeting.js';
 import { flagsOfKey } from './key-flags.js';
+import { OPERATOR_COMMANDS } from './operator-commands.js';
 import { type AnyCommand, type PortCommand, portCommand } from './port-command.js';
 import { PUBSUB_COMMANDS } from './pubsub.js';
 import { SENTINEL_COMMAND } from './sentinel-commands.js';
@@ -44,6 +45,7 @@ const PORT_COMMANDS: readonly PortCommand[] = [
   ...TRANSACTION_COMMANDS,
   ...PUBSUB_COMMANDS,
   ...SERVER_COMMANDS,
+  ...OPERATOR_COMMANDS,
   SENTINEL_COMMAND,
   CLIENT_COMMAND,
   CONFIG_COMMAND,

@@ -14,9 +14,21 @@ import { type PortCommand, portCommand } from './port-command.js';
 import { refuseLong } from './subscriptions.js';
 
 const EVENTS = 'notify-keyspace-events';
+const SLOWER_THAN = 'slowlog-log-slower-than';
+const SLOW_CALLS = 'slowlog-max-len';
+const TRACKED_KEYS = 'tracking-table-max-keys';
+/** The settings with a number that take effect, with their lowest values. */
+const LOWEST: Readonly<Record<string, number>> = {
+  [SLOWER_THAN]: -1,
+  [SLOW_CALLS]: 0,
+  [TRACKED_KEYS]: 0,
+};
 const NO_FILE = errorMessage('ERR The server is running without a config file');
 const NO_INTEGER = "argument couldn't be parsed into an integer";
 const UNKNOWN_FLAG = "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.";
+
+/** After a lower limit for the tracking table, later reads evict the other keys. */
+const EVICTED_AT_ONCE = 1_000;
 
 const CATCH_UP = peerRequest('catchUp', []);
 
@@ -48,7 +60,12 @@ export const CONFIG_COMMAND: PortCommand = {
 };
 
 /** What tools ask for, in the words of Redis. */
-function settingsOf({ backend, encodings }: PortState): Readonly<Record<string, string>> {
+function settingsOf({
+  backend,
+  encodings,
+  slowLog,
+  tracking,
+}: PortState): Readonly<Record<string, string>> {
   const { eventFlags, limits } = backend;
   const ofEncodings = Object.entries(ENCODINGS).flatMap(([name, first]) =>
     [name, name.replace(/^(hash|list|zset)-max-listpack/, '$1-max-ziplist')].map((alias) => [
@@ -73,7 +90,10 @@ function settingsOf({ backend, encodings }: PortState): Readonly<Record<string, 
     replicaof: '',
     save: '',
     slaveof: '',
+    [SLOWER_THAN]: `${slowLog.thresholdMicros}`,
+    [SLOW_CALLS]: `${slowLog.maxLength}`,
     timeout: '0',
+    [TRACKED_KEYS]: `${tracking.maxKeys}`,
   };
 }
 
@@ -100,6 +120,7 @@ function changeSettings(words: Command, client: PortClient): Answer {
   const { backend, encodings } = client.port;
   const settings = settingsOf(client.port);
   const changed = new Map<string, string>();
+  const numbers = new Map<string, number>();
   const named = new Set<string>();
   let flags: string | undefined;
   for (let at = 2; at < words.length; at += 2) {
@@ -114,6 +135,11 @@ function changeSettings(words: Command, client: PortClient): Answer {
     if (Object.hasOwn(ENCODINGS, encoding)) {
       if (Number.isNaN(parseInteger(words[at + 1]!))) return failed(name, NO_INTEGER);
       changed.set(encoding, value);
+    } else if (Object.hasOwn(LOWEST, name)) {
+      const number = parseInteger(words[at + 1]!);
+      if (Number.isNaN(number)) return failed(name, NO_INTEGER);
+      if (number < LOWEST[name]!) return failed(name, `argument must be at least ${LOWEST[name]}`);
+      numbers.set(name, number);
     } else if (name === EVENTS) {
       const normalized = normalizeFlags(value);
       if (normalized === undefined) return failed(name, UNKNOWN_FLAG);
@@ -123,6 +149,7 @@ function changeSettings(words: Command, client: PortClient): Answer {
     }
   }
   return async () => {
+    if (numbers.size > 0) await setNumbers(numbers, client);
     for (const [name, value] of changed) encodings.set(name, value);
     if (flags === undefined) return OK;
     // Another node may have changed them a moment ago.
@@ -134,6 +161,16 @@ function changeSettings(words: Command, client: PortClient): Answer {
     await Promise.all([backend.catchUp?.(), backend.ask(CATCH_UP)]);
     return OK;
   };
+}
+
+/** The slow log is set at all nodes that run, and the tracking table at this one. */
+async function setNumbers(numbers: ReadonlyMap<string, number>, client: PortClient): Promise<void> {
+  const { backend, slowLog, tracking } = client.port;
+  backend.requireAdmin?.(client.caller!);
+  tracking.maxKeys = numbers.get(TRACKED_KEYS) ?? tracking.maxKeys;
+  tracking.evict(EVICTED_AT_ONCE);
+  const request = { thresholdMicros: numbers.get(SLOWER_THAN), maxLength: numbers.get(SLOW_CALLS) };
+  await slowLog.askAll(request, (words) => backend.ask(words));
 }
 
 function resetStats(_words: Command, { port }: PortClient): Answer {

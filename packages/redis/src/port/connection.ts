@@ -12,7 +12,7 @@ import {
   WORD_MEMORY,
 } from '../protocol/request-parser.js';
 import { answer } from './answer.js';
-import { type Answer, isLater, Message, type PortWork, workOf } from './answers.js';
+import { type Answer, isLater, isStep, Message, type PortWork, workOf } from './answers.js';
 import type { Buffers, Link, PortClient } from './client.js';
 import {
   ALWAYS_ALLOWED_BYTES,
@@ -125,7 +125,7 @@ export class Connection implements HostedConnection, Link {
     this.host = host;
     this.client = clientOf(this);
     this.memory = host.open(this);
-    this.#tally = new Tally(host, this.client.port.totals);
+    this.#tally = new Tally(host, this.client);
     const taken = (): void => {
       this.memory.hasMoved = true;
       if (this.#hasUnsent) this.#advance();
@@ -180,6 +180,8 @@ export class Connection implements HostedConnection, Link {
   }
 
   beginWait(): void {
+    // No reply is on its way that messages would have to follow.
+    if (this.#held !== undefined) this.#sendHeld();
     this.#regulate();
   }
 
@@ -325,7 +327,7 @@ export class Connection implements HostedConnection, Link {
 
   #proceed(now: number): void {
     if (this.#rest !== undefined) {
-      this.#sendSlice(this.#rest);
+      this.#sendSlice(this.#rest, now);
       return;
     }
     if (this.#replies.length === 0 && this.#work === undefined) this.#collect(now);
@@ -338,7 +340,7 @@ export class Connection implements HostedConnection, Link {
     } else if (this.#replies.length > 0) {
       this.#send(this.#replies);
     } else if (this.#work !== undefined) {
-      this.#continue(this.#work);
+      this.#continue(this.#work, this.host.now());
     }
   }
 
@@ -477,13 +479,16 @@ export class Connection implements HostedConnection, Link {
       // An unexpected error concerns one command, and not the other connections of the process.
       found = failure(error);
     }
-    this.#tally.note(client.kind);
     if (found instanceof Uint8Array) {
+      this.#tally.note(client.kind, client.stats, words);
       this.#replies[at] = found;
       return found.length;
     }
+    const timed = isLater(found) ? client.work : undefined;
+    this.#tally.note(client.kind, client.stats, words, isStep(found) ? found : timed);
     client.runningBytes += words.length * WORD_MEMORY;
     if (isLater(found)) {
+      client.work.runMs = 0;
       this.#replies.pop();
       this.#work = workOf(found);
     } else if (found instanceof Message) {
@@ -566,10 +571,11 @@ export class Connection implements HostedConnection, Link {
   }
 
   /** After the first byte of a reply, only the end of the connection can report an error. */
-  #sendSlice(slices: ReplyRest): void {
+  #sendSlice(slices: ReplyRest, now: number): void {
     let slice: Uint8Array | undefined;
     try {
       slice = slices.next();
+      this.#tally.sliced(this.host.now() - now, slice === undefined);
     } catch (error) {
       this.fail(DleError.from(error));
       return;
@@ -600,10 +606,11 @@ export class Connection implements HostedConnection, Link {
   }
 
   /** Does the next piece of a command of the port. */
-  #continue(work: PortWork): void {
+  #continue(work: PortWork, now: number): void {
     let reply: Uint8Array;
     try {
       const { done, value } = work.next();
+      this.client.work.runMs += this.host.now() - now;
       if (!done) {
         if (value !== undefined) this.#wait(value);
         return;
@@ -624,7 +631,7 @@ export class Connection implements HostedConnection, Link {
 
   #send(replies: readonly Uint8Array[]): void {
     this.#replies = [];
-    this.#tally.answered(replies);
+    this.#tally.answered(replies, this.#rest !== undefined);
     const socket = this.#socket;
     if (!socket.writable) return;
     this.memory.hasMoved = true;

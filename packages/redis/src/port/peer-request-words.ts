@@ -17,6 +17,10 @@ export type PeerRequestName =
   | 'killUser'
   | 'catchUp'
   | 'unblock'
+  | 'invalidate'
+  | 'slowLog'
+  | 'monitor'
+  | 'monitored'
   | 'master'
   | 'masters';
 

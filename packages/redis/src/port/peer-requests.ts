@@ -4,11 +4,12 @@ import type { PortState } from './client.js';
 import { killClients, listClients, unblockClient } from './client-list.js';
 import { packTopics } from './packed-topics.js';
 import { numberIn, numberWord, type PeerRequestName } from './peer-request-words.js';
+import { redirectTo } from './tracker.js';
 
 /** Answers a request. `run` says whether long work may continue in later turns. */
 export function answerRequest(
   request: Command,
-  { backend, subscriptions, cursors, clients, masters }: PortState,
+  { backend, subscriptions, cursors, clients, masters, slowLog, monitors }: PortState,
   run: (work: Sliced<Command>) => Command | Promise<Command>,
 ): Command | Promise<Command> {
   const words = request.slice(1);
@@ -53,6 +54,17 @@ export function answerRequest(
       const wasBlocked = unblockClient(clients.get(numberIn(words[0])), numberIn(words[1]) === 1);
       return [numberWord(Number(wasBlocked))];
     }
+    case 'invalidate': {
+      const keys = words.length > 1 ? words.slice(1) : undefined;
+      return [numberWord(Number(redirectTo(clients.get(numberIn(words[0])), keys)))];
+    }
+    case 'slowLog':
+      return slowLog.answer(request);
+    case 'monitor':
+      monitors.addNode(numberIn(words[0]));
+      return [];
+    case 'monitored':
+      return [numberWord(monitors.hear(words[0]))];
     case 'master':
       masters.hear(words);
       return masters.report();

@@ -22,6 +22,8 @@ export function isKeyCommand(command: AnyCommand): command is KeyCommand {
 /** Flags of a command, in the words of Redis. */
 export const NO_AUTH = 'no_auth';
 export const NOT_IN_TRANSACTION = 'no_multi';
+/** In a transaction, the command runs before those on keys. Only subcommands have this flag. */
+export const BEFORE_KEYS = 'before_keys';
 
 export function portCommand(
   name: string,

@@ -2,6 +2,7 @@ import { type Backend, type Command, DATABASES } from '../backend.js';
 import { type Facts, infoReply, type Sections, sectionsIn } from '../commands/info.js';
 import type { Later } from './answers.js';
 import type { PortClient } from './client.js';
+import type { Totals } from './totals.js';
 
 /** Answers `INFO`, with what the port and its backend know. */
 export function info(words: Command, client: PortClient): Later {
@@ -18,7 +19,7 @@ export function info(words: Command, client: PortClient): Later {
 
 /** None of this may look at each client: thousands connect at once. */
 function sectionsOf({ port, link }: PortClient): Sections {
-  const { backend, clients, subscriptions, totals, waiters } = port;
+  const { backend, clients, subscriptions, totals, waiters, tracking } = port;
   const { stats, limits } = backend;
   return {
     Server: () => ({ tcp_port: backend.endpoints().own.port }),
@@ -27,7 +28,7 @@ function sectionsOf({ port, link }: PortClient): Sections {
       cluster_connections: 0,
       maxclients: limits?.clients,
       blocked_clients: waiters.blockedCount,
-      tracking_clients: 0,
+      tracking_clients: tracking.caches.size,
       clients_in_timeout_table: waiters.timedCount,
       total_blocking_keys: waiters.keyCount,
     }),
@@ -59,13 +60,36 @@ function sectionsOf({ port, link }: PortClient): Sections {
         pubsubshard_channels: subscriptions.shardChannels.count,
         latest_fork_usec: 0,
         total_forks: 0,
+        tracking_total_keys: tracking.keyCount,
+        tracking_total_items: tracking.itemCount,
+        tracking_total_prefixes: tracking.prefixCount,
         total_error_replies: totals.errors,
         total_reads_processed: totals.reads,
         total_writes_processed: totals.writes,
       };
     },
+    Commandstats: () => commandStatsOf(totals),
+    Errorstats: () =>
+      Object.fromEntries(
+        [...totals.byError].map(([code, n]) => [
+          `errorstat_${code.replace(/[#:]/g, '_')}`,
+          `count=${n}`,
+        ]),
+      ),
     Keyspace: () => keyspaceOf(backend),
   };
+}
+
+function commandStatsOf({ byCommand }: Totals): Facts {
+  const lines: Record<string, string> = {};
+  for (const [name, { calls, ms, rejected, failed }] of byCommand) {
+    if (calls + rejected === 0) continue;
+    const usec = Math.round(ms * 1_000);
+    lines[`cmdstat_${name}`] =
+      `calls=${calls},usec=${usec},usec_per_call=${(usec / (calls || 1)).toFixed(2)},` +
+      `rejected_calls=${rejected},failed_calls=${failed}`;
+  }
+  return lines;
 }
 
 function keyspaceOf(backend: Backend): Facts {

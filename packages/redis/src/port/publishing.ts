@@ -2,7 +2,7 @@ import { DleError } from '@dle/common';
 import { nextTurn, type TimeBudget } from '@dle/common/internal';
 import type { Backend } from '../backend.js';
 import { errorReply } from '../protocol/errors.js';
-import { detachMessages, type StepMessage } from '../protocol/messages.js';
+import { detachMessages, type StepMessage, type StepNote } from '../protocol/messages.js';
 import { numberIn, peerRequest } from './peer-request-words.js';
 import { MAX_BYTES, type Subscriptions } from './subscriptions.js';
 
@@ -28,16 +28,16 @@ export async function publishEverywhere(
 }
 
 /**
- * Publishes the messages that scripts have attached to replies, and logs their flushes. Resolves
- * with the bare replies.
+ * Publishes the messages that scripts have attached to replies, and passes on their notes.
+ * Resolves with the bare replies.
  */
 export async function publishAttached(
   port: Publisher,
   replies: readonly Uint8Array[],
-  logFlush: (name: Uint8Array) => void,
+  noted: (note: StepNote) => void,
 ): Promise<readonly Uint8Array[]> {
   const detached = replies.map(detachMessages);
-  for (const one of detached) one?.flushes.forEach(logFlush);
+  for (const one of detached) one?.notes.forEach(noted);
   const messages = detached
     .flatMap((one) => one?.messages ?? [])
     // Longer channels have no subscribers, and take too long to match with patterns.

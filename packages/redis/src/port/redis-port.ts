@@ -14,14 +14,17 @@ import { PortClient, type PortState } from './client.js';
 import { Connection } from './connection.js';
 import { NO_HOST, type PortHost } from './host.js';
 import { Masters } from './masters.js';
+import { Monitors } from './monitors.js';
 import { numberWord } from './peer-request-words.js';
 import { answerInTurns, answerRequest } from './peer-requests.js';
 import type { PortSocket } from './port-socket.js';
 import { Returns } from './returns.js';
 import { firstNumberOf, ScanCursors } from './scan-cursors.js';
 import { SlicedQueue } from './sliced-queue.js';
+import { SlowLog } from './slow-log.js';
 import { Subscriptions } from './subscriptions.js';
 import { Totals } from './totals.js';
+import { TrackingTable } from './tracking-table.js';
 import { Waiters } from './waiters.js';
 
 /** `reviewWaits` looks at so many connections. */
@@ -37,6 +40,8 @@ export interface RedisPortOptions {
   readonly clock?: Clock;
   /** The time between two calls of `reviewNodes`, in milliseconds. Default: 500. */
   readonly reviewMs?: number;
+  /** For an owner that adds the calls of other ports. Default: one of its own. */
+  readonly slowLog?: SlowLog;
 }
 
 /** Serves clients of Redis, on sockets that its owner accepts. */
@@ -45,6 +50,7 @@ export class RedisPort {
   readonly #connections = new Map<PortSocket, Connection>();
   #lastId: number;
   #isFinishing = false;
+  #hadLeader = true;
   /** The connections that `reviewWaits` has not reached in its present round. */
   #unreviewed: Iterator<Connection> = this.#connections.values();
 
@@ -72,6 +78,9 @@ export class RedisPort {
       cursors: new ScanCursors(backend.node, random),
       encodings: new Map(),
       totals: new Totals(),
+      tracking: new TrackingTable(backend, { clock, turns }),
+      slowLog: options.slowLog ?? new SlowLog(backend.node),
+      monitors: new Monitors(backend),
       wholeReads: new SlicedQueue({ clock, turns }),
     };
   }
@@ -149,11 +158,17 @@ export class RedisPort {
   }
 
   /**
-   * Ends the waits of clients that have lost their permission. Call it about twice a second: each
-   * call looks at some hundred connections.
+   * Ends the waits and monitors of clients that have lost their permission, and invalidates their
+   * caches when the leader is lost. Call it about twice a second: each call looks at some hundred
+   * connections.
    */
   reviewWaits(): void {
-    if (this.#state.waiters.blockedCount === 0) return;
+    const { backend, monitors, tracking, waiters } = this.#state;
+    monitors.review();
+    // A leader that this node does not hear may be changing keys.
+    if (this.#hadLeader && backend.hasLeader === false) tracking.invalidateAll();
+    this.#hadLeader = backend.hasLeader !== false;
+    if (waiters.blockedCount === 0) return;
     for (let left = REVIEWED_AT_ONCE; left > 0; left--) {
       const { done, value } = this.#unreviewed.next();
       if (done) {

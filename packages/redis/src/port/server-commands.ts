@@ -38,18 +38,10 @@ export const SERVER_COMMANDS: readonly PortCommand[] = [
   portCommand('asking', 1, () => NO_CLUSTER),
   portCommand('readonly', 1, () => NO_CLUSTER),
   portCommand('readwrite', 1, () => NO_CLUSTER),
-  // Tools show these beside the keys. There are no modules, and nothing slow is recorded.
+  // Tools show these beside the keys. There are no modules, and no latency monitor.
   {
     ...portCommand('module', -2, () => SYNTAX_ERROR),
     subcommands: new CommandTable([portCommand('list', 2, () => EMPTY_ARRAY)]),
-  },
-  {
-    ...portCommand('slowlog', -2, () => SYNTAX_ERROR),
-    subcommands: new CommandTable([
-      portCommand('get', -2, () => EMPTY_ARRAY),
-      portCommand('len', 2, () => integerReply(0)),
-      portCommand('reset', 2, () => OK),
-    ]),
   },
   {
     ...portCommand('latency', -2, () => SYNTAX_ERROR),

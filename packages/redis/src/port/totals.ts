@@ -5,6 +5,18 @@ interface Traffic {
   readonly sentBytes: number;
 }
 
+/** What `INFO commandstats` shows of a command. */
+export interface CommandStats {
+  calls: number;
+  /** For how long the calls have run, in milliseconds. */
+  ms: number;
+  /** They were refused before they ran, and are not among the calls. */
+  rejected: number;
+  failed: number;
+}
+
+/** Scripts can make up codes of errors. Further ones are not counted by code. */
+const MAX_ERROR_CODES = 128;
 const NONE: Traffic = { commands: 0, receivedBytes: 0, sentBytes: 0 };
 
 /** What a port has served since it started, or since `CONFIG RESETSTAT`. */
@@ -17,10 +29,29 @@ export class Totals implements Traffic {
   /** How often sockets were read and written. */
   reads = 0;
   writes = 0;
+  /** By the name of the command, with its subcommand. */
+  readonly byCommand: Map<string, CommandStats> = new Map();
+  /** By the first word of the error. */
+  readonly byError: Map<string, number> = new Map();
   /** When the present second ends, and the totals at its beginning. */
   #endsAt = Number.NEGATIVE_INFINITY;
   #before = NONE;
   #lastSecond = NONE;
+
+  statsOf(name: string): CommandStats {
+    let stats = this.byCommand.get(name);
+    if (stats === undefined) {
+      stats = { calls: 0, ms: 0, rejected: 0, failed: 0 };
+      this.byCommand.set(name, stats);
+    }
+    return stats;
+  }
+
+  countError(code: string): void {
+    const count = this.byError.get(code) ?? 0;
+    this.errors++;
+    if (count > 0 || this.byError.size < MAX_ERROR_CODES) this.byError.set(code, count + 1);
+  }
 
   /** Call it before counting what happens at `now`, in monotonic milliseconds. */
   advance(now: number): void {

@@ -16,6 +16,8 @@ export interface Queued {
   readonly hasCursor: boolean;
   /** Answers a command that the port does not leave to the backend. */
   readonly answer: (() => Answer) | undefined;
+  /** See `BEFORE_KEYS`. */
+  readonly isEarly: boolean;
   /** The database of a `SELECT`. */
   readonly selects: number | undefined;
 }

@@ -115,7 +115,7 @@ function execute(_words: Command, client: PortClient): Answer {
   const isSimple = queued.every(({ answer, hasCursor }) => answer === undefined && !hasCursor);
   if (isSimple) {
     const commands = queued.map(({ words }) => words);
-    return { commands, isTransaction: true, watches, database: client.database };
+    return { commands, isTransaction: true, watches, database: client.database, runMs: 0 };
   }
   return executeMixed(queued, watches, client);
 }
@@ -140,8 +140,10 @@ function* executeMixed(
   const { database } = client;
   // The backend gets only a `SELECT` that changes the database: older releases know none.
   const switches = new Set<Queued>();
+  const early = new Map<Queued, Uint8Array>();
   let selected = database;
   for (const one of queued) {
+    if (one.isEarly) early.set(one, yield* workOf(one.answer!()));
     const { words, answer, hasCursor, selects = selected } = one;
     if (selects !== selected) switches.add(one);
     if (hasCursor) commands.push(yield* waitFor(withPosition(words, client)));
@@ -165,7 +167,8 @@ function* executeMixed(
       continue;
     }
     const fits = size < MAX_REPLY_BYTES && client.link.refusalOf(0) === undefined;
-    const own = fits || selects !== undefined ? yield* workOf(answer()) : NOT_RUN;
+    const runs = fits || selects !== undefined;
+    const own = early.get(one) ?? (runs ? yield* workOf(answer()) : NOT_RUN);
     all.push(own);
     size += own.length;
     client.runningBytes += own.length + WORD_MEMORY;

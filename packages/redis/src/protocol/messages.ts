@@ -1,4 +1,5 @@
 import { concatBytes, DleError, EMPTY_BYTES } from '@dle/common';
+import { latin1 } from '@dle/common/internal';
 import { decodeWords, encodeWords } from './steps.js';
 
 /*
@@ -14,8 +15,23 @@ const MAX_BYTES = 64 * 1024 * 1024;
 const MESSAGE_BYTES = 64;
 const SHARDED = Buffer.from('s');
 const PLAIN = Buffer.from('p');
-/** No message: the name of a flush, which the port logs with its client. */
-const FLUSH = Buffer.from('f');
+/** What else the port learns of a step. Each kind has a letter in place of those of messages. */
+const NOTES = { flush: 102, read: 114, written: 119, call: 99, tooManyKeys: 111 } as const;
+const KINDS = new Map(
+  Object.entries(NOTES).map(([kind, letter]) => [letter as number, kind as NoteKind]),
+);
+/** The limit for the keys among the notes of a step, and that for its calls. */
+const MAX_NOTE_BYTES = 1024 * 1024;
+
+type NoteKind = keyof typeof NOTES;
+
+export interface StepNote {
+  readonly kind: NoteKind;
+  /** The name of a flush command, a key, or the `encodeWords` of a database and a call. */
+  readonly word: Uint8Array;
+  /** The place of its step in the run. */
+  readonly step: number;
+}
 
 export interface StepMessage {
   readonly channel: Uint8Array;
@@ -25,15 +41,16 @@ export interface StepMessage {
 
 export interface Detached {
   readonly messages: readonly StepMessage[];
-  /** The names of the flush commands that scripts have run. */
-  readonly flushes: readonly Uint8Array[];
+  readonly notes: readonly StepNote[];
   readonly reply: Uint8Array;
 }
 
 /** Collects the messages of one step. */
 export class StepMessages {
   readonly #words: Uint8Array[] = [];
-  readonly #flushes = new Set<string>();
+  readonly #noted = new Set<string>();
+  #keyBytes = 0;
+  #callBytes = 0;
   #bytes = 0;
 
   /** @throws DleError `DLE_LIMIT` */
@@ -45,9 +62,29 @@ export class StepMessages {
   }
 
   addFlush(command: string): void {
-    if (this.#flushes.has(command)) return;
-    this.#flushes.add(command);
-    this.#words.push(FLUSH, Buffer.from(command), EMPTY_BYTES);
+    this.#noteOnce('flush', Buffer.from(command));
+  }
+
+  /** Notes a key for `REPORTS_KEYS`. */
+  note(kind: 'read' | 'written', key: Uint8Array): void {
+    if (this.#keyBytes > MAX_NOTE_BYTES) this.#noteOnce('tooManyKeys', EMPTY_BYTES);
+    else if (this.#noteOnce(kind, key)) this.#keyBytes += key.length + MESSAGE_BYTES;
+  }
+
+  /** Notes a command of a script for `REPORTS_CALLS`. Those beyond the limit are left out. */
+  addCall(database: number, words: readonly Uint8Array[]): void {
+    for (const { length } of words) this.#callBytes += length + MESSAGE_BYTES;
+    if (this.#callBytes > MAX_NOTE_BYTES) return;
+    const call = encodeWords([Uint8Array.of(database), ...words]);
+    this.#words.push(Uint8Array.of(NOTES.call), call, EMPTY_BYTES);
+  }
+
+  #noteOnce(kind: NoteKind, word: Uint8Array): boolean {
+    const name = `${kind} ${latin1(word)}`;
+    if (this.#noted.has(name)) return false;
+    this.#noted.add(name);
+    this.#words.push(Uint8Array.of(NOTES[kind]), word, EMPTY_BYTES);
+    return true;
   }
 
   attachTo(reply: Uint8Array): Uint8Array {
@@ -63,16 +100,17 @@ export function hasMessages(reply: Uint8Array): boolean {
 }
 
 /** Takes the reply of a step apart. Returns undefined if it has no messages. */
-export function detachMessages(bytes: Uint8Array): Detached | undefined {
+export function detachMessages(bytes: Uint8Array, step: number = 0): Detached | undefined {
   if (!hasMessages(bytes)) return undefined;
   const end = HEADER_BYTES + new DataView(bytes.buffer, bytes.byteOffset).getUint32(1, true);
   const words = decodeWords(bytes.subarray(HEADER_BYTES, end));
   const messages: StepMessage[] = [];
-  const flushes: Uint8Array[] = [];
+  const notes: StepNote[] = [];
   for (let at = 0; at < words.length; at += 3) {
     const isSharded = words[at]![0] === SHARDED[0];
-    if (words[at]![0] === FLUSH[0]) flushes.push(words[at + 1]!);
+    const kind = KINDS.get(words[at]![0]!);
+    if (kind !== undefined) notes.push({ kind, word: words[at + 1]!, step });
     else messages.push({ channel: words[at + 1]!, message: words[at + 2]!, isSharded });
   }
-  return { messages, flushes, reply: bytes.subarray(end) };
+  return { messages, notes, reply: bytes.subarray(end) };
 }

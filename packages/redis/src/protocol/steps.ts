@@ -4,13 +4,14 @@ import { copyBytes } from './copy-bytes.js';
 
 /**
  * Steps as bytes, to send them to another node. Each step is its number of commands, with the
- * database in the bits 24 to 27, bit 30 set for `isWoken`, and bit 31 for a transaction. Each
- * command is its number of words, each word its length and its bytes. All numbers have 32 bits,
- * little-endian.
+ * database in the bits 24 to 27, `reports` in 28 and 29, bit 30 set for `isWoken`, and bit 31 for a
+ * transaction. Each command is its number of words, each word its length and its bytes. All numbers
+ * have 32 bits, little-endian.
  */
 const NUMBER_BYTES = 4;
 const TRANSACTION = 0x8000_0000;
 const WOKEN = 0x4000_0000;
+const REPORTS = 0x1000_0000;
 const DATABASE = 0x0100_0000;
 
 /** The watches stay behind: they belong to the node that has made them. */
@@ -25,9 +26,9 @@ export function encodeSteps(steps: readonly Step[]): Uint8Array {
   }
   const bytes = Buffer.allocUnsafe(length);
   let offset = 0;
-  for (const { commands, isTransaction, database = 0, isWoken } of steps) {
+  for (const { commands, isTransaction, database = 0, isWoken, reports = 0 } of steps) {
     const kind = isTransaction ? TRANSACTION : isWoken ? WOKEN : 0;
-    const head = commands.length + database * DATABASE + kind;
+    const head = commands.length + database * DATABASE + reports * REPORTS + kind;
     offset = writeNumber(bytes, offset, head);
     for (const words of commands) {
       offset = writeNumber(bytes, offset, words.length);
@@ -76,10 +77,19 @@ export function decodeSteps(bytes: Uint8Array): Step[] {
     const head = reader.readNumber();
     const isTransaction = head >= TRANSACTION;
     const commands = reader.readItems(head % DATABASE, readCommand);
-    const database = (head >>> 24) & 0x3f;
-    if ((!isTransaction && commands.length !== 1) || database >= DATABASES) throw badSteps();
+    const database = (head >>> 24) & (DATABASES - 1) || undefined;
+    if (!isTransaction && commands.length !== 1) throw badSteps();
     const isWoken = (head & WOKEN) !== 0 || undefined;
-    steps.push({ commands, isTransaction, watches: [], database: database || undefined, isWoken });
+    const reports = (head >>> 28) & 3 || undefined;
+    steps.push({
+      commands,
+      isTransaction,
+      watches: [],
+      database,
+      isWoken,
+      reports,
+      runMs: undefined,
+    });
   }
   return steps;
 }

@@ -26,6 +26,7 @@ import {
   type TransactionsResult,
 } from '@dle/protocol';
 import { type LogProposal, RaftLog, type RaftNode } from '@dle/raft';
+import { SlowLog } from '@dle/redis';
 import { LogStore } from '@dle/storage';
 import { EntryBatchBuilder, Namespace } from '@dle/storage/internal';
 import { MemVfs } from '@dle/storage/testing';
@@ -395,6 +396,7 @@ export class ScriptedNode {
       electionTimeoutMs: 500,
       stepLimits: DEFAULT_STEP_LIMITS,
       failed,
+      slowLog: new SlowLog(1),
       observed: new ObservedKeys({
         clock,
         turns,

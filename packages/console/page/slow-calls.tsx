@@ -1,0 +1,35 @@
+import type { SlowCallsView } from '@dle/console';
+import type { JSX } from 'preact';
+import { milliseconds } from './format';
+import { Table } from './table';
+import { Trouble } from './trouble';
+import { useAnswer } from './use-answer';
+
+const REFRESH_MS = 5_000;
+const HEADINGS = ['Time', '#Ran for', 'Call', 'Client', 'Token', '#Node'];
+
+/** Which client holds up the others, and with what? */
+export function SlowCalls(): JSX.Element {
+  const { answer, problem } = useAnswer<SlowCallsView>('slow', REFRESH_MS);
+  return (
+    <>
+      <h2>Slow calls at all nodes</h2>
+      <Trouble problem={problem} />
+      {answer?.calls.length === 0 && <p class="empty">No call has held up a node.</p>}
+      {answer !== undefined && answer.calls.length > 0 && (
+        <Table label="Slow calls" headings={HEADINGS}>
+          {answer.calls.map(({ at, ms, call, name, address, token, node }) => (
+            <tr key={`${node} ${at}`}>
+              <td>{new Date(at).toLocaleString()}</td>
+              <td class="number strong">{milliseconds(ms)}</td>
+              <td class="title">{call}</td>
+              <td>{`${name} ${address}`}</td>
+              <td class="quiet">{token}</td>
+              <td class="number quiet">{node}</td>
+            </tr>
+          ))}
+        </Table>
+      )}
+    </>
+  );
+}

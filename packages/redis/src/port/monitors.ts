@@ -1,0 +1,107 @@
+import { timeOfDay } from '@dle/common';
+import { latin1 } from '@dle/common/internal';
+import type { Backend, Command } from '../backend.js';
+import { bytesOf, numberIn, numberWord, peerRequest, tell } from './peer-request-words.js';
+import { shownWords } from './shown-words.js';
+
+/** So much of a command is shown. Escaping more would hold up the node. */
+const MAX_WORDS = 256;
+const MAX_LINE_BYTES = 64 * 1024;
+/** With so many bytes waiting for other nodes, their monitors lose their connections. */
+const MAX_UNSENT_BYTES = 4 * 1024 * 1024;
+
+const ESCAPES: Readonly<Record<string, string>> = {
+  '\\': '\\\\',
+  '"': '\\"',
+  '\n': '\\n',
+  '\r': '\\r',
+  '\t': '\\t',
+  '\x07': '\\a',
+  '\b': '\\b',
+};
+
+interface Monitor {
+  readonly isAdmin: boolean;
+  readonly push: (lines: Uint8Array) => void;
+  readonly link: { close(): void };
+}
+
+/** Shows the commands that arrive at this port to the clients of all nodes that have sent `MONITOR`. */
+export class Monitors {
+  readonly clients: Set<Monitor> = new Set();
+  readonly #backend: Backend;
+  /** The other nodes that have monitors. */
+  readonly #nodes = new Set<number>();
+  /** Undefined after there were too many. */
+  #unsent: string | undefined = '';
+  #isSending = false;
+
+  constructor(backend: Backend) {
+    this.#backend = backend;
+  }
+
+  get isOn(): boolean {
+    return this.clients.size > 0 || this.#nodes.size > 0;
+  }
+
+  /** Resolves when the other nodes send their commands. */
+  async announce(): Promise<void> {
+    await this.#backend.ask(this.#announcement);
+  }
+
+  /** Tells nodes that have started since, and ends monitors that have lost their role. */
+  review(): void {
+    if (this.clients.size > 0) tell(this.#backend, this.#announcement);
+    for (const client of this.clients) if (!client.isAdmin) client.link.close();
+  }
+
+  addNode(node: number): void {
+    this.#nodes.add(node);
+  }
+
+  /** `source`: the address of the client, or `lua`. */
+  show(database: number, source: string, words: Command): void {
+    const maxBytes = Math.floor(MAX_LINE_BYTES / Math.min(words.length, MAX_WORDS));
+    const quoted = shownWords(words, MAX_WORDS, maxBytes).map(quote).join(' ');
+    const line = `+${(timeOfDay() / 1_000).toFixed(6)} [${database} ${source}] ${quoted}\r\n`;
+    if (this.clients.size > 0) this.hear(bytesOf(line));
+    if (this.#nodes.size === 0 || this.#unsent === undefined) return;
+    this.#unsent = this.#unsent.length > MAX_UNSENT_BYTES ? undefined : this.#unsent + line;
+    if (!this.#isSending) void this.#send();
+  }
+
+  /** Without `lines`, some are lost. Returns the number of monitors. */
+  hear(lines: Uint8Array | undefined): number {
+    // The bytes of another node are a view of a buffer that may be used again.
+    const copy = lines && bytesOf(latin1(lines));
+    for (const client of this.clients) {
+      if (copy === undefined) client.link.close();
+      else client.push(copy);
+    }
+    return this.clients.size;
+  }
+
+  get #announcement(): Command {
+    return peerRequest('monitor', [numberWord(this.#backend.node)]);
+  }
+
+  async #send(): Promise<void> {
+    this.#isSending = true;
+    while (this.#unsent !== '') {
+      const lines = this.#unsent === undefined ? [] : [bytesOf(this.#unsent)];
+      this.#unsent = '';
+      const sendTo = async (node: number): Promise<void> => {
+        const [answer] = await this.#backend.ask(peerRequest('monitored', lines), node);
+        if (numberIn(answer?.[0]) === 0) this.#nodes.delete(node);
+      };
+      await Promise.allSettled([...this.#nodes].map(sendTo));
+    }
+    this.#isSending = false;
+  }
+}
+
+function quote(word: string): string {
+  const escaped = (one: string): string =>
+    ESCAPES[one] ?? `\\x${one.charCodeAt(0).toString(16).padStart(2, '0')}`;
+  return `"${word.replace(/[^ -~]|["\\]/g, escaped)}"`;
+}

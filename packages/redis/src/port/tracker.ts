@@ -1,0 +1,235 @@
+import { latin1 } from '@dle/common/internal';
+import { type Backend, type Command, REPORTS_KEYS, type Step } from '../backend.js';
+import { keysOf } from '../commands/command-keys.js';
+import { hasScript, isReadOnly, KEY_COMMANDS } from '../commands/run-step.js';
+import type { StepNote } from '../protocol/messages.js';
+import {
+  arrayReply,
+  bulkReply,
+  integerReply,
+  nullReply,
+  pushReply,
+  textReply,
+} from '../protocol/replies.js';
+import { bytesOf, numberIn, numberWord, peerRequest } from './peer-request-words.js';
+import { nodeOf } from './scan-cursors.js';
+import type { Subscriber } from './subscriptions.js';
+import type { Cache, TrackingTable } from './tracking-table.js';
+
+/** After so many keys during one run, the client invalidates everything instead. */
+const MAX_HELD_KEYS = 10_000;
+/** The same for the keys that wait for the node of a redirection. */
+const MAX_UNSENT_KEYS = 100_000;
+
+const INVALIDATE = textReply('invalidate');
+const CHANNEL = [textReply('message'), textReply('__redis__:invalidate')];
+const BROKEN = textReply('tracking-redir-broken');
+
+/** What tracking needs of a `PortClient`. */
+interface CachingClient extends Subscriber {
+  readonly id: number;
+  readonly lastCommand: string;
+  readonly transaction: object | undefined;
+  readonly subscriptionCount: number;
+  readonly link: { close(): void; holdMessages(): void };
+  readonly port: {
+    readonly backend: Backend;
+    readonly tracking: TrackingTable;
+    readonly clients: ReadonlyMap<number, CachingClient>;
+  };
+}
+
+/** The steps of a client, from when they go to the backend until they have their replies. */
+interface Flight {
+  readonly steps: readonly Step[];
+  /** The keys that they name in reads. */
+  readonly reads: readonly string[];
+  /** The invalidations, which must follow the replies. Undefined for all keys. */
+  held: (readonly string[])[] | undefined;
+  heldKeys: number;
+  /** How often each key has changed meanwhile, if the steps report their keys. */
+  readonly changes: Map<string, number> | undefined;
+}
+
+/** The state of `CLIENT TRACKING` for one connection. */
+export class Tracker implements Cache {
+  mode: 'default' | 'optin' | 'optout' | 'bcast' = 'default';
+  noLoop = false;
+  /** The id of the client that gets the messages, or 0. */
+  redirect = 0;
+  isBroken = false;
+  readonly prefixes: Set<string> = new Set();
+  /** The memory of the prefixes. */
+  bytes = 0;
+  /** Set by `CLIENT CACHING`, for the next command or transaction. */
+  isException = false;
+  /** Whether the reads of the newest command are tracked. */
+  tracksReads = true;
+  /** Undefined when it is off: the table may hold this object for long. */
+  #client: CachingClient | undefined;
+  /** The same as `tracksReads`, for the earlier commands of a pipeline. */
+  readonly #choices = new WeakMap<Step, boolean>();
+  #flight: Flight | undefined;
+  #unsentKeys = 0;
+
+  constructor(client: CachingClient) {
+    this.#client = client;
+    client.port.tracking.add(this);
+  }
+
+  close(): void {
+    const { tracking } = this.#client!.port;
+    tracking.witnesses.delete(this.#witness);
+    tracking.remove(this, this.prefixes);
+    this.#client = undefined;
+  }
+
+  /** To be called for each command, with its step if that is known already. */
+  taken(step: Step | undefined): void {
+    const { lastCommand, transaction } = this.#client!;
+    this.tracksReads = this.mode !== 'bcast' && (this.mode === 'optin') === this.isException;
+    if (step !== undefined) this.#choices.set(step, this.tracksReads);
+    if (transaction === undefined && !lastCommand.startsWith('client|')) this.isException = false;
+  }
+
+  /** Tracks the keys before they are read, so that no change is missed. Returns the steps to run. */
+  begin(all: readonly Step[]): readonly Step[] {
+    const client = this.#client!;
+    // Only a write with an entry of its own can be told from those of other clients.
+    const steps = this.noLoop && !all.every(isReadOnly) ? all.slice(0, 1) : all;
+    const reads: string[] = [];
+    let reports = false;
+    for (const step of steps) {
+      const isTracked = this.#choices.get(step) ?? this.tracksReads;
+      for (const words of isTracked ? step.commands : []) {
+        for (const key of keysReadBy(words)) if (client.mayRead(key)) reads.push(latin1(key));
+      }
+      if (!(isTracked && hasScript(step)) && (!this.noLoop || isReadOnly(step))) continue;
+      step.reports = (step.reports ?? 0) | REPORTS_KEYS;
+      reports = true;
+    }
+    this.#flight = {
+      steps,
+      reads,
+      held: [],
+      heldKeys: 0,
+      changes: reports ? new Map() : undefined,
+    };
+    if (reports) client.port.tracking.witnesses.add(this.#witness);
+    this.#track(reads);
+    return steps;
+  }
+
+  /**
+   * Calls `reply` when the steps can be answered. A client that has written must find its own cache
+   * invalidated when it has the reply, also at a node that applies the write later.
+   */
+  end(notes: readonly StepNote[], reply: () => void): void {
+    const flight = this.#flight!;
+    const finish = (): void => {
+      this.#finish(flight, notes);
+      reply();
+    };
+    if (this.#client === undefined || flight.steps.every(isReadOnly)) finish();
+    else {
+      const caughtUp = this.#client.port.tracking.caughtUp();
+      void caughtUp.catch(() => this.invalidate()).then(finish);
+    }
+  }
+
+  invalidate(keys?: readonly string[]): void {
+    const flight = this.#flight;
+    if (flight === undefined) this.#send(keys);
+    else if (keys === undefined || flight.heldKeys > MAX_HELD_KEYS) flight.held = undefined;
+    else {
+      flight.held?.push(keys);
+      flight.heldKeys += keys.length;
+    }
+  }
+
+  readonly #witness = (key: string): void => {
+    const changes = this.#flight!.changes!;
+    if (changes.size <= MAX_HELD_KEYS) changes.set(key, (changes.get(key) ?? 0) + 1);
+  };
+
+  #finish(flight: Flight, notes: readonly StepNote[]): void {
+    const client = this.#client;
+    if (client === undefined) return;
+    client.port.tracking.witnesses.delete(this.#witness);
+    const { changes, steps } = flight;
+    const isComplete = changes !== undefined && changes.size <= MAX_HELD_KEYS;
+    const own = new Set<string>();
+    for (const { kind, word, step } of notes) {
+      const isTracked = this.#choices.get(steps[step]!) ?? this.tracksReads;
+      const key = latin1(word);
+      // A second change is that of another client.
+      if (kind === 'written' && this.noLoop && isComplete && changes.get(key) === 1) own.add(key);
+      if (kind === 'tooManyKeys' && isTracked) this.invalidate();
+      if (kind !== 'read' || !isTracked) continue;
+      if (!isComplete || changes.has(key)) this.invalidate([key]);
+      this.#track([key]);
+    }
+    // A change just before a read has taken its key from the table. The client may keep the value.
+    if (flight.held?.length !== 0) this.#track(flight.reads);
+    if (this.mode !== 'bcast') this.#track(flight.held?.flat().filter((key) => own.has(key)) ?? []);
+    this.#flight = undefined;
+    client.link.holdMessages();
+    if (flight.held === undefined) this.#send(undefined);
+    for (const keys of flight.held ?? []) this.#send(keys.filter((key) => !own.has(key)));
+  }
+
+  #track(keys: readonly string[]): void {
+    for (const key of keys) this.#client?.port.tracking.addKey(key, this);
+  }
+
+  #send(changed: readonly string[] | undefined): void {
+    const client = this.#client;
+    if (client === undefined) return;
+    let keys = changed?.map(bytesOf).filter((key) => client.mayRead(key));
+    // The role has lost the right to a key that the client has cached.
+    if (keys?.length !== changed?.length && this.mode !== 'bcast') keys = undefined;
+    if (keys?.length === 0) return;
+    const { redirect } = this;
+    const { backend, clients } = client.port;
+    if (redirect === 0) {
+      if (client.protocol === 3) pushInvalidation(client, keys);
+    } else if (nodeOf(redirect) !== nodeOf(client.id)) {
+      const count = keys?.length ?? 1;
+      if (this.#unsentKeys > MAX_UNSENT_KEYS) client.link.close();
+      this.#unsentKeys += count;
+      const request = peerRequest('invalidate', [numberWord(redirect), ...(keys ?? [])]);
+      void backend.ask(request, nodeOf(redirect)).then(([answer]) => {
+        this.#unsentKeys -= count;
+        // The other node may have lost the message, and its client would not know.
+        if (answer === undefined) client.link.close();
+        else if (numberIn(answer[0]) === 0) this.#break(client);
+      });
+    } else if (!redirectTo(clients.get(redirect), keys)) this.#break(client);
+  }
+
+  #break(client: CachingClient): void {
+    this.isBroken = true;
+    if (client.protocol === 3) client.push(pushReply([BROKEN, integerReply(this.redirect)], 3));
+  }
+}
+
+/** Sends the invalidation of another connection. Returns false if `target` is gone. */
+export function redirectTo(target: CachingClient | undefined, keys: Command | undefined): boolean {
+  if (target === undefined) return false;
+  if (target.protocol === 2 && target.subscriptionCount === 0) return true;
+  // Its role may be another one.
+  pushInvalidation(target, keys?.every((key) => target.mayRead(key)) ? keys : undefined);
+  return true;
+}
+
+function pushInvalidation({ protocol, push }: CachingClient, keys: Command | undefined): void {
+  const named = keys === undefined ? nullReply(protocol) : arrayReply(keys.map(bulkReply));
+  push(pushReply([...(protocol === 3 ? [INVALIDATE] : CHANNEL), named], protocol));
+}
+
+/** A script reports the keys that it has read itself. */
+function keysReadBy(words: Command): Command {
+  const command = KEY_COMMANDS.find(words[0]!);
+  if (command === undefined || command.isWrite || command.name.startsWith('eval')) return [];
+  return keysOf(command, words) ?? [];
+}

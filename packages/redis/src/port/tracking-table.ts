@@ -1,0 +1,167 @@
+import { inTurns, latin1, type Sliced, type TurnComponents } from '@dle/common/internal';
+import type { Backend, Following } from '../backend.js';
+
+/** The memory of the table, and what each key of a client takes beside its bytes. */
+const MAX_BYTES = 64 * 1024 * 1024;
+const KEY_OVERHEAD = 128;
+/** A message for a prefix names at most so many keys. */
+const KEYS_AT_ONCE = 1_000;
+/** So many lookups are one slice. */
+const SLICE_LOOKUPS = 2_000;
+
+/** A client that caches keys. They have one character a byte. */
+export interface Cache {
+  /** Without keys: all of them. */
+  invalidate(keys?: readonly string[]): void;
+}
+
+/**
+ * Which clients of this port have to hear of which keys. As in Redis, a key stands for that name in
+ * all databases, and is forgotten when it has changed. The table follows the changes of the backend
+ * while any client tracks keys.
+ */
+export class TrackingTable {
+  /** `tracking-table-max-keys`. With 0, only the memory is limited. */
+  maxKeys = 1_000_000;
+  /** The number of pairs of a key and a client. */
+  itemCount = 0;
+  readonly caches: Set<Cache> = new Set();
+  /** Those that want each change for a while: see `Tracker`. */
+  readonly witnesses: Set<(key: string) => void> = new Set();
+  readonly #backend: Backend;
+  readonly #time: TurnComponents;
+  #following: Following | undefined;
+  #keys = new Map<string, Set<Cache>>();
+  /** Goes on where it has stopped: a new iterator would pass all deleted entries again. */
+  #oldest = this.#keys.keys();
+  #bytes = 0;
+  readonly #prefixes = new Map<string, Set<Cache>>();
+  /** How many prefixes have each length. */
+  readonly #lengths = new Map<number, number>();
+
+  constructor(backend: Backend, time: TurnComponents) {
+    this.#backend = backend;
+    this.#time = time;
+  }
+
+  get keyCount(): number {
+    return this.#keys.size;
+  }
+
+  get prefixCount(): number {
+    return this.#prefixes.size;
+  }
+
+  add(cache: Cache): void {
+    this.caches.add(cache);
+    this.#following ??= this.#backend.follow!((keys) => inTurns(this.#time, this.#changed(keys)));
+  }
+
+  /** Its keys stay until they change or are evicted. */
+  remove(cache: Cache, prefixes: Iterable<string>): void {
+    for (const prefix of prefixes) {
+      const caches = this.#prefixes.get(prefix)!;
+      caches.delete(cache);
+      if (caches.size === 0) this.#prefixes.delete(prefix);
+      this.#countLength(prefix, -1);
+    }
+    this.caches.delete(cache);
+    if (this.caches.size > 0) return;
+    this.#following?.close();
+    this.#following = undefined;
+    this.#forgetAll();
+  }
+
+  addPrefix(prefix: string, cache: Cache): void {
+    this.#prefixes.set(prefix, (this.#prefixes.get(prefix) ?? new Set<Cache>()).add(cache));
+    this.#countLength(prefix, 1);
+  }
+
+  addKey(key: string, cache: Cache): void {
+    const caches = this.#keys.get(key) ?? new Set<Cache>();
+    if (caches.has(cache)) return;
+    this.#keys.set(key, caches.add(cache));
+    this.itemCount++;
+    this.#bytes += KEY_OVERHEAD + key.length;
+    // After a lower limit, each new key evicts some more.
+    this.evict(2);
+  }
+
+  /** Invalidates the oldest keys while the table is too large: for `maxKeys`, at most `most`. */
+  evict(most: number): void {
+    const isOver = (): boolean => this.maxKeys > 0 && this.#keys.size > this.maxKeys;
+    for (let left = most; this.#bytes > MAX_BYTES || (left > 0 && isOver()); left--) {
+      const key = this.#oldest.next().value!;
+      for (const cache of this.#take(key)) cache.invalidate([key]);
+    }
+  }
+
+  /** Resolves when the clients have heard of all writes that were acknowledged before the call. */
+  async caughtUp(): Promise<void> {
+    await this.#following?.caughtUp();
+  }
+
+  /** For when any key may have changed. */
+  invalidateAll(): void {
+    void inTurns(this.#time, this.#changed([undefined]));
+  }
+
+  *#changed(keys: Iterable<Uint8Array | undefined>): Sliced {
+    const byPrefix = new Map<string, Set<string>>();
+    let lookups = 0;
+    for (const bytes of keys) {
+      if (bytes === undefined) {
+        this.#forgetAll();
+        byPrefix.clear();
+        yield* tell(this.caches);
+        continue;
+      }
+      const key = latin1(bytes);
+      for (const witness of this.witnesses) witness(key);
+      for (const length of this.#lengths.keys()) {
+        const prefix = length <= key.length ? key.slice(0, length) : undefined;
+        if (prefix === undefined || !this.#prefixes.has(prefix)) continue;
+        byPrefix.set(prefix, (byPrefix.get(prefix) ?? new Set<string>()).add(key));
+      }
+      if (this.#keys.has(key)) yield* tell(this.#take(key), [key]);
+      lookups += 1 + this.witnesses.size + this.#lengths.size;
+      if (lookups < SLICE_LOOKUPS) continue;
+      lookups = 0;
+      yield;
+    }
+    for (const [prefix, changed] of byPrefix) {
+      const all = [...changed];
+      for (let at = 0; at < all.length; at += KEYS_AT_ONCE) {
+        yield* tell(this.#prefixes.get(prefix) ?? [], all.slice(at, at + KEYS_AT_ONCE));
+      }
+    }
+  }
+
+  #take(key: string): Set<Cache> {
+    const caches = this.#keys.get(key)!;
+    this.#keys.delete(key);
+    this.itemCount -= caches.size;
+    this.#bytes -= caches.size * (KEY_OVERHEAD + key.length);
+    return caches;
+  }
+
+  #forgetAll(): void {
+    this.#keys = new Map();
+    this.#oldest = this.#keys.keys();
+    this.itemCount = 0;
+    this.#bytes = 0;
+  }
+
+  #countLength({ length }: string, by: number): void {
+    const count = (this.#lengths.get(length) ?? 0) + by;
+    if (count === 0) this.#lengths.delete(length);
+    else this.#lengths.set(length, count);
+  }
+}
+
+function* tell(caches: Iterable<Cache>, keys?: readonly string[]): Sliced {
+  for (const cache of caches) {
+    cache.invalidate(keys);
+    yield;
+  }
+}
