@@ -33,7 +33,7 @@ try {
     executablePath: process.env.CHROMIUM ?? '/usr/bin/chromium',
   });
   try {
-    const page = await browser.newPage({ viewport: { width: 1180, height: 620 } });
+    const page = await browser.newPage({ viewport: { width: 1180, height: 588 } });
     await page.goto(`http://127.0.0.1:${FIRST_PORT + 100}/`);
     await page.getByText('One more node can fail.').waitFor();
     await page.screenshot({ path: PICTURE });
