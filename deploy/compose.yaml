@@ -18,7 +18,7 @@ x-node: &node
 
 x-settings: &settings
   DLE_PEERS: node1:9001,node2:9001,node3:9001
-  # Only containers of this network reach the nodes, and this machine the published port.
+  # Only containers of this network reach the nodes, and this machine the published ports.
   DLE_INSECURE: "true"
 
 services:
@@ -37,8 +37,24 @@ services:
     <<: *node
     environment: { <<: *settings, DLE_ID: 3, DLE_ADVERTISE: "node3:9001" }
     volumes: ["data3:/data"]
+  # One address for Redis clients: redis:6380 in this network, 127.0.0.1:6379 on this machine.
+  redis:
+    image: haproxy:3.0-alpine
+    restart: unless-stopped
+    depends_on: [node1, node2, node3]
+    environment: { DLE_BIND: "0.0.0.0" }
+    volumes: ["./haproxy.cfg:/usr/local/etc/haproxy/haproxy.cfg:ro"]
+    ports: ["127.0.0.1:6379:6380"]
+  backup:
+    image: dle
+    restart: unless-stopped
+    depends_on: [node1]
+    entrypoint: [dle, backup, /data, --every, 1d, --keep, 14d, --verify, --quiet]
+    environment: { DLE_ENDPOINTS: "node1:9001,node2:9001,node3:9001" }
+    volumes: ["backups:/data"]
 
 volumes:
+  backups:
   data1:
   data2:
   data3:

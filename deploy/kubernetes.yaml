@@ -1,5 +1,6 @@
 # Three nodes with TLS. It needs two secrets, which docs/operate.md shows how to make:
-#   dle-tls    tls.crt, tls.key, ca.crt: valid for dle.NAMESPACE.svc and *.dle.NAMESPACE.svc
+#   dle-tls    tls.crt, tls.key, ca.crt: valid for dle.NAMESPACE.svc, *.dle.NAMESPACE.svc and
+#              dle-redis.NAMESPACE.svc
 #   dle-admin  token: the secret of an administrator
 apiVersion: v1
 kind: Service
@@ -15,6 +16,17 @@ spec:
   ports:
     - { name: dle, port: 9001 }
     - { name: http, port: 9101 }
+    - { name: redis, port: 6379 }
+---
+# One address for Redis clients. It leads only to nodes that can serve.
+apiVersion: v1
+kind: Service
+metadata:
+  name: dle-redis
+spec:
+  selector: { app: dle }
+  ports:
+    - { name: redis, port: 6379 }
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -81,6 +93,7 @@ spec:
           ports:
             - { name: dle, containerPort: 9001 }
             - { name: http, containerPort: 9101 }
+            - { name: redis, containerPort: 6379 }
           startupProbe:
             httpGet: { path: /livez, port: http }
             periodSeconds: 5
@@ -91,9 +104,10 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: { path: /readyz, port: http }
-            periodSeconds: 2
+            httpGet: { path: /servez, port: http }
+            periodSeconds: 1
             timeoutSeconds: 2
+            failureThreshold: 2
           resources:
             requests: { cpu: 500m, memory: 512Mi }
             limits: { memory: 2Gi }
@@ -116,3 +130,58 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests: { storage: 10Gi }
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: dle-backups
+spec:
+  accessModes: [ReadWriteOnce]
+  resources:
+    requests: { storage: 50Gi }
+---
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: dle-backup
+spec:
+  schedule: "0 3 * * *"
+  concurrencyPolicy: Forbid
+  jobTemplate:
+    spec:
+      template:
+        spec:
+          enableServiceLinks: false
+          restartPolicy: OnFailure
+          securityContext:
+            runAsNonRoot: true
+            runAsUser: 1000
+            runAsGroup: 1000
+            fsGroup: 1000
+            seccompProfile: { type: RuntimeDefault }
+          containers:
+            - name: backup
+              image: dle
+              imagePullPolicy: IfNotPresent
+              command: [dle, backup, /backups, --keep, 14d, --verify, --quiet]
+              env:
+                - name: POD_NAMESPACE
+                  valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
+                - { name: DLE_ENDPOINTS, value: "dle.$(POD_NAMESPACE).svc:9001" }
+                - { name: DLE_TLS_CA, value: /tls/ca.crt }
+                - { name: DLE_TOKEN_FILE, value: /admin/token }
+              securityContext:
+                allowPrivilegeEscalation: false
+                readOnlyRootFilesystem: true
+                capabilities: { drop: [ALL] }
+              volumeMounts:
+                - { name: backups, mountPath: /backups }
+                - { name: tls, mountPath: /tls, readOnly: true }
+                - { name: admin, mountPath: /admin, readOnly: true }
+          volumes:
+            - name: backups
+              persistentVolumeClaim: { claimName: dle-backups }
+            - name: tls
+              secret: { secretName: dle-tls, items: [{ key: ca.crt, path: ca.crt }] }
+            - name: admin
+              secret: { secretName: dle-admin }

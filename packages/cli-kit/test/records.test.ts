@@ -46,7 +46,7 @@ const pairs = (content: fc.Arbitrary<Uint8Array>) =>
     .map((list) => list.sort((a, b) => Buffer.compare(a.key, b.key)));
 
 interface Read {
-  readonly records: { key: string; value: string; line: number }[];
+  readonly records: { key: string; value: string; line: number; expiresAt?: number | undefined }[];
   readonly notes: string[];
   readonly failure: unknown;
 }
@@ -74,8 +74,8 @@ async function read(
   const all = { ...defaults, cells: 'plain', fromLine: 1, note, path, ...options } as const;
   try {
     for await (const portion of readRecords(input, all)) {
-      for (const { key, value, line } of portion) {
-        found.records.push({ key: `${Buffer.from(key)}`, value: `${Buffer.from(value)}`, line });
+      for (const { key, value, ...rest } of portion) {
+        found.records.push({ key: `${Buffer.from(key)}`, value: `${Buffer.from(value)}`, ...rest });
       }
     }
   } catch (failure) {
@@ -386,3 +386,19 @@ it.each(['"key","value"\r\n"bern","Aare"\r\n', 'key,value\nbern,"Aare"\n', '"ber
     }
   },
 );
+
+it.each(['tsv', 'csv', 'json', 'jsonl'] as const)('%s keeps the expiry', async (format) => {
+  const expiresAt = 1_800_000_000_000;
+  const written = [
+    { key: toBytes('a'), value: toBytes('expiresAt=5'), expiresAt },
+    { key: toBytes('b'), value: toBytes('expiresAt=5') },
+    { key: toBytes('c'), value: toBytes(''), expiresAt },
+  ];
+  const { records, failure } = await read(write(format, written));
+  expect(failure).toBeUndefined();
+  expect(records.map((record) => [record.key, record.value, record.expiresAt])).toEqual([
+    ['a', 'expiresAt=5', expiresAt],
+    ['b', 'expiresAt=5', undefined],
+    ['c', '', expiresAt],
+  ]);
+});

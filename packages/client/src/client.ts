@@ -23,7 +23,6 @@ import {
   type NodeStatus,
   type NodeUsage,
   newPut,
-  type Pair,
   type Put,
   parseDelResult,
   parseStatus,
@@ -57,7 +56,7 @@ import { quietly } from './base/quiet-end.js';
 import { type Written, writtenWith } from './base/written.js';
 import { Gets } from './kv/gets.js';
 import { Puts } from './kv/puts.js';
-import { type RangeOptions, readDump, readRange } from './kv/ranges.js';
+import { type DumpedPair, type RangeOptions, readDump, readRange } from './kv/ranges.js';
 import { type Entry, readEntries, readEntry } from './kv/reads.js';
 import type { Txn } from './kv/txn.js';
 import { UpdateOrder } from './kv/update-order.js';
@@ -591,7 +590,7 @@ export class Client implements AsyncDisposable {
    * @throws DleError `DLE_CURSOR_LOST`: the node has failed or released the snapshot; start the
    *   dump again
    */
-  dump(options?: DumpOptions): AsyncGenerator<Pair, void, undefined> {
+  dump(options?: DumpOptions): AsyncGenerator<DumpedPair, void, undefined> {
     return readDump(this.#calls, options);
   }
 

@@ -41,7 +41,7 @@ export type { SpaceChange } from './base/space-change.js';
 export type { Written } from './base/written.js';
 export { Client, type ClientComponents, connect } from './client.js';
 export type { DeleteProgress } from './kv/range-deletes.js';
-export type { RangeOptions } from './kv/ranges.js';
+export type { DumpedPair, RangeOptions } from './kv/ranges.js';
 export type { Entry } from './kv/reads.js';
 export type { QueueOperation, Test, Txn, TxnOperation, TxnResult } from './kv/txn.js';
 export type { UpdateOptions } from './kv/updates.js';

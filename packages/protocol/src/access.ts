@@ -14,6 +14,10 @@ export interface Grants {
   readonly backup?: boolean | undefined;
   /** Metrics and status of a node over HTTP. */
   readonly metrics?: boolean | undefined;
+  /** `read` and `write` hold only in these Redis databases. Clients of dle use 0. Default: all. */
+  readonly databases?: readonly number[] | undefined;
+  /** Refuses `FLUSHDB`, `FLUSHALL` and their like. */
+  readonly noFlush?: boolean | undefined;
 }
 
 export interface Role {
@@ -29,9 +33,11 @@ export interface TokenInfo {
   readonly note: string;
   /** Creation time, in milliseconds since 1970. */
   readonly createdAt: number;
+  /** When it was last used, to within ten minutes. Absent if no use is known. */
+  readonly usedAt?: number | undefined;
 }
 
-/** A request about roles and tokens. All except `logOut` are for administrators. */
+/** A request about roles and tokens. All except `logOut` and `noteUse` are for administrators. */
 export type AccessChange =
   /** Returns one page. `after`: the field `next` of the previous page. */
   | { readonly action: 'list'; readonly after?: string | undefined }
@@ -42,6 +48,8 @@ export type AccessChange =
   | { readonly action: 'revokeToken'; readonly hash: string }
   /** Ends a login of the caller's token to the console. */
   | { readonly action: 'logOut'; readonly login: string }
+  /** A node says that the caller's token is in use. */
+  | { readonly action: 'noteUse' }
   /** Revokes all tokens. Clients then need none. */
   | { readonly action: 'off' };
 
@@ -84,7 +92,16 @@ const HASH = /^[0-9a-f]{64}$/;
 /** Enough digits to identify one token. */
 const HASH_START = /^[0-9a-f]{12,64}$/;
 const LOGIN = /^[0-9a-f]{24}$/;
-const GRANTS: ReadonlySet<string> = new Set(['read', 'write', 'admin', 'backup', 'metrics']);
+const GRANTS: ReadonlySet<string> = new Set([
+  'read',
+  'write',
+  'admin',
+  'backup',
+  'metrics',
+  'databases',
+  'noFlush',
+]);
+const DATABASES = 16;
 
 export function accessRequest(change: AccessChange): Envelope {
   return { control: { op: 'access', change }, raw: [] };
@@ -98,6 +115,7 @@ export function parseAccessChange(value: unknown): AccessChange {
     case 'list':
       return { action, after: fields.optionalText('after', MAX_POSITION_LENGTH) };
     case 'off':
+    case 'noteUse':
       return { action };
     case 'setRole':
       return { action, role: readRoleName(fields, 'role'), grants: readGrants(fields) };
@@ -120,9 +138,12 @@ export function parseAccessChange(value: unknown): AccessChange {
   }
 }
 
-/** The answer to every `AccessChange`. */
+/** The answer to every `AccessChange`. Clients of 0.2.0 refuse further fields in `grants`. */
 export function accessResult(list: AccessPage & LeaderHint): Envelope {
-  return { control: { ...list }, raw: [] };
+  const roles = list.roles.map(({ name, grants: { databases, noFlush, ...grants } }) => {
+    return { name, grants, databases, noFlush };
+  });
+  return { control: { ...list, roles }, raw: [] };
 }
 
 /** @throws DleError `DLE_FORMAT` */
@@ -131,9 +152,17 @@ export function parseAccessList(control: unknown): AccessPage & LeaderHint {
   return {
     isOn: fields.flag('isOn'),
     roles: fields.maps('roles', MAX_LISTED).map((role) => {
-      return { name: readRoleName(role, 'name'), grants: readGrants(role) };
+      return {
+        name: readRoleName(role, 'name'),
+        grants: { ...readGrants(role), ...readLimits(role) },
+      };
     }),
-    tokens: fields.maps('tokens', MAX_LISTED).map(readToken),
+    tokens: fields.maps('tokens', MAX_LISTED).map((token) => {
+      return {
+        ...readToken(token),
+        ...(token.has('usedAt') && { usedAt: token.integer('usedAt') }),
+      };
+    }),
     next: fields.optionalText('next', MAX_POSITION_LENGTH),
     leader: readHint(fields),
   };
@@ -166,7 +195,17 @@ function readGrants(fields: FieldReader): Grants {
     admin: grants.optionalFlag('admin') ?? false,
     backup: grants.optionalFlag('backup') ?? false,
     metrics: grants.optionalFlag('metrics') ?? false,
+    ...readLimits(grants),
   };
+}
+
+function readLimits(fields: FieldReader): Pick<Grants, 'databases' | 'noFlush'> {
+  const limits = fields.optionalFlag('noFlush') ? { noFlush: true } : {};
+  if (!fields.has('databases')) return limits;
+  const databases = fields.list('databases', DATABASES) as number[];
+  const isDatabase = (one: number): boolean => Number.isInteger(one) && one >= 0 && one < DATABASES;
+  if (databases.every(isDatabase)) return { ...limits, databases };
+  throw fields.invalid(`a database is a whole number from 0 to ${DATABASES - 1}`);
 }
 
 function readPrefixes(grants: FieldReader, name: string): readonly string[] {

@@ -27,6 +27,8 @@ export interface DumpPage {
   readonly index: number;
   /** `PairsWriter` encodes the pairs, and `readPairs` decodes them. */
   readonly pairs: Uint8Array;
+  /** When each pair expires, in milliseconds since 1970, or 0. Absent if none does. */
+  readonly expiry?: readonly number[] | undefined;
   /** Only on the last page. */
   readonly omitted?: Omitted | undefined;
 }
@@ -44,10 +46,10 @@ export function releaseRequest(cursor: string): Envelope {
 }
 
 export function dumpResult(page: DumpPage): Envelope {
-  const { cursor, count, index, pairs, omitted } = page;
+  const { cursor, count, index, pairs, omitted, expiry } = page;
   const isWhole = omitted === undefined || omitted.collections + omitted.otherKeys === 0;
   return {
-    control: { cursor, count, index, omitted: isWhole ? undefined : omitted },
+    control: { cursor, count, index, omitted: isWhole ? undefined : omitted, expiry },
     raw: [pairs],
   };
 }
@@ -63,7 +65,10 @@ export function parseDumpPage(control: unknown, raw: Uint8Array): DumpPage {
   const count = fields.integer('count');
   checkPairs(raw, count);
   const omitted = fields.has('omitted') ? fields.map('omitted') : undefined;
+  const expiry = fields.has('expiry') ? fields.list('expiry', count) : undefined;
+  if (expiry?.some((time) => typeof time !== 'number')) throw badAnswer('an expiry is no number');
   return {
+    expiry: expiry as readonly number[] | undefined,
     omitted: omitted && {
       collections: omitted.integer('collections'),
       otherKeys: omitted.integer('otherKeys'),

@@ -64,7 +64,16 @@ const FIELDS: Readonly<Record<MappedOp, ReadonlySet<string>>> = {
   keepAlive: new Set(['op', 'ifBusy', 'forwarded', 'caller']),
   access: new Set(['op', 'change', 'forwarded', 'caller']),
   finishUpgrade: new Set(['op', 'forwarded', 'caller']),
-  range: new Set(['op', 'cursor', 'maxBytes', 'level', 'limit', 'reverse', 'keysOnly']),
+  range: new Set([
+    'op',
+    'cursor',
+    'maxBytes',
+    'level',
+    'limit',
+    'reverse',
+    'keysOnly',
+    'omitsLabels',
+  ]),
   watch: new Set(['op', 'after', 'waitMs']),
   del: new Set(['op', 'keyLength', 'checksum', 'order', 'forwarded', 'caller']),
   get: new Set(['op', 'level', 'forwarded', 'caller']),
@@ -238,6 +247,7 @@ function parseRange(fields: FieldReader, raw: Uint8Array): RangeRequest {
     limit: fields.optionalInteger('limit'),
     reverse: fields.flag('reverse'),
     keysOnly: fields.flag('keysOnly'),
+    ...(fields.optionalFlag('omitsLabels') && { omitsLabels: true }),
     level: fields.oneOf('level', READ_LEVELS),
   };
 }

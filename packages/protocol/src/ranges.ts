@@ -30,6 +30,8 @@ export interface RangeRequest {
   readonly limit: number | undefined;
   readonly reverse: boolean;
   readonly keysOnly: boolean;
+  /** Leaves out the keys whose value is only a label, as a dump does. */
+  readonly omitsLabels?: boolean | undefined;
   /** Only used for the first page. */
   readonly level: ReadLevel;
 }
@@ -52,6 +54,8 @@ export interface RangePage {
   readonly index: number;
   /** `PackedEntries` encodes the entries, and `RangeEntries` decodes them. */
   readonly entries: Uint8Array;
+  /** How many keys `omitsLabels` has left out so far. */
+  readonly collections?: number | undefined;
 }
 
 /** Approximate size of the memory blocks that small entries share at the client, in bytes. */
@@ -118,17 +122,21 @@ function copyOf(page: Uint8Array, from: number, to: number): Uint8Array {
 
 /** `entries`: packed entries, in several parts. */
 export function rangeResult(
-  { cursor, index }: Omit<RangePage, 'entries'>,
+  { cursor, index, collections }: Omit<RangePage, 'entries'>,
   entries: readonly Uint8Array[],
 ): Envelope {
-  return { control: { cursor, index }, raw: entries };
+  return {
+    control: collections ? { cursor, index, collections } : { cursor, index },
+    raw: entries,
+  };
 }
 
 /** @throws DleError `DLE_FORMAT` */
 export function parseRangePage(control: unknown, raw: Uint8Array): RangePage {
   const fields = new FieldReader(control, badAnswer);
   const cursor = fields.optionalText('cursor', MAX_CURSOR_LENGTH);
-  return { cursor, index: fields.integer('index'), entries: raw };
+  const page = { cursor, index: fields.integer('index'), entries: raw };
+  return fields.has('collections') ? { ...page, collections: fields.integer('collections') } : page;
 }
 
 /** @throws DleError `DLE_KEY_TOO_LARGE` */

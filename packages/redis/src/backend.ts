@@ -28,6 +28,11 @@ export const REPORTS_KEYS = 1;
 /** The commands that its scripts have called. */
 export const REPORTS_CALLS = 2;
 
+export interface ChangedKey {
+  readonly key: Uint8Array;
+  readonly database: number;
+}
+
 /** See `Backend.follow`. */
 export interface Following extends Watch {
   /** Resolves when all writes that were acknowledged before the call are reported. */
@@ -122,7 +127,7 @@ export interface Backend {
    * for all keys: after a flush, and whenever the backend is in doubt. The next call waits for the
    * result. `CLIENT TRACKING` needs this method.
    */
-  follow?(changed: (keys: Iterable<Uint8Array | undefined>) => void | Promise<void>): Following;
+  follow?(changed: (keys: Iterable<ChangedKey | undefined>) => void | Promise<void>): Following;
   /**
    * Sends a request of this port to the ports of the other nodes, or to that of `node` alone.
    * Resolves with what `RedisPort.answer` returns there. Nodes that do not answer are left out.
@@ -143,8 +148,11 @@ export interface Backend {
   whenCounted?(): Promise<void> | undefined;
   /** Returns the caller with this password. @throws DleError if there is none */
   authenticate(user: string, password: string): Promise<Caller>;
-  /** Whether the password of the caller is still valid, and allows it to read `key`. */
-  mayRead(caller: Caller, key?: Uint8Array): boolean;
+  /**
+   * Whether the password of the caller is still valid, and allows it to read `key` and to use
+   * `database`. Without that, any database will do.
+   */
+  mayRead(caller: Caller, key?: Uint8Array, database?: number): boolean;
   /** @throws DleError if the caller may not end the connections and waits of other clients */
   requireAdmin?(caller: Caller): void;
   /** Whether `requireAdmin` would accept it. Default: true. */
@@ -189,6 +197,8 @@ export interface Backend {
   setEventFlags(flags: string, caller: Caller): Promise<void>;
   /** Whether this node can serve nothing, so that clients have to go to another one. */
   readonly isCutOff: boolean;
+  /** Says why this node cannot serve, for `PING` and `INFO`. An election is no reason. */
+  problem?(): string | undefined | Promise<string | undefined>;
   /** False during an election, and before the node is cut off. */
   readonly hasLeader?: boolean;
   /** Whether another node has ended or was removed, and is not merely silent. */

@@ -25,6 +25,7 @@ import { authorizeChange } from './permissions.js';
 import { readRole, readToken, writeRole, writeToken } from './records.js';
 
 const MAX_TOKENS = 10_000;
+const SAME_USE_MS = 60_000;
 const MAX_ROLES = 1_000;
 /** Maximum size of the records in a page, in bytes. A page must fit into a control part. */
 const PAGE_BYTES: number = 128 * 1024;
@@ -39,6 +40,7 @@ export interface AccessWriteOptions {
   /** Whether the disk is full. The log then accepts only deletes. */
   readonly isFull: boolean;
   readonly random: Random;
+  readonly timeOfDay: number;
 }
 
 /** A request that changes or lists roles and tokens, or ends a login to the console. */
@@ -70,6 +72,10 @@ export class AccessWrite implements Write {
       batch.add(draft);
       return;
     }
+    if (change.action === 'noteUse') {
+      if (caller.hash !== undefined) noteUse(batch, caller.hash, this.#options.timeOfDay);
+      return;
+    }
     this.#apply(change, state, draft);
     if (draft.isEmpty) return;
     if (this.#options.isFull) draft.delete(ACCESS_KEY);
@@ -85,7 +91,7 @@ export class AccessWrite implements Write {
   }
 
   #apply(
-    change: Exclude<AccessChange, { action: 'list' | 'logOut' }>,
+    change: Exclude<AccessChange, { action: 'list' | 'logOut' | 'noteUse' }>,
     state: LatestState,
     draft: EntryDraft,
   ): void {
@@ -164,6 +170,16 @@ export class AccessWrite implements Write {
     }
     deleteToken(key, state, draft);
   }
+}
+
+/** Several nodes report the same use, and one entry is enough. */
+function noteUse(batch: Batch, hash: Uint8Array, now: number): void {
+  const found = batch.state.read(tokenKey(hash));
+  const token = found && readToken(found.value);
+  if (token === undefined || Math.abs(now - (token.usedAt ?? 0)) < SAME_USE_MS) return;
+  const draft = new EntryDraft(false);
+  draft.put(tokenKey(hash), writeToken({ ...token, usedAt: Math.floor(now) }));
+  batch.add(draft);
 }
 
 function deleteToken(key: Uint8Array, state: LatestState, draft: EntryDraft): void {

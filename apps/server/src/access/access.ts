@@ -34,6 +34,8 @@ export interface AccessComponents {
 export class Access {
   /** Changes of roles and tokens that this node is making as the leader. */
   readonly pendingActions: AccessChange['action'][] = [];
+  /** Called for each check of a stored token, with `latin1` of its hash. */
+  onUse: ((text: string, hash: Uint8Array) => void) | undefined;
   readonly #components: AccessComponents;
   /** By `latin1` the hash of the token. */
   readonly #cache = new Map<string, CachedPermissions>();
@@ -105,7 +107,10 @@ export class Access {
     const text = latin1(hash);
     if (this.#adminTokens.has(text)) return ADMIN;
     const permissions = this.#readCached(text, state, hash);
-    if (permissions !== undefined) return permissions;
+    if (permissions !== undefined) {
+      this.onUse?.(text, hash);
+      return permissions;
+    }
     const message = 'this cluster does not know the token, or it has been revoked';
     throw new DleError('DLE_UNAUTHENTICATED', message);
   }
@@ -185,8 +190,9 @@ export class Caller {
   }
 
   /** @throws DleError `DLE_UNAUTHENTICATED`, `DLE_FORBIDDEN` */
-  authorize(state: ReadableState, request: ClientRequest): void {
-    if (this.isChecked) this.check(state, (permissions) => authorize(permissions, request));
+  authorize(state: ReadableState, request: ClientRequest, database: number = 0): void {
+    if (!this.isChecked) return;
+    this.check(state, (permissions) => authorize(permissions.in(database), request));
   }
 
   /**

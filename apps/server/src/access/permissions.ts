@@ -1,4 +1,4 @@
-import { compareBytes, DleError, prefixEnd, toBytes } from '@dle/common';
+import { compareBytes, DleError, EMPTY_BYTES, prefixEnd, toBytes } from '@dle/common';
 import {
   type AccessChange,
   type ClientRequest,
@@ -13,6 +13,7 @@ import {
   readKeys,
   type Transaction,
 } from '@dle/protocol';
+import { DATABASES } from '@dle/redis';
 
 type KeyVerb = 'read' | 'write';
 type NodeVerb = 'admin' | 'backup' | 'metrics';
@@ -28,13 +29,40 @@ export class Permissions {
   readonly #grants: Grants;
   readonly #prefixes: Readonly<Record<KeyVerb, readonly Uint8Array[]>>;
 
-  constructor(grants: Grants) {
+  /** The same grants where the role may use the database, and where it may not. */
+  #variants: readonly [Permissions, Permissions] | undefined;
+  readonly #isShutOut: boolean;
+
+  /** `isShutOut`: the role may not use the database. Default: whether that holds for database 0. */
+  constructor(grants: Grants, isShutOut: boolean = !usesDatabase(grants, 0)) {
     this.#grants = grants;
+    this.#isShutOut = isShutOut;
     const all = grants.admin === true ? [''] : [];
-    this.#prefixes = {
-      read: [...all, ...(grants.read ?? [])].map(toBytes),
-      write: [...all, ...(grants.write ?? [])].map(toBytes),
-    };
+    const prefixesOf = (verb: KeyVerb): Uint8Array[] =>
+      isShutOut ? [] : [...all, ...(grants[verb] ?? [])].map(toBytes);
+    this.#prefixes = { read: prefixesOf('read'), write: prefixesOf('write') };
+  }
+
+  /** Returns what the caller may do in a Redis database. Without one: in any that it may use. */
+  in(database: number | undefined): Permissions {
+    const grants = this.#grants;
+    if (grants.databases === undefined) return this;
+    this.#variants ??= [new Permissions(grants, false), new Permissions(grants, true)];
+    return this.#variants[database === undefined || usesDatabase(grants, database) ? 0 : 1];
+  }
+
+  get usesDatabase(): boolean {
+    return !this.#isShutOut;
+  }
+
+  /** `isOfAll`: the flush concerns all databases. @throws DleError `DLE_FORBIDDEN` */
+  requireFlush(isOfAll: boolean): void {
+    const { admin, noFlush, databases } = this.#grants;
+    if (admin === true) return;
+    if (noFlush === true) throw forbidden('flush');
+    const isLimited = databases !== undefined && new Set(databases).size < DATABASES;
+    if (isOfAll && isLimited) throw forbidden('flush what belongs to all databases');
+    this.requireRange('write', { gte: EMPTY_BYTES, lt: undefined });
   }
 
   /** @throws DleError `DLE_FORBIDDEN` */
@@ -53,7 +81,7 @@ export class Permissions {
     start: number = 0,
     end: number = bytes.length,
   ): void {
-    if (!this.allowsKey(verb, bytes, start, end)) throw forbidden(`${verb} this key`);
+    if (!this.allowsKey(verb, bytes, start, end)) throw this.#forbidden(`${verb} this key`);
   }
 
   allowsKey(verb: KeyVerb, bytes: Uint8Array, start: number, end: number): boolean {
@@ -71,7 +99,12 @@ export class Permissions {
       const isBelow = end === undefined || (lt !== undefined && compareBytes(lt, end) <= 0);
       return isBelow && compareBytes(gte, prefix) >= 0;
     });
-    if (!isCovered) throw forbidden(`${verb} all of this range`);
+    if (!isCovered) throw this.#forbidden(`${verb} all of this range`);
+  }
+
+  #forbidden(what: string): DleError {
+    const databases = this.#grants.databases?.join(', ');
+    return forbidden(this.#isShutOut ? `use this database, only: ${databases}` : what);
   }
 
   /** Returns the prefixes of the keys that the caller may access. */
@@ -145,7 +178,7 @@ export function authorize(permissions: Permissions, request: ClientRequest): voi
 
 /** Every token may end its own logins to the console. @throws DleError `DLE_FORBIDDEN` */
 export function authorizeChange(permissions: Permissions, change: AccessChange): void {
-  if (change.action !== 'logOut') permissions.require('admin');
+  if (change.action !== 'logOut' && change.action !== 'noteUse') permissions.require('admin');
 }
 
 /** Checks all operations, even those that may not run. @throws DleError `DLE_FORBIDDEN` */
@@ -232,6 +265,10 @@ function authorizeJob(
   if (id === '') return;
   permissions.requireKey('read', toBytes(keys.id(id)));
   permissions.requireKey('write', toBytes(keys.id(id)));
+}
+
+function usesDatabase({ admin, databases }: Grants, database: number): boolean {
+  return admin === true || databases === undefined || databases.includes(database);
 }
 
 function forbidden(what: string): DleError {

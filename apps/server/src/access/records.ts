@@ -18,8 +18,8 @@ export function readRole(value: Uint8Array): Grants {
   return JSON.parse(toText(value) ?? '');
 }
 
-export function writeToken({ role, note, createdAt }: StoredToken): Uint8Array {
-  return toBytes(JSON.stringify({ role, note, createdAt }));
+export function writeToken({ role, note, createdAt, usedAt }: StoredToken): Uint8Array {
+  return toBytes(JSON.stringify({ role, note, createdAt, usedAt }));
 }
 
 export function readToken(value: Uint8Array): StoredToken {

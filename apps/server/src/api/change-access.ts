@@ -1,4 +1,5 @@
-import { isDleError, type Random } from '@dle/common';
+import { type Clock, isDleError, type Random } from '@dle/common';
+import { timeOfDayOn } from '@dle/common/internal';
 import type { Answer } from '@dle/net';
 import type { AccessChange } from '@dle/protocol';
 import type { Access, Caller } from '../access/access.js';
@@ -6,6 +7,7 @@ import type { Consensus } from '../consensus/raft-runner.js';
 import { unavailable } from '../shared/errors.js';
 
 interface AccessComponents {
+  readonly clock: Clock;
   readonly access: Access;
   readonly random: Random;
 }
@@ -36,7 +38,7 @@ export async function changeAccess(
 
 async function applyChange(
   { coordinator, changes }: Consensus,
-  { access, random }: AccessComponents,
+  { access, clock, random }: AccessComponents,
   change: AccessChange,
   caller: Caller,
 ): Promise<Answer> {
@@ -44,7 +46,7 @@ async function applyChange(
     new Promise((resolve, reject) => {
       const { isOn, hasAdminTokens: hasOtherAdmin } = access;
       const options = { change: one, caller, isOn, hasOtherAdmin, isFull, random };
-      coordinator.changeAccess(options, (error, answer) => {
+      coordinator.changeAccess({ ...options, timeOfDay: timeOfDayOn(clock) }, (error, answer) => {
         if (answer === undefined) reject(error);
         else resolve(answer);
       });

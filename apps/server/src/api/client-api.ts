@@ -49,6 +49,7 @@ import { PacedRequests } from './paced-requests.js';
 import { PagedReads } from './paged-reads.js';
 import { Reads } from './reads.js';
 import { Responder } from './responder.js';
+import { reportUses } from './token-uses.js';
 import { WriteOrders } from './write-orders.js';
 
 export interface ClientApiComponents {
@@ -147,6 +148,13 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
       responder: this.#responder,
       coordinator: () => components.consensus()?.coordinator,
       atLeader: (request, caller, serve) => this.#atLeader(request, caller, serve),
+    });
+    components.access.onUse = reportUses(clock, async (hash) => {
+      const request = { op: 'access', change: { action: 'noteUse' }, forwarded: false } as const;
+      const caller = components.access.caller(hash);
+      await this.#atLeader(request, caller, (consensus) =>
+        changeAccess(consensus, components, request.change, caller),
+      );
     });
   }
 

@@ -4,7 +4,6 @@ import { endOfTurn } from '@dle/common/internal';
 import type { Answer, Rpc } from '@dle/net';
 import type { BackupRequest, RangeRequest, ReleaseRequest } from '@dle/protocol';
 import { backupResult, emptyResult } from '@dle/protocol';
-import { DATABASES } from '@dle/redis';
 import type { Caller } from '../access/access.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { waitForReadIndex } from '../consensus/read-index.js';
@@ -16,7 +15,7 @@ import { unavailable } from '../shared/errors.js';
 import { levelOf } from '../shared/level.js';
 import type { Moment } from '../state/system-keys.js';
 import type { LeaderTime } from './leader-time.js';
-import { pageAnswer, pagedRangeOf, rangeLost } from './range-requests.js';
+import { type PageFacts, pageAnswer, pagedRangeOf, rangeLost } from './range-requests.js';
 
 type Holder = Pick<Rpc, 'closedReason'>;
 
@@ -42,7 +41,7 @@ export class PagedReads {
   }
 
   async first(request: RangeRequest, rpc: Rpc, caller: Caller): Promise<Answer> {
-    return pageAnswer(request, await this.open(request, rpc, caller), this.#otherKeys);
+    return pageAnswer(request, await this.open(request, rpc, caller), this.#facts);
   }
 
   /**
@@ -90,7 +89,7 @@ export class PagedReads {
   async next(request: RangeRequest, cursor: string, rpc: Rpc): Promise<Answer> {
     try {
       const { ranges } = this.#components.replica();
-      return pageAnswer(request, await ranges.next(cursor, request.maxBytes, rpc), this.#otherKeys);
+      return pageAnswer(request, await ranges.next(cursor, request.maxBytes, rpc), this.#facts);
     } catch (thrown) {
       const error = DleError.from(thrown);
       if (error.code === 'DLE_CURSOR_LOST') throw error;
@@ -118,13 +117,18 @@ export class PagedReads {
     return emptyResult();
   }
 
-  readonly #otherKeys = (): number => {
-    const { counts } = this.#components.replica();
-    // Below this cluster version, such keys belong to clients, and the dump has them.
-    if (!this.#components.consensus().coordinator.isEnabled) return 0;
-    let keys = 0;
-    for (let database = 1; database < DATABASES; database++) keys += counts.keysIn(database);
-    return keys;
+  readonly #facts: PageFacts = {
+    otherKeys: () => {
+      // Below this cluster version, such keys belong to clients, and the dump has them.
+      if (!this.#components.consensus().coordinator.isEnabled) return 0;
+      return this.#components.replica().counts.otherKeys;
+    },
+    timesOf: (deadlines) => {
+      const { coordinator } = this.#components.consensus();
+      const keys = coordinator.appliedKeys(coordinator.ownTime());
+      const now = Math.floor(keys.timeOfDay);
+      return deadlines.map((lifetime) => (lifetime ? now + keys.ttlMs({ lifetime })! : 0));
+    },
   };
 
   #readRange(
@@ -135,14 +139,15 @@ export class PagedReads {
   ): Promise<UndoablePage> {
     const { configuration } = this.#components.consensus().raft.core;
     const { ranges, state, counts } = this.#components.replica();
-    const authorize = (): void => caller.authorize(state, request);
+    const authorize = (): void => caller.authorize(state, request, query.database);
     authorize();
     const range = pagedRangeOf(request, levelOf(configuration?.configuration));
-    const omitsCollections =
-      request.op === 'dump' && range.hasSystemKeys && counts.mayHaveLifetimes;
+    const isExport = request.op === 'dump' || request.omitsLabels === true;
+    const omitsCollections = isExport && range.hasSystemKeys && counts.mayHaveLifetimes;
+    const hasDeadlines = request.op === 'dump' && omitsCollections;
     const hasPagedStrings =
       query.database === undefined && range.hasSystemKeys && counts.mayHavePagedStrings;
-    const all = { ...range, ...query, omitsCollections, hasPagedStrings, authorize };
+    const all = { ...range, ...query, omitsCollections, hasDeadlines, hasPagedStrings, authorize };
     return ranges.first(all, request.maxBytes, rpc);
   }
 }

@@ -16,13 +16,20 @@ export function pagedRangeOf(request: RangeRequest, level: number): PagedRange {
   return { range, reverse, keysOnly, limit, hasSystemKeys: level >= COORDINATION_LEVEL, maxMs };
 }
 
-/** `otherKeys`: the number of keys in the Redis databases 1 to 15. */
+/** What an answer needs to know beside its page. */
+export interface PageFacts {
+  /** Returns the number of keys in the Redis databases 1 to 15. */
+  readonly otherKeys: () => number;
+  /** Returns deadlines as milliseconds since 1970, with 0 for none. */
+  readonly timesOf: (deadlines: NonNullable<UndoablePage['deadlines']>) => number[];
+}
+
 export function pageAnswer(
   { op, maxBytes }: RangeRequest,
-  { entries, undo, collections, ...page }: UndoablePage,
-  otherKeys: () => number,
+  { entries, undo, collections, deadlines, ...page }: UndoablePage,
+  { otherKeys, timesOf }: PageFacts,
 ): Answer {
-  if (op === 'range') return { ...rangeResult(page, entries), undo };
+  if (op === 'range') return { ...rangeResult({ ...page, collections }, entries), undo };
   const pairs = new PairsWriter(maxBytes);
   for (const bytes of entries) {
     const reader = new PackedReader(bytes);
@@ -32,7 +39,9 @@ export function pageAnswer(
     }
   }
   const omitted = page.cursor === undefined ? { collections, otherKeys: otherKeys() } : undefined;
-  return { ...dumpResult({ ...page, count: pairs.count, pairs: pairs.bytes, omitted }), undo };
+  const { count, bytes } = pairs;
+  const expiry = deadlines && timesOf(deadlines);
+  return { ...dumpResult({ ...page, count, pairs: bytes, omitted, expiry }), undo };
 }
 
 /** Tells the client to start again. `clientError` is the mapped form of `error`. */

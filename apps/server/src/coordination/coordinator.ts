@@ -32,7 +32,13 @@ import { endSession } from '../sessions/session-end.js';
 import { Sessions } from '../sessions/sessions.js';
 import { sessionEnded } from '../sessions/slots.js';
 import { unavailable, upgradeNotFinished } from '../shared/errors.js';
-import { ACCESS_LEVEL, COORDINATION_LEVEL, levelOf, REDIS_LEVEL } from '../shared/level.js';
+import {
+  ACCESS_LEVEL,
+  COORDINATION_LEVEL,
+  LARGE_STEPS_LEVEL,
+  levelOf,
+  REDIS_LEVEL,
+} from '../shared/level.js';
 import type { SessionMirror } from '../shared/session-mirror.js';
 import type { Waits } from '../shared/waits.js';
 import type { WorkComponents } from '../shared/work-meter.js';
@@ -298,7 +304,11 @@ export class Coordinator {
 
   /** @throws DleError `DLE_UNSUPPORTED` below `ACCESS_LEVEL` */
   changeAccess(options: AccessWriteOptions, settle: Settle): void {
-    this.#requireLevel(ACCESS_LEVEL);
+    const { change } = options;
+    const { databases, noFlush } = change.action === 'setRole' ? change.grants : {};
+    // An older node would ignore the limits of a role.
+    const isNew = databases !== undefined || noFlush === true || change.action === 'noteUse';
+    this.#requireLevel(isNew ? LARGE_STEPS_LEVEL : ACCESS_LEVEL);
     this.#writes.push(new AccessWrite(options, settle));
   }
 

@@ -40,19 +40,19 @@ export class Health {
    * all members at once.
    */
   async ready(): Promise<Problem> {
-    const localProblem = this.#localProblem();
+    const localProblem = this.localProblem();
     if (localProblem !== undefined || this.#hasCaughtUp) return localProblem;
     const problem = await this.catchUp();
     if (problem !== undefined) return `it has not caught up with a leader yet: ${problem}`;
     this.#hasCaughtUp = true;
-    return this.#localProblem();
+    return this.localProblem();
   }
 
   /** Checks whether a majority answers and the leader accepts writes. */
   async writable(): Promise<Problem> {
     // Writes wait for a step and do not fail. A check that waited too would time out at its caller.
-    if (this.#view.isLeaderBusy) return this.#localProblem();
-    const problem = this.#localProblem() ?? (await this.catchUp());
+    if (this.#view.isLeaderBusy) return this.localProblem();
+    const problem = this.localProblem() ?? (await this.catchUp());
     if (problem !== undefined) return problem;
     const { raft } = this.#view.running ?? {};
     // Only the leader knows whether the disks of the other members are full.
@@ -60,7 +60,7 @@ export class Health {
     return raft?.isLeader ? raft.refusal?.message : undefined;
   }
 
-  #localProblem(): Problem {
+  localProblem(): Problem {
     const { running, reason, isStopping } = this.#view;
     if (isStopping) return 'it is stopping';
     if (running === undefined) return reason ?? 'it does not take part in the cluster';

@@ -3,6 +3,7 @@ import { type Address, listenError, parseAddress } from '@dle/net';
 import { type MemberStatus, type NodeStatus, spareVoters } from '@dle/protocol';
 import type { Backend } from '@dle/redis';
 import type { Access } from '../access/access.js';
+import type { Availability } from '../consensus/availability.js';
 import type { NodeMetrics } from '../metrics/node-metrics.js';
 import type { Usage } from '../metrics/usage.js';
 import type { IdentifyComponents } from '../peers/identify.js';
@@ -25,7 +26,7 @@ import {
 /** Interval at which changes in the cluster are noticed, in milliseconds. */
 const CHECK_INTERVAL_MS = 1_000;
 
-const PATHS = ['/livez', '/readyz', '/writez', '/metrics', '/status'];
+const PATHS = ['/livez', '/readyz', '/servez', '/writez', '/metrics', '/status'];
 
 export interface MonitoringComponents extends IdentifyComponents, HttpPortComponents {
   readonly metrics: NodeMetrics;
@@ -38,6 +39,7 @@ export interface MonitoredNode {
   readonly node: HealthView & { readonly openReplica: Replica | undefined };
   readonly status: () => NodeStatus;
   readonly usage: Usage;
+  readonly availability: Pick<Availability, 'problem'>;
   readonly commands: Pick<Backend, 'run'>;
   readonly slowCalls: ConsoleNode['slowCalls'];
   readonly certificateExpiresAt: () => number | undefined;
@@ -120,6 +122,9 @@ export class Monitoring {
         return verdict(undefined);
       case '/readyz':
         return verdict(this.#health ? await this.#health.ready() : 'it is opening its data');
+      case '/servez':
+        if (this.#health === undefined) return verdict('it is opening its data');
+        return verdict(this.#health.localProblem() ?? (await this.#node!.availability.problem()));
       case '/writez':
         return verdict(this.#health ? await this.#health.writable() : 'it is opening its data');
       default:

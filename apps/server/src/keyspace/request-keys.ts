@@ -321,7 +321,7 @@ export class RequestKeys {
   }
 
   /** Returns the remaining time to live. Undefined if the key has no deadline. */
-  ttlMs({ lifetime }: KeyEntry): number | undefined {
+  ttlMs({ lifetime }: Pick<KeyEntry, 'lifetime'>): number | undefined {
     if (lifetime === undefined || !('due' in lifetime)) return undefined;
     return this.#lifetimes.remainingMs(lifetime, this.time.now);
   }
@@ -541,9 +541,11 @@ export class RequestKeys {
     for (const [key, record] of ended ?? []) {
       endString(batch, draft, key, record, this.#strings?.isWritten(stringIn(record.value)!));
     }
+    let swept = 0;
     for (const stored of replaced ?? []) {
-      if (this.#collections?.isMoved(stored) !== true) dropPages(batch, draft, stored);
+      if (this.#collections?.isMoved(stored) !== true) swept += dropPages(batch, draft, stored);
     }
+    if (batch.isDiskFull) draft.weigh(batch.state, swept);
     if (events !== undefined) addEvents(batch, draft, this.#leftToExpiry?.concat(events) ?? events);
   }
 

@@ -5,6 +5,7 @@ import { type Address, formatAddress, TcpServer } from '@dle/net';
 import type { NodeStatus } from '@dle/protocol';
 import { NodeVfs } from '@dle/storage/internal';
 import { ClientApi, type ClientApiComponents } from '../api/client-api.js';
+import { Availability } from '../consensus/availability.js';
 import { transferBeforeStop } from '../consensus/leadership-transfer.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { replaceLostMember } from '../consensus/replace-lost-member.js';
@@ -68,7 +69,7 @@ export class DleNode {
   readonly #api: ClientApi;
   readonly #server: TcpServer;
   readonly #openRedisPort: () => Promise<RedisService | undefined>;
-  readonly #monitored: Pick<MonitoredNode, 'usage' | 'commands' | 'slowCalls'>;
+  readonly #monitored: Pick<MonitoredNode, 'usage' | 'commands' | 'slowCalls' | 'availability'>;
   #redis: RedisService | undefined;
   readonly #startedAt: number;
   /** Aborts when the node does not lead any more, or cannot hand over the leadership. */
@@ -175,6 +176,7 @@ export class DleNode {
     };
     const api = new ClientApi(apiComponents, (parts) => new Commands(parts));
     this.#api = api;
+    const availability = new Availability({ ...services, consensus: () => state.consensus });
     const runner = {
       ...components,
       ...services,
@@ -184,8 +186,9 @@ export class DleNode {
     const questions = new PeerQuestions(() => state.consensus?.transport, services.waits.answerMs);
     const slowCalls: MonitoredNode['slowCalls'] = (request) =>
       services.slowLog.askAll(request, (words) => questions.ask(words));
-    this.#monitored = { usage, commands: new CommandRunner(runner), slowCalls };
-    this.#openRedisPort = () => openRedisPort(components, options, state, services, api.commands);
+    this.#monitored = { usage, commands: new CommandRunner(runner), slowCalls, availability };
+    this.#openRedisPort = () =>
+      openRedisPort(components, options, state, { ...services, availability }, api.commands);
     const asked = (caller: NodeInfo, at: string): void => this.#handleCaller(caller, at);
     this.#acceptor = new NodeAcceptor({ node: state, api, credentials, access, asked });
     const { host, port } = options;
@@ -222,7 +225,10 @@ export class DleNode {
         await (state.parts.member?.raftRunner.closeReplica() ?? opened?.replica.close());
       },
       closeIdentityFile: () => state.parts.member?.identity.close(),
-      closeServices: () => services.close(),
+      closeServices: () => {
+        availability.close();
+        return services.close();
+      },
     };
     // Prevents an unhandled rejection in programs that do not use `closed`.
     this.closed.catch((error: DleError) => {
@@ -427,7 +433,7 @@ async function openRedisPort(
   components: NodeComponents,
   options: ResolvedOptions,
   state: NodeState,
-  services: NodeServices,
+  services: NodeServices & { readonly availability: Availability },
   commands: Commands,
 ): Promise<RedisService | undefined> {
   const { host, redisPort, redisAdvertise } = options;

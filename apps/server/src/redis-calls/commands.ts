@@ -165,7 +165,7 @@ export class Commands implements MemberCommands {
       const seenAt = replica.store.appliedIndex;
       keyspace.hasDatabases = true;
       const watched = keys.map((key) => {
-        permissions?.requireKey('read', key);
+        permissions?.in(database).requireKey('read', key);
         const stored = databaseKey(database, key);
         return new WatchedKey(stored, keyspace.stored(stored)?.index ?? 0, seenAt);
       });

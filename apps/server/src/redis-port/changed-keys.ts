@@ -1,7 +1,7 @@
-import type { Backend, Following } from '@dle/redis';
+import type { Backend, ChangedKey, Following } from '@dle/redis';
 import { type ChangeCursor, ChangeKind } from '../feed/changes.js';
 import { Subscription, type SubscriptionComponents } from '../feed/subscription.js';
-import { keyInDatabase } from '../state/system-keys.js';
+import { databaseOf, keyInDatabase } from '../state/system-keys.js';
 
 type Changed = Parameters<NonNullable<Backend['follow']>>[0];
 
@@ -22,12 +22,15 @@ export function followKeys(
   };
 }
 
-function* keysIn(change: ChangeCursor): Iterable<Uint8Array | undefined> {
+function* keysIn(change: ChangeCursor): Iterable<ChangedKey | undefined> {
   let flushed = 0;
   while (change.next()) {
     if (change.kind === ChangeKind.flush) {
       flushed = change.revision;
       yield undefined;
-    } else if (change.isOfKey && change.revision > flushed) yield keyInDatabase(change.key);
+    } else if (change.isOfKey && change.revision > flushed) {
+      const stored = change.key;
+      yield { key: keyInDatabase(stored), database: databaseOf(stored) ?? 0 };
+    }
   }
 }

@@ -4,6 +4,7 @@ import type { Backend, Command, Endpoint, Following, TopicKind, Watch } from '@d
 import { hasEvents } from '@dle/redis/internal';
 import type { Access, Caller, ReadableState } from '../access/access.js';
 import type { Permissions } from '../access/permissions.js';
+import type { Availability } from '../consensus/availability.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { waitForReadIndex } from '../consensus/read-index.js';
 import { type ObservedKeys, onlyKey } from '../feed/observed-keys.js';
@@ -28,6 +29,7 @@ export interface NodeBackendComponents extends CommandRunnerComponents, Subscrip
   readonly access: Access;
   readonly admission: Admission;
   readonly commands: Commands;
+  readonly availability: Availability;
   readonly observed: ObservedKeys;
   readonly consensus: () => Consensus | undefined;
   /** The applied state. Undefined while the node has no open store. */
@@ -52,8 +54,6 @@ export class NodeBackend implements Backend {
   /** The number of subscriptions that can get key-space events. */
   #eventTopics = 0;
   readonly #questions: PeerQuestions;
-  /** When this node last had a leader, by the patient clock. */
-  #ledAt: number;
   /** The metrics go on counting after `resetStats`. */
   #rejectedBefore = 0;
 
@@ -64,7 +64,6 @@ export class NodeBackend implements Backend {
     this.#runner = new CommandRunner(components);
     this.#questions = new PeerQuestions(() => components.consensus()?.transport, this.#waitMs);
     this.node = options.id;
-    this.#ledAt = components.patientClock.now();
   }
 
   get anonymous(): Caller | undefined {
@@ -72,16 +71,16 @@ export class NodeBackend implements Backend {
     return access.isOn ? undefined : access.callerWith(undefined);
   }
 
-  /** It has to be read in each election timeout, to notice that there is a leader. */
   get isCutOff(): boolean {
-    const { patientClock: clock, waits } = this.#components;
-    if (this.hasLeader) this.#ledAt = clock.now();
-    return clock.now() - this.#ledAt > waits.cutOffMs;
+    return this.#components.availability.isCutOff;
   }
 
   get hasLeader(): boolean {
-    const raft = this.#components.consensus()?.raft;
-    return raft?.stopped === undefined && (raft?.core.leader ?? 0) !== 0;
+    return this.#components.availability.hasLeader;
+  }
+
+  problem(): ReturnType<Availability['problem']> {
+    return this.#components.availability.problem();
   }
 
   run(...call: Parameters<Backend['run']>): void {
@@ -118,15 +117,16 @@ export class NodeBackend implements Backend {
     (caller as Caller).check(applied, (permissions) => permissions.require('admin'));
   }
 
-  mayRead(caller: object, key?: Uint8Array): boolean {
+  mayRead(caller: object, key?: Uint8Array, database?: number): boolean {
     const { access, state } = this.#components;
     if (!access.isOn) return true;
     // The token was valid when the node last had its data.
     if (state() === undefined) return key === undefined;
-    return this.#allows(
-      caller,
-      (permissions) => key === undefined || permissions.allowsKey('read', key, 0, key.length),
-    );
+    return this.#allows(caller, (role) => {
+      const permissions = role.in(database);
+      if (key === undefined) return permissions.usesDatabase;
+      return permissions.allowsKey('read', key, 0, key.length);
+    });
   }
 
   #allows(caller: object, test: (permissions: Permissions) => boolean): boolean {
@@ -173,14 +173,12 @@ export class NodeBackend implements Backend {
     this.#questions.tell(question);
   }
 
-  async catchUp(): Promise<number> {
-    const revision = await this.#withLeader(() => {
+  catchUp(): Promise<number> {
+    return this.#withLeader(() => {
       const raft = this.#components.consensus()?.raft;
       if (raft === undefined) throw unavailable('the node has not joined its cluster; try again');
       return waitForReadIndex(raft, raft.isLeader ? 'linearizable' : 'follower');
     }, this.#waitMs);
-    this.#ledAt = this.#components.patientClock.now();
-    return revision;
   }
 
   /** The password is a token. Its role says what the caller may do, whatever the name is. */
@@ -201,7 +199,7 @@ export class NodeBackend implements Backend {
   }
 
   get keyCount(): number {
-    return this.#components.consensus()?.replica.figures.keys ?? 0;
+    return this.#components.consensus()?.replica.counts.keys ?? 0;
   }
 
   countsIn(database: number): Pick<Backend, 'keyCount' | 'expiring'> {
@@ -209,7 +207,7 @@ export class NodeBackend implements Backend {
     if (consensus === undefined) return { keyCount: 0 };
     const { counts } = consensus.replica;
     return {
-      keyCount: database === 0 ? this.keyCount : counts.keysIn(database),
+      keyCount: counts.keysIn(database),
       expiring: counts.expiring(consensus.coordinator.ownTime().now, database),
     };
   }

@@ -86,7 +86,7 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
   /** Whether `clear` deletes only what one entry can, because the disk has no room for more. */
   clearsLittle = false;
   hasCleared = false;
-  readonly #permissions: Permissions | undefined;
+  readonly #role: Permissions | undefined;
   readonly #components: RedisKeyspaceComponents;
   readonly #leader: LeaderParts | undefined;
   #now: number | undefined;
@@ -98,7 +98,6 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
   /** The keys that it may have changed, as it has named and as they are stored. */
   #touched: (readonly [Uint8Array, Uint8Array])[] | undefined;
 
-  /** A role has the same permissions in all databases. */
   constructor(
     keys: RequestKeys,
     permissions: Permissions | undefined,
@@ -107,7 +106,7 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
   ) {
     this.keys = keys;
     this.#leader = leader;
-    this.#permissions = permissions;
+    this.#role = permissions;
     this.#components = components;
     keys.hasDatabases = true;
   }
@@ -224,6 +223,7 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
 
   /** Cache libraries send `FLUSHDB`, so it leaves the queues and machines. */
   clear(): void {
+    this.#permissions?.requireFlush(false);
     const read = (key: Uint8Array): Uint8Array | undefined => {
       const { value, collection, lifetime } = this.keys.get(key) ?? {};
       // Only Redis clients make collections, and expiry by the time of day.
@@ -234,6 +234,7 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
   }
 
   clearAll(): void {
+    this.#permissions?.requireFlush(true);
     this.#clear(databaseRanges(0, ALL_KEYS).toSpliced(1, 0, DATABASE_KEYS));
   }
 
@@ -282,7 +283,7 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
   }
 
   clearScripts(): void {
-    this.#permissions?.requireRange('write', ALL_KEYS);
+    this.#permissions?.requireFlush(true);
     this.keys.scripts.clear();
     this.keys.noteChange(0);
   }
@@ -321,6 +322,10 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
     return this.#messages;
   }
 
+  get #permissions(): Permissions | undefined {
+    return this.#role?.in(this.database);
+  }
+
   get #leaderParts(): LeaderParts {
     if (this.#leader === undefined) throw NEEDS_LEADER;
     return this.#leader;
@@ -354,7 +359,6 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
   }
 
   #clear(ranges: readonly KeyBounds[], stays?: (key: Uint8Array) => boolean): void {
-    this.#permissions?.requireRange('write', ALL_KEYS);
     const { keys } = this;
     const { maxStepKeys, maxStepBytes } = keys.stepLimits;
     const [changed, bytes] = [keys.changed, keys.bytes];

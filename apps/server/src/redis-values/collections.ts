@@ -131,16 +131,20 @@ export function isSameCollection(one: Collection, other: Collection): boolean {
   return id !== undefined && otherId !== undefined && equalBytes(id, otherId);
 }
 
-/** Adds what frees the pages of a collection whose head the entry deletes. */
-export function dropPages(batch: Batch, draft: EntryDraft, { id, head }: StoredCollection): void {
+/**
+ * Adds what frees the pages of a collection whose head the entry deletes. Returns about how many
+ * bytes that leaves to `PageSweeper`.
+ */
+export function dropPages(batch: Batch, draft: EntryDraft, { id, head }: StoredCollection): number {
   const { lastPage, pageCount } = Collection.summaryOf(head);
-  if (pageCount === 0) return;
+  if (pageCount === 0) return 0;
   if (lastPage > FEW_PAGES || draft.records > MANY_RECORDS) {
     draft.putFreeing(droppedKey(id), EMPTY_BYTES);
-    return;
+    return (pageCount * PAGE_BYTES) / 2;
   }
   for (let number = 1; number <= lastPage; number++) {
     const key = pageKey(id, number);
     if (batch.state.has(key)) draft.delete(key);
   }
+  return 0;
 }

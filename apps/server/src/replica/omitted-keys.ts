@@ -8,7 +8,7 @@ import {
   keyIndexOf,
   stringIn,
 } from '../state/lifetime-records.js';
-import { keyInLifetime, lifetimeKey, type Moment } from '../state/system-keys.js';
+import { type Deadline, keyInLifetime, lifetimeKey, type Moment } from '../state/system-keys.js';
 import { boundsOf } from './range-strings.js';
 
 const LISTED_AT_ONCE = 1_024;
@@ -16,8 +16,17 @@ const LISTED_AT_ONCE = 1_024;
 export interface Omissions {
   /** Keys that have expired by this time are left out. Undefined if the store has none. */
   readonly expiredAt?: Moment | undefined;
-  /** Whether Redis collections and long strings are left out. Only for a range in ascending order. */
+  /** Whether Redis collections and long strings are left out. */
   readonly omitsCollections?: boolean;
+  /** Whether the deadlines of the other keys are wanted. */
+  readonly hasDeadlines?: boolean;
+  readonly reverse?: boolean;
+}
+
+/** What a lifetime record says about the value with this index. */
+interface Finding {
+  readonly index: number;
+  readonly fate: 'expired' | 'collection' | Deadline;
 }
 
 /** Takes keys out of a range by their lifetime records, in the state at its creation. */
@@ -29,6 +38,8 @@ export class OmittedKeys {
   readonly #omissions: Omissions;
   /** The last collection that was counted. A range may read some keys twice. */
   #counted: string | undefined;
+  /** The deadlines of the keys that were read and not returned yet. */
+  readonly #deadlines = new Map<string, Deadline>();
 
   constructor(store: LogStore, omissions: Omissions) {
     this.#store = store;
@@ -40,29 +51,44 @@ export class OmittedKeys {
   async without(pages: readonly PackedPage[]): Promise<PackedPage[]> {
     const kept: PackedPage[] = [];
     for (const page of pages) {
-      const omitted = await this.#omittedIn(page.bytes);
-      const rest = omitted.size === 0 ? page : filter(page.bytes, omitted);
+      const lifetimes = await this.#lifetimesIn(page.bytes);
+      const rest = lifetimes.size === 0 ? page : this.#filter(page.bytes, lifetimes);
       if (rest.count > 0) kept.push(rest);
     }
     return kept;
+  }
+
+  /** Returns the deadline of each entry. Undefined if none has one. */
+  takeDeadlines(entries: readonly Uint8Array[]): (Deadline | undefined)[] | undefined {
+    if (this.#deadlines.size === 0) return undefined;
+    const deadlines: (Deadline | undefined)[] = [];
+    for (const bytes of entries) {
+      for (const reader = new PackedReader(bytes); reader.next(); ) {
+        const key = latin1(bytes.subarray(reader.keyStart, reader.valueStart));
+        deadlines.push(this.#deadlines.get(key));
+        this.#deadlines.delete(key);
+      }
+    }
+    return deadlines;
   }
 
   close(): void {
     void this.#snapshot.close();
   }
 
-  /** Returns the index of each omitted value between the first and the last key, by its key. */
-  async #omittedIn(bytes: Uint8Array): Promise<Map<string, number>> {
+  /** Returns what the lifetimes between the first and the last key say, by key. */
+  async #lifetimesIn(bytes: Uint8Array): Promise<Map<string, Finding>> {
     const [gte, lte] = boundsOf(bytes, lifetimeKey);
     const lifetimes = this.#store.entries({ gte, lte, snapshot: this.#snapshot });
-    const omitted = new Map<string, number>();
+    const found = new Map<string, Finding>();
     try {
       for (;;) {
         const some = await lifetimes.nextv(LISTED_AT_ONCE);
-        if (some.length === 0) return omitted;
+        if (some.length === 0) return found;
         for (const record of some) {
-          if (!this.#omits(record.key, record.value)) continue;
-          omitted.set(latin1(keyInLifetime(record.key)), keyIndexOf(record));
+          const fate = this.#fateOf(record.value);
+          if (fate === undefined) continue;
+          found.set(latin1(keyInLifetime(record.key)), { index: keyIndexOf(record), fate });
         }
       }
     } finally {
@@ -70,25 +96,34 @@ export class OmittedKeys {
     }
   }
 
-  #omits(key: Uint8Array, record: Uint8Array): boolean {
-    const { expiredAt, omitsCollections } = this.#omissions;
-    if (expiredAt !== undefined && isDue(decodeLifetime(record), expiredAt)) return true;
-    if (omitsCollections !== true) return false;
+  #fateOf(record: Uint8Array): Finding['fate'] | undefined {
+    const { expiredAt, omitsCollections, hasDeadlines } = this.#omissions;
+    const lifetime = decodeLifetime(record);
+    if (expiredAt !== undefined && isDue(lifetime, expiredAt)) return 'expired';
     const isLong = (stringIn(record)?.head.length ?? 0) > MAX_VALUE_BYTES;
-    if (!isLong && collectionIn(record) === undefined) return false;
-    if (this.#counted === undefined || latin1(key) > this.#counted) {
-      this.#counted = latin1(key);
-      this.collections++;
-    }
-    return true;
+    if (omitsCollections && (isLong || collectionIn(record) !== undefined)) return 'collection';
+    return hasDeadlines && lifetime !== undefined && 'due' in lifetime ? lifetime : undefined;
   }
-}
 
-function filter(bytes: Uint8Array, omitted: ReadonlyMap<string, number>): PackedPage {
-  const kept: Uint8Array[] = [];
-  for (const reader = new PackedReader(bytes); reader.next(); ) {
-    const key = latin1(bytes.subarray(reader.keyStart, reader.valueStart));
-    if (omitted.get(key) !== reader.index) kept.push(bytes.subarray(reader.start, reader.end));
+  #filter(bytes: Uint8Array, lifetimes: ReadonlyMap<string, Finding>): PackedPage {
+    const kept: Uint8Array[] = [];
+    for (const reader = new PackedReader(bytes); reader.next(); ) {
+      const key = latin1(bytes.subarray(reader.keyStart, reader.valueStart));
+      const found = lifetimes.get(key);
+      const fate = found?.index === reader.index ? found.fate : undefined;
+      if (fate === 'collection') this.#count(key);
+      if (typeof fate === 'string') continue;
+      if (fate !== undefined) this.#deadlines.set(key, fate);
+      kept.push(bytes.subarray(reader.start, reader.end));
+    }
+    return { bytes: concatBytes(kept), count: kept.length };
   }
-  return { bytes: concatBytes(kept), count: kept.length };
+
+  #count(key: string): void {
+    const counted = this.#counted;
+    if (counted !== undefined && (this.#omissions.reverse ? key >= counted : key <= counted))
+      return;
+    this.#counted = key;
+    this.collections++;
+  }
 }

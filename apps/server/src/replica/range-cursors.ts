@@ -41,6 +41,7 @@ export interface ReadPage {
   /** Log index of the state that all pages of the range show. */
   readonly index: number;
   readonly entries: ReadEntries['entries'];
+  readonly deadlines?: ReadEntries['deadlines'];
   /** How many Redis collections were left out so far. */
   readonly collections: number;
 }
@@ -101,8 +102,8 @@ export class RangeCursors {
       if (this.#closed) throw storeClosed();
       if (caller.closedReason !== undefined) throw caller.closedReason;
       reader = new RangeReader(this.#store, range);
-      const { entries, hasMore } = await reader.next(maxBytes);
-      const read = { index: reader.index, entries, collections: reader.collections };
+      const { hasMore, ...page } = await reader.next(maxBytes);
+      const read = { index: reader.index, ...page, collections: reader.collections };
       if (!hasMore) {
         reader.close();
         return { ...read, undo: () => {} };
@@ -184,10 +185,10 @@ export class RangeCursors {
     cursor.usedAt = Number.POSITIVE_INFINITY;
     await this.#beginRead();
     try {
-      const { entries, hasMore } = await reader.next(maxBytes);
+      const { hasMore, ...page } = await reader.next(maxBytes);
       if (!hasMore) this.#close(id);
       const following = hasMore ? { cursor: `${id}.${cursor.page}` } : {};
-      return { index: reader.index, entries, collections: reader.collections, ...following };
+      return { index: reader.index, ...page, collections: reader.collections, ...following };
     } catch (thrown) {
       // A range cannot continue after a damaged record.
       this.#close(id);

@@ -1,7 +1,7 @@
 import { type PackedPage, PackedReader } from '@dle/common/internal';
 import type { KeyBounds } from '@dle/protocol';
 import type { LogStore, StoredKey, StoreIterator } from '@dle/storage';
-import { databaseRanges } from '../state/system-keys.js';
+import { type Deadline, databaseRanges } from '../state/system-keys.js';
 import { type Omissions, OmittedKeys } from './omitted-keys.js';
 import { type RangePage, RangeStrings } from './range-strings.js';
 
@@ -23,10 +23,14 @@ export interface ReadEntries {
   /** Packed entries, in order. */
   readonly entries: readonly Uint8Array[];
   readonly hasMore: boolean;
+  /** One for each entry, if the query asks for them and any has one. */
+  readonly deadlines?: readonly (Deadline | undefined)[] | undefined;
 }
 
 /** Maximum number of entries in one read of the store. */
 const MAX_ENTRIES_PER_READ = 65_536;
+/** The deadlines of a page of this size fit into the control part of an answer. */
+const MAX_DEADLINE_PAGE: number = 1024 * 1024;
 /** Up to this size in bytes, entries that do not fit into a page are kept for the next. */
 const MAX_KEPT_BYTES: number = 64 * 1024;
 
@@ -44,6 +48,7 @@ export class RangeReader {
   readonly #omitted: OmittedKeys | undefined;
   /** Whether a page may be empty. Otherwise it waits for entries behind all omitted keys. */
   readonly #mayBeEmpty: boolean;
+  readonly #hasDeadlines: boolean;
 
   constructor(store: LogStore, query: RangeQuery) {
     const { range, reverse, keysOnly, limit, hasSystemKeys, expiredAt, database = 0 } = query;
@@ -55,6 +60,7 @@ export class RangeReader {
     });
     this.index = store.appliedIndex;
     this.#limit = limit;
+    this.#hasDeadlines = query.hasDeadlines === true;
     this.#mayBeEmpty = query.omitsCollections === true;
     if (expiredAt !== undefined || this.#mayBeEmpty) this.#omitted = new OmittedKeys(store, query);
     if (query.hasPagedStrings === true) this.#strings = new RangeStrings(store);
@@ -67,6 +73,13 @@ export class RangeReader {
 
   /** Returns the next entries, up to `maxBytes` in total, or a single larger entry. */
   async next(maxBytes: number): Promise<ReadEntries> {
+    const read = await this.#next(
+      this.#hasDeadlines ? Math.min(maxBytes, MAX_DEADLINE_PAGE) : maxBytes,
+    );
+    return { ...read, deadlines: this.#omitted?.takeDeadlines(read.entries) };
+  }
+
+  async #next(maxBytes: number): Promise<ReadEntries> {
     const entries: Uint8Array[] = [];
     let remainingBytes = maxBytes;
     while (this.#limit > 0) {

@@ -201,7 +201,7 @@ export class Replica {
       firstIndex: log.firstIndex,
       lastIndex: log.lastIndex,
       logBytes: log.bytesFrom(log.firstIndex),
-      keys: this.counts.keys,
+      keys: this.counts.keys + this.counts.otherKeys,
       segments,
       bytes,
     };

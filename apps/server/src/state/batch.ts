@@ -102,7 +102,7 @@ export class EntryDraft {
     return this.#records;
   }
 
-  /** Whether the entry only deletes keys, or members of collections. */
+  /** Whether the entry only deletes keys or members, or frees more than it adds: see `weigh`. */
   get givesBack(): boolean {
     return this.#givesBack;
   }
@@ -148,6 +148,22 @@ export class EntryDraft {
   putBeside(key: Uint8Array, value: Uint8Array): void {
     this.isCounting = false;
     this.put(key, value);
+  }
+
+  /**
+   * Lets a full disk take the records so far if they replace and delete more bytes than they put.
+   * `freed`: further bytes that are freed in the background.
+   */
+  weigh(state: LatestState, freed: number): void {
+    // The first pieces of a large step are encoded already.
+    if (this.#givesBack || this.open.length < this.#records) return;
+    let gain = freed;
+    for (const { key, value } of this.open) {
+      const old = state.view(key);
+      if (old !== undefined) gain += recordBytes(key.length, old.length);
+      if (value !== undefined) gain -= recordBytes(key.length, value.length);
+    }
+    this.#givesBack = gain > 0;
   }
 
   /** Adds the records to `state`, with the index of the entry. */

@@ -78,7 +78,12 @@ export class KeyCounts {
     return this.#store.stats().keys - this.#tally.all;
   }
 
-  /** Does the same for a Redis database. */
+  /** Number of keys in the Redis databases 1 to 15. */
+  get otherKeys(): number {
+    return this.#tally.kinds.subarray(1, DATABASES).reduce((sum, count) => sum + count, 0);
+  }
+
+  /** The number of keys in one database. */
   keysIn(database: number): number {
     return database === 0 ? this.keys : this.#tally.kinds[database]!;
   }

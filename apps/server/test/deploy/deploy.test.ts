@@ -60,9 +60,22 @@ it('the Kubernetes files have only known fields, and dle knows all settings in t
       ...variables,
     });
     expect(warnings).toEqual([]);
-    expect(settings).toMatchObject({ id: 2, replaceLost: true, advertise: own, tls: 'required' });
+    expect(settings).toMatchObject({
+      id: 2,
+      replaceLost: true,
+      advertise: own,
+      tls: 'required',
+      redisPort: 6_379,
+    });
   }
-  expect(kinds).toEqual(['Service', 'PodDisruptionBudget', 'StatefulSet']);
+  expect(kinds).toEqual([
+    'Service',
+    'Service',
+    'PodDisruptionBudget',
+    'StatefulSet',
+    'PersistentVolumeClaim',
+    'CronJob',
+  ]);
 });
 
 it('the pods meet the security standard "restricted", and use an image that was loaded', () => {
@@ -102,7 +115,8 @@ it.each(['dle.service', 'Dockerfile'])(
     const { settings, warnings } = await readConfiguration({ config }, variables);
     expect(settings).toMatchObject(given);
     expect(warnings).toEqual([]);
-    const { dataDir } = (await readConfiguration({}, variables)).settings;
+    const { dataDir, redisPort } = (await readConfiguration({}, variables)).settings;
+    expect(redisPort).toBe(6_379);
     expect(dataDir).toBe(name === 'Dockerfile' ? '/data' : '/var/lib/dle');
   },
 );
@@ -113,12 +127,10 @@ it('the nodes in compose.yaml have settings that match, and one of them builds t
   expect(built).toHaveLength(1);
   const variables = variablesIn('Dockerfile');
   const all = await Promise.all(
-    Object.values(services as Record<string, { environment: Record<string, unknown> }>).map(
-      async ({ environment }) => {
-        const own = Object.entries(environment).map(([name, value]) => [name, String(value)]);
-        return readConfiguration({}, { ...variables, ...Object.fromEntries(own) });
-      },
-    ),
+    [services.node1, services.node2, services.node3].map(async ({ environment }) => {
+      const own = Object.entries(environment).map(([name, value]) => [name, String(value)]);
+      return readConfiguration({}, { ...variables, ...Object.fromEntries(own) });
+    }),
   );
   expect(all.map(({ settings }) => [settings.id, settings.advertise])).toEqual([
     [1, 'node1:9001'],

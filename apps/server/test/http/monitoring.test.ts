@@ -49,6 +49,7 @@ it('a node is ready after it has caught up, and stays ready without a leader', a
   for (const at of [0, 1, 2]) {
     await eventually('readiness', async () => (await ask(at, '/readyz'))[0] === 200);
     expect(await ask(at, '/livez')).toEqual([200, 'ok\n']);
+    await expect.poll(() => ask(at, '/servez'), { timeout: PATIENCE_MS }).toEqual([200, 'ok\n']);
     // A busy machine may cause an election at any time.
     await expect.poll(() => ask(at, '/writez'), { timeout: PATIENCE_MS }).toEqual([200, 'ok\n']);
   }
@@ -56,6 +57,7 @@ it('a node is ready after it has caught up, and stays ready without a leader', a
   await eventually('the loss of the majority', async () => {
     return (await ask(0, '/writez'))[0] === 503;
   });
+  await eventually('the end of service', async () => (await ask(0, '/servez'))[0] === 503);
   expect(await ask(0, '/readyz')).toEqual([200, 'ok\n']);
   expect(await ask(0, '/livez')).toEqual([200, 'ok\n']);
 });

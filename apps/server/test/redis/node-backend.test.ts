@@ -3,6 +3,7 @@ import { ManualClock } from '@dle/common/testing';
 import { encodeWords, type KeyChange } from '@dle/redis';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it, onTestFinished } from 'vitest';
+import { Availability } from '../../src/consensus/availability.js';
 import type { Peer } from '../../src/peers/peer.js';
 import { keySpaceEvents } from '../../src/redis-port/key-space-events.js';
 import { NodeBackend, type NodeBackendComponents } from '../../src/redis-port/node-backend.js';
@@ -17,13 +18,14 @@ onVirtualTime();
 function startBackend(electionTimeoutMs: number) {
   const clock = new ManualClock();
   const raft = { core: { leader: 2 }, read: () => {} };
-  const components = {
+  const parts = {
     admission: {},
     clock,
     patientClock: clock,
     waits: waitsOf({ electionTimeoutMs, stepTimeoutMs: 10_000 }),
     consensus: () => ({ raft }),
   } as unknown as NodeBackendComponents;
+  const components = { ...parts, availability: new Availability(parts) };
   const own = { host: '127.0.0.1', port: 1 };
   const options = { id: 1, own, events: { start: () => {}, stop: () => {} } };
   return { clock, raft, backend: new NodeBackend(components, options) };

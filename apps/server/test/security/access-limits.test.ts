@@ -1,5 +1,5 @@
 import type { Client } from '@dle/client';
-import { type DleError, SeededRandom } from '@dle/common';
+import { type DleError, SeededRandom, systemClock } from '@dle/common';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { afterEach, expect, it } from 'vitest';
 import { Access } from '../../src/access/access.js';
@@ -98,7 +98,7 @@ it('tokens do not become required if the last one is revoked while another is cr
     },
   } as unknown as Consensus;
   const access = new Access({ isRequired: () => true, refused: () => {} });
-  const components = { access, random: new SeededRandom(1) };
+  const components = { access, clock: systemClock, random: new SeededRandom(1) };
   const caller = access.callerWith('token');
   const added = { hash: '', role: 'admin', note: '', createdAt: 0 };
   const add = () => changeAccess(consensus, components, { action: 'addToken', ...added }, caller);

@@ -5,6 +5,8 @@ import { MAX_LINE_BYTES } from './lines.js';
 import {
   atLine,
   badLine,
+  expiryCell,
+  expiryIn,
   type FileRecord,
   type RecordReader,
   type RecordWriter,
@@ -118,13 +120,15 @@ export class CsvReader implements RecordReader {
         const delimiter = JSON.stringify(this.#table.delimiter);
         throw badLine(`no value: no ${delimiter} separates it from the key (see --delimiter)`);
       }
-      if (more.some((cell) => cell !== '')) {
+      const expiresAt = expiryIn(more[0]);
+      if (more.slice(expiresAt === undefined ? 0 : 1).some((cell) => cell !== '')) {
         throw badLine(`${record.length} columns; expected 2: key and value. ${TOO_MANY_COLUMNS}`);
       }
       if (key === '' && !text.startsWith('"')) {
         throw badLine('no key; an empty one is written ""');
       }
-      return { key: toBytes(text.startsWith('"') ? key : withoutMark(key)), value: toBytes(value) };
+      const name = text.startsWith('"') ? key : withoutMark(key);
+      return { key: toBytes(name), value: toBytes(value), expiresAt };
     });
   }
 }
@@ -156,11 +160,12 @@ export const csvWriter: RecordWriter = {
   begin: 'key,value\n',
   between: '',
   end: '',
-  format({ key, value = EMPTY_BYTES }) {
+  format({ key, value = EMPTY_BYTES, expiresAt }) {
     const [name, text] = [textOf(key, 'key', key), textOf(value, 'value', key)];
     // In quotes, a record is not taken for the names of the columns.
     const isHeader = name === 'key' && text === 'value';
-    return toBytes(`${cellOf(name, isHeader)},${cellOf(text, isHeader)}\n`);
+    const expiry = expiresAt === undefined ? '' : `,${expiryCell(expiresAt)}`;
+    return toBytes(`${cellOf(name, isHeader)},${cellOf(text, isHeader)}${expiry}\n`);
   },
 };
 

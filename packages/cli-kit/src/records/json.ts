@@ -79,6 +79,7 @@ function pairOfRecord(text: Buffer): Pair {
   for (const { text: member } of new JsonElements('members').push(text)) {
     const { name, source } = split(member);
     const field = name.toLowerCase();
+    if (name === 'expiresAt' && Number.isInteger(record.expiresAt)) continue;
     if (field !== 'key' && field !== 'value') {
       const shown = JSON.stringify(name.slice(0, 64));
       throw badLine(
@@ -91,7 +92,7 @@ function pairOfRecord(text: Buffer): Pair {
   const [keyBytes, valueBytes] = [fields.get('key'), fields.get('value')];
   if (keyBytes === undefined) throw badLine('key is missing');
   if (valueBytes === undefined) throw badLine('value is missing');
-  return { key: keyBytes, value: valueBytes };
+  return { key: keyBytes, value: valueBytes, expiresAt: record.expiresAt as number | undefined };
 }
 
 /** Returns the field as the key, and an object of the other fields as the value. */
@@ -182,8 +183,8 @@ export function bytesToJson(bytes: Uint8Array): string | { base64: string } {
   return toText(bytes) ?? { base64: Buffer.from(bytes).toString('base64') };
 }
 
-function recordText({ key, value }: WrittenPair): string {
-  return JSON.stringify({ key: bytesToJson(key), value: value && bytesToJson(value) });
+function recordText({ key, value, expiresAt }: WrittenPair): string {
+  return JSON.stringify({ key: bytesToJson(key), value: value && bytesToJson(value), expiresAt });
 }
 
 /** Writes one record per line. */

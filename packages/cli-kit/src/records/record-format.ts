@@ -3,12 +3,26 @@ import { DleError, MAX_KEY_BYTES, MAX_VALUE_BYTES } from '@dle/common';
 export interface Pair {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
+  /** When the key expires, in milliseconds since 1970. */
+  readonly expiresAt?: number | undefined;
 }
 
 /** A record to write. `value` is undefined if only keys are written. */
 export interface WrittenPair {
   readonly key: Uint8Array;
   readonly value: Uint8Array | undefined;
+  readonly expiresAt?: number | undefined;
+}
+
+/** In a table, the expiry is a third cell that names itself, so that no other column is taken for it. */
+export function expiryCell(expiresAt: number): string {
+  return `expiresAt=${expiresAt}`;
+}
+
+/** Returns the time in such a cell, or undefined for any other cell. */
+export function expiryIn(cell: string | undefined): number | undefined {
+  const digits = /^expiresAt=(\d{1,16})$/.exec(cell ?? '')?.[1];
+  return digits === undefined ? undefined : Number(digits);
 }
 
 /** A record of a file, and the line on which it starts. */
@@ -49,7 +63,7 @@ export function badLine(message: string): DleError {
 /** Returns the record that `parse` returns. Adds the line to its errors. */
 export function recordAt(line: number, parse: () => Pair): FileRecord {
   try {
-    const { key, value } = parse();
+    const { key, value, expiresAt } = parse();
     if (key.length > MAX_KEY_BYTES) {
       const message = `the key has ${key.length} bytes; the limit is ${MAX_KEY_BYTES}`;
       throw new DleError('DLE_KEY_TOO_LARGE', message);
@@ -58,7 +72,7 @@ export function recordAt(line: number, parse: () => Pair): FileRecord {
       const message = `the value has ${value.length} bytes; the limit is ${MAX_VALUE_BYTES}`;
       throw new DleError('DLE_VALUE_TOO_LARGE', message);
     }
-    return { key, value, line };
+    return expiresAt === undefined ? { key, value, line } : { key, value, line, expiresAt };
   } catch (thrown) {
     throw atLine(line, thrown);
   }

@@ -1,4 +1,4 @@
-import { badLine } from './record-format.js';
+import { badLine, expiryIn } from './record-format.js';
 
 /** The lines before the first record of a table. */
 export interface Header {
@@ -151,6 +151,7 @@ function rowsOf(text: string, delimiter: string): Row[] {
   const endRow = () => {
     cells.push(cell);
     while (cells.length > 2 && cells.at(-1) === '') cells.pop();
+    if (cells.length === 3 && expiryIn(cells[2]) !== undefined) cells.pop();
     if (cells.some((one) => one.trim() !== ''))
       rows.push({ cells, isQuoted: isValueQuoted, line: firstLine, lastLine: line });
     cells = [];

@@ -2,6 +2,8 @@ import { isUtf8 } from 'node:buffer';
 import { LineSplitter } from './lines.js';
 import {
   badLine,
+  expiryCell,
+  expiryIn,
   type FileRecord,
   type Pair,
   type RecordReader,
@@ -100,14 +102,16 @@ export class TsvReader implements RecordReader {
     const key = line.subarray(0, tab);
     if (this.#cells === 'raw') return { key, value: line.subarray(tab + 1) };
     const end = line.indexOf(TAB, tab + 1);
-    if (end !== -1 && line.subarray(end).some((byte) => byte !== TAB)) {
+    const rest = end === -1 ? '' : Buffer.from(line.subarray(end + 1)).toString('latin1');
+    const expiresAt = expiryIn(rest.trimEnd());
+    if (expiresAt === undefined && /[^\t]/.test(rest)) {
       const advice = 'a tab within a key or a value is written \\t, or read literally with --raw';
       throw badLine(
         `more than one tab; expected 2 columns: key and value. ${TOO_MANY_COLUMNS}; ${advice}`,
       );
     }
     const value = line.subarray(tab + 1, end === -1 ? line.length : end);
-    return { key: this.#decode(key), value: this.#decode(value) };
+    return { key: this.#decode(key), value: this.#decode(value), expiresAt };
   }
 
   #decode(cell: Uint8Array): Uint8Array {
@@ -143,14 +147,18 @@ export const tsvWriter: RecordWriter = {
   begin: '',
   between: '',
   end: '',
-  format({ key, value }) {
+  format({ key, value, expiresAt }) {
     if (value === undefined) return Buffer.concat([encodeCell(key), Uint8Array.of(LINE_FEED)]);
     const cells = [encodeCell(key), encodeCell(value)];
     if (isAmbiguous(cells)) {
       const first = key.length === 0 ? 1 : 0;
       cells[first] = withFirstEscaped(first === 0 ? key : value);
     }
-    return Buffer.concat([cells[0]!, Uint8Array.of(TAB), cells[1]!, Uint8Array.of(LINE_FEED)]);
+    const end =
+      expiresAt === undefined
+        ? Uint8Array.of(LINE_FEED)
+        : Buffer.from(`\t${expiryCell(expiresAt)}\n`);
+    return Buffer.concat([cells[0]!, Uint8Array.of(TAB), cells[1]!, end]);
   },
 };
 

@@ -34,6 +34,8 @@ const GRANTS: OptionNames<Grants> = {
   admin: true,
   backup: true,
   metrics: true,
+  databases: true,
+  noFlush: true,
 };
 
 /** A new token. The cluster stores only its hash, so the token cannot be shown again. */

@@ -1,14 +1,19 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Input, type ReadOptions, readRecords } from '@dle/cli-kit';
-import { DleError } from '@dle/common';
+import { DleError, timeOfDay } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
-import type { Pair } from '@dle/protocol';
+import { MAX_TTL_MS } from '@dle/protocol';
 import type { CallOptions } from '../base/client-options.js';
 import { BACKOFFS } from '../base/retry.js';
+import type { DumpedPair } from '../kv/ranges.js';
 
 /** The part of `Client` that the loader uses. */
 export interface PutClient {
-  put(key: Uint8Array, value: Uint8Array, options: CallOptions): Promise<unknown>;
+  put(
+    key: Uint8Array,
+    value: Uint8Array,
+    options: CallOptions & { ttlMs?: number },
+  ): Promise<unknown>;
 }
 
 export interface LoaderOptions {
@@ -80,7 +85,7 @@ export class Loader {
    * Starts to store the record on `line` as soon as there is capacity. Rejects with the error of an
    * earlier record, or with `DLE_ABORTED`.
    */
-  async add(pair: Pair, line: number): Promise<void> {
+  async add(pair: DumpedPair, line: number): Promise<void> {
     const id = latin1(pair.key);
     const bytes = pair.key.length + pair.value.length;
     while (this.#canContinue() && this.#isFull(id, bytes)) await this.#nextEnd();
@@ -122,14 +127,19 @@ export class Loader {
   }
 
   /** Never rejects. */
-  async #store({ key, value }: Pair, line: number): Promise<void> {
+  async #store({ key, value, expiresAt }: DumpedPair, line: number): Promise<void> {
     let unsure = false;
     for (;;) {
       try {
         // Rounded up: puts of one turn are sent together only if they have the same timeout.
         const remainingMs = Math.ceil(Math.max(1, this.#remainingMs()) / ROUNDING_MS) * ROUNDING_MS;
         const timeoutMs = Math.min(PUT_TIMEOUT_MS, remainingMs);
-        await this.#client.put(key, value, { timeoutMs, signal: this.#options.abort });
+        // A key that has expired since the dump replaces what is there, and then goes.
+        const leftMs = Math.ceil((expiresAt ?? 0) - timeOfDay());
+        const lifetime = expiresAt !== undefined && {
+          ttlMs: Math.min(Math.max(1, leftMs), MAX_TTL_MS),
+        };
+        await this.#client.put(key, value, { timeoutMs, signal: this.#options.abort, ...lifetime });
         this.#progressAt = performance.now();
         this.stored++;
         return;

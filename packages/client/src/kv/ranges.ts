@@ -30,12 +30,15 @@ export interface RangeOptions extends ReadOptions {
   readonly reverse?: boolean;
   /** Leaves out the values: `value` is `undefined`. Default `false`. */
   readonly keysOnly?: boolean;
+  /** Leaves out Redis collections, as a dump does. Called at the end if there were any. */
+  readonly onOmitted?: DumpOptions['onOmitted'] | undefined;
 }
 
 const OPTIONS: OptionNames<RangeOptions> = {
   limit: true,
   reverse: true,
   keysOnly: true,
+  onOmitted: true,
   ...READ_OPTIONS,
 };
 
@@ -56,7 +59,8 @@ async function* readPages(
   checkOptions(options, OPTIONS, 'range');
   const { level = 'linearizable', limit, reverse = false, keysOnly = false } = options ?? {};
   checkLimit(limit);
-  const common = { range: boundsOf(range, 'range'), limit, reverse, keysOnly, level };
+  const omitsLabels = options?.onOmitted === undefined ? undefined : true;
+  const common = { range: boundsOf(range, 'range'), limit, reverse, keysOnly, level, omitsLabels };
   const signal = checkSignal(options?.signal);
   const pages = pagesOf(calls.components, {
     name: 'range',
@@ -74,14 +78,21 @@ async function* readPages(
       throw new DleError('DLE_ABORTED', 'the range was aborted', { cause: signal.reason });
     };
     yield { next };
+    const { cursor, collections } = page;
+    if (cursor === undefined && collections) options?.onOmitted?.({ collections, otherKeys: 0 });
   }
+}
+
+export interface DumpedPair extends Pair {
+  /** When the key expires, in milliseconds since 1970. Absent if it has no time to live. */
+  readonly expiresAt?: number | undefined;
 }
 
 /** Returns all pairs as they were at one log index, page by page from one node. */
 export async function* readDump(
   calls: Calls,
   options: DumpOptions | undefined,
-): AsyncGenerator<Pair, void, undefined> {
+): AsyncGenerator<DumpedPair, void, undefined> {
   checkOptions(options, DUMP_OPTIONS, 'dump');
   const { level = 'linearizable', endpoint, onOmitted } = options ?? {};
   if (onOmitted !== undefined && typeof onOmitted !== 'function') {
@@ -100,9 +111,15 @@ export async function* readDump(
       request: (cursor) => dumpRequest(PAGE_BYTES, level, cursor),
       parse: ({ control, raw }) => parseDumpPage(control, raw),
     });
-    for await (const { count, pairs, omitted } of pages) {
+    for await (const { count, pairs, omitted, expiry } of pages) {
+      let place = 0;
       for (const { key, value } of readPairs(pairs)) {
-        yield { key: pooledCopy(key), value: count === 1 ? storedView(value) : copyBytes(value) };
+        const pair = {
+          key: pooledCopy(key),
+          value: count === 1 ? storedView(value) : copyBytes(value),
+        };
+        const expiresAt = expiry?.[place++];
+        yield expiresAt ? { ...pair, expiresAt } : pair;
       }
       if (omitted !== undefined) onOmitted?.(omitted);
     }

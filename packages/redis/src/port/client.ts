@@ -196,8 +196,8 @@ export class PortClient implements Subscriber {
     this.tracker = undefined;
   }
 
-  mayRead(key?: Uint8Array): boolean {
-    return this.caller !== undefined && this.port.backend.mayRead(this.caller, key);
+  mayRead(key?: Uint8Array, database?: number): boolean {
+    return this.caller !== undefined && this.port.backend.mayRead(this.caller, key, database);
   }
 
   /** Counts a command that is refused for a missing or wrong password. Returns `error`. */

@@ -4,16 +4,23 @@ import type { Later } from './answers.js';
 import type { PortClient } from './client.js';
 import type { Totals } from './totals.js';
 
+/** What clients and load balancers look for at a node that cannot serve. */
+const OUT: Sections = {
+  Persistence: () => ({ loading: 1, loading_eta_seconds: 1 }),
+  Replication: () => ({ role: 'slave', master_link_status: 'down' }),
+};
+
 /** Answers `INFO`, with what the port and its backend know. */
 export function info(words: Command, client: PortClient): Later {
   const sections = sectionsIn(words);
   const { backend } = client.port;
   return async () => {
+    const serves = (await backend.problem?.()) === undefined;
     // Clients ask whenever they connect. Without a leader, they get the keys that this node has.
-    if (sections.includes('Keyspace') && !backend.isCutOff) {
+    if (sections.includes('Keyspace') && serves && !backend.isCutOff) {
       await backend.catchUp?.().catch(() => {});
     }
-    return infoReply(sections, client.protocol, sectionsOf(client));
+    return infoReply(sections, client.protocol, { ...sectionsOf(client), ...(!serves && OUT) });
   };
 }
 

@@ -7,6 +7,7 @@ import { wrongArity } from '../protocol/errors.js';
 import {
   arrayReply,
   bulkReply,
+  errorMessage,
   integerReply,
   joinReplies,
   nullReply,
@@ -54,14 +55,19 @@ export const PUBSUB_COMMANDS: readonly PortCommand[] = [
   },
 ];
 
-function ping(words: Command, client: PortClient): Uint8Array {
+function ping(words: Command, client: PortClient): Answer {
   if (words.length > 2) return wrongArity('ping');
   const text = words[1];
   // Clients of RESP2 tell replies from messages by their shape.
   if (client.protocol === 2 && client.subscriptionCount > 0) {
     return arrayReply([textReply('pong'), bulkReply(text ?? Buffer.alloc(0))]);
   }
-  return text === undefined ? PONG : bulkReply(text);
+  const replyFor = (problem: string | undefined): Uint8Array => {
+    if (problem !== undefined) return errorMessage(`LOADING this node cannot serve: ${problem}`);
+    return text === undefined ? PONG : bulkReply(text);
+  };
+  const problem = client.port.backend.problem?.();
+  return problem instanceof Promise ? () => problem.then(replyFor) : replyFor(problem);
 }
 
 function subscribeTo(kind: Kind, name: string): PortCommand['run'] {

@@ -175,9 +175,9 @@ export class RedisPort {
         this.#unreviewed = this.#connections.values();
         return;
       }
-      const { waiter } = value.client;
+      const { waiter, database } = value.client;
       // The attempt gets the error.
-      if (waiter?.isBlocked && !value.client.mayRead(waiter.wait.keys[0])) waiter.wake();
+      if (waiter?.isBlocked && !value.client.mayRead(waiter.wait.keys[0], database)) waiter.wake();
     }
   }
 

@@ -32,7 +32,7 @@ export interface Subscriber {
   readonly protocol: Protocol;
   readonly push: (message: Uint8Array) => void;
   /** Whether it may still get messages, and hear of `key`. */
-  mayRead(key?: Uint8Array): boolean;
+  mayRead(key?: Uint8Array, database?: number): boolean;
 }
 
 interface Topic {
@@ -197,7 +197,7 @@ export class Subscriptions {
     for (const [subscriber, number] of since) {
       if (number > last) break;
       const isOld = change !== undefined && change.revision <= this.eventsAfter.get(subscriber)!;
-      if (!isOld && subscriber.mayRead(change?.key)) {
+      if (!isOld && subscriber.mayRead(change?.key, change && (change.database ?? 0))) {
         const { protocol, push } = subscriber;
         count++;
         encoded[protocol] ??= pushReply(items, protocol);

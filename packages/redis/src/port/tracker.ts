@@ -137,8 +137,14 @@ export class Tracker implements Cache {
     }
   }
 
-  invalidate(keys?: readonly string[]): void {
+  invalidate(keys?: readonly string[], database?: number): void {
     const flight = this.#flight;
+    const client = this.#client;
+    // The keys of that name in its own databases have not changed. A revoked token gets a flush.
+    if (client?.mayRead(undefined, database) === false && client.mayRead()) {
+      if (this.mode !== 'bcast') this.#track(keys!);
+      return;
+    }
     if (flight === undefined) this.#send(keys);
     else if (keys === undefined || flight.heldKeys > MAX_HELD_KEYS) flight.held = undefined;
     else {

@@ -1,5 +1,5 @@
 import { inTurns, latin1, type Sliced, type TurnComponents } from '@dle/common/internal';
-import type { Backend, Following } from '../backend.js';
+import type { Backend, ChangedKey, Following } from '../backend.js';
 
 /** The memory of the table, and what each key of a client takes beside its bytes. */
 const MAX_BYTES = 64 * 1024 * 1024;
@@ -11,8 +11,8 @@ const SLICE_LOOKUPS = 2_000;
 
 /** A client that caches keys. They have one character a byte. */
 export interface Cache {
-  /** Without keys: all of them. */
-  invalidate(keys?: readonly string[]): void;
+  /** Without keys: all of them. `database`: where they have changed, if they have. */
+  invalidate(keys?: readonly string[], database?: number): void;
 }
 
 /**
@@ -106,33 +106,37 @@ export class TrackingTable {
     void inTurns(this.#time, this.#changed([undefined]));
   }
 
-  *#changed(keys: Iterable<Uint8Array | undefined>): Sliced {
+  *#changed(keys: Iterable<ChangedKey | undefined>): Sliced {
+    /** The database is the first character of the names. */
     const byPrefix = new Map<string, Set<string>>();
     let lookups = 0;
-    for (const bytes of keys) {
-      if (bytes === undefined) {
+    for (const change of keys) {
+      if (change === undefined) {
         this.#forgetAll();
         byPrefix.clear();
         yield* tell(this.caches);
         continue;
       }
-      const key = latin1(bytes);
+      const key = latin1(change.key);
+      const { database } = change;
       for (const witness of this.witnesses) witness(key);
       for (const length of this.#lengths.keys()) {
         const prefix = length <= key.length ? key.slice(0, length) : undefined;
         if (prefix === undefined || !this.#prefixes.has(prefix)) continue;
-        byPrefix.set(prefix, (byPrefix.get(prefix) ?? new Set<string>()).add(key));
+        const name = String.fromCharCode(database) + prefix;
+        byPrefix.set(name, (byPrefix.get(name) ?? new Set<string>()).add(key));
       }
-      if (this.#keys.has(key)) yield* tell(this.#take(key), [key]);
+      if (this.#keys.has(key)) yield* tell(this.#take(key), [key], database);
       lookups += 1 + this.witnesses.size + this.#lengths.size;
       if (lookups < SLICE_LOOKUPS) continue;
       lookups = 0;
       yield;
     }
-    for (const [prefix, changed] of byPrefix) {
+    for (const [name, changed] of byPrefix) {
+      const caches = this.#prefixes.get(name.slice(1)) ?? [];
       const all = [...changed];
       for (let at = 0; at < all.length; at += KEYS_AT_ONCE) {
-        yield* tell(this.#prefixes.get(prefix) ?? [], all.slice(at, at + KEYS_AT_ONCE));
+        yield* tell(caches, all.slice(at, at + KEYS_AT_ONCE), name.charCodeAt(0));
       }
     }
   }
@@ -159,9 +163,9 @@ export class TrackingTable {
   }
 }
 
-function* tell(caches: Iterable<Cache>, keys?: readonly string[]): Sliced {
+function* tell(caches: Iterable<Cache>, keys?: readonly string[], database?: number): Sliced {
   for (const cache of caches) {
-    cache.invalidate(keys);
+    cache.invalidate(keys, database);
     yield;
   }
 }

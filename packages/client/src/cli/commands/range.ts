@@ -1,6 +1,9 @@
 import { type DumpFlags, dumpFlags, dumpRecords, switchOption } from '@dle/cli-kit';
-import type { Omitted } from '@dle/protocol';
+import type { KeyEntry, Omitted } from '@dle/protocol';
 import type { Argv, CommandModule } from 'yargs';
+import type { KeyRange } from '../../base/key-range.js';
+import type { Client } from '../../client.js';
+import type { RangeOptions } from '../../kv/ranges.js';
 import { type ClusterArguments, withClient } from '../cluster-options.js';
 import { interruptible } from '../interruption.js';
 import { parseLimit, type RangeArguments, rangeOf, withRange } from '../key-range.js';
@@ -43,11 +46,32 @@ export const rangeCommand: CommandModule<ClusterArguments, RangeCommandArguments
       const range = rangeOf(options);
       const { limit, reverse, 'keys-only': keysOnly } = options;
       const rangeOptions = { level: readLevelOf(options), limit, reverse, keysOnly, signal };
+      const isExport = !keysOnly && (options.out !== undefined || !process.stdout.isTTY);
       return withClient(options, (client) =>
-        dumpRecords(client.range(range, rangeOptions), options, FORMAT),
+        dumpRecords(entriesOf(client, range, rangeOptions, isExport), options, FORMAT),
       );
     }),
 };
+
+/** An export must not have the label of a Redis collection as its value. A person may see it. */
+async function* entriesOf(
+  client: Client,
+  range: KeyRange,
+  options: RangeOptions,
+  isExport: boolean,
+): AsyncGenerator<KeyEntry> {
+  const onOmitted = ({ collections }: Omitted): void => {
+    const what = `${collections} Redis collections, which have no value to export`;
+    process.stderr.write(`dle: this leaves out ${what}. --keys-only shows their keys\n`);
+  };
+  try {
+    yield* client.range(range, isExport ? { ...options, onOmitted } : options);
+  } catch (thrown) {
+    // Older nodes refuse the first request.
+    if (!`${thrown}`.includes('unknown field: omitsLabels')) throw thrown;
+    yield* client.range(range, options);
+  }
+}
 
 interface DumpArguments extends ClusterArguments, ReadLevelArguments, DumpFlags {}
 

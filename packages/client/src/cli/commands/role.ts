@@ -15,6 +15,8 @@ interface SetArguments extends RoleArguments {
   readonly write: readonly string[];
   readonly backup: boolean;
   readonly metrics: boolean;
+  readonly database: readonly string[];
+  readonly 'deny-flush': boolean;
 }
 
 const PREFIX = {
@@ -39,16 +41,31 @@ const setCommand: CommandModule<ClusterArguments, SetArguments> = {
           ...PREFIX,
           describe: 'Write keys that begin with this text: put, delete, lock',
         })
+        .option('database', {
+          ...PREFIX,
+          describe: 'Use only this Redis database; clients of dle use 0',
+          defaultDescription: 'all',
+        })
+        .option('deny-flush', switchOption('Refuse FLUSHDB, FLUSHALL and SCRIPT FLUSH'))
         .option('backup', switchOption('Back up all data'))
         .option('metrics', switchOption('Read metrics and status over HTTP')),
       'the role as JSON',
     ).example([
       ['$0 role set shop --read config/ --write jobs/ --read jobs/', ''],
+      ['$0 role set sidekiq --read "" --write "" --database 1 --deny-flush', ''],
       ['$0 role set monitor --metrics', ''],
     ]),
   async handler(options) {
     const { name, read, write, backup, metrics, json } = options;
-    const grants = { read, write, backup, metrics };
+    const databases = options.database.map((text) => (/^\d+$/.test(text) ? Number(text) : -1));
+    const grants = {
+      read,
+      write,
+      backup,
+      metrics,
+      ...(databases.length > 0 && { databases }),
+      ...(options['deny-flush'] && { noFlush: true }),
+    };
     await withClient(options, (client) => client.access.setRole(name, grants));
     printResult(json, { name, grants }, `the role ${name} may: ${describeGrants(grants)}`);
   },
@@ -100,12 +117,15 @@ function noSuchRole(name: string): DleError {
   return new DleError('DLE_INVALID_ARGUMENT', message);
 }
 
-function describeGrants({ read = [], write = [], admin, backup, metrics }: Grants): string {
+function describeGrants(grants: Grants): string {
+  const { read = [], write = [], admin, backup, metrics, databases, noFlush } = grants;
   const list = (prefixes: readonly string[]): string =>
     prefixes.map((prefix) => (prefix === '' ? 'all keys' : `${prefix}*`)).join(' ');
   const parts = [
     read.length > 0 && `read ${list(read)}`,
     write.length > 0 && `write ${list(write)}`,
+    databases !== undefined && `only in database ${databases.join(' ')}`,
+    noFlush === true && 'not flush',
     admin === true && 'everything',
     backup === true && 'back up',
     metrics === true && 'read metrics',

@@ -47,13 +47,21 @@ const listCommand: CommandModule<ClusterArguments, ClusterArguments & JsonArgume
   builder: (yargs) => withJson(yargs, 'roles and tokens as JSON'),
   async handler(options) {
     const known = await withClient(options, (client) => client.access.list());
-    const rows = known.tokens.map(({ id, role, createdAt, note }) => {
-      return [id, role, new Date(createdAt).toISOString().slice(0, 16), note || '-'];
+    const rows = known.tokens.map(({ id, role, createdAt, usedAt, note }) => {
+      return [id, role, minuteOf(createdAt), usedAt ? minuteOf(usedAt) : '-', note || '-'];
     });
     const state = known.isOn ? 'clients need a token' : 'clients need no token';
-    printResult(options.json, known, `${table(['id', 'role', 'created', 'note'], rows)}${state}`);
+    printResult(
+      options.json,
+      known,
+      `${table(['id', 'role', 'created', 'used', 'note'], rows)}${state}`,
+    );
   },
 };
+
+function minuteOf(time: number): string {
+  return new Date(time).toISOString().slice(0, 16);
+}
 
 interface RevokeArguments extends ClusterArguments, JsonArguments {
   readonly id: string | undefined;

@@ -59,7 +59,8 @@ export function loadCommand(context: Context): CommandModule<CommonArguments, Lo
         } finally {
           hideProgress();
         }
-        const records = loader.stored;
+        const { stored: records, expiring } = loader;
+        if (expiring > 0) options.note(`a store has no expiry: ${expiring} records stay for good`);
         await report(args, { records }, `${records} records stored`);
       });
     },
@@ -72,6 +73,8 @@ class Loader {
   #batch: FileRecord[] = [];
   #bytes = 0;
   stored = 0;
+  /** The records that had an expiry in the file. */
+  expiring = 0;
   /** All records before this line are stored. */
   nextLine = 1;
 
@@ -81,6 +84,7 @@ class Loader {
 
   async addAll(records: Iterable<FileRecord>): Promise<void> {
     for (const record of records) {
+      if (record.expiresAt !== undefined) this.expiring++;
       this.#batch.push(record);
       this.#bytes += record.key.length + record.value.length;
       if (this.#batch.length >= BATCH_RECORDS || this.#bytes >= BATCH_BYTES) await this.flush();

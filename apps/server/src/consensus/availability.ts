@@ -1,0 +1,105 @@
+import { type Clock, DleError } from '@dle/common';
+import type { Waits } from '../shared/waits.js';
+import type { Consensus } from './raft-runner.js';
+import { waitForReadIndex } from './read-index.js';
+
+/** The backoff while a check waits for a leader, in milliseconds. */
+const RETRY_MS = 25;
+
+export interface AvailabilityComponents {
+  /** See `PatientClock`. */
+  readonly patientClock: Clock;
+  readonly waits: Waits;
+  readonly consensus: () => Consensus | undefined;
+}
+
+/** Why the node cannot serve. Undefined if it can. */
+type Problem = string | undefined;
+
+/**
+ * Knows whether this node can serve clients, for the checks of load balancers at all ports. An
+ * ordinary election changes nothing: requests wait for it.
+ */
+export class Availability {
+  readonly #components: AvailabilityComponents;
+  /** When this node last had a leader. */
+  #ledAt: number;
+  /** Whether it has applied a read index since it started, was cut off or replaced its data. */
+  #caughtUpOn: Consensus | undefined;
+  #check: Promise<Problem> | undefined;
+  #cancelTimer: () => void = () => {};
+
+  constructor(components: AvailabilityComponents) {
+    this.#components = components;
+    this.#ledAt = components.patientClock.now();
+    this.#review();
+  }
+
+  get hasLeader(): boolean {
+    const raft = this.#components.consensus()?.raft;
+    return raft?.stopped === undefined && (raft?.core.leader ?? 0) !== 0;
+  }
+
+  /** Whether its clients have to go to another node. */
+  get isCutOff(): boolean {
+    return this.#leaderlessMs() > this.#components.waits.cutOffMs;
+  }
+
+  /** Waits only while the node has not caught up, and for `answerMs` at most. */
+  problem(): Problem | Promise<Problem> {
+    const { consensus, waits } = this.#components;
+    if (this.#leaderlessMs() > waits.leaderMs) return 'it has no contact with a leader';
+    if (this.#caughtUpOn !== undefined && this.#caughtUpOn === consensus()) return undefined;
+    this.#check ??= this.#catchUp().finally(() => {
+      this.#check = undefined;
+    });
+    return this.#check;
+  }
+
+  close(): void {
+    this.#cancelTimer();
+  }
+
+  #review(): void {
+    const { patientClock, waits } = this.#components;
+    this.#leaderlessMs();
+    this.#cancelTimer = patientClock.setTimer(() => this.#review(), waits.leaderMs / 10);
+  }
+
+  #leaderlessMs(): number {
+    const { patientClock, waits } = this.#components;
+    const now = patientClock.now();
+    if (this.hasLeader) this.#ledAt = now;
+    if (now - this.#ledAt > waits.leaderMs) this.#caughtUpOn = undefined;
+    return now - this.#ledAt;
+  }
+
+  #catchUp(): Promise<Problem> {
+    const { patientClock, waits } = this.#components;
+    return new Promise((resolve) => {
+      let problem = 'it does not take part in its cluster yet';
+      let isOver = false;
+      const cancel = patientClock.setTimer(() => {
+        isOver = true;
+        resolve(problem);
+      }, waits.answerMs);
+      const attempt = async (): Promise<void> => {
+        const consensus = this.#components.consensus();
+        try {
+          if (consensus !== undefined && !consensus.raft.core.lostData) {
+            const { raft } = consensus;
+            problem = 'it is catching up with its leader';
+            await waitForReadIndex(raft, raft.isLeader ? 'linearizable' : 'follower');
+            this.#caughtUpOn = consensus;
+            cancel();
+            return resolve(undefined);
+          }
+        } catch (thrown) {
+          problem = DleError.from(thrown).message;
+        }
+        if (!isOver) patientClock.setTimer(attempt, RETRY_MS);
+      };
+      void attempt();
+    });
+  }
+}
