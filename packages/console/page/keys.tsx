@@ -93,7 +93,7 @@ export function Keys({ place: { query } }: { readonly place: Place }): JSX.Eleme
 function describeNone(begins: string, isPattern: boolean, hasMore: boolean): string {
   if (isPattern) return hasMore ? 'No key matches so far.' : 'No key matches this.';
   if (begins !== '') return 'No key begins with this.';
-  return 'There are no keys yet. To create one, type its name and press Show.';
+  return 'Database 0 has no keys yet. To create one, type its name and press Show.';
 }
 
 /** Links to the folders above. */

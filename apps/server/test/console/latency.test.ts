@@ -40,4 +40,17 @@ describe.runIf(CHROMIUM)('the screen Latency (needs chromium)', () => {
     await commits.getByRole('cell', { name: / ms$/ }).first().waitFor();
     expect(await accessibilityProblems(page)).toEqual([]);
   });
+
+  it('names the call that has held up another node', async () => {
+    const { urls, client, close } = await startConsoles(3);
+    onTestFinished(close);
+    await Promise.all(Array.from({ length: 9_000 }, (_, at) => client.put(`<old>/${at}`, '')));
+    await client.deleteRange({ prefix: '<old>/' });
+    const { leader } = await client.status();
+    const page = await openPage(urls[leader! % 3]!);
+    await page.getByRole('link', { name: 'Latency' }).click();
+    const row = page.getByRole('row', { name: 'dle.txn deleteRange <old>/' });
+    expect(await row.getByRole('cell').last().textContent()).toBe(`${leader}`);
+    expect(await accessibilityProblems(page)).toEqual([]);
+  });
 });
