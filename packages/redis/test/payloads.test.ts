@@ -11,6 +11,7 @@ import { encodingOf, type Visitor } from '../src/rdb/read-value.js';
 import { hasRedis, RawClient, startRedis } from '../src/testing/index.js';
 import { PAYLOAD_COMMANDS } from '../src/testing/random-payloads.js';
 import { type Reply, Store, stepOf } from './command-store.js';
+import { send, startPort } from './support.js';
 import { compareWithRedis } from './type-comparison.js';
 
 compareWithRedis('DUMP and RESTORE', PAYLOAD_COMMANDS);
@@ -140,6 +141,13 @@ test.for([
   store.keyspace.budget = 20_000_000;
   expect(store.run('RESTORE k 0', [payload])).toMatch(error);
   expect(store.run('EXISTS k')).toBe('0');
+});
+
+test('the port takes a payload above 8 MiB', async () => {
+  const client = await (await startPort()).connect();
+  const payload = sealed(`\x01\x03${stringText('x'.repeat(3_000_000)).repeat(3)}`);
+  await client.send(stepOf('RESTORE k 0', [payload]).commands);
+  expect(await send(client, 'LLEN k')).toEqual([':3']);
 });
 
 test('a stream gets the oldest version that holds it', () => {

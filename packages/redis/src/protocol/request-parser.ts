@@ -25,8 +25,8 @@ export const WORD_MEMORY = 112;
 const MAX_WORDS_AT_ONCE = 4_096;
 /** Longer than the name of every command. */
 const MAX_NAME_BYTES = 32;
-/** Only strings can be longer than a value of the store. */
-const STRING_SETTERS = 'set setex psetex setnx mset msetnx getset append setrange'.split(' ');
+/** Only strings and payloads can be longer than a value of the store. */
+const LONG_WRITES = 'set setex psetex setnx mset msetnx getset append setrange restore'.split(' ');
 /** What a client may send before it has given its password. */
 const STRANGER_WORDS = 10;
 const STRANGER_WORD_BYTES = 16_384;
@@ -193,7 +193,7 @@ export class RequestParser {
       throw new ProtocolError('unauthenticated bulk length');
     }
     this.#wordLength = length;
-    const isTooLong = length > MAX_VALUE_BYTES && !setsString(this.#words[0]);
+    const isTooLong = length > MAX_VALUE_BYTES && !takesLongWords(this.#words[0]);
     this.#size += isTooLong ? MAX_COMMAND_BYTES + 1 : length + WORD_OVERHEAD;
     this.#unwanted = length + 2;
     if (this.#size <= MAX_COMMAND_BYTES) return true;
@@ -254,6 +254,6 @@ export class RequestParser {
   }
 }
 
-function setsString(name: Uint8Array | undefined): boolean {
-  return name !== undefined && STRING_SETTERS.some((setter) => isWord(name, setter));
+function takesLongWords(name: Uint8Array | undefined): boolean {
+  return name !== undefined && LONG_WRITES.some((setter) => isWord(name, setter));
 }
