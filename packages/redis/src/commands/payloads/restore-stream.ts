@@ -5,7 +5,7 @@ import { badData } from '../../rdb/format.js';
 import type { StreamVisitor } from '../../rdb/read-stream.js';
 import { HeldTexts } from '../ordering.js';
 import { withLength } from '../streams/entries.js';
-import { type Consumer, Group, type Pending } from '../streams/group.js';
+import { buildGroups, type Consumer, type GroupContent, type Pending } from '../streams/group.js';
 import { type Id, MIN_ID } from '../streams/ids.js';
 import { Stream } from '../streams/stream.js';
 import { counterOf } from '../streams/words.js';
@@ -18,12 +18,9 @@ const MAX_GROWTH = 4_096;
 /** The work of noting a part of a group. See `Keyspace.spend`. */
 const ITEM_WORK = 300;
 
-interface ReadGroup {
-  readonly lastId: Id;
-  readonly entriesRead: number | undefined;
-  readonly consumers: Map<string, Consumer>;
-  readonly unowned: Map<Id, readonly [deliveredAt: number, deliveries: number]>;
-  readonly pending: Pending[];
+interface ReadGroup extends GroupContent {
+  readonly consumers: Map<string, Consumer & { readonly ids: Id[] }>;
+  readonly pending: Map<Id, Pending & { consumer: string; isOwned: boolean }>;
 }
 
 /** Fills a new stream from a payload of so many bytes. @throws RdbError */
@@ -55,12 +52,10 @@ export function fillStream(
     }),
   );
   stream.noteFacts();
-  for (const [name, { lastId, entriesRead, consumers, unowned, pending }] of groups) {
-    if (unowned.size > 0) throw badData('a pending entry has no consumer');
-    const group = new Group(stream, name);
-    group.moveTo(lastId, entriesRead ?? stream.addedUpTo(lastId));
-    group.fill(consumers.values(), pending);
+  for (const { pending } of groups.values()) {
+    for (const { isOwned } of pending.values()) if (!isOwned) throw wrongOwner();
   }
+  buildGroups(stream, groups);
 }
 
 function groupVisitor(
@@ -68,38 +63,54 @@ function groupVisitor(
   keyspace: Keyspace,
   grow: (text: string) => void,
 ): StreamVisitor {
-  const { now } = keyspace;
   const held = new HeldTexts();
   let group: ReadGroup;
   let groupName = '';
+  let topId = '';
   const hold = (name: string): void => {
     keyspace.spend?.(ITEM_WORK);
     grow(groupName + name);
     held.add(name, groupName.length);
   };
-  const addNew = <T>(map: Map<string, T>, name: string, value: T): void => {
-    if (map.has(name)) throw badData('a group, a consumer or a pending entry is there twice');
+  const addNew = <T>(map: Map<string, T>, name: string, value: T): T => {
+    const { size } = map;
     hold(name);
-    map.set(name, value);
+    if (map.set(name, value).size === size) throw badData('a group or a consumer is there twice');
+    return value;
   };
   return {
     group(name, lastId, entriesRead) {
-      group = { lastId, entriesRead, consumers: new Map(), unowned: new Map(), pending: [] };
-      groupName = name;
-      addNew(groups, name, group);
+      [groupName, topId] = [name, ''];
+      group = addNew(groups, name, {
+        lastId,
+        entriesRead,
+        consumers: new Map(),
+        pending: new Map(),
+      });
     },
-    pending: (id, deliveredAt, deliveries) => addNew(group.unowned, id, [deliveredAt, deliveries]),
-    consumer: (name, seenAt, activeAt = seenAt) =>
-      addNew(group.consumers, name, { name, seenAt, activeAt }),
+    pending(id, deliveredAt, deliveries) {
+      if (id <= topId) throw badData('the ids of pending entries do not rise');
+      topId = id;
+      addNew(group.pending, id, { id, consumer: '', deliveredAt, deliveries, isOwned: false });
+    },
+    consumer(name, seenAt, activeAt = seenAt) {
+      addNew(group.consumers, name, { name, seenAt, activeAt, ids: [] });
+    },
     // `XPENDING` of Redis shows a released entry with an empty name too.
-    owner(id, consumer = '') {
-      const [deliveredAt, deliveries] = group.unowned.get(id) ?? [];
-      if (!group.unowned.delete(id)) throw badData('a consumer has an entry that is not pending');
-      if (!group.consumers.has(consumer)) {
-        group.consumers.set(consumer, { name: consumer, seenAt: now, activeAt: now });
-      }
-      hold(consumer);
-      group.pending.push({ id, consumer, deliveredAt: deliveredAt!, deliveries: deliveries! });
+    owner(id, name = '') {
+      const { consumers, pending } = group;
+      const entry = pending.get(id);
+      if (entry === undefined || entry.isOwned) throw wrongOwner();
+      hold(name);
+      entry.consumer = name;
+      entry.isOwned = true;
+      const { now } = keyspace;
+      if (!consumers.has(name)) consumers.set(name, { name, seenAt: now, activeAt: now, ids: [] });
+      consumers.get(name)!.ids.push(id);
     },
   };
+}
+
+function wrongOwner(): Error {
+  return badData('the pending entries of a group differ from those of its consumers');
 }

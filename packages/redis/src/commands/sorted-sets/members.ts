@@ -4,7 +4,14 @@ import type { Keyspace } from '../../keyspace.js';
 import { integerReply } from '../../protocol/replies.js';
 import { newCollection, save } from '../access.js';
 import { fitsListpack, LISTPACK_MEMBERS } from '../compact.js';
-import { HeldTexts, orderOfNumbers, orderOfTexts, updateAll } from '../ordering.js';
+import {
+  HeldTexts,
+  orderOfNumbers,
+  orderOfTexts,
+  sortByText,
+  updateAll,
+  visitTies,
+} from '../ordering.js';
 
 /*
  * How a sorted set uses its two trees. A key of `items` is an entry: the encoded score, followed by
@@ -152,15 +159,10 @@ export function buildSortedSet(
   index.build((builder) => {
     for (const at of order) builder.add(members[at]!, encodeScore(scores[at]!));
   });
-  // The sort is stable, so members with the same score keep their order.
-  const places = orderOfNumbers(
-    Float64Array.from(order, (at) => scores[at]!),
-    items,
-  );
+  const ranks = orderOfNumbers(scores, items);
+  visitTies(ranks, scores, (from, to) => sortByText(ranks.subarray(from, to), members, items));
   items.build((builder) => {
-    for (const place of places) {
-      builder.add(encodeScore(scores[order[place]!]!) + members[order[place]!]!, '');
-    }
+    for (const at of ranks) builder.add(encodeScore(scores[at]!) + members[at]!, '');
   });
 }
 

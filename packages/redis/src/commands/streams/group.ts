@@ -1,6 +1,6 @@
 import { latin1 } from '@dle/common/internal';
+import { compareKeys } from '../../collections/page.js';
 import type { Tree } from '../../collections/tree.js';
-import { updateAll } from '../ordering.js';
 import { withLength } from './entries.js';
 import { ID_BYTES, type Id, MIN_ID } from './ids.js';
 import { type Stream, UNKNOWN } from './stream.js';
@@ -37,6 +37,15 @@ export interface Pending {
   readonly consumer: string;
   readonly deliveredAt: number;
   readonly deliveries: number;
+}
+
+/** All that a group has. The ids of `pending` rise. */
+export interface GroupContent {
+  readonly lastId: Id;
+  /** Undefined if it must be derived from the stream. */
+  readonly entriesRead: number | undefined;
+  readonly consumers: ReadonlyMap<string, Consumer & { readonly ids: readonly Id[] }>;
+  readonly pending: ReadonlyMap<Id, Pending>;
 }
 
 /** A consumer group during one command. After a change, the caller saves the stream. */
@@ -135,7 +144,7 @@ export class Group {
     const old = value === undefined ? undefined : consumerOf(consumer, value);
     if (old !== undefined && Math.abs(now - old.seenAt) < SEEN_EVERY_MS) return false;
     const activeAt = isActive ? now : (old?.activeAt ?? UNKNOWN);
-    const times = this.#timesText(now, activeAt);
+    const times = timesText(this.stream, now, activeAt);
     if (this.#index.set(item, times) === undefined) keyspace.event('xgroup-createconsumer', key);
     return true;
   }
@@ -152,17 +161,6 @@ export class Group {
   /** Lists the pending entries of a consumer. */
   *idsOf(consumer: string): Generator<Id> {
     for (const [id] of itemsUnder(this.#index, this.#ownedBy(consumer))) yield id;
-  }
-
-  /** Gives a new group its consumers and their pending entries, without events. */
-  fill(consumers: Iterable<Consumer>, pending: readonly Pending[]): void {
-    for (const { name, seenAt, activeAt } of consumers) {
-      this.#index.set(`c${this.#part}${name}`, this.#timesText(seenAt, activeAt));
-    }
-    const items = pending.map(({ id }) => `p${this.#part}${id}`);
-    updateAll(this.#index, items, (at) => pendingText(pending[at]!));
-    const owned = pending.map(({ id, consumer }) => this.#ownedBy(consumer) + id);
-    updateAll(this.#index, owned, () => '');
   }
 
   /** Counts the pending entries of the group, or of one consumer. */
@@ -207,13 +205,41 @@ export class Group {
     return old !== undefined;
   }
 
-  #timesText(seenAt: number, activeAt: number): string {
-    return this.stream.keyspace.keepsOldFormats ? `${seenAt}` : `${seenAt} ${activeAt}`;
-  }
-
   #ownedBy(consumer: string): string {
     return `o${this.#part}${withLength(consumer)}`;
   }
+}
+
+/** Gives a new stream its groups, by name, from the leaves up and without events. */
+export function buildGroups(stream: Stream, groups: ReadonlyMap<string, GroupContent>): void {
+  const byPart = sortedBy(groups, withLength);
+  stream.collection.index.build((to) => {
+    for (const [part, { consumers }] of byPart) {
+      for (const [name, { seenAt, activeAt }] of sortedBy(consumers, String)) {
+        to.add(`c${part}${name}`, timesText(stream, seenAt, activeAt));
+      }
+    }
+    for (const [name, { lastId, entriesRead }] of sortedBy(groups, String)) {
+      to.add(GROUPS + name, lastId + counterOf(entriesRead ?? stream.addedUpTo(lastId)));
+    }
+    for (const [part, { consumers }] of byPart) {
+      for (const [owner, { ids }] of sortedBy(consumers, withLength)) {
+        for (const id of ids.toSorted()) to.add(`o${part}${owner}${id}`, '');
+      }
+    }
+    for (const [part, { pending }] of byPart) {
+      for (const one of pending.values()) to.add(`p${part}${one.id}`, pendingText(one));
+    }
+  });
+}
+
+function sortedBy<T>(map: ReadonlyMap<string, T>, keyOf: (name: string) => string): [string, T][] {
+  const pairs = Array.from(map, ([name, value]): [string, T] => [keyOf(name), value]);
+  return pairs.sort(([one], [other]) => compareKeys(one, other));
+}
+
+function timesText({ keyspace }: Stream, seenAt: number, activeAt: number): string {
+  return keyspace.keepsOldFormats ? `${seenAt}` : `${seenAt} ${activeAt}`;
 }
 
 /** Release 0.2.0 stores one time for both. */
