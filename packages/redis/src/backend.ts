@@ -159,6 +159,8 @@ export interface Backend {
   isAdmin?(caller: Caller): boolean;
   /** Returns a name for its password that is no secret. */
   tokenOf?(caller: Caller): string | undefined;
+  /** Ends the scripts that block other nodes. Resolves with whether there was one. */
+  killScripts?(): Promise<boolean>;
   /** The caller of a connection without a password. Undefined if a password is needed. */
   readonly anonymous: Caller | undefined;
   /**

@@ -82,6 +82,14 @@ export interface Keyspace {
    * @throws DleError if the step takes too long
    */
   spend?(work: number): void;
+  /** Between these two calls, `SCRIPT KILL` can end the step. */
+  beginScript?(): void;
+  /** @throws DleError if the script was killed */
+  endScript?(): void;
+  /** @throws DleError if the caller may not empty the database */
+  requireFlush?(): void;
+  /** Whether a key belongs to a queue or a machine of dle. `SWAPDB` leaves it, as `clear` does. */
+  isNative?(key: Uint8Array): boolean;
   /** Called between the commands of a script or transaction. No collection is in use then. */
   nextCommand?(): void;
   readonly collections?: CollectionStore;

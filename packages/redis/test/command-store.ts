@@ -5,7 +5,7 @@ import { MemoryKeyspace } from '../src/testing/memory-keyspace.js';
 
 export type Reply = string | Reply[];
 
-function decode(reply: Uint8Array): Reply {
+export function decode(reply: Uint8Array): Reply {
   const items = splitArray(reply);
   if (Array.isArray(items)) return items.map(decode);
   return /^\$\d/.test(latin1(reply.subarray(0, 2)))

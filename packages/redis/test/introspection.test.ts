@@ -7,9 +7,10 @@ import {
   hasRedis,
   RawClient,
   randomScenario,
+  startMemoryServer,
   startRedis,
 } from '../src/testing/index.js';
-import { Store } from './command-store.js';
+import { decode, type Reply, Store } from './command-store.js';
 import { plain, send, startPort, words } from './support.js';
 
 test('RANDOMKEY reaches the keys of each prefix, also one that is a prefix of others', () => {
@@ -73,8 +74,8 @@ describe.skipIf(!hasRedis('7.2'))('COMMAND answers as Redis (needs Redis 7.2)', 
         clients.map(async (client) => (await send(client, `COMMAND LIST${filter}`))[0]!.split(' ')),
       );
     const all = await listed('');
-    // dle lists the first ones in place of their subcommands. The others touch no key here.
-    const OTHERWISE = /^(memory|object|script|xgroup|xinfo|function\|flush|lolwut|swapdb)$/;
+    // These touch no key here.
+    const OTHERWISE = /^(function\|flush|lolwut|migrate|.*\|help)$/;
     const isCommon = (name: string): boolean =>
       !OTHERWISE.test(name) && all.every((names) => names.includes(name));
     const categories = `bitmap blocking connection geo hash hyperloglog keyspace list pubsub read
@@ -85,4 +86,142 @@ describe.skipIf(!hasRedis('7.2'))('COMMAND answers as Redis (needs Redis 7.2)', 
       expect.soft(actual, category).toEqual(expected);
     }
   });
+
+  test('with the arity and the places of the keys of each command and subcommand', async () => {
+    const clients = await start();
+    const [names] = await send(clients[1], 'COMMAND LIST');
+    const [expected, actual] = await Promise.all(
+      clients.map((client) => ask(client, `COMMAND INFO ${names}`)),
+    );
+    let compared = 0;
+    for (const [at, theirs] of expected!.entries()) {
+      // `DUMP` has an option here.
+      if (typeof theirs === 'string' || theirs[0] === 'dump') continue;
+      const [left, right] = [theirs, actual![at]!].map((info) => {
+        const [name, arity, flags, first, last, step, , , specs] = info as Reply[][];
+        if (flags!.includes('movablekeys')) return [name, arity, 'movable'];
+        // The channels of these are keys only in cluster mode.
+        if (flags!.includes('pubsub')) return [name, arity, 'pubsub'];
+        return [name, arity, first, last, step, specs!.length > 0];
+      });
+      // A command with subcommands names the key that most of them have.
+      if (theirs[9]!.length > 0) expect.soft(right!.slice(0, 2)).toEqual(left!.slice(0, 2));
+      else expect.soft(right).toEqual(left);
+      compared++;
+    }
+    expect(compared).toBeGreaterThan(280);
+  });
+
+  test('with the replies of commands for administration', async () => {
+    const lines = [
+      'SWAPDB 0 16',
+      'SWAPDB a 1',
+      'SWAPDB 1 b',
+      'SAVE',
+      'BGSAVE now',
+      'REPLICAOF NO ONE',
+      'SCRIPT KILL',
+      'COMMAND GETKEYS MIGRATE host 1 key 0 5',
+      'COMMAND GETKEYS MIGRATE host 1  0 5 KEYS a b',
+      'ACL WHOAMI',
+      'ACL USERS',
+      'ACL CAT nothing',
+      'ACL GENPASS 0',
+      'ACL GETUSER other',
+      'ACL DRYRUN default GET key',
+      'ACL DRYRUN default GET',
+      'ACL DRYRUN default nothing',
+      'ACL DRYRUN other GET key',
+      'CLIENT PAUSE -1',
+      'CLIENT PAUSE x',
+      'CLIENT PAUSE 1 SOME',
+      'CLIENT UNPAUSE',
+    ];
+    const [expected, actual] = await start();
+    expect(await send(actual, ...lines)).toEqual(await send(expected, ...lines));
+  });
 });
+
+test('COMMAND DOCS has the arguments of each command that takes some', async () => {
+  const client = await (await startPort()).connect();
+  const fields = (reply: Reply): Record<string, Reply[]> =>
+    Object.fromEntries(
+      (reply as Reply[]).flatMap((one, at, all) => (at % 2 ? [] : [[one, all[at + 1]]])),
+    );
+  /** The fewest words that an argument has. */
+  const least = (argument: Reply): number => {
+    const { type, flags, arguments: parts } = fields(argument);
+    if (flags?.includes('optional')) return 0;
+    const counts = parts?.map(least) ?? [1];
+    return `${type}` === 'oneof' ? Math.min(...counts) : counts.reduce((sum, count) => sum + count);
+  };
+  const docs = fields(await ask(client, 'COMMAND DOCS'));
+  const wrong = (await ask(client, 'COMMAND')).filter(([name, arity]) => {
+    const { arguments: all = [], subcommands } = fields(docs[name as string]!);
+    const count = all.reduce((sum, argument) => sum + least(argument), 1);
+    return subcommands === undefined && count !== Math.abs(Number(arity));
+  });
+  // These only get an error.
+  expect(wrong.map(([name]) => name).sort()).toEqual(['cluster', 'migrate']);
+  expect(Object.keys(fields(await ask(client, 'COMMAND DOCS GET get no client|list')))).toEqual([
+    'get',
+    'client|list',
+  ]);
+});
+
+test.for([
+  ['FCALL f 0', /^-ERR unknown command 'FCALL', .*EVALSHA/],
+  ['FUNCTION LOAD x', /^-ERR unknown subcommand 'LOAD'.*EVALSHA/],
+  ['JSON.GET a', /^-ERR unknown command 'JSON.GET', .*no modules/],
+  ['MODULE LOAD x', /no modules/],
+  ['HEXPIRE a 1 FIELDS 1 f', /^-ERR unknown command 'HEXPIRE', .*a key for each field/],
+  ['ACL SETUSER a', /dle token/],
+  ['CLUSTER HELP', /sentinels/],
+  ['CONFIG SET maxmemory 1', /evicts no keys/],
+  ['CONFIG SET maxmemory-policy allkeys-lru', /evicts no keys/],
+  ['CONFIG SET requirepass a', /dle token/],
+] as const)('the error of %s says what to use instead', async ([line, error]) => {
+  const client = await (await startPort()).connect();
+  expect((await send(client, line))[0]).toMatch(error);
+});
+
+test('with tokens, ACL describes no user that could do everything', async () => {
+  const server = await startMemoryServer({ password: 'token' });
+  onTestFinished(server.close);
+  const client = await RawClient.connect(server.backend.own);
+  onTestFinished(() => client.close());
+  expect(await send(client, 'ACL USERS', 'AUTH shop token', 'ACL WHOAMI', 'ACL LIST')).toEqual([
+    expect.stringMatching(/^-NOAUTH/),
+    '+OK',
+    'shop',
+    expect.stringContaining('dle token list'),
+  ]);
+});
+
+test('LATENCY HISTOGRAM counts the calls of a command', async () => {
+  const client = await (await startPort()).connect();
+  await send(client, 'SET a 1', 'SET a 2', 'GET a');
+  const [name, [, calls, , buckets] = [], ...more] = await ask(client, 'LATENCY HISTOGRAM SET del');
+  expect([name, calls, buckets!.at(-1), more]).toEqual(['set', '2', '2', []]);
+});
+
+test('SWAPDB swaps all types with their expiry, and refuses large databases', () => {
+  const store = new Store(16);
+  store.fill('SADD both', 500).fill('RPUSH list', 500).run('PEXPIRE list 5000');
+  store.run('SELECT 3|SET both text PX 7|SET gone x|DEL gone|SETBIT bits 99999 1|SWAPDB 0 3');
+  expect(store.run('DBSIZE|GET both|PTTL both|BITCOUNT bits')).toEqual(['2', 'text', '7', '1']);
+  expect(store.run('SELECT 3|DBSIZE|SCARD both|PTTL both|LINDEX list 499|PTTL list')).toEqual([
+    'OK',
+    '2',
+    '500',
+    '-1',
+    'm499',
+    '5000',
+  ]);
+  store.keyspace.count = () => 50_001;
+  expect(store.run('SWAPDB 0 3')).toMatch(/at most 100000 keys/);
+});
+
+async function ask(client: RawClient, line: string): Promise<Reply[]> {
+  return decode((await client.send([words(line)]))[0]!) as Reply[];
+}

@@ -4,6 +4,7 @@ import type { Backend, Command, Endpoint, Following, TopicKind, Watch } from '@d
 import { hasEvents } from '@dle/redis/internal';
 import type { Access, Caller, ReadableState } from '../access/access.js';
 import type { Permissions } from '../access/permissions.js';
+import { killScripts } from '../api/busy-leader.js';
 import type { Availability } from '../consensus/availability.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { waitForReadIndex } from '../consensus/read-index.js';
@@ -115,6 +116,11 @@ export class NodeBackend implements Backend {
     const applied = state();
     if (applied === undefined) throw unavailable('the node is opening its data; try again');
     (caller as Caller).check(applied, (permissions) => permissions.require('admin'));
+  }
+
+  async killScripts(): Promise<boolean> {
+    const consensus = this.#components.consensus();
+    return consensus !== undefined && killScripts(consensus);
   }
 
   mayRead(caller: object, key?: Uint8Array, database?: number): boolean {

@@ -223,14 +223,16 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
 
   /** Cache libraries send `FLUSHDB`, so it leaves the queues and machines. */
   clear(): void {
+    this.requireFlush();
+    this.#clear(databaseRanges(this.database, ALL_KEYS), (key) => this.#isNative(key));
+  }
+
+  requireFlush(): void {
     this.#permissions?.requireFlush(false);
-    const read = (key: Uint8Array): Uint8Array | undefined => {
-      const { value, collection, lifetime } = this.keys.get(key) ?? {};
-      // Only Redis clients make collections, and expiry by the time of day.
-      const expires = lifetime && 'due' in lifetime && lifetime.expiresAt !== undefined;
-      return collection !== undefined || expires ? undefined : value;
-    };
-    this.#clear(databaseRanges(this.database, ALL_KEYS), (key) => isNativeKey(key, read));
+  }
+
+  isNative(key: Uint8Array): boolean {
+    return this.database === 0 && this.#isNative(key);
   }
 
   clearAll(): void {
@@ -246,6 +248,14 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
 
   spend(work: number): void {
     this.keys.work.spend(work);
+  }
+
+  beginScript(): void {
+    this.keys.work.beginScript();
+  }
+
+  endScript(): void {
+    this.keys.work.endScript();
   }
 
   nextCommand(): void {
@@ -329,6 +339,15 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
   get #leaderParts(): LeaderParts {
     if (this.#leader === undefined) throw NEEDS_LEADER;
     return this.#leader;
+  }
+
+  #isNative(stored: Uint8Array): boolean {
+    return isNativeKey(stored, (key) => {
+      const { value, collection, lifetime } = this.keys.get(key) ?? {};
+      // Only Redis clients make collections, and expiry by the time of day.
+      const expires = lifetime && 'due' in lifetime && lifetime.expiresAt !== undefined;
+      return collection !== undefined || expires ? undefined : value;
+    });
   }
 
   #storedKey(access: 'read' | 'write', key: Uint8Array): Uint8Array {

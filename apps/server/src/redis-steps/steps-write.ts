@@ -80,6 +80,7 @@ export interface Run extends StepsResult {
 /**
  * Runs the first of `steps`, at least one and as many as are worth one entry and one turn. A
  * refused step gets an error reply and leaves the others alone. `begin` returns a fresh keyspace.
+ * `haveFitted`: the steps have just run within one turn, and all run again.
  *
  * @throws DleError if the first step should be tried again, or at another node
  */
@@ -87,6 +88,7 @@ export function runSteps(
   call: Pick<StepsCall, 'steps' | 'protocol' | 'call' | 'from' | 'readsWhole'>,
   begin: () => RedisKeyspace,
   state?: LatestState,
+  haveFitted = false,
 ): Run {
   const { steps, protocol } = call;
   const keyspace = begin();
@@ -102,7 +104,7 @@ export function runSteps(
   for (const step of steps) {
     const { version } = keys;
     const at = replies.length;
-    if (at > 0 && isFull(keys, bytes)) break;
+    if (at > 0 && !haveFitted && isFull(keys, bytes)) break;
     if (call.call !== undefined && bytes > MAX_EARLIER_REPLY_BYTES && !isReadOnly(step)) break;
     keys.beginStep();
     // A node loads Lua for its first script, and cold code takes far longer than its work says.
@@ -126,7 +128,7 @@ export function runSteps(
       const isChanged = keys.version !== version || keyspace.clearsFrom !== undefined;
       if ((isPassing || isChanged) && at > 0) {
         // The changes of the step cannot be told from the others, which have taken little time.
-        const before = runSteps({ ...call, steps: steps.slice(0, at) }, begin, state);
+        const before = runSteps({ ...call, steps: steps.slice(0, at) }, begin, state, true);
         const isFinal = !isPassing && keyspace.clearsFrom === undefined;
         if (!isFinal || before.replies.length < at) return before;
         return { ...before, replies: [...before.replies, errorReply(error)] };

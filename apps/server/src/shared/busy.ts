@@ -16,6 +16,17 @@ export interface Busy {
   end(): void;
   /** Says that the work of the section is long. Each step or phase counts the limit anew. */
   renew(): void;
+  /** Says that a long script runs, which the other thread may kill. Returns whether it has. */
+  offerScript(): boolean;
+  /** To be called at the end of a script that was offered. Returns whether it was killed. */
+  endScript(): boolean;
+}
+
+const [NO_SCRIPT, RUNNING, KILLED] = [0, 1, 2];
+
+/** For the other thread. If it returns true, the running script is certain to change nothing. */
+export function killScript({ script }: BusyCounters): boolean {
+  return Atomics.compareExchange(script, 0, RUNNING, KILLED) !== NO_SCRIPT;
 }
 
 /** What another thread sees of the sections. Each array has one counter, in shared memory. */
@@ -26,6 +37,8 @@ export interface BusyCounters {
   readonly turns: Int32Array;
   /** 1 while the other thread does not look at the counters. The next section then wakes it. */
   readonly asleep: Int32Array;
+  /** Whether a long script runs, and whether it was killed. */
+  readonly script: Int32Array;
 }
 
 /** Counts the sections of a node, and the time for which they block its event loop. */
@@ -34,6 +47,7 @@ export class BusySections implements Busy {
     mark: sharedCounter(),
     turns: sharedCounter(),
     asleep: sharedCounter(),
+    script: sharedCounter(),
   };
   /** Wakes the thread that reads the counters. */
   wake: (() => void) | undefined;
@@ -84,6 +98,14 @@ export class BusySections implements Busy {
     if (Atomics.exchange(asleep, 0, 0) === 1) this.wake?.();
     this.#countedAt = this.#clock.now();
     if (this.#dueAt === undefined) this.#setTimer();
+  }
+
+  offerScript(): boolean {
+    return Atomics.compareExchange(this.counters.script, 0, NO_SCRIPT, RUNNING) === KILLED;
+  }
+
+  endScript(): boolean {
+    return Atomics.exchange(this.counters.script, 0, NO_SCRIPT) === KILLED;
   }
 
   close(): void {

@@ -21,6 +21,8 @@ const LOOK_WORK = 64 * KEY_WORK;
 const CALL_SHARE = 1 / 5;
 /** Even if other clients have used up the turn, steps go on for this time, in milliseconds. */
 const MIN_SLICE_MS = 1;
+/** `SCRIPT KILL` spares the ordinary scripts of a loaded node: those below so many milliseconds. */
+const KILLABLE_MS = 100;
 
 export interface WorkComponents {
   readonly stepLimits: StepLimits;
@@ -41,6 +43,7 @@ export class WorkMeter {
   readonly #components: WorkComponents;
   #done = 0;
   #isStep = false;
+  #script: 'none' | 'short' | 'offered' = 'none';
   #hasFreeValue = false;
   /** `spend` reads the clock when this much work is done. */
   #looksAt = FREE_WORK;
@@ -71,6 +74,17 @@ export class WorkMeter {
     this.#beganAt = undefined;
   }
 
+  beginScript(): void {
+    this.#script = 'short';
+  }
+
+  /** @throws DleError `DLE_ABORTED` if the script was killed, even just before its end */
+  endScript(): void {
+    const wasOffered = this.#script === 'offered';
+    this.#script = 'none';
+    if (wasOffered && this.#components.busy.endScript()) throw killed();
+  }
+
   /** Says that work without a limit for time, such as encoding a large step, makes progress. */
   renew(): void {
     this.#components.busy.renew();
@@ -83,7 +97,7 @@ export class WorkMeter {
     return beganAt !== undefined && clock.now() - beganAt > stepLimits.stepTimeoutMs / 2;
   }
 
-  /** @throws DleError `DLE_LIMIT` if the step takes too long */
+  /** @throws DleError `DLE_LIMIT` if the step takes too long, `DLE_ABORTED` if it was killed */
   spend(work: number): void {
     this.#done += work;
     if (this.#done < this.#looksAt) return;
@@ -94,6 +108,10 @@ export class WorkMeter {
       this.whenLong?.();
       this.#beganAt = now;
       busy.renew();
+    }
+    if (this.#script !== 'none' && now - this.#beganAt > KILLABLE_MS) {
+      this.#script = 'offered';
+      if (busy.offerScript()) throw killed();
     }
     const maxMs = this.#isStep ? stepLimits.stepTimeoutMs : electionTimeoutMs * CALL_SHARE;
     if (now - this.#beganAt > maxMs) throw this.#isStep ? tooSlow(maxMs) : tooLong(maxMs);
@@ -119,6 +137,12 @@ export class WorkMeter {
     this.#sliceEndsAt ??= this.#beganAt === undefined ? now + MIN_SLICE_MS : now;
     return now >= this.#sliceEndsAt && !turns.hasTime(now);
   }
+}
+
+/** Clients look for the words of Redis at its beginning. */
+function killed(): DleError {
+  const message = 'Script killed by user with SCRIPT KILL. It has changed nothing';
+  return new DleError('DLE_ABORTED', message);
 }
 
 function tooLong(maxMs: number): DleError {

@@ -107,3 +107,34 @@ it('a message to a shard channel reaches the subscribers of all nodes', async ()
   await world.until('the message', () => heard.length > 0);
   expect(heard).toEqual(['news b']);
 });
+
+it('SWAPDB moves pages and expiry, wakes waiters, and leaves the queues of dle', async () => {
+  const { cluster, connect, redis } = await startRedisCluster(3);
+  const members = Array.from({ length: 5_000 }, (_, at) => `member-${at}`);
+  await using client = cluster.newClient();
+  await client.put('queue/mail/paused', '');
+  await redis.pipeline().sadd('both', members).rpush('list', 'a', 'b').expire('list', 100).exec();
+  const other = connect(2);
+  await other.pipeline().select(1).hset('both', 'field', 'value').exec();
+  const popped = other.blpop('list', 0);
+  expect(await redis.swapdb(0, 1)).toBe('OK');
+  expect(await popped).toEqual(['list', 'a']);
+  expect(await other.ttl('list')).toBe(100);
+  expect((await other.smembers('both')).sort()).toEqual(members.sort());
+  expect(await redis.keys('*')).toEqual(['both', 'queue/mail/paused']);
+
+  await other.set('queue/mail/paused', 'mine');
+  await expect(redis.swapdb(1, 0)).rejects.toThrow('a key of a queue');
+  expect(await redis.hgetall('both')).toEqual({ field: 'value' });
+});
+
+it('SWAPDB needs a role that may flush both databases', async () => {
+  const adminToken = 'an-administrators-token';
+  const { cluster, connect } = await startRedisCluster(1, { adminToken });
+  await using admin = cluster.newClient({ token: adminToken });
+  for (const limit of [{ noFlush: true }, { databases: [0] }]) {
+    await admin.access.setRole('app', { read: [''], write: [''], ...limit });
+    const { token } = await admin.access.createToken({ role: 'app' });
+    await expect(connect(1, token).swapdb(0, 1)).rejects.toThrow('NOPERM');
+  }
+});

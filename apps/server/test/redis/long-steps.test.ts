@@ -3,6 +3,7 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Client } from '@dle/client';
 import { Redis, type RedisOptions } from 'ioredis';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import {
@@ -25,7 +26,7 @@ async function start(stepTimeoutMs: number, options: ProcessClusterOptions) {
   cluster.startAll();
   const leader = await cluster.leader(PATIENCE_MS);
   const [follower, third] = [1, 2, 3].filter((id) => id !== leader) as [number, number];
-  const connect = (id: number, more: Pick<RedisOptions, 'tls'> = {}): Redis => {
+  const connect = (id: number, more: Pick<RedisOptions, 'tls' | 'password'> = {}): Redis => {
     const port = cluster.redisPorts[id - 1]!;
     const redis = new Redis({ host: '127.0.0.1', port, retryStrategy: () => null, ...more });
     onTestFinished(() => redis.disconnect());
@@ -126,3 +127,40 @@ it.each(['is killed', 'is stopped', 'is cut off'] as const)(
     await server.stop('SIGKILL');
   },
 );
+
+it('SCRIPT KILL of an administrator at another node ends a script, which changes nothing', {
+  timeout: 120_000,
+}, async () => {
+  const { cluster, leader, follower, third, connect } = await start(600_000, {});
+  await using first = cluster.client();
+  await first.access.setRole('app', { read: [''], write: [''] });
+  const { token } = await first.access.createToken({ role: 'admin' });
+  await using ofAdmin = new Client({}, { endpoints: cluster.endpoints, token });
+  const { token: password } = await ofAdmin.access.createToken({ role: 'app' });
+  const admin = connect(third, { password: token });
+  const app = connect(third, { password });
+  const scripts = [leader, follower].map((id) => connect(id, { password })) as [Redis, Redis];
+  await Promise.all([app, ...scripts].map((redis) => redis.ping()));
+  await expect(admin.script('KILL')).rejects.toThrow('NOTBUSY');
+  const kill = () => eventually('a script', () => admin.script('KILL').catch(() => false));
+
+  // The error cannot be caught, and the commands around the script take effect once.
+  const writes = `redis.call('incr', 'n') while true do pcall(function() ${ENDLESS} end) end`;
+  const killed = expect.stringContaining('Script killed by user');
+  for (const redis of scripts) {
+    const pipeline = redis.pipeline().incr('n').eval(writes, 0).incr('n').exec();
+    await expect(app.script('KILL')).rejects.toThrow('NOPERM');
+    await kill();
+    expect((await pipeline)!.map(([error]) => error?.message)).toEqual([
+      undefined,
+      killed,
+      undefined,
+    ]);
+  }
+  expect(await app.get('n')).toBe('4');
+
+  // A script that only reads blocks the node of its client.
+  await app.script('LOAD', ENDLESS);
+  const reads = expect(scripts[1].eval_ro(ENDLESS, 0)).rejects.toThrow('Script killed by user');
+  await Promise.all([kill(), reads]);
+});

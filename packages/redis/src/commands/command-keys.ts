@@ -20,11 +20,16 @@ const FINDERS = new Map<string, Finder>(
       ['blmpop bzmpop eval evalsha eval_ro evalsha_ro', (words) => counted(words, 2)],
       ['zunionstore zinterstore zdiffstore', stored],
       ['xread xreadgroup', streams],
+      ['migrate', migrated],
       ['sort sort_ro', sorted],
       ['georadius georadiusbymember', searched],
     ] satisfies [string, Finder][]
   ).flatMap(([names, find]) => names.split(' ').map((name) => [name, find] as const)),
 );
+
+export function hasMovableKeys({ name }: CommandFacts): boolean {
+  return FINDERS.has(name);
+}
 
 /** Answers `COMMAND GETKEYS`. `describe` returns the reply for the key at a position among the keys. */
 export function keysReply(
@@ -58,6 +63,11 @@ function counted(words: Command, at: number): Command | undefined {
 function stored(words: Command): Command | undefined {
   const sources = counted(words, 2);
   return sources && [words[1]!, ...sources];
+}
+
+function migrated(words: Command): Command {
+  const start = 1 + words.findIndex((word, at) => at > 5 && isWord(word, 'keys'));
+  return start > 0 && words[3]!.length === 0 ? words.slice(start) : [words[3]!];
 }
 
 function streams(words: Command): Command | undefined {

@@ -19,6 +19,8 @@ export interface CommandFacts {
   readonly arity: number;
   readonly keys: KeyPositions;
   readonly flags: readonly string[];
+  /** Commands whose names have two words, such as `CLIENT ID`. */
+  readonly subcommands?: { readonly rows: readonly CommandFacts[] };
 }
 
 /** A command on keys. */

@@ -12,7 +12,7 @@ import {
   textReply,
 } from '../protocol/replies.js';
 import { isWord } from '../protocol/words.js';
-import { type KeyCommand, read } from './command.js';
+import { type KeyCommand, NO_KEYS, read } from './command.js';
 import { isSmallHash } from './hashes/hash.js';
 import { encodingOfSet } from './sets/set.js';
 import { isSmallSortedSet } from './sorted-sets/members.js';
@@ -23,7 +23,8 @@ const LIST_BYTES = 8 * 1024;
 
 /** Redis begins with the same words unless it evicts keys by frequency. */
 const NO_FREQUENCY = errorMessage(
-  'ERR An LFU maxmemory policy is not selected, access frequency not tracked.',
+  'ERR An LFU maxmemory policy is not selected, access frequency not tracked. ' +
+    'dle evicts no keys: give them an expiry.',
 );
 
 const HELP = [
@@ -48,7 +49,15 @@ const SUBCOMMANDS: readonly (readonly [string, (stored: StoredString) => Uint8Ar
 ];
 
 /** `OBJECT` describes the memory of Redis. Tools that browse keys expect an answer. */
-export const OBJECT_COMMAND: KeyCommand = read('object', -2, [2, 2, 1], describe);
+export const OBJECT_COMMAND: KeyCommand = {
+  ...read('object', -2, [2, 2, 1], describe),
+  subcommands: {
+    rows: [
+      ...SUBCOMMANDS.map(([name]) => read(name, 3, [2, 2, 1], describe)),
+      read('help', 2, NO_KEYS, describe),
+    ],
+  },
+};
 
 function describe(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
   if (isWord(words[1]!, 'help')) {

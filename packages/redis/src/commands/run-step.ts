@@ -29,6 +29,7 @@ import { SORT_COMMANDS } from './sort.js';
 import { SORTED_SET_COMMANDS } from './sorted-sets/commands.js';
 import { STREAM_COMMANDS } from './streams/commands.js';
 import { STRING_COMMANDS } from './strings.js';
+import { SWAP_COMMAND } from './swap.js';
 import { CommandTable } from './table.js';
 import { TIME_COMMAND } from './time.js';
 import { wordsWhenWoken } from './woken.js';
@@ -67,6 +68,7 @@ export const KEY_COMMANDS: CommandTable<KeyCommand> = new CommandTable([
   ...MOVE_COMMANDS,
   DUMP_COMMAND,
   RESTORE_COMMAND,
+  SWAP_COMMAND,
   ...SORT_COMMANDS,
   OBJECT_COMMAND,
   ...scriptCommands(() => KEY_COMMANDS),
@@ -126,7 +128,7 @@ export function isBasic({ commands, database = 0 }: Step): boolean {
 /** A command or transaction of fewer parts cannot end a node by its size alone. */
 const MANY_PARTS = 1_000;
 /** Their work depends on the data, and not on their words. So does that on several collections. */
-const UNBOUNDED_COMMANDS = new Set(['eval', 'evalsha', 'sort', 'copy', 'lcs', 'bitop']);
+const UNBOUNDED_COMMANDS = new Set(['eval', 'evalsha', 'sort', 'copy', 'lcs', 'bitop', 'swapdb']);
 
 /** Whether the step can take any time or memory, and so may be why a leader was lost. */
 export function isUnbounded({ commands, isWoken }: Step): boolean {

@@ -35,8 +35,8 @@ const READ_ONLY = errorMessage('ERR Write commands are not allowed from read-onl
 const PONG = statusReply('PONG');
 /** Commands of the port that need a connection. */
 const CONNECTION_COMMANDS =
-  'auth client cluster config discard exec function hello multi psubscribe punsubscribe quit reset role ' +
-  'ssubscribe subscribe sunsubscribe unsubscribe unwatch watch';
+  'acl auth client cluster config discard exec function hello multi psubscribe punsubscribe quit ' +
+  'reset role ssubscribe subscribe sunsubscribe unsubscribe unwatch watch';
 
 /** A script runs at the leader, away from the port of its client, so these stand in for the port. */
 const PORT_COMMANDS = new CommandTable<KeyCommand>([
@@ -50,7 +50,7 @@ const PORT_COMMANDS = new CommandTable<KeyCommand>([
   ...CONNECTION_COMMANDS.split(' ').map((name) => read(name, -1, NO_KEYS, () => NOT_ALLOWED)),
 ]);
 
-const ON_ALL_KEYS = new Set(['dbsize', 'flushall', 'flushdb', 'randomkey']);
+const ON_ALL_KEYS = new Set(['dbsize', 'flushall', 'flushdb', 'randomkey', 'swapdb']);
 const LOG_LEVELS = ['debug', 'debug', 'info', 'warn'] as const;
 /** The lines that one run may add to the log of the node. */
 const MAX_LOGGED = 1_000;

@@ -13,7 +13,7 @@ import {
   textReply,
 } from '../protocol/replies.js';
 import { isWord } from '../protocol/words.js';
-import { BoundedCache } from '../scripts/bounded-cache.js';
+import { compiled } from '../scripts/compiled.js';
 import { compileScript, runScript, type Script } from '../scripts/interpreter.js';
 import { sha1, sha1Work } from '../scripts/sha1.js';
 import { Refusal, unsupported } from './access.js';
@@ -28,11 +28,8 @@ const TOO_MANY_KEYS = errorMessage("ERR Number of keys can't be greater than num
 const NEGATIVE_KEYS = errorMessage("ERR Number of keys can't be negative");
 const WRITES = errorMessage('ERR Can not execute a script with write flag using *_ro command.');
 const WRONG_FLUSH = errorMessage('ERR SCRIPT FLUSH only support SYNC|ASYNC option');
-/** No other command runs while a script does. */
-const NOT_BUSY = errorMessage('NOTBUSY No scripts in execution right now.');
-
-/** Compiled scripts by their SHA-1. Only the keyspace says whether a script exists. */
-const compiled = new BoundedCache<Script>(64 * 1024 * 1024);
+const NO_DEBUGGER = errorMessage('ERR dle has no debugger for scripts: use redis.log');
+export const NOT_BUSY: Uint8Array = errorMessage('NOTBUSY No scripts in execution right now.');
 
 /** Finds the script that a word stands for. @throws Refusal */
 type Find = (word: Uint8Array, keyspace: Keyspace) => Script;
@@ -50,10 +47,15 @@ export function scriptCommands(commands: () => CommandTable<KeyCommand>): readon
       if (isReadOnly && script.writes === true) return WRITES;
       const host = new ScriptCalls(commands(), keyspace, script.writes ?? !isReadOnly);
       const [keys, args] = [words.slice(3, 3 + count), words.slice(3 + count)];
-      // A `SELECT` of the script ends with it.
-      return inDatabase(keyspace, keyspace.database ?? 0, () =>
-        runScript(script, { keys, args, host, keyspace, protocol }),
-      );
+      keyspace.beginScript?.();
+      try {
+        // A `SELECT` of the script ends with it.
+        return inDatabase(keyspace, keyspace.database ?? 0, () =>
+          runScript(script, { keys, args, host, keyspace, protocol }),
+        );
+      } finally {
+        keyspace.endScript?.();
+      }
     };
   // A script may use keys that it has not declared.
   return [
@@ -61,7 +63,7 @@ export function scriptCommands(commands: () => CommandTable<KeyCommand>): readon
     write('evalsha', -3, NO_KEYS, evaluate(bySha, false)),
     read('eval_ro', -3, NO_KEYS, evaluate(bySource, true)),
     read('evalsha_ro', -3, NO_KEYS, evaluate(bySha, true)),
-    write('script', -2, NO_KEYS, runSubcommand),
+    { ...write('script', -2, NO_KEYS, runSubcommand), subcommands: SUBCOMMANDS },
   ].map((row) => ({ ...row, flags: [NOT_IN_SCRIPT, ...(row.isWrite ? [] : row.flags)] }));
 }
 
@@ -110,8 +112,10 @@ function shaIn(word: Uint8Array): string | undefined {
 }
 
 const SUBCOMMANDS: CommandTable<KeyCommand> = new CommandTable([
+  read('debug', 3, NO_KEYS, (words) => (isWord(words[2]!, 'no') ? OK : NO_DEBUGGER)),
   read('exists', -3, NO_KEYS, exists),
   write('flush', -2, NO_KEYS, flush),
+  // In a transaction, where no script runs at the same time. Otherwise the port answers.
   read('kill', 2, NO_KEYS, () => NOT_BUSY),
   write('load', 3, NO_KEYS, load),
   read('help', 2, NO_KEYS, help),

@@ -14,7 +14,7 @@ import { parseInteger } from '../protocol/integers.js';
 import { errorMessage, QUEUED } from '../protocol/replies.js';
 import { Dropped } from '../protocol/request-parser.js';
 import { isWord } from '../protocol/words.js';
-import { type Answer, isStep } from './answers.js';
+import { type Answer, isStep, type PortWork, workOf } from './answers.js';
 import { block } from './blocking.js';
 import { type PortClient, stepOf } from './client.js';
 import { COMMANDS } from './commands.js';
@@ -27,8 +27,10 @@ import {
   isKeyCommand,
   NO_AUTH,
   NOT_IN_TRANSACTION,
+  type PortCommand,
   portCommand,
 } from './port-command.js';
+import { answerAtPort } from './port-subcommands.js';
 import { withCursor, withPosition } from './scan-positions.js';
 
 const NO_PASSWORD = errorMessage('NOAUTH Authentication required.');
@@ -53,6 +55,8 @@ const SUBSCRIBER_COMMANDS = new Set([
   'quit',
   'reset',
 ]);
+/** The commands of the port that wait during a pause. An administrator can still end it. */
+const PAUSED = { write: /^s?publish$/, all: /^(ping|echo|info|s?publish)$/ };
 /** What web browsers send: the connection ends, so that no page can send commands. */
 const BROWSER_WORDS = new Set(['post', 'host:']);
 
@@ -109,12 +113,23 @@ function decide(words: Command, client: PortClient): Answer {
       ? refuse(client, NOT_ALLOWED)
       : queue(command, words, client);
   }
-  if (!isKeyCommand(command)) return command.run(words, client);
+  if (!isKeyCommand(command)) {
+    const { mode } = client.port.pause;
+    const waits = mode !== undefined && PAUSED[mode].test(name);
+    return waits ? afterPause(command, words, client) : command.run(words, client);
+  }
+  const own = command.subcommands && answerAtPort(name, words, client);
+  if (own !== undefined) return own;
   client.kind = command.isWrite ? 'write' : 'read';
   if (client.databaseRefusal !== undefined) return client.databaseRefusal;
   const wait = command.waits?.(words);
   if (wait !== undefined) return block(words, wait, client);
   return command.hasCursor ? () => scan(words, client) : stepOf(words, client.database);
+}
+
+function* afterPause(command: PortCommand, words: Command, client: PortClient): PortWork {
+  yield client.port.pause.whenOver();
+  return yield* workOf(command.run(words, client));
 }
 
 function queue(command: AnyCommand, words: Command, client: PortClient): Uint8Array {

@@ -25,12 +25,17 @@ import {
 } from './peer-request-words.js';
 import { askAll } from './peer-requests.js';
 import { NOT_IN_TRANSACTION, type PortCommand, portCommand } from './port-command.js';
+import { refusalOfTimeout } from './server-commands.js';
 import { TRACKING_COMMANDS } from './tracking-commands.js';
 
 const TYPES = ['normal', 'pubsub', 'master', 'replica', 'slave'];
 const NO_SUCH_CLIENT = errorMessage('ERR No such client');
 const BAD_ID = errorMessage('ERR client-id should be greater than 0');
 const BAD_REASON = errorMessage('ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR');
+const BAD_PAUSE = errorMessage('ERR CLIENT PAUSE mode must be WRITE or ALL');
+const NOT_EVERYWHERE = errorMessage(
+  'ERR not all nodes have confirmed it: try again, or finish the upgrade of the cluster',
+);
 const INVALID_ID = errorMessage('ERR Invalid client ID');
 /** The usual length of a line of `CLIENT LIST`, without the name. */
 const LINE_BYTES = 300;
@@ -53,6 +58,8 @@ const SUBCOMMANDS = new CommandTable([
   portCommand('reply', 3, setReplyMode, NOT_IN_TRANSACTION),
   portCommand('kill', -3, kill),
   portCommand('unblock', -3, unblock),
+  portCommand('pause', -3, pause),
+  portCommand('unpause', 2, (_words, client) => () => tellAll(client, 'unpause', [])),
   ...TRACKING_COMMANDS,
 ]);
 
@@ -166,6 +173,23 @@ function unblock(words: Command, client: PortClient): Answer {
   if (Number.isNaN(parseInteger(words[2]!))) return NOT_AN_INTEGER;
   const request = [words[2]!, numberWord(Number(reason === 'error'))];
   return async () => integerReply(await countEverywhere(client, 'unblock', request));
+}
+
+function pause(words: Command, client: PortClient): Answer {
+  const [, mode = 'all', ...more] = textsOf(words);
+  if (more.length > 0) return SYNTAX_ERROR;
+  if (mode !== 'all' && mode !== 'write') return BAD_PAUSE;
+  const request = [words[2]!, numberWord(Number(mode === 'all'))];
+  return refusalOfTimeout(words[2]!) ?? (() => tellAll(client, 'pause', request));
+}
+
+async function tellAll(
+  client: PortClient,
+  name: PeerRequestName,
+  words: Command,
+): Promise<Uint8Array> {
+  const ports = 1 + client.port.backend.endpoints().others.length;
+  return (await countEverywhere(client, name, words)) >= ports ? OK : NOT_EVERYWHERE;
 }
 
 /** Lets all ports act on their clients, and adds up how many they have found. */

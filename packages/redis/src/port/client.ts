@@ -22,6 +22,7 @@ import type { CommandKind, ConnectionMemory, PortHost } from './host.js';
 import type { Masters } from './masters.js';
 import type { Monitors } from './monitors.js';
 import { Names } from './names.js';
+import type { Pause } from './pause.js';
 import { publishAttached } from './publishing.js';
 import type { Returns } from './returns.js';
 import type { ScanCursors } from './scan-cursors.js';
@@ -49,6 +50,7 @@ export interface PortState {
   /** What clients have set for the encodings of Redis. */
   readonly encodings: Map<string, string>;
   readonly totals: Totals;
+  readonly pause: Pause;
   readonly tracking: TrackingTable;
   readonly slowLog: SlowLog;
   readonly monitors: Monitors;
@@ -305,7 +307,7 @@ export class PortClient implements Subscriber {
       for (const step of steps) if (hasScript(step)) step.reports = REPORTS_CALLS;
     }
     const options = { protocol, caller: caller!, isGone: this.#isGone, late: this.giveBack };
-    this.port.backend.run(tracker?.begin(steps) ?? steps, options, (replies, rest) => {
+    this.port.pause.run(tracker?.begin(steps) ?? steps, options, (replies, rest) => {
       for (let at = 0; at < replies.length; at++) {
         const { watches, commands } = steps[at]!;
         for (const watch of watches) watch.close();

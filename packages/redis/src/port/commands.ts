@@ -5,7 +5,6 @@ import { CommandTable } from '../commands/table.js';
 import {
   arrayReply,
   bulkReply,
-  EMPTY_ARRAY,
   integerReply,
   mapReply,
   nullReply,
@@ -13,8 +12,12 @@ import {
   statusReply,
   textReply,
 } from '../protocol/replies.js';
+import { aclCommand } from './acl.js';
+import type { Answer, PortWork } from './answers.js';
 import { CLIENT_COMMAND } from './client-commands.js';
-import { listCommands } from './command-list.js';
+import { docsOf } from './command-docs.js';
+import { infoOf } from './command-info.js';
+import { CommandList, type Listed, nameIn } from './command-list.js';
 import { CONFIG_COMMAND } from './config.js';
 import { DATABASE_COMMANDS } from './database-commands.js';
 import { GREETING_COMMANDS } from './greeting.js';
@@ -28,14 +31,14 @@ import { TRANSACTION_COMMANDS } from './transaction.js';
 
 /** `COMMAND` and what follows it: what there is, for clients and people. */
 const COMMAND_COMMAND: PortCommand = {
-  ...portCommand('command', -1, describe),
+  ...portCommand('command', -1, info),
   subcommands: new CommandTable([
     portCommand('count', 2, () => integerReply(COMMANDS.rows.length)),
-    portCommand('info', -2, describe),
+    portCommand('info', -2, info),
     portCommand('getkeys', -3, (words) => keysReply(COMMANDS.find(words[2]!), words.slice(2))),
     portCommand('getkeysandflags', -3, keysWithFlags),
-    portCommand('list', -2, (words) => listCommands(COMMANDS.rows, words)),
-    portCommand('docs', -2, (_words, client) => mapReply([], client.protocol)),
+    portCommand('list', -2, (words) => commandList().list(words)),
+    portCommand('docs', -2, docs),
   ]),
 };
 
@@ -50,6 +53,7 @@ const PORT_COMMANDS: readonly PortCommand[] = [
   CLIENT_COMMAND,
   CONFIG_COMMAND,
   COMMAND_COMMAND,
+  aclCommand(commandList),
 ];
 
 /** All commands that clients can use. */
@@ -57,6 +61,8 @@ export const COMMANDS: CommandTable<AnyCommand> = new CommandTable<AnyCommand>([
   ...KEY_COMMANDS.rows.filter((row) => !PORT_COMMANDS.some(({ name }) => name === row.name)),
   ...PORT_COMMANDS,
 ]);
+
+let list: CommandList | undefined;
 
 function keysWithFlags(all: Command, { protocol }: { readonly protocol: Protocol }): Uint8Array {
   const words = all.slice(2);
@@ -67,26 +73,40 @@ function keysWithFlags(all: Command, { protocol }: { readonly protocol: Protocol
   });
 }
 
-function describe(words: Command, { protocol }: { readonly protocol: Protocol }): Uint8Array {
-  if (words.length < 3) return arrayReply(COMMANDS.rows.map((row) => factsOf(row, protocol)));
-  return arrayReply(
-    words.slice(2).map((word) => {
-      const found = COMMANDS.find(word);
-      return found === undefined ? nullReply(protocol) : factsOf(found, protocol);
-    }),
+function commandList(): CommandList {
+  list ??= new CommandList(COMMANDS.rows);
+  return list;
+}
+
+function info(words: Command, { protocol }: { readonly protocol: Protocol }): Answer {
+  return describe(namedIn(words), arrayReply, (command) => [
+    command === undefined ? nullReply(protocol) : infoOf(command, protocol),
+  ]);
+}
+
+function docs(words: Command, { protocol }: { readonly protocol: Protocol }): Answer {
+  return describe(
+    new Set(namedIn(words)),
+    (items) => mapReply(items, protocol),
+    (command) =>
+      command === undefined ? [] : [textReply(command.name), docsOf(command, protocol)],
   );
 }
 
-/** Ten fields: the last ones, which are empty, are categories, hints, key positions, subcommands. */
-function factsOf({ name, arity, flags, keys }: AnyCommand, protocol: Protocol): Uint8Array {
-  return arrayReply([
-    textReply(name),
-    integerReply(arity),
-    setReply(flags.map(statusReply), protocol),
-    ...keys.map(integerReply),
-    setReply([], protocol),
-    EMPTY_ARRAY,
-    EMPTY_ARRAY,
-    EMPTY_ARRAY,
-  ]);
+function namedIn(words: Command): readonly (Listed | undefined)[] {
+  if (words.length < 3) return commandList().commands;
+  return words.slice(2).map((word) => commandList().find(nameIn(word)));
+}
+
+function* describe<Item>(
+  commands: Iterable<Item>,
+  join: (items: readonly Uint8Array[]) => Uint8Array,
+  itemsOf: (command: Item) => readonly Uint8Array[],
+): PortWork {
+  const items: Uint8Array[] = [];
+  for (const command of commands) {
+    items.push(...itemsOf(command));
+    yield;
+  }
+  return join(items);
 }

@@ -2,6 +2,7 @@ import { latin1 } from '@dle/common/internal';
 import { type Command, DATABASES } from '../backend.js';
 import { matchesGlob } from '../commands/glob.js';
 import { CommandTable } from '../commands/table.js';
+import { adviceFor } from '../protocol/advice.js';
 import { SYNTAX_ERROR } from '../protocol/errors.js';
 import { parseInteger } from '../protocol/integers.js';
 import { errorMessage, mapReply, OK, textReply } from '../protocol/replies.js';
@@ -126,7 +127,9 @@ function changeSettings(words: Command, client: PortClient): Answer {
   for (let at = 2; at < words.length; at += 2) {
     const name = latin1(words[at]!).toLowerCase();
     if (!Object.hasOwn(settings, name)) {
-      return errorMessage(`ERR Unknown option or number of arguments for CONFIG SET - '${name}'`);
+      return errorMessage(
+        advised(`ERR Unknown option or number of arguments for CONFIG SET - '${name}'`, name),
+      );
     }
     const value = latin1(words[at + 1]!);
     const encoding = name.replace('ziplist', 'listpack');
@@ -145,7 +148,7 @@ function changeSettings(words: Command, client: PortClient): Answer {
       if (normalized === undefined) return failed(name, UNKNOWN_FLAG);
       flags = normalized;
     } else if (value !== settings[name]) {
-      return failed(name, "can't set immutable config");
+      return failed(name, advised("can't set immutable config", name));
     }
   }
   return async () => {
@@ -179,6 +182,10 @@ function resetStats(_words: Command, { port }: PortClient): Answer {
     port.backend.resetStats?.();
     return OK;
   };
+}
+
+function advised(error: string, setting: string): string {
+  return `${error} ${adviceFor(`config|${setting}`)}`.trimEnd();
 }
 
 function failed(name: string, reason: string): Uint8Array {

@@ -7,15 +7,8 @@ import type { PortClient } from './client.js';
 import { type PortCommand, portCommand } from './port-command.js';
 
 const NO_DATABASE = errorMessage('ERR DB index is out of range');
-const NO_SWAP = errorMessage(
-  'ERR SWAPDB is not supported, because the database is a part of each stored key: use MOVE, ' +
-    'or let the clients SELECT the other database',
-);
 
-export const DATABASE_COMMANDS: readonly PortCommand[] = [
-  portCommand('select', 2, select),
-  portCommand('swapdb', 3, () => NO_SWAP),
-];
+export const DATABASE_COMMANDS: readonly PortCommand[] = [portCommand('select', 2, select)];
 
 function select(words: Command, client: PortClient): Uint8Array {
   const database = parseInteger(words[1]!);

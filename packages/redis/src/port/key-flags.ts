@@ -1,6 +1,6 @@
 import type { Command } from '../backend.js';
+import type { CommandFacts } from '../commands/command.js';
 import { isWord } from '../protocol/words.js';
-import { type AnyCommand, isKeyCommand } from './port-command.js';
 
 /** The flags of a read, and those of a write, unless the table has others. */
 const READS = 'RO access';
@@ -42,9 +42,9 @@ const FLAGS = new Map(
 );
 
 /** Returns what a command does with its key number `at`, for `COMMAND GETKEYSANDFLAGS`. */
-export function flagsOfKey(command: AnyCommand, words: Command, at: number): readonly string[] {
+export function flagsOfKey(command: CommandFacts, words: Command, at: number): readonly string[] {
   const flags = flagsByOptions(command.name, words) ?? FLAGS.get(command.name);
-  const usual = isKeyCommand(command) && command.isWrite ? CHANGES : READS;
+  const usual = 'isWrite' in command && command.isWrite ? CHANGES : READS;
   return (flags?.at(at === 0 ? 0 : -1) ?? usual).split(' ');
 }
 

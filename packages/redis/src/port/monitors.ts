@@ -1,4 +1,4 @@
-import { timeOfDay } from '@dle/common';
+import { type Clock, timeOfDay } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
 import type { Backend, Command } from '../backend.js';
 import { bytesOf, numberIn, numberWord, peerRequest, tell } from './peer-request-words.js';
@@ -9,6 +9,8 @@ const MAX_WORDS = 256;
 const MAX_LINE_BYTES = 64 * 1024;
 /** With so many bytes waiting for other nodes, their monitors lose their connections. */
 const MAX_UNSENT_BYTES = 4 * 1024 * 1024;
+/** ioredis fails if the first line arrives together with the reply to `MONITOR`. */
+const FIRST_LINE_MS = 20;
 
 const ESCAPES: Readonly<Record<string, string>> = {
   '\\': '\\\\',
@@ -30,14 +32,18 @@ interface Monitor {
 export class Monitors {
   readonly clients: Set<Monitor> = new Set();
   readonly #backend: Backend;
+  readonly #clock: Clock;
+  /** The lines that wait for new monitors. Undefined until the monitor has its reply. */
+  readonly #waiting = new Map<Monitor, Uint8Array[] | undefined>();
   /** The other nodes that have monitors. */
   readonly #nodes = new Set<number>();
   /** Undefined after there were too many. */
   #unsent: string | undefined = '';
   #isSending = false;
 
-  constructor(backend: Backend) {
+  constructor(backend: Backend, clock: Clock) {
     this.#backend = backend;
+    this.#clock = clock;
   }
 
   get isOn(): boolean {
@@ -45,8 +51,18 @@ export class Monitors {
   }
 
   /** Resolves when the other nodes send their commands. */
-  async announce(): Promise<void> {
+  async add(client: Monitor): Promise<void> {
+    if (this.clients.has(client)) return;
+    this.clients.add(client);
+    this.#waiting.set(client, undefined);
     await this.#backend.ask(this.#announcement);
+    const lines: Uint8Array[] = [];
+    this.#waiting.set(client, lines);
+    this.#clock.setTimer(() => {
+      if (this.#waiting.get(client) !== lines) return;
+      this.#waiting.delete(client);
+      if (this.clients.has(client)) for (const line of lines) client.push(line);
+    }, FIRST_LINE_MS);
   }
 
   /** Tells nodes that have started since, and ends monitors that have lost their role. */
@@ -76,6 +92,7 @@ export class Monitors {
     const copy = lines && bytesOf(latin1(lines));
     for (const client of this.clients) {
       if (copy === undefined) client.link.close();
+      else if (this.#waiting.has(client)) this.#waiting.get(client)?.push(copy);
       else client.push(copy);
     }
     return this.clients.size;

@@ -30,9 +30,7 @@ function monitor(_words: Command, client: PortClient): Answer {
   const { backend, monitors } = client.port;
   return async () => {
     backend.requireAdmin?.(client.caller!);
-    client.link.holdMessages();
-    monitors.clients.add(client);
-    await monitors.announce();
+    await monitors.add(client);
     return OK;
   };
 }

@@ -17,6 +17,8 @@ export type PeerRequestName =
   | 'killUser'
   | 'catchUp'
   | 'unblock'
+  | 'pause'
+  | 'unpause'
   | 'invalidate'
   | 'slowLog'
   | 'monitor'

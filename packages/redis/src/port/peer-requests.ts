@@ -9,7 +9,7 @@ import { redirectTo } from './tracker.js';
 /** Answers a request. `run` says whether long work may continue in later turns. */
 export function answerRequest(
   request: Command,
-  { backend, subscriptions, cursors, clients, masters, slowLog, monitors }: PortState,
+  { backend, subscriptions, cursors, clients, masters, slowLog, monitors, pause }: PortState,
   run: (work: Sliced<Command>) => Command | Promise<Command>,
 ): Command | Promise<Command> {
   const words = request.slice(1);
@@ -65,6 +65,11 @@ export function answerRequest(
       return [];
     case 'monitored':
       return [numberWord(monitors.hear(words[0]))];
+    case 'pause':
+      return pause.begin(numberIn(words[0]), numberIn(words[1]) === 1).then(() => [numberWord(1)]);
+    case 'unpause':
+      pause.end();
+      return [numberWord(1)];
     case 'master':
       masters.hear(words);
       return masters.report();

@@ -9,7 +9,6 @@ import type { PortClient } from './client.js';
 /** A command that the port itself answers. */
 export interface PortCommand extends CommandFacts {
   readonly run: (words: Command, client: PortClient) => Answer;
-  /** Commands whose names have two words, such as `CLIENT ID`. */
   readonly subcommands?: CommandTable<PortCommand>;
 }
 

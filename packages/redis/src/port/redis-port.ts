@@ -15,6 +15,7 @@ import { Connection } from './connection.js';
 import { NO_HOST, type PortHost } from './host.js';
 import { Masters } from './masters.js';
 import { Monitors } from './monitors.js';
+import { Pause } from './pause.js';
 import { numberWord } from './peer-request-words.js';
 import { answerInTurns, answerRequest } from './peer-requests.js';
 import type { PortSocket } from './port-socket.js';
@@ -78,9 +79,10 @@ export class RedisPort {
       cursors: new ScanCursors(backend.node, random),
       encodings: new Map(),
       totals: new Totals(),
+      pause: new Pause(backend, clock),
       tracking: new TrackingTable(backend, { clock, turns }),
       slowLog: options.slowLog ?? new SlowLog(backend.node),
-      monitors: new Monitors(backend),
+      monitors: new Monitors(backend, clock),
       wholeReads: new SlicedQueue({ clock, turns }),
     };
   }
@@ -187,6 +189,7 @@ export class RedisPort {
    */
   async finish(): Promise<void> {
     this.#isFinishing = true;
+    this.#state.pause.stop();
     await Promise.all([...this.#connections.values()].map((connection) => connection.finish()));
   }
 
@@ -214,6 +217,7 @@ export class RedisPort {
   /** Closes all connections. */
   close(): void {
     this.#state.returns.isClosed = true;
+    this.#state.pause.stop();
     for (const socket of this.#connections.keys()) socket.destroy();
   }
 

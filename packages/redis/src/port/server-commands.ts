@@ -10,16 +10,30 @@ import {
   EMPTY_ARRAY,
   errorMessage,
   integerReply,
+  mapReply,
   OK,
+  statusReply,
   textReply,
   verbatimReply,
 } from '../protocol/replies.js';
 import { isWord } from '../protocol/words.js';
 import type { PortClient } from './client.js';
+import { nameIn } from './command-list.js';
 import { type PortCommand, portCommand } from './port-command.js';
 import { info } from './port-info.js';
 
+/** Programs compare the whole text before they fall back on one server, so it has no advice. */
 const NO_CLUSTER = errorMessage('ERR This instance has cluster support disabled');
+const CLUSTER_HELP = errorMessage(
+  'ERR dle has no cluster mode: each node takes all keys. Connect to one, or use them as sentinels',
+);
+const NO_REPLICA = errorMessage(
+  'ERR dle is no replica of a Redis: copy the data with dle import-redis, or use dle member add',
+);
+const NO_MIGRATE = errorMessage('ERR dle does not connect to other servers: use DUMP and RESTORE');
+const SAVING = statusReply('Background saving started');
+const REWRITING = statusReply('Background append only file rewriting started');
+const NO_EVENTS = 'dle records no latency events. See SLOWLOG GET, and the metrics of the node.\n';
 const BAD_TIMEOUT = errorMessage('ERR timeout is not an integer or out of range');
 const NEGATIVE_TIMEOUT = errorMessage('ERR timeout is negative');
 const NOT_0_OR_1 = errorMessage('ERR value is out of range, value must between 0 and 1');
@@ -32,9 +46,16 @@ export const SERVER_COMMANDS: readonly PortCommand[] = [
   portCommand('wait', 3, waitForReplicas),
   portCommand('waitaof', 4, waitForDisks),
   portCommand('lastsave', 1, () => integerReply(lastSave())),
+  // Each acknowledged write is on disk already, and the log is compacted all the time.
+  portCommand('save', 1, () => OK),
+  portCommand('bgsave', -1, saveInBackground),
+  portCommand('bgrewriteaof', 1, () => REWRITING),
+  portCommand('replicaof', 3, follow),
+  portCommand('slaveof', 3, follow),
+  portCommand('migrate', -6, () => NO_MIGRATE),
   portCommand('lolwut', -1, showVersion),
   portCommand('role', 1, () => arrayReply([textReply(MASTER), integerReply(0), EMPTY_ARRAY])),
-  portCommand('cluster', -2, () => NO_CLUSTER),
+  portCommand('cluster', -2, (words) => (isWord(words[1]!, 'help') ? CLUSTER_HELP : NO_CLUSTER)),
   portCommand('asking', 1, () => NO_CLUSTER),
   portCommand('readonly', 1, () => NO_CLUSTER),
   portCommand('readwrite', 1, () => NO_CLUSTER),
@@ -47,6 +68,9 @@ export const SERVER_COMMANDS: readonly PortCommand[] = [
     ...portCommand('latency', -2, () => SYNTAX_ERROR),
     subcommands: new CommandTable([
       portCommand('latest', 2, () => EMPTY_ARRAY),
+      portCommand('doctor', 2, (_words, { protocol }) => verbatimReply(NO_EVENTS, protocol)),
+      portCommand('graph', 3, () => errorMessage(`ERR No samples available: ${NO_EVENTS.trim()}`)),
+      portCommand('histogram', -2, (words, client) => () => histograms(words, client)),
       portCommand('history', 3, () => EMPTY_ARRAY),
       portCommand('reset', -2, () => integerReply(0)),
     ]),
@@ -60,6 +84,32 @@ export const SERVER_COMMANDS: readonly PortCommand[] = [
     ]),
   },
 ];
+
+/** Each bucket has the calls that took at most so many microseconds. */
+function histograms(words: Command, { port, protocol }: PortClient): Uint8Array {
+  const asked = new Set(words.slice(2).map(nameIn));
+  const items = [...port.totals.byCommand].flatMap(([name, { calls, buckets }]) => {
+    const isAsked = asked.size === 0 || asked.has(name) || asked.has(name.split('|')[0]!);
+    if (calls === 0 || !isAsked) return [];
+    let sum = 0;
+    const pairs = [...buckets].flatMap((count, bits) => {
+      sum += count;
+      return count === 0 ? [] : [2 ** bits, sum].map(integerReply);
+    });
+    const fields = [textReply('calls'), integerReply(calls), textReply('histogram_usec')];
+    return [textReply(name), mapReply([...fields, mapReply(pairs, protocol)], protocol)];
+  });
+  return mapReply(items, protocol);
+}
+
+function saveInBackground(words: Command): Uint8Array {
+  const isKnown = words.length === 1 || (words.length === 2 && isWord(words[1]!, 'schedule'));
+  return isKnown ? SAVING : SYNTAX_ERROR;
+}
+
+function follow(words: Command): Uint8Array {
+  return isWord(words[1]!, 'no') && isWord(words[2]!, 'one') ? OK : NO_REPLICA;
+}
 
 /** A write has its reply only when a majority has it, so there is nothing to wait for. */
 function waitForReplicas(words: Command, { port }: PortClient): Uint8Array {
@@ -77,7 +127,7 @@ function waitForDisks(words: Command, { port }: PortClient): Uint8Array {
   return refusalOfTimeout(words[3]!) ?? arrayReply(disks.map(integerReply));
 }
 
-function refusalOfTimeout(word: Uint8Array): Uint8Array | undefined {
+export function refusalOfTimeout(word: Uint8Array): Uint8Array | undefined {
   const timeoutMs = parseInteger(word);
   if (Number.isNaN(timeoutMs)) return BAD_TIMEOUT;
   return timeoutMs < 0 ? NEGATIVE_TIMEOUT : undefined;

@@ -114,6 +114,7 @@ export class Tally {
     const { slowLog } = this.#client.port;
     stats.calls++;
     stats.ms += ms;
+    stats.buckets[32 - Math.clz32(ms * 1_000)]!++;
     if (slowLog.isSlow(ms)) slowLog.add(ms, words, this.#client.source);
   }
 

@@ -13,6 +13,8 @@ export interface CommandStats {
   /** They were refused before they ran, and are not among the calls. */
   rejected: number;
   failed: number;
+  /** The calls by the number of bits that their time in microseconds has. */
+  readonly buckets: Float64Array;
 }
 
 /** Scripts can make up codes of errors. Further ones are not counted by code. */
@@ -41,7 +43,7 @@ export class Totals implements Traffic {
   statsOf(name: string): CommandStats {
     let stats = this.byCommand.get(name);
     if (stats === undefined) {
-      stats = { calls: 0, ms: 0, rejected: 0, failed: 0 };
+      stats = { calls: 0, ms: 0, rejected: 0, failed: 0, buckets: new Float64Array(33) };
       this.byCommand.set(name, stats);
     }
     return stats;

@@ -1,5 +1,6 @@
 import { latin1 } from '@dle/common/internal';
 import type { Command, Watch } from '../backend.js';
+import { ALL_KEYS } from '../commands/command.js';
 import { PUBLISH_COMMANDS } from '../commands/publish.js';
 import {
   abortedReply,
@@ -40,7 +41,7 @@ export const TRANSACTION_COMMANDS: readonly PortCommand[] = [
   portCommand('multi', 1, begin, NOT_IN_TRANSACTION),
   portCommand('exec', 1, execute),
   portCommand('discard', 1, discard),
-  portCommand('watch', -2, watch, NOT_IN_TRANSACTION),
+  { ...portCommand('watch', -2, watch, NOT_IN_TRANSACTION), keys: ALL_KEYS },
   portCommand('unwatch', 1, (_words, client) => {
     client.unwatch();
     return OK;

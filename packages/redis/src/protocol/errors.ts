@@ -1,6 +1,7 @@
 import type { DleError, DleErrorCode } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
 import type { Command } from '../backend.js';
+import { adviceFor } from './advice.js';
 import { errorMessage, isError } from './replies.js';
 
 export const SYNTAX_ERROR: Uint8Array = errorMessage('ERR syntax error');
@@ -27,12 +28,14 @@ export function unknownCommand([name, ...args]: Command): Uint8Array {
     shown += `'${beginOf(arg, SHOWN_ARGUMENTS - shown.length)}' `;
   }
   const called = beginOf(name!, SHOWN_ARGUMENTS);
-  return errorMessage(`ERR unknown command '${called}', with args beginning with: ${shown}`);
+  const text = `ERR unknown command '${called}', with args beginning with: ${shown}`;
+  return errorMessage(text + adviceFor(called));
 }
 
 export function unknownSubcommand(name: string, subcommand: Uint8Array): Uint8Array {
   const shown = beginOf(subcommand, SHOWN_ARGUMENTS);
-  return errorMessage(`ERR unknown subcommand '${shown}'. Try ${name.toUpperCase()} HELP.`);
+  const text = `ERR unknown subcommand '${shown}'. Try ${name.toUpperCase()} HELP.`;
+  return errorMessage(`${text} ${adviceFor(`${name}|${shown}`)}`.trimEnd());
 }
 
 /** Returns what Redis shows of a word in errors: at most `length` bytes, up to a zero. */

@@ -8,6 +8,11 @@ export class BoundedCache<Value> {
     this.#maxSize = maxSize;
   }
 
+  /** The sum of the sizes. */
+  get size(): number {
+    return this.#size;
+  }
+
   get(key: string): Value | undefined {
     return this.#entries.get(key)?.value;
   }

@@ -5,3 +5,6 @@ export const TERM = 'term';
 
 /** A member asks the thread of its busy leader to renew a session. The raw part is its id. */
 export const RENEW = 'renew';
+
+/** A member asks the thread of a busy one to end its script. The answer has `killed`. */
+export const KILL = 'kill';

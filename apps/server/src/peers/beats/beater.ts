@@ -10,7 +10,8 @@ import {
   TlsSockets,
 } from '@dle/net';
 import type { MemberTls } from '../../security/credentials.js';
-import { RENEW, TERM } from './beat-requests.js';
+import { killScript } from '../../shared/busy.js';
+import { KILL, RENEW, TERM } from './beat-requests.js';
 import type { BeatOrder, BeatSettings, BeatState, BeatTarget, ThreadPort } from './beat-thread.js';
 
 /** A member that starts during a step gets beats before its first election timeout. */
@@ -29,7 +30,7 @@ export interface BeaterComponents {
 
 /**
  * Runs in a thread of its own, and speaks for a node whose main thread is blocked by a step. It
- * sends beats to the other members, and renews sessions for a leader.
+ * sends beats to the other members, renews sessions for a leader, and kills scripts.
  */
 export class Beater {
   readonly #components: BeaterComponents;
@@ -147,6 +148,13 @@ export class Beater {
     return { target, client };
   }
 
+  #answer({ op }: Control, raw: Uint8Array): Answer | Promise<Answer> {
+    if (op === RENEW) return this.#renew(raw);
+    if (op === KILL) return { control: { killed: killScript(this.#settings) } };
+    const message = `this connection only takes '${RENEW}' and '${KILL}' requests`;
+    throw new DleError('DLE_INVALID_ARGUMENT', message);
+  }
+
   /**
    * Renews a session. After the answer, it lives for its time to live from the request on:
    * - This leader does not end it earlier. The main thread first says that a session is over, and
@@ -154,10 +162,7 @@ export class Beater {
    * - A later leader does not either. A quorum was still in this term after the request, and a new
    *   leader gives each session its full time.
    */
-  async #answer(control: Control, raw: Uint8Array): Promise<Answer> {
-    if (control.op !== RENEW) {
-      throw new DleError('DLE_INVALID_ARGUMENT', `this connection only takes '${RENEW}' requests`);
-    }
+  async #renew(raw: Uint8Array): Promise<Answer> {
     const { port } = this.#components;
     const id = latin1(raw);
     if (this.#sessions.has(id)) port.post(id);

@@ -48,7 +48,7 @@ export function withSubcommands(
   };
   const run: KeyCommand['run'] = (words, keyspace, protocol) =>
     checkSubcommand(words) ?? table.find(words[1]!)!.run(words, keyspace, protocol);
-  return { ...make(name, -2, SECOND_WORD, run), checkSubcommand };
+  return { ...make(name, -2, SECOND_WORD, run), checkSubcommand, subcommands: table };
 }
 
 export function integerText(value: number): string {

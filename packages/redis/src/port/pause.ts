@@ -1,0 +1,97 @@
+import type { Clock } from '@dle/common';
+import type { Backend, Step } from '../backend.js';
+import { isReadOnly } from '../commands/run-step.js';
+import { errorMessage } from '../protocol/replies.js';
+
+const STOPPING = errorMessage('LOADING the node stops while its clients are paused');
+/** A longer pause counts as this one, in milliseconds: timers have 31 bits. */
+const MAX_MS = 2 ** 31 - 1;
+
+type Call = Parameters<Backend['run']>;
+
+/** The calls that have begun between two pauses, and are not answered yet. */
+interface Running {
+  count: number;
+  ended?: () => void;
+}
+
+/** Passes the steps of clients on to the backend, and holds them back during `CLIENT PAUSE`. */
+export class Pause {
+  mode: 'write' | 'all' | undefined;
+  readonly #backend: Backend;
+  readonly #clock: Clock;
+  #until = 0;
+  #cancelTimer: (() => void) | undefined;
+  readonly #held: (() => void)[] = [];
+  #running: Running = { count: 0 };
+  #earlierEnded: Promise<unknown> = Promise.resolve();
+  #isStopping = false;
+
+  constructor(backend: Backend, clock: Clock) {
+    this.#backend = backend;
+    this.#clock = clock;
+  }
+
+  /** Resolves when the running steps are answered. The longer and the stricter of two pauses hold. */
+  async begin(ms: number, isAll: boolean): Promise<void> {
+    const now = this.#clock.now();
+    this.mode = isAll || this.mode === 'all' ? 'all' : 'write';
+    this.#until = Math.max(this.#until, now + Math.min(ms, MAX_MS));
+    this.#cancelTimer?.();
+    if (!this.#isStopping) {
+      this.#cancelTimer = this.#clock.setTimer(() => this.end(), this.#until - now);
+    }
+    const running = this.#running;
+    this.#running = { count: 0 };
+    if (running.count > 0) {
+      const ended = new Promise<void>((resolve) => {
+        running.ended = resolve;
+      });
+      this.#earlierEnded = this.#earlierEnded.then(() => ended);
+    }
+    await this.#earlierEnded;
+  }
+
+  end(): void {
+    this.mode = undefined;
+    this.#until = 0;
+    this.#release();
+  }
+
+  /** The node stops. Steps that the pause concerns are refused instead of held. */
+  stop(): void {
+    this.#isStopping = true;
+    this.#release();
+  }
+
+  /** Resolves when the pause is over, or the node stops. */
+  whenOver(): Promise<void> {
+    if (this.mode === undefined || this.#isStopping) return Promise.resolve();
+    return new Promise((resolve) => this.#held.push(resolve));
+  }
+
+  run(steps: Call[0], options: Call[1], done: Call[2]): void {
+    if (this.mode !== undefined && this.#concerns(steps[0]!)) {
+      if (this.#isStopping) done(steps.map(() => STOPPING));
+      else this.#held.push(() => this.run(steps, options, done));
+      return;
+    }
+    // The port sends the steps without a reply again.
+    const end = this.mode === undefined ? -1 : steps.findIndex((step) => this.#concerns(step));
+    const running = this.#running;
+    running.count++;
+    this.#backend.run(end < 0 ? steps : steps.slice(0, end), options, (replies, rest) => {
+      if (--running.count === 0) running.ended?.();
+      done(replies, rest);
+    });
+  }
+
+  #concerns(step: Step): boolean {
+    return this.mode === 'all' || !isReadOnly(step);
+  }
+
+  #release(): void {
+    this.#cancelTimer?.();
+    for (const goOn of this.#held.splice(0)) goOn();
+  }
+}

@@ -1,0 +1,26 @@
+import type { Command } from '../backend.js';
+import { memoryStats } from '../commands/memory.js';
+import { NOT_BUSY } from '../commands/scripts.js';
+import { OK } from '../protocol/replies.js';
+import { isWord } from '../protocol/words.js';
+import type { Later } from './answers.js';
+import type { PortClient } from './client.js';
+
+/** Answers those subcommands of commands on keys that need the port. */
+export function answerAtPort(name: string, words: Command, client: PortClient): Later | undefined {
+  if (words.length !== 2) return undefined;
+  const { backend } = client.port;
+  // As a step, it would wait for the script that it is to end.
+  if (name === 'script' && isWord(words[1]!, 'kill')) {
+    return async () => {
+      backend.requireAdmin?.(client.caller!);
+      return (await backend.killScripts?.()) ? OK : NOT_BUSY;
+    };
+  }
+  if (name !== 'memory' || !isWord(words[1]!, 'stats') || !client.mayRead()) return undefined;
+  return () =>
+    memoryStats(client.protocol, {
+      'clients.normal': backend.stats?.clientBytes ?? 0,
+      'keys.count': backend.keyCount,
+    });
+}
