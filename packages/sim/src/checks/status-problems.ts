@@ -3,6 +3,7 @@ import { NEWEST_LEVEL, parseStatus } from '@dle/protocol';
 import { isSettled, leaderOf, membersOf } from '../cluster/at-rest.js';
 import type { Machine } from '../cluster/machine.js';
 import type { SimCluster } from '../cluster/sim-cluster.js';
+import { isOfClient } from './system-records.js';
 
 /**
  * Returns everything that is wrong in the status reports of a cluster at rest: all members have
@@ -63,7 +64,7 @@ function expectedOf(
     lastIndex: last,
     firstIndex: log.firstIndex,
     logBytes: indexes.reduce((sum, index) => sum + log.bytesAt(index), 0),
-    ...(ledger.index === last && { keys: ledger.keys.size }),
+    ...(ledger.index === last && { keys: [...ledger.allKeys].filter(isOfClient).length }),
     members: membersOf(cluster).map(({ id, address, node }) => ({
       id,
       instance: node!.internals.store.log.storeId,

@@ -41,6 +41,11 @@ const DATABASES = 16;
 /** A lifetime record with a collection is longer than all others. */
 const MIN_COLLECTION_BYTES = 18;
 
+/** Whether a stored key is that of a client, in any Redis database. */
+export function isOfClient(key: string): boolean {
+  return !isSystemKey(key) || key.charCodeAt(PREFIX.length) < DATABASES;
+}
+
 /** Whether a stored key is one of the Redis clients, in any database. */
 export function isOfRedis(key: string): boolean {
   return isSystemKey(key) ? key.charCodeAt(PREFIX.length) < DATABASES : key.startsWith(OF_REDIS);
