@@ -13,6 +13,13 @@ const LONG = { name: 'long', description: 'Only test.sh --all runs it.', timeout
 
 const BEFORE_EACH_FILE = fileURLToPath(new URL('scripts/testing/before-file.mjs', import.meta.url));
 
+/** With this variable, Node reads all root certificates at its start, which takes 0.1 s. */
+const WITHOUT_EXTRA_CERTIFICATES = {
+  NODE_EXTRA_CA_CERTS: '',
+  // For the tests that use the registry.
+  DLE_TEST_EXTRA_CA_CERTS: process.env.NODE_EXTRA_CA_CERTS ?? '',
+};
+
 /** The settings that the tests of all packages share. */
 export function packageTests(overrides: ViteUserConfig['test'] = {}): ViteUserConfig {
   return defineConfig({
@@ -24,7 +31,10 @@ export function packageTests(overrides: ViteUserConfig['test'] = {}): ViteUserCo
       testTimeout: 60_000,
       hookTimeout: 60_000,
       maxWorkers: WORKERS,
+      // Loading the sources takes longer than many a test, so files share the process of a worker.
+      isolate: false,
       ...overrides,
+      env: { ...WITHOUT_EXTRA_CERTIFICATES, ...overrides.env },
       setupFiles: [BEFORE_EACH_FILE, overrides.setupFiles ?? []].flat(),
     },
   });

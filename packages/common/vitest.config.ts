@@ -1,3 +1,4 @@
 import { packageTests } from '../../vitest.shared.ts';
 
-export default packageTests();
+// A test resets the modules.
+export default packageTests({ isolate: true });

@@ -44,8 +44,6 @@ const project = (name: string, mode: string, exclude: string[] = []) =>
     exclude,
     // Children of the tests inherit the environment.
     env: { DLE_NATIVE: mode, ...temporaryFolders() },
-    // Test files share the modules that a worker has loaded.
-    isolate: false,
     setupFiles: [join(import.meta.dirname, 'test/support/equal-bytes.ts')],
   });
 

@@ -5,15 +5,11 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { rounds } from '@dle/common/testing';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 const PROGRAM = fileURLToPath(new URL('../mutants/run.mjs', import.meta.url));
 /** Mutants that are found within a few seeds. `pnpm --filter @dle/raft mutants` runs all of them. */
-const QUICK = ['03-commit-of-older-term', '01-vote-before-flush', '18-no-pre-vote'].slice(
-  0,
-  rounds(1),
-);
+const QUICK = ['03-commit-of-older-term', '01-vote-before-flush', '18-no-pre-vote'];
 
 function mutants(...args: string[]): Promise<{ code: unknown; output: string }> {
   return new Promise((resolve) => {

@@ -4,7 +4,6 @@ import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { rounds } from '@dle/common/testing';
 import { describe, expect, it } from 'vitest';
 
 const FOLDER = fileURLToPath(new URL('../mutants', import.meta.url));
@@ -14,7 +13,7 @@ const QUICK = [
   '09-votes-of-previous-members',
   '01-vote-in-memory',
   '07-follower-reads-what-it-has',
-].slice(0, rounds(2));
+];
 
 function mutants(...args: string[]): Promise<{ code: unknown; output: string }> {
   return new Promise((resolve) => {

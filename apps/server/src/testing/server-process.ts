@@ -1,8 +1,13 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createWriteStream, existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-const PROGRAM = fileURLToPath(new URL('../../bin/dle-server.js', import.meta.url));
+/** `DLE_TEST_BIN` names a folder with another build of the program, such as the bundle. */
+const PROGRAM = join(
+  process.env.DLE_TEST_BIN ?? fileURLToPath(new URL('../../bin', import.meta.url)),
+  'dle-server.js',
+);
 
 export interface ServerProcessOptions {
   readonly id: number;

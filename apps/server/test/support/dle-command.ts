@@ -1,8 +1,9 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 
-export const DLE: string = fileURLToPath(
-  new URL('../../../../packages/client/bin/dle.js', import.meta.url),
+export const DLE: string = join(
+  process.env.DLE_TEST_BIN ?? join(import.meta.dirname, '../../../../packages/client/bin'),
+  'dle.js',
 );
 
 export interface CommandResult {

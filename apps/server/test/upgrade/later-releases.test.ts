@@ -10,10 +10,10 @@ import { NEWEST_LEVEL } from '@dle/protocol';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { freePorts, ProcessCluster } from '../../src/testing/index.js';
+import { DLE } from '../support/dle-command.js';
 import { START_TIMEOUT_MS } from './mixed-cluster.js';
 import { loadRelease, type Release } from './releases.js';
 
-const DLE = join(import.meta.dirname, '../../../../packages/client/bin/dle.js');
 /** The tests choose the leader. A busy machine must not cause another election. */
 const ELECTION_TIMEOUT_MS = 2_500;
 const TIMEOUT_MS = 5 * START_TIMEOUT_MS;
