@@ -1,5 +1,5 @@
 /** Runs the tests of a file in virtual worlds. */
-import { aroundEach } from 'vitest';
+import { afterAll, aroundEach } from 'vitest';
 import { World } from './world.js';
 
 /** The world of the test that is running. */
@@ -13,5 +13,9 @@ export function onVirtualTime(): void {
   aroundEach((runTest) => {
     world = new World(Number(process.env.DLE_TEST_SEED ?? 1));
     return world.run(runTest);
+  });
+  // The next file runs in the same process, and perhaps on real time.
+  afterAll(() => {
+    world = undefined as never;
   });
 }
