@@ -32,6 +32,8 @@ const CHECKED_WITH = [
   'package.json',
   'pnpm-lock.yaml',
   'scripts/build-commonjs.mjs',
+  'scripts/bundle-package.mjs',
+  'scripts/bundling.mjs',
   'scripts/check-packages.mjs',
   'scripts/package-dle.mjs',
   'scripts/smoke.mjs',
@@ -49,6 +51,13 @@ const LIBRARIES = ['@dle/common', '@dle/net', '@dle/protocol', '@dle/lua', '@dle
 const ONLY_FOR_COMMANDS = ['yargs', 'csv-parse'];
 /** Internal entries. yargs is an ES module, and its types are not installed with it. */
 const NEEDS_YARGS = /\/cli(?:-kit)?$/;
+
+/**
+ * The files that a package may load. They stand for the time of its start.
+ *
+ * @type {Record<string, number>}
+ */
+const MOST_FILES = { '@dle/client': 10, '@dle/storage': 6, dle: 7 };
 
 const JEST = 'jest@30.5.2';
 
@@ -76,6 +85,7 @@ async function checkPackages(packages, jest) {
     const problems = installed.flatMap(tarballProblems);
     if (problems.length > 0) throw new CommandFailed(problems.join('\n'));
     await importEverything(packages, consumer);
+    await checkLoading(packages, consumer);
     await runJest(packages, consumer, await jest);
     await run('npx', ['--no', 'dle', '--', '--version'], consumer);
     await run('npx', ['--no', 'dle-server', '--', '--help'], consumer);
@@ -189,6 +199,30 @@ async function importEverything(packages, consumer) {
       ['--noEmit', ...strict, '--module', module, ...target, ...types, file],
       consumer,
     );
+  }
+}
+
+/**
+ * Counts the files that Node compiles for an import and for a `require`, as its coverage report
+ * lists them.
+ *
+ * @param {readonly WorkspacePackage[]} packages
+ * @param {string} consumer
+ */
+async function checkLoading(packages, consumer) {
+  for (const { name } of packages.map(({ manifest }) => manifest)) {
+    if (!(name in MOST_FILES)) continue;
+    for (const call of [`import('${name}')`, `require('${name}')`]) {
+      const reports = mkdtempSync(join(consumer, 'reports-'));
+      await run(process.execPath, ['--eval', call], consumer, { NODE_V8_COVERAGE: reports });
+      const { result } = readJson(join(reports, String(readdirSync(reports)[0])));
+      const { length } = result.filter((/** @type {any} */ { url }) =>
+        url.includes('node_modules'),
+      );
+      if (length === 0 || length > MOST_FILES[name]) {
+        throw new CommandFailed(`${call} loads ${length} files; the limit is ${MOST_FILES[name]}`);
+      }
+    }
   }
 }
 

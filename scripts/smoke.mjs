@@ -5,6 +5,7 @@
  */
 import assert from 'node:assert/strict';
 import { mkdtemp, rm } from 'node:fs/promises';
+import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -13,7 +14,7 @@ for (const entry of entries) await import(entry);
 
 // `@dle/storage`, or `dle/storage`.
 const storage = entries.find((entry) => entry.endsWith('dle/storage'));
-const { LogStore, nativeStatus } = await import(String(storage));
+const { DleError, LogStore, msgpack, nativeStatus } = await import(String(storage));
 const { loaded, reason } = nativeStatus();
 assert.equal(loaded, process.env.DLE_NATIVE === 'require', reason);
 const folder = await mkdtemp(join(tmpdir(), 'dle-smoke-'));
@@ -25,6 +26,14 @@ try {
   const value = await again.get('key');
   assert.equal(Buffer.from(value).toString(), 'value');
   await again.close();
+  // The entry points of all packages share one class.
+  const client = await import(String(entries.find((entry) => entry.endsWith('dle/client'))));
+  assert.equal(client.DleError, DleError);
+  // A value of this size loads the addon of msgpackr.
+  const large = Array.from({ length: 100 }, (_, at) => `Zürich ${at}`);
+  assert.deepEqual(client.msgpack().decode(msgpack().encode(large)), large);
+  const addons = Object.keys(createRequire(import.meta.url).cache);
+  assert.ok(addons.some((path) => path.includes('msgpackr-extract')));
 } finally {
   await rm(folder, { recursive: true });
 }

@@ -43,7 +43,7 @@ export function tarballProblems(root) {
       problems.push(`an example in ${page} imports ${entry}: export what it needs`);
     }
   }
-  const entry = exports?.['./testing']?.default;
+  const entry = exports?.['./testing']?.types?.default;
   const readme = pages.includes('README.md') ? read('README.md') : '';
   if (entry !== undefined && !readme.includes(`${name}/testing`)) {
     problems.push(`README.md does not mention ${name}/testing: say what it offers`);

@@ -3,6 +3,7 @@
 # Without --all, it leaves out the long tests and the checks of the packed packages.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit 1
+# Steps in the background ignore the interrupt of the terminal, and end by themselves.
 trap 'exit 130' INT
 
 case "$*" in
@@ -20,7 +21,8 @@ stop() {
   exit 1
 }
 
-failed_steps=()
+failed_steps=$(mktemp) || stop 'test.sh: there is no folder for temporary files.'
+trap 'rm -f "$failed_steps"' EXIT
 # Prints one line for a step, and its warnings. If the step fails, prints all of its output.
 step() {
   local name=$1 start=$SECONDS output
@@ -31,7 +33,7 @@ step() {
     return 0
   fi
   printf 'FAIL  %s\n%s\n\n' "$name" "$output"
-  failed_steps+=("$name")
+  echo "$name" >>"$failed_steps"
   return 1
 }
 
@@ -42,20 +44,27 @@ export TURBO_TELEMETRY_DISABLED=1 DO_NOT_TRACK=1
 
 [ -d node_modules ] || echo 'Installing and building …'
 step 'install and build' node scripts/setup.mjs || stop 'test.sh: nothing was tested.'
+
+# These use one core each, so they run beside the others.
+step 'tidy' node scripts/tidy.mjs &
+step 'dead files, exports and dependencies' knip &
 step 'lint' biome check --error-on-warnings .
 step 'types of the tests' pnpm --silent typecheck
 step 'types of the scripts' tsc -p scripts
-step 'tidy' node scripts/tidy.mjs
-step 'dead files, exports and dependencies' knip
+wait
 if [ $tier = all ]; then
+  # It works in a clone of its own.
+  step 'installation from git' node scripts/check-git-install.mjs &
   step 'packages as their users get them' node scripts/check-packages.mjs
-  step 'installation from git' node scripts/check-git-install.mjs
   step 'Windows' node scripts/check-windows.mjs
   # Packing has rebuilt the pages. A test that builds would restore them while others read.
   step 'build' node scripts/setup.mjs
+  wait
 fi
 
-node scripts/run-tests.mjs $tier ${failed_steps[@]+"${failed_steps[@]}"}
+names=()
+while read -r name; do names+=("$name"); done <"$failed_steps"
+node scripts/run-tests.mjs $tier ${names[@]+"${names[@]}"}
 status=$?
 [ $status -le 1 ] || stop "test.sh: the test run has ended with status $status."
 exit $status

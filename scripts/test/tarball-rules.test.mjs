@@ -8,7 +8,7 @@ const MANIFEST = {
   name: '@dle/one',
   keywords: ['raft'],
   files: ['dist', 'src', 'MORE.md'],
-  exports: { './testing': { default: './dist/testing/index.js' } },
+  exports: { './testing': { types: { default: './dist/testing/index.d.ts' } } },
 };
 const GOOD = {
   'package.json': JSON.stringify(MANIFEST),

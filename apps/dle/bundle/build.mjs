@@ -1,7 +1,6 @@
 /**
- * Bundles what `tsc -b` has built of all packages into a few files in `dist`, because Node needs
- * about a millisecond to find, read and link each module. Does nothing if the bundle is up to date.
- * The code is not minified, so stack traces keep their names.
+ * Bundles what `tsc -b` has built of all packages into a few files in `dist`. Does nothing if the
+ * bundle is up to date.
  */
 import {
   existsSync,
@@ -13,6 +12,7 @@ import {
 } from 'node:fs';
 import { basename, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { LICENCES, licencesOf, QUICK_START, READABLE_OUTPUT } from '../../../scripts/bundling.mjs';
 import { fingerprint, STAMP } from './fingerprint.mjs';
 
 const FOLDER = fileURLToPath(new URL('..', import.meta.url));
@@ -53,7 +53,7 @@ const LOADERS = [
  * without their commands, and the libraries that those import.
  */
 const GROUPS = Object.entries({
-  common: /\/packages\/common\/dist\//,
+  common: /\/packages\/common\/dist\/|\/node_modules\/msgpackr\//,
   client: /\/packages\/(?:net|protocol|client)\/dist\/(?!cli\/)/,
   storage: /\/packages\/storage\/dist\/(?!cli\/|compaction\/background-worker)/,
   'cli-kit': /\/packages\/cli-kit\/dist\//,
@@ -123,23 +123,6 @@ function headOf({ fileName }) {
 }
 
 /**
- * Returns the licences of the bundled libraries.
- *
- * @param {readonly string[]} modules
- */
-function licencesOf(modules) {
-  const library = /^.*[\\/]node_modules[\\/](?:@[^\\/]+[\\/])?[^\\/]+/;
-  const folders = new Set(modules.flatMap((path) => library.exec(path) ?? []));
-  const texts = Array.from(folders, (folder) => {
-    const { name, version } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
-    const file = readdirSync(folder).find((found) => /^licen[cs]e/i.test(found));
-    if (file === undefined) throw new Error(`${name} has no licence file, so it cannot be bundled`);
-    return `${name} ${version}\n\n${readFileSync(join(folder, file), 'utf8').trim()}\n`;
-  });
-  return texts.sort().join(`\n${'-'.repeat(80)}\n\n`);
-}
-
-/**
  * Returns the files that change whenever one of `modules` does.
  *
  * @param {readonly string[]} modules
@@ -154,6 +137,7 @@ function witnessesOf(modules) {
     // vite writes the page of the console.
     `${PACKAGES}/console/dist/site.js`,
     'bundle/build.mjs',
+    '../../scripts/bundling.mjs',
     '../../pnpm-lock.yaml',
   ];
 }
@@ -171,16 +155,13 @@ async function bundle() {
     cwd: FOLDER,
     input: { ...PUBLIC_ENTRIES, ...PROGRAMS, ...INNER_ENTRIES },
     platform: 'node',
-    external: INSTALLED,
-    plugins: [keepLoaders, lazyHelpLayout],
+    external: INSTALLED.filter((name) => name !== 'msgpackr'),
+    plugins: [...QUICK_START, keepLoaders, lazyHelpLayout],
     write: false,
     output: {
+      ...READABLE_OUTPUT,
       codeSplitting: { groups: GROUPS },
-      chunkFileNames: '[name].part.js',
       postBanner: headOf,
-      comments: { legal: true, annotation: true, jsdoc: false },
-      keepNames: true,
-      minifyInternalExports: false,
     },
   });
   rmSync(join(FOLDER, STAMP), { force: true });
@@ -194,7 +175,7 @@ async function bundle() {
     writeFileSync(join(DIST, file), code.replace(/^\/\/# sourceMappingURL=.*/m, ''));
   }
   const modules = chunks.flatMap(({ moduleIds }) => moduleIds).filter(existsSync);
-  writeFileSync(join(DIST, 'third-party-licenses.txt'), licencesOf(modules));
+  writeFileSync(join(DIST, LICENCES), licencesOf(modules));
   const paths = witnessesOf(modules);
   const checksum = fingerprint(FOLDER, paths);
   writeFileSync(join(FOLDER, STAMP), JSON.stringify({ paths, checksum }));

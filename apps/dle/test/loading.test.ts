@@ -41,8 +41,7 @@ async function expectToLoad(words: readonly string[], parts: string[], kilobytes
     (file) => /^(client|storage|server|cliui)\.part\.js$/.exec(basename(file))?.[1] ?? [],
   );
   expect(large.sort()).toEqual(parts);
-  // Half of them are of msgpackr.
-  expect(files.length).toBeLessThan(35);
+  expect(files.length).toBeLessThan(20);
   expect(files.reduce((sum, file) => sum + statSync(file).size, 0) / 1000).toBeLessThan(kilobytes);
 }
 
@@ -138,7 +137,7 @@ it('the bundle refuses to run after a package in it was built again', async () =
 
 it('the bundle comes with the licences of the libraries in it', () => {
   const licences = readFileSync(join(PACKAGE, 'dist/third-party-licenses.txt'), 'utf8');
-  for (const name of ['yargs', 'yargs-parser', 'cliui', 'zod']) {
+  for (const name of ['yargs', 'yargs-parser', 'cliui', 'zod', 'msgpackr']) {
     expect(licences).toMatch(new RegExp(`^${name} \\d.*\\n\\n[^]*?Copyright`, 'm'));
   }
 });

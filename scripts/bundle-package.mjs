@@ -1,0 +1,63 @@
+/**
+ * Bundles the built package in the working directory into the files that `publishConfig.exports`
+ * names. pnpm runs it before it packs. The entries share their modules, and other packages stay
+ * outside, so a program gets each class once.
+ */
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { basename, join, resolve } from 'node:path';
+import { build } from 'rolldown';
+import { LICENCES, licencesOf, QUICK_START, READABLE_OUTPUT } from './bundling.mjs';
+import { readJson } from './workspace.mjs';
+
+/** As deep as `dist/native`, from where the store looks for its addon. */
+const FOLDER = 'dist/bundle';
+/** What the code starts by a file name beside its own. */
+const INNER_ENTRIES = ['dist/compaction/background-worker.js', 'dist/cli/lock-watchdog.js'];
+
+/**
+ * Lets the source maps of the bundle lead to the TypeScript sources.
+ *
+ * @type {import('rolldown').Plugin}
+ */
+const withSourceMaps = {
+  name: 'with-source-maps',
+  load: (id) =>
+    existsSync(`${id}.map`)
+      ? { code: readFileSync(id, 'utf8'), map: readFileSync(`${id}.map`, 'utf8') }
+      : null,
+};
+
+const { exports } = readJson('package.json');
+const entries = Object.entries(exports)
+  .filter(([, entry]) => entry.default !== undefined)
+  .map(([name, entry]) => [name.slice('./'.length) || 'index', entry.default]);
+const inner = INNER_ENTRIES.filter(existsSync).map((file) => [basename(file, '.js'), file]);
+
+/** The main entry and all that it imports. They become one file. */
+const main = new Set([resolve(exports['.'].default)]);
+/** @type {import('rolldown').Plugin} */
+const findMain = {
+  name: 'find-main',
+  buildEnd() {
+    for (const id of main)
+      for (const next of this.getModuleInfo(id)?.importedIds ?? []) main.add(next);
+  },
+};
+
+rmSync(FOLDER, { force: true, recursive: true });
+const { output } = await build({
+  input: Object.fromEntries([...entries, ...inner]),
+  platform: 'node',
+  external: (id) => id !== 'msgpackr' && /^(?![A-Z]:\\)[\w@]/.test(id),
+  plugins: [...QUICK_START, withSourceMaps, findMain],
+  output: {
+    ...READABLE_OUTPUT,
+    dir: FOLDER,
+    codeSplitting: { groups: [{ name: 'main', test: (id) => main.has(id) }] },
+    sourcemap: true,
+    sourcemapExcludeSources: true,
+  },
+});
+const modules = output.flatMap((file) => (file.type === 'chunk' ? file.moduleIds : []));
+const licences = licencesOf(modules);
+if (licences !== '') writeFileSync(join(FOLDER, LICENCES), licences);

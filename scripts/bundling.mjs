@@ -1,0 +1,137 @@
+/**
+ * What the bundle of `dle` and those of single packages have in common. Node needs about a
+ * millisecond to find, read and link each module. The code is not minified, so stack traces keep
+ * their names.
+ */
+import { readdirSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+
+/** @type {import('rolldown').OutputOptions} */
+export const READABLE_OUTPUT = {
+  chunkFileNames: '[name].part.js',
+  comments: { legal: true, annotation: true, jsdoc: false },
+  keepNames: true,
+  minifyInternalExports: false,
+};
+
+export const LICENCES = 'third-party-licenses.txt';
+
+/**
+ * Returns the licences of the bundled libraries.
+ *
+ * @param {readonly string[]} modules
+ */
+export function licencesOf(modules) {
+  const library = /^.*[\\/]node_modules[\\/](?:@[^\\/]+[\\/])?[^\\/]+/;
+  const folders = new Set(modules.flatMap((path) => library.exec(path) ?? []));
+  const texts = Array.from(folders, (folder) => {
+    const { name, version } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
+    const file = readdirSync(folder).find((found) => /^licen[cs]e/i.test(found));
+    if (file === undefined) throw new Error(`${name} has no licence file, so it cannot be bundled`);
+    return `${name} ${version}\n\n${readFileSync(join(folder, file), 'utf8').trim()}\n`;
+  });
+  return texts.sort().join(`\n${'-'.repeat(80)}\n\n`);
+}
+
+/**
+ * Bundles msgpackr without its streams, and loads its native addon for strings with the first large
+ * value. The addon takes as long to load as the whole client, and helps only with large values.
+ *
+ * @type {import('rolldown').Plugin}
+ */
+const leanMsgpackr = {
+  name: 'lean-msgpackr',
+  resolveId: {
+    filter: { id: /^msgpackr$/ },
+    async handler(name, importer) {
+      const resolved = await this.resolve(name, importer);
+      return resolved && join(dirname(resolved.id), 'lean.js');
+    },
+  },
+  load: {
+    filter: { id: /msgpackr[\\/]lean\.js$/ },
+    handler: () => `
+      import { setExtractor, Unpackr } from './unpack.js';
+      export { Packr } from './pack.js';
+      export { Unpackr };
+      const { unpack } = Unpackr.prototype;
+      Unpackr.prototype.unpack = function (source, options) {
+        if (source.length > 256) {
+          Unpackr.prototype.unpack = unpack;
+          if (process.env.MSGPACKR_NATIVE_ACCELERATION_DISABLED?.toLowerCase() !== 'true') {
+            try {
+              // The bundlers of applications must not follow this.
+              const requireAt = process.getBuiltinModule('node:module').createRequire;
+              const installed = requireAt(import.meta.url).resolve('msgpackr');
+              setExtractor(requireAt(installed)('msgpackr-extract').extractStrings);
+            } catch {
+              // The addon is optional.
+            }
+          }
+        }
+        return unpack.call(this, source, options);
+      };`,
+  },
+};
+
+/**
+ * Rewrites the finished files, line for line, so that their source maps still fit.
+ *
+ * @type {import('rolldown').Plugin}
+ */
+const cheaperText = {
+  name: 'cheaper-text',
+  generateBundle(_, files) {
+    for (const file of Object.values(files)) {
+      if (file.type === 'chunk')
+        file.code = asAscii(withoutImportsOfNode(withOwnHelper(file.code)));
+    }
+  },
+};
+
+/**
+ * Most files need nothing but one line of the helpers of rolldown, which are a file more to load.
+ *
+ * @param {string} code
+ */
+function withOwnHelper(code) {
+  const rename = 'Object.defineProperty(target, "name", { value, configurable: true })';
+  return code.replace(
+    /^import (\{ __name \} from )?"\.\/rolldown-runtime\.part\.js";$/m,
+    (_, name) => (name ? `const __name = (target, value) => ${rename};` : ''),
+  );
+}
+
+/**
+ * An import of a module of Node reads all its exports, and so loads the parts that it keeps back.
+ * Like an import, the replacement does not follow later changes of the module.
+ *
+ * @param {string} code
+ */
+function withoutImportsOfNode(code) {
+  const load = 'process.getBuiltinModule';
+  return code
+    .replace(
+      /^import (\{.*\}) from ("node:.*");$/gm,
+      (_, names, module) => `const ${names.replaceAll(' as ', ': ')} = ${load}(${module});`,
+    )
+    .replace(
+      /^import \* as (\S+) from ("node:(?:fs|net)");$/gm,
+      (_, name, module) =>
+        `const ${name} = Object.create(null, Object.getOwnPropertyDescriptors(${load}(${module})));`,
+    );
+}
+
+/**
+ * V8 keeps a source with one character beyond Latin-1 in two bytes for each, and parses it slower.
+ *
+ * @param {string} code
+ */
+function asAscii(code) {
+  return code.replace(
+    /[\u0080-\uffff]/g,
+    (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
+}
+
+export const QUICK_START = [leanMsgpackr, cheaperText];
