@@ -31,3 +31,6 @@ jobs:
         with:
           init-shell: none
       - run: .ci/run
+        env:
+          # Five times the seeds, kills and faults.
+          DLE_TEST_EFFORT: 5

@@ -56,7 +56,7 @@ async function runTests(root, tier) {
       notes.push(
         'Left for ./scripts/test.sh --all:',
         `  ${longFiles} long test files, and ${long} long tests in other files`,
-        '  the tests of the store once more, without the native addon',
+        '  the store once more without the native addon, and net without direct I/O',
         '  the checks of the packed packages, of the installation from git, and of Windows',
       );
     }

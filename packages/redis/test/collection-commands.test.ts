@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { Dice } from '@dle/common/testing';
 import { describe, expect, test, vi } from 'vitest';
 import { Page } from '../src/collections/page.js';

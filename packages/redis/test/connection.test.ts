@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { EventEmitter } from 'node:events';
 import { DleError } from '@dle/common';
 import { turns } from '@dle/common/testing';

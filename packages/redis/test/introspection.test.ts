@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { latin1 } from '@dle/common/internal';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { Command } from '../src/index.js';

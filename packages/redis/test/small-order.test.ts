@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { Dice, rounds } from '@dle/common/testing';
 import { expect, onTestFinished, test } from 'vitest';
 import { is70 } from '../src/testing/comparison.js';

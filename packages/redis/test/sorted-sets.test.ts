@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { latin1 } from '@dle/common/internal';
 import { Dice, rounds } from '@dle/common/testing';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';

@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { Page } from '../src/collections/page.js';
 import { KEY_COMMANDS } from '../src/commands/run-step.js';

@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { Dice, rounds } from '@dle/common/testing';
 import { assert, expect, test } from 'vitest';
 import { Collection, type CollectionType } from '../src/collections/collection.js';

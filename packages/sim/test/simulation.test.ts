@@ -9,10 +9,9 @@ import { runSeed, runSeeds, type SeedReport } from '../src/seed-report.js';
 import { shrink } from '../src/shrink.js';
 import { simulate } from '../src/simulation.js';
 
-const SEEDS = rounds(12);
+/** At least enough seeds for several occurrences of each fault. */
+const SEEDS = Math.max(60, rounds(12));
 const LONG = { tags: 'long', timeout: 1_200_000 };
-/** Enough seeds for several occurrences of each fault. */
-const ENOUGH = 50;
 /** Seeds that are likely to meet the faults `splitVoters` and `flipBits`. */
 const SEEDS_WITH_RARER_FAULTS = [71, 115];
 /** The limit for further seeds in search of one fault. */
@@ -66,7 +65,8 @@ const COMMON: readonly SimEvent[] = [
 ];
 
 describe('a simulated cluster', () => {
-  it.each([1, 2, 3, 4, 6])('violates no invariant with seed %i', async (seed) => {
+  // The next test has these seeds too. The second one has Redis clients.
+  it.each([3, 6])('violates no invariant with seed %i', async (seed) => {
     expect((await runSeed(seed, {})).failure?.message).toBeUndefined();
   });
 
@@ -79,7 +79,7 @@ describe('a simulated cluster', () => {
     };
     await runSeeds(1, SEEDS, {}, note);
     for (const seed of SEEDS_WITH_RARER_FAULTS) note(await runSeed(seed, {}));
-    const wanted = SEEDS >= ENOUGH ? [...coverage.counts.keys()].filter(isCommon) : [];
+    const wanted = [...coverage.counts.keys()].filter(isCommon);
     const isMissing = (event: SimEvent): boolean => coverage.counts.get(event) === 0;
     for (const event of wanted.filter(isMissing)) {
       for (const seed of seedsWith(event)) {

@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { DleError, toBytes, toText } from '@dle/common';
 import { RecordKind } from '@dle/storage/internal';
 import { onVirtualTime } from '@dle/virtual/testing';

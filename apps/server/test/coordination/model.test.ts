@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { DleError, prefixEnd, toBytes, toText } from '@dle/common';
 import { rounds } from '@dle/common/testing';
 import type { Condition, Lifetime, Operation, OperationResult } from '@dle/protocol';

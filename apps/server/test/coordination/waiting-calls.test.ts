@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { prefixEnd, toBytes } from '@dle/common';
 import { Dice, rounds } from '@dle/common/testing';
 import type { Condition } from '@dle/protocol';

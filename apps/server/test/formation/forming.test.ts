@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { endpointOf, VirtualCluster } from '../support/virtual-cluster.js';

@@ -1,3 +1,5 @@
+// @module-tag long
+
 import type { Sockets } from '@dle/net';
 import { addressOf } from '@dle/virtual';
 import { onVirtualTime, world } from '@dle/virtual/testing';

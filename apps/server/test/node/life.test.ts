@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { DleError, silentLogger } from '@dle/common';
 import { withResolvers } from '@dle/common/internal';
 import { onVirtualTime, world } from '@dle/virtual/testing';

@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { json, NoRetryError, RetryAfterError } from '@dle/client';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it, vi } from 'vitest';

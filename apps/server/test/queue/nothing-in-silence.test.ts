@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { type DleError, json } from '@dle/client';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';

@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import type { Redis } from 'ioredis';
 import { describe, expect, it, vi } from 'vitest';

@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { bytes, type CommandContext, json, type StateMachine } from '@dle/client';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, expectTypeOf, it } from 'vitest';

@@ -1,3 +1,5 @@
+// @module-tag long
+
 /** What a copy does about mistakes in the code of a machine, and about its releases. */
 
 import { resolveDifference, skipCommand } from '@dle/client/internal';

@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { compareBytes, toBytes } from '@dle/common';
 import type { ClientRequest, KeyBounds, Transaction } from '@dle/protocol';
 import fc from 'fast-check';

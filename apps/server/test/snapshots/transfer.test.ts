@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { DleError, SeededRandom, silentLogger, toBytes } from '@dle/common';
 import type { Control, Rpc, TcpClient } from '@dle/net';
 import type { LogProposal, RaftNode } from '@dle/raft';

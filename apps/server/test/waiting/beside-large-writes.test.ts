@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { DleError, toBytes } from '@dle/common';
 import type { Rpc } from '@dle/net';
 import { newPut, parsePutResult, putRequest } from '@dle/protocol';

@@ -1,3 +1,5 @@
+// @module-tag long
+
 import type { Client, WatchEvent } from '@dle/client';
 import { isDleError } from '@dle/common';
 import { onVirtualTime, world } from '@dle/virtual/testing';

@@ -1,3 +1,5 @@
+// @module-tag long
+
 import type { Client, WatchEvent } from '@dle/client';
 import { parseWatchPage, statusRequest, watchRequest } from '@dle/protocol';
 import { onVirtualTime, world } from '@dle/virtual/testing';

@@ -9,7 +9,7 @@ export { ManualClock, turns } from './manual-clock.js';
 
 /**
  * Returns how many seeds, kills or faults a random test should try. `quick` is the number for a
- * quick run. The result grows with `DLE_TEST_EFFORT`; `.ci/run` sets it to 5.
+ * quick run. The result grows with `DLE_TEST_EFFORT`; the nightly run sets it to 5.
  */
 export function rounds(quick: number): number {
   // Read here, and not when the module loads: a browser has no `process`.

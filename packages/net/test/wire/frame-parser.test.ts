@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { concatBytes, DleError, SeededRandom } from '@dle/common';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';

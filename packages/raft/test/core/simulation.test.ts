@@ -6,9 +6,15 @@ import { Coverage, simulate } from '../../src/testing/index.js';
  * runs those.
  */
 const SEEDS = 400;
+const LONG = { tags: 'long' };
 
 describe('simulation', () => {
-  it(`finds no violation with ${SEEDS} seeds, and covers every rare event`, () => {
+  it('finds no violation with the next 40 seeds', () => {
+    const results = Array.from({ length: 40 }, (_, at) => simulate(SEEDS + 1 + at));
+    expect(results.reduce((sum, { committed }) => sum + committed, 0)).toBeGreaterThan(40 * 20);
+  });
+
+  it(`finds no violation with ${SEEDS} seeds, and covers every rare event`, LONG, () => {
     const coverage = new Coverage();
     let committed = 0;
     for (let seed = 1; seed <= SEEDS; seed++) {

@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { DleError } from '@dle/common';
 import { turns } from '@dle/common/testing';
 import { describe, expect, it } from 'vitest';

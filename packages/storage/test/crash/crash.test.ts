@@ -4,10 +4,12 @@ import { Coverage, type CrashEvent } from './coverage.js';
 import { runCrashes } from './crash-run.js';
 import { runSeeds } from './run-seeds.js';
 
+const IS_NATIVE = process.env.DLE_NATIVE === 'require';
+/** The seeds from 1 on have to meet all `EVENTS`, which takes 200. */
+const FIRST_MODE_SEEDS = Math.max(200, rounds(40));
+const SEEDS = IS_NATIVE ? rounds(40) : FIRST_MODE_SEEDS;
 /** Each mode has its own seeds. `DLE_SEED` is the first one. */
-const SEEDS = rounds(40);
-const FIRST_SEED =
-  Number(process.env.DLE_SEED ?? 1) + (process.env.DLE_NATIVE === 'require' ? SEEDS : 0);
+const FIRST_SEED = Number(process.env.DLE_SEED ?? 1) + (IS_NATIVE ? FIRST_MODE_SEEDS : 0);
 
 /** Seeds outside of that range that have found a defect. */
 const KNOWN_SEEDS = [1_651, 2_006_119, 25_001_935, 90_002_870];
@@ -15,35 +17,41 @@ const KNOWN_SEEDS = [1_651, 2_006_119, 25_001_935, 90_002_870];
 /** The first seed in which a repair reports lost keys. */
 const SEED_WITH_LOST_KEYS = 231;
 
-/** Events that the seeds from 1 on must meet, each within a number of seeds. */
-const EVENTS: readonly (readonly [CrashEvent, number])[] = [
-  ['value larger than a segment', 40],
-  ['writes of one turn larger than a segment', 40],
-  ['write refused, disk full', 40],
-  ['opened after a crash', 40],
-  ['opened after a kill', 40],
-  ['recovered without the last writes', 40],
-  ['recovered a write that was not acknowledged', 40],
-  ['ended while opening', 40],
-  ['ended while running', 40],
-  ['ended while closing', 40],
-  ['backup restored', 40],
-  ['write of unknown outcome, poisoned', 200],
-  ['interrupted backup refused', 200],
-  ['repair interrupted', 200],
-  ['repair with all lost keys reported', 200],
+/** Events that the seeds from 1 on must meet. */
+const EVENTS: readonly CrashEvent[] = [
+  'value larger than a segment',
+  'writes of one turn larger than a segment',
+  'write refused, disk full',
+  'opened after a crash',
+  'opened after a kill',
+  'recovered without the last writes',
+  'recovered a write that was not acknowledged',
+  'ended while opening',
+  'ended while running',
+  'ended while closing',
+  'backup restored',
+  'write of unknown outcome, poisoned',
+  'interrupted backup refused',
+  'repair interrupted',
+  'repair with all lost keys reported',
 ];
 
-it(`a crashed store has all acknowledged writes and a prefix of the others (seeds ${FIRST_SEED} to ${FIRST_SEED + SEEDS - 1})`, async () => {
+it('a crashed store keeps its promises with a few further seeds', async () => {
+  let runs = 0;
+  await runSeeds(FIRST_SEED + SEEDS, 6, {}, () => void runs++);
+  expect(runs).toBe(6);
+});
+
+it(`a crashed store has all acknowledged writes and a prefix of the others (seeds ${FIRST_SEED} to ${FIRST_SEED + SEEDS - 1})`, {
+  tags: 'long',
+}, async () => {
   const coverage = new Coverage();
   await runSeeds(FIRST_SEED, SEEDS, {}, (result) => coverage.add(result.coverage));
   // Some events are so rare that another range of seeds may miss them.
   if (FIRST_SEED > 1) return;
   coverage.add((await runCrashes(SEED_WITH_LOST_KEYS)).coverage);
-  for (const [event, seeds] of EVENTS) {
-    if (SEEDS >= seeds) expect([event, coverage.timesOf(event)]).not.toContain(0);
-  }
-}, 600_000);
+  for (const event of EVENTS) expect([event, coverage.timesOf(event)]).not.toContain(0);
+});
 
 it.each(KNOWN_SEEDS)(
   'seed %i, which has failed before, finds no violation',

@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { SeededRandom } from '@dle/common';
 import { Dice, rounds, turns } from '@dle/common/testing';
 import { describe, expect, it } from 'vitest';

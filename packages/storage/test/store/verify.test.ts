@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { turns } from '@dle/common/testing';
 import { describe, expect, it } from 'vitest';
 import type { LogStore, VerifyReport } from '../../src/index.js';
