@@ -1,3 +1,4 @@
 import { packageTests } from '../../vitest.shared.ts';
 
-export default packageTests();
+// Helpers keep hooks and state for the file that imports them.
+export default packageTests({ isolate: true });

@@ -1,7 +1,14 @@
 import { packageTests } from '../../vitest.shared.ts';
 
+// Some tests measure the memory of their process, which the garbage of other files would distort.
 const project = (name: string, mode: string, exclude: string[] = []) =>
-  packageTests({ name, root: import.meta.dirname, exclude, env: { DLE_DIRECT_IO: mode } });
+  packageTests({
+    name,
+    root: import.meta.dirname,
+    exclude,
+    isolate: true,
+    env: { DLE_DIRECT_IO: mode },
+  });
 
 // A quick run takes only the last project.
 export default packageTests({
