@@ -142,7 +142,7 @@ describe('a simulated cluster', () => {
 });
 
 async function firstFailure(wrapDisk: (vfs: MemVfs) => Vfs): Promise<string | undefined> {
-  for (let seed = 1; seed <= ENOUGH; seed++) {
+  for (let seed = 1; seed <= SEEDS; seed++) {
     const { failure } = await runSeed(seed, { wrapDisk, events: 700 });
     if (failure !== undefined) return failure.message;
   }
