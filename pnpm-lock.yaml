@@ -136,6 +136,9 @@ importers:
       '@dle/protocol':
         specifier: workspace:*
         version: link:../../packages/protocol
+      '@dle/redis':
+        specifier: workspace:*
+        version: link:../../packages/redis
       '@dle/server':
         specifier: workspace:*
         version: link:../server
@@ -143,9 +146,6 @@ importers:
         specifier: workspace:*
         version: link:../../packages/storage
     devDependencies:
-      '@dle/redis':
-        specifier: workspace:*
-        version: link:../../packages/redis
       esbuild:
         specifier: 0.28.2
         version: 0.28.2

@@ -168,7 +168,7 @@ function commandLine(words: readonly string[]) {
         describe:
           `storage: only these workloads, separated by commas: ${WORKLOAD_NAMES.join(', ')}; ` +
           `fleet: the same: ${FLEET_WORKLOAD_NAMES.join(', ')}; ` +
-          `redis: the same: ${REDIS_WORKLOAD_NAMES.join(', ')}, or large-steps for all but the first; ` +
+          `redis: the same: ${REDIS_WORKLOAD_NAMES.join(', ')}, or large-steps for all but the first two; ` +
           `compare: only these rows: ${COMPARED_ROWS.join(', ')}; ` +
           `all: only these benchmarks: ${BENCH_NAMES.join(', ')}`,
       },

@@ -12,6 +12,13 @@ import { LARGE_STEP_NAMES, type LargeStepName } from './large-steps/large-steps.
 import { type LargeRow, measureLargeStep } from './large-steps/measure-large-step.js';
 import { describeMachine, type Machine } from './machine.js';
 import type { Plot } from './plots.js';
+import {
+  IMPORT_NOTE,
+  type ImportRow,
+  importTable,
+  importTarget,
+  measureImport,
+} from './redis-import.js';
 import { type Figures, runJobs } from './redis-jobs.js';
 import { CONNECTIONS, DURABLE, MEMBER, TEN_CALLS } from './redis-workloads.js';
 import type { Report } from './report.js';
@@ -133,8 +140,12 @@ const NOTES = [
   'The writes alone take a third of the time of a node. On two cores, followers and redis-benchmark need the other core.',
 ];
 
-export type RedisWorkloadName = 'commands' | LargeStepName;
-export const REDIS_WORKLOAD_NAMES: readonly RedisWorkloadName[] = ['commands', ...LARGE_STEP_NAMES];
+export type RedisWorkloadName = 'commands' | 'import' | LargeStepName;
+export const REDIS_WORKLOAD_NAMES: readonly RedisWorkloadName[] = [
+  'commands',
+  'import',
+  ...LARGE_STEP_NAMES,
+];
 
 export interface RedisOptions {
   readonly redisWorkloads: readonly RedisWorkloadName[];
@@ -152,12 +163,17 @@ export async function measureRedis(
   if (!hasRedis()) throw new Error('install redis-server and redis-tools first');
   const rows: Row[] = [];
   const large: [LargeRow, LargeRow][] = [];
+  const imports: ImportRow[] = [];
   const machine = describeMachine(directory);
-  const steps = new Steps(components, () => reportOf(machine, rows, large));
+  const steps = new Steps(components, () => reportOf(machine, rows, large, imports));
   const scale = Math.min(1, operations / FULL_OPERATIONS);
   for (const name of redisWorkloads) {
     if (name === 'commands') {
       await measureCommands(components, options, steps, rows);
+      continue;
+    }
+    if (name === 'import') {
+      await steps.run(name, () => measureImport(components.signal, { scale, directory }, imports));
       continue;
     }
     await steps.run(name, async () => {
@@ -261,6 +277,7 @@ function reportOf(
   machine: Machine,
   rows: readonly Row[],
   large: readonly [LargeRow, LargeRow][],
+  imports: readonly ImportRow[],
 ): Report {
   const targets = rows.flatMap((row): Target[] => {
     const { command, pipeline, redis } = row;
@@ -279,6 +296,11 @@ function reportOf(
   const tables = [tableOf('rows', COLUMNS, rows), largeTable(large.flat())];
   targets.push(...large.flatMap(largeTargets));
   const notes = [...(rows.length > 0 ? NOTES : []), ...(large.length > 0 ? LARGE_NOTES : [])];
+  if (imports.length > 0) {
+    tables.push(importTable(imports));
+    targets.push(...imports.map(importTarget));
+    notes.push(IMPORT_NOTE);
+  }
   return { title, machine, tables, plots: rows.map(plotOf), targets, notes };
 }
 

@@ -2,8 +2,8 @@ import { runProgram } from '@dle/cli-kit';
 import { run } from '@dle/client/cli';
 import { backupCommand } from './backup/backup-command.js';
 import { restoreCommand } from './backup/restore-command.js';
-import { importRedisCommand } from './import-redis/command.js';
+import { exportRedisCommand, importRedisCommand } from './copier/command.js';
 import { upCommand } from './up/command.js';
 
-const commands = [backupCommand, restoreCommand, importRedisCommand, upCommand];
+const commands = [backupCommand, restoreCommand, importRedisCommand, exportRedisCommand, upCommand];
 await runProgram('dle', (words) => run(words, commands));

@@ -6,6 +6,8 @@ interface Snapshot {
   readonly totalBytes: number | undefined;
   /** For a source that knows the number of its records, and not their size. */
   readonly totalRecords?: number;
+  /** Is shown instead of the figures. */
+  readonly text?: string | undefined;
 }
 
 /** On a terminal, one line is rewritten at this interval, in milliseconds. */
@@ -23,7 +25,8 @@ export function showProgress(snapshot: () => Snapshot): () => void {
   const startedAt = performance.now();
   const rewrite = stderr.isTTY === true;
   const show = () => {
-    const line = describeProgress(snapshot(), performance.now() - startedAt);
+    const [now, elapsedMs] = [snapshot(), performance.now() - startedAt];
+    const line = now.text ?? describeProgress(now, elapsedMs) + describeTimeLeft(now, elapsedMs);
     stderr.write(rewrite ? `${START_OF_LINE}${line}` : `${line}\n`);
   };
   const timer = setInterval(show, rewrite ? REWRITE_MS : LINE_MS);
@@ -44,6 +47,15 @@ export function describeProgress(
   if (total) parts.push(`${Math.min(100, Math.floor((done / total) * 100))} %`);
   parts.push(`${Math.round(records / Math.max(elapsedMs / 1_000, 0.001))} records/s`);
   return parts.join(', ');
+}
+
+function describeTimeLeft(now: Snapshot, elapsedMs: number): string {
+  const share = now.totalRecords
+    ? now.records / now.totalRecords
+    : now.bytes / (now.totalBytes ?? 0);
+  if (!(share > 0 && share < 1)) return '';
+  const seconds = Math.ceil((elapsedMs / share - elapsedMs) / 1_000);
+  return seconds < 120 ? `, ${seconds} s left` : `, ${Math.round(seconds / 60)} min left`;
 }
 
 function describeBytes(bytes: number): string {

@@ -1,7 +1,9 @@
 /** Tools for the other packages of this repository. They may change in any release. */
 export type { TopicKind } from './backend.js';
 export type { Subtree } from './collections/pages.js';
+export { keysOf } from './commands/command-keys.js';
 export { isPop } from './commands/give-back.js';
+export { matchesGlob } from './commands/glob.js';
 export { isListing, type KeyListing, listingOf } from './commands/key-listing.js';
 export { isFlush } from './commands/keys.js';
 export { readInSlices } from './commands/read-in-slices.js';
@@ -11,8 +13,10 @@ export {
   isOnMembers,
   isOnPart,
   isUnbounded,
+  KEY_COMMANDS,
   visitKeys,
 } from './commands/run-step.js';
+export { isNativeKey } from './native-keys.js';
 export { SubscriberCounts } from './port/subscriber-counts.js';
 export { hasEvents } from './port/subscriptions.js';
 export { copyBytes } from './protocol/copy-bytes.js';
@@ -20,6 +24,11 @@ export { failureOf, isPassing } from './protocol/errors.js';
 export { isError, isNull, MAX_REPLY_BYTES } from './protocol/replies.js';
 export { withRest } from './protocol/reply-rest.js';
 export { contentOf, splitArray } from './protocol/split-array.js';
+export { Checksum } from './rdb/checksum.js';
+export { CODES, RdbError } from './rdb/format.js';
+export { Input, type Reading } from './rdb/input.js';
+export { int64Text, lengthText, stringText } from './rdb/output.js';
+export { encodingOf, type Visitor } from './rdb/read-value.js';
 export { decodeHead, encodeHead, type StringHead } from './strings/head.js';
 export { Page as StringPage } from './strings/page.js';
 export { PagedString, recordOfPage, type StringHost } from './strings/paged-string.js';

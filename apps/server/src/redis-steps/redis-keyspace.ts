@@ -22,6 +22,7 @@ import {
   type StoredString,
   type StringStore,
 } from '@dle/redis';
+import { isNativeKey } from '@dle/redis/internal';
 import type { Permissions } from '../access/permissions.js';
 import type { RequestKeys } from '../keyspace/request-keys.js';
 import { isSameCollection } from '../redis-values/collections.js';
@@ -30,7 +31,6 @@ import type { StoredLifetime } from '../state/lifetime-records.js';
 import { PLAIN_BYTES } from '../state/string-records.js';
 import { DATABASE_KEYS, databaseKey, databaseRanges, keyInDatabase } from '../state/system-keys.js';
 import type { DayClock } from '../time/day-clock.js';
-import { isNativeKey } from './native-keys.js';
 
 /**
  * The time of day at which a key was set to expire is reported as long as it differs by at most

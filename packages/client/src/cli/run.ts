@@ -21,18 +21,22 @@ import { watchCommand } from './commands/watch.js';
 import { describeFailure } from './failure.js';
 
 /** Replaces the commands of the package `dle`, which this package does not contain. */
-const MISSING_COMMANDS: readonly FurtherCommand[] = ['up', 'backup', 'restore', 'import-redis'].map(
-  (command) => ({
-    command,
-    // Hidden in the help, because the command does nothing here.
-    describe: false,
-    builder: (yargs) => yargs.strict(false),
-    handler: () => {
-      const message = `install the package dle to use "dle ${command}"`;
-      throw new DleError('DLE_INVALID_ARGUMENT', message);
-    },
-  }),
-);
+const MISSING_COMMANDS: readonly FurtherCommand[] = [
+  'up',
+  'backup',
+  'restore',
+  'import-redis',
+  'export-redis',
+].map((command) => ({
+  command,
+  // Hidden in the help, because the command does nothing here.
+  describe: false,
+  builder: (yargs) => yargs.strict(false),
+  handler: () => {
+    const message = `install the package dle to use "dle ${command}"`;
+    throw new DleError('DLE_INVALID_ARGUMENT', message);
+  },
+}));
 
 /**
  * Runs the command line `words`, with the commands of this package and `furtherCommands`. Returns

@@ -19,6 +19,8 @@ export function info(words: Command, client: PortClient): Later {
     // Clients ask whenever they connect. Without a leader, they get the keys that this node has.
     if (sections.includes('Keyspace') && serves && !backend.isCutOff) {
       await backend.catchUp?.().catch(() => {});
+      // A client that tracks keys has then heard of all writes that were acknowledged before.
+      if (client.tracker !== undefined) await client.port.tracking.caughtUp().catch(() => {});
     }
     return infoReply(sections, client.protocol, { ...sectionsOf(client), ...(!serves && OUT) });
   };

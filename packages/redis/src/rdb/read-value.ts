@@ -18,6 +18,8 @@ export interface Visitor extends StreamVisitor {
   member?(member: string): void;
   field?(field: string, value: string): void;
   scored?(member: string, score: number): void;
+  /** A field of the hash expires. Without this, such a hash is refused. */
+  fieldExpiry?(): void;
 }
 
 export interface Encoding {
@@ -35,7 +37,7 @@ type Visit = (items: Items, visitor: Visitor) => void;
 const VALKEY_VERSION = 80;
 const FIRST_OWN_CODE = 22;
 const MODULE_CODES = [6, 7];
-/** Valkey 9 has the first for hashes whose fields expire. Previews of Redis 7.4 have both. */
+/** Previews of Redis 7.4 have these for hashes whose fields expire. */
 const EXPIRING_CODES = [22, 23];
 /** A node of a list that is one large element, and not a listpack. */
 const PLAIN_NODE = 1;
@@ -87,6 +89,7 @@ export function encodingOf(code: number, version: number): Encoding {
   const isOwn = version >= VALKEY_VERSION && code >= FIRST_OWN_CODE;
   const encoding = isOwn ? undefined : ENCODINGS.get(code);
   if (encoding !== undefined) return encoding;
+  if (isOwn && code === FIRST_OWN_CODE) return { type: 'hash', read: readExpiringOfValkey };
   if (EXPIRING_CODES.includes(code)) throw noFieldExpiry();
   if (!MODULE_CODES.includes(code)) throw badData(`dle has no type ${code} of RDB ${version}`);
   const message = 'the value belongs to a module, and dle has none: store it as a string or a hash';
@@ -159,7 +162,7 @@ function visitScored(visitor: Visitor, text: string, score: number): void {
 function* readOnceExpiring(input: Input, visitor: Visitor): Reading {
   yield* input.take(() => input.skip(8));
   yield* input.each(() => {
-    if (input.length() !== 0) throw noFieldExpiry();
+    if (input.length() !== 0) visitExpiry(visitor);
     readField(input, visitor);
   });
 }
@@ -168,6 +171,20 @@ function* readOnceExpiringListpack(input: Input, visitor: Visitor): Reading {
   yield* input.take(() => input.skip(8));
   yield* packed(listpackItems, (items) => {
     field(items, visitor);
-    if (items.integer() !== 0) throw noFieldExpiry();
+    if (items.integer() !== 0) visitExpiry(visitor);
   })(input, visitor);
+}
+
+/** Each field has its time behind it, or -1. */
+function readExpiringOfValkey(input: Input, visitor: Visitor): Reading {
+  return input.each(() => {
+    const [name, value, time] = [input.string(), input.string(), input.signed(8)];
+    if (time !== -1n) visitExpiry(visitor);
+    visitor.field?.(name, value);
+  });
+}
+
+function visitExpiry(visitor: Visitor): void {
+  if (visitor.fieldExpiry === undefined) throw noFieldExpiry();
+  visitor.fieldExpiry();
 }

@@ -34,3 +34,13 @@ export function partsOf<T>(
   }
   return parts;
 }
+
+/** `members` has the words of each member. */
+export function memberWrites(add: string, members: readonly (readonly string[])[]): Write[] {
+  return partsOf(members, (member) => member).map((part) => [add, ...part.flat()]);
+}
+
+/** A part that has only zeros is left out, except the last one, which sets the length. */
+export function longStringWrites(start: number, part: string, length: number): Write[] {
+  return start + PART_BYTES >= length || /[^\0]/.test(part) ? [['SETRANGE', `${start}`, part]] : [];
+}

@@ -1,9 +1,9 @@
 import { MAX_VALUE_BYTES } from '@dle/common';
 import type { Connection, Words } from './connection.js';
+import { BATCH_BYTES, type Deadline, deadlineOf, type Entry, NEVER, without } from './entry.js';
 import { accepted, Refused, type Reply } from './replies.js';
-import type { Report } from './report.js';
 import { readStream } from './source-stream.js';
-import { PART_BYTES, partsOf, type Take, type Write } from './writes.js';
+import { longStringWrites, memberWrites, PART_BYTES, type Take, type Write } from './writes.js';
 
 /** One reply has about so many keys or members. */
 const PAGE = 1_000;
@@ -50,7 +50,7 @@ const TYPES: ReadonlyMap<Reply, Type> = new Map<Reply, Type>([
 ]);
 
 /** A key that dle can take, before its value is read. */
-export interface Found {
+interface Found {
   readonly key: string;
   readonly type: Type;
   readonly length: number;
@@ -59,51 +59,43 @@ export interface Found {
   readonly isSmall: boolean;
 }
 
-/**
- * When a key expires, on the monotonic clock of this process, so that the clocks of the two servers
- * may differ. `Infinity` for never, and in the past for a key that is gone.
- */
-export type Deadline = number;
-
-export interface Value {
-  readonly key: string;
-  readonly writes: readonly Write[];
-  readonly deadline: Deadline;
-}
-
-/** Reads the keys of the selected database of a Redis. Keys that it leaves out go to the report. */
-export class Source {
+/** Reads values with the commands of their types: large ones, and all if `DUMP` is refused. */
+export class CommandReader {
   readonly #server: Connection;
-  readonly #report: Report;
 
-  constructor(server: Connection, report: Report) {
+  constructor(server: Connection) {
     this.#server = server;
-    this.#report = report;
   }
 
-  async *pages(): AsyncGenerator<Words> {
-    let cursor = '0';
-    do {
-      const page = await this.#server.require<[string, Words]>([
-        'SCAN',
-        cursor,
-        'COUNT',
-        `${PAGE}`,
-      ]);
-      cursor = page[0];
-      yield page[1];
-    } while (cursor !== '0');
+  async *read(keys: Words): AsyncGenerator<Entry[]> {
+    const leftOut: Entry[] = [];
+    const small: Found[] = [];
+    let bytes = 0;
+    for (const found of await this.#measure(keys, leftOut)) {
+      if (!found.isSmall) {
+        yield [
+          { key: found.key, deadline: NEVER, value: (take) => this.#readInParts(found, take) },
+        ];
+        continue;
+      }
+      small.push(found);
+      bytes += found.bytes;
+      if (bytes < BATCH_BYTES) continue;
+      yield await this.#readSmall(small.splice(0));
+      bytes = 0;
+    }
+    yield [...leftOut, ...(await this.#readSmall(small))];
   }
 
-  async measure(keys: Words): Promise<Found[]> {
+  async #measure(keys: Words, leftOut: Entry[]): Promise<Found[]> {
     const names = await this.#server.send(keys.map((key) => ['TYPE', key]));
     const typed = keys.flatMap((key, at) => {
       const name = names[at]!;
       const type = TYPES.get(name);
       if (type !== undefined) return [{ key, type }];
-      if (name === 'none') this.#report.add(key, 'gone');
-      else if (name instanceof Refused) this.#report.add(key, name);
-      else this.#report.add(key, new Refused(`the type ${name} belongs to a module`));
+      if (name === 'none') leftOut.push(without(key));
+      else if (name instanceof Refused) leftOut.push(without(key, name));
+      else leftOut.push(without(key, new Refused(`the type ${name} belongs to a module`)));
       return [];
     });
     const sizes = await this.#server.send(
@@ -117,7 +109,7 @@ export class Source {
       const length = sizes[next++] as number | Refused;
       const usage = type === STRING ? length : sizes[next++];
       if (length instanceof Refused) {
-        this.#report.add(key, length);
+        leftOut.push(without(key, length));
         return [];
       }
       const bytes = typeof usage === 'number' ? usage : length * ASSUMED_BYTES;
@@ -128,24 +120,25 @@ export class Source {
     });
   }
 
-  async readSmall(found: readonly Found[]): Promise<Value[]> {
+  async #readSmall(found: readonly Found[]): Promise<Entry[]> {
     const replies = await this.#server.send(
       found.flatMap(({ key, type }) => [type.whole!.toSpliced(1, 0, key), ['PTTL', key]]),
     );
-    return found.flatMap(({ key, type }, at) => {
+    return found.map(({ key, type }, at): Entry => {
       const value = replies[2 * at] as string | Words | null | Refused;
       const ttlMs = replies[2 * at + 1] as number | Refused;
-      if (value instanceof Refused || ttlMs instanceof Refused) {
-        this.#report.add(key, value instanceof Refused ? value : (ttlMs as Refused));
-        return [];
-      }
+      if (value instanceof Refused) return without(key, value);
+      if (ttlMs instanceof Refused) return without(key, ttlMs);
       const writes = writesOf(type, typeof value === 'string' ? [value] : (value ?? []));
-      return [{ key, writes, deadline: deadlineOf(writes.length === 0 ? -2 : ttlMs) }];
+      if (writes.length === 0 || ttlMs === -2) return without(key);
+      const deadline = deadlineOf(ttlMs);
+      if (writes.length === 1) return { key, deadline, value: writes[0] };
+      return { key, deadline, value: (take) => take(writes).then(() => deadline) };
     });
   }
 
   /** @throws Refused, also if the key has changed meanwhile: its parts might not fit together */
-  async readInParts(found: Found, take: Take): Promise<Deadline> {
+  async #readInParts(found: Found, take: Take): Promise<Deadline> {
     const { key } = found;
     await this.#server.call(['WATCH', key]);
     let refused: Refused | undefined;
@@ -161,12 +154,11 @@ export class Source {
     return deadlineOf(accepted(ttlMs));
   }
 
-  /** Parts that have only zeros are left out, except the last one, which sets the length. */
   async #readLongString(key: string, length: number, take: Take): Promise<void> {
     for (let start = 0; start < length; start += PART_BYTES) {
       const end = start + PART_BYTES;
       const part = await this.#server.call<string>(['GETRANGE', key, `${start}`, `${end - 1}`]);
-      if (end >= length || /[^\0]/.test(part)) await take([['SETRANGE', `${start}`, part]]);
+      await take(longStringWrites(start, part, length));
     }
   }
 
@@ -199,10 +191,5 @@ export class Source {
 }
 
 function writesOf({ add, members }: Type, words: Words): Write[] {
-  return partsOf(members(words), (member) => member).map((part) => [add, ...part.flat()]);
-}
-
-/** `PTTL` replies -1 for a key that does not expire, and -2 for one that is gone. */
-function deadlineOf(ttlMs: number): Deadline {
-  return ttlMs === -1 ? Number.POSITIVE_INFINITY : performance.now() + ttlMs;
+  return memberWrites(add, members(words));
 }

@@ -1,4 +1,5 @@
 import { connect, isIP, type Socket } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { connect as connectTls, type SecureContextOptions } from 'node:tls';
 import { DleError, type DleErrorCode } from '@dle/common';
 import { type Resolvers, withResolvers } from '@dle/common/internal';
@@ -10,7 +11,14 @@ export type Words = readonly string[];
 
 /** Errors that concern one key. Any other one means that the server cannot go on. */
 const ABOUT_A_KEY =
-  /^(?:WRONGTYPE|NOPERM|NOGROUP|EXECABORT|ERR(?! DLE_(?!LIMIT|INVALID_ARGUMENT))|[a-z])/;
+  /^(?:WRONGTYPE|NOPERM|NOGROUP|NOPROTO|BUSYKEY|EXECABORT|ERR(?! DLE_(?!LIMIT|INVALID_ARGUMENT|UNSUPPORTED))|[a-z])/;
+
+/** A restart or an election ends these. */
+const PASSING: readonly string[] = ['DLE_CONNECTION_LOST', 'DLE_TIMEOUT', 'DLE_UNAVAILABLE'];
+/** Also lets a write that was sent to a lost node take effect before it is repeated. */
+const RETRY_MS = 1_000;
+/** The default of `repl-timeout`. A master sends a ping every ten seconds. */
+const SILENCE_MS = 60_000;
 
 const CODES: Readonly<Record<string, DleErrorCode>> = {
   NOAUTH: 'DLE_UNAUTHENTICATED',
@@ -27,31 +35,73 @@ export interface Server extends Address {
 export class Connection {
   /** Such as `the source 127.0.0.1:6379`. */
   readonly name: string;
+  /** How long `retry` goes on. */
+  patienceMs = 0;
+  /** Gets the keys of each invalidation of `CLIENT TRACKING`, or null for all. */
+  onInvalidate: ((keys: Words | null) => void) | undefined;
+  /** Gets all bytes instead of the reader of replies, and the error at their end. */
+  raw: { data(chunk: Buffer): void; end(reason: DleError): void } | undefined;
   readonly #server: Server;
-  readonly #socket: Socket;
+  #socket!: Socket;
+  #reader!: ReplyReader;
   readonly #timeoutMs: number;
   #waiting: { count: number; replies: Reply[]; done: Resolvers<Reply[]> } | undefined;
   #failure: DleError | undefined;
   #hasAnswered = false;
+  #isEnded = false;
+  #silence: NodeJS.Timeout | undefined;
   #database = 0;
 
   constructor(side: string, server: Server, timeoutMs: number) {
-    const { host, port, isTls, tls } = server;
-    this.name = `the ${side} ${host}:${port}`;
+    this.name = `the ${side} ${server.host}:${server.port}`;
     this.#server = server;
     this.#timeoutMs = timeoutMs;
-    const named = isIP(host) === 0 ? { servername: host } : {};
-    const socket = isTls ? connectTls({ host, port, ...named, ...tls }) : connect({ host, port });
-    this.#socket = socket.setNoDelay();
-    const reader = new ReplyReader();
-    socket.on('data', (chunk: Buffer) => this.#receive(reader.read(chunk)));
-    socket.on('timeout', () => this.#lose('DLE_TIMEOUT', `no reply in ${timeoutMs} ms`));
-    socket.on('error', (error) => this.#lose('DLE_CONNECTION_LOST', error.message));
-    socket.on('close', () => this.#lose('DLE_CONNECTION_LOST', 'it has closed the connection'));
   }
 
-  /** @throws DleError */
-  async logIn(): Promise<void> {
+  get database(): number {
+    return this.#database;
+  }
+
+  /** Connects, also again, and logs in. @throws DleError */
+  async open(): Promise<void> {
+    if (this.#isEnded) throw this.#failure;
+    this.raw = undefined;
+    clearTimeout(this.#silence);
+    this.#socket
+      ?.removeAllListeners()
+      .on('error', () => {})
+      .destroy();
+    this.#failure = undefined;
+    this.#database = 0;
+    this.#reader = new ReplyReader();
+    const { host, port, isTls, tls } = this.#server;
+    const named = isIP(host) === 0 ? { servername: host } : {};
+    const socket = isTls ? connectTls({ host, port, ...named, ...tls }) : connect({ host, port });
+    this.#socket = socket.setNoDelay().setKeepAlive(true, 10_000);
+    socket.on('data', (chunk: Buffer) =>
+      this.raw ? this.raw.data(chunk) : this.#receive(this.#reader.read(chunk)),
+    );
+    socket.on('timeout', () => this.#lose('DLE_TIMEOUT', `no reply in ${this.#timeoutMs} ms`));
+    socket.on('error', (error) => this.#lose('DLE_CONNECTION_LOST', error.message));
+    socket.on('close', () => this.#lose('DLE_CONNECTION_LOST', 'it has closed the connection'));
+    await this.#logIn();
+  }
+
+  /** Repeats `work` on a new connection if this one is lost. `work` selects its database. */
+  async retry<T>(work: (isRepeated: boolean) => Promise<T>): Promise<T> {
+    for (let giveUpAt: number | undefined; ; await sleep(RETRY_MS)) {
+      try {
+        if (giveUpAt !== undefined) await this.open();
+        return await work(giveUpAt !== undefined);
+      } catch (thrown) {
+        giveUpAt ??= performance.now() + this.patienceMs;
+        const isPassing = thrown === this.#failure && PASSING.includes(this.#failure!.code);
+        if (!isPassing || this.#isEnded || performance.now() >= giveUpAt) throw thrown;
+      }
+    }
+  }
+
+  async #logIn(): Promise<void> {
     const { user, password } = this.#server;
     if (password === undefined) return;
     const words = [user ?? 'default', password].map((text) => Buffer.from(text).toString('latin1'));
@@ -68,19 +118,40 @@ export class Connection {
     this.#database = database;
   }
 
-  /** Returns the replies. Those that are errors concern single keys. @throws DleError */
-  async send(commands: readonly Words[]): Promise<Reply[]> {
+  /**
+   * Returns the replies. Those that are errors concern single keys. `keepsErrors`: see `ReplyReader`.
+   *
+   * @throws DleError
+   */
+  async send(commands: readonly Words[], keepsErrors = false): Promise<Reply[]> {
     if (this.#failure !== undefined) throw this.#failure;
     if (commands.length === 0) return [];
+    const done = withResolvers<Reply[]>();
+    this.#waiting = { count: commands.length, replies: [], done };
+    this.#reader.keepsErrors = keepsErrors;
+    this.#socket.setTimeout(this.#timeoutMs);
+    this.write(commands);
+    return await done.promise;
+  }
+
+  /** From now on, the connection is lost if no bytes arrive for long. */
+  expectBytes(): void {
+    const timer = setTimeout(
+      () => this.#lose('DLE_TIMEOUT', 'it sends nothing'),
+      Math.max(this.#timeoutMs, SILENCE_MS),
+    );
+    this.#socket.on('data', () => timer.refresh());
+    this.#silence = timer;
+  }
+
+  /** Awaits no reply. */
+  write(commands: readonly Words[]): void {
     let text = '';
     for (const words of commands) {
       text += `*${words.length}\r\n`;
       for (const word of words) text += `$${word.length}\r\n${word}\r\n`;
     }
-    const done = withResolvers<Reply[]>();
-    this.#waiting = { count: commands.length, replies: [], done };
-    this.#socket.setTimeout(this.#timeoutMs).write(text, 'latin1');
-    return await done.promise;
+    this.#socket.write(text, 'latin1');
   }
 
   /** @throws Refused, or DleError */
@@ -88,18 +159,25 @@ export class Connection {
     return accepted<T>((await this.send([words]))[0]);
   }
 
-  /** For a command without which the import cannot go on. @throws DleError */
+  /** For a command without which the copy cannot go on. @throws DleError */
   async require<T extends Reply>(words: Words): Promise<T> {
     const [reply] = await this.send([words]);
     if (reply instanceof Refused) throw this.#errorOf(reply, ` ${words[0]}`);
     return reply as T;
   }
 
-  close(reason: DleError = new DleError('DLE_CLOSED', 'the import has ended')): void {
+  close(reason: DleError = new DleError('DLE_CLOSED', 'the copy has ended')): void {
+    this.#isEnded = true;
+    this.#fail(reason);
+  }
+
+  #fail(reason: DleError): void {
+    clearTimeout(this.#silence);
+    if (this.#failure === undefined) this.raw?.end(reason);
     this.#failure ??= reason;
     this.#waiting?.done.reject(this.#failure);
     this.#waiting = undefined;
-    this.#socket.destroy();
+    this.#socket?.destroy();
   }
 
   #receive(replies: readonly Reply[] | undefined): void {
@@ -110,7 +188,11 @@ export class Connection {
     for (const reply of replies) {
       this.#hasAnswered = true;
       if (reply instanceof Refused && !ABOUT_A_KEY.test(reply.message)) {
-        this.close(this.#errorOf(reply, ''));
+        this.#fail(this.#errorOf(reply, ''));
+      }
+      if (this.onInvalidate && Array.isArray(reply) && reply[0] === 'invalidate') {
+        this.onInvalidate(reply[1]);
+        continue;
       }
       const waiting = this.#waiting;
       if (waiting === undefined || waiting.replies.push(reply) < waiting.count) continue;
@@ -131,6 +213,6 @@ export class Connection {
     const advice = this.#hasAnswered
       ? ''
       : `; check that this is its Redis port, and whether it ${tls}`;
-    this.close(new DleError(code, `${this.name}: ${reason}${advice}`));
+    this.#fail(new DleError(code, `${this.name}: ${reason}${advice}`));
   }
 }

@@ -11,6 +11,27 @@ const REMOVE_ALL: Write = ['XTRIM', 'MAXLEN', '0'];
 /** An empty stream can go back to the first id. */
 const REWIND: Write = ['XSETID', '0-0'];
 
+export const EMPTY_STREAM: readonly Write[] = [standIn('0-1'), REMOVE_ALL, REWIND];
+
+export type Pending = [id: string, consumer: string, idleMs: number, deliveries: number];
+
+export function groupWrite(name: string, lastId: string, entriesRead = -1): Write {
+  return ['XGROUP CREATE', name, lastId, 'ENTRIESREAD', `${entriesRead}`];
+}
+
+/** Only an entry that exists can be claimed, and that of the source may be deleted. */
+export function claimWrites(group: string, page: readonly Pending[]): Write[] {
+  const claims = page.flatMap(([id, consumer, idleMs, deliveries]): Write[] => {
+    const state = ['IDLE', `${idleMs}`, 'RETRYCOUNT', `${deliveries}`];
+    return [standIn(id), ['XCLAIM', group, consumer, '0', id, ...state, 'FORCE', 'JUSTID']];
+  });
+  return [...claims, REMOVE_ALL, REWIND];
+}
+
+export function countsWrite(lastId: string, added: number, maxDeletedId = '0-0'): Write {
+  return ['XSETID', lastId, 'ENTRIESADDED', `${added}`, 'MAXDELETEDID', maxDeletedId];
+}
+
 /**
  * Gives `take` the writes that build a stream: its groups first, then its entries, `count` at a time.
  *
@@ -24,7 +45,7 @@ export async function readStream(
   take: Take,
 ): Promise<void> {
   const stream = fieldsOf(await server.call(['XINFO', 'STREAM', key]));
-  await take([standIn('0-1'), REMOVE_ALL, REWIND]);
+  await take(EMPTY_STREAM);
   for (const group of await server.call<Reply[][]>(['XINFO', 'GROUPS', key])) {
     await readGroup(server, key, fieldsOf(group), take);
   }
@@ -33,10 +54,9 @@ export async function readStream(
     await take(entries.map(([id, fields]) => ['XADD', id, ...fields]));
   }
   // Redis has these counters since version 7.
-  const added = `${stream['entries-added'] ?? stream.length}`;
-  const deleted = `${stream['max-deleted-entry-id'] ?? '0-0'}`;
-  const last = `${stream['last-generated-id']}`;
-  await take([['XSETID', last, 'ENTRIESADDED', added, 'MAXDELETEDID', deleted]]);
+  const added = Number(stream['entries-added'] ?? stream.length);
+  const deleted = stream['max-deleted-entry-id'] as string | undefined;
+  await take([countsWrite(`${stream['last-generated-id']}`, added, deleted)]);
 }
 
 async function readGroup(
@@ -46,20 +66,14 @@ async function readGroup(
   take: Take,
 ): Promise<void> {
   const name = `${group.name}`;
-  const read = `${group['entries-read'] ?? -1}`;
   const consumers = await server.call<Reply[][]>(['XINFO', 'CONSUMERS', key, name]);
   await take([
-    ['XGROUP CREATE', name, `${group['last-delivered-id']}`, 'ENTRIESREAD', read],
+    groupWrite(name, `${group['last-delivered-id']}`, Number(group['entries-read'] ?? -1)),
     ...consumers.map((one): Write => ['XGROUP CREATECONSUMER', name, `${fieldsOf(one).name}`]),
   ]);
   const range = (start: string): Words => ['XPENDING', key, name, start, '+', `${PENDING_PAGE}`];
-  for await (const page of pagesOf<[string, string, number, number]>(server, range, PENDING_PAGE)) {
-    // Only an entry that exists can be claimed, and that of the source may be deleted.
-    const claims = page.flatMap(([id, consumer, idleMs, deliveries]): Write[] => {
-      const state = ['IDLE', `${idleMs}`, 'RETRYCOUNT', `${deliveries}`];
-      return [standIn(id), ['XCLAIM', name, consumer, '0', id, ...state, 'FORCE', 'JUSTID']];
-    });
-    await take([...claims, REMOVE_ALL, REWIND]);
+  for await (const page of pagesOf<Pending>(server, range, PENDING_PAGE)) {
+    await take(claimWrites(name, page));
   }
 }
 

@@ -1,4 +1,4 @@
-import { MAX_VALUE_BYTES } from '@dle/common';
+import { constants } from 'node:buffer';
 
 /** A line that is longer is no reply of Redis. */
 const MAX_LINE_BYTES = 64 * 1024;
@@ -9,9 +9,9 @@ export class Refused extends Error {
   override readonly name: string = 'Refused';
 }
 
-export const TOO_LARGE: Refused = new Refused('a member has more than 8 MiB');
+export const TOO_LARGE: Refused = new Refused('it is too large for one reply');
 
-/** Strings have one character for each byte. An array that contains an error is that error. */
+/** Strings have one character for each byte. See `ReplyReader.keepsErrors`. */
 export type Reply = string | number | null | Refused | readonly Reply[];
 
 /** Returns the reply, of which the caller knows the form. @throws Refused */
@@ -20,8 +20,18 @@ export function accepted<T extends Reply>(reply: Reply | undefined): T {
   return reply as T;
 }
 
-/** Reads RESP2 as it arrives. It drops strings that dle cannot store, so they take no memory. */
+/** A payload leaves room for the command around it. */
+const MAX_STRING_BYTES = constants.MAX_STRING_LENGTH - 16 * 1024 * 1024;
+
+/** Reads RESP2 as it arrives, and what tracking needs of RESP3. It drops strings that are too long. */
 export class ReplyReader {
+  /** Otherwise, an array that contains an error is that error. */
+  keepsErrors = false;
+  /** The bytes up to the end of each reply of the last `read`, counted from the first call. */
+  ends: number[] = [];
+  readonly #maxBytes: number;
+  /** The bytes in front of `#chunks`. */
+  #passed = 0;
   #chunks: Buffer[] = [];
   #length = 0;
   /** The number of bytes that the next item needs. */
@@ -31,9 +41,14 @@ export class ReplyReader {
   readonly #open: { readonly items: Reply[]; readonly length: number }[] = [];
   #error: Refused | undefined;
 
+  constructor(maxBytes: number = MAX_STRING_BYTES) {
+    this.#maxBytes = maxBytes;
+  }
+
   /** Returns the replies that are now complete, or undefined for another protocol. */
   read(chunk: Buffer): Reply[] | undefined {
     const replies: Reply[] = [];
+    this.ends = [];
     this.#chunks.push(chunk);
     this.#length += chunk.length;
     if (this.#length < this.#needed) return replies;
@@ -47,7 +62,9 @@ export class ReplyReader {
       if (end === undefined) return undefined;
       if (end === at) break;
       at = end;
+      if (replies.length > this.ends.length) this.ends.push(this.#passed + at);
     }
+    this.#passed += at;
     this.#chunks = [bytes.subarray(at)];
     this.#length = bytes.length - at;
     return replies;
@@ -58,19 +75,21 @@ export class ReplyReader {
     this.#needed = 1;
     if (start === bytes.length) return start;
     const kind = String.fromCharCode(bytes[start]!);
-    if (!'$*:+-'.includes(kind)) return undefined;
+    if (!'$*:+-_=%>'.includes(kind)) return undefined;
     const next = bytes.indexOf(LF, start) + 1;
     if (next === 0) return bytes.length - start > MAX_LINE_BYTES ? undefined : start;
     const line = bytes.toString('latin1', start + 1, next - 2);
     const number = Number(line);
     if (kind === '+') this.#add(line, replies);
     else if (kind === '-') this.#add(new Refused(line), replies);
+    else if (kind === '_') this.#add(null, replies);
     else if (!Number.isInteger(number)) return undefined;
     else if (kind === ':') this.#add(number, replies);
     else if (number < 0) this.#add(null, replies);
     else if (kind === '*' && number === 0) this.#add([], replies);
-    else if (kind === '*') this.#open.push({ items: [], length: number });
-    else if (number > MAX_VALUE_BYTES) {
+    else if (kind === '*' || kind === '>') this.#open.push({ items: [], length: number });
+    else if (kind === '%') this.#open.push({ items: [], length: 2 * number });
+    else if (number > this.#maxBytes) {
       this.#dropping = number + 2;
       this.#add(TOO_LARGE, replies);
     } else if (next + number + 2 > bytes.length) {
@@ -84,7 +103,7 @@ export class ReplyReader {
   }
 
   #add(item: Reply, replies: Reply[]): void {
-    if (item instanceof Refused) this.#error ??= item;
+    if (item instanceof Refused && !this.keepsErrors) this.#error ??= item;
     let complete = item;
     for (let array = this.#open.at(-1); array !== undefined; array = this.#open.at(-1)) {
       if (array.items.push(complete) < array.length) return;

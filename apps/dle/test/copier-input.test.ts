@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { parseAddress } from '../src/import-redis/address.js';
-import { Refused, ReplyReader, TOO_LARGE } from '../src/import-redis/replies.js';
+import { parseAddress } from '../src/copier/address.js';
+import { Refused, ReplyReader, TOO_LARGE } from '../src/copier/replies.js';
 
 test.for([
   ['redis://old', { host: 'old', port: 6379, isTls: false, database: undefined }],
@@ -39,7 +39,7 @@ test('reads replies wherever the chunks end', () => {
 });
 
 test('drops a string that is too large, and goes on behind it', () => {
-  const reader = new ReplyReader();
+  const reader = new ReplyReader(2 ** 23);
   const chunk = Buffer.alloc(2 ** 20, '*');
   expect(reader.read(Buffer.from(`*2\r\n$${9 * chunk.length}\r\n`))).toEqual([]);
   for (let left = 9; left > 0; left--) expect(reader.read(chunk)).toEqual([]);

@@ -1,0 +1,248 @@
+import { existsSync, readFileSync } from 'node:fs';
+import {
+  complain,
+  EXIT_FAILED,
+  failureLine,
+  showProgress,
+  switchOption,
+  UsageError,
+  variableIn,
+} from '@dle/cli-kit';
+import {
+  type ClusterArguments,
+  credentialsOf,
+  type FurtherCommand,
+  interruptible,
+} from '@dle/client/cli';
+import { DleError } from '@dle/common';
+import { parseAddress } from './address.js';
+import type { Server } from './connection.js';
+import type { Report } from './report.js';
+import type { RunOptions } from './run.js';
+import type { Scope } from './scope.js';
+
+const DEFAULT_TIMEOUT_MS = 20_000;
+/** A longer timer of Node fires at once. */
+const MAX_TIMEOUT_MS = 2 ** 31 - 1;
+const DATABASES = 16;
+
+type Side = 'source' | 'target';
+
+type Flags = ClusterArguments & {
+  readonly [name in Side]: string;
+} & { readonly [name in `${Side}-${'ca' | 'cert' | 'key'}`]?: string } & {
+  readonly [name in 'replace' | 'delete' | 'follow' | 'verify' | 'quiet']: boolean;
+} & {
+  readonly database?: string;
+  readonly match?: string;
+  readonly 'for-redis-6'?: boolean;
+};
+
+const TEXT = { type: 'string', requiresArg: true } as const;
+const FILE = { ...TEXT, group: 'Security:' } as const;
+const NODE = 'URL of the --redis-port of a node';
+
+const EPILOGUE = `The exit code is 0 if the target equals the source. It is 1 if a key was left out, \
+differs or has changed meanwhile, or if only the target has it. One exception: a copy that adds to \
+unrelated keys, without --replace, only names them. Expiries count as equal within 5 seconds.
+
+A user of Redis needs +@read +@connection +@transaction +info, and for replication +psync +replconf. \
+Replication keeps what it has not yet written in the temporary folder. --follow waits two minutes \
+for a server that is lost.`;
+
+export const importRedisCommand: FurtherCommand = copyCommand('target', {
+  command: 'import-redis <source> <target>',
+  describe: 'Copy the keys of a Redis or an RDB file into dle',
+  source: 'URL of a Redis or a dle, or an RDB file; DLE_SOURCE_PASSWORD can hold the password',
+  target: NODE,
+  examples: [
+    ['$0 import-redis redis://old redis://node-1', 'copy all databases'],
+    ['$0 import-redis rediss://user:secret@old/20 redis://node-1/3', 'copy one database'],
+    ['$0 import-redis dump.rdb.gz redis://node-1 --match "bull:*"', 'copy some keys of a file'],
+  ],
+});
+
+export const exportRedisCommand: FurtherCommand = copyCommand('source', {
+  command: 'export-redis <source> <target>',
+  describe: 'Copy the keys of dle to a Redis or an RDB file',
+  source: NODE,
+  target: 'URL of a Redis, or an RDB file; DLE_TARGET_PASSWORD can hold the password',
+  examples: [
+    ['$0 export-redis redis://node-1 redis://new --follow', 'copy, and keep up with the writers'],
+    ['$0 export-redis redis://node-1 dump.rdb', 'write a file for redis-server'],
+  ],
+});
+
+/** `dle`: the side that has the token and the certificates of the other commands. */
+function copyCommand(
+  dle: Side,
+  texts: Record<Side | 'command' | 'describe', string> & { examples: [string, string][] },
+): FurtherCommand {
+  const other = dle === 'source' ? 'target' : 'source';
+  const forFile = switchOption(
+    'Leave out the counters of streams, so that Redis before 7.2 loads the file',
+  );
+  return {
+    command: texts.command,
+    describe: texts.describe,
+    builder: (yargs) =>
+      yargs
+        .positional('source', { describe: texts.source, type: 'string' })
+        .positional('target', { describe: texts.target, type: 'string' })
+        .options({
+          replace: switchOption('Overwrite keys that the target has'),
+          delete: switchOption('Also delete keys that only the target has; implies --replace'),
+          follow: switchOption('Keep up with the writers, until Ctrl-C or SIGTERM'),
+          verify: switchOption('Write nothing, and name the keys that differ'),
+          database: { ...TEXT, describe: 'Only these databases, such as 0,3' },
+          match: { ...TEXT, describe: 'Only keys that match this pattern of SCAN' },
+          ...(dle === 'source' ? { 'for-redis-6': forFile } : {}),
+          quiet: switchOption('Show no progress'),
+          [`${other}-ca`]: { ...FILE, describe: 'File with the CA certificates of the Redis' },
+          [`${other}-cert`]: { ...FILE, describe: 'File with a client certificate for the Redis' },
+          [`${other}-key`]: { ...FILE, describe: 'File with the key of that certificate' },
+        })
+        .describe('timeout', 'How long to wait for a reply [default: 20s]')
+        .hide('endpoints')
+        .example(texts.examples)
+        .epilogue(EPILOGUE),
+    handler: (parsed) => copy(dle, parsed as unknown as Flags),
+  };
+}
+
+async function copy(dle: Side, flags: Flags): Promise<void> {
+  const [source, target] = (['source', 'target'] as const).map((side) =>
+    side === dle ? nodeOf(side, flags) : otherOf(side, flags),
+  ) as [Server | string, Server | string];
+  checkFlags(flags, source, target);
+  const options = {
+    source,
+    target,
+    dle,
+    scope: scopeOf(flags, source, target),
+    replaces: flags.replace || flags.delete || flags.follow,
+    deletes: flags.delete,
+    verifies: flags.verify,
+    isForRedis6: flags['for-redis-6'] === true,
+    timeoutMs: Math.min(flags.timeout ?? DEFAULT_TIMEOUT_MS, MAX_TIMEOUT_MS),
+    say: (text: string) => complain('dle', text),
+  };
+  // The other commands start faster without it.
+  const { Report, runCopy } = await import('./run.js');
+  const report = new Report({ ...options, target: dle === 'target' ? 'dle' : 'Redis' });
+  const hide = flags.quiet ? () => {} : showProgress(() => progressOf(report));
+  const withSignals = flags.follow ? untilFinished : interruptible;
+  try {
+    await withSignals((signals) => runCopy({ ...options, ...signals }, report)).finally(hide);
+  } catch (error) {
+    const hasBegun = report.total + report.done > 0;
+    if (hasBegun) process.stdout.write(report.summary());
+    const name = flags.verify ? 'comparison' : dle === 'target' ? 'import' : 'export';
+    const advice = hasBegun ? `; the ${name} is not complete: run it again` : '';
+    complain('dle', failureLine('dle', error) + advice);
+    process.exitCode = EXIT_FAILED;
+    return;
+  }
+  process.stdout.write(report.summary());
+  if (!report.isComplete) process.exitCode = EXIT_FAILED;
+}
+
+/** The first signal lets the copy catch up and end. A later one aborts it. */
+async function untilFinished(
+  work: (signals: Pick<RunOptions, 'finish' | 'stop' | 'abort'>) => Promise<void>,
+): Promise<void> {
+  const [finishing, aborting] = [new AbortController(), new AbortController()];
+  let firstAt: number | undefined;
+  const onSignal = (): void => {
+    if (firstAt === undefined) complain('dle', 'catching up; another Ctrl-C aborts');
+    firstAt ??= performance.now();
+    finishing.abort();
+    // The terminal and `npx` each pass on the same Ctrl-C.
+    if (performance.now() - firstAt > 1_000)
+      aborting.abort(new DleError('DLE_ABORTED', 'interrupted'));
+  };
+  process.on('SIGINT', onSignal).on('SIGTERM', onSignal);
+  try {
+    await work({ finish: finishing.signal, stop: aborting.signal, abort: aborting.signal });
+  } finally {
+    process.off('SIGINT', onSignal).off('SIGTERM', onSignal);
+  }
+}
+
+function progressOf(report: Report): ReturnType<Parameters<typeof showProgress>[0]> {
+  const { done: records, totalBytes, changes, inStepAt } = report;
+  if (totalBytes !== undefined) return { records, bytes: report.readBytes, totalBytes };
+  const lag =
+    inStepAt !== undefined && `lag ${((performance.now() - inStepAt) / 1_000).toFixed(1)} s`;
+  const text = lag ? `following: ${changes} changes, ${lag}` : undefined;
+  return { records, totalRecords: report.total, bytes: report.bytes, totalBytes, text };
+}
+
+function checkFlags(flags: Flags, source: Server | string, target: Server | string): void {
+  if (flags.verify && (flags.replace || flags.delete || flags.follow)) {
+    throw new UsageError('--verify writes nothing: leave out --replace, --delete and --follow');
+  }
+  if (flags.follow && typeof source === 'string') {
+    throw new UsageError('--follow needs a running source, and not a file');
+  }
+  if (typeof target === 'string' && (flags.follow || flags.delete || flags.verify)) {
+    throw new UsageError(
+      '--follow, --delete and --verify need a running target; import-redis --verify compares a file',
+    );
+  }
+}
+
+function otherOf(side: Side, flags: Flags): Server | string {
+  // `host:6379` and a password are no names of files.
+  const isFile = !/:\/\/|^[^\\/]*@.*:|:\d+$/.test(flags[side]);
+  const address = isFile ? undefined : parseAddress(side, flags[side]);
+  const [ca, cert, key] = (['ca', 'cert', 'key'] as const).map((kind) => {
+    const flag = `${side}-${kind}` as const;
+    const path = flags[flag];
+    if (path === undefined) return undefined;
+    if (!address?.isTls)
+      throw new UsageError(`--${flag} needs a ${side} that begins with rediss://`);
+    try {
+      return readFileSync(path);
+    } catch (cause) {
+      throw new UsageError(`--${flag}: ${(cause as Error).message}`);
+    }
+  });
+  if (address === undefined) {
+    if (side === 'target' || existsSync(flags[side])) return flags[side];
+    throw new UsageError(
+      'the source must be a URL such as redis://host:6379, or a file that exists',
+    );
+  }
+  const password =
+    address.password ?? variableIn(process.env, `DLE_${side.toUpperCase()}_PASSWORD`);
+  return { ...address, password, tls: { ca, cert, key } };
+}
+
+function nodeOf(side: Side, flags: Flags): Server {
+  const address = parseAddress(side, flags[side]);
+  const { token, tls } = credentialsOf(address.isTls ? { ...flags, tls: true } : flags);
+  const password = address.password ?? (token as string | undefined);
+  return { ...address, password, isTls: Boolean(tls), tls: (tls || {}) as Server['tls'] };
+}
+
+function scopeOf(flags: Flags, ...sides: (Server | string)[]): Scope {
+  const [from, into] = sides.map((side) => (typeof side === 'string' ? undefined : side.database));
+  const listed = flags.database;
+  if (listed !== undefined && (from !== undefined || !/^\d{1,9}(?:,\d{1,9})*$/.test(listed))) {
+    throw new UsageError('--database takes numbers such as 0,3, for a source whose URL names none');
+  }
+  const databases = from === undefined ? listed?.split(',').map(Number) : [from];
+  if (into !== undefined && databases?.length !== 1) {
+    throw new UsageError(
+      'the target names a database, so the source or --database must name one too',
+    );
+  }
+  if (databases?.some((database) => (into ?? database) >= DATABASES)) {
+    throw new UsageError(
+      `dle has the databases 0 to ${DATABASES - 1}: end the target with one, as in /1`,
+    );
+  }
+  const match = flags.match === undefined ? undefined : Buffer.from(flags.match).toString('latin1');
+  return { databases: databases && [...new Set(databases)], into, match };
+}

@@ -1,0 +1,233 @@
+import { createReadStream, statSync } from 'node:fs';
+import { pipeline, Readable } from 'node:stream';
+import { createGunzip } from 'node:zlib';
+import { DleError } from '@dle/common';
+import { Checksum, encodingOf, Input, RdbError, type Reading } from '@dle/redis/internal';
+import { BATCH_KEYS, type Batch, type Entry, NEVER, without } from './entry.js';
+import { partsIn, payloadOf } from './payload.js';
+import { Refused } from './replies.js';
+import type { Report } from './report.js';
+import { matches, type Scope, targetOf } from './scope.js';
+import { TemporaryFile } from './spool.js';
+import { PART_BYTES } from './writes.js';
+
+/** What a file has between its keys. */
+export const OPCODES = {
+  slot: 244,
+  function: 245,
+  moduleData: 247,
+  idleTime: 248,
+  frequency: 249,
+  fact: 250,
+  sizes: 251,
+  expiry: 252,
+  expiryInSeconds: 253,
+  database: 254,
+  end: 255,
+} as const;
+const MODULE_VALUE = 7;
+const FIRST_WITH_CHECKSUM = 5;
+const PIECE_BYTES = 256 * 1024;
+const OF_MODULE = new Refused('the value belongs to a module');
+const APPEND_ONLY = 'it is an append-only file, or a part of one: load it into Redis, and run SAVE';
+
+/** Returns the next bytes, if possible so many, or undefined at the end. */
+export type Pieces = (wanted: number) => Promise<Buffer | undefined>;
+
+/** Yields the keys of an RDB file, which may be gzipped. @throws DleError */
+export async function* readRdbFile(
+  path: string,
+  scope: Scope,
+  report: Report,
+): AsyncGenerator<Batch> {
+  const file = createReadStream(path, { highWaterMark: PIECE_BYTES });
+  report.totalBytes = statSync(path).size;
+  try {
+    const raw = file[Symbol.asyncIterator]();
+    const first: Buffer = (await raw.next()).value ?? Buffer.alloc(0);
+    const all = (async function* () {
+      yield first;
+      yield* raw;
+    })();
+    const isZipped = first[0] === 0x1f && first[1] === 0x8b;
+    const chunks = isZipped
+      ? pipeline(Readable.from(all), createGunzip(), () => {})[Symbol.asyncIterator]()
+      : all;
+    const pieces: Pieces = async (wanted) => {
+      const taken: Buffer[] = [];
+      for (let size = 0; size < wanted; size += taken.at(-1)!.length) {
+        const { done, value } = await chunks.next().catch((cause: Error) => {
+          throw unreadable(path, `it is cut off or damaged (${cause.message})`);
+        });
+        if (done) break;
+        taken.push(value);
+      }
+      report.readBytes = file.bytesRead;
+      return taken.length === 0 ? undefined : Buffer.concat(taken);
+    };
+    const rest = yield* new RdbReader(path, scope, report).read(pieces);
+    const behind = rest.length > 0 ? rest : await pieces(1);
+    // `redis-cli --rdb -` leaves the mark of a transfer there.
+    if (behind?.includes('*')) throw unreadable(path, APPEND_ONLY);
+  } finally {
+    file.destroy();
+  }
+}
+
+function unreadable(name: string, reason: string): DleError {
+  return new DleError('DLE_INVALID_ARGUMENT', `cannot read ${name}: ${reason}`);
+}
+
+/** Reads one file. A large value goes to disk, so the memory is that of its longest string. */
+export class RdbReader extends Input {
+  readonly #name: string;
+  readonly #scope: Scope;
+  readonly #report: Report;
+  readonly #checksum = new Checksum();
+  readonly #ready: { database: number; entries: Entry[] }[] = [];
+  readonly #files: TemporaryFile[] = [];
+  /** The bytes of the value that is being read. Those from `start` on are still in the buffer. */
+  #value: { start: number; pieces: Buffer[]; length: number; file?: TemporaryFile } | undefined;
+  #version = 0;
+  #database = 0;
+  #deadline = NEVER;
+  #hasEnded = false;
+
+  constructor(name: string, scope: Scope, report: Report) {
+    super();
+    this.#name = name;
+    this.#scope = scope;
+    this.#report = report;
+  }
+
+  /** Returns the bytes that it has got from behind the file. @throws DleError */
+  async *read(pieces: Pieces): AsyncGenerator<Batch, Buffer> {
+    const reading = this.#readFile();
+    try {
+      for (;;) {
+        const piece = await pieces(Math.max(PIECE_BYTES, 2 * this.left));
+        if (piece === undefined) throw unreadable(this.#name, 'it is cut off: its end is missing');
+        this.feed(piece, false);
+        const { done } = reading.next();
+        if (!this.#hasEnded) this.#checksum.add(this.buffer.subarray(0, this.at));
+        this.#keepValue();
+        yield* this.#ready.splice(0);
+        for (const file of this.#files.splice(0)) file.close();
+        if (done) return this.bytes(this.left);
+      }
+    } catch (thrown) {
+      throw thrown instanceof RdbError ? unreadable(this.#name, thrown.message) : thrown;
+    } finally {
+      for (const file of [...this.#files, this.#value?.file]) file?.close();
+    }
+  }
+
+  *#readFile(): Reading {
+    const head = yield* this.take(() => this.text(9));
+    const version = /^(?:REDIS|VALKEY)(\d+)$/.exec(head)?.[1];
+    if (version === undefined) {
+      const isLog = /^(?:\*\d|#TS|file )/.test(head);
+      throw unreadable(this.#name, isLog ? APPEND_ONLY : 'it is no RDB file');
+    }
+    this.#version = Number(version);
+    for (;;) {
+      const code = yield* this.take(() => this.byte());
+      if (code === OPCODES.end) break;
+      if (code === OPCODES.moduleData) yield* this.#skipModule();
+      else if (code >= OPCODES.slot) yield* this.take(() => this.#readOther(code));
+      else yield* this.#readKey(code);
+    }
+    if (this.#version < FIRST_WITH_CHECKSUM) return;
+    this.#hasEnded = true;
+    const expected = this.#checksum.add(this.buffer.subarray(0, this.at)).bytes;
+    const stored = yield* this.take(() => this.bytes(8));
+    // With `rdbchecksum no`, it is zero.
+    if (stored.equals(expected) || stored.every((byte) => byte === 0)) return;
+    throw unreadable(this.#name, 'it is damaged: the checksum is wrong');
+  }
+
+  #readOther(code: number): void {
+    const inTime = (unixMs: number): number => performance.now() + unixMs - Date.now();
+    if (code === OPCODES.expiry) this.#deadline = inTime(Number(this.signed(8)));
+    else if (code === OPCODES.expiryInSeconds) this.#deadline = inTime(1_000 * this.unsigned(4));
+    else if (code === OPCODES.database) this.#database = this.length();
+    else if (code === OPCODES.frequency) this.byte();
+    else if (code === OPCODES.idleTime) this.length();
+    else if (code === OPCODES.sizes) {
+      const [keys] = [this.length(), this.length()];
+      if (targetOf(this.#scope, this.#database) !== undefined) this.#report.total += keys;
+    } else if (code === OPCODES.slot) {
+      for (let left = 3; left > 0; left--) this.length();
+      this.#report.notes.add('The file is from a cluster, and has only the keys of one node');
+    } else if (code === OPCODES.function) {
+      this.blob();
+      this.#report.notes.add('The functions of the source are not copied: dle has none');
+    } else if (code === OPCODES.fact) {
+      const [name, value] = [this.string(), this.string()];
+      if (/^aof-(?:base|preamble)$/.test(name) && value === '1') {
+        throw unreadable(this.#name, APPEND_ONLY);
+      }
+    } else throw unreadable(this.#name, `dle does not know the code ${code}`);
+  }
+
+  *#readKey(code: number): Reading {
+    const read = code === MODULE_VALUE ? undefined : encodingOf(code, this.#version).read;
+    const key = yield* this.take(() => this.string());
+    const deadline = this.#deadline;
+    this.#deadline = NEVER;
+    const isInScope = targetOf(this.#scope, this.#database) !== undefined;
+    if (!isInScope) this.#report.leave(this.#scope, this.#database, 1);
+    const isWanted = isInScope && matches(this.#scope, key);
+    if (read === undefined) {
+      yield* this.#skipModule();
+      if (isWanted) this.#add(without(key, OF_MODULE));
+      return;
+    }
+    if (isWanted) this.#value = { start: this.at, pieces: [], length: 0 };
+    let expires = false;
+    yield* read(this, { fieldExpiry: () => (expires = true) });
+    if (!isWanted) return;
+    if (expires) this.#report.expiringFields++;
+    this.#keepValue();
+    const { pieces, file, length } = this.#value!;
+    this.#value = undefined;
+    const version = this.#version;
+    if (file === undefined)
+      return this.#add({ key, deadline, value: payloadOf(code, pieces, version) });
+    this.#files.push(file);
+    const value = partsIn({ code, version, length, read: file.read.bind(file) }, deadline);
+    this.#add({ key, deadline, value });
+  }
+
+  /** Behind the id of the module, each item has its kind in front. */
+  *#skipModule(): Reading {
+    yield* this.take(() => this.length());
+    const skipItem = (): boolean => {
+      const kind = this.length();
+      if (kind === 1 || kind === 2) this.length();
+      else if (kind === 3 || kind === 4) this.skip(kind === 3 ? 4 : 8);
+      else if (kind === 5) this.blob();
+      else if (kind !== 0) throw unreadable(this.#name, 'the data of a module is damaged');
+      return kind !== 0;
+    };
+    while (yield* this.take(skipItem));
+  }
+
+  #keepValue(): void {
+    const value = this.#value;
+    if (value === undefined) return;
+    value.pieces.push(this.buffer.subarray(value.start, this.at));
+    value.length += this.at - value.start;
+    value.start = 0;
+    if (value.length <= PART_BYTES) return;
+    value.file ??= new TemporaryFile();
+    for (const piece of value.pieces.splice(0)) value.file.append(piece);
+  }
+
+  #add(entry: Entry): void {
+    const last = this.#ready.at(-1);
+    if (last?.database === this.#database && last.entries.length < BATCH_KEYS) {
+      last.entries.push(entry);
+    } else this.#ready.push({ database: this.#database, entries: [entry] });
+  }
+}

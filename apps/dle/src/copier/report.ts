@@ -1,0 +1,142 @@
+import { ONLY_IN_TARGET } from './compare.js';
+import type { Entry } from './entry.js';
+import { Refused } from './replies.js';
+import type { Scope } from './scope.js';
+
+/** The summary names so many keys for each reason, with so many bytes of each. */
+const SHOWN_KEYS = 10;
+const SHOWN_BYTES = 100;
+
+/** `kept`: the target has the key already. `gone`: it has expired or was deleted since it was listed. */
+export type Outcome =
+  | 'copied'
+  | 'kept'
+  | 'gone'
+  | 'equal'
+  | { readonly difference: string }
+  | Refused;
+
+/** What a copy has done so far. Its size does not depend on the number of keys. */
+export class Report {
+  /** The keys that the source had at the start. */
+  total = 0;
+  /** The keys that have an outcome. */
+  done = 0;
+  bytes = 0;
+  /** The size of a source that is a file, and how much of it is read. */
+  totalBytes: number | undefined;
+  readBytes = 0;
+  copied = 0;
+  kept = 0;
+  gone = 0;
+  equal = 0;
+  deleted = 0;
+  /** The keys in databases that were not asked for. */
+  otherKeys = 0;
+  /** The keys of the queues and machines of a source that is dle. */
+  nativeKeys = 0;
+  /** The hashes of the source that have fields with an expiry of their own. */
+  expiringFields = 0;
+  /** The changes that were followed, and the time up to which the target has all of them. */
+  changes = 0;
+  inStepAt: number | undefined;
+  readonly missingCommands: string[] = [];
+  /** Sentences that leave the exit code at 0, and those that do not. */
+  readonly notes: Set<string> = new Set();
+  readonly problems: Set<string> = new Set();
+  readonly #kind: ReportKind;
+  readonly #faults = new Map<string, { count: number; readonly keys: string[] }>();
+
+  constructor(kind: ReportKind) {
+    this.#kind = kind;
+  }
+
+  /** Whether the target equals the source, or has got all its keys beside unrelated ones. */
+  get isComplete(): boolean {
+    const { replaces, verifies } = this.#kind;
+    const isAdded = !replaces && !verifies && this.kept === 0 && this.copied > 0;
+    const harmless = isAdded && this.#faults.has(ONLY_IN_TARGET) ? 1 : 0;
+    return this.#faults.size === harmless && this.problems.size + this.expiringFields === 0;
+  }
+
+  add(database: number, { key, value }: Entry, outcome: Outcome): void {
+    this.done++;
+    if (typeof value === 'string') this.bytes += value.length;
+    if (typeof outcome === 'string') this[outcome]++;
+    else if (outcome instanceof Refused) this.refuse(database, key, outcome);
+    else this.fault(outcome.difference, 1, database, key);
+  }
+
+  refuse(database: number, key: string, reason: Refused): void {
+    const verb = this.#kind.verifies ? 'compared' : 'copied';
+    this.fault(`NOT ${verb}: ${reasonOf(reason)}`, 1, database, key);
+  }
+
+  /** For the keys of a database that is not copied. */
+  leave({ databases }: Scope, database: number, count: number): void {
+    const advice = `copy it with --database ${database}, and end the target's URL with a free one`;
+    if (databases !== undefined) this.otherKeys += count;
+    else this.fault(`NOT copied: dle has no database ${database}: ${advice}`, count, database);
+  }
+
+  /** `text` follows the number of keys in the summary. */
+  fault(text: string, count: number, database: number, key?: string): void {
+    const fault = this.#faults.get(text) ?? { count: 0, keys: [] };
+    this.#faults.set(text, fault);
+    const shown = key !== undefined && `${quoted(key)} in database ${database}`;
+    if (shown && fault.keys.includes(shown)) return;
+    fault.count += count;
+    if (shown && fault.keys.length < SHOWN_KEYS) fault.keys.push(shown);
+  }
+
+  summary(): string {
+    const { verifies, target } = this.#kind;
+    const lines = [verifies ? `${keys(this.equal)} equal` : `${keys(this.copied)} copied`];
+    const add = (count: number, text: string): void => {
+      if (count > 0) lines.push(`${keys(count)} ${text}`);
+    };
+    if (this.inStepAt !== undefined) lines.push(`${this.changes} changes followed`);
+    add(this.deleted, 'deleted, which only the target had');
+    add(this.gone, `expired or deleted during the ${target === 'dle' ? 'import' : 'export'}`);
+    add(this.otherKeys, 'in other databases; a URL without a number copies all');
+    add(this.nativeKeys, 'of the queues and machines of dle left out; dle dump writes them');
+    add(this.expiringFields, 'with fields that expire in the source, and do not expire in dle');
+    add(this.kept, `already in ${target}, and left unchanged; --replace overwrites them`);
+    for (const [text, { count, keys: shown }] of this.#faults) {
+      add(count, text);
+      for (const key of shown) lines.push(`  ${key}`);
+      if (shown.length > 0 && count > shown.length)
+        lines.push(`  and ${count - shown.length} more`);
+    }
+    if (this.missingCommands.length > 0) {
+      const names = this.missingCommands.toSorted().join(', ');
+      lines.push(`Clients of the source use commands that dle does not have: ${names}`);
+    }
+    return `${[...lines, ...this.problems, ...this.notes].join('\n')}\n`;
+  }
+}
+
+interface ReportKind {
+  readonly target: 'dle' | 'Redis';
+  readonly replaces: boolean;
+  readonly verifies: boolean;
+}
+
+/** Some errors name the key, and would each be a reason of their own. */
+function reasonOf({ message }: Refused): string {
+  if (message.startsWith('NOPERM')) return 'the user in Redis or the role in dle has no access';
+  if (message.startsWith('NOGROUP')) return 'a consumer group was destroyed during the copy';
+  return message;
+}
+
+function keys(count: number): string {
+  return count === 1 ? '1 key' : `${count} keys`;
+}
+
+/** As `redis-cli` shows and reads a key. */
+function quoted(key: string): string {
+  const text = key
+    .slice(0, SHOWN_BYTES)
+    .replace(/[^ -~]|["\\]/g, (byte) => `\\x${byte.charCodeAt(0).toString(16).padStart(2, '0')}`);
+  return `"${text}${key.length > SHOWN_BYTES ? '…' : ''}"`;
+}

@@ -1,0 +1,260 @@
+import { Connection, type Server } from './connection.js';
+import { Copy, type CopyOptions } from './copy.js';
+import { NEVER } from './entry.js';
+import { follow, stepByTracking } from './follow.js';
+import { KeySet } from './key-set.js';
+import { RdbReader, readRdbFile } from './rdb-reader.js';
+import { RdbWriter } from './rdb-writer.js';
+import { Replay } from './replay.js';
+import { Replication } from './replication.js';
+import type { Report } from './report.js';
+import { RunningSource } from './running-source.js';
+import { targetOf } from './scope.js';
+import { Source } from './source.js';
+import {
+  carryEvents,
+  checkServer,
+  evictionOf,
+  type Facts,
+  factsOf,
+  isOneCluster,
+  refusal,
+  survey,
+} from './survey.js';
+
+export { Report } from './report.js';
+
+/** A node has at most 256 commands of one connection in progress. */
+const LANES = 4;
+/** How long `--follow` waits for a server that is lost. */
+const PATIENCE_MS = 120_000;
+const WRITTEN = 'stop the writers and run again with --delete, or use --follow';
+
+export interface RunOptions extends CopyOptions {
+  /** A server, or the path of an RDB file. */
+  readonly source: Server | string;
+  readonly target: Server | string;
+  /** The side that must be dle. */
+  readonly dle: 'source' | 'target';
+  /** With this, the copy keeps up with the writers until it is aborted. */
+  readonly finish?: AbortSignal | undefined;
+  /** Whether a file gets only what Redis 6 reads. */
+  readonly isForRedis6?: boolean;
+  /** How long a server may be silent. */
+  readonly timeoutMs: number;
+  /** Ends the copy at once. */
+  readonly abort: AbortSignal;
+  /** Tells the user of something while the copy runs. */
+  readonly say: (text: string) => void;
+}
+
+/** Copies or compares. `report` is true also after a failure. @throws DleError */
+export async function runCopy(options: RunOptions, report: Report): Promise<void> {
+  const run = new Run(options, report);
+  const close = (): void => run.close();
+  options.abort.addEventListener('abort', close);
+  try {
+    await run.run();
+  } finally {
+    options.abort.removeEventListener('abort', close);
+    close();
+  }
+}
+
+class Run {
+  readonly #options: RunOptions;
+  readonly #report: Report;
+  readonly #servers: Connection[] = [];
+
+  constructor(options: RunOptions, report: Report) {
+    this.#options = options;
+    this.#report = report;
+  }
+
+  close(): void {
+    for (const server of this.#servers) server.close(this.#options.abort.reason);
+  }
+
+  async run(): Promise<void> {
+    const { source, target, scope, finish, verifies } = this.#options;
+    const report = this.#report;
+    if (typeof source === 'string') {
+      const [copy] = await this.#openTarget();
+      return await copy.all(readRdbFile(source, scope, report));
+    }
+    const [server, facts] = await this.#openChecked('source');
+    if (typeof target === 'string') return await this.#toFile(server, facts, target);
+    const [copy, targetFacts] = await this.#openTarget();
+    const isDle = facts.has('dle_version');
+    if (isDle && targetFacts.has('dle_version') && (await isOneCluster(server, copy.server))) {
+      if (finish !== undefined || scope.into === undefined || scope.into === scope.databases![0]) {
+        throw refusal(
+          'the source and the target are the same dle: name another cluster or database',
+        );
+      }
+    }
+    if (finish !== undefined && !this.#options.deletes && !(await copy.isEmpty())) {
+      throw refusal(
+        `${copy.server.name} has keys: --follow needs --delete to overwrite or remove them`,
+      );
+    }
+    // Redis 7.2 is the first that reads all streams of dle.
+    const isOld = /^(?:[1-6]\.|7\.0)/.test(targetFacts.get('redis_version') ?? '');
+    const reader = new Source(server, {
+      isDle,
+      match: scope.match,
+      isWhole: finish !== undefined || this.#options.dle === 'source',
+      isForRedis6: isDle && isOld,
+    });
+    for (const one of this.#servers) one.patienceMs = finish === undefined ? 0 : PATIENCE_MS;
+    if (finish === undefined) await this.#once(server, facts, reader, copy);
+    else await this.#follow(server, facts, reader, copy, finish);
+    const note = await carryEvents(server, copy.server, !verifies && scope.match === undefined);
+    if (note !== undefined) report.notes.add(note);
+    if (evictionOf(facts) !== undefined) {
+      const policy = `maxmemory-policy ${evictionOf(facts)}`;
+      report.notes.add(
+        `The source evicts keys (${policy}), and dle does not: give a cache an expiry`,
+      );
+    }
+    if (evictionOf(targetFacts) === undefined) return;
+    const evicted = (await factsOf(copy.server)).get('evicted_keys');
+    if (evicted === targetFacts.get('evicted_keys')) return;
+    report.problems.add(
+      'The target has evicted keys meanwhile: raise its maxmemory, and run again',
+    );
+  }
+
+  async #once(server: Connection, facts: Facts, reader: Source, copy: Copy): Promise<void> {
+    const report = this.#report;
+    const source = await this.#running(server, facts, reader, await this.#open('source'));
+    await copy.all(source.all());
+    report.nativeKeys = reader.nativeKeys;
+    const changed = await source.takeChanged(true);
+    if (changed === 'all') report.problems.add(`The source was written meanwhile: ${WRITTEN}`);
+    else {
+      const batches = source.some(changed, await copy.databases());
+      await copy.check(batches, `changed in the source meanwhile: ${WRITTEN}`);
+    }
+  }
+
+  async #follow(
+    server: Connection,
+    facts: Facts,
+    reader: Source,
+    copy: Copy,
+    finish: AbortSignal,
+  ): Promise<void> {
+    const { scope, say } = this.#options;
+    const report = this.#report;
+    const second = await this.#open('source');
+    second.patienceMs = PATIENCE_MS;
+    if (!facts.has('dle_version')) {
+      const link = new Replication(second);
+      try {
+        const refused = await link.begin();
+        if (refused === undefined) {
+          survey(facts, scope, report, false);
+          const replay = new Replay({ link, source: server, reader, copy, scope, report });
+          const file = new RdbReader(`the snapshot of ${server.name}`, scope, report);
+          await copy.all(replay.noting(link.snapshot(file)));
+          return await follow(() => replay.step(), { finish, say }, report);
+        }
+        say(
+          `${server.name} refuses replication (${refused.trim()}). Instead, each key that changes is ` +
+            'copied again as a whole, so large keys add to the lag, and all streams are copied at the end',
+        );
+      } finally {
+        link.close();
+      }
+      await second.open();
+    }
+    const source = await this.#running(server, facts, reader, second);
+    if (!source.isTracking) {
+      throw refusal(
+        `${server.name} refuses CLIENT TRACKING: stop its writers, and copy without --follow`,
+      );
+    }
+    await copy.all(source.all());
+    report.nativeKeys = reader.nativeKeys;
+    await follow(stepByTracking(source, [server, second], copy, report), { finish, say }, report);
+  }
+
+  async #toFile(server: Connection, facts: Facts, path: string): Promise<void> {
+    const { scope, replaces, isForRedis6 = false, stop } = this.#options;
+    const report = this.#report;
+    const reader = new Source(server, {
+      isDle: true,
+      match: scope.match,
+      isWhole: true,
+      isForRedis6,
+    });
+    const source = await this.#running(server, facts, reader, await this.#open('source'));
+    const expiring = new KeySet();
+    const file = new RdbWriter(path, replaces);
+    try {
+      for await (const { database, entries } of source.all()) {
+        stop.throwIfAborted();
+        const outcomes = file.put(targetOf(scope, database)!, entries);
+        for (const [at, entry] of entries.entries()) {
+          report.add(database, entry, outcomes[at]!);
+          // Tracking names no database.
+          if (entry.deadline !== NEVER) expiring.add(0, entry.key);
+        }
+      }
+      file.finish();
+    } finally {
+      file.close();
+    }
+    report.nativeKeys = reader.nativeKeys;
+    // A key that has expired is no write, and it expires in the file too.
+    const changed = await source.takeChanged(true);
+    let isWritten = changed === 'all';
+    for await (const { entries } of source.some(changed === 'all' ? [] : changed, [0])) {
+      isWritten ||= entries.some(({ key, value }) => value !== undefined || !expiring.has(0, key));
+    }
+    if (isWritten)
+      report.problems.add('The source was written meanwhile: stop the writers, and run again');
+  }
+
+  async #running(
+    server: Connection,
+    facts: Facts,
+    reader: Source,
+    listener: Connection,
+  ): Promise<RunningSource> {
+    const { scope } = this.#options;
+    survey(facts, scope, this.#report, true);
+    const source = new RunningSource(server, listener, reader, scope);
+    await source.listen();
+    return source;
+  }
+
+  async #openTarget(): Promise<[Copy, Facts]> {
+    const [first, facts] = await this.#openChecked('target');
+    const others = await Promise.all(Array.from({ length: LANES - 1 }, () => this.#open('target')));
+    const deletes = this.#options.deletes || this.#options.finish !== undefined;
+    const options = { ...this.#options, deletes, replaces: deletes || this.#options.replaces };
+    return [new Copy([first, ...others], facts, options, this.#report), facts];
+  }
+
+  async #openChecked(side: 'source' | 'target'): Promise<[Connection, Facts]> {
+    const server = await this.#open(side);
+    const facts = await factsOf(server);
+    if (side === this.#options.dle && !facts.has('dle_version')) {
+      throw refusal(
+        `${server.name} is not dle: name the --redis-port of a node, and the source first`,
+      );
+    }
+    checkServer(server, facts);
+    return [server, facts];
+  }
+
+  async #open(side: 'source' | 'target'): Promise<Connection> {
+    this.#options.abort.throwIfAborted();
+    const server = new Connection(side, this.#options[side] as Server, this.#options.timeoutMs);
+    this.#servers.push(server);
+    await server.open();
+    return server;
+  }
+}

@@ -1,0 +1,117 @@
+import { isNativeKey } from '@dle/redis/internal';
+import type { Connection, Words } from './connection.js';
+import { BATCH_BYTES, BATCH_KEYS, deadlineOf, type Entry, without } from './entry.js';
+import { Refused, type Reply } from './replies.js';
+import { CommandReader } from './source-commands.js';
+
+/** A larger value is read in parts: its `DUMP` would hold up Redis. */
+const DUMP_BYTES = 16 * 1024 * 1024;
+/** The size of a value, if the server has no `MEMORY USAGE`. */
+const ASSUMED_BYTES = 64 * 1024;
+
+interface SourceOptions {
+  readonly isDle: boolean;
+  readonly match: string | undefined;
+  /** Also large values are read with `DUMP`, which shows one moment. */
+  readonly isWhole?: boolean;
+  /** For a source that is dle: see its `DUMP`. */
+  readonly isForRedis6?: boolean;
+}
+
+/** Reads the keys of the selected database of a running Redis or dle. */
+export class Source {
+  /** The keys that `withoutNative` has left out. */
+  nativeKeys = 0;
+  readonly #server: Connection;
+  readonly #options: SourceOptions;
+
+  constructor(server: Connection, options: SourceOptions) {
+    this.#server = server;
+    this.#options = options;
+  }
+
+  async *pages(): AsyncGenerator<Words> {
+    const { match } = this.#options;
+    const options = ['COUNT', `${BATCH_KEYS}`, ...(match === undefined ? [] : ['MATCH', match])];
+    let cursor = '0';
+    do {
+      const page = await this.#server.require<[string, Words]>(['SCAN', cursor, ...options]);
+      cursor = page[0];
+      yield await this.withoutNative(page[1]);
+    } while (cursor !== '0');
+  }
+
+  /** As `FLUSHDB` does, the copier leaves the queues and machines of dle alone. */
+  async withoutNative(keys: Words): Promise<Words> {
+    if (!this.#options.isDle || this.#server.database !== 0) return keys;
+    const alike = keys.filter((key) => /^(?:queue|machine)\//.test(key));
+    if (alike.length === 0) return keys;
+    const asked = [...new Set(alike.flatMap((key) => [key, key.replace(/[^/]*$/, 'id')]))];
+    const replies = await this.#server.send(asked.map((key) => ['GETRANGE', key, '0', '1023']));
+    const values = new Map(asked.map((key, at) => [key, replies[at]]));
+    const read = (key: Uint8Array): Buffer | undefined => {
+      const value = values.get(Buffer.from(key).toString('latin1'));
+      return typeof value === 'string' ? Buffer.from(value, 'latin1') : undefined;
+    };
+    const others = keys.filter((key) => !isNativeKey(Buffer.from(key, 'latin1'), read));
+    this.nativeKeys += keys.length - others.length;
+    return others;
+  }
+
+  /** Yields an entry for each key. */
+  async *read(keys: Words): AsyncGenerator<Entry[]> {
+    const [groups, others] = await this.groupsOf(keys);
+    for (const group of groups) {
+      const replies = await this.#server.send(this.dumps(group));
+      // A proxy, a user without the right, or an older dle.
+      const isRefused = (at: number): boolean => replies[2 * at] instanceof Refused;
+      others.push(...group.filter((_, at) => isRefused(at)));
+      yield entriesOf(group, replies).filter((_, at) => !isRefused(at));
+    }
+    if (others.length > 0) yield* new CommandReader(this.#server).read(others);
+  }
+
+  /** Returns the keys for each pipeline of `dumps`, and those that are too large for one. */
+  async groupsOf(keys: Words): Promise<[groups: Words[], large: string[]]> {
+    const sizes = await this.#server.send(keys.map((key) => ['MEMORY', 'USAGE', key]));
+    const groups: string[][] = [];
+    const large: string[] = [];
+    let bytes = BATCH_BYTES;
+    for (const [at, key] of keys.entries()) {
+      const isUnknown = sizes[at] instanceof Refused;
+      const size = isUnknown ? ASSUMED_BYTES : Number(sizes[at]);
+      if (!this.#options.isWhole && (isUnknown || size > DUMP_BYTES)) {
+        large.push(key);
+        continue;
+      }
+      bytes += size;
+      if (bytes >= BATCH_BYTES) {
+        groups.push([]);
+        bytes = size;
+      }
+      groups.at(-1)!.push(key);
+    }
+    return [groups, large];
+  }
+
+  dumps(keys: Words): Words[] {
+    const form = this.#options.isForRedis6 ? ['REDIS6'] : [];
+    return keys.flatMap((key) => [
+      ['DUMP', key, ...form],
+      ['PTTL', key],
+    ]);
+  }
+}
+
+/** Reads the replies of `Source.dumps`. */
+export function entriesOf(keys: Words, replies: readonly Reply[]): Entry[] {
+  return keys.map((key, at) => {
+    const value = replies[2 * at] as string | null | Refused;
+    const ttlMs = replies[2 * at + 1] as number | Refused;
+    if (value instanceof Refused) return without(key, value);
+    if (ttlMs instanceof Refused) return without(key, ttlMs);
+    return value === null || ttlMs === -2
+      ? without(key)
+      : { key, value, deadline: deadlineOf(ttlMs) };
+  });
+}
