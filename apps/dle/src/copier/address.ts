@@ -1,6 +1,8 @@
 import { UsageError } from '@dle/cli-kit';
 
 const DEFAULT_PORT = 6379;
+/** dle has so many. */
+export const DATABASES = 16;
 
 /** What a URL of Redis says. */
 export interface Address {

@@ -15,7 +15,7 @@ import {
   interruptible,
 } from '@dle/client/cli';
 import { DleError } from '@dle/common';
-import { parseAddress } from './address.js';
+import { DATABASES, parseAddress } from './address.js';
 import type { Server } from './connection.js';
 import type { Report } from './report.js';
 import type { RunOptions } from './run.js';
@@ -24,7 +24,6 @@ import type { Scope } from './scope.js';
 const DEFAULT_TIMEOUT_MS = 20_000;
 /** A longer timer of Node fires at once. */
 const MAX_TIMEOUT_MS = 2 ** 31 - 1;
-const DATABASES = 16;
 
 type Side = 'source' | 'target';
 
@@ -42,13 +41,13 @@ const TEXT = { type: 'string', requiresArg: true } as const;
 const FILE = { ...TEXT, group: 'Security:' } as const;
 const NODE = 'URL of the --redis-port of a node';
 
-const EPILOGUE = `The exit code is 0 if the target equals the source. It is 1 if a key was left out, \
-differs or has changed meanwhile, or if only the target has it. One exception: a copy that adds to \
-unrelated keys, without --replace, only names them. Expiries count as equal within 5 seconds.
-
-A user of Redis needs +@read +@connection +@transaction +info, and for replication +psync +replconf. \
-Replication keeps what it has not yet written in the temporary folder. --follow waits two minutes \
-for a server that is lost.`;
+const EPILOGUE =
+  'The exit code is 0 if the target equals the source. It is 1 if a key was left out, differs ' +
+  'or has changed meanwhile, or if only the target has it. One exception: a copy that adds to ' +
+  'unrelated keys, without --replace, only names them. Expiries may differ by 5 seconds.\n\n' +
+  'A source that is Redis needs +@read +@connection +@transaction +info, and for replication ' +
+  '+psync +replconf. Replication keeps what it has not yet written in the temporary folder. ' +
+  '--follow waits two minutes for a server that is lost.';
 
 export const importRedisCommand: FurtherCommand = copyCommand('target', {
   command: 'import-redis <source> <target>',

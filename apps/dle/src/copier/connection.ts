@@ -119,7 +119,7 @@ export class Connection {
   }
 
   /**
-   * Returns the replies. Those that are errors concern single keys. `keepsErrors`: see `ReplyReader`.
+   * Returns the replies. Errors among them concern single keys. `keepsErrors`: see `ReplyReader`.
    *
    * @throws DleError
    */

@@ -26,11 +26,11 @@ interface Change {
 }
 
 /**
- * Repeats the writes of a source in the target, each at most once. Where the effect is in doubt, the
- * keys become stale: they are read from the source, and written at the offset of that read.
+ * Repeats the writes of a source in the target, each at most once. Where the effect is in doubt,
+ * the keys become stale: they are read from the source, and written at the offset of that read.
  *
- * That covers a command that the target refuses, one whose reply was lost, and one that misses a key
- * that has had an expiry: the target is behind, so it may have expired what the source has renewed.
+ * That covers a command that the target refuses, one whose reply was lost, and one that misses a
+ * key that has had an expiry: the target is behind, and may expire what the source has renewed.
  */
 export class Replay {
   readonly #link: Replication;

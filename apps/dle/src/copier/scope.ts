@@ -1,4 +1,5 @@
 import { matchesGlob } from '@dle/redis/internal';
+import { DATABASES } from './address.js';
 
 /** Which keys are copied, and where to. */
 export interface Scope {
@@ -9,8 +10,6 @@ export interface Scope {
   /** A pattern of `SCAN`, with one character for each byte. */
   readonly match?: string | undefined;
 }
-
-export const DATABASES = 16;
 
 /** Returns where a database of the source goes, or undefined if it is not copied. */
 export function targetOf({ databases, into }: Scope, database: number): number | undefined {
