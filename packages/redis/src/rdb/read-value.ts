@@ -177,9 +177,10 @@ function* readOnceExpiringListpack(input: Input, visitor: Visitor): Reading {
 
 /** Each field has its time behind it, or -1. */
 function readExpiringOfValkey(input: Input, visitor: Visitor): Reading {
+  // Valkey has this code only while a field expires.
+  visitExpiry(visitor);
   return input.each(() => {
-    const [name, value, time] = [input.string(), input.string(), input.signed(8)];
-    if (time !== -1n) visitExpiry(visitor);
+    const [name, value] = [input.string(), input.string(), input.skip(8)];
     visitor.field?.(name, value);
   });
 }
