@@ -203,6 +203,8 @@ export interface Backend {
   problem?(): string | undefined | Promise<string | undefined>;
   /** False during an election, and before the node is cut off. */
   readonly hasLeader?: boolean;
+  /** Whether a long step blocks the leader, which is another node. */
+  readonly isLeaderBusy?: boolean;
   /** Whether another node has ended or was removed, and is not merely silent. */
   isDown?(node: number): boolean;
   /** This node, and the others that answer, as clients reach them. */

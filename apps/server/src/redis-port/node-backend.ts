@@ -84,6 +84,11 @@ export class NodeBackend implements Backend {
     return this.#components.availability.problem();
   }
 
+  get isLeaderBusy(): boolean {
+    const consensus = this.#components.consensus();
+    return consensus?.transport.peer(consensus.raft.core.leader)?.isBusy === true;
+  }
+
   run(...call: Parameters<Backend['run']>): void {
     this.#runner.run(...call);
   }

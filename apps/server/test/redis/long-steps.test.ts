@@ -131,7 +131,16 @@ it.each(['is killed', 'is stopped', 'is cut off'] as const)(
 it('SCRIPT KILL of an administrator at another node ends a script, which changes nothing', {
   timeout: 120_000,
 }, async () => {
-  const { cluster, leader, follower, third, connect } = await start(600_000, {});
+  const { cluster, leader, follower, third, connect, heardBusy } = await start(600_000, {});
+  // A client that connects meanwhile begins with `INFO`, which must not wait for the script.
+  const endless = expect(connect(leader).eval(ENDLESS, 0)).rejects.toThrow('Script killed by user');
+  await heardBusy(third);
+  const late = connect(third);
+  await Promise.all([
+    eventually('a script', () => late.script('KILL').catch(() => false)),
+    endless,
+  ]);
+
   await using first = cluster.client();
   await first.access.setRole('app', { read: [''], write: [''] });
   const { token } = await first.access.createToken({ role: 'admin' });

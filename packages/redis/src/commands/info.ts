@@ -71,6 +71,7 @@ const OF_PROCESS: Sections = {
       mem_fragmentation_ratio: '1.00',
       mem_fragmentation_bytes: 0,
       active_defrag_running: 0,
+      lazyfree_pending_objects: 0,
     };
   },
   // Each write is in the log before its reply, so nothing ever waits to be saved.
@@ -80,9 +81,11 @@ const OF_PROCESS: Sections = {
     rdb_changes_since_last_save: 0,
     rdb_bgsave_in_progress: 0,
     rdb_last_save_time: lastSave(),
+    rdb_last_bgsave_status: 'ok',
     aof_enabled: 1,
     aof_rewrite_in_progress: 0,
     aof_rewrite_scheduled: 0,
+    aof_last_bgrewrite_status: 'ok',
   }),
   // The other nodes are no replicas in the sense of Redis: each of them takes writes.
   Replication: () => ({
