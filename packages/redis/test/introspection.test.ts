@@ -205,6 +205,8 @@ test('LATENCY HISTOGRAM counts the calls of a command', async () => {
   await send(client, 'SET a 1', 'SET a 2', 'GET a');
   const [name, [, calls, , buckets] = [], ...more] = await ask(client, 'LATENCY HISTOGRAM SET del');
   expect([name, calls, buckets!.at(-1), more]).toEqual(['set', '2', '2', []]);
+  await send(client, 'CONFIG RESETSTAT');
+  expect(await ask(client, 'LATENCY HISTOGRAM')).toEqual(['config|resetstat', expect.anything()]);
 });
 
 test('SWAPDB swaps all types with their expiry, and refuses large databases', () => {

@@ -59,6 +59,18 @@ it('a client at a follower hears of its own write right behind the reply', async
   expect(cache.heard).toEqual([null, 'OK', ['invalidate', ['a']], 'PONG']);
 });
 
+it('the reply to a write and its invalidation leave in one write to the socket', async () => {
+  await startRedisCluster(1);
+  const cache = await RawConnection.open(1, 'HELLO 3', 'CLIENT TRACKING ON', 'GET a');
+  const writes = async (): Promise<number> =>
+    Number(/total_writes_processed:(\d+)/.exec(`${await cache.send('INFO stats')}`)![1]);
+  const before = await writes();
+  await cache.send('SET a 1');
+  // The other one is the reply to `INFO`.
+  expect((await writes()) - before).toBe(2);
+  expect(cache.pushes).toEqual([['invalidate', ['a']]]);
+});
+
 it('OPTIN and OPTOUT concern the next command or transaction of a pipeline', async () => {
   const { redis } = await startRedisCluster(1);
   const [optIn, optOut] = [await cacheAt(1, 'OPTIN'), await cacheAt(1, 'OPTOUT')];

@@ -638,8 +638,13 @@ export class Connection implements HostedConnection, Link {
     const sent = this.#sentBytes;
     this.#sentBytes = 0;
     const wanted = this.client.wanted(replies);
-    this.#output.writeAll(sent === 0 ? wanted : wanted.with(0, wanted[0]!.subarray(sent)));
-    if (this.#held !== undefined && this.#rest === undefined) this.#sendHeld();
+    const unsent = sent === 0 ? wanted : wanted.with(0, wanted[0]!.subarray(sent));
+    const held = this.#rest === undefined ? this.#held : undefined;
+    // One write: between two, the client could read from its cache what it has just replaced.
+    if (held !== undefined && this.client.tracker !== undefined) {
+      this.#output.writeAll([...unsent, ...held.messages.splice(0)]);
+    } else this.#output.writeAll(unsent);
+    if (held !== undefined) this.#sendHeld();
     // Anything that the client still sends is discarded.
     if (this.#rest !== undefined) return;
     if (this.#finished !== undefined) this.#endCommands();

@@ -43,7 +43,7 @@ export class Totals implements Traffic {
   statsOf(name: string): CommandStats {
     let stats = this.byCommand.get(name);
     if (stats === undefined) {
-      stats = { calls: 0, ms: 0, rejected: 0, failed: 0, buckets: new Float64Array(33) };
+      stats = noCalls();
       this.byCommand.set(name, stats);
     }
     return stats;
@@ -67,7 +67,10 @@ export class Totals implements Traffic {
   }
 
   reset(): void {
-    Object.assign(this, new Totals());
+    // Running commands count in the objects that they have, also `CONFIG RESETSTAT` itself.
+    const { byCommand } = this;
+    for (const stats of byCommand.values()) Object.assign(stats, noCalls());
+    Object.assign(this, new Totals(), { byCommand });
     this.#before = NONE;
     this.#lastSecond = NONE;
   }
@@ -85,4 +88,8 @@ export class Totals implements Traffic {
     this.#before = { commands, receivedBytes, sentBytes };
     this.#endsAt = (hasPaused ? now : this.#endsAt) + 1_000;
   }
+}
+
+function noCalls(): CommandStats {
+  return { calls: 0, ms: 0, rejected: 0, failed: 0, buckets: new Float64Array(33) };
 }
