@@ -152,11 +152,11 @@ describe('the benchmark programs', () => {
       expect({ exitCode, stderr }).toEqual({ exitCode: 0, stderr: '' });
       expect(stdout).toContain('three nodes');
       const { rows, largeSteps, targets } = json();
-      expect(rows).toHaveLength(12);
+      expect(rows).toHaveLength(14);
       expect(largeSteps).toHaveLength(2);
       for (const step of largeSteps)
         expect(step).toMatchObject({ redisMs: POSITIVE, dleMs: POSITIVE });
-      expect(targets).toHaveLength(21);
+      expect(targets).toHaveLength(25);
       expect(readdirSync(directory)).toEqual(['out.json']);
     },
   );
