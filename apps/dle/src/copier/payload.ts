@@ -1,6 +1,6 @@
 import { MAX_VALUE_BYTES } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
-import { Checksum, encodingOf, Input, RdbError, type Visitor } from '@dle/redis/internal';
+import { Checksum, CODES, encodingOf, Input, RdbError, type Visitor } from '@dle/redis/internal';
 import type { Deadline, Parts } from './entry.js';
 import { Refused } from './replies.js';
 import {
@@ -15,6 +15,7 @@ import { longStringWrites, memberWrites, PART_BYTES, type Take, type Write } fro
 /** The version, and the checksum of all in front of it. */
 export const FOOTER_BYTES = 10;
 const PIECE_BYTES = 256 * 1024;
+const SHORT_BYTES = 4 * 1024;
 const PENDING_PAGE = 1_000;
 const ADD = { list: 'RPUSH', set: 'SADD', hash: 'HSET', zset: 'ZADD' } as const;
 
@@ -45,11 +46,15 @@ export function encodedIn(payload: string): Encoded {
   };
 }
 
-/** Returns the value of a short string that is not encoded. `SET` is faster than `RESTORE`. */
-export function plainStringIn(payload: string): string | undefined {
+/** Returns the value of a short string, because `SET` is faster than `RESTORE`. */
+export function shortStringIn(payload: string): string | undefined {
+  if (payload.charCodeAt(0) !== CODES.string || payload.length > SHORT_BYTES) return undefined;
   const first = payload.charCodeAt(1);
-  if (payload.charCodeAt(0) !== 0 || first >= 0x80) return undefined;
-  return payload.slice(first < 0x40 ? 2 : 3, -FOOTER_BYTES);
+  if (first < 0x80) return payload.slice(first < 0x40 ? 2 : 3, -FOOTER_BYTES);
+  const input = new Input();
+  input.feed(Buffer.from(payload.slice(1, -FOOTER_BYTES), 'latin1'), true);
+  const text = input.string();
+  return text.length > SHORT_BYTES ? undefined : text;
 }
 
 /** `onLoss` hears of a hash whose fields expire: they are written without that. */

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from '@dle/common';
 import type { Connection, Words } from './connection.js';
 import { type Entry, NEVER, type Parts, ttlOf } from './entry.js';
-import { encodedIn, partsIn, plainStringIn } from './payload.js';
+import { encodedIn, partsIn, shortStringIn } from './payload.js';
 import { accepted, Refused, type Reply } from './replies.js';
 import type { Outcome, Report } from './report.js';
 import { PART_BYTES, partsOf, type Take, type Write } from './writes.js';
@@ -80,7 +80,7 @@ export class Target {
     const ttlMs = ttlOf(entry.deadline);
     if (value === undefined || ttlMs <= 0) return deletes ? [['DEL', key]] : [];
     const isPayload = typeof value === 'string';
-    const text = isPayload ? plainStringIn(value) : value[0] === 'SET' ? value[1] : undefined;
+    const text = isPayload ? shortStringIn(value) : value[0] === 'SET' ? value[1] : undefined;
     if (text !== undefined) {
       const expiry = ttlMs === NEVER ? [] : ['PX', `${ttlMs}`];
       return [['SET', key, text, ...expiry, ...(replaces ? [] : ['NX'])]];
