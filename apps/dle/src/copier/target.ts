@@ -16,6 +16,9 @@ const DRAFT_LOST = new Refused('its unfinished copy has expired or was deleted: 
 const LONG_KEY = new Refused(`the key has more than ${MAX_KEY_BYTES} bytes`);
 const LARGE_MEMBER = new Refused('a member has more than 8 MiB');
 
+/** Commands for the pipeline, or a value that needs a draft, or why the key is left out. */
+type Plan = Words[] | Parts | Refused;
+
 interface TargetOptions {
   readonly isDle: boolean;
   readonly replaces: boolean;
@@ -48,12 +51,18 @@ export class Target {
   /** Puts the small values in one pipeline, and then the others one by one. */
   async put(entries: readonly Entry[]): Promise<Outcome[]> {
     const plans = entries.map((entry) => this.#planOf(entry));
-    const replies = await this.#run(plans.map((plan) => (Array.isArray(plan) ? plan : [])));
+    const done = await this.#setTogether(plans);
+    const isLeft = (plan: Plan): plan is Words[] => Array.isArray(plan) && !done.has(plan[0]!);
+    const replies = await this.#run(plans.map((plan) => (isLeft(plan) ? plan : [])));
     const outcomes: Outcome[] = [];
     for (const [at, plan] of plans.entries()) {
       const entry = entries[at]!;
       if (!Array.isArray(plan)) {
         outcomes.push(plan instanceof Refused ? plan : await this.#build(entry.key, plan));
+        continue;
+      }
+      if (done.has(plan[0]!)) {
+        outcomes.push('copied');
         continue;
       }
       const outcome = plan[0]?.[0] === 'DEL' ? 'gone' : outcomeOf(replies[at]);
@@ -72,7 +81,20 @@ export class Target {
     return keys.length === 0 ? 0 : await this.#server.require<number>(['DEL', ...keys]);
   }
 
-  #planOf(entry: Entry): Words[] | Parts | Refused {
+  /** Sets strings that do not expire with few commands. Returns each `SET` that this has done. */
+  async #setTogether(plans: readonly Plan[]): Promise<Set<Words>> {
+    const sets = plans
+      .map((plan) => (Array.isArray(plan) ? plan[0] : undefined))
+      .filter((words): words is Words => words?.[0] === 'SET' && words[3] !== 'PX');
+    const parts = partsOf(sets, (words) => words);
+    const name = this.#options.replaces ? 'MSET' : 'MSETNX';
+    const replies = await this.#server.send(
+      parts.map((part) => [name, ...part.flatMap((words) => words.slice(1, 3))]),
+    );
+    return new Set(parts.filter((_, at) => replies[at] === 'OK' || replies[at] === 1).flat());
+  }
+
+  #planOf(entry: Entry): Plan {
     const { key, value } = entry;
     const { isDle, replaces, deletes } = this.#options;
     if (isDle && key.length > MAX_KEY_BYTES) return LONG_KEY;
