@@ -1,8 +1,8 @@
-import { SlowCalls } from './slow-calls';
 import type { LatencyMinuteView, LatencyView } from '@dle/console';
 import type { JSX } from 'preact';
 import { milliseconds } from './format';
 import { Plot } from './plot';
+import { SlowCalls } from './slow-calls';
 import { Loading, Trouble } from './trouble';
 import { useAnswer } from './use-answer';
 

@@ -132,11 +132,17 @@ it('SCRIPT KILL of an administrator at another node ends a script, which changes
   timeout: 120_000,
 }, async () => {
   const { cluster, leader, follower, third, connect, heardBusy } = await start(600_000, {});
+  const tracking = connect(third);
+  await tracking.call('CLIENT', 'TRACKING', 'ON');
   // A client that connects meanwhile begins with `INFO`, which must not wait for the script.
   const endless = expect(connect(leader).eval(ENDLESS, 0)).rejects.toThrow('Script killed by user');
   await heardBusy(third);
+  // For `export-redis --follow`, the answer means that it has heard of all writes.
+  const barrier = tracking.info();
   const late = connect(third);
+  expect(await Promise.race([barrier, late.ping()])).toBe('PONG');
   await Promise.all([
+    barrier,
     eventually('a script', () => late.script('KILL').catch(() => false)),
     endless,
   ]);

@@ -15,8 +15,11 @@ export function info(words: Command, client: PortClient): Later {
   const sections = sectionsIn(words);
   const { backend } = client.port;
   return async () => {
-    // The checks below would wait for a long script, which the client may have come to kill.
-    if (backend.isLeaderBusy) return infoReply(sections, client.protocol, sectionsOf(client));
+    // The checks below would wait for a long script, which the client may have come to kill. A
+    // client that tracks keys relies on them.
+    if (backend.isLeaderBusy && client.tracker === undefined) {
+      return infoReply(sections, client.protocol, sectionsOf(client));
+    }
     const serves = (await backend.problem?.()) === undefined;
     // Clients ask whenever they connect. Without a leader, they get the keys that this node has.
     if (sections.includes('Keyspace') && serves && !backend.isCutOff) {
