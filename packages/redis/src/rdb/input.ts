@@ -5,6 +5,13 @@ import { badData, type RdbError } from './format.js';
 /** Work that yields when its input has run out. Call `feed`, and let it go on. */
 export type Reading<T = void> = Generator<undefined, T>;
 
+/** `Buffer`. The types of `dle` include this file, and must compile without those of Node. */
+type NodeBuffer = typeof globalThis extends {
+  Buffer: { isBuffer(value: unknown): value is infer Type };
+}
+  ? Type
+  : Uint8Array;
+
 /** Three bytes of LZF stand for at most 264. */
 const MAX_LZF_RATIO = 88;
 /** The first byte of a string that is an integer of one byte. Two, four and LZF follow. */
@@ -14,11 +21,11 @@ const LZF = 0xc3;
 /** Reads bytes in order. Each method checks that they are there before it uses them. */
 export class Bytes {
   at = 0;
-  protected buffer: Buffer;
+  protected buffer: NodeBuffer;
   readonly #name: string;
 
   /** `name`: what the bytes are, for errors. */
-  constructor(buffer: Buffer, name: string) {
+  constructor(buffer: NodeBuffer, name: string) {
     this.buffer = buffer;
     this.#name = name;
   }
@@ -38,7 +45,7 @@ export class Bytes {
     return this.buffer[this.skip(1)]!;
   }
 
-  bytes(length: number): Buffer {
+  bytes(length: number): NodeBuffer {
     return this.buffer.subarray(this.skip(length), this.at);
   }
 
@@ -141,7 +148,7 @@ export class Input extends Bytes {
   }
 
   /** The result may be a part of a piece. */
-  blob(): Buffer {
+  blob(): NodeBuffer {
     const first = this.byte();
     if (first >= INT8 && first < LZF) return Buffer.from(`${this.signed(1 << (first - INT8))}`);
     if (first !== LZF) {
