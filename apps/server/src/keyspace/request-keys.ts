@@ -154,6 +154,8 @@ export class RequestKeys {
   readonly work: WorkMeter;
   /** Whether nodes below `LARGE_STEPS_LEVEL` may have to read what the request writes. */
   readonly keepsOldFormats: boolean;
+  /** For a Redis step on a full disk: see `EntryDraft.weigh`. */
+  weighs = false;
   /** The size of the keys and values of all changes. */
   bytes = 0;
   /** Rises with each change. */
@@ -545,7 +547,7 @@ export class RequestKeys {
     for (const stored of replaced ?? []) {
       if (this.#collections?.isMoved(stored) !== true) swept += dropPages(batch, draft, stored);
     }
-    if (batch.isDiskFull) draft.weigh(batch.state, swept);
+    if (this.weighs) draft.weigh(batch.state, swept);
     if (events !== undefined) addEvents(batch, draft, this.#leftToExpiry?.concat(events) ?? events);
   }
 

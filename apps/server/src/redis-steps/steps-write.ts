@@ -225,6 +225,7 @@ class StepsWrite implements Write {
     const begin = (): RedisKeyspace => {
       const keys = requestKeysOf(state);
       if (batch.isDiskFull) keys.scripts.isDiskFull = true;
+      keys.weighs = batch.isDiskFull;
       const keyspace = new RedisKeyspace(keys, permissions, this.#components, leader);
       keyspace.clearsLittle = this.#clearsLittle || batch.isDiskFull;
       return keyspace;

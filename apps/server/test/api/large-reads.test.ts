@@ -1,5 +1,6 @@
 import { DeferredAnswer, FairTurns, type Rpc } from '@dle/net';
 import { getRequest } from '@dle/protocol';
+import { SlowLog } from '@dle/redis';
 import { expect, it } from 'vitest';
 import { ClientApi, type ClientApiComponents } from '../../src/api/client-api.js';
 import type { Consensus } from '../../src/consensus/raft-runner.js';
@@ -29,7 +30,8 @@ it('reads of large values leave time for heartbeats', async () => {
   const consensus = { raft, replica } as unknown as Consensus;
   const metrics = new RequestMetrics({ clock });
   const turns = new FairTurns({ clock });
-  const components = { clock, consensus: () => consensus, metrics, turns };
+  const slowLog = new SlowLog(1);
+  const components = { clock, consensus: () => consensus, metrics, turns, access: {}, slowLog };
   const api = new ClientApi(
     components as unknown as ClientApiComponents,
     (parts) => new Commands(parts),

@@ -5,7 +5,7 @@ import { hashOf } from '../../src/access/access.js';
 import { isLoggedOut, MAX_LOGOUTS, withLogout } from '../../src/access/logouts.js';
 import { LOGIN_MS } from '../../src/http/console-logins.js';
 import { makeTicket, readTicket } from '../../src/http/console-ticket.js';
-import { PATIENCE_MS } from '../support/eventually.js';
+import { eventually, PATIENCE_MS } from '../support/eventually.js';
 import { ask, type ConsoleCluster, logIn, startConsoles } from './console-cluster.js';
 
 const ADMIN = 'Verwaltung-von-Zürich-🔑';
@@ -24,8 +24,12 @@ describe('a login', () => {
   const statuses = async (as: { cookie: string }, path?: string) =>
     (await answers(as, path)).map(({ status }) => status);
 
-  it('is valid at all nodes, and writes nothing', async () => {
-    const { token } = await newToken();
+  it('is valid at all nodes, and writes nothing but the first use of its token', async () => {
+    const { token, id } = await newToken();
+    await logIn(cluster.urls[0]!, token);
+    await eventually('the note of the use', async () => {
+      return (await cluster.client.access.list()).tokens.find((one) => one.id === id)?.usedAt;
+    });
     const terms = () => cluster.nodes.map((node) => node.status().term);
     const firstTerm = Math.min(...terms());
     const { revision } = await cluster.client.put('before', '', { exactlyOnce: true });

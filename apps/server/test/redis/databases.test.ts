@@ -30,7 +30,8 @@ it('each database has its own keys, watches, events and line in INFO', async () 
   const events = ['k set', 'k expire', 'list rpush', 'k append', 'k expired'];
   expect(heard).toEqual(events.map((event) => `__keyspace@11__:${event}`));
   expect(await other.wait(5, 0)).toBe(1);
-  await expect(other.swapdb(0, 11)).rejects.toThrow('SWAPDB is not supported');
+  await other.swapdb(0, 11);
+  expect([await other.get('k'), await redis.keys('*')]).toEqual(['zero', ['list']]);
 });
 
 it('a role has the same keys in each database', async () => {
