@@ -294,7 +294,7 @@ it('a node that returns from a partition confirms no subscription that it is abo
 
   // The node ends its connections in each election timeout, here while SUBSCRIBE waits.
   const early = connect(2);
-  await early.ping();
+  await expect(early.ping()).rejects.toThrow('LOADING');
   const subscribed = Promise.allSettled([early.subscribe('__keyevent@0__:set')]);
   await once(connect(2), 'end');
   cluster.heal();
