@@ -10,7 +10,7 @@ const MAX_WORD_BYTES = 128;
 /** Whatever `slowlog-max-len` says. A call takes up to 5 KB. */
 const MAX_CALLS = 1_024;
 
-/** Who has made a call. */
+/** The client of a call in the slow log. */
 export interface CallSource {
   /** `host:port` */
   readonly address: string;
