@@ -8,7 +8,7 @@ export { closest } from './closest.js';
 export { crc32Between } from './crc32.js';
 export { FaultLog } from './fault-log.js';
 export { KeepAlive } from './keep-alive.js';
-export { latin1 } from './latin1.js';
+export { latin1, latin1Between } from './latin1.js';
 export { Listeners } from './listeners.js';
 export { msgpackCodec } from './msgpack.js';
 export {
@@ -18,7 +18,7 @@ export {
   PackedReader,
 } from './packed-entries.js';
 export { doubledDelay, endOfTurn, realSleep, sleep } from './sleep.js';
-export { pooledBytes } from './stored-bytes.js';
+export { pooledBytes, pooledCopy } from './stored-bytes.js';
 export { TaskQueue } from './task-queue.js';
 export * from './turns.js';
 export { TypedRecords } from './typed-records.js';

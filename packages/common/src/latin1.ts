@@ -10,3 +10,8 @@ const { latin1Slice } = Buffer.prototype as unknown as {
 export function latin1(bytes: Uint8Array): string {
   return latin1Slice.call(bytes, 0, bytes.length);
 }
+
+/** Does the same for the bytes from `start` to below `end`. */
+export function latin1Between(bytes: Uint8Array, start: number, end: number): string {
+  return latin1Slice.call(bytes, start, end);
+}

@@ -16,10 +16,11 @@ class Stored {
 
   constructor(type: CollectionType, pageBytes: number) {
     const page = (number: number) => {
-      this.reads++;
+      if (number > 0) this.reads++;
       return this.pages.get(number);
     };
-    this.#host = { pageBytes, sweeps: true, page, spend: () => {}, changing: () => {} };
+    const idle = () => {};
+    this.#host = { pageBytes, sweeps: true, takesPatches: true, page, spend: idle, changing: idle };
     this.collection = Collection.create(type, this.#host);
   }
 
@@ -36,9 +37,18 @@ class Stored {
       else sizes.push(this.pages.set(number, page).get(number)!.length);
     });
     for (const subtree of this.collection.abandoned ?? []) this.#sweep(subtree);
-    if (!this.#isEstimated) expect(this.pages.size).toBe(this.collection.pageCount);
+    if (!this.#isEstimated) {
+      // A patch needs its page.
+      const pages = new Set(Array.from(this.pages.keys(), Math.abs));
+      expect(pages.size).toBe(this.collection.pageCount);
+    }
     this.collection = Collection.open(head, this.#host);
     return sizes;
+  }
+
+  park(): void {
+    const parked = this.collection.park();
+    if (parked !== undefined) this.collection = Collection.unpark(parked, this.#host);
   }
 
   replaceByCopy(): void {
@@ -52,8 +62,12 @@ class Stored {
 
   #sweep({ number, height }: Subtree): void {
     this.#isEstimated = true;
-    for (const below of Collection.subtreesOf(this.pages.get(number)!, height)) this.#sweep(below);
+    const patch = this.pages.get(-number);
+    for (const below of Collection.subtreesOf(this.pages.get(number)!, height, patch)) {
+      this.#sweep(below);
+    }
     this.pages.delete(number);
+    this.pages.delete(-number);
   }
 }
 
@@ -103,6 +117,7 @@ test.each(SEEDS)('a tree with keys behaves like a sorted array (seed %i)', (seed
       model.splice(from, count);
     }
     if (dice.chance(0.7)) stored.commit();
+    else if (dice.chance(0.5)) stored.park();
     if (step % 150 === 0) expect(itemsOf(stored.tree)).toEqual(model);
   }
   expect(itemsOf(stored.tree)).toEqual(model);

@@ -567,6 +567,7 @@ export class RequestKeys {
       spend: (work) => this.work.spend(work),
       changing: (bytes) => this.noteChange(bytes),
       keepsOldFormats: this.keepsOldFormats,
+      isDiskFull: this.weighs,
     };
   }
 

@@ -17,8 +17,10 @@ const NO_ID = new Uint8Array(ID_BYTES);
 /** What collections need of the keys of a request. */
 export interface CollectionsHost extends Pick<CollectionHost, 'spend' | 'changing'> {
   view(key: Uint8Array): Uint8Array | undefined;
-  /** A leader of release 0.2.0 would misread the record of abandoned pages. */
+  /** A leader of release 0.2.0 would misread the record of abandoned pages, and patches. */
   readonly keepsOldFormats: boolean;
+  /** A patch frees nothing, so a full disk gets whole pages. */
+  readonly isDiskFull: boolean;
 }
 
 /**
@@ -101,6 +103,7 @@ export class Collections {
 class PagesHost implements CollectionHost {
   readonly pageBytes = PAGE_BYTES;
   readonly sweeps: boolean;
+  readonly takesPatches: boolean;
   readonly spend: CollectionHost['spend'];
   readonly changing: CollectionHost['changing'];
   /** Undefined until the collection is stored. */
@@ -109,6 +112,7 @@ class PagesHost implements CollectionHost {
 
   constructor(host: CollectionsHost, id: Uint8Array | undefined) {
     this.sweeps = !host.keepsOldFormats;
+    this.takesPatches = !host.keepsOldFormats && !host.isDiskFull;
     this.spend = host.spend;
     this.changing = host.changing;
     this.id = id;
@@ -136,13 +140,13 @@ export function isSameCollection(one: Collection, other: Collection): boolean {
  * bytes that leaves to `PageSweeper`.
  */
 export function dropPages(batch: Batch, draft: EntryDraft, { id, head }: StoredCollection): number {
-  const { lastPage, pageCount } = Collection.summaryOf(head);
+  const { lastPage, pageCount, mayHavePatches } = Collection.summaryOf(head);
   if (pageCount === 0) return 0;
   if (lastPage > FEW_PAGES || draft.records > MANY_RECORDS) {
     draft.putFreeing(droppedKey(id), EMPTY_BYTES);
     return (pageCount * PAGE_BYTES) / 2;
   }
-  for (let number = 1; number <= lastPage; number++) {
+  for (let number = mayHavePatches ? -lastPage : 1; number <= lastPage; number++) {
     const key = pageKey(id, number);
     if (batch.state.has(key)) draft.delete(key);
   }

@@ -146,13 +146,18 @@ function deleteSomeSubtrees(batch: Batch, record: Uint8Array): boolean {
   const id = idInAbandoned(record);
   const left = decodeSubtrees(value);
   const draft = new EntryDraft();
-  for (let pages = 1; pages < RECORDS_PER_ENTRY && left.length > 0; pages++) {
+  for (let pages = 1; pages + 1 < RECORDS_PER_ENTRY && left.length > 0; pages++) {
     const { number, height } = left.pop()!;
     const key = pageKey(id, number);
     // The whole collection may have been deleted meanwhile.
     if (!batch.state.has(key)) continue;
-    if (height > 0) left.push(...Collection.subtreesOf(batch.state.view(key)!, height));
+    const patchKey = pageKey(id, -number);
+    const patch = batch.state.view(patchKey);
+    if (height > 0) left.push(...Collection.subtreesOf(batch.state.view(key)!, height, patch));
     draft.delete(key);
+    if (patch === undefined) continue;
+    draft.delete(patchKey);
+    pages++;
   }
   if (left.length === 0) draft.delete(record);
   else draft.putFreeing(record, encodeSubtrees(left));

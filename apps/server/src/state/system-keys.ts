@@ -174,17 +174,21 @@ export function collectionId(index: number, place: number): Uint8Array {
   return id;
 }
 
-/** The number follows the id with seven bits in each byte, the lowest first. */
+/**
+ * The number follows the id with seven bits in each byte, the lowest first. A negative one names the
+ * patch of a page, whose key ends with the byte 128.
+ */
 export function pageKey(id: Uint8Array, number: number): Uint8Array {
-  let digits = 1;
-  while (number >= 128 ** digits) digits++;
-  const key = pooledBytes(TAG_BYTES + ID_BYTES + digits);
-  key.set(PAGE);
-  key.set(id, TAG_BYTES);
-  for (let at = TAG_BYTES + ID_BYTES, rest = number; at < key.length; at++) {
+  let end = TAG_BYTES + ID_BYTES + 1;
+  for (let limit = 128; Math.abs(number) >= limit; limit *= 128) end++;
+  const key = pooledBytes(number < 0 ? end + 1 : end);
+  for (let at = 0; at < TAG_BYTES; at++) key[at] = PAGE[at]!;
+  for (let at = 0; at < ID_BYTES; at++) key[TAG_BYTES + at] = id[at]!;
+  for (let at = TAG_BYTES + ID_BYTES, rest = Math.abs(number); at < end; at++) {
     key[at] = rest % 128;
     rest = Math.floor(rest / 128);
   }
+  if (number < 0) key[end] = 128;
   return key;
 }
 

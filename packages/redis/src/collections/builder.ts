@@ -5,7 +5,7 @@ import type { Pages } from './pages.js';
 const ITEM_WORK = 100;
 /** After so many leaves, the others are larger: a record costs more than its bytes. */
 const SMALL_LEAVES = 256;
-/** Their size, in usual pages. The first item that is added to one splits it. */
+/** Their size, in usual pages. Items that are added to one split it later. */
 const LARGE_LEAF = 4;
 
 /** Makes the pages of a tree from its items in order, and encodes each page when it is full. */
@@ -47,20 +47,20 @@ export class Builder {
   #endLeaf(): void {
     const leaf = this.#leaf;
     if (leaf.length === 0) return;
-    const key = this.#leaves.length === 0 ? '' : separator(this.#lastKey, leaf.keys[0]!);
+    const key = this.#leaves.length === 0 ? '' : separator(this.#lastKey, leaf.keyAt(0)!);
     this.#addTo(this.#leaves, key, leaf);
-    this.#lastKey = leaf.keys.at(-1)!;
+    this.#lastKey = leaf.keyAt(leaf.length - 1)!;
     this.#leaf = new Page(true);
   }
 
   #levelAbove(level: Page): Page {
-    const { keys, children, counts, length } = level;
+    const { children, counts, length } = level;
     const above = new Page(false);
     for (let at = 0; at < length; ) {
       const page = new Page(false);
-      do page.insertChild(page.length, keys[at]!, children[at]!, counts[at]!);
+      do page.insertChild(page.length, level.keyAt(at)!, children[at]!, counts[at]!);
       while (++at < length && this.#takes(page, level.bytesAt(at)));
-      this.#addTo(above, page.keys[0]!, page);
+      this.#addTo(above, page.keyAt(0)!, page);
     }
     return above;
   }

@@ -25,6 +25,9 @@ const LABELS: Readonly<Record<CollectionType, Uint8Array>> = {
   stream: Buffer.from('(Redis stream)'),
 };
 
+/** Added to the type in a head if pages may have patches. */
+const PATCHED = 8;
+
 const writer = new Writer();
 
 /** What a head says about its collection before the trees. */
@@ -35,6 +38,8 @@ export interface HeadSummary {
   readonly pageCount: number;
   /** See `Collection.bytes`. */
   readonly bytes: number;
+  /** Set if a page may have a second record: see `CollectionHost.takesPatches`. */
+  readonly mayHavePatches?: true;
 }
 
 /**
@@ -76,12 +81,14 @@ export class Collection {
   }
 
   static labelOf(head: Uint8Array): Uint8Array {
-    return LABELS[COLLECTION_TYPES[head[0]!]!];
+    return LABELS[COLLECTION_TYPES[head[0]! % PATCHED]!];
   }
 
   static #read(reader: Reader, host: CollectionHost): Collection {
-    const { type, lastPage, pageCount, bytes } = readSummary(reader);
-    return new Collection(type, new Pages(host, lastPage, pageCount, bytes), reader);
+    const { type, lastPage, pageCount, bytes, mayHavePatches } = readSummary(reader);
+    const pages = new Pages(host, lastPage, pageCount, bytes);
+    pages.mayHavePatches = mayHavePatches === true;
+    return new Collection(type, pages, reader);
   }
 
   /** @throws DleError `DLE_INTERNAL` */
@@ -90,8 +97,9 @@ export class Collection {
   }
 
   /** Returns the subtrees below a stored page of this height. @throws DleError `DLE_INTERNAL` */
-  static subtreesOf(page: Uint8Array, height: number): Subtree[] {
-    return Page.read(new Reader(page)).children.map((number) => ({ number, height: height - 1 }));
+  static subtreesOf(page: Uint8Array, height: number, patch?: Uint8Array): Subtree[] {
+    const { children } = Page.read(new Reader(page), patch && new Reader(patch));
+    return children.map((number) => ({ number, height: height - 1 }));
   }
 
   /** The second tree. Sorted set: the scores by member. Stream: its consumer groups. */
@@ -155,7 +163,7 @@ export class Collection {
   }
 
   #writeHead(): void {
-    writer.number(COLLECTION_TYPES.indexOf(this.type));
+    writer.number(COLLECTION_TYPES.indexOf(this.type) + (this.#pages.mayHavePatches ? PATCHED : 0));
     writer.number(this.#pages.last);
     writer.number(this.pageCount);
     writer.number(this.bytes);
@@ -164,7 +172,7 @@ export class Collection {
     this.#index?.write(writer);
   }
 
-  /** Calls `store` for each page that has changed, and with undefined for each freed one. */
+  /** Calls `store` for each page or patch that has changed, and with undefined for each freed one. */
   writePages(store: (number: number, page: Uint8Array | undefined) => void): void {
     this.#pages.write(store);
   }
@@ -179,7 +187,10 @@ export class Collection {
 }
 
 function readSummary(reader: Reader): HeadSummary {
-  const type = COLLECTION_TYPES[reader.number()];
+  const code = reader.number();
+  const type = COLLECTION_TYPES[code < PATCHED ? code : code - PATCHED];
   if (type === undefined) throw damaged('its type is unknown');
-  return { type, lastPage: reader.number(), pageCount: reader.number(), bytes: reader.number() };
+  const [lastPage, pageCount, bytes] = [reader.number(), reader.number(), reader.number()];
+  if (code < PATCHED) return { type, lastPage, pageCount, bytes };
+  return { type, lastPage, pageCount, bytes, mayHavePatches: true };
 }

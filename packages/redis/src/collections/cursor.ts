@@ -39,22 +39,22 @@ export class Cursor {
   }
 
   get key(): string {
-    return this.leaf.keys[this.slot]!;
+    return this.leaf.keyAt(this.slot)!;
   }
 
   get value(): string {
-    return this.leaf.values[this.slot]!;
+    return this.leaf.valueAt(this.slot)!;
   }
 
   /** The key of the leaf in its parent. The leaf must not be the root. */
   get leafKey(): string {
-    return this.pages.at(-2)!.keys[this.slots.at(-2)!]!;
+    return this.pages.at(-2)!.keyAt(this.slots.at(-2)!)!;
   }
 
   /** The least key that belongs into a later leaf. Undefined in the last one. */
   get nextLeafKey(): string | undefined {
     for (let depth = this.pages.length - 2; depth >= 0; depth--) {
-      const key = this.pages[depth]!.keys[this.slots[depth]! + 1];
+      const key = this.pages[depth]!.keyAt(this.slots[depth]! + 1);
       if (key !== undefined) return key;
     }
     return undefined;
@@ -85,21 +85,20 @@ export class Cursor {
     const { pages, slots } = this;
     const last = pages.length - 1;
     this.#branches.spend(ITEM_WORK + key.length);
-    const { keys } = pages[last]!;
-    if (last > 0 && keys[keys.length - 1]! < key) {
+    const present = pages[last]!;
+    // Trees with the same keys need no search.
+    const next = slots[last]! + 1;
+    slots[last] = present.hasKeyAt(next, key) ? next : present.slotOf(key);
+    if (last > 0 && slots[last] === present.length) {
       for (let depth = 0, hasMoved = false; depth < last; depth++) {
         const slot = pages[depth]!.slotOf(key);
         hasMoved ||= slot !== slots[depth];
         slots[depth] = slot;
         if (hasMoved) pages[depth + 1] = this.#branches.childOf(pages[depth]!, slot, false);
       }
-      slots[last] = 0;
+      slots[last] = pages[last]!.slotOf(key);
     }
-    const leaf = pages[last]!;
-    // Trees with the same keys need no search.
-    const next = slots[last]! + 1;
-    slots[last] = leaf.keys[next] === key ? next : leaf.slotOf(key);
-    return leaf.keys[slots[last]!] === key;
+    return pages[last]!.hasKeyAt(slots[last]!, key);
   }
 
   /** Moves from behind the last item of a leaf to the first item of the next one. */

@@ -1,5 +1,5 @@
 import { DleError } from '@dle/common';
-import { latin1, pooledBytes } from '@dle/common/internal';
+import { latin1Between, pooledBytes } from '@dle/common/internal';
 
 /*
  * Heads and pages consist of numbers and strings. A number has seven bits in each byte, the lowest
@@ -7,10 +7,50 @@ import { latin1, pooledBytes } from '@dle/common/internal';
  * memory, a string has one character for each byte, so that strings compare like their bytes.
  */
 
-/** A longer string is copied by Node, and a shorter one faster in a loop. */
+/** More bytes are copied by Node, and fewer faster in a loop. */
 const LOOP_BYTES = 48;
 const MAX_NUMBER_BYTES = 8;
 const SCRATCH_BYTES = 16 * 1024;
+
+export function numberBytes(value: number): number {
+  let bytes = 1;
+  for (let limit = 128; value >= limit; limit *= 128) bytes++;
+  return bytes;
+}
+
+export function stringBytes({ length }: string): number {
+  return numberBytes(length) + length;
+}
+
+/** Returns the position behind the number. */
+export function putNumber(bytes: Uint8Array, start: number, value: number): number {
+  let at = start;
+  let rest = value;
+  for (; rest >= 128; rest = Math.floor(rest / 128)) bytes[at++] = 128 + (rest % 128);
+  bytes[at] = rest;
+  return at + 1;
+}
+
+/** Returns the position behind the string. */
+export function putString(bytes: Uint8Array, start: number, text: string): number {
+  const { length } = text;
+  const first = putNumber(bytes, start, length);
+  if (length > LOOP_BYTES) Buffer.prototype.write.call(bytes, text, first, length, 'latin1');
+  else for (let at = 0; at < length; at++) bytes[first + at] = text.charCodeAt(at);
+  return first + length;
+}
+
+export function copyBetween(
+  source: Uint8Array,
+  from: number,
+  to: number,
+  target: Uint8Array,
+  start: number,
+): void {
+  if (to - from <= LOOP_BYTES) {
+    for (let at = from; at < to; at++) target[start + at - from] = source[at]!;
+  } else target.set(new Uint8Array(source.buffer, source.byteOffset + from, to - from), start);
+}
 
 /** Writes one record at a time. */
 export class Writer {
@@ -20,49 +60,25 @@ export class Writer {
 
   number(value: number): void {
     this.#reserve(MAX_NUMBER_BYTES);
-    let rest = value;
-    for (; rest >= 128; rest = Math.floor(rest / 128)) this.#bytes[this.#at++] = 128 + (rest % 128);
-    this.#bytes[this.#at++] = rest;
+    this.#at = putNumber(this.#bytes, this.#at, value);
   }
 
   string(text: string): void {
-    this.number(text.length);
-    this.#text(text);
+    this.#reserve(MAX_NUMBER_BYTES + text.length);
+    this.#at = putString(this.#bytes, this.#at, text);
   }
 
-  #text(text: string): void {
-    const { length } = text;
-    this.#reserve(length);
-    const bytes = this.#bytes;
-    const start = this.#at;
-    if (length > LOOP_BYTES) bytes.write(text, start, 'latin1');
-    else for (let at = 0; at < length; at++) bytes[start + at] = text.charCodeAt(at);
-    this.#at += length;
-  }
-
-  /** Writes keys and values by turns. Joined first, short strings are copied in one piece. */
-  pairs(keys: readonly string[], values: readonly string[]): void {
-    let joined = '';
-    for (let at = 0; at < keys.length; at++) {
-      const key = keys[at]!;
-      const value = values[at]!;
-      if (key.length < 128 && value.length < 128) {
-        joined +=
-          String.fromCharCode(key.length) + key + (String.fromCharCode(value.length) + value);
-        continue;
-      }
-      this.#text(joined);
-      joined = '';
-      this.string(key);
-      this.string(value);
-    }
-    this.#text(joined);
+  /** Writes bytes without their length. */
+  bytes(source: Uint8Array, from: number, to: number): void {
+    this.#reserve(to - from);
+    copyBetween(source, from, to, this.#bytes, this.#at);
+    this.#at += to - from;
   }
 
   /** Returns the record, and begins the next one. */
   finish(): Uint8Array {
     const record = pooledBytes(this.#at);
-    this.#bytes.copy(record, 0, 0, this.#at);
+    copyBetween(this.#bytes, 0, this.#at, record, 0);
     this.#bytes = this.#scratch;
     this.#at = 0;
     return record;
@@ -78,19 +94,22 @@ export class Writer {
 
 /** Its methods throw `DLE_INTERNAL` at the end of the record. */
 export class Reader {
-  readonly #bytes: Uint8Array;
-  /** Made for the first string. The others are slices of it. */
-  #text: string | undefined;
-  #at = 0;
+  readonly bytes: Uint8Array;
+  /** The position of the next byte. */
+  at = 0;
 
   constructor(bytes: Uint8Array) {
-    this.#bytes = bytes;
+    this.bytes = bytes;
+  }
+
+  get isAtEnd(): boolean {
+    return this.at === this.bytes.length;
   }
 
   number(): number {
     let value = 0;
     for (let scale = 1; ; scale *= 128) {
-      const byte = this.#bytes[this.#at++];
+      const byte = this.bytes[this.at++];
       if (byte === undefined) throw damaged('a record is too short');
       if (byte < 128) return value + byte * scale;
       value += (byte - 128) * scale;
@@ -100,11 +119,11 @@ export class Reader {
   string(): string {
     const length = this.number();
     if (length === 0) return '';
-    const start = this.#at;
-    this.#at += length;
-    if (this.#at > this.#bytes.length) throw damaged('a record is too short');
-    this.#text ??= latin1(this.#bytes);
-    return this.#text.slice(start, this.#at);
+    const start = this.at;
+    this.at += length;
+    if (this.at > this.bytes.length) throw damaged('a record is too short');
+    if (length === 1) return String.fromCharCode(this.bytes[start]!);
+    return latin1Between(this.bytes, start, this.at);
   }
 }
 

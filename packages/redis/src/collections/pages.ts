@@ -1,14 +1,17 @@
 import type { DleError } from '@dle/common';
-import { latin1, pooledBytes } from '@dle/common/internal';
+import { latin1, pooledCopy } from '@dle/common/internal';
 import { damaged, Reader, Writer } from './encoding.js';
 import { Page } from './page.js';
+import { Patch } from './patch.js';
 
 /** The work of reading or writing a page, without its bytes. See `Keyspace.spend`. */
 const PAGE_WORK = 3_000;
-/** About so many pages of a collection stay decoded. That takes five times their size. */
+/** About so many pages of a collection stay decoded. That takes twice their size. */
 const DECODED_PAGES = 32_768;
 /** A collection with more pages in use stays an object: see `Collection.park`. */
 const MAX_PARKED_PAGES = 32;
+/** A page of more than so many usual pages has one large item, and gets no patch. */
+const MAX_PATCHED_SIZE = 4;
 
 /** What a collection needs of its store. */
 export interface CollectionHost {
@@ -16,7 +19,9 @@ export interface CollectionHost {
   readonly pageBytes: number;
   /** Whether the store frees `Collection.abandoned`. If not, a removal reads all that it frees. */
   readonly sweeps?: boolean;
-  /** Returns a stored page. The bytes are not kept. @throws DleError */
+  /** Whether a small change may write a patch. Its record has the negative number of its page. */
+  readonly takesPatches?: boolean;
+  /** Returns a stored page or patch. The bytes are not kept. @throws DleError */
   page(number: number): Uint8Array | undefined;
   /** See `Keyspace.spend`. */
   spend(work: number): void;
@@ -49,9 +54,12 @@ export class Pages {
   hasGrown = false;
   /** What no tree refers to, and the store has to free. */
   abandoned: Subtree[] | undefined;
+  /** False if no page has a patch. */
+  mayHavePatches = false;
   #lastStored: number;
-  /** The bytes of a changed page that is not in use. Undefined for a stored page that is freed. */
-  #open: Map<number, Page | Uint8Array | undefined> | undefined;
+  #decoded: Map<number, Page> | undefined;
+  /** The records to write, without the changes of decoded pages. Undefined for one to delete. */
+  #records: Map<number, Uint8Array | undefined> | undefined;
   /** About the encoded size of the decoded pages. */
   #decodedBytes = 0;
 
@@ -64,23 +72,34 @@ export class Pages {
   }
 
   /** @throws DleError `DLE_INTERNAL`: a missing page must not look like missing members */
-  get(number: number, keeps: boolean): Page {
-    const page = this.find(number, keeps);
+  get(number: number, keeps: boolean, hasRanks: boolean = true): Page {
+    const page = this.find(number, keeps, hasRanks);
     if (page === undefined) throw missing(number);
     return page;
   }
 
-  /** `keeps`: whether the page stays decoded. A walk has no use for that. */
-  find(number: number, keeps: boolean): Page | undefined {
-    const found = this.#find(number);
-    if (found === undefined || found instanceof Page) return found;
-    this.host.spend(PAGE_WORK + found.length);
-    const page = Page.read(new Reader(found));
+  /**
+   * `keeps`: whether the page stays decoded. A walk has no use for that. `hasRanks`: false if its
+   * tree is known to have none. Its inner pages rarely change, so they have no patches to look for.
+   */
+  find(number: number, keeps: boolean, hasRanks: boolean = true): Page | undefined {
+    const decoded = this.#decoded?.get(number);
+    if (decoded !== undefined) return decoded;
+    const record = this.#record(number);
+    if (record === undefined) return undefined;
+    const isPatchable = hasRanks || record[0]! % 2 === 0;
+    const patch = isPatchable ? this.#patchOf(number) : undefined;
+    this.host.spend(PAGE_WORK + record.length);
+    const page = Page.read(new Reader(record), patch && new Reader(patch));
     page.number = number;
+    const { takesPatches, pageBytes } = this.host;
+    const isSmall = record.length <= MAX_PATCHED_SIZE * pageBytes + 2;
+    const isStored = !this.#records?.has(number);
+    if (takesPatches && isPatchable && isSmall && isStored) page.patch ??= new Patch(page.bytes);
+    else page.patch = undefined;
     if (!keeps) return page;
-    page.isDirty = this.#open!.has(number);
-    this.#open!.set(number, page);
-    this.#decodedBytes += found.length;
+    this.#keep(page);
+    this.#decodedBytes += record.length;
     return page;
   }
 
@@ -101,43 +120,47 @@ export class Pages {
     return this.last;
   }
 
-  /** Adds a page of another collection under the same number. It is not decoded. */
+  /** Adds a page of another collection under the same number. Most need not be decoded. */
   addCopy(source: Pages, number: number): void {
-    const found = source.#find(number);
-    if (found === undefined) throw missing(number);
-    this.#put(number, found instanceof Page ? encode(found) : copyOf(found));
+    const isPlain = !source.#decoded?.has(number) && source.#patchOf(number) === undefined;
+    const record = isPlain ? source.#record(number) : undefined;
+    this.#put(number, record ? pooledCopy(record) : encode(source.get(number, false)));
     this.last = source.last;
     this.count++;
   }
 
   /** Notes that the page must be written. */
   touch(page: Page): void {
-    if (page.isDirty || page.number === 0) return;
+    const { number } = page;
+    if (page.isDirty || number === 0) return;
     page.isDirty = true;
-    this.#open ??= new Map();
-    this.#open.set(page.number, page);
+    this.mayHavePatches ||= page.patch !== undefined;
+    this.#keep(page);
     // The items of a new page are counted one by one.
-    this.host.changing(page.number > this.#lastStored ? 0 : this.host.pageBytes);
+    const isCounted =
+      number > this.#lastStored || this.#records?.has(number) || this.#records?.has(-number);
+    this.host.changing(isCounted ? 0 : this.host.pageBytes);
     this.host.spend(PAGE_WORK);
   }
 
   /** Encodes a page if it has changed, and forgets the object. It must not change without `touch`. */
   close(page: Page): void {
-    if (page.isDirty) this.#open!.set(page.number, encode(page));
-    else this.#open!.delete(page.number);
-    page.isDirty = false;
+    this.#decoded?.delete(page.number);
+    if (page.isDirty) this.#encode(page);
   }
 
   /** Closes all pages if they take much memory. Not in the middle of a change. */
   makeRoom(): void {
     if (this.#decodedBytes <= DECODED_PAGES * this.host.pageBytes) return;
     this.#decodedBytes = 0;
-    for (const page of this.#open!.values()) if (page instanceof Page) this.close(page);
+    for (const page of this.#decoded!.values()) this.close(page);
   }
 
   free(page: Page): void {
-    if (page.number > this.#lastStored) this.#open!.delete(page.number);
-    else this.#open!.set(page.number, undefined);
+    this.#decoded?.delete(page.number);
+    this.#dropPatch(page);
+    if (page.number > this.#lastStored) this.#records?.delete(page.number);
+    else this.#set(page.number, undefined);
     page.number = 0;
     this.count--;
   }
@@ -153,24 +176,27 @@ export class Pages {
 
   /** Encodes each changed page once, however many commands have changed it. */
   write(store: (number: number, page: Uint8Array | undefined) => void): void {
-    for (const [number, page] of this.#open ?? []) {
-      if (!(page instanceof Page)) store(number, page);
-      else if (page.isDirty) store(number, encode(page));
-    }
+    this.#decoded?.forEach((page) => {
+      if (page.isDirty) this.#encode(page);
+    });
+    this.#records?.forEach((record, number) => {
+      store(number, record);
+    });
   }
 
   /** Whether `park` writes little. */
   get canPark(): boolean {
-    return this.abandoned === undefined && (this.#open?.size ?? 0) <= MAX_PARKED_PAGES;
+    const inUse = (this.#decoded?.size ?? 0) + (this.#records?.size ?? 0);
+    return this.abandoned === undefined && inUse <= MAX_PARKED_PAGES;
   }
 
   /** Writes what the head does not tell: the changes since the collection was opened. */
   park(parked: Writer): void {
     parked.number(Number(this.hasGrown));
     parked.number(this.#lastStored);
-    this.write((number, page) => {
-      parked.number(number);
-      parked.string(page === undefined ? '' : latin1(page));
+    this.write((number, record) => {
+      parked.number(number < 0 ? 1 - 2 * number : 2 * number);
+      parked.string(record === undefined ? '' : latin1(record));
     });
     parked.number(0);
   }
@@ -178,37 +204,63 @@ export class Pages {
   unpark(parked: Reader): void {
     this.hasGrown = parked.number() === 1;
     this.#lastStored = parked.number();
-    for (let number = parked.number(); number > 0; number = parked.number()) {
-      const page = parked.string();
-      this.#open ??= new Map();
-      this.#open.set(number, page === '' ? undefined : Buffer.from(page, 'latin1'));
+    for (let code = parked.number(); code > 0; code = parked.number()) {
+      const record = parked.string();
+      const number = code % 2 === 0 ? code / 2 : (1 - code) / 2;
+      this.#set(number, record === '' ? undefined : Buffer.from(record, 'latin1'));
     }
   }
 
-  #find(number: number): Page | Uint8Array | undefined {
-    this.#open ??= new Map();
-    const open = this.#open.get(number);
-    if (open !== undefined || number > this.#lastStored || this.#open.has(number)) return open;
-    return this.host.page(number);
+  #record(number: number): Uint8Array | undefined {
+    if (this.#records?.has(number)) return this.#records.get(number);
+    return Math.abs(number) > this.#lastStored ? undefined : this.host.page(number);
+  }
+
+  #patchOf(number: number): Uint8Array | undefined {
+    return this.mayHavePatches ? this.#record(-number) : undefined;
+  }
+
+  #keep(page: Page): void {
+    this.#decoded ??= new Map();
+    this.#decoded.set(page.number, page);
+  }
+
+  #encode(page: Page): void {
+    page.isDirty = false;
+    if (page.writePatch(writer)) {
+      page.isPatched = true;
+      this.#set(-page.number, writer.finish());
+      return;
+    }
+    this.#dropPatch(page);
+    this.#set(page.number, encode(page));
+  }
+
+  #dropPatch(page: Page): void {
+    page.patch = undefined;
+    if (!page.isPatched) return;
+    page.isPatched = false;
+    const number = -page.number;
+    const isNew = this.#records?.has(number) && this.host.page(number) === undefined;
+    if (isNew) this.#records!.delete(number);
+    else this.#set(number, undefined);
   }
 
   #put(number: number, bytes: Uint8Array): void {
     this.host.changing(bytes.length);
     this.host.spend(PAGE_WORK + bytes.length);
-    this.#open ??= new Map();
-    this.#open.set(number, bytes);
+    this.#set(number, bytes);
+  }
+
+  #set(number: number, record: Uint8Array | undefined): void {
+    this.#records ??= new Map();
+    this.#records.set(number, record);
   }
 }
 
 function encode(page: Page): Uint8Array {
   page.write(writer);
   return writer.finish();
-}
-
-function copyOf(bytes: Uint8Array): Uint8Array {
-  const copy = pooledBytes(bytes.length);
-  copy.set(bytes);
-  return copy;
 }
 
 function missing(number: number): DleError {

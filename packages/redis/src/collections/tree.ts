@@ -46,7 +46,7 @@ export class Tree {
       this.#edgeCounts ??= new Map();
       this.#edgeCounts.set(reader.number(), reader.number());
     }
-    this.#root = Page.read(reader);
+    this.#root = Page.readRoot(reader);
   }
 
   write(writer: Writer): void {
@@ -68,10 +68,9 @@ export class Tree {
     this.spend(SEEK_WORK + key.length);
     let page = this.#root;
     while (!page.isLeaf) page = this.childOf(page, page.slotOf(key));
-    const at = page.slotOf(key);
-    if (page.keys[at] !== key) return undefined;
-    this.spend(page.values[at]!.length);
-    return page.values[at];
+    const value = page.valueOfKey(page.slotOf(key), key);
+    if (value !== undefined) this.spend(value.length);
+    return value;
   }
 
   /** Returns the place of `key` for `insert` or `replace`. It may be behind the end of a leaf. */
@@ -129,22 +128,19 @@ export class Tree {
    * position in any tree, so the leaf may be another one than that of the earlier step.
    */
   resume(number: number, isKey: (key: string) => boolean): Cursor | undefined {
-    const leaf = this.hasPages && number > 0 ? this.#pages.find(number, true) : undefined;
+    const leaf = this.hasPages && number > 0 ? this.#pages.find(number, false) : undefined;
     if (leaf?.isLeaf !== true) return undefined;
-    const { pages, slots } = this.find(leaf.keys[0]!);
+    const { pages, slots } = this.find(leaf.keyAt(0)!);
     const slot = slots.at(-2)!;
     // A new leaf in front takes over the key.
-    const key = pages
-      .at(-2)!
-      .keys.slice(Math.max(slot - 1, 0), slot + 1)
-      .findLast(isKey);
+    const key = [slot, Math.max(slot - 1, 0)].map((at) => pages.at(-2)!.keyAt(at)!).find(isKey);
     return key === undefined ? undefined : this.seek(key);
   }
 
   /** Returns the old value. @throws DleError `DLE_VALUE_TOO_LARGE` */
   set(key: string, value: string): string | undefined {
     const at = this.find(key);
-    const old = at.key === key ? at.value : undefined;
+    const old = at.leaf.valueOfKey(at.slot, key);
     if (old === undefined) this.insert(at, key, value);
     else if (old !== value) this.replace(at, value);
     return old;
@@ -153,9 +149,8 @@ export class Tree {
   /** Returns the old value. */
   delete(key: string): string | undefined {
     const at = this.find(key);
-    if (at.key !== key) return undefined;
-    const { value } = at;
-    this.#remove(at, 1);
+    const value = at.leaf.valueOfKey(at.slot, key);
+    if (value !== undefined) this.#remove(at, 1);
     return value;
   }
 
@@ -175,7 +170,7 @@ export class Tree {
         if (nextLeafKey !== undefined && key >= nextLeafKey) break;
         this.spend(SEEK_WORK + key.length);
         const slot = leaf.slotOf(key);
-        const old = leaf.keys[slot] === key ? leaf.values[slot] : undefined;
+        const old = leaf.valueOfKey(slot, key);
         const value = change(order[next]!, old);
         if (value === old) continue;
         if (this.#changeWithin(leaf, slot, key, old, value)) hasChanged = true;
@@ -254,9 +249,10 @@ export class Tree {
   /** Gives the item at the cursor another value. @throws DleError `DLE_VALUE_TOO_LARGE` */
   replace(at: Cursor, value: string): void {
     const { leaf, slot } = at;
-    const grows = value.length > at.value.length;
+    const growth = value.length - at.value.length;
+    const grows = growth > 0;
     this.#beginChange(at.key, value, grows);
-    this.#pages.bytes += value.length - at.value.length;
+    this.#pages.bytes += growth;
     leaf.setValue(slot, value);
     this.#pages.touch(leaf);
     this.#mend(at, 0, grows);
@@ -290,7 +286,7 @@ export class Tree {
   }
 
   childOf(parent: Page, at: number, keeps: boolean = true): Page {
-    const page = this.#pages.get(parent.children[at]!, keeps);
+    const page = this.#pages.get(parent.children[at]!, keeps, this.#hasRanks);
     const edges = this.#edgeCounts;
     if (page.isLeaf || edges === undefined) return page;
     const { children, counts } = page;
@@ -377,10 +373,11 @@ export class Tree {
     added.insertItem(0, key, value);
     this.#touch(parent);
     if (isInFront) {
-      parent.insertChild(slot, parent.keys[slot]!, added.number, 1);
-      parent.setChildKey(slot + 1, separator(key, neighbour.keys[0]!));
+      parent.insertChild(slot, parent.keyAt(slot)!, added.number, 1);
+      parent.setChildKey(slot + 1, separator(key, neighbour.keyAt(0)!));
     } else {
-      parent.insertChild(slot + 1, separator(neighbour.keys.at(-1)!, key), added.number, 1);
+      const last = neighbour.keyAt(neighbour.length - 1)!;
+      parent.insertChild(slot + 1, separator(last, key), added.number, 1);
       at.slots[at.slots.length - 1] = slot + 1;
     }
     this.#mend(at, 1, true);
@@ -402,7 +399,9 @@ export class Tree {
       const parent = path.pages[depth]!;
       const child = path.pages[depth + 1]!;
       const at = path.slots[depth]!;
-      isGrown &&= child.bytes > this.#pages.host.pageBytes;
+      // A leaf is split only when it has to be written whole.
+      isGrown &&=
+        child.bytes > this.#pages.host.pageBytes && !(child.isLeaf && child.isWorthPatching);
       if (child.length === 0) {
         this.#touch(parent);
         parent.removeChild(at);
@@ -423,7 +422,7 @@ export class Tree {
   /** Splits a child until all parts fit. */
   #split(parent: Page, at: number, side: Side): void {
     const page = this.childOf(parent, at);
-    const { length, bytes, keys } = page;
+    const { length, bytes } = page;
     const least = page.isLeaf ? 1 : 2;
     this.#touch(parent);
     parent.counts[at] = page.size;
@@ -432,7 +431,8 @@ export class Tree {
     let cut = side > 0 && !page.isLeaf ? length : 0;
     if (side === 0 || page.isLeaf) for (let sum = 0; sum < bytes / 2; ) sum += page.bytesAt(cut++);
     cut = Math.min(Math.max(cut, least), length - least);
-    const key = page.isLeaf ? separator(keys[cut - 1]!, keys[cut]!) : keys[cut]!;
+    const first = page.keyAt(cut)!;
+    const key = page.isLeaf ? separator(page.keyAt(cut - 1)!, first) : first;
     this.#touch(page);
     const right = this.#pages.add(page.splitOff(cut));
     parent.insertChild(at + 1, key, right.number, right.size);

@@ -133,9 +133,12 @@ export class Connection implements HostedConnection, Link {
     this.#output = new Output(socket, this.client.port.totals, taken, () => this.retry());
     socket.on('data', (chunk) => this.#receive(chunk as Buffer));
     socket.lend?.((bytes, length) => {
-      // A pooled chunk keeps its pool in memory, so a connection has one at most.
+      // A pooled chunk keeps its pool in memory, so a connection has one at most. The pool of Node
+      // has 64 KiB from Node 24 on.
       const isPooled = this.memory.bytes === 0 && length < NEGLIGIBLE_BYTES;
-      const chunk = isPooled ? pooledBuffer(length) : Buffer.allocUnsafeSlow(length);
+      const chunk = isPooled
+        ? (pooledBytes(length) as unknown as Buffer)
+        : Buffer.allocUnsafeSlow(length);
       chunk.set(new Uint8Array(bytes.buffer, bytes.byteOffset, length));
       this.#receive(chunk);
     });
@@ -650,12 +653,6 @@ export class Connection implements HostedConnection, Link {
     if (this.#finished !== undefined) this.#endCommands();
     else if (this.client.isLeaving) socket.end(() => socket.destroy());
   }
-}
-
-/** Does not use the pool of Node, which has 64 KiB from Node 24 on. */
-function pooledBuffer(length: number): Buffer {
-  const { buffer, byteOffset } = pooledBytes(length);
-  return Buffer.from(buffer, byteOffset, length);
 }
 
 function failure(error: unknown): Uint8Array {

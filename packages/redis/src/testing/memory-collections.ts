@@ -4,7 +4,9 @@ import type { CollectionHost, Subtree } from '../collections/pages.js';
 /** The records of a collection. */
 export interface StoredCollection {
   head: Uint8Array | undefined;
+  /** With their patches. */
   readonly pages: Map<number, Uint8Array>;
+  patches: number;
   /** Whether its head may have the wrong number of pages. */
   isEstimated?: boolean;
 }
@@ -26,7 +28,7 @@ export class MemoryCollections {
   }
 
   create(type: CollectionType): Collection {
-    const stored = { head: undefined, pages: new Map() };
+    const stored = { head: undefined, pages: new Map(), patches: 0 };
     return this.#add(stored, Collection.create(type, this.#hostOf(stored)));
   }
 
@@ -46,12 +48,17 @@ export class MemoryCollections {
       const collection = this.open(stored);
       stored.head = collection.head();
       collection.writePages((number, page) => {
+        const { size } = stored.pages;
         if (page === undefined) stored.pages.delete(number);
         else stored.pages.set(number, page);
+        if (number < 0) stored.patches += stored.pages.size - size;
       });
+      if (collection.pageCount === 0 && stored.patches > 0 && !collection.abandoned) {
+        throw new Error('a patch was left behind');
+      }
       for (const subtree of collection.abandoned ?? []) sweep(stored, subtree);
       const isExact = stored.isEstimated !== true || collection.pageCount === 0;
-      if (isExact && stored.pages.size !== collection.pageCount) {
+      if (isExact && stored.pages.size - stored.patches !== collection.pageCount) {
         throw new Error('a page was left behind');
       }
     }
@@ -75,6 +82,7 @@ export class MemoryCollections {
     return {
       pageBytes: this.#pageBytes,
       sweeps: true,
+      takesPatches: true,
       page,
       spend: this.#spend,
       changing: () => {},
@@ -84,7 +92,10 @@ export class MemoryCollections {
 
 function sweep(stored: StoredCollection, { number, height }: Subtree): void {
   stored.isEstimated = true;
-  const below = height === 0 ? [] : Collection.subtreesOf(stored.pages.get(number)!, height);
+  const { pages } = stored;
+  const below =
+    height === 0 ? [] : Collection.subtreesOf(pages.get(number)!, height, pages.get(-number));
   for (const subtree of below) sweep(stored, subtree);
-  stored.pages.delete(number);
+  pages.delete(number);
+  if (pages.delete(-number)) stored.patches--;
 }

@@ -110,6 +110,7 @@ const EVENTS = [
   'redis: step in pieces committed',
   'redis: beat sent',
   'redis: tree of three levels',
+  'redis: page with a patch',
   'redis: pages swept',
 ] as const;
 

@@ -6,6 +6,8 @@ import { nameIn, partsOf, systemKey } from '../checks/system-records.js';
 const ID_BYTES = 8;
 /** The types from this number on have two trees: sorted sets and streams. */
 const FIRST_WITH_TWO_TREES = 3;
+/** Added to the type if pages may have patches. */
+const PATCHED = 8;
 
 /**
  * Checks the Redis collections in the store of the node `name`: each head belongs to a key, its
@@ -24,6 +26,7 @@ export function pageProblems(name: string, store: Store, coverage: Coverage): st
     if (idAndHead === undefined) continue;
     const walk = new Walk(idAndHead, pages);
     if (indexOf(key!) !== indexOf(record)) walk.problems.push('its head has outlived it');
+    if (walk.patches > 0) coverage.count('redis: page with a patch');
     if (walk.levels >= 3) coverage.count('redis: tree of three levels');
     problems.push(...walk.problems.map((problem) => `${name}: ${JSON.stringify(key)}: ${problem}`));
   }
@@ -36,6 +39,7 @@ class Walk {
   readonly problems: string[] = [];
   /** Those of the deepest tree, with its root. */
   levels = 0;
+  patches = 0;
   readonly #id: string;
   readonly #pages: Map<string, Uint8Array>;
 
@@ -48,13 +52,14 @@ class Walk {
     // The size of its items.
     head.number();
     head.skipString();
-    for (let trees = type < FIRST_WITH_TWO_TREES ? 1 : 2; trees > 0; trees--) {
+    for (let trees = type % PATCHED < FIRST_WITH_TWO_TREES ? 1 : 2; trees > 0; trees--) {
       const items = head.number();
       for (let edges = 2 * head.number(); edges > 0; edges--) head.number();
       const found = this.#countItems(head, 1);
       if (found !== items) this.problems.push(`a tree has ${found} items, and says ${items}`);
     }
-    const reached = size - pages.size;
+    if (this.patches > 0 && type < PATCHED) this.problems.push('its head denies its patches');
+    const reached = size - pages.size - this.patches;
     if (reached !== pageCount) this.problems.push(`it has ${reached} pages, and says ${pageCount}`);
   }
 
@@ -72,12 +77,29 @@ class Walk {
       const [number, _count] = [page.number(), page.number()];
       const key = systemKey('page', this.#id + digitsOf(number));
       const child = this.#pages.get(key);
+      const patch = this.#pages.get(`${key}\x80`);
       this.#pages.delete(key);
+      if (this.#pages.delete(`${key}\x80`)) this.patches++;
       if (child === undefined) this.problems.push(`page ${number} is missing, or in use twice`);
-      else items += this.#countItems(new Fields(child), level + 1);
+      else items += this.#countItems(new Fields(patch ? patched(child, patch) : child), level + 1);
     }
     return items;
   }
+}
+
+function patched(page: Uint8Array, patch: Uint8Array): Uint8Array {
+  const [old, splices] = [new Fields(page), new Fields(patch)];
+  old.number();
+  splices.number();
+  const parts = [patch.subarray(0, patch.length - splices.left)];
+  while (splices.left > 0) {
+    parts.push(old.take(splices.number()));
+    const sizes = splices.number();
+    const length = Math.floor(sizes / 3);
+    old.take(sizes % 3 === 2 ? splices.number() : (sizes % 3) * length);
+    parts.push(splices.take(length));
+  }
+  return Buffer.concat([...parts, old.take(old.left)]);
 }
 
 /** Reads the numbers and strings of a head or a page. */
@@ -95,9 +117,17 @@ class Fields {
     return byte < 128 ? byte : byte - 128 + 128 * this.number();
   }
 
-  skipString(): void {
-    const length = this.number();
+  get left(): number {
+    return this.#bytes.length - this.#at;
+  }
+
+  take(length: number): Uint8Array {
     this.#at += length;
+    return this.#bytes.subarray(this.#at - length, this.#at);
+  }
+
+  skipString(): void {
+    this.take(this.number());
   }
 }
 
