@@ -83,9 +83,9 @@ typedef struct {
   uint32_t slot;
   uint32_t shift;
   uint32_t added;
-  /* Offsets of the deletes that have removed a key. */
-  uint32_t *removed;
-  uint32_t removed_count;
+  /* Offsets of the records that have added or removed a key. */
+  uint32_t *counted;
+  uint32_t count;
 } run;
 
 /* Returns 0 if TypeScript has to apply the change. */
@@ -95,12 +95,13 @@ static int apply(dle_index *index, const change *one, run *run) {
                             : dle_delete(index, one->hash, one->key, one->key_length, run->slot,
                                          one->bytes);
   if (existed == DLE_ASK) return 0;
-  if (one->is_put) run->added += !existed;
-  else if (existed) run->removed[run->removed_count++] = one->offset;
+  if (one->is_put == !!existed) return 1;
+  run->added += one->is_put;
+  run->counted[run->count++] = one->offset;
   return 1;
 }
 
-/* applyRecords(bytes, from, to, slot, shift, removed), see src/native/lookup.ts. */
+/* applyRecords(bytes, from, to, slot, shift, counted), see src/native/lookup.ts. */
 napi_value dle_apply_records(napi_env env, napi_callback_info info) {
   napi_value arguments[6];
   dle_lookup *self = dle_begin(env, info, 6, arguments);
@@ -114,9 +115,9 @@ napi_value dle_apply_records(napi_env env, napi_callback_info info) {
   for (int at = 0; at < 4; at++) {
     if (!dle_number_of(env, arguments[at + 1], numbers[at])) return NULL;
   }
-  if (!dle_column_of(env, arguments[5], &run.removed, &room)) return NULL;
+  if (!dle_column_of(env, arguments[5], &run.counted, &room)) return NULL;
   if (to > length || from > to || self->index.page_table == NULL) to = from;
-  for (int done = GROUP; done == GROUP && run.removed_count + GROUP <= room;) {
+  for (int done = GROUP; done == GROUP && run.count + GROUP <= room;) {
     change changes[GROUP];
     int count = read_group(bytes, from, to, changes);
     touch_group(&self->index, changes, count);
@@ -125,6 +126,6 @@ napi_value dle_apply_records(napi_env env, napi_callback_info info) {
     }
   }
   self->results[0] = run.added;
-  self->results[1] = run.removed_count;
+  self->results[1] = run.count;
   return dle_integer(env, (int32_t)from);
 }

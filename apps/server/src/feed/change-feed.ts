@@ -9,8 +9,8 @@ export const READ_BYTES: number = 512 * 1024;
 /** The open replica of the node. */
 export interface FeedSource {
   readonly store: Pick<LogStore, 'log' | 'appliedIndex' | 'apply'>;
-  /** The one subscriber that sees each entry before the store applies it. */
-  readonly counts?: Pick<KeyCounts, 'note' | 'beforeApply' | 'lost'> | undefined;
+  /** Hears from the store which keys come and go. */
+  readonly counts?: Pick<KeyCounts, 'count' | 'applied'> | undefined;
   /** Keeps more of the log for a subscriber that is far behind. */
   readonly retention?: { watched(revision: number): void } | undefined;
 }
@@ -51,15 +51,14 @@ export class ChangeFeed {
     const { store, counts } = this.#source!;
     if (index > store.appliedIndex) {
       try {
-        this.#decode(store, index, counts?.note);
-        counts?.beforeApply(index);
+        this.#decode(store, index);
       } catch {
         // The store reports damage by itself, and the subscribers meet it when they read.
         this.#next = undefined;
-        counts?.lost();
       }
     }
-    store.apply(index);
+    store.apply(index, undefined, counts?.count);
+    counts?.applied(index);
     this.#announceSoon();
   }
 
@@ -85,15 +84,15 @@ export class ChangeFeed {
     return changes.from(after);
   }
 
-  #decode(store: FeedSource['store'], index: number, note: KeyCounts['note'] | undefined): void {
+  #decode(store: FeedSource['store'], index: number): void {
     const { log, appliedIndex } = store;
     const after = this.#next?.after ?? appliedIndex;
     const isKept = this.#listeners.size > 0 && bytesBetween(log, after + 1, index) <= READ_BYTES;
     const changes = isKept ? (this.#next ?? new Changes(after)) : undefined;
     this.#next = changes;
+    if (changes === undefined) return;
     log.entries.visit(appliedIndex + 1, index, (batch, first, last) => {
-      if (changes !== undefined) changes.add(batch.slice(first, last), note);
-      else if (note !== undefined) batch.slice(first, last).forEachRecord(note);
+      changes.add(batch.slice(first, last));
     });
   }
 

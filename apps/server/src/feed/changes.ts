@@ -46,13 +46,10 @@ export class Changes {
     this.through = after;
   }
 
-  /** Decodes the next entries. `visit` gets all their records, also those of the cluster. */
-  add(batch: EntryBatch, visit?: (record: RecordView) => void): void {
+  /** Decodes the next entries. */
+  add(batch: EntryBatch): void {
     const rows: number[] = [];
-    batch.forEachRecord((record) => {
-      visit?.(record);
-      addRow(rows, batch, record);
-    });
+    batch.forEachRecord((record) => addRow(rows, batch, record));
     if (rows.length > 0) this.#parts.push({ bytes: batch.bytes, rows });
     this.through = batch.lastIndex;
   }

@@ -3,7 +3,7 @@ import { latin1 } from '@dle/common/internal';
 import { QUEUES } from '@dle/protocol';
 import { DATABASES } from '@dle/redis';
 import type { LogStore } from '@dle/storage';
-import { RecordKind, type RecordView } from '@dle/storage/internal';
+import type { RecordView } from '@dle/storage/internal';
 import { unavailable } from '../shared/errors.js';
 import { isQueueKey, QueueIndex } from './queue-index.js';
 import {
@@ -17,7 +17,6 @@ import {
   type Moment,
   SYSTEM_KEYS,
 } from './system-keys.js';
-import { UsedSlots } from './used-slots.js';
 
 const LISTED_AT_ONCE = 1_024;
 const QUEUE_KEYS = { gte: toBytes(QUEUES), lt: prefixEnd(toBytes(QUEUES))! };
@@ -62,10 +61,7 @@ export class KeyCounts {
   #queues = new QueueIndex();
   #forgetAt = 0;
   #isComplete = false;
-  readonly #slots = new UsedSlots();
   #cancel: () => void = () => {};
-  /** The records of the cluster and of queues that are being applied: the last for each key. */
-  #changes = new Map<string, { readonly key: Uint8Array; readonly isPut: boolean }>();
 
   constructor(components: { readonly store: LogStore; readonly clock: Clock }) {
     this.#store = components.store;
@@ -145,38 +141,23 @@ export class KeyCounts {
     return { keys, averageTtlMs: Math.max(0, Math.round(totalMs / keys)) };
   }
 
-  /** To be called when the records up to `index` are noted, just before the store applies them. */
-  beforeApply(index: number): void {
-    for (const [text, { key, isPut }] of this.#changes) {
-      if (this.#store.has(key) === isPut) continue;
-      if (isSystemKey(key)) this.#tally.add(key, isPut ? 1 : -1);
-      else this.#queues.add(text, isPut ? 1 : -1);
-    }
-    if (this.#isComplete && index >= this.#forgetAt) {
-      this.#queues.forgetEmpty(index);
-      this.#forgetAt = index + FORGET_EVERY;
-    }
-    // After `clear`, the old table of a map points to the new one. That chain keeps all later keys
-    // alive until a full garbage collection.
-    if (this.#changes.size > 0) this.#changes = new Map();
+  /** To be called when the store has applied the entries up to `index`. */
+  applied(index: number): void {
+    if (!this.#isComplete || index < this.#forgetAt) return;
+    this.#queues.forgetEmpty(index);
+    this.#forgetAt = index + FORGET_EVERY;
   }
 
   close(): void {
     this.#cancel();
   }
 
-  /** The feed calls it for each record that the store is about to apply. */
-  readonly note = (record: RecordView): void => {
-    const { bytes, keyStart, keyLength, kind } = record;
-    // This runs for every record, so it makes no view of the key before it has to.
+  /** The store calls it for each record that adds or removes a key. */
+  readonly count = (record: RecordView, by: 1 | -1): void => {
+    const { bytes, keyStart, keyLength } = record;
     if (keyLength < SYSTEM_KEYS.gte.length) return;
-    const isSystem = isSystemKey(bytes, keyStart);
-    if (!isSystem && !isQueueKey(bytes, keyStart)) return;
-    const isPut = kind === RecordKind.put;
-    if (!isPut && kind !== RecordKind.delete) return;
-    if (isSystem && this.#slots.replaces(bytes, keyStart, keyLength, isPut)) return;
-    const { key } = record;
-    this.#changes.set(latin1(key), { key, isPut });
+    if (isSystemKey(bytes, keyStart)) this.#tally.add(record.key, by);
+    else if (isQueueKey(bytes, keyStart)) this.#queues.add(latin1(record.key), by);
   };
 
   #begin(): void {
@@ -184,11 +165,11 @@ export class KeyCounts {
     this.#cancel = () => controller.abort();
     this.#count(controller.signal).catch((thrown: unknown) => {
       const isOver = controller.signal.aborted || DleError.from(thrown).code === 'DLE_CLOSED';
-      if (!isOver) this.lost();
+      if (!isOver) this.#lost();
     });
   }
 
-  /** The iterators show the state of this moment. `beforeApply` adds the later changes. */
+  /** The iterators show the state of this moment. `count` adds the later changes. */
   async #count(signal: AbortSignal): Promise<void> {
     const store = this.#store;
     const [tally, queues] = [new Tally(), new QueueIndex()];
@@ -223,8 +204,7 @@ export class KeyCounts {
   }
 
   /** Counts again after an error of the store, unless a repair replaces the store before that. */
-  lost(): void {
-    this.#changes = new Map();
+  #lost(): void {
     this.#cancel();
     this.#isComplete = false;
     this.#cancel = this.#clock.setTimer(() => this.#begin(), RETRY_MS);

@@ -76,7 +76,7 @@ export class IndexedQueue {
       return;
     }
     owner.jobs.delete(position);
-    // Entries that are applied together may have handed the job to another owner.
+    // The entry may have handed the job to another owner already.
     if (this.holders.get(serial) === owner) this.holders.delete(serial);
   }
 }

@@ -248,9 +248,8 @@ it('the counts of keys equal a scan, whatever has written them', async () => {
     node.feed.source = {
       store: node.store,
       counts: {
-        note: (record) => both.map((counts) => counts.note(record)),
-        beforeApply: (index) => both.map((counts) => counts.beforeApply(index)),
-        lost: () => expect.unreachable(),
+        count: (record, by) => both.map((counts) => counts.count(record, by)),
+        applied: (index) => both.map((counts) => counts.applied(index)),
       },
     };
     await Promise.all(actions.map((act) => act()));

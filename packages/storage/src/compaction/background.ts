@@ -1,9 +1,12 @@
+import { statSync } from 'node:fs';
+import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
-import { type Clock, DleError } from '@dle/common';
+import { type Clock, DleError, systemClock } from '@dle/common';
 import { endOfTurn, KeepAlive } from '@dle/common/internal';
 import { buildKeyFile } from '../key-files/build-key-file.js';
 import type { KeyFileHeader } from '../key-files/key-file-format.js';
 import type { SegmentInfo } from '../key-files/read-log-segment.js';
+import { segmentName } from '../log/segment-header.js';
 import { nativeStatus } from '../native/native.js';
 import type { HeldDirectory } from '../vfs/held-directory.js';
 import { NodeVfs } from '../vfs/node-vfs.js';
@@ -20,6 +23,11 @@ import {
   type Report,
   type Request,
 } from './compaction-order.js';
+
+/** The key file of a segment up to this size takes less time than to start the thread. */
+const SMALL_SEGMENT_BYTES = 4 * 1024 * 1024;
+/** The thread ends after this time without a job, in milliseconds. That frees its memory. */
+const IDLE_MS = 30_000;
 
 /** A running job. */
 export interface RunningCompaction {
@@ -51,7 +59,7 @@ export class Background {
 
   /** Creates a key file. Rejects with `DLE_CORRUPT`, `DLE_DISK_FULL`, `DLE_IO`. */
   async build(segment: SegmentInfo): Promise<KeyFileHeader> {
-    if (this.#thread !== undefined) {
+    if (this.#thread !== undefined && (shared !== undefined || !this.#isSmall(segment))) {
       try {
         return await this.#thread.build(this.#held(), this.#directory, segment);
       } catch (thrown) {
@@ -87,6 +95,17 @@ export class Background {
 
   /** Lets other work run in the main thread. */
   readonly pause = (): Promise<void> => endOfTurn(this.#clock);
+
+  #isSmall({ id, sorted }: SegmentInfo): boolean {
+    try {
+      return (
+        !sorted && statSync(join(this.#directory, segmentName(id))).size <= SMALL_SEGMENT_BYTES
+      );
+    } catch {
+      // The job reports the error.
+      return false;
+    }
+  }
 
   #held(): HeldDirectory | undefined {
     return this.#vfs instanceof NodeVfs ? this.#vfs.heldDirectory(this.#directory) : undefined;
@@ -131,9 +150,12 @@ class BackgroundThread {
   hasEnded = false;
   readonly #worker: Worker;
   readonly #waiting = new Map<number, Waiter>();
+  readonly #onEnd: () => void;
   #jobs = 0;
+  #cancelEnd: (() => void) | undefined;
 
   constructor(onEnd: () => void) {
+    this.#onEnd = onEnd;
     // The thread needs no loaders or inspectors of the application. It uses the addon in the same
     // mode as this thread, even if the environment has changed since.
     const env = { DLE_NATIVE: nativeStatus().mode };
@@ -158,6 +180,7 @@ class BackgroundThread {
     host?: CompactionHost,
   ): { readonly job: number; readonly done: Promise<unknown> } {
     const job = ++this.#jobs;
+    this.#cancelEnd?.();
     const done = new Promise((resolve, reject) => {
       this.#waiting.set(job, { resolve, reject, host });
       this.#worker.postMessage(request(job));
@@ -170,6 +193,9 @@ class BackgroundThread {
   }
 
   end(): Promise<number> {
+    this.#cancelEnd?.();
+    this.hasEnded = true;
+    this.#onEnd();
     return this.#worker.terminate();
   }
 
@@ -182,6 +208,8 @@ class BackgroundThread {
       waiter.host?.progress(message.bytes);
     } else {
       this.#waiting.delete(message.job);
+      if (this.#waiting.size === 0)
+        this.#cancelEnd = systemClock.setTimer(() => this.end(), IDLE_MS);
       if (message.type === 'done') waiter.resolve(message.result);
       else waiter.reject(errorOf(message.error));
     }
@@ -215,8 +243,8 @@ function ask(host: CompactionHost, question: Question): Promise<object> {
 let shared: BackgroundThread | undefined;
 
 /**
- * A store's access to the background thread. The thread starts with the first job and ends when the
- * last store closes.
+ * A store's access to the background thread. The thread starts with a job, and ends when it is idle
+ * or the last store closes.
  */
 export class BackgroundShare {
   #thread: BackgroundThread | undefined;
@@ -249,7 +277,6 @@ export class BackgroundShare {
     const thread = this.#thread;
     this.#thread = undefined;
     if (thread === undefined || --thread.users > 0) return;
-    if (shared === thread) shared = undefined;
     await thread.end();
   }
 

@@ -27,6 +27,16 @@ import { SPLIT } from '../native/lookup.js';
  */
 export type OnFound = (index: number, isCertain: boolean) => void;
 
+/** Called for each record that adds or removes a key. It must neither throw nor use the store. */
+export type OnCounted = (record: RecordView, by: 1 | -1) => void;
+
+interface Run {
+  readonly slot: number;
+  readonly shift: number;
+  readonly onFound: OnFound | undefined;
+  readonly onCounted: OnCounted | undefined;
+}
+
 /** The end of the last applied record. `segment` is 0 if there is none. */
 export interface AppliedEnd {
   readonly segment: number;
@@ -57,8 +67,8 @@ export class KeyApplier {
   readonly #live: LiveBytes;
   readonly #segments: SegmentReader;
   readonly #native: NativeIndex | undefined;
-  /** Offsets of the deletes for which the addon has removed a key. */
-  readonly #removed = new Uint32Array(1_024);
+  /** Offsets of the records for which the addon has added or removed a key. */
+  readonly #counted = new Uint32Array(4_096);
   #appliedIndex = 0;
   #end: AppliedEnd = { segment: 0, offset: 0, index: 0 };
   #finished: AppliedEnd[] = [];
@@ -97,10 +107,10 @@ export class KeyApplier {
   }
 
   /** Applies all entries of the log up to `index`. */
-  applyUpTo(entries: LogEntries, index: number, onFound?: OnFound): void {
+  applyUpTo(entries: LogEntries, index: number, onFound?: OnFound, onCounted?: OnCounted): void {
     if (index <= this.#appliedIndex) return;
     entries.visit(this.#appliedIndex + 1, index, (batch, from, to) => {
-      this.apply(entries, batch.slice(from, to), onFound);
+      this.apply(entries, batch.slice(from, to), onFound, onCounted);
     });
   }
 
@@ -114,7 +124,7 @@ export class KeyApplier {
   }
 
   /** Applies `batch`, which must contain the next entries. `entries` knows their positions. */
-  apply(entries: LogEntries, batch: EntryBatch, onFound?: OnFound): void {
+  apply(entries: LogEntries, batch: EntryBatch, onFound?: OnFound, onCounted?: OnCounted): void {
     const { lastIndex } = batch;
     for (let index = batch.firstIndex; index <= lastIndex; ) {
       const segment = entries.segmentAt(index);
@@ -128,7 +138,7 @@ export class KeyApplier {
       else while (follows(index)) index++;
       const to = batch.offsetAt(index);
       const slot = this.#slots.slotOf(segment);
-      this.#applyRun(batch.bytes, from, to, { slot, shift, onFound });
+      this.#applyRun(batch.bytes, from, to, { slot, shift, onFound, onCounted });
       if (segment !== this.#end.segment && this.#end.segment !== 0) this.#finished.push(this.#end);
       this.#end = { segment, offset: to + shift, index: index - 1 };
     }
@@ -211,18 +221,22 @@ export class KeyApplier {
     bytes: Uint8Array,
     from: number,
     to: number,
-    { slot, shift, onFound }: { slot: number; shift: number; onFound: OnFound | undefined },
+    { slot, shift, onFound, onCounted }: Run,
   ): void {
     const record = new RecordView(bytes);
     for (let at = from; at < to; at = record.end) {
       if (this.#native !== undefined) {
         const { lookup, results } = this.#native;
-        at = lookup.applyRecords(bytes, at, to, slot, shift, this.#removed);
-        const removed = results[1]!;
-        this.#index.grewBy(results[0]! - removed);
-        for (let place = 0; place < removed && onFound !== undefined; place++) {
-          record.moveTo(this.#removed[place]!);
-          onFound(record.index, true);
+        at = lookup.applyRecords(bytes, at, to, slot, shift, this.#counted);
+        const added = results[0]!;
+        const counted = results[1]!;
+        this.#index.grewBy(added - (counted - added));
+        const isHeard = onCounted !== undefined || (onFound !== undefined && counted > added);
+        for (let place = 0; place < counted && isHeard; place++) {
+          record.moveTo(this.#counted[place]!);
+          const isPut = record.kind === RecordKind.put;
+          if (!isPut) onFound?.(record.index, true);
+          onCounted?.(record, isPut ? 1 : -1);
         }
         if (at === to) return;
       }
@@ -233,6 +247,7 @@ export class KeyApplier {
         const previous = this.#index.set(key, positionOf(slot, at + shift));
         this.#live.add(slot, record.end - at);
         if (previous !== NO_POSITION) this.#replaced(previous);
+        else onCounted?.(record, 1);
       } else if (record.kind === RecordKind.delete) {
         const { key } = record;
         this.#coverCandidates(key);
@@ -242,6 +257,7 @@ export class KeyApplier {
         if (previous !== NO_POSITION) {
           this.#replaced(previous);
           onFound?.(record.index, true);
+          onCounted?.(record, -1);
         } else if (this.#segments.unreadable > unreadable) onFound?.(record.index, false);
       } else if (record.kind === RecordKind.clear) {
         this.clearKeys(clearIn(record, this.#slots.segmentAt(slot)));

@@ -127,7 +127,7 @@ export interface Lookup extends PageListener {
    * Applies the puts and deletes between `from` and `to` of `bytes` to the index. Their offset in
    * the segment is higher by `shift`. Returns `to`, or the offset of the first record that
    * TypeScript has to apply. Sets `results[0]` to the number of new keys, and `results[1]` to the
-   * number of deletes that have removed a key. `removed` receives their offsets.
+   * number of records that have added or removed a key. `counted` receives their offsets.
    */
   applyRecords(
     bytes: Uint8Array,
@@ -135,7 +135,7 @@ export interface Lookup extends PageListener {
     to: number,
     slot: number,
     shift: number,
-    removed: Uint32Array,
+    counted: Uint32Array,
   ): number;
   /** Says whether the system reads only the missing page of a map, or also the pages around it. */
   setRandom(slot: number, isRandom: boolean): void;

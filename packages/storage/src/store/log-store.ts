@@ -6,7 +6,7 @@ import type { CompactOptions } from '../compaction/compactor.js';
 import type { FoundDamage } from '../files/damage.js';
 import { takeSpace, withReserve } from '../files/disk-reserve.js';
 import type { Floor } from '../files/log-floor.js';
-import type { OnFound } from '../keyspace/key-applier.js';
+import type { OnCounted, OnFound } from '../keyspace/key-applier.js';
 import type { Log } from '../log/log.js';
 import { repair } from '../repair/repair.js';
 import type { RepairReport } from '../repair/report.js';
@@ -452,11 +452,12 @@ export class LogStore {
   /**
    * Replicated mode: applies the committed entries up to `index`, so that reads see them. For each
    * delete that has found its key, or may have, `onFound` is called with the index of the entry, in
-   * order. Throws `DLE_CORRUPT`, `DLE_IO` (if an entry must be read from disk), `DLE_CLOSED`.
+   * order. `onCounted` gets each record that adds or removes a key. Throws `DLE_CORRUPT`, `DLE_IO`
+   * (if an entry must be read from disk), `DLE_CLOSED`.
    */
-  apply(index: number, onFound?: OnFound): void {
+  apply(index: number, onFound?: OnFound, onCounted?: OnCounted): void {
     this.#checkOpen();
-    this.#parts.keys.space.applyUpTo(this.log.entries, index, onFound);
+    this.#parts.keys.space.applyUpTo(this.log.entries, index, onFound, onCounted);
     this.#parts.replicated?.sealed.check();
   }
 
