@@ -25,6 +25,8 @@ import { MemberChanges } from './member-changes.js';
 const MAX_PROPOSAL_BYTES = 64 * 1024 ** 2;
 /** A lost leader is then replaced after 1.15 election timeouts (median) instead of 1.3. */
 const FAILOVER_SPREAD_PERCENT = 50;
+/** See `RaftConfig`. A longer interval saves little more. */
+const SPARE_INTERVAL_MS = 10;
 
 export type CoreTuning = Partial<
   Omit<CoreOptions, 'id' | 'electionTimeoutMs' | 'heartbeatIntervalMs'>
@@ -139,7 +141,9 @@ export class RaftRunner {
         id: self.id,
         electionTimeoutMs,
         failoverSpreadPercent: FAILOVER_SPREAD_PERCENT,
+        eagerElections: true,
         heartbeatIntervalMs,
+        spareIntervalMs: Math.min(SPARE_INTERVAL_MS, Math.floor(heartbeatIntervalMs / 5)),
         // These timeouts must not be shorter than an election.
         requestTimeoutMs: Math.max(DEFAULT_RAFT_CONFIG.requestTimeoutMs, 2 * electionTimeoutMs),
         diskTimeoutMs: Math.max(DEFAULT_RAFT_CONFIG.diskTimeoutMs, electionTimeoutMs),

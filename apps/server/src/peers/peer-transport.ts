@@ -156,7 +156,10 @@ export class PeerTransport implements Transport {
   }
 
   send(message: Message, entries?: Uint8Array): void {
-    this.leaderWatch.note(message);
+    // After a restart, a follower asks for pre-votes without an election.
+    if (message.type !== 'preVoteRequest' || this.#components.core()?.role === 'preCandidate') {
+      this.leaderWatch.note(message);
+    }
     if (message.type === 'heartbeatResponse') this.beats.responded(message);
     // All append requests use one lane, also those without entries. On another lane such a request
     // could overtake the entries before it. The follower would reject it, and the leader would send
@@ -165,7 +168,7 @@ export class PeerTransport implements Transport {
     const rpc = this.#peers.get(message.to)?.rpc(lane) ?? this.#inbound.get(message.to);
     if (rpc === undefined) return;
     try {
-      rpc.send({ ...message }, entries);
+      rpc.send(message as unknown as Control, entries);
     } catch (thrown) {
       const { code, message: text } = DleError.from(thrown);
       this.#components.logger.debug({ peer: message.to, code }, `message dropped: ${text}`);

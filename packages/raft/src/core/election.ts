@@ -2,6 +2,7 @@ import { randomBelow } from '@dle/common';
 import { votersOf } from './configuration.js';
 import { type CoreState, MAX_TERM } from './core-state.js';
 import { voteResult } from './quorum.js';
+import { RestartPoll } from './restart-poll.js';
 import type {
   NodeId,
   PreVoteRequest,
@@ -29,6 +30,8 @@ export class Election {
   #deadline = 0;
   /** The deadline after a pause that the leader has announced. Later entries do not shorten it. */
   #pausedUntil = Number.NEGATIVE_INFINITY;
+  /** Exists from a restart until there is a leader. */
+  #poll: RestartPoll | undefined;
 
   constructor(
     state: CoreState,
@@ -40,6 +43,9 @@ export class Election {
     // the answer for lease reads.
     const silentSince = now - silentMs;
     if (restarted) this.#withheldUntil = silentSince + MAX_TIMEOUTS * options.electionTimeoutMs;
+    if (restarted && options.eagerElections) {
+      this.#poll = new RestartPoll(state, this.#withheldUntil);
+    }
     this.resetTimeout();
     // Only a part of the startup time shortens the first timeout. The rest is left for connecting
     // to the other members.
@@ -49,12 +55,17 @@ export class Election {
   }
 
   get deadline(): number {
-    return Math.max(this.#deadline, this.#pausedUntil);
+    const campaignsAt = Math.max(this.#deadline, this.#pausedUntil);
+    return this.#poll === undefined ? campaignsAt : Math.min(campaignsAt, this.#poll.deadline);
   }
 
   /** Starts a pre-vote if the election timeout has passed. */
   tick(): void {
-    if (this.#state.now >= this.deadline) this.startPreVote();
+    const { now } = this.#state;
+    const isPollDue = this.#poll !== undefined && now >= this.#poll.deadline;
+    if (isPollDue) this.#poll!.asked();
+    if (now >= Math.max(this.#deadline, this.#pausedUntil)) this.startPreVote();
+    else if (isPollDue && this.#canCampaign()) this.#askForPreVotes();
   }
 
   /** This node was blocked for `ms`. The promise to withhold its vote stays as it is. */
@@ -77,6 +88,7 @@ export class Election {
    */
   heardFromLeader(): void {
     const { now, random, options } = this.#state;
+    this.#poll = undefined;
     this.#withheldUntil = now + options.electionTimeoutMs;
     const { electionTimeoutMs, failoverSpreadPercent = 100 } = options;
     const spreadMs = (electionTimeoutMs * failoverSpreadPercent) / 100;
@@ -132,6 +144,11 @@ export class Election {
       this.#startVote(false);
       return;
     }
+    this.#askForPreVotes();
+  }
+
+  #askForPreVotes(): void {
+    const state = this.#state;
     const { lastIndex, lastTerm } = state.log;
     for (const to of this.#otherVoters()) {
       const term = state.term + 1;
@@ -168,12 +185,20 @@ export class Election {
   onPreVoteRequest(message: PreVoteRequest): void {
     const state = this.#state;
     const isNewer = message.term > state.term;
+    if (this.#poll?.hear(message) && this.#canCampaign()) {
+      this.#startVote(true);
+      return;
+    }
     if (isNewer && this.withholdsVotes) return;
     const granted = isNewer && state.log.isUpToDate(message.lastIndex, message.lastTerm);
     const term = granted ? message.term : state.term;
     const { id: from, lostData } = state;
     const to = message.from;
     state.sendAfterFlush({ type: 'preVoteResponse', from, to, term, granted, lostData }, 0);
+    // Of three voters, the leader is silent and the other one cannot win. No vote can be split.
+    const isOnlyChoice = isNewer && !granted && state.leader !== 0 && state.leader !== to;
+    const hasTimedOut = state.options.eagerElections && state.now >= this.#pausedUntil;
+    if (isOnlyChoice && hasTimedOut && this.#otherVoters().length === 2) this.startPreVote();
   }
 
   /** Handles a request of the current term. */

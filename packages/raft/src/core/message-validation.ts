@@ -26,6 +26,8 @@ const FIELDS: {
   readIndexResponse: { numbers: ['request', 'index'], flags: [] },
 };
 
+const COMMON_NUMBERS = ['from', 'to', 'term'];
+
 /**
  * Checks the form of a message from the network: a known type, all fields present, and numbers that
  * are safe integers from 0. `RaftCore` checks the values.
@@ -38,17 +40,24 @@ export function parseMessage(control: Readonly<Record<string, unknown>>): Messag
     throw new DleError('DLE_FORMAT', `unknown consensus message: ${String(type).slice(0, 64)}`);
   }
   const { numbers, flags } = FIELDS[type as Message['type']];
-  for (const name of ['from', 'to', 'term', ...numbers]) {
-    if (!isWholeNumber(control[name])) {
-      throw new DleError('DLE_FORMAT', `${type}: ${name} must be a whole number`);
-    }
-  }
+  requireNumbers(control, COMMON_NUMBERS);
+  requireNumbers(control, numbers);
   for (const name of flags) {
     if (typeof control[name] !== 'boolean') {
       throw new DleError('DLE_FORMAT', `${type}: ${name} must be true or false`);
     }
   }
   return control as unknown as Message;
+}
+
+function requireNumbers(
+  control: Readonly<Record<string, unknown>>,
+  names: readonly string[],
+): void {
+  for (const name of names) {
+    if (isWholeNumber(control[name])) continue;
+    throw new DleError('DLE_FORMAT', `${control.type}: ${name} must be a whole number`);
+  }
 }
 
 /**

@@ -322,6 +322,11 @@ export interface CoreOptions {
    */
   readonly failoverSpreadPercent?: number;
   /**
+   * Whether a node campaigns before its timeout when that is safe: after all voters have restarted,
+   * and when it is the only one of three that can replace a silent leader. Default false.
+   */
+  readonly eagerElections?: boolean;
+  /**
    * Whether the leader may serve `lease` reads by lease. All members must then have the same
    * `electionTimeoutMs`. Default true.
    */

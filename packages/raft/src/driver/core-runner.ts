@@ -19,6 +19,8 @@ interface CoreRunnerHandlers {
  * the core is reached.
  */
 export class CoreRunner {
+  /** The time of the last event. */
+  now = 0;
   readonly #core: RaftCore;
   readonly #clock: Clock;
   readonly #handlers: CoreRunnerHandlers;
@@ -58,6 +60,7 @@ export class CoreRunner {
   step(event: Event): void {
     assert(!this.#isStepping, 'an effect must not step the core');
     this.#isStepping = true;
+    this.now = event.now;
     try {
       if (this.#busyTime.heldUpMs !== this.#told.heldUpMs) this.#tellBusyTime(event.now);
       for (const effect of this.#core.step(event)) this.#handlers.execute(effect);

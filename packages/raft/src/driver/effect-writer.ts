@@ -24,13 +24,15 @@ export class EffectWriter<P extends Proposal> {
       effect.type === 'appendProposed' ? { firstIndex: effect.firstIndex, bytes } : undefined;
   }
 
-  /**
-   * Returns the size of the last proposed entries, if `request` begins with them and they wait for
-   * the flush of an earlier write.
-   */
-  waitingBytes({ previousIndex }: AppendRequest): number | undefined {
-    const isLast = this.#proposed?.firstIndex === previousIndex + 1;
-    return isLast && this.#unflushed.length > 1 ? this.#proposed!.bytes : undefined;
+  /** Whether the last write waits for the flush of an earlier one. */
+  get isFlushing(): boolean {
+    return this.#unflushed.length > 1;
+  }
+
+  /** Returns the size of the last proposed entries, if `request` begins with them. */
+  proposedBytes({ previousIndex, lastIndex }: AppendRequest): number | undefined {
+    const isLast = this.#proposed?.firstIndex === previousIndex + 1 && lastIndex > previousIndex;
+    return isLast ? this.#proposed!.bytes : undefined;
   }
 
   /**

@@ -19,6 +19,11 @@ export interface RaftConfig extends CoreOptions {
    * election timeouts, the time to find a new leader. Default 10,000.
    */
   readonly requestTimeoutMs: number;
+  /**
+   * A busy leader sends at most this often to followers that its quorum does not need. If a needed
+   * follower stalls, a commit or read takes up to so much longer. Default 0.
+   */
+  readonly spareIntervalMs?: number;
 }
 
 /** Defaults for a cluster in one data center. */
@@ -44,6 +49,8 @@ const NAMES: OptionNames<RaftConfig> = {
   diskTimeoutMs: true,
   maxProposalBytes: true,
   requestTimeoutMs: true,
+  spareIntervalMs: true,
+  eagerElections: true,
 };
 
 /** One hour. */
@@ -57,11 +64,12 @@ const TIMEOUTS_PER_REQUEST = 2;
  */
 export function validateRaftConfig(config: RaftConfig): void {
   checkOptions(config, NAMES, 'RaftNode.start');
-  const { electionTimeoutMs, requestTimeoutMs } = config;
+  const { electionTimeoutMs, requestTimeoutMs, spareIntervalMs = 0 } = config;
   const problems = [
     ...coreOptionProblems(config),
     outOfBounds(config, 'maxProposalBytes', 1, Number.MAX_SAFE_INTEGER),
     outOfBounds(config, 'requestTimeoutMs', 1, MAX_REQUEST_TIMEOUT_MS),
+    outOfBounds({ spareIntervalMs }, 'spareIntervalMs', 0, config.heartbeatIntervalMs),
     requestTimeoutMs < TIMEOUTS_PER_REQUEST * electionTimeoutMs
       ? `requestTimeoutMs (${requestTimeoutMs}) must be at least ${TIMEOUTS_PER_REQUEST} times electionTimeoutMs (${electionTimeoutMs}), or requests time out before a new leader can be elected`
       : undefined,

@@ -11,7 +11,6 @@ import type {
   ReadLevel,
   RecoveredState,
 } from '../core/types.js';
-import { AppendGatherer } from './append-gatherer.js';
 import { AppendSender } from './append-sender.js';
 import { Applier } from './applier.js';
 import { BatchSubmitter } from './batch-submitter.js';
@@ -19,6 +18,7 @@ import { CoreRunner } from './core-runner.js';
 import { EffectWriter } from './effect-writer.js';
 import { notLeader } from './errors.js';
 import { FullLogPolicy } from './full-log-policy.js';
+import { Gatherer } from './gatherer.js';
 import { LogPurger } from './log-purger.js';
 import { CONFIGURATION_RESERVE, LogSpace } from './log-space.js';
 import { PendingCalls } from './pending-calls.js';
@@ -26,6 +26,7 @@ import { unknownFieldError } from './pending-change.js';
 import type { Proposal, RaftNodeComponents, RoleChange } from './ports.js';
 import { type RaftConfig, validateRaftConfig } from './raft-config.js';
 import { SnapshotSender } from './snapshot-sender.js';
+import { SpareFollowers } from './spare-followers.js';
 import type { Settle } from './waiting-calls.js';
 
 /**
@@ -37,7 +38,8 @@ export class RaftNode<P extends Proposal> {
   readonly #config: RaftConfig;
   readonly #core: RaftCore;
   readonly #runner: CoreRunner;
-  readonly #appends: AppendGatherer;
+  readonly #gatherer: Gatherer;
+  readonly #spares: SpareFollowers;
   readonly #writer: EffectWriter<P>;
   readonly #space: LogSpace<P>;
   readonly #fullLog: FullLogPolicy;
@@ -104,7 +106,21 @@ export class RaftNode<P extends Proposal> {
     this.#calls = new PendingCalls(config);
     const isCurrent = (message: AppendRequest): boolean => this.#isCurrent(message);
     const sender = new AppendSender(components, isCurrent);
-    this.#appends = new AppendGatherer({ sender, isCurrent }, config.maxAppendBytes);
+    this.#spares = new SpareFollowers(core);
+    this.#gatherer = new Gatherer(
+      {
+        clock,
+        spares: this.#spares,
+        sender,
+        sendAppend: (request) => {
+          if (isCurrent(request)) sender.send(request);
+        },
+        sendHeartbeat: (heartbeat) => {
+          if (this.#leadsIn(heartbeat.term)) transport.send(heartbeat);
+        },
+      },
+      config,
+    );
     this.#writer = new EffectWriter(log);
     this.#space = new LogSpace(components, config.diskTimeoutMs);
     const parts = { core, runner: this.#runner, space: this.#space, clock, transport };
@@ -204,7 +220,10 @@ export class RaftNode<P extends Proposal> {
   receive(message: Message, entryBytes?: Uint8Array): void {
     if (this.#stopped !== undefined) return;
     if (entryBytes === undefined || entryBytes.length === 0) {
-      this.#runner.step({ type: 'message', now: this.#now, message });
+      const now = this.#now;
+      if (this.#isLeading) this.#spares.note(message, now);
+      if (message.type === 'readIndexRequest') this.#gatherer.releaseTo(message.from, now);
+      this.#runner.step({ type: 'message', now, message });
       return;
     }
     const entries = this.#space.receive(message, entryBytes);
@@ -305,8 +324,11 @@ export class RaftNode<P extends Proposal> {
   }
 
   #isCurrent({ term, previousIndex }: AppendRequest): boolean {
-    const isLeading = this.#stopped === undefined && this.isLeader && term === this.#core.term;
-    return isLeading && previousIndex >= this.#core.baseIndex;
+    return this.#leadsIn(term) && previousIndex >= this.#core.baseIndex;
+  }
+
+  #leadsIn(term: number): boolean {
+    return this.#stopped === undefined && this.isLeader && term === this.#core.term;
   }
 
   #stepped(event: Event): void {
@@ -326,7 +348,7 @@ export class RaftNode<P extends Proposal> {
   }
 
   #execute(effect: CoreEffect): void {
-    const { log, transport } = this.#components;
+    const { log } = this.#components;
     switch (effect.type) {
       case 'saveVote':
       case 'appendNoop':
@@ -349,8 +371,7 @@ export class RaftNode<P extends Proposal> {
         this.#calls.onResult(effect, this.#core.leader);
         break;
       case 'send':
-        if (effect.message.type === 'appendRequest') this.#sendAppend(effect.message);
-        else transport.send(effect.message);
+        this.#send(effect.message);
         break;
       case 'commit':
         log.setCommit(effect.index);
@@ -370,6 +391,7 @@ export class RaftNode<P extends Proposal> {
         break;
       case 'role':
         this.#isLeading = effect.role === 'leader';
+        this.#spares.clear();
         if (!this.#isLeading) {
           this.#calls.proposals.lostLeadership();
           this.#snapshots?.abortAll();
@@ -380,17 +402,22 @@ export class RaftNode<P extends Proposal> {
     }
   }
 
-  #sendAppend(request: AppendRequest): void {
-    const bytes = this.#writer.waitingBytes(request);
-    if (bytes === undefined) this.#appends.send(request);
-    else this.#appends.hold(request, bytes);
+  #send(message: Message): void {
+    const { now } = this.#runner;
+    if (message.type === 'appendRequest') {
+      const bytes = this.#writer.proposedBytes(message);
+      if (bytes === undefined) this.#gatherer.send(message, now);
+      else this.#gatherer.add(message, bytes, this.#writer.isFlushing, now);
+    } else if (message.type === 'heartbeat') this.#gatherer.addHeartbeat(message, now);
+    else this.#components.transport.send(message);
   }
 
   #onFlushed(ticket: number): void {
     if (this.#stopped !== undefined) return;
-    if (this.#appends.release()) this.#components.transport.flush?.();
+    const now = this.#now;
+    if (this.#gatherer.flushed(now)) this.#components.transport.flush?.();
     const write = this.#writer.flushed(ticket);
-    if (write !== undefined) this.#runner.step({ type: 'flushed', now: this.#now, write });
+    if (write !== undefined) this.#runner.step({ type: 'flushed', now, write });
   }
 
   #fail(error: DleError): void {

@@ -11,6 +11,8 @@ interface ContactState {
    * The pre-votes that the node has received, such as `2@7` for node 2 in term 7. They may be old.
    */
   readonly preVotes: Set<string>;
+  /** The same for the requests of pre-votes. */
+  readonly askers: Set<string>;
   /** For a leader: its term, and when each voter last answered or became a voter. */
   leadsTerm: number;
   readonly answers: Map<NodeId, number>;
@@ -26,7 +28,8 @@ interface ContactState {
  *   restart.
  * - While a leader serves reads by lease, a quorum withholds its votes, by the clocks of the
  *   voters.
- * - A node starts a term only after a quorum of pre-votes, or because the leader has asked for it.
+ * - A node starts a term only after a quorum of pre-votes, after all other voters have asked for
+ *   pre-votes, or because the leader has asked for it.
  * - A leader is in contact with a quorum, except during a pause that it has announced.
  * - A leader asks a node to take over only if all entries are committed and the node has them.
  */
@@ -73,6 +76,7 @@ export class ContactInvariants {
         incarnation,
         lastLeaderContact,
         preVotes: new Set(),
+        askers: new Set(),
         leadsTerm: 0,
         answers: new Map(),
         pausedUntil: Number.NEGATIVE_INFINITY,
@@ -180,6 +184,7 @@ function recordMessage(
   if (type === 'preVoteResponse' && message.granted) {
     heard.preVotes.add(`${from}@${term}`);
   }
+  if (type === 'preVoteRequest') heard.askers.add(`${from}@${term}`);
   if (type === 'appendRequest' || type === 'heartbeat') {
     if (isCurrent && from === core.leader) heard.lastLeaderContact = now;
   }
@@ -190,7 +195,7 @@ function recordMessage(
 
 function campaignProblem(
   node: TestNode,
-  { preVotes }: ContactState,
+  { preVotes, askers }: ContactState,
   event: Event,
   effects: readonly CoreEffect[],
 ): string | undefined {
@@ -199,6 +204,8 @@ function campaignProblem(
     if (effect.type !== 'role' || effect.role !== 'candidate') continue;
     const { term } = effect;
     const hasPreVotes = isQuorum(node, (id) => id === node.id || preVotes.has(`${id}@${term}`));
+    const voters = votersOf(node.core.configuration!.configuration);
+    if (voters.every((id) => id === node.id || askers.has(`${id}@${term}`))) continue;
     if (!hasPreVotes) return `node ${node.id} starts term ${term} without a quorum of pre-votes`;
   }
   return undefined;

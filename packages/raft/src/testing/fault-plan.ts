@@ -90,6 +90,7 @@ export function drawFaultPlan(dice: Dice): FaultPlan {
     electionTimeoutMs,
     heartbeatIntervalMs,
     leaseReads: dice.chance(0.8),
+    eagerElections: electionTimeoutMs % 3 > 0,
     maxClockDriftPercent: dice.pick([0, 10, 30, 30]),
     maxAppendBytes,
     maxInflightAppends: dice.pick([1, 2, 5, 64]),

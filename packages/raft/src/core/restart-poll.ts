@@ -1,0 +1,48 @@
+import { votersOf } from './configuration.js';
+import type { CoreState } from './core-state.js';
+import type { NodeId, PreVoteRequest } from './types.js';
+
+/**
+ * Finds out that all voters have restarted, so that no leader relies on their promises.
+ *
+ * Only the leader of the last entry of this node matters. Earlier leases ended before its election,
+ * and a later leader with a lease has committed an entry without which this node cannot win. If that
+ * leader asks for pre-votes with an entry of its term, it has stopped leading. If it is no voter of
+ * the committed configuration, it has stepped down.
+ */
+export class RestartPoll {
+  readonly #state: CoreState;
+  readonly #term: number;
+  /** The voters that have asked, and whether this node is the better candidate. */
+  readonly #askers = new Map<NodeId, boolean>();
+  /** Afterwards, the usual pre-votes tell the others. */
+  readonly #endsAt: number;
+  #nextAt: number;
+
+  constructor(state: CoreState, endsAt: number) {
+    this.#state = state;
+    this.#term = state.term;
+    this.#nextAt = state.now;
+    this.#endsAt = endsAt;
+  }
+
+  /** When this node has to ask again: the others may not have been listening. */
+  get deadline(): number {
+    const isOn = this.#nextAt < this.#endsAt && this.#state.term === this.#term;
+    return isOn ? this.#nextAt : Number.POSITIVE_INFINITY;
+  }
+
+  asked(): void {
+    this.#nextAt = this.#state.now + this.#state.options.heartbeatIntervalMs;
+  }
+
+  /** Returns whether this node should campaign at once. With equal logs, the lowest id does. */
+  hear({ from, term, lastIndex, lastTerm }: PreVoteRequest): boolean {
+    const { id, log, commit } = this.#state;
+    if (term !== this.#term + 1 || this.#state.term !== this.#term) return false;
+    const isBetter = lastIndex === log.lastIndex ? id < from : lastIndex < log.lastIndex;
+    this.#askers.set(from, isBetter && lastTerm === log.lastTerm);
+    if ((log.configuration?.index ?? 0) > commit) return false;
+    return votersOf(log.members).every((voter) => voter === id || this.#askers.get(voter) === true);
+  }
+}

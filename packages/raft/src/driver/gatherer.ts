@@ -1,0 +1,165 @@
+import type { Clock } from '@dle/common';
+import type { AppendRequest, Heartbeat, NodeId } from '../core/types.js';
+import type { RaftConfig } from './raft-config.js';
+import type { SpareFollowers } from './spare-followers.js';
+
+/** A request of this size is worth a message of its own, in bytes. */
+const ENOUGH_BYTES = 16 * 1024;
+/** The same for a spare follower, for which it is worth a flush. */
+const SPARE_BYTES = 256 * 1024;
+/** A log keeps only its last batches in memory, so a spare waits for no more than these. */
+const SPARE_BATCHES = 12;
+
+interface GathererComponents {
+  readonly clock: Clock;
+  readonly spares: Pick<SpareFollowers, 'has'>;
+  readonly sender: { send(request: AppendRequest): void };
+  /** Send a message that may have been held, unless it is outdated. */
+  readonly sendAppend: (request: AppendRequest) => void;
+  readonly sendHeartbeat: (heartbeat: Heartbeat) => void;
+}
+
+/**
+ * Joins the messages of a leader that need not leave at once. To the core, this is a delay in the
+ * network.
+ *
+ * - Entries that arise while the leader flushes wait for its next flush anyway, so the followers
+ *   get them as one request when that flush begins.
+ * - A spare follower gets at most one request and one heartbeat in `spareIntervalMs`. Most of its
+ *   work is the same for a request of any size.
+ */
+export class Gatherer {
+  readonly #components: GathererComponents;
+  readonly #maxBytes: number;
+  readonly #intervalMs: number;
+  readonly #appends = new Map<NodeId, Line<AppendRequest>>();
+  readonly #heartbeats = new Map<NodeId, Line<Heartbeat>>();
+
+  constructor(
+    components: GathererComponents,
+    { maxAppendBytes, spareIntervalMs = 0 }: Pick<RaftConfig, 'maxAppendBytes' | 'spareIntervalMs'>,
+  ) {
+    this.#components = components;
+    this.#maxBytes = maxAppendBytes;
+    this.#intervalMs = spareIntervalMs;
+  }
+
+  /** Takes a request with new entries. `bytes`: their size, or more. */
+  add(request: AppendRequest, bytes: number, isFlushing: boolean, now: number): void {
+    const { spares, sendAppend } = this.#components;
+    const line = this.#lineOf(this.#appends, request.to, sendAppend);
+    const isSpare = line.isEarly(now) && spares.has(request.to, 'index', now);
+    const { held } = line;
+    const canJoin =
+      held?.term === request.term &&
+      held.lastIndex === request.previousIndex &&
+      line.bytes + bytes <= this.#mostBytes(line.isPaced || isSpare);
+    if (!canJoin) line.release(now);
+    line.held = canJoin
+      ? { ...request, previousIndex: held.previousIndex, previousTerm: held.previousTerm }
+      : request;
+    line.bytes += bytes;
+    line.batches++;
+    if (line.bytes >= this.#mostBytes(isSpare)) line.release(now);
+    else if (isSpare && line.batches < SPARE_BATCHES) line.pace(now);
+    else if (isFlushing) line.isPaced = false;
+    else line.release(now);
+  }
+
+  /** Sends a request now, after the one that is held for the same follower. */
+  send(request: AppendRequest, now: number): void {
+    this.releaseTo(request.to, now);
+    this.#components.sender.send(request);
+  }
+
+  /** A heartbeat replaces the one that is held: the answer to a round confirms all earlier ones. */
+  addHeartbeat(heartbeat: Heartbeat, now: number): void {
+    const { spares, sendHeartbeat } = this.#components;
+    const line = this.#lineOf(this.#heartbeats, heartbeat.to, sendHeartbeat);
+    const mayWait = line.isEarly(now) && heartbeat.pauseMs === undefined;
+    line.held = heartbeat;
+    if (mayWait && spares.has(heartbeat.to, 'round', now)) line.pace(now);
+    else line.release(now);
+  }
+
+  /** Sends the requests that have waited for a flush. Returns whether there were any. */
+  flushed(now: number): boolean {
+    let hasSent = false;
+    for (const line of this.#appends.values()) {
+      if (line.held === undefined || line.isPaced) continue;
+      line.release(now);
+      hasSent = true;
+    }
+    return hasSent;
+  }
+
+  /** Sends the entries that are held for a follower. */
+  releaseTo(to: NodeId, now: number): void {
+    this.#appends.get(to)?.release(now);
+  }
+
+  #mostBytes(isSpare: boolean): number {
+    return Math.min(isSpare ? SPARE_BYTES : ENOUGH_BYTES, this.#maxBytes);
+  }
+
+  #lineOf<M>(lines: Map<NodeId, Line<M>>, id: NodeId, send: (message: M) => void): Line<M> {
+    let line = lines.get(id);
+    if (line === undefined) {
+      line = new Line(this.#components.clock, this.#intervalMs, send);
+      lines.set(id, line);
+    }
+    return line;
+  }
+}
+
+/** The messages of one kind to one follower. */
+class Line<M> {
+  held: M | undefined;
+  bytes = 0;
+  batches = 0;
+  /** Whether the held message waits for the end of the interval. */
+  isPaced = false;
+  readonly #clock: Clock;
+  readonly #intervalMs: number;
+  readonly #send: (message: M) => void;
+  #dueAt = Number.NEGATIVE_INFINITY;
+  #hasTimer = false;
+
+  constructor(clock: Clock, intervalMs: number, send: (message: M) => void) {
+    this.#clock = clock;
+    this.#intervalMs = intervalMs;
+    this.#send = send;
+  }
+
+  isEarly(now: number): boolean {
+    return now < this.#dueAt;
+  }
+
+  release(now: number): void {
+    const { held } = this;
+    if (held === undefined) return;
+    this.held = undefined;
+    this.bytes = 0;
+    this.batches = 0;
+    this.isPaced = false;
+    this.#dueAt = now + this.#intervalMs;
+    this.#send(held);
+  }
+
+  pace(now: number): void {
+    this.isPaced = true;
+    if (this.#hasTimer) return;
+    const dueAt = this.#dueAt;
+    this.#hasTimer = true;
+    this.#clock.setTimer(() => this.#expire(dueAt), Math.ceil(dueAt - now));
+  }
+
+  #expire(dueAt: number): void {
+    const now = this.#clock.now();
+    this.#hasTimer = false;
+    if (!this.isPaced) return;
+    // Another interval may have begun.
+    if (this.#dueAt !== dueAt && this.isEarly(now)) this.pace(now);
+    else this.release(now);
+  }
+}
