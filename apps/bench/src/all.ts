@@ -41,8 +41,8 @@ const PLANS: Readonly<Record<BenchName, PartPlan>> = {
   },
   growth: { seconds: 235, settings: { sizes: [1_000_000, 30_000_000] } },
   redis: {
-    seconds: 120,
-    settings: { operations: 10_000, rounds: 3, redisWorkloads: ['commands'] },
+    seconds: 250,
+    settings: { rounds: 3, roundMs: 350, redisWorkloads: ['commands', 'valkey'] },
   },
   operations: { seconds: 70, settings: { operations: 20_000 } },
 };

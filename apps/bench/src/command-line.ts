@@ -36,7 +36,7 @@ const OPTIONS: Readonly<Record<BenchName | 'all' | 'compare', readonly string[]>
   latency: ['ops', 'rounds', 'round-ms', 'kills'],
   storage: ['keys', 'rounds', 'round-ms', 'only'],
   growth: ['keys'],
-  redis: ['ops', 'rounds', 'only'],
+  redis: ['ops', 'rounds', 'round-ms', 'only'],
   operations: ['ops'],
   all: ['ops', 'keys', 'rounds', 'round-ms', 'kills', 'only', 'minutes'],
   compare: ['only', 'seconds', 'starts'],
@@ -168,7 +168,7 @@ function commandLine(words: readonly string[]) {
         describe:
           `storage: only these workloads, separated by commas: ${WORKLOAD_NAMES.join(', ')}; ` +
           `fleet: the same: ${FLEET_WORKLOAD_NAMES.join(', ')}; ` +
-          `redis: the same: ${REDIS_WORKLOAD_NAMES.join(', ')}, or large-steps for all but the first two; ` +
+          `redis: the same: ${REDIS_WORKLOAD_NAMES.join(', ')}, or large-steps for all but the first four; ` +
           `compare: only these rows: ${COMPARED_ROWS.join(', ')}; ` +
           `all: only these benchmarks: ${BENCH_NAMES.join(', ')}`,
       },

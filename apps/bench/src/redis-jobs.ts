@@ -1,18 +1,19 @@
 import { Queue, Worker } from 'bullmq';
+import { Redis } from 'ioredis';
+import type { Figures } from './redis-benchmark.js';
 
-/** What one round at one server has measured. */
-export interface Figures {
-  readonly operationsPerSecond: number;
-  readonly medianMs: number;
-  readonly p99Ms: number;
-}
-
-/** Adds and runs `count` jobs of BullMQ that do nothing, `inFlight` at a time. */
-export async function runJobs(port: number, count: number, inFlight: number): Promise<Figures> {
-  const connection = { host: '127.0.0.1', port };
-  const queue = new Queue<{ addedAt: number }>('jobs', { connection });
+/** Adds jobs of BullMQ that do nothing for `ms`, and runs them. `inFlight` are unfinished at a time. */
+export async function runJobs(
+  port: number,
+  ms: number,
+  inFlight: number,
+  Client: typeof Redis = Redis,
+): Promise<Figures & { readonly count: number }> {
+  const connect = () => new Client(port, '127.0.0.1', { maxRetriesPerRequest: null });
+  const connections = [connect(), connect()] as const;
+  const queue = new Queue<{ addedAt: number }>('jobs', { connection: connections[0] });
   const worker = new Worker<{ addedAt: number }>('jobs', async () => {}, {
-    connection,
+    connection: connections[1],
     concurrency: inFlight,
     removeOnComplete: { count: 0 },
   });
@@ -23,19 +24,24 @@ export async function runJobs(port: number, count: number, inFlight: number): Pr
     await new Promise<void>((resolve, reject) => {
       let added = 0;
       const add = (): void => {
-        if (added++ < count) queue.add('job', { addedAt: performance.now() }).catch(reject);
+        added++;
+        queue.add('job', { addedAt: performance.now() }).catch(reject);
       };
       worker.on('error', reject).on('completed', ({ data }) => {
-        if (times.push(performance.now() - data.addedAt) === count) resolve();
-        else add();
+        const now = performance.now();
+        times.push(now - data.addedAt);
+        if (now - start < ms) add();
+        else if (times.length === added) resolve();
       });
       for (let at = 0; at < inFlight; at++) add();
     });
+    const count = times.length;
     const operationsPerSecond = (count / (performance.now() - start)) * 1_000;
     times.sort((one, other) => one - other);
     const timeAt = (share: number): number => times[Math.floor(share * count)]!;
-    return { operationsPerSecond, medianMs: timeAt(0.5), p99Ms: timeAt(0.99) };
+    return { count, operationsPerSecond, medianMs: timeAt(0.5), p99Ms: timeAt(0.99) };
   } finally {
     await Promise.all([worker.close(), queue.close()]);
+    for (const connection of connections) connection.disconnect();
   }
 }

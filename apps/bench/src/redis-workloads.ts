@@ -11,3 +11,10 @@ export const TEN_CALLS = `for at = 1, 5 do
   redis.call('HINCRBY', KEYS[1], at, 1)
   redis.call('HGET', KEYS[1], at)
 end`;
+
+export const JOBS = 'BullMQ jobs';
+
+/** Few operations are a trial of the benchmark itself, with one round. */
+export function isTrial(operations: number): boolean {
+  return operations < 5_000;
+}

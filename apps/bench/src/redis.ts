@@ -12,6 +12,7 @@ import { LARGE_STEP_NAMES, type LargeStepName } from './large-steps/large-steps.
 import { type LargeRow, measureLargeStep } from './large-steps/measure-large-step.js';
 import { describeMachine, type Machine } from './machine.js';
 import type { Plot } from './plots.js';
+import { type Figures, KEYS, medianOf, runBenchmark, VALUE_BYTES } from './redis-benchmark.js';
 import {
   IMPORT_NOTE,
   type ImportRow,
@@ -19,18 +20,34 @@ import {
   importTarget,
   measureImport,
 } from './redis-import.js';
-import { type Figures, runJobs } from './redis-jobs.js';
-import { CONNECTIONS, DURABLE, MEMBER, TEN_CALLS } from './redis-workloads.js';
+import { runJobs } from './redis-jobs.js';
+import {
+  BYTES_NOTE,
+  type BytesRow,
+  bytesTable,
+  bytesTarget,
+  measureLogBytes,
+} from './redis-log-bytes.js';
+import { CONNECTIONS, DURABLE, isTrial, JOBS, MEMBER, TEN_CALLS } from './redis-workloads.js';
 import type { Report } from './report.js';
 import { Steps } from './steps.js';
-import { median } from './summary.js';
 import { type Column, count, milliseconds, tableOf } from './table.js';
 import { atLeast, type Target, target } from './targets.js';
+import { measureValkey } from './valkey/measure-valkey.js';
+import {
+  NO_VALKEY,
+  VALKEY_NOTES,
+  type ValkeyRow,
+  valkeyPlot,
+  valkeyTable,
+  valkeyTargets,
+} from './valkey/valkey-report.js';
+import { ValkeyTrio } from './valkey/valkey-trio.js';
 
-/** Fewer operations are a trial of the benchmark itself, with one round. */
-const MIN_OPERATIONS = 5_000;
-const KEYS = 100_000;
-const VALUE_BYTES = 100;
+/** The runtime compiles the hot code of new nodes within this time. */
+const WARM_UP_MS = 6_000;
+/** A worker takes a moment to reach its concurrency, so a round of jobs takes as long as so many. */
+const JOB_ROUNDS = 4;
 /** With so many operations, the large steps have their full size. */
 const FULL_OPERATIONS = 100_000;
 
@@ -41,6 +58,15 @@ interface Row {
   readonly redis: Figures;
   readonly oneNode: Figures;
   readonly threeNodes: Figures;
+}
+
+interface Results {
+  readonly rows: Row[];
+  readonly valkey: ValkeyRow[];
+  readonly bytes: BytesRow[];
+  readonly large: [LargeRow, LargeRow][];
+  readonly imports: ImportRow[];
+  readonly notes: string[];
 }
 
 interface Workload {
@@ -54,7 +80,6 @@ interface Workload {
   readonly goals?: { readonly oneNode?: number; readonly threeNodes: number };
 }
 
-const JOBS = 'BullMQ jobs';
 /** Adds members with the names of `__rand_int__`, about ten to the square kilometer. */
 const ADD_PLACES = `math.randomseed(1)
 for at = 0, ARGV[1] - 1, 100 do
@@ -108,7 +133,7 @@ const WORKLOADS: readonly Workload[] = [
     words: ['EVAL', TEN_CALLS, '1', 'counts:__rand_int__'],
     goals: OF_TYPES,
   },
-  { command: JOBS, pipeline: 1, goals: { oneNode: 0.5, threeNodes: 0.35 } },
+  { command: JOBS, pipeline: 1, goals: { oneNode: 0.5, threeNodes: 0.45 } },
 ];
 
 const SUBJECTS = [
@@ -140,9 +165,11 @@ const NOTES = [
   'The writes alone take a third of the time of a node. On two cores, followers and redis-benchmark need the other core.',
 ];
 
-export type RedisWorkloadName = 'commands' | 'import' | LargeStepName;
+export type RedisWorkloadName = 'commands' | 'valkey' | 'log-bytes' | 'import' | LargeStepName;
 export const REDIS_WORKLOAD_NAMES: readonly RedisWorkloadName[] = [
   'commands',
+  'valkey',
+  'log-bytes',
   'import',
   ...LARGE_STEP_NAMES,
 ];
@@ -151,6 +178,7 @@ export interface RedisOptions {
   readonly redisWorkloads: readonly RedisWorkloadName[];
   readonly operations: number;
   readonly rounds: number;
+  readonly roundMs: number;
   readonly directory: string;
 }
 
@@ -161,23 +189,32 @@ export async function measureRedis(
 ): Promise<Report> {
   const { directory, operations, redisWorkloads } = options;
   if (!hasRedis()) throw new Error('install redis-server and redis-tools first');
-  const rows: Row[] = [];
-  const large: [LargeRow, LargeRow][] = [];
-  const imports: ImportRow[] = [];
+  const { signal } = components;
+  const results: Results = { rows: [], valkey: [], bytes: [], large: [], imports: [], notes: [] };
+  const { rows, valkey, bytes, large, imports } = results;
   const machine = describeMachine(directory);
-  const steps = new Steps(components, () => reportOf(machine, rows, large, imports));
+  const steps = new Steps(components, () => reportOf(machine, results));
   const scale = Math.min(1, operations / FULL_OPERATIONS);
   for (const name of redisWorkloads) {
     if (name === 'commands') {
       await measureCommands(components, options, steps, rows);
       continue;
     }
+    if (name === 'valkey') {
+      if (!ValkeyTrio.isInstalled) results.notes.push(NO_VALKEY);
+      else await steps.run(name, () => measureValkey({ signal, steps }, options, valkey));
+      continue;
+    }
+    if (name === 'log-bytes') {
+      await steps.run(name, () => measureLogBytes(signal, { scale, directory }, bytes));
+      continue;
+    }
     if (name === 'import') {
-      await steps.run(name, () => measureImport(components.signal, { scale, directory }, imports));
+      await steps.run(name, () => measureImport(signal, { scale, directory }, imports));
       continue;
     }
     await steps.run(name, async () => {
-      const sizes = await measureLargeStep(components.signal, name, { scale, directory });
+      const sizes = await measureLargeStep(signal, name, { scale, directory });
       large.push(sizes);
       const failed = sizes.find(({ error }) => error !== undefined);
       if (failed !== undefined) throw new Error(`size ${count(failed.size)}: ${failed.error}`);
@@ -218,67 +255,43 @@ async function measureCommands(
 async function measure(
   { signal }: BenchComponents,
   workload: Workload,
-  { operations, rounds: counted }: RedisOptions,
+  { operations, rounds: counted, roundMs }: RedisOptions,
   ports: readonly number[],
 ): Promise<Row> {
-  const { command, pipeline } = workload;
+  const { command, pipeline, words = ['-t', command.toLowerCase()] } = workload;
   const rounds: Figures[][] = ports.map(() => []);
   // redis-benchmark counts whole milliseconds, and prints no rate for a shorter round.
   const least = 10 * CONNECTIONS * pipeline;
-  const requests = Math.max(least, operations * (pipeline === 1 ? 1 : 4));
-  const isTrial = operations < MIN_OPERATIONS;
+  const requests = ports.map(() => least);
+  const run = async (at: number, ms: number): Promise<Figures> => {
+    await breathe(signal);
+    const [port, count] = [ports[at]!, requests[at]!];
+    const flags = ['-n', count, '-P', pipeline];
+    const figures = await (command === JOBS
+      ? untilAborted(signal, runJobs(port, isTrial(operations) ? 0 : JOB_ROUNDS * ms, CONNECTIONS))
+      : runBenchmark('redis-benchmark', port, [...flags, ...words], signal));
+    // The next round takes `ms`, so the benchmark takes as long on a slow machine.
+    const fitting = Math.ceil((figures.operationsPerSecond * ms) / 1_000);
+    requests[at] = Math.max(least, Math.min(fitting, operations * pipeline));
+    return figures;
+  };
   for (const port of workload.fill === undefined ? [] : ports) {
     await promisify(execFile)('redis-cli', ['-p', `${port}`, ...workload.fill!], { signal });
   }
-  // The first round only warms up.
-  for (let round = isTrial ? 1 : 0; round <= (isTrial ? 1 : counted); round++) {
-    for (const [at, port] of ports.entries()) {
-      await breathe(signal);
-      const figures =
-        command === JOBS
-          ? await untilAborted(signal, runJobs(port, Math.ceil(requests / 10), CONNECTIONS))
-          : await benchmark(port, workload, requests, signal);
-      if (round > 0) rounds[at]!.push(figures);
-    }
+  for (let at = 0; at < ports.length && !isTrial(operations); at++) {
+    const isCold = at > 0 && (workload === WORKLOADS[0] || command === JOBS);
+    const end = performance.now() + (isCold ? WARM_UP_MS : roundMs);
+    while (performance.now() < end) await run(at, roundMs);
+  }
+  for (let round = 0; round < (isTrial(operations) ? 1 : counted); round++) {
+    for (const at of ports.keys()) rounds[at]!.push(await run(at, roundMs));
   }
   const [redis, oneNode, threeNodes] = rounds.map(medianOf) as [Figures, Figures, Figures];
   return { command, pipeline, redis, oneNode, threeNodes };
 }
 
-async function benchmark(
-  port: number,
-  { command, pipeline, words: sent }: Workload,
-  requests: number,
-  signal: AbortSignal,
-): Promise<Figures> {
-  const flags = { p: port, c: CONNECTIONS, r: KEYS, d: VALUE_BYTES, n: requests, P: pipeline };
-  const words = Object.entries(flags).flatMap(([flag, value]) => [`-${flag}`, `${value}`]);
-  const all = [...words, '--csv', ...(sent ?? ['-t', command.toLowerCase()])];
-  const { stdout } = await promisify(execFile)('redis-benchmark', all, { signal });
-  // The last row ends with seven figures. Its first cell is the command, which can have commas.
-  const cells = stdout.split(',').slice(-7);
-  const values = cells.map((cell) => Number(cell.replaceAll('"', '')));
-  const [operationsPerSecond, , , medianMs, , p99Ms] = values;
-  if (!operationsPerSecond || medianMs === undefined || p99Ms === undefined) {
-    throw new Error(`redis-benchmark has printed no figures: ${stdout}`);
-  }
-  return { operationsPerSecond, medianMs, p99Ms };
-}
-
-function medianOf(rounds: readonly Figures[]): Figures {
-  return {
-    operationsPerSecond: median(rounds.map((round) => round.operationsPerSecond)),
-    medianMs: median(rounds.map(({ medianMs }) => medianMs)),
-    p99Ms: median(rounds.map(({ p99Ms }) => p99Ms)),
-  };
-}
-
-function reportOf(
-  machine: Machine,
-  rows: readonly Row[],
-  large: readonly [LargeRow, LargeRow][],
-  imports: readonly ImportRow[],
-): Report {
+function reportOf(machine: Machine, results: Results): Report {
+  const { rows, valkey, bytes, large, imports } = results;
   const targets = rows.flatMap((row): Target[] => {
     const { command, pipeline, redis } = row;
     const { goals } = WORKLOADS.find(
@@ -296,12 +309,23 @@ function reportOf(
   const tables = [tableOf('rows', COLUMNS, rows), largeTable(large.flat())];
   targets.push(...large.flatMap(largeTargets));
   const notes = [...(rows.length > 0 ? NOTES : []), ...(large.length > 0 ? LARGE_NOTES : [])];
+  if (valkey.length > 0) {
+    tables.push(valkeyTable(valkey));
+    targets.push(...valkey.flatMap(valkeyTargets));
+    notes.push(...VALKEY_NOTES);
+  }
+  if (bytes.length > 0) {
+    tables.push(bytesTable(bytes));
+    targets.push(...bytes.map(bytesTarget));
+    notes.push(BYTES_NOTE);
+  }
   if (imports.length > 0) {
     tables.push(importTable(imports));
     targets.push(...imports.map(importTarget));
     notes.push(IMPORT_NOTE);
   }
-  return { title, machine, tables, plots: rows.map(plotOf), targets, notes };
+  const plots = [...rows.map(plotOf), ...valkey.map(valkeyPlot)];
+  return { title, machine, tables, plots, targets, notes: [...notes, ...results.notes] };
 }
 
 function plotOf({ command, pipeline, redis, oneNode, threeNodes }: Row): Plot {

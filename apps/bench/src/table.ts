@@ -50,6 +50,7 @@ export function percent(share: number): string {
 /** Formats `value` in `unit`. Returns a dash if it could not be measured. */
 export function amount(value: number | undefined, unit: string): string {
   if (value === undefined) return '–';
-  if (unit === 'ops/s' || unit === 'keys' || unit === 'count') return count(value);
+  if (unit === 'ops/s' || unit === 'keys' || unit === 'count' || unit === 'bytes')
+    return count(value);
   return value.toFixed(value < 10 ? 3 : 1);
 }

@@ -13,6 +13,7 @@ export interface Bound {
     | 'ms'
     | 's'
     | 'MB'
+    | 'bytes'
     | '%'
     | 'bytes per key'
     | 'writes'

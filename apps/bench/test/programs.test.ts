@@ -4,6 +4,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { hasRedis } from '@dle/redis/testing';
 import { describe, expect, it } from 'vitest';
+import { ValkeyTrio } from '../src/valkey/valkey-trio.js';
 import {
   childrenOf,
   directory,
@@ -79,7 +80,7 @@ describe('the benchmark programs', () => {
       row('put beside 2 × 1 MiB of another client', 1),
       row('put beside 2 × 1 MiB of the same client', 1),
     ]);
-    expect(targets).toHaveLength(11);
+    expect(targets).toHaveLength(12);
     for (const { what, measured } of targets) {
       if (existsSync('/proc/self') || !what.endsWith('memory')) expect(measured).toEqual(POSITIVE);
     }
@@ -157,6 +158,21 @@ describe('the benchmark programs', () => {
       for (const step of largeSteps)
         expect(step).toMatchObject({ redisMs: POSITIVE, dleMs: POSITIVE });
       expect(targets).toHaveLength(25);
+      expect(readdirSync(directory)).toEqual(['out.json']);
+    },
+  );
+
+  it.skipIf(!hasRedis() || !ValkeyTrio.isInstalled)(
+    'bench redis compares with a replicated Valkey, and counts bytes (needs valkey-server)',
+    async () => {
+      const words = ['--ops', '100', '--only', 'valkey,log-bytes', '--json', 'out.json'];
+      const { exitCode, stderr } = await finish(start('redis', ...words));
+      expect({ exitCode, stderr }).toEqual({ exitCode: 0, stderr: '' });
+      const { valkey, logBytes } = json();
+      const rate = { operationsPerSecond: POSITIVE };
+      const row = { redis: rate, valkey: rate, atLeader: rate, atFollower: rate };
+      expect(valkey).toMatchObject(Array(6).fill(row));
+      expect(logBytes).toMatchObject(Array(8).fill({ logBytes: POSITIVE, writtenBytes: POSITIVE }));
       expect(readdirSync(directory)).toEqual(['out.json']);
     },
   );

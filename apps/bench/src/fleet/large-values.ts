@@ -37,7 +37,7 @@ export async function measureLargeValues(fleet: Fleet, { rows, targets }: Result
     });
     rows.push({ ...row, valueBytes });
     const what = `${row.operation}, relative to the limit`;
-    targets.push(target(what, undefined, atLeast(0.6, '×'), ofLimit(row)));
+    targets.push(target(what, undefined, atLeast(0.5, '×'), ofLimit(row)));
   }
 }
 

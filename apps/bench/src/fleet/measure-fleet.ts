@@ -9,6 +9,7 @@ import { Fleet, type FleetOptions, type Results } from './fleet.js';
 import { measureQueues } from './job-queues.js';
 import { measureBesideLarge, measureLargeValues } from './large-values.js';
 import { measureCold, measureFootprint } from './new-cluster.js';
+import { measureRestart } from './restart.js';
 import { measureClients } from './separate-clients.js';
 import { measureStart } from './start-time.js';
 import { measureWatchers } from './watchers.js';
@@ -17,6 +18,7 @@ export type FleetWorkloadName =
   | 'cold'
   | 'footprint'
   | 'start'
+  | 'restart'
   | 'clients'
   | 'watchers'
   | 'job-queues'
@@ -45,6 +47,10 @@ const WORKLOADS: Readonly<Record<FleetWorkloadName, Workload>> = {
   start: {
     measure: measureStart,
     note: 'import, dle get: a new process from its start to its end. Limit: an empty Node process.',
+  },
+  restart: {
+    measure: measureRestart,
+    note: 'Restart: three other nodes with 2,000 records and a Redis port start at once after SIGKILL.',
   },
   clients: {
     measure: measureClients,

@@ -1,0 +1,137 @@
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { randomBelow, systemRandom, untilAborted } from '@dle/common';
+import { startRedis } from '@dle/redis/testing';
+import { ProcessCluster } from '@dle/server/testing';
+import { usageOf } from '../process-usage.js';
+import { runBenchmark } from '../redis-benchmark.js';
+import { runJobs } from '../redis-jobs.js';
+import { CONNECTIONS, DURABLE, isTrial, JOBS, MEMBER } from '../redis-workloads.js';
+import type { Steps } from '../steps.js';
+import { median } from '../summary.js';
+import { type Cost, GOALS, type ValkeyRow, type WriteName } from './valkey-report.js';
+import { ValkeyTrio, WAIT, WaitingRedis } from './valkey-trio.js';
+
+const RANDOM = '__rand_int__';
+/** Each changes something, also when its member exists. */
+const WRITES: Readonly<Record<Exclude<WriteName, typeof JOBS>, readonly string[]>> = {
+  SET: ['SET', `key:${RANDOM}`, '__data__'],
+  HSET: ['HSET', 'hash', RANDOM, `${MEMBER.slice(RANDOM.length)}${RANDOM}`],
+  LPUSH: ['LPUSH', 'list', MEMBER],
+  XADD: ['XADD', 'stream', '*', 'field', MEMBER],
+  ZADD: ['ZADD', 'sorted', RANDOM, `member:${RANDOM}`],
+};
+/**
+ * Rounds at each node of dle in which the runtime compiles the code: for the first row and for
+ * scripts, and for other rows.
+ */
+const FIRST_WARM_UPS = 5;
+const WARM_UPS = 2;
+
+interface Subject {
+  readonly port: number;
+  /** The leader or primary comes first. */
+  readonly pids: readonly (number | undefined)[];
+  readonly waits?: boolean;
+}
+
+export interface ValkeyOptions {
+  readonly directory: string;
+  readonly operations: number;
+  readonly rounds: number;
+  readonly roundMs: number;
+}
+
+/** Compares three nodes with the setup of Valkey that promises nearly the same. */
+export async function measureValkey(
+  { signal, steps }: { readonly signal: AbortSignal; readonly steps: Steps },
+  options: ValkeyOptions,
+  rows: ValkeyRow[],
+): Promise<void> {
+  const dataDir = join(options.directory, 'beside-valkey');
+  mkdirSync(dataDir);
+  const stops: (() => Promise<void>)[] = [];
+  try {
+    const redis = await startRedis(DURABLE, dataDir);
+    stops.push(redis.stop);
+    const valkey = await ValkeyTrio.spawn(dataDir);
+    stops.push(() => valkey.stop());
+    const cluster = await ProcessCluster.create({ dataDir, redis: true });
+    stops.push(() => cluster.destroy());
+    cluster.startAll();
+    await valkey.ready(signal);
+    for (const write of Object.keys(GOALS) as WriteName[]) {
+      await steps.run(`${write} beside Valkey`, async () => {
+        const leader = (await cluster.leader()) - 1;
+        const nodes = [0, 1, 2].map((at) => (leader + at) % 3);
+        const pids = nodes.map((at) => cluster.servers[at]!.pid);
+        const subjects = {
+          redis: { port: redis.port, pids: [] },
+          valkey: { port: valkey.port, pids: valkey.pids, waits: true },
+          atLeader: { port: cluster.redisPorts[leader]!, pids },
+          atFollower: { port: cluster.redisPorts[nodes[1]!]!, pids },
+        };
+        const warmUps = rows.length === 0 || write === JOBS ? FIRST_WARM_UPS : WARM_UPS;
+        rows.push(await measureRow(write, subjects, { ...options, warmUps }, signal));
+      });
+    }
+  } finally {
+    await Promise.all(stops.map((stop) => stop()));
+  }
+}
+
+async function measureRow(
+  write: WriteName,
+  subjects: Readonly<Record<'redis' | 'valkey' | 'atLeader' | 'atFollower', Subject>>,
+  options: ValkeyOptions & { readonly warmUps: number },
+  signal: AbortSignal,
+): Promise<ValkeyRow> {
+  const isShort = isTrial(options.operations);
+  const run = (subject: Subject): Promise<Cost> => measureRound(write, subject, options, signal);
+  for (let round = 0; round < options.warmUps && !isShort; round++) {
+    await run(subjects.atLeader);
+    await run(subjects.atFollower);
+  }
+  const all = Object.values(subjects).map((subject) => ({ subject, costs: [] as Cost[] }));
+  for (let round = 0; round < (isShort ? 1 : options.rounds); round++) {
+    for (const { subject, costs } of all) costs.push(await run(subject));
+  }
+  const [redis, valkey, atLeader, atFollower] = all.map(({ costs }) => ({
+    operationsPerSecond: median(costs.map((cost) => cost.operationsPerSecond)),
+    leaderUs: median(costs.map((cost) => cost.leaderUs)),
+    followerUs: median(costs.map((cost) => cost.followerUs)),
+  })) as [Cost, Cost, Cost, Cost];
+  return { write, redis, valkey, atLeader, atFollower };
+}
+
+async function measureRound(
+  write: WriteName,
+  { port, pids, waits = false }: Subject,
+  { operations, roundMs }: ValkeyOptions,
+  signal: AbortSignal,
+): Promise<Cost> {
+  const cpuMs = (): number[] => pids.map((pid) => usageOf(pid)?.cpuMs ?? 0);
+  const before = cpuMs();
+  const seconds = Math.max(Math.round(roundMs / 1_000), 1);
+  const isShort = isTrial(operations);
+  let count = operations;
+  let rate: number;
+  if (write === JOBS) {
+    const ms = isShort ? 0 : 1_500 * seconds;
+    const jobs = runJobs(port, ms, CONNECTIONS, waits ? WaitingRedis : undefined);
+    ({ count, operationsPerSecond: rate } = await untilAborted(signal, jobs));
+  } else {
+    const commands = waits ? 2 : 1;
+    const length = isShort ? ['-n', count * commands] : ['--duration', seconds];
+    // The default seed repeats, and a repeated `ZADD` changes nothing.
+    const flags = [...length, '--seed', randomBelow(systemRandom, 2 ** 30)];
+    const words = [...flags, '--', ...WRITES[write], ...(waits ? [';', ...WAIT] : [])];
+    const figures = await runBenchmark('valkey-benchmark', port, words, signal);
+    rate = figures.operationsPerSecond / commands;
+    if (!isShort) count = rate * seconds;
+  }
+  const [leaderUs = 0, one = 0, other = 0] = cpuMs().map(
+    (ms, at) => (1_000 * (ms - before[at]!)) / count,
+  );
+  return { operationsPerSecond: rate, leaderUs, followerUs: (one + other) / 2 };
+}
