@@ -34,8 +34,8 @@ export function licencesOf(modules) {
 }
 
 /**
- * Bundles msgpackr without its streams, and loads its native addon for strings with the first large
- * value. The addon takes as long to load as the whole client, and helps only with large values.
+ * Bundles msgpackr without its streams, and loads its native addon for strings after some large
+ * values. The addon takes as long to load as the whole client, and helps only with large values.
  *
  * @type {import('rolldown').Plugin}
  */
@@ -55,8 +55,9 @@ const leanMsgpackr = {
       export { Packr } from './pack.js';
       export { Unpackr };
       const { unpack } = Unpackr.prototype;
+      let largeBytes = 0;
       Unpackr.prototype.unpack = function (source, options) {
-        if (source.length > 256) {
+        if (source.length > 256 && (largeBytes += source.length) > 256 * 1024) {
           Unpackr.prototype.unpack = unpack;
           if (process.env.MSGPACKR_NATIVE_ACCELERATION_DISABLED?.toLowerCase() !== 'true') {
             try {

@@ -1,17 +1,27 @@
 import { setFlagsFromString } from 'node:v8';
 import { type Clock, systemClock } from '@dle/common';
 
+export type Load = 'busy' | 'calm' | 'resting';
+
+const AWAKE = ['--semi-space-growth-factor=2', '--no-optimize-for-size'];
 /**
- * How much the heap may grow before a full garbage collection, in percent. With V8's default (about
- * 50), a busy node needs a full collection every 30,000 puts, which takes a twelfth of their time.
- * The larger growth costs about 40 MB of memory, which a node with time to spare saves.
+ * How much the heap may grow before a full garbage collection, in percent: with V8's default (about
+ * 50), a busy node needs one every 30,000 puts, which takes a twelfth of their time. The larger
+ * growth costs about 40 MB. At rest, a full collection also shrinks the young generation, and that
+ * stays small. This saves 30 MB more.
  */
-const BUSY_GROWTH_PERCENT = 300;
-const CALM_GROWTH_PERCENT = 30;
-/** A node is busy if it has used this part of a core since the last check. */
+const HEAP_FLAGS: Readonly<Record<Load, readonly string[]>> = {
+  busy: ['--heap-growing-percent=300', ...AWAKE],
+  calm: ['--heap-growing-percent=30', ...AWAKE],
+  resting: ['--heap-growing-percent=30', '--semi-space-growth-factor=1', '--optimize-for-size'],
+};
+/** A node is busy if it uses this part of a core. */
 const BUSY_SHARE = 0.25;
-/** Long enough that one compaction does not make a node busy. */
-const CHECK_MS = 3_000;
+const CHECK_MS = 1_000;
+/** It is the mean of so many checks, so that one compaction does not make a node busy. */
+const BUSY_CHECKS = 3;
+/** A node rests if it was not busy at so many checks in a row. */
+const RESTING_CHECKS = 20;
 
 /**
  * V8 optimizes a function after it has run this much. Most code of a node runs once for hundreds of
@@ -20,43 +30,63 @@ const CHECK_MS = 3_000;
  */
 const BYTES_BEFORE_OPTIMIZING = 10_000;
 const CALLS_BEFORE_OPTIMIZING = 450;
+/** The code of the start is not worth that. */
+const START_MS = 500;
 
 /** Newest version of Node whose flags are known. V8 prints an error for an unknown flag. */
 const NEWEST_KNOWN_NODE = 26;
 
-/** Sets flags of V8 that suit a process that runs only a node, unless `DLE_V8_FLAGS` is 0. */
-export function tuneEngine(nodeVersion: string = process.versions.node): void {
+/**
+ * Sets flags of V8 that suit a process that runs only a node, unless `DLE_V8_FLAGS` is 0. Returns
+ * a function to call when long work begins, during which no timer can notice the load.
+ */
+export function tuneEngine(nodeVersion: string = process.versions.node): () => void {
   const major = Number.parseInt(nodeVersion, 10);
-  if (major > NEWEST_KNOWN_NODE || process.env.DLE_V8_FLAGS === '0') return;
-  const setGrowth = (percent: number) => setFlagsFromString(`--heap-growing-percent=${percent}`);
-  followLoad(systemClock, cpuMs, setGrowth);
+  if (major > NEWEST_KNOWN_NODE || process.env.DLE_V8_FLAGS === '0') return () => {};
   // Requests that wait for a flush survive a collection. In some runs, V8 concludes that all later
   // ones live long, and then needs full collections for them: a third of the time of a busy node.
   setFlagsFromString('--no-allocation-site-pretenuring');
-  setFlagsFromString(
+  const optimizeSooner =
     major === 20
       ? `--interrupt-budget=${BYTES_BEFORE_OPTIMIZING}`
-      : `--invocation-count-for-turbofan=${CALLS_BEFORE_OPTIMIZING}`,
-  );
+      : `--invocation-count-for-turbofan=${CALLS_BEFORE_OPTIMIZING}`;
+  systemClock.setTimer(() => setFlagsFromString(optimizeSooner), START_MS);
+  return followLoad(systemClock, cpuMs, (load) => {
+    for (const flag of HEAP_FLAGS[load]) setFlagsFromString(flag);
+  });
 }
 
-/** Calls `setGrowth` now, and whenever the node becomes busy or calm. */
+/** Calls `changed` now, and whenever the load changes. Returns a function that ends a rest at once. */
 export function followLoad(
   clock: Clock,
   usedMs: () => number,
-  setGrowth: (percent: number) => void,
-): void {
-  const watch = (growth: number): void => {
+  changed: (load: Load) => void,
+): () => void {
+  const shares: number[] = Array(BUSY_CHECKS).fill(0);
+  let quietChecks = 0;
+  let present: Load | undefined;
+  const isBusy = (): boolean =>
+    shares.reduce((sum, share) => sum + share) > BUSY_CHECKS * BUSY_SHARE;
+  const update = (): void => {
+    const load = isBusy() ? 'busy' : quietChecks < RESTING_CHECKS ? 'calm' : 'resting';
+    if (load !== present) changed(load);
+    present = load;
+  };
+  const watch = (): void => {
     const [beganAt, usedBefore] = [clock.now(), usedMs()];
+    update();
     clock.setTimer(() => {
-      const isBusy = usedMs() - usedBefore > (clock.now() - beganAt) * BUSY_SHARE;
-      const next = isBusy ? BUSY_GROWTH_PERCENT : CALM_GROWTH_PERCENT;
-      if (next !== growth) setGrowth(next);
-      watch(next);
+      shares.push((usedMs() - usedBefore) / (clock.now() - beganAt));
+      shares.shift();
+      quietChecks = isBusy() ? 0 : quietChecks + 1;
+      watch();
     }, CHECK_MS);
   };
-  setGrowth(CALM_GROWTH_PERCENT);
-  watch(CALM_GROWTH_PERCENT);
+  watch();
+  return () => {
+    quietChecks = 0;
+    update();
+  };
 }
 
 function cpuMs(): number {

@@ -45,7 +45,7 @@ const errorOutput = new LineOutput('stderr');
 
 /** Runs the node that the arguments describe, until it stops. */
 export async function run(args: readonly string[], signals: StopSignals): Promise<void> {
-  tuneEngine();
+  const endRest = tuneEngine();
   let isStarting = false;
   try {
     const recovers = args[0] === 'recover';
@@ -59,7 +59,7 @@ export async function run(args: readonly string[], signals: StopSignals): Promis
     else {
       const configuration = await read();
       isStarting = true;
-      await runNode(configuration, read, signals);
+      await runNode(configuration, read, signals, endRest);
     }
   } catch (thrown) {
     const isUsage = isMistake(thrown);
@@ -92,6 +92,7 @@ async function runNode(
   configuration: Configuration,
   readAgain: () => Promise<Configuration>,
   signals: StopSignals,
+  endRest: () => void,
 ): Promise<void> {
   const { settings, warnings } = configuration;
   let node = settings.id;
@@ -117,6 +118,7 @@ async function runNode(
   const started = (running: DleNode, id: number): void => {
     node = id;
     clearInterval(starting);
+    running.internals.busy.onLong(endRest);
     const present = { ...settings, id };
     if (isTerminal('stderr')) errorOutput.write(`${greeting(running.address, present)}\n`);
     // Process managers such as pm2 wait for this message.

@@ -7,7 +7,7 @@ import { metOf } from '../formation/decide.js';
 import type { Roster } from '../membership/roster.js';
 import type { NodeInfo } from '../peers/identify.js';
 import type { Replica } from '../replica/replica.js';
-import type { Busy } from '../shared/busy.js';
+import type { BusySections } from '../shared/busy.js';
 import { unavailable } from '../shared/errors.js';
 import type { Member } from '../shared/member.js';
 import type { Life, Parts } from './life.js';
@@ -27,14 +27,14 @@ export class NodeState {
   /** `host:port` of the console, metrics and health checks, if the node serves them. */
   http: string | undefined;
   readonly life: Life;
-  readonly busy: Busy;
+  readonly busy: BusySections;
   /** The members that this node knows. */
   readonly roster: Roster;
   #self: Member;
   /** Resolves when the cluster and the members in the files of this node are known. */
   readonly stored: Resolvers<void> = withResolvers();
 
-  constructor(life: Life, roster: Roster, self: Member, busy: Busy) {
+  constructor(life: Life, roster: Roster, self: Member, busy: BusySections) {
     this.busy = busy;
     this.life = life;
     this.roster = roster;

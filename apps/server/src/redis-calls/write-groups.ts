@@ -8,6 +8,8 @@ import { hashOf } from './key-hash.js';
 /** A group gets no further write when it has so many steps or bytes. */
 const MAX_STEPS = 256;
 const MAX_BYTES = 256 * 1024;
+/** A group waits for more writes for at most so many milliseconds. */
+const MAX_WAIT_MS = 2;
 /** A power of two. Different keys in the same place only keep their writes apart. */
 const PLACES = 32_768;
 
@@ -27,6 +29,9 @@ export interface RedisWrite {
  * slot, a request to the leader and an entry. Writes to the same key are not joined, because an
  * entry has only the last value of a key, and watches must see each. Commands on members are
  * joined all the same: the value of a collection stays its label. So does that of a long string.
+ *
+ * Clients that were answered together send their next writes one after the other. So with several
+ * clients, a group stays open until a turn adds nothing. Each group costs a round of consensus.
  */
 export class WriteGroups {
   readonly #clock: Clock;
@@ -44,6 +49,10 @@ export class WriteGroups {
   #write = 0;
   #firstWrite = 0;
   #isScheduled = false;
+  /** The number of writes in the last group, and in this one at the end of the last turn. */
+  #lastSize = 0;
+  #seenSize = 0;
+  #waitsUntil = 0;
 
   /** `send` gets the `parts` of a write that is a group. */
   constructor(
@@ -76,6 +85,16 @@ export class WriteGroups {
   }
 
   readonly #endTurn = (): void => {
+    const { length } = this.#parts;
+    if (length > this.#seenSize && length + this.#lastSize > 2) {
+      const now = this.#clock.now();
+      if (this.#seenSize === 0) this.#waitsUntil = now + MAX_WAIT_MS;
+      this.#seenSize = length;
+      if (now < this.#waitsUntil) {
+        this.#clock.defer(this.#endTurn);
+        return;
+      }
+    }
     this.#isScheduled = false;
     this.#flush();
   };
@@ -106,7 +125,11 @@ export class WriteGroups {
     const parts = this.#parts;
     const [first] = parts;
     if (first === undefined) return;
-    [this.#parts, this.#steps, this.#bytes] = [[], 0, 0];
+    this.#parts = [];
+    this.#steps = 0;
+    this.#bytes = 0;
+    this.#seenSize = 0;
+    this.#lastSize = parts.length;
     if (parts.length === 1) {
       this.#send(first);
       return;

@@ -54,6 +54,7 @@ export class BusySections implements Busy {
   readonly #clock: Clock;
   readonly #timerMs: number;
   readonly #blocked = new Listeners<number>();
+  readonly #long = new Listeners<void>();
   #depth = 0;
   #isLong = false;
   /** The event loop is blocked if the timer is late. Undefined while no timer is set. */
@@ -78,6 +79,11 @@ export class BusySections implements Busy {
     return this.#blocked.add(listener);
   }
 
+  /** Calls `listener` whenever a section turns out to be long. */
+  onLong(listener: () => void): void {
+    this.#long.add(listener);
+  }
+
   begin(): void {
     this.#depth++;
   }
@@ -95,6 +101,7 @@ export class BusySections implements Busy {
     Atomics.add(mark, 0, this.#isLong ? 2 : 1);
     if (this.#isLong) return;
     this.#isLong = true;
+    this.#long.notify();
     if (Atomics.exchange(asleep, 0, 0) === 1) this.wake?.();
     this.#countedAt = this.#clock.now();
     if (this.#dueAt === undefined) this.#setTimer();

@@ -6,11 +6,18 @@ import { followLoad } from '../../src/cli/engine.js';
 const MODULE = new URL('../../dist/cli/engine.js', import.meta.url);
 
 it('sets only V8 flags that this version of Node knows', () => {
-  const program = `import { tuneEngine } from '${MODULE}'; tuneEngine();`;
+  // The timers fire at once, so the node comes to rest.
+  const program = `
+    import { systemClock } from '@dle/common';
+    import { tuneEngine } from '${MODULE}';
+    let now = 0;
+    systemClock.now = () => (now += 1_000);
+    systemClock.setTimer = (callback) => now < 100_000 && setImmediate(callback);
+    tuneEngine();`;
   const { status, stderr } = spawnSync(
     process.execPath,
     ['--input-type=module', '--eval', program],
-    { encoding: 'utf8' },
+    { encoding: 'utf8', cwd: import.meta.dirname },
   );
   expect({ status, stderr }).toEqual({ status: 0, stderr: '' });
 });
@@ -31,19 +38,35 @@ it.each([
   expect(stdout).toBe(expected);
 });
 
-it('lets the heap grow only while the node is busy', () => {
+it('lets the heap grow only while the node is busy, and shrink while it rests', () => {
   const clock = new ManualClock();
-  const growths: number[] = [];
+  const loads: string[] = [];
   let usedMs = 5_000;
-  followLoad(
+  const endRest = followLoad(
     clock,
     () => usedMs,
-    (percent) => growths.push(percent),
+    (load) => loads.push(load),
   );
-  const afterCheck = (busyMs: number): number[] => {
-    usedMs += busyMs;
-    clock.pass(3_000);
-    return growths.splice(0);
+  const after = (seconds: number, share: number): string => {
+    for (let second = 0; second < seconds; second++) {
+      usedMs += 1_000 * share;
+      clock.pass(1_000);
+    }
+    return loads.splice(0).join();
   };
-  expect([500, 1_000, 2_500, 500, 0].map(afterCheck)).toEqual([[30], [300], [], [30], []]);
+  expect([after(3, 0.2), after(1, 0.3), after(2, 0.4), after(9, 1)]).toEqual([
+    'calm',
+    '',
+    'busy',
+    '',
+  ]);
+  expect([after(21, 0), after(1, 0), after(1, 0.5), after(1, 1), after(25, 0.1)]).toEqual([
+    'calm',
+    'resting',
+    '',
+    'busy',
+    'calm,resting',
+  ]);
+  endRest();
+  expect(after(0, 0)).toBe('calm');
 });

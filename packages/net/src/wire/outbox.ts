@@ -44,9 +44,9 @@ function releaseBuffer(buffer: ViewedBytes): void {
 
 /**
  * Raw parts of at least this size are written without a copy. For smaller parts, a copy costs less
- * than another buffer in the write.
+ * than another buffer in the write, which then needs the stream.
  */
-const COPY_BELOW_BYTES = 4 * 1024;
+const COPY_BELOW_BYTES = POOLED_BYTES - OWN_BYTES;
 
 /**
  * The outbox writes immediately once this many bytes are queued, instead of at the end of the turn.

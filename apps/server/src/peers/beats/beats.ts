@@ -11,6 +11,8 @@ import type { BeatState, BeatThread, StartBeatThread } from './beat-thread.js';
 
 /** A thread that has failed is started again after this time, in milliseconds. */
 const RESTART_MS = 10_000;
+/** After a restart, the thread starts so long after there is a leader, or with the first long step. */
+const SETTLED_MS = 200;
 const SUBJECT = 'the thread for beats';
 
 /** What beats need to know of Raft. */
@@ -57,13 +59,19 @@ export class Beats implements SessionMirror {
   #told: { state?: BeatState; tls?: MemberTls | undefined } = {};
   #notBefore = Number.NEGATIVE_INFINITY;
   #isNeeded = false;
+  #settledAt = Number.POSITIVE_INFINITY;
 
   constructor(components: BeatsComponents, options: BeatsOptions) {
     this.#components = components;
     this.#options = options;
     this.#startThread = components.startBeatThread;
     this.#faults = new FaultLog(components);
-    components.busy.wake = () => this.#thread?.post({ type: 'wake' });
+    Atomics.store(components.busy.counters.asleep, 0, 1);
+    components.busy.wake = () => {
+      this.#settledAt = Number.NEGATIVE_INFINITY;
+      if (this.#thread === undefined) this.review();
+      this.#thread?.post({ type: 'wake' });
+    };
     this.#stopListening = components.busy.onBlocked((ms) => this.#warnOfSilence(ms));
   }
 
@@ -77,13 +85,11 @@ export class Beats implements SessionMirror {
    * next step may begin in the same turn.
    */
   review(): void {
-    const { clock, core, tls: tlsOf } = this.#components;
+    const { core, tls: tlsOf } = this.#components;
     const peers = [...this.#components.peers()];
     const hasRedisPort = ({ report }: Peer): boolean => report?.redisPort !== undefined;
     this.#isNeeded = peers.length > 0 && (this.#options.hasRedisPort || peers.some(hasRedisPort));
-    if (this.#thread === undefined && this.#isNeeded && clock.now() >= this.#notBefore) {
-      this.#start();
-    }
+    if (this.#thread === undefined && this.#isNeeded && this.#mayStart) this.#start();
     if (this.#thread === undefined) return;
     const [state, tls] = [stateOf(core(), peers), tlsOf()];
     if (tls !== undefined && tls !== this.#told.tls) this.#thread.post({ type: 'tls', tls });
@@ -128,6 +134,16 @@ export class Beats implements SessionMirror {
     this.#stopListening();
     this.#faults.clear();
     await thread?.stop();
+  }
+
+  /** Starting a thread takes a third of the time of a start, which the first write should not wait for. */
+  get #mayStart(): boolean {
+    const now = this.#components.clock.now();
+    const core = this.#components.core();
+    // A new cluster has to wait for its first election anyway.
+    if (core !== undefined && core.term <= 1) this.#settledAt = now;
+    else if (core?.leader) this.#settledAt = Math.min(this.#settledAt, now + SETTLED_MS);
+    return now >= Math.max(this.#settledAt, this.#notBefore);
   }
 
   #start(): void {
