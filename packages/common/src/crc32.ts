@@ -1,10 +1,20 @@
-import { crc32 as nativeCrc32 } from 'node:zlib';
+import { crc32 as zlibCrc32 } from 'node:zlib';
 
 /**
  * From this size on, `zlib.crc32` is faster than the loop below. For less data, the fixed cost of
  * a subarray and of the native call (about 200 ns) is higher.
  */
 const NATIVE_FROM_BYTES = 256;
+
+type Crc32Between = (bytes: Uint8Array, start: number, end: number, seed: number) => number;
+
+let nativeCrc32: Crc32Between = (bytes, start, end, seed) =>
+  zlibCrc32(end - start === bytes.length ? bytes : bytes.subarray(start, end), seed);
+
+/** Replaces zlib in this thread by a function that gives the same results sooner. */
+export function useFasterCrc32(faster: Crc32Between): void {
+  nativeCrc32 = faster;
+}
 
 const POLYNOMIAL = 0xedb88320;
 
@@ -25,7 +35,6 @@ for (let at = 256; at < TABLES.length; at++) {
  * checksum of the preceding bytes.
  */
 export function crc32(bytes: Uint8Array, seed: number = 0): number {
-  if (bytes.length >= NATIVE_FROM_BYTES) return nativeCrc32(bytes, seed);
   return crc32Between(bytes, 0, bytes.length, seed);
 }
 
@@ -34,7 +43,7 @@ export function crc32(bytes: Uint8Array, seed: number = 0): number {
  * for that, which takes as long as the checksum of a small record.
  */
 export function crc32Between(bytes: Uint8Array, start: number, end: number, seed = 0): number {
-  if (end - start >= NATIVE_FROM_BYTES) return nativeCrc32(bytes.subarray(start, end), seed);
+  if (end - start >= NATIVE_FROM_BYTES) return nativeCrc32(bytes, start, end, seed);
   let crc = ~seed;
   let at = start;
   for (; at + 8 <= end; at += 8) {

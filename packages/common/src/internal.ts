@@ -5,7 +5,7 @@ export { allowListeners } from './any-signal.js';
 export { isEmpty, transientBytesOf } from './bytes.js';
 export { countSleep, timeOfDayOn } from './clock.js';
 export { closest } from './closest.js';
-export { crc32Between } from './crc32.js';
+export { crc32Between, useFasterCrc32 } from './crc32.js';
 export { FaultLog } from './fault-log.js';
 export { KeepAlive } from './keep-alive.js';
 export { latin1, latin1Between } from './latin1.js';

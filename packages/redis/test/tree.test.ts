@@ -5,6 +5,7 @@ import { assert, expect, test } from 'vitest';
 import { Collection, type CollectionType } from '../src/collections/collection.js';
 import type { Subtree } from '../src/collections/pages.js';
 import type { Tree } from '../src/collections/tree.js';
+import { buildSortedSet, putMember } from '../src/commands/sorted-sets/members.js';
 
 /** A collection that is encoded and decoded between its steps. */
 class Stored {
@@ -12,7 +13,7 @@ class Stored {
   collection: Collection;
   reads = 0;
   #isEstimated = false;
-  readonly #host;
+  readonly host;
 
   constructor(type: CollectionType, pageBytes: number) {
     const page = (number: number) => {
@@ -20,8 +21,8 @@ class Stored {
       return this.pages.get(number);
     };
     const idle = () => {};
-    this.#host = { pageBytes, sweeps: true, takesPatches: true, page, spend: idle, changing: idle };
-    this.collection = Collection.create(type, this.#host);
+    this.host = { pageBytes, sweeps: true, takesPatches: true, page, spend: idle, changing: idle };
+    this.collection = Collection.create(type, this.host);
   }
 
   get tree(): Tree {
@@ -42,17 +43,17 @@ class Stored {
       const pages = new Set(Array.from(this.pages.keys(), Math.abs));
       expect(pages.size).toBe(this.collection.pageCount);
     }
-    this.collection = Collection.open(head, this.#host);
+    this.collection = Collection.open(head, this.host);
     return sizes;
   }
 
   park(): void {
     const parked = this.collection.park();
-    if (parked !== undefined) this.collection = Collection.unpark(parked, this.#host);
+    if (parked !== undefined) this.collection = Collection.unpark(parked, this.host);
   }
 
   replaceByCopy(): void {
-    const copy = Collection.create(this.collection.type, this.#host);
+    const copy = Collection.create(this.collection.type, this.host);
     this.collection.copyTo(copy);
     this.collection = copy;
     this.pages.clear();
@@ -236,4 +237,58 @@ test('a missing page is an error, and not an absent member', () => {
   stored.commit();
   stored.pages.clear();
   expect(() => stored.tree.get('7')).toThrow(expect.objectContaining({ code: 'DLE_INTERNAL' }));
+});
+
+/** The size in the log of records with these values. */
+function logBytes(sizes: readonly number[]): number {
+  return sizes.reduce((sum, size) => sum + size + 56, 0);
+}
+
+test('a new score in a large sorted set writes patches, and not pages', () => {
+  const dice = new Dice(1);
+  const stored = new Stored('zset', 512);
+  const members = Array.from({ length: 100_000 }, (_, at) => `member:${at}`);
+  const scores = members.map(() => dice.below(1e9));
+  buildSortedSet(stored.collection, members, scores);
+  stored.commit();
+  let bytes = 0;
+  for (let done = 0; done < 5_000; done++) {
+    const [set, member] = [stored.collection, dice.pick(members)];
+    putMember(set, set.index.find(member), member, dice.below(1e9));
+    bytes += logBytes(stored.commit());
+  }
+  expect(bytes / 5_000).toBeLessThan(1_300);
+});
+
+test('a store that takes no patches gets whole pages, and loses the patches of these', () => {
+  const stored = new Stored('hash', 512);
+  const keys = Array.from({ length: 200 }, (_, at) => `field:${at}`);
+  for (const key of keys) stored.tree.set(key, 'value');
+  stored.commit();
+  const patches = (): number => [...stored.pages.keys()].filter((number) => number < 0).length;
+  stored.tree.set('field:7', 'other');
+  stored.commit();
+  expect(patches()).toBe(1);
+  stored.host.takesPatches = false;
+  stored.tree.delete('field:70');
+  stored.commit();
+  expect([patches(), stored.tree.get('field:7')]).toEqual([0, 'other']);
+});
+
+test('a patch that does not fit its page is an error', () => {
+  const stored = new Stored('set', 512);
+  for (let at = 0; at < 200; at++) stored.tree.set(`member:${at}`, '');
+  stored.commit();
+  stored.tree.delete('member:7');
+  stored.commit();
+  const [number, patch] = [...stored.pages].find(([one]) => one < 0)!;
+  for (const wrong of [
+    patch.subarray(0, 1),
+    patch.subarray(0, -1),
+    Uint8Array.of(2, 255, 127, 0),
+  ]) {
+    stored.pages.set(number, wrong);
+    stored.commit();
+    expect(() => stored.tree.get('member:7')).toThrow(/damaged/);
+  }
 });

@@ -1,5 +1,24 @@
 /* The module. It is initialized once in each thread that loads it. Threads share no state. */
 #include "calls.h"
+#include "crc32.h"
+
+/* crc32(bytes, start, end, seed), see src/native/native-binding.ts. */
+static napi_value crc32(napi_env env, napi_callback_info info) {
+  napi_value arguments[4], result;
+  size_t given = 4, length;
+  uint8_t *bytes;
+  uint32_t start, end, seed;
+  if (napi_get_cb_info(env, info, &given, arguments, NULL, NULL) != napi_ok) return NULL;
+  if (!dle_bytes_of(env, arguments[0], &bytes, &length)) return NULL;
+  if (!dle_number_of(env, arguments[1], &start) || !dle_number_of(env, arguments[2], &end) ||
+      !dle_number_of(env, arguments[3], &seed)) {
+    return NULL;
+  }
+  if (end > length) end = (uint32_t)length;
+  if (start > end) start = end;
+  napi_create_uint32(env, dle_crc32(seed, bytes + start, end - start), &result);
+  return result;
+}
 
 static napi_status init(napi_env env, napi_value exports) {
   static const dle_function functions[] = {
@@ -12,6 +31,7 @@ static napi_status init(napi_env env, napi_value exports) {
       {"seal", dle_seal},
       {"verify", dle_verify},
       {"slab", dle_slab},
+      {"crc32", crc32},
   };
   napi_value version;
   napi_status status = napi_create_int32(env, DLE_NATIVE_VERSION, &version);

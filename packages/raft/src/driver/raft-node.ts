@@ -391,13 +391,13 @@ export class RaftNode<P extends Proposal> {
         break;
       case 'role':
         this.#isLeading = effect.role === 'leader';
-        this.#spares.clear();
         if (!this.#isLeading) {
           this.#calls.proposals.lostLeadership();
           this.#snapshots?.abortAll();
         }
         this.#calls.transfer.onRole(effect);
         this.#roleListener(effect);
+        this.#spares.clear();
         break;
     }
   }

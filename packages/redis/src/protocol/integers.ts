@@ -32,6 +32,12 @@ export function parseSmallInteger(text: Uint8Array): number {
   return isNegative ? -value : value;
 }
 
+/** The same as `parseSmallInteger`, for a string. */
+export function smallIntegerOf(digits: string): number {
+  const value = digits.length > SAFE_DIGITS ? Number.NaN : Number(digits);
+  return Number.isInteger(value) && `${value}` === digits ? value : Number.NaN;
+}
+
 /** Reads an integer of 64 bits, as Redis writes it. Returns undefined for anything else. */
 export function parseInt64(text: Uint8Array): bigint | undefined {
   return text.length > MAX_LENGTH ? undefined : int64Of(latin1(text));

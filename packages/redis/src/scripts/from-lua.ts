@@ -1,4 +1,5 @@
 import { DleError } from '@dle/common';
+import { pooledBytes } from '@dle/common/internal';
 import type { LuaTable, TextBuilder, Value, Values } from '@dle/lua';
 import type { Command, Protocol } from '../backend.js';
 import { printDouble } from '../protocol/doubles.js';
@@ -33,7 +34,7 @@ function bytesOf(text: string): Uint8Array {
   // The keyspace may keep the bytes until the step ends.
   engine().allocate(64 + text.length);
   if (text.length > SHORT_WORD) return Buffer.from(text, 'latin1');
-  const bytes = Buffer.allocUnsafe(text.length);
+  const bytes = pooledBytes(text.length);
   for (let at = 0; at < text.length; at++) bytes[at] = text.charCodeAt(at);
   return bytes;
 }

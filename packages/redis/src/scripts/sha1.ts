@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 
 /** The work of hashing `length` bytes. */
 export function sha1Work(length: number): number {
@@ -7,5 +7,5 @@ export function sha1Work(length: number): number {
 
 /** Returns the name of a script: its SHA-1 in lower-case hexadecimal digits. */
 export function sha1(bytes: Uint8Array): string {
-  return createHash('sha1').update(bytes).digest('hex');
+  return hash('sha1', bytes);
 }

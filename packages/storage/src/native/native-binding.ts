@@ -33,6 +33,8 @@ export interface NativeBinding extends LookupBinding {
    * negative errno.
    */
   writeAt(descriptor: number, bytes: Uint8Array, length: number, position: number): number;
+  /** Does the same as `crc32Between` of `@dle/common`. */
+  crc32(bytes: Uint8Array, start: number, end: number, seed: number): number;
   /** `results` receives the results that do not fit into one number, see `KeyFileResult`. */
   collectKeys(results: Float64Array): KeyCollector;
   /**

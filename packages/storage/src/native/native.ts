@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { DleError } from '@dle/common';
+import { useFasterCrc32 } from '@dle/common/internal';
 import { NATIVE_VERSION, type NativeBinding } from './native-binding.js';
 import { nativePath } from './native-path.js';
 
@@ -43,6 +44,8 @@ export class NativeLoading {
     try {
       const binding = loadAddon(path);
       if (binding.version === version) {
+        // There it is several times as fast as zlib, and frames on the network gain from that too.
+        if (process.arch === 'x64') useFasterCrc32(binding.crc32);
         return new NativeLoading({ loaded: true, mode, path }, binding);
       }
       const reason = `its version is ${binding.version} instead of ${version}; it belongs to another @dle/storage`;

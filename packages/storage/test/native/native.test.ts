@@ -4,6 +4,8 @@ import { cp, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { crc32 as zlibCrc32 } from 'node:zlib';
+import { crc32Between } from '@dle/common/internal';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { nativeStatus } from '../../src/index.js';
 import { NativeLoading, nativeBinding } from '../../src/native/native.js';
@@ -122,4 +124,18 @@ describe('the status of the addon', () => {
     const other = await Child.startIn({ DLE_NATIVE: '0' }, 'native-status.mjs');
     expect(JSON.parse(other.lines[0]!)).toMatchObject({ loaded: false, mode: '0' });
   });
+});
+
+it('leaves the checksums of @dle/common as those of zlib', () => {
+  nativeBinding();
+  const bytes = Uint8Array.from({ length: 70_000 }, (_, at) => (at * at) >> 3);
+  for (const length of [255, 256, 257, 271, 272, 319, 4_096, 65_537]) {
+    for (const [start, seed] of [
+      [0, 0],
+      [3, 0xfedc_ba98],
+    ] as const) {
+      const expected = zlibCrc32(bytes.subarray(start, start + length), seed);
+      expect(crc32Between(bytes, start, start + length, seed)).toBe(expected);
+    }
+  }
 });

@@ -1,9 +1,11 @@
 // @module-tag long
 
+import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { Worker } from 'node:worker_threads';
 import { rounds } from '@dle/common/testing';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -37,6 +39,15 @@ async function expectIntact(place: string): Promise<void> {
   expect(Buffer.from(store.getSync('key 0')!).toString()).toMatch(/^value \d+ \.+$/);
   await store.close();
 }
+
+it.runIf(process.platform === 'linux')(
+  'ends its idle background thread, and starts it again',
+  () => {
+    const program = fileURLToPath(new URL('../support/idle-thread.mjs', import.meta.url));
+    const options = { encoding: 'utf8', timeout: 20_000 } as const;
+    expect(execFileSync(process.execPath, [program, directory], options)).toBe('1,1 third\n');
+  },
+);
 
 describe('stores in worker threads', () => {
   it('can be opened again after their thread was terminated', async () => {

@@ -3,7 +3,13 @@ import type { Command, Protocol } from '../../backend.js';
 import type { Collection } from '../../collections/collection.js';
 import type { Keyspace } from '../../keyspace.js';
 import { NOT_A_FLOAT, NOT_AN_INTEGER, wrongArity } from '../../protocol/errors.js';
-import { int64Of, isInt64, parseInt64 } from '../../protocol/integers.js';
+import {
+  int64Of,
+  isInt64,
+  parseInt64,
+  parseSmallInteger,
+  smallIntegerOf,
+} from '../../protocol/integers.js';
 import { errorMessage, integerReply, nullReply, OK } from '../../protocol/replies.js';
 import { bulkText, ReplyList, replyOf } from '../../protocol/reply-list.js';
 import { findCollection, openCollection, save } from '../access.js';
@@ -93,14 +99,19 @@ function deleteFields(words: Command, keyspace: Keyspace): Uint8Array {
 }
 
 function addInteger(words: Command, keyspace: Keyspace): Uint8Array {
-  const increment = parseInt64(words[3]!);
+  const small = parseSmallInteger(words[3]!);
+  const increment = Number.isNaN(small) ? parseInt64(words[3]!) : small;
   if (increment === undefined) return NOT_AN_INTEGER;
   const hash = openCollection(keyspace, words[1]!, 'hash');
   const field = latin1(words[2]!);
-  const value = int64Of(getField(hash, field) ?? '0');
-  if (value === undefined) return NO_INTEGER_VALUE;
-  const sum = value + increment;
-  if (!isInt64(sum)) return OVERFLOW;
+  const digits = getField(hash, field) ?? '0';
+  let sum: number | bigint = smallIntegerOf(digits) + small;
+  if (Number.isNaN(sum)) {
+    const value = int64Of(digits);
+    if (value === undefined) return NO_INTEGER_VALUE;
+    sum = value + BigInt(increment);
+    if (!isInt64(sum)) return OVERFLOW;
+  }
   setField(keyspace, hash, field, `${sum}`);
   save(keyspace, words[1]!, hash, 'hincrby');
   return integerReply(sum);
