@@ -175,8 +175,8 @@ export function collectionId(index: number, place: number): Uint8Array {
 }
 
 /**
- * The number follows the id with seven bits in each byte, the lowest first. A negative one names the
- * patch of a page, whose key ends with the byte 128.
+ * The number follows the id with seven bits in each byte, the lowest first. A negative one names
+ * the patch of a page, whose key ends with the byte 128.
  */
 export function pageKey(id: Uint8Array, number: number): Uint8Array {
   let end = TAG_BYTES + ID_BYTES + 1;

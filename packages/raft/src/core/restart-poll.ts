@@ -6,9 +6,9 @@ import type { NodeId, PreVoteRequest } from './types.js';
  * Finds out that all voters have restarted, so that no leader relies on their promises.
  *
  * Only the leader of the last entry of this node matters. Earlier leases ended before its election,
- * and a later leader with a lease has committed an entry without which this node cannot win. If that
- * leader asks for pre-votes with an entry of its term, it has stopped leading. If it is no voter of
- * the committed configuration, it has stepped down.
+ * and a later leader with a lease has committed an entry without which this node cannot win. If
+ * that leader asks for pre-votes with an entry of its term, it has stopped leading. If it is no
+ * voter of the committed configuration, it has stepped down.
  */
 export class RestartPoll {
   readonly #state: CoreState;
