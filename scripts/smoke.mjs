@@ -30,7 +30,7 @@ try {
   const client = await import(String(entries.find((entry) => entry.endsWith('dle/client'))));
   assert.equal(client.DleError, DleError);
   // A value of this size loads the addon of msgpackr.
-  const large = Array.from({ length: 100 }, (_, at) => `Zürich ${at}`);
+  const large = Array.from({ length: 30_000 }, (_, at) => `Zürich ${at}`);
   assert.deepEqual(client.msgpack().decode(msgpack().encode(large)), large);
   const addons = Object.keys(createRequire(import.meta.url).cache);
   assert.ok(addons.some((path) => path.includes('msgpackr-extract')));

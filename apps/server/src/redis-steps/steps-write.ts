@@ -108,7 +108,7 @@ export function runSteps(
     if (call.call !== undefined && bytes > MAX_EARLIER_REPLY_BYTES && !isReadOnly(step)) break;
     keys.beginStep();
     // A node loads Lua for its first script, and cold code takes far longer than its work says.
-    if (hasScript(step)) keys.work.renew();
+    if (hasScript(step)) keys.work.renew(false);
     let reply: Uint8Array;
     try {
       const isAborted = state !== undefined && hasChanged(step, state, keys);

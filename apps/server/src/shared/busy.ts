@@ -14,8 +14,11 @@ export interface Busy {
   begin(): void;
   /** To be called once for each `begin`, also after an error. */
   end(): void;
-  /** Says that the work of the section is long. Each step or phase counts the limit anew. */
-  renew(): void;
+  /**
+   * Says that the work of the section is long, or with `isCertain` false that it may be. Each step
+   * or phase counts the limit anew.
+   */
+  renew(isCertain?: boolean): void;
   /** Says that a long script runs, which the other thread may kill. Returns whether it has. */
   offerScript(): boolean;
   /** To be called at the end of a script that was offered. Returns whether it was killed. */
@@ -95,13 +98,13 @@ export class BusySections implements Busy {
     Atomics.add(this.counters.mark, 0, 1);
   }
 
-  renew(): void {
+  renew(isCertain: boolean = true): void {
     if (this.#depth === 0) return;
+    if (isCertain) this.#long.notify();
     const { mark, asleep } = this.counters;
     Atomics.add(mark, 0, this.#isLong ? 2 : 1);
     if (this.#isLong) return;
     this.#isLong = true;
-    this.#long.notify();
     if (Atomics.exchange(asleep, 0, 0) === 1) this.wake?.();
     this.#countedAt = this.#clock.now();
     if (this.#dueAt === undefined) this.#setTimer();

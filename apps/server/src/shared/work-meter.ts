@@ -86,8 +86,8 @@ export class WorkMeter {
   }
 
   /** Says that work without a limit for time, such as encoding a large step, makes progress. */
-  renew(): void {
-    this.#components.busy.renew();
+  renew(isCertain: boolean = true): void {
+    this.#components.busy.renew(isCertain);
   }
 
   /** Whether the step has used up a part of its time. Work that can end anywhere should end then. */
