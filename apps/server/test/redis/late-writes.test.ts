@@ -103,10 +103,12 @@ it.each([
   const { cluster, connect } = await startRedisCluster(3);
   const [worker, other] = [connect(id), connect(3)];
   await worker.rpush('jobs', 'a', 'b');
-  const { raft } = cluster.node(3).internals.consensus!;
-  const { lastIndex } = cluster.node(1).internals.consensus!.raft.core;
+  const endOfLog = (node: number): number =>
+    cluster.node(node).internals.consensus!.raft.core.lastIndex;
+  const before = endOfLog(1);
   const pop = outcomeOf(name === 'rpop' ? worker.rpop('jobs') : worker.brpop('jobs', 0));
-  await world.until('the entry of the pop', () => raft.core.lastIndex > lastIndex);
+  // The worst moment: the first follower has the entry, and the leader does not know it.
+  await world.until('the entry of the pop', () => endOfLog(2) > before || endOfLog(3) > before);
   cluster.partition(id);
   expect(await pop).toContain('DLE_OUTCOME_UNKNOWN');
   expect(await other.lrange('jobs', 0, -1)).toEqual(['a']);
