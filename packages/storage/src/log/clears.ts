@@ -20,13 +20,17 @@ export function clearIn({ index, key, value }: RecordView, segment: number): Cle
 
 /**
  * Returns the clear for which a segment was begun. Returns undefined if a crash has kept it from
- * the disk. `lastSequence` is the last frame of the segment, or infinity if it is not known. Throws
- * `DLE_CORRUPT`, `DLE_FORMAT`, `DLE_IO`.
+ * the disk. `lastSequence` is the last frame of the segment, or infinity if it is not known.
+ *
+ * A bad frame is damage only if the segment `isSealed`. Otherwise it may be a torn write, even
+ * though the next segment has reached the disk: the log then ends there, and recovery decides.
+ * Throws `DLE_CORRUPT`, `DLE_FORMAT`, `DLE_IO`.
  */
 export async function readClear(
   file: ReadableFile,
   { segment, firstSequence, previousChecksum }: SegmentHeader,
   lastSequence: number,
+  isSealed: boolean,
 ): Promise<Clear | undefined> {
   const { path } = file;
   const start = { sequence: firstSequence - 1, checksum: previousChecksum };
@@ -40,6 +44,6 @@ export async function readClear(
     record.moveTo(0);
     if (record.kind === RecordKind.clear) found = clearIn(record, segment);
   });
-  if (scan.chain.sequence === last || lastSequence === Number.POSITIVE_INFINITY) return found;
+  if (scan.chain.sequence === last || !isSealed) return found;
   throw scan.damage ?? corrupt({ name: path, offset: scan.offset }, 0, 'a frame is damaged');
 }

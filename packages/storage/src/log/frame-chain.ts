@@ -89,11 +89,12 @@ export async function followChain(
     // A segment ends where the next one begins. Anything between is a torn write.
     const next = segments[candidate + 1]?.header;
     const lastSequence = next === undefined ? Number.POSITIVE_INFINITY : next.firstSequence - 1;
+    const sealed = await sealedEnd(files, segment, next, observer);
     if (segment.gap === undefined && segment.header?.isClearing === true) {
-      const clear = await readClear(files.get(segment.id), segment.header, lastSequence);
+      const file = files.get(segment.id);
+      const clear = await readClear(file, segment.header, lastSequence, sealed !== undefined);
       if (clear !== undefined) clears.push(clear);
     }
-    const sealed = await sealedEnd(files, segment, next, observer);
     if (sealed !== undefined) {
       const { end } = sealed;
       ends.push(end);

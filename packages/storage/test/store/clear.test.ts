@@ -1,6 +1,6 @@
 // @module-tag long
 
-import { turns } from '@dle/common/testing';
+import { rounds, turns } from '@dle/common/testing';
 import { describe, expect, it } from 'vitest';
 import { type ClearOptions, LogStore } from '../../src/index.js';
 import { MANY_CLEARS, MAX_ENTRY_RECORDS } from '../../src/shared/limits.js';
@@ -147,6 +147,43 @@ describe.each([
     expect(counts).toEqual([undefined]);
     expect(textOf(store.getSync(keyOf(130)))).toBe('new');
     await store.close();
+  });
+});
+
+it('opens after a crash that tears a clear and keeps the segments after it', async () => {
+  for (let seed = 1; seed <= rounds(80); seed++) {
+    const machine = new Machine(seed);
+    const store = await openStore(machine, { compaction: COMPACTION });
+    await fill(store);
+    const later = [0, 1, 2, 3].map((n) => ({ key: keyOf(KEYS + n), value: 'x'.repeat(3_000) }));
+    const calls = [store.clear(RANGE), ...later.map(({ key, value }) => store.put(key, value))];
+    void Promise.allSettled(calls);
+    await turns(1 + (seed % 4));
+    const again = await crashStore(machine, { compaction: COMPACTION });
+    const hasLater = again.has(keyOf(KEYS));
+    await again.clear({ gte: keyOf(KEYS) });
+    const allowed = [without(100, 250), ...(hasLater ? [] : [without(0, 0)])];
+    expect(allowed, `seed ${seed}`).toContainEqual(await numbersIn(again));
+    await again.close();
+  }
+});
+
+it.each([
+  ['a close', (store: LogStore) => store.close()],
+  ['a crash', (store: LogStore) => store.flush()],
+])('refuses a flushed clear that is damaged, after %s', async (_, end) => {
+  const machine = new Machine();
+  const store = await openStore(machine, { compaction: COMPACTION });
+  await fill(store);
+  await store.clear(RANGE);
+  await fill(store, 0, 100);
+  await end(store);
+  const clearing = (await machine.segments())[(await versions(machine)).indexOf(3)]!;
+  // In the record of the clear, after the segment header and two frame headers.
+  machine.vfs.flipBit(clearing, 3 * 64 + 33, 1);
+  await expect(crashStore(machine)).rejects.toMatchObject({
+    code: 'DLE_CORRUPT',
+    details: { file: clearing },
   });
 });
 
