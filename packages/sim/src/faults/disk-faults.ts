@@ -60,7 +60,8 @@ export const DISK_FAULTS: Readonly<Record<DiskFault, FaultAction>> = {
   },
   flipBits: (context) => damageFile(context, flipBits),
   loseEnd,
-  loseFile: (context) => damageFile(context, ({ vfs }, path) => vfs.unlinkSync(path)),
+  loseFile: (context) =>
+    damageFile(context, ({ vfs }, path) => vfs.undisturbed(() => vfs.unlinkSync(path))),
   wipe: ({ cluster, machine }) => {
     machine.crash();
     cluster.wipe(machine);
