@@ -32,6 +32,7 @@ export interface RedisWrite {
  *
  * Clients that were answered together send their next writes one after the other. So with several
  * clients, a group stays open until a turn adds nothing. Each group costs a round of consensus.
+ * But the rest of a turn that has filled a group goes at once, and shares the round of that one.
  */
 export class WriteGroups {
   readonly #clock: Clock;
@@ -53,6 +54,7 @@ export class WriteGroups {
   #lastSize = 0;
   #seenSize = 0;
   #waitsUntil = 0;
+  #hasFilledGroup = false;
 
   /** `send` gets the `parts` of a write that is a group. */
   constructor(
@@ -77,8 +79,11 @@ export class WriteGroups {
     this.#parts.push(write);
     this.#steps += write.steps.length;
     this.#bytes += bytes;
-    if (this.#steps >= MAX_STEPS || this.#bytes >= MAX_BYTES) this.#flush();
-    else if (!this.#isScheduled) {
+    if (this.#steps >= MAX_STEPS || this.#bytes >= MAX_BYTES) {
+      this.#hasFilledGroup = true;
+      this.#flush();
+    }
+    if (!this.#isScheduled) {
       this.#isScheduled = true;
       this.#clock.defer(this.#endTurn);
     }
@@ -86,7 +91,7 @@ export class WriteGroups {
 
   readonly #endTurn = (): void => {
     const { length } = this.#parts;
-    if (length > this.#seenSize && length + this.#lastSize > 2) {
+    if (!this.#hasFilledGroup && length > this.#seenSize && length + this.#lastSize > 2) {
       const now = this.#clock.now();
       if (this.#seenSize === 0) this.#waitsUntil = now + MAX_WAIT_MS;
       this.#seenSize = length;
@@ -96,6 +101,7 @@ export class WriteGroups {
       }
     }
     this.#isScheduled = false;
+    this.#hasFilledGroup = false;
     this.#flush();
   };
 
