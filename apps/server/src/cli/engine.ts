@@ -1,27 +1,18 @@
-import { setFlagsFromString } from 'node:v8';
+import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 import { type Clock, systemClock } from '@dle/common';
 
 export type Load = 'busy' | 'calm' | 'resting';
 
-const AWAKE = ['--semi-space-growth-factor=2', '--no-optimize-for-size'];
-/**
- * How much the heap may grow before a full garbage collection, in percent: with V8's default (about
- * 50), a busy node needs one every 30,000 puts, which takes a twelfth of their time. The larger
- * growth costs about 40 MB. At rest, a full collection also shrinks the young generation, and that
- * stays small. This saves 30 MB more.
- */
-const HEAP_FLAGS: Readonly<Record<Load, readonly string[]>> = {
-  busy: ['--heap-growing-percent=300', ...AWAKE],
-  calm: ['--heap-growing-percent=30', ...AWAKE],
-  resting: ['--heap-growing-percent=30', '--semi-space-growth-factor=1', '--optimize-for-size'],
-};
-/** A node is busy if it uses this part of a core. */
-const BUSY_SHARE = 0.25;
+/** A node is busy if its event loop works for this part of the time. Compaction does not count. */
+const BUSY_SHARE = 0.3;
 const CHECK_MS = 1_000;
-/** It is the mean of so many checks, so that one compaction does not make a node busy. */
-const BUSY_CHECKS = 3;
-/** A node rests if it was not busy at so many checks in a row. */
-const RESTING_CHECKS = 20;
+/** A node rests if it was not busy at so many checks in a row. A burst each minute is no rest. */
+const RESTING_CHECKS = 90;
+/**
+ * The size of the young generation at rest. V8 would keep 32 MiB. With much less than this, the
+ * next burst of requests would run at a third of the speed.
+ */
+const RESTING_YOUNG_BYTES = { min: 8 * 1024 ** 2, max: 16 * 1024 ** 2 };
 
 /**
  * V8 optimizes a function after it has run this much. Most code of a node runs once for hundreds of
@@ -51,45 +42,60 @@ export function tuneEngine(nodeVersion: string = process.versions.node): () => v
       ? `--interrupt-budget=${BYTES_BEFORE_OPTIMIZING}`
       : `--invocation-count-for-turbofan=${CALLS_BEFORE_OPTIMIZING}`;
   systemClock.setTimer(() => setFlagsFromString(optimizeSooner), START_MS);
-  return followLoad(systemClock, cpuMs, (load) => {
-    for (const flag of HEAP_FLAGS[load]) setFlagsFromString(flag);
+  let present = '';
+  return followLoad(systemClock, workedMs, (load) => {
+    const flags = heapFlags(load, youngBytes);
+    if (flags !== present) setFlagsFromString(flags);
+    present = flags;
   });
 }
 
-/** Calls `changed` now, and whenever the load changes. Returns a function that ends a rest at once. */
+/**
+ * With V8's default growth of the heap between full garbage collections (about 50 %), a busy node
+ * needs one every 30,000 puts, which takes a twelfth of their time. The larger growth costs about
+ * 40 MB. At rest, a full collection shrinks the young generation once, and it grows back in part.
+ */
+export function heapFlags(load: Load, youngBytes: () => number): string {
+  const young = load === 'resting' ? youngBytes() : 0;
+  return [
+    `--heap-growing-percent=${load === 'busy' ? 300 : 30}`,
+    `--semi-space-growth-factor=${young < RESTING_YOUNG_BYTES.min ? 2 : 1}`,
+    young > RESTING_YOUNG_BYTES.max ? '--optimize-for-size' : '--no-optimize-for-size',
+  ].join(' ');
+}
+
+/** Calls `checked` now and once a second. Returns a function that ends a rest at once. */
 export function followLoad(
   clock: Clock,
   usedMs: () => number,
-  changed: (load: Load) => void,
+  checked: (load: Load) => void,
 ): () => void {
-  const shares: number[] = Array(BUSY_CHECKS).fill(0);
+  let isBusy = false;
   let quietChecks = 0;
-  let present: Load | undefined;
-  const isBusy = (): boolean =>
-    shares.reduce((sum, share) => sum + share) > BUSY_CHECKS * BUSY_SHARE;
-  const update = (): void => {
-    const load = isBusy() ? 'busy' : quietChecks < RESTING_CHECKS ? 'calm' : 'resting';
-    if (load !== present) changed(load);
-    present = load;
-  };
+  const report = (): void =>
+    checked(isBusy ? 'busy' : quietChecks < RESTING_CHECKS ? 'calm' : 'resting');
   const watch = (): void => {
     const [beganAt, usedBefore] = [clock.now(), usedMs()];
-    update();
+    report();
     clock.setTimer(() => {
-      shares.push((usedMs() - usedBefore) / (clock.now() - beganAt));
-      shares.shift();
-      quietChecks = isBusy() ? 0 : quietChecks + 1;
+      isBusy = usedMs() - usedBefore > BUSY_SHARE * (clock.now() - beganAt);
+      quietChecks = isBusy ? 0 : quietChecks + 1;
       watch();
     }, CHECK_MS);
   };
   watch();
   return () => {
+    const wasResting = quietChecks >= RESTING_CHECKS;
     quietChecks = 0;
-    update();
+    if (wasResting) report();
   };
 }
 
-function cpuMs(): number {
-  const { user, system } = process.cpuUsage();
-  return (user + system) / 1_000;
+function workedMs(): number {
+  return performance.eventLoopUtilization().active;
+}
+
+function youngBytes(): number {
+  const young = getHeapSpaceStatistics().find((space) => space.space_name === 'new_space');
+  return young?.space_size ?? 0;
 }

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { ManualClock } from '@dle/common/testing';
 import { expect, it } from 'vitest';
-import { followLoad } from '../../src/cli/engine.js';
+import { followLoad, heapFlags, type Load } from '../../src/cli/engine.js';
 
 const MODULE = new URL('../../dist/cli/engine.js', import.meta.url);
 
@@ -12,7 +12,7 @@ it('sets only V8 flags that this version of Node knows', () => {
     import { tuneEngine } from '${MODULE}';
     let now = 0;
     systemClock.now = () => (now += 1_000);
-    systemClock.setTimer = (callback) => now < 100_000 && setImmediate(callback);
+    systemClock.setTimer = (callback) => now < 500_000 && setImmediate(callback);
     tuneEngine();`;
   const { status, stderr } = spawnSync(
     process.execPath,
@@ -38,35 +38,47 @@ it.each([
   expect(stdout).toBe(expected);
 });
 
-it('lets the heap grow only while the node is busy, and shrink while it rests', () => {
+it('counts a node as resting after 90 seconds without a busy one', () => {
   const clock = new ManualClock();
-  const loads: string[] = [];
+  let present: Load | undefined;
   let usedMs = 5_000;
   const endRest = followLoad(
     clock,
     () => usedMs,
-    (load) => loads.push(load),
+    (load) => {
+      present = load;
+    },
   );
-  const after = (seconds: number, share: number): string => {
+  const after = (seconds: number, share: number): Load | undefined => {
     for (let second = 0; second < seconds; second++) {
       usedMs += 1_000 * share;
       clock.pass(1_000);
     }
-    return loads.splice(0).join();
+    return present;
   };
-  expect([after(3, 0.2), after(1, 0.3), after(2, 0.4), after(9, 1)]).toEqual([
-    'calm',
-    '',
-    'busy',
-    '',
-  ]);
-  expect([after(21, 0), after(1, 0), after(1, 0.5), after(1, 1), after(25, 0.1)]).toEqual([
-    'calm',
-    'resting',
-    '',
-    'busy',
-    'calm,resting',
-  ]);
+  expect([after(3, 0.25), after(1, 0.4), after(9, 1)]).toEqual(['calm', 'busy', 'busy']);
+  expect([after(89, 0), after(1, 0.1), after(1, 0.5)]).toEqual(['calm', 'resting', 'busy']);
+  expect([after(60, 0), after(1, 1), after(60, 0)]).toEqual(['calm', 'busy', 'calm']);
+  expect(after(30, 0)).toBe('resting');
   endRest();
-  expect(after(0, 0)).toBe('calm');
+  expect(present).toBe('calm');
 });
+
+it.each([
+  ['busy', 32, 300, 2, 'no-'],
+  ['calm', 32, 30, 2, 'no-'],
+  ['resting', 32, 30, 1, ''],
+  ['resting', 16, 30, 1, 'no-'],
+  ['resting', 8, 30, 1, 'no-'],
+  ['resting', 2, 30, 2, 'no-'],
+] as const)(
+  'sizes the heap of a %s node with a young generation of %i MiB',
+  (load, young, ...set) => {
+    const [percent, factor, no] = set;
+    expect(heapFlags(load, () => young * 1024 ** 2).split(' ')).toEqual([
+      `--heap-growing-percent=${percent}`,
+      `--semi-space-growth-factor=${factor}`,
+      `--${no}optimize-for-size`,
+    ]);
+  },
+);
