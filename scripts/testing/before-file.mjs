@@ -1,6 +1,13 @@
 /** Runs in the worker before each test file. */
 import { sep } from 'node:path';
+import fc from 'fast-check';
 import { expect } from 'vitest';
+
+// Properties have the same cases each time. A run with more effort has new ones.
+const { DLE_TEST_SEED, DLE_TEST_EFFORT = '1' } = process.env;
+if (DLE_TEST_SEED !== undefined || DLE_TEST_EFFORT === '1') {
+  fc.configureGlobal({ seed: Number(DLE_TEST_SEED ?? 1) });
+}
 
 // A test has the same working directory in a run of its package and in a run of all packages.
 const file = /** @type {string} */ (expect.getState().testPath).replaceAll(sep, '/');
