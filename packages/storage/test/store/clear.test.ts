@@ -150,7 +150,24 @@ describe.each([
   });
 });
 
-it('opens after a crash that tears a clear and keeps the segments after it', async () => {
+it.each([
+  ['opens', async () => {}],
+  [
+    'has nothing to repair',
+    async (machine: Machine) => {
+      const report = await LogStore.repair(DIRECTORY, {}, machine);
+      expect(report).toMatchObject({ damage: [], lost: [] });
+    },
+  ],
+  [
+    'is valid for a reader',
+    async (machine: Machine) => {
+      const reader = await openStore(machine, { readOnly: true });
+      expect(await reader.verify()).toMatchObject({ damage: [] });
+      await reader.close();
+    },
+  ],
+])('%s after a crash that tears a clear and keeps the segments after it', async (_, first) => {
   for (let seed = 1; seed <= rounds(80); seed++) {
     const machine = new Machine(seed);
     const store = await openStore(machine, { compaction: COMPACTION });
@@ -159,7 +176,9 @@ it('opens after a crash that tears a clear and keeps the segments after it', asy
     const calls = [store.clear(RANGE), ...later.map(({ key, value }) => store.put(key, value))];
     void Promise.allSettled(calls);
     await turns(1 + (seed % 4));
-    const again = await crashStore(machine, { compaction: COMPACTION });
+    machine.vfs.restart();
+    await first(machine);
+    const again = await openStore(machine, { compaction: COMPACTION });
     const hasLater = again.has(keyOf(KEYS));
     await again.clear({ gte: keyOf(KEYS) });
     const allowed = [without(100, 250), ...(hasLater ? [] : [without(0, 0)])];
