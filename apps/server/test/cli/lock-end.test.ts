@@ -16,6 +16,8 @@ import { lock, startNode } from './lock-node.js';
 
 /** The terminal of a test. */
 const HAS_SCRIPT = spawnSync('script', ['--version']).status === 0;
+const CTRL_C = '\x03';
+const HIDDEN_JOBS = 4;
 
 /**
  * A script that hides four processes with `job` from a signal to its first process: a child, a part
@@ -57,9 +59,16 @@ function lockUnread(address: string, words: string, script: string): ChildProces
   return spawn(process.execPath, [DLE, ...options], { stdio: ['ignore', 'pipe', 'pipe'] });
 }
 
-async function text({ stdout }: ChildProcess, expected: string): Promise<void> {
+/** Resolves when the child has printed `expected` so many times. Fails if it ends before. */
+function text(child: ChildProcess, expected: string, times = 1): Promise<void> {
   let seen = '';
-  while (!seen.includes(expected)) seen += String((await once(stdout!, 'data'))[0]);
+  return new Promise((resolve, reject) => {
+    child.stdout!.on('data', (chunk) => {
+      seen += String(chunk);
+      if (seen.split(expected).length > times) resolve();
+    });
+    child.on('close', () => reject(new Error(`ended without "${expected}": ${seen}`)));
+  });
 }
 
 it('no process of a command runs when another machine gets the lock, whatever it does with SIGTERM', async () => {
@@ -133,9 +142,30 @@ it.skipIf(!HAS_SCRIPT)(
     const job = newJob('sleep 1; exit');
     const first = lockInTerminal(node.address, 'key', hidden(job.line));
     const ended = once(first, 'exit');
-    await text(first, 'up');
+    // A shell that is about to start a program puts a Ctrl-C off until that program has ended.
+    await text(first, 'up', HIDDEN_JOBS);
     const second = lock(node.address, 'key', job.check);
-    first.stdin!.write('\x03');
+    first.stdin!.write(CTRL_C);
+    expect((await second.result).stdout.toString()).toBe('alone\n');
+    expect((await ended)[0]).toBe(130);
+  },
+);
+
+it.skipIf(!HAS_SCRIPT)(
+  'a command that goes on after a Ctrl-C keeps its lock until the next (needs the program script)',
+  async () => {
+    const node = await startNode();
+    const job = newJob('sleep 1; exit');
+    const stubborn = `trap 'late=1' INT; echo ready; until [ $late ]; do sleep 0.05; done; trap - INT`;
+    const first = lockInTerminal(node.address, 'key', `${stubborn}; ${hidden(job.line)}`);
+    const ended = once(first, 'exit');
+    const running = text(first, 'up', HIDDEN_JOBS);
+    await text(first, 'ready');
+    first.stdin!.write(CTRL_C);
+    await running;
+    expect((await lock(node.address, 'key --timeout 0', 'true').result).exitCode).toBe(124);
+    const second = lock(node.address, 'key', job.check);
+    first.stdin!.write(CTRL_C);
     expect((await second.result).stdout.toString()).toBe('alone\n');
     expect((await ended)[0]).toBe(130);
   },
