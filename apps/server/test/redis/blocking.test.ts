@@ -50,6 +50,26 @@ it('clients wait at any node and in any database, and their wait is no slow comm
   expect(writes.map(([, , , ms]) => ms < 100)).toEqual(Array(5).fill(true));
 });
 
+it('a follower of a quiet cluster wakes its client without waiting for a heartbeat', async () => {
+  const { connect, redis } = await startRedisCluster(3);
+  const longestWaitAt = async (id: number): Promise<number> => {
+    const [waiter, watcher] = [connect(id), connect(id)];
+    let longest = 0;
+    for (let round = 0; round < 12; round++) {
+      const pop = waiter.blpop('q', 0);
+      await untilBlocked(watcher, 1);
+      // Pushes fall at all times between two heartbeats.
+      await world.sleep(100 + 9 * round);
+      const began = world.now;
+      await Promise.all([redis.rpush('q', round), pop]);
+      longest = Math.max(longest, world.now - began);
+    }
+    return longest;
+  };
+  const atLeader = await longestWaitAt(1);
+  for (const id of [2, 3]) expect(await longestWaitAt(id)).toBeLessThan(atLeader + 15);
+});
+
 it.each(['killed', 'cut off'])('a leader is %s between a pop and its reply', async (fault) => {
   const { cluster, connect } = await startRedisCluster(3);
   const pops = [connect(2).blpop('q', 0), connect(2).blpop('q', 0)];

@@ -51,6 +51,8 @@ export class Leader {
   readonly #transfer: LeadershipTransfer;
   readonly #lease: Lease;
   #nextHeartbeat: number;
+  /** When to tell the followers that the whole log is committed. */
+  #announceAt = Number.POSITIVE_INFINITY;
   /** The commit index at the last check, and the time since when it has not changed. */
   #stalledCommit = 0;
   #stalledSince = 0;
@@ -93,7 +95,7 @@ export class Leader {
   get deadline(): number {
     const { diskDeadline } = this.#state;
     if (this.#peers.size === 0) return diskDeadline;
-    return Math.min(this.#nextHeartbeat, this.#transfer.deadline, diskDeadline);
+    return Math.min(this.#nextHeartbeat, this.#announceAt, this.#transfer.deadline, diskDeadline);
   }
 
   get transferTarget(): NodeId {
@@ -231,6 +233,7 @@ export class Leader {
    * within an election timeout (check-quorum): the other members may have elected a new leader.
    */
   tick(): void {
+    if (this.#state.now >= this.#announceAt) this.#announceCommit();
     const { now, options, diskDeadline } = this.#state;
     if (now >= diskDeadline) {
       this.resign();
@@ -352,10 +355,22 @@ export class Leader {
     if (index <= this.#state.commit || log.termAt(index) !== term) return;
     this.#state.advanceCommit(index);
     this.#notifyRemoved();
+    if (index === log.lastIndex) this.#announceCommitSoon();
     this.#startReadRound();
     const next = this.#changes.nextConfiguration();
     if (next !== undefined) this.#appendConfiguration(next);
     if (this.#changes.isRemovalCommitted) this.resign();
+  }
+
+  #announceCommitSoon(): void {
+    const { now, options } = this.#state;
+    this.#announceAt = now + (options.announceCommitMs ?? Number.POSITIVE_INFINITY);
+  }
+
+  /** Unlike a heartbeat, this also serves a follower that has not acknowledged the entries yet. */
+  #announceCommit(): void {
+    this.#announceAt = Number.POSITIVE_INFINITY;
+    for (const peer of this.#peers) if (peer.state === 'replicate') this.#replication.probe(peer);
   }
 
   /** Tells removed members the new commit index at once. The next leader does not send to them. */
@@ -379,6 +394,7 @@ export class Leader {
   }
 
   #sendToAll(): void {
+    this.#announceAt = Number.POSITIVE_INFINITY;
     for (const peer of this.#peers) this.#replication.send(peer);
   }
 

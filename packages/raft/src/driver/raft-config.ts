@@ -51,6 +51,7 @@ const NAMES: OptionNames<RaftConfig> = {
   requestTimeoutMs: true,
   spareIntervalMs: true,
   eagerElections: true,
+  announceCommitMs: true,
 };
 
 /** One hour. */
