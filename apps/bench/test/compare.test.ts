@@ -22,6 +22,13 @@ describe('meanRatio', () => {
     expect(right.length / runs.length).toBeLessThan(0.965);
   });
 
+  it('finds 5 % although one start of ten has stalled', () => {
+    const ratios = [1.04, 1.06, 1.05, 1.03, 1.07, 0.6, 1.05, 1.04, 1.06, 1.05];
+    const { value, low, high } = meanRatio(ratios)!;
+    expect(value).toBeCloseTo(1.05, 2);
+    expect([low > 1.03, high < 1.07]).toEqual([true, true]);
+  });
+
   it('gives no interval for one start, or for a cost that is not there', () => {
     expect(meanRatio([1.1])).toBeUndefined();
     expect(meanRatio([Number.NaN, Number.NaN])).toBeUndefined();

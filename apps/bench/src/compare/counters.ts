@@ -11,16 +11,23 @@ const COMPILER = 2;
  * start, which would hide the cost of the operations.
  */
 export function cpuMicrosecondsOf(pid: number): number {
-  // Ids start again from the lowest when they run out.
-  const age = (id: number): number => (id - pid) >>> 0;
-  const threads = readdirSync(`/proc/${pid}/task`).map(Number);
-  threads.sort((one, other) => age(one) - age(other)).splice(COMPILER, 1);
   let nanoseconds = 0;
-  for (const thread of threads) {
+  for (const thread of threadsOf(pid).toSpliced(COMPILER, 1)) {
     const counters = readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8');
     nanoseconds += Number.parseInt(counters, 10);
   }
   return nanoseconds / 1_000;
+}
+
+export function compilerOf(pid: number): number {
+  return threadsOf(pid)[COMPILER]!;
+}
+
+/** Returns the ids, oldest first. They start again from the lowest when they run out. */
+function threadsOf(pid: number): number[] {
+  const age = (id: number): number => (id - pid) >>> 0;
+  const threads = readdirSync(`/proc/${pid}/task`).map(Number);
+  return threads.sort((one, other) => age(one) - age(other));
 }
 
 /** Returns the bytes that the process has written to files and sockets. */

@@ -11,11 +11,14 @@ import { Steps } from '../steps.js';
 import { compareReport, type Figures, type Sample } from './compare-report.js';
 import { Contestant, type Costs } from './contestant.js';
 import type { RowName } from './rows.js';
-import { confine, outerCores } from './scheduling.js';
+import { confine, moveCompilers, outerCores } from './scheduling.js';
 
 const CHECKOUT = join(import.meta.dirname, '../../../..');
-/** The speed of a shared machine changes within a second. Both builds must see the same speed. */
-const ROUND_MS = 40;
+/**
+ * The memory of a shared machine can become four times slower from one tenth of a second to the
+ * next. Both builds must see the same speed.
+ */
+const ROUND_MS = 8;
 /** The part of the time of a start in which the runtime compiles the hot code. */
 const WARM_UP_SHARE = 0.4;
 
@@ -100,6 +103,7 @@ async function* measureStart(
   const waves: number[] = [];
   for (const row of rows) waves.push(await warmUp(pair, row, warmUpMs));
   await confine(pair[0].pids, cores[1]);
+  await moveCompilers([...pair[0].pids, ...pair[1].pids], cores[0]);
   for (const [at, row] of rows.entries()) {
     const ms = (deadline - performance.now()) / (rows.length - at);
     const figures = await measureRow(pair, row, waves[at]!, ms);
@@ -116,11 +120,11 @@ async function warmUp(pair: Pair, row: RowName, ms: number): Promise<number> {
   let waves = 1;
   do {
     const began = performance.now();
-    await Promise.all(pair.map((one) => one.run(row, waves)));
+    await Promise.all(pair.map((one) => one.run(row, Math.round(waves))));
     const factor = ROUND_MS / (performance.now() - began);
-    waves = Math.ceil(waves * Math.sqrt(factor));
+    waves = Math.max(1, waves * factor ** 0.2);
   } while (performance.now() < deadline);
-  return waves;
+  return Math.round(waves);
 }
 
 /**

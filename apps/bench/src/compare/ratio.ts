@@ -8,21 +8,33 @@ export interface Ratio {
 /** The two-sided 95 % points of Student's t, for 1 to 10 degrees of freedom. */
 const T = [12.706, 4.303, 3.182, 2.776, 2.571, 2.447, 2.365, 2.306, 2.262, 2.228];
 
+/** Of so many ratios, the lowest and the highest one are trimmed. */
+const RATIOS_PER_TRIM = 8;
+
 /**
- * Returns the geometric mean of independent ratios. Undefined if there are fewer than two, or if
- * one is of something that was not there.
+ * Returns the trimmed geometric mean of independent ratios, with the interval of Tukey and
+ * McLaughlin. A stall of the machine counts as CPU time, and can spoil one ratio by far. Undefined
+ * if there are fewer than two, or if one is of something that was not there.
  */
 export function meanRatio(ratios: readonly number[]): Ratio | undefined {
-  const logs = ratios.map(Math.log);
+  const logs = ratios.map(Math.log).sort((one, other) => one - other);
   const { length } = logs;
   if (length < 2 || !logs.every(Number.isFinite)) return undefined;
-  const mean = logs.reduce((sum, one) => sum + one, 0) / length;
-  const degrees = length - 1;
-  const variance = logs.reduce((sum, one) => sum + (one - mean) ** 2, 0) / degrees;
+  const trimmed = Math.floor(length / RATIOS_PER_TRIM);
+  const kept = logs.slice(trimmed, length - trimmed);
+  const mean = meanOf(kept);
+  const winsorized = logs.map((one) => Math.min(Math.max(one, kept[0]!), kept.at(-1)!));
+  const center = meanOf(winsorized);
+  const degrees = kept.length - 1;
+  const variance = winsorized.reduce((sum, one) => sum + (one - center) ** 2, 0) / degrees;
   // Beyond the table, the first terms of the series of t are exact to 0.01.
   const t = T[degrees - 1] ?? 1.96 + 2.372 / degrees + 2.823 / degrees ** 2;
-  const margin = t * Math.sqrt(variance / length);
+  const margin = t * Math.sqrt(variance / kept.length);
   return { value: Math.exp(mean), low: Math.exp(mean - margin), high: Math.exp(mean + margin) };
+}
+
+function meanOf(numbers: readonly number[]): number {
+  return numbers.reduce((sum, one) => sum + one, 0) / numbers.length;
 }
 
 /** A change may cost so much CPU time. */

@@ -1,6 +1,9 @@
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
+import { compilerOf } from './counters.js';
+
+const run = promisify(execFile);
 
 /** Returns the first and the last core that this process may use. */
 export function outerCores(): [number, number] {
@@ -15,9 +18,14 @@ export function outerCores(): [number, number] {
  * with it the CPU time of an operation.
  */
 export async function confine(pids: readonly number[], core: number): Promise<void> {
-  const run = promisify(execFile);
   for (const pid of pids) {
     await run('taskset', ['--all-tasks', '--cpu-list', '--pid', `${core}`, `${pid}`]);
     await run('chrt', ['--all-tasks', '--batch', '--pid', '0', `${pid}`]);
   }
+}
+
+/** The time of a compiler does not count, but it empties the caches of its core. */
+export async function moveCompilers(pids: readonly number[], core: number): Promise<void> {
+  for (const pid of pids)
+    await run('taskset', ['--cpu-list', '--pid', `${core}`, `${compilerOf(pid)}`]);
 }
