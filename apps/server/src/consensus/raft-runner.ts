@@ -27,8 +27,6 @@ const MAX_PROPOSAL_BYTES = 64 * 1024 ** 2;
 const FAILOVER_SPREAD_PERCENT = 50;
 /** See `RaftConfig`. A longer interval saves little more. */
 const SPARE_INTERVAL_MS = 10;
-/** See `CoreOptions`. A client that writes in a loop is sooner, and so pays nothing. */
-const ANNOUNCE_COMMIT_MS = 4;
 
 export type CoreTuning = Partial<
   Omit<CoreOptions, 'id' | 'electionTimeoutMs' | 'heartbeatIntervalMs'>
@@ -144,7 +142,6 @@ export class RaftRunner {
         electionTimeoutMs,
         failoverSpreadPercent: FAILOVER_SPREAD_PERCENT,
         eagerElections: true,
-        announceCommitMs: ANNOUNCE_COMMIT_MS,
         heartbeatIntervalMs,
         spareIntervalMs: Math.min(SPARE_INTERVAL_MS, Math.floor(heartbeatIntervalMs / 5)),
         // These timeouts must not be shorter than an election.

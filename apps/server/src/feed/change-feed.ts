@@ -46,6 +46,10 @@ export class ChangeFeed {
     this.#announceSoon();
   }
 
+  get isAwaited(): boolean {
+    return this.#listeners.size > 0;
+  }
+
   /** Lets the store apply the entries up to `index`. */
   apply(index: number): void {
     const { store, counts } = this.#source!;

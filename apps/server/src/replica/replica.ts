@@ -74,7 +74,7 @@ class ReportingLog extends RaftLog {
 export interface StoreMachineComponents {
   readonly store: LogStore;
   /** Its source must be `store`. */
-  readonly feed: Pick<ChangeFeed, 'apply'>;
+  readonly feed: Pick<ChangeFeed, 'apply' | 'isAwaited'>;
   readonly retention?: LogRetention | undefined;
   readonly busy?: Busy;
 }
@@ -96,6 +96,10 @@ export class StoreMachine implements StateMachine {
 
   get usefulLogBytes(): number | undefined {
     return this.#components.retention?.bytes;
+  }
+
+  get isAwaited(): boolean {
+    return this.#components.feed.isAwaited;
   }
 
   apply(index: number): void {

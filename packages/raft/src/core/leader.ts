@@ -39,6 +39,12 @@ const CONFIGURATION_BYTES = 256;
 const KEEP_LOG_TIMEOUTS = 20;
 
 /**
+ * Followers learn of a commit with the next entries. If none are proposed for so many milliseconds,
+ * those that await it get a message of their own. A client that writes in a loop is sooner.
+ */
+const ANNOUNCE_COMMIT_MS = 2;
+
+/**
  * The leader of one term. `RaftCore` creates it after a won election and discards it when the node
  * steps down.
  */
@@ -51,7 +57,6 @@ export class Leader {
   readonly #transfer: LeadershipTransfer;
   readonly #lease: Lease;
   #nextHeartbeat: number;
-  /** When to tell the followers that the whole log is committed. */
   #announceAt = Number.POSITIVE_INFINITY;
   /** The commit index at the last check, and the time since when it has not changed. */
   #stalledCommit = 0;
@@ -275,6 +280,8 @@ export class Leader {
       this.#commitByQuorum();
       this.#replication.send(peer);
       this.#transfer.advance();
+      peer.awaitsCommit = message.awaitsCommit === true;
+      this.#announceCommitSoon();
     }
   }
 
@@ -304,6 +311,7 @@ export class Leader {
   onFlushed(): void {
     this.#commitByQuorum();
     this.#transfer.advance();
+    this.#announceCommitSoon();
   }
 
   read(id: number, level: ReadLevel): void {
@@ -355,7 +363,6 @@ export class Leader {
     if (index <= this.#state.commit || log.termAt(index) !== term) return;
     this.#state.advanceCommit(index);
     this.#notifyRemoved();
-    if (index === log.lastIndex) this.#announceCommitSoon();
     this.#startReadRound();
     const next = this.#changes.nextConfiguration();
     if (next !== undefined) this.#appendConfiguration(next);
@@ -363,14 +370,20 @@ export class Leader {
   }
 
   #announceCommitSoon(): void {
-    const { now, options } = this.#state;
-    this.#announceAt = now + (options.announceCommitMs ?? Number.POSITIVE_INFINITY);
+    const { commit, log, now } = this.#state;
+    if (commit < log.lastIndex) return;
+    for (const peer of this.#peers) {
+      if (peer.lacksCommit(commit))
+        this.#announceAt = Math.min(this.#announceAt, now + ANNOUNCE_COMMIT_MS);
+    }
   }
 
-  /** Unlike a heartbeat, this also serves a follower that has not acknowledged the entries yet. */
+  /** Unlike a heartbeat, this also serves a follower that is still flushing the entries. */
   #announceCommit(): void {
     this.#announceAt = Number.POSITIVE_INFINITY;
-    for (const peer of this.#peers) if (peer.state === 'replicate') this.#replication.probe(peer);
+    for (const peer of this.#peers) {
+      if (peer.lacksCommit(this.#state.commit)) this.#replication.probe(peer);
+    }
   }
 
   /** Tells removed members the new commit index at once. The next leader does not send to them. */

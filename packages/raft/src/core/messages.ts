@@ -71,6 +71,8 @@ export interface AppendResponse extends MessageBase {
   readonly hintIndex: number;
   readonly hintTerm: number;
   readonly round: number;
+  /** Something waits at the follower, so a commit should not wait for the next heartbeat. */
+  readonly awaitsCommit?: boolean;
 }
 
 export interface Heartbeat extends MessageBase {

@@ -35,6 +35,10 @@ export class Progress {
   lostData: boolean | undefined;
   /** Whether the follower has reported a full disk. */
   isFull = false;
+  /** See `AppendResponse`. */
+  awaitsCommit = false;
+  /** The commit index that the follower can take from the last append request. */
+  sentCommit = 0;
   /** Time of the last answer in monotonic milliseconds. */
   lastHeard: number;
   /** No snapshot may start before this time. */
@@ -73,6 +77,11 @@ export class Progress {
   /** The index of the next entry to send. */
   get next(): number {
     return this.#next;
+  }
+
+  /** Whether the follower awaits commits, and no request has told it of this one. */
+  lacksCommit(commit: number): boolean {
+    return this.awaitsCommit && this.#state === 'replicate' && this.sentCommit < commit;
   }
 
   /** A request with the entries from `next` to `lastIndex`, of `bytes` bytes, was sent. */

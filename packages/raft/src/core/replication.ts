@@ -94,6 +94,7 @@ export class Replication {
       commit,
       round,
     });
+    peer.sentCommit = Math.min(commit, lastIndex);
     if (peer.state === 'probe') peer.isProbeSent = true;
     else if (lastIndex > previousIndex) {
       peer.onSent(lastIndex, log.bytesBetween(peer.next, lastIndex));

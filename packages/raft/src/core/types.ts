@@ -327,11 +327,6 @@ export interface CoreOptions {
    */
   readonly eagerElections?: boolean;
   /**
-   * Followers learn of a commit with the next entries. If none are proposed for this time, the
-   * commit gets a message of its own. Default: it waits for the next heartbeat.
-   */
-  readonly announceCommitMs?: number;
-  /**
    * Whether the leader may serve `lease` reads by lease. All members must then have the same
    * `electionTimeoutMs`. Default true.
    */

@@ -213,6 +213,12 @@ export interface StateMachine {
   readonly usefulLogBytes?: number | undefined;
 
   /**
+   * Whether something waits for the next entries, such as a watch. A follower of a quiet cluster
+   * then learns of a commit within milliseconds, and otherwise with the next heartbeat.
+   */
+  readonly isAwaited?: boolean | undefined;
+
+  /**
    * Applies the committed entries from `appliedIndex + 1` to `index`, in order and synchronously.
    * It must be deterministic: all nodes that have applied the same index have the same state,
    * however the entries were divided into calls. An entry that cannot take effect must have no

@@ -51,7 +51,6 @@ const NAMES: OptionNames<RaftConfig> = {
   requestTimeoutMs: true,
   spareIntervalMs: true,
   eagerElections: true,
-  announceCommitMs: true,
 };
 
 /** One hour. */

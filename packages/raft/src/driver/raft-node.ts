@@ -409,7 +409,13 @@ export class RaftNode<P extends Proposal> {
       if (bytes === undefined) this.#gatherer.send(message, now);
       else this.#gatherer.add(message, bytes, this.#writer.isFlushing, now);
     } else if (message.type === 'heartbeat') this.#gatherer.addHeartbeat(message, now);
-    else this.#components.transport.send(message);
+    else if (message.type === 'appendResponse' && this.#awaitsCommit) {
+      this.#components.transport.send({ ...message, awaitsCommit: true });
+    } else this.#components.transport.send(message);
+  }
+
+  get #awaitsCommit(): boolean {
+    return this.#components.stateMachine.isAwaited === true || this.#calls.reads.size > 0;
   }
 
   #onFlushed(ticket: number): void {

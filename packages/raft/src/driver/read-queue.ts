@@ -20,9 +20,13 @@ export class ReadQueue {
   /** Number of reads in steps 1 and 2. */
   #unconfirmed = 0;
 
+  get size(): number {
+    return this.#unconfirmed + this.#confirmed.size;
+  }
+
   /** Queues a read. Returns `DLE_OVERLOADED` instead if too many reads are waiting. */
   push(level: ReadLevel, settle: Settle): DleError | undefined {
-    const waiting = this.#unconfirmed + this.#confirmed.size;
+    const waiting = this.size;
     if (waiting >= MAX_WAITING_READS) {
       const message = `${waiting} reads are waiting for a majority; try again later`;
       return new DleError('DLE_OVERLOADED', message, { retryable: true });

@@ -91,7 +91,6 @@ export function drawFaultPlan(dice: Dice): FaultPlan {
     heartbeatIntervalMs,
     leaseReads: dice.chance(0.8),
     eagerElections: electionTimeoutMs % 3 > 0,
-    ...(electionTimeoutMs % 2 === 0 && { announceCommitMs: electionTimeoutMs % 7 }),
     maxClockDriftPercent: dice.pick([0, 10, 30, 30]),
     maxAppendBytes,
     maxInflightAppends: dice.pick([1, 2, 5, 64]),

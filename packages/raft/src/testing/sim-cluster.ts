@@ -224,7 +224,10 @@ export class SimCluster implements TestEnvironment {
     }
   }
 
-  onSend(_node: TestNode, message: Message, entries: TestBatch | undefined): void {
+  onSend(_node: TestNode, sent: Message, entries: TestBatch | undefined): void {
+    // A driver adds this to some answers.
+    const awaitsCommit = sent.type === 'appendResponse' && sent.index % 3 === 0;
+    const message = awaitsCommit ? { ...sent, awaitsCommit } : sent;
     this.#recordSent({ type: 'deliver', message, entries });
     if (!this.links.isUp(message.from, message.to)) return;
     if (this.#chance(this.#plan.dropRate)) return;

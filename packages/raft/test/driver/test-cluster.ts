@@ -28,6 +28,8 @@ export class TestNode {
   onSent: () => void = () => {};
   /** Whether flushes of the disk never complete. */
   hangs = false;
+  /** See `StateMachine`. */
+  isAwaited = false;
   store!: LogStore;
   log!: RaftLog;
   raft!: RaftNode<LogProposal>;
@@ -50,7 +52,11 @@ export class TestNode {
       await log.bootstrap({ voters: IDS });
     }
     const { store } = this;
+    const isAwaited = (): boolean => this.isAwaited;
     const stateMachine = {
+      get isAwaited() {
+        return isAwaited();
+      },
       get appliedIndex() {
         return store.appliedIndex;
       },

@@ -1,0 +1,72 @@
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import type { Message } from '../../src/index.js';
+import { TestCluster, type TestNode } from './test-cluster.js';
+
+/** No heartbeat falls into a test. */
+const CONFIG = { heartbeatIntervalMs: 250, spareIntervalMs: 10 };
+const SOON_MS = 15;
+let cluster: TestCluster;
+let leader: TestNode;
+let followers: TestNode[];
+let sent: Message[];
+
+beforeEach(async () => {
+  cluster = await TestCluster.start(CONFIG);
+  leader = await cluster.settledLeader();
+  followers = cluster.followers(leader);
+  sent = [];
+  cluster.loses = (message) => sent.push(message) < 0;
+  while (!sent.some(({ type }) => type === 'heartbeat')) await cluster.clock.run(1);
+  await cluster.clock.run(SOON_MS);
+  sent.length = 0;
+});
+
+afterEach(() => cluster.stop());
+
+const announcements = () =>
+  sent.filter((one) => one.type === 'appendRequest' && one.lastIndex === one.previousIndex);
+
+it.each([0, 1])('tells only the follower that awaits a commit, and once (%i)', async (at) => {
+  followers[at]!.isAwaited = true;
+  await cluster.answered(leader.put('key', 'value'));
+  await cluster.clock.run(SOON_MS);
+  expect([at, 1 - at].map((one) => followers[one]!.get('key'))).toEqual(['value', undefined]);
+  await cluster.clock.run(100);
+  expect(announcements().map(({ to }) => to)).toEqual([followers[at]!.id]);
+});
+
+it('tells a follower whose acknowledgement comes after the commit, if a read waits there', async () => {
+  const slow = followers[0]!;
+  const held: Message[] = [];
+  // The answer to the heartbeat of the read often comes after the acknowledgement, to no effect.
+  cluster.loses = (message) =>
+    (message.type === 'heartbeatResponse' && message.from === slow.id) ||
+    (message.type === 'appendRequest' && message.to === slow.id && held.push(message) > 0);
+  const index = await cluster.answered(leader.put('key', 'value'));
+  let seen: string | undefined;
+  void slow.readIndex('follower').then(() => {
+    seen = slow.get('key');
+  });
+  await cluster.clock.run(SOON_MS);
+  expect(seen).toBeUndefined();
+  cluster.loses = () => false;
+  cluster.deliver(held[0]!, await leader.log.read(index as number, index as number));
+  await cluster.clock.run(SOON_MS);
+  expect(seen).toBe('value');
+});
+
+it('costs no message while a client writes in a loop', async () => {
+  for (const follower of followers) follower.isAwaited = true;
+  let isDone = false;
+  void (async () => {
+    for (let done = 0; done < 30; done++) {
+      await leader.put('key', `${done}`);
+      await new Promise<void>((resolve) => cluster.clock.setTimer(resolve, 1));
+    }
+    isDone = true;
+  })();
+  while (!isDone) await cluster.clock.run(1);
+  expect(announcements().length).toBeLessThanOrEqual(2);
+  await cluster.clock.run(SOON_MS);
+  expect(followers.map((one) => one.get('key'))).toEqual(['29', '29']);
+});
