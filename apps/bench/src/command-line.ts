@@ -26,7 +26,7 @@ const SECONDS_PER_ROW = 35;
 /** With fewer starts, the intervals are wide. */
 const MIN_STARTS = 4;
 /** With shorter starts, the nodes are cold. */
-const SECONDS_OF_START = { fixed: 5, perRow: 4 };
+const SECONDS_OF_START = { fixed: 4, perRow: 3.25 };
 
 /** The options of each command, besides those for its outputs. */
 const OPTIONS: Readonly<Record<BenchName | 'all' | 'compare', readonly string[]>> = {

@@ -61,9 +61,9 @@ describe('parseCommandLine', () => {
   });
 
   it('compares all rows in ten minutes, and one in about half a minute', async () => {
-    const all = { old: '1234567', new: undefined, seconds: 595, starts: 8 };
+    const all = { old: '1234567', new: undefined, seconds: 595, starts: 10 };
     expect(await parseCommandLine(['compare', '1234567'])).toMatchObject(all);
-    const one = { old: 'a', new: 'b', rows: ['SET'], seconds: 35, starts: 4 };
+    const one = { old: 'a', new: 'b', rows: ['SET'], seconds: 35, starts: 5 };
     expect(await parseCommandLine(['compare', 'a', 'b', '--only', 'SET'])).toMatchObject(one);
   });
 
