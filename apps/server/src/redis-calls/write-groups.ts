@@ -41,10 +41,11 @@ export class WriteGroups {
   #parts: RedisWrite[] = [];
   #steps = 0;
   #bytes = 0;
-  /** The number of the last write that has named a key, by the hash of the key. */
-  readonly #owners = new Float64Array(PLACES);
-  /** The same for the writes that may change a value, and not only members. */
-  readonly #valueOwners = new Float64Array(PLACES);
+  /**
+   * Two numbers by the hash of a key: the last write that has named it, and the last one that may
+   * change its value, and not only members.
+   */
+  readonly #owners = new Float64Array(2 * PLACES);
   #isOnMembers = false;
   /** The numbers of the newest write, and of the first one in the group. */
   #write = 0;
@@ -120,10 +121,10 @@ export class WriteGroups {
   }
 
   readonly #claim = (key: Uint8Array): boolean => {
-    const place = hashOf(key, 0, key.length) & (PLACES - 1);
-    const owner = (this.#isOnMembers ? this.#valueOwners : this.#owners)[place]!;
+    const place = 2 * (hashOf(key, 0, key.length) & (PLACES - 1));
+    const owner = this.#owners[this.#isOnMembers ? place + 1 : place]!;
     this.#owners[place] = this.#write;
-    if (!this.#isOnMembers) this.#valueOwners[place] = this.#write;
+    if (!this.#isOnMembers) this.#owners[place + 1] = this.#write;
     return owner < this.#firstWrite || owner === this.#write;
   };
 
@@ -141,12 +142,10 @@ export class WriteGroups {
       return;
     }
     const steps: Step[] = [];
-    for (const part of parts) for (const step of part.steps) steps.push(step);
+    const ends = parts.map((part) => steps.push(...part.steps));
     const done = (replies: readonly Uint8Array[]): void => {
-      let at = 0;
-      for (const part of parts) {
-        part.done(replies.slice(at, at + part.steps.length));
-        at += part.steps.length;
+      for (let at = 0, start = 0; at < parts.length; start = ends[at++]!) {
+        parts[at]!.done(replies.slice(start, ends[at]));
       }
     };
     this.#send({ steps, protocol: first.protocol, caller: first.caller, done }, parts);

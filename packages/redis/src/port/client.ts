@@ -144,10 +144,19 @@ export class PortClient implements Subscriber {
   runningBytes = 0;
   /** The memory of the subscriptions when the command that is running has added its own. */
   reservedBytes = 0;
-  readonly channels: Names = new Names();
-  readonly patterns: Names = new Names();
-  readonly shardChannels: Names = new Names();
-  readonly watchedKeys: Names = new Names();
+  subscriptionCount = 0;
+  subscriptionBytes = 0;
+  #watchedBytes = 0;
+  readonly #subscribed = (names: number, bytes: number): void => {
+    this.subscriptionCount += names;
+    this.subscriptionBytes += bytes;
+  };
+  readonly channels: Names = new Names(this.#subscribed);
+  readonly patterns: Names = new Names(this.#subscribed);
+  readonly shardChannels: Names = new Names(this.#subscribed);
+  readonly watchedKeys: Names = new Names((_, bytes) => {
+    this.#watchedBytes += bytes;
+  });
 
   readonly port: PortState;
   readonly id: number;
@@ -168,17 +177,9 @@ export class PortClient implements Subscriber {
     this.caller = port.backend.anonymous;
   }
 
-  get subscriptionCount(): number {
-    return this.channels.size + this.patterns.size + this.shardChannels.size;
-  }
-
-  get subscriptionBytes(): number {
-    return this.channels.bytes + this.patterns.bytes + this.shardChannels.bytes;
-  }
-
   /** The memory that the client holds, without the bytes that it has sent or has to receive. */
   get bytes(): number {
-    const names = Math.max(this.subscriptionBytes, this.reservedBytes) + this.watchedKeys.bytes;
+    const names = Math.max(this.subscriptionBytes, this.reservedBytes) + this.#watchedBytes;
     const texts = this.name.length + this.libraryName.length + this.libraryVersion.length;
     const more = (this.transaction?.bytes ?? 0) + (this.tracker?.bytes ?? 0);
     return names + texts + this.runningBytes + more;
@@ -307,8 +308,10 @@ export class PortClient implements Subscriber {
       for (const step of steps) if (hasScript(step)) step.reports = REPORTS_CALLS;
     }
     const options = { protocol, caller: caller!, isGone: this.#isGone, late: this.giveBack };
+    // When the replies come, the steps have left the caches of the CPU.
+    const hasSequel = steps.some(hasWatchOrFlush);
     this.port.pause.run(tracker?.begin(steps) ?? steps, options, (replies, rest) => {
-      for (let at = 0; at < replies.length; at++) {
+      for (let at = 0; hasSequel && at < replies.length; at++) {
         const { watches, commands } = steps[at]!;
         for (const watch of watches) watch.close();
         for (const words of commands) {
@@ -364,4 +367,9 @@ const NO_WATCHES: readonly Watch[] = [];
 
 export function stepOf(words: Command, database: number): Step {
   return { commands: [words], isTransaction: false, watches: NO_WATCHES, database, runMs: 0 };
+}
+
+function hasWatchOrFlush({ watches, commands }: Step): boolean {
+  for (const words of commands) if (isFlush(words[0]!)) return true;
+  return watches.length > 0;
 }
