@@ -45,6 +45,13 @@ it.each([
   expect(verdictOf({ value: (low + high) / 2, low, high })).toBe(verdict);
 });
 
+it('names a slower part if the whole is unclear', () => {
+  const between = (low: number, high: number) => ({ value: (low + high) / 2, low, high });
+  const parts = { client: undefined, leader: between(1.02, 1.14), follower: between(1.005, 1.1) };
+  expect(verdictOf(between(0.99, 1.06), parts)).toBe('SLOWER leader');
+  expect(verdictOf(between(0.99, 1.03), parts)).toBe('within 3 %');
+});
+
 describe.runIf(existsSync('/proc/self/schedstat'))(
   'bench compare (needs Linux)',
   { tags: 'long' },

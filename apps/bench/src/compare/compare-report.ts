@@ -4,7 +4,7 @@ import { median } from '../summary.js';
 import { type Column, count, tableOf } from '../table.js';
 import type { Costs } from './contestant.js';
 import { meanRatio, type Ratio, verdictOf } from './ratio.js';
-import type { RowName } from './rows.js';
+import { groupOf, type RowName } from './rows.js';
 
 /** The costs of one operation, and the operations in a second. */
 export type Figures = Costs & { readonly rate: number };
@@ -50,7 +50,9 @@ export function compareReport({ names, machine, samples, skipped }: Findings): R
     const ratios = each((field) => meanRatio(starts.map((one) => one.new[field] / one.old[field])));
     const medians = (build: keyof Sample) =>
       each((field) => median(starts.map((one) => one[build][field])));
-    const verdict = ratios.all === undefined ? 'unclear' : verdictOf(ratios.all);
+    const { all, leader, follower } = ratios;
+    const client = groupOf(row) === 'redis' ? undefined : ratios.client;
+    const verdict = all === undefined ? 'unclear' : verdictOf(all, { client, leader, follower });
     return {
       compared: { row, starts: starts.length, ...ratios, verdict },
       costs: { row, old: medians('old'), new: medians('new'), starts },

@@ -40,10 +40,21 @@ function meanOf(numbers: readonly number[]): number {
 /** A change may cost so much CPU time. */
 const ALLOWED = 1.03;
 
-/** Says what an interval of CPU times proves. */
-export function verdictOf({ low, high }: Ratio): string {
+/** Each part is one more chance of a false alarm, so its interval must begin above this. */
+const SLOWER_PART = 1.01;
+
+/**
+ * Says what an interval of CPU times proves. The noise of two parts can hide the loss of a third, so
+ * `parts` has the ratios of each, by name.
+ */
+export function verdictOf(
+  { low, high }: Ratio,
+  parts: Readonly<Record<string, Ratio | undefined>> = {},
+): string {
   if (high < 1) return 'faster';
   if (high <= ALLOWED) return 'within 3 %';
   if (low > ALLOWED) return 'SLOWER by over 3 %';
-  return low > 1 ? 'SLOWER' : 'unclear';
+  if (low > 1) return 'SLOWER';
+  const slower = Object.keys(parts).filter((name) => (parts[name]?.low ?? 0) > SLOWER_PART);
+  return slower.length > 0 ? `SLOWER ${slower.join(', ')}` : 'unclear';
 }
