@@ -44,8 +44,8 @@ const ALLOWED = 1.03;
 const SLOWER_PART = 1.01;
 
 /**
- * Says what an interval of CPU times proves. The noise of two parts can hide the loss of a third, so
- * `parts` has the ratios of each, by name.
+ * Says what an interval of CPU times proves. The noise of two parts can hide the loss of a third,
+ * so `parts` has the ratios of each, by name.
  */
 export function verdictOf(
   { low, high }: Ratio,

@@ -74,7 +74,7 @@ class ReportingLog extends RaftLog {
 export interface StoreMachineComponents {
   readonly store: LogStore;
   /** Its source must be `store`. */
-  readonly feed: Pick<ChangeFeed, 'apply' | 'isAwaited'>;
+  readonly feed: Pick<ChangeFeed, 'apply'> & { readonly isAwaited?: boolean };
   readonly retention?: LogRetention | undefined;
   readonly busy?: Busy;
 }
@@ -98,7 +98,7 @@ export class StoreMachine implements StateMachine {
     return this.#components.retention?.bytes;
   }
 
-  get isAwaited(): boolean {
+  get isAwaited(): boolean | undefined {
     return this.#components.feed.isAwaited;
   }
 
