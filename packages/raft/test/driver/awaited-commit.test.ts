@@ -55,18 +55,37 @@ it('tells a follower whose acknowledgement comes after the commit, if a read wai
   expect(seen).toBe('value');
 });
 
+it('tells a follower of a commit that the flush of the leader completes', async () => {
+  const [near, far] = followers as [TestNode, TestNode];
+  near.isAwaited = true;
+  cluster.cut.add(far.id);
+  leader.flushDelayMs = 2 * SOON_MS;
+  await cluster.answered(leader.put('key', 'value'));
+  await cluster.clock.run(SOON_MS);
+  expect(near.get('key')).toBe('value');
+});
+
+it('a new leader tells a follower that has waited since the former one', async () => {
+  const [next, waiting] = followers as [TestNode, TestNode];
+  waiting.isAwaited = true;
+  await cluster.answered(leader.transfer(next.id));
+  await cluster.answered(next.put('key', 'value'));
+  await cluster.clock.run(SOON_MS);
+  expect([waiting.get('key'), leader.get('key')]).toEqual(['value', undefined]);
+});
+
 it('costs no message while a client writes in a loop', async () => {
   for (const follower of followers) follower.isAwaited = true;
   let isDone = false;
   void (async () => {
     for (let done = 0; done < 30; done++) {
       await leader.put('key', `${done}`);
-      await new Promise<void>((resolve) => cluster.clock.setTimer(resolve, 1));
+      await new Promise<void>((resolve) => cluster.clock.setTimer(resolve, 1.5));
     }
     isDone = true;
   })();
   while (!isDone) await cluster.clock.run(1);
-  expect(announcements().length).toBeLessThanOrEqual(2);
+  expect(announcements()).toEqual([]);
   await cluster.clock.run(SOON_MS);
   expect(followers.map((one) => one.get('key'))).toEqual(['29', '29']);
 });

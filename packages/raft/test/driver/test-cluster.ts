@@ -28,6 +28,8 @@ export class TestNode {
   onSent: () => void = () => {};
   /** Whether flushes of the disk never complete. */
   hangs = false;
+  /** Raft learns of each flush so much later. */
+  flushDelayMs = 0;
   /** See `StateMachine`. */
   isAwaited = false;
   store!: LogStore;
@@ -65,7 +67,8 @@ export class TestNode {
     const listen = log.listen.bind(log);
     log.listen = (flushed, failed) =>
       listen((ticket) => {
-        if (!this.hangs) flushed(ticket);
+        if (this.flushDelayMs > 0) clock.setTimer(() => flushed(ticket), this.flushDelayMs);
+        else if (!this.hangs) flushed(ticket);
       }, failed);
     this.raft = await RaftNode.start(
       {
