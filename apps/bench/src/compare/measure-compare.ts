@@ -122,6 +122,7 @@ async function warmUp(pair: Pair, row: RowName, ms: number): Promise<number> {
     const began = performance.now();
     await Promise.all(pair.map((one) => one.run(row, Math.round(waves))));
     const factor = ROUND_MS / (performance.now() - began);
+    // Small corrections, so that one slow round does not decide.
     waves = Math.max(1, waves * factor ** 0.2);
   } while (performance.now() < deadline);
   return Math.round(waves);

@@ -142,7 +142,11 @@ export class WriteGroups {
       return;
     }
     const steps: Step[] = [];
-    const ends = parts.map((part) => steps.push(...part.steps));
+    const ends: number[] = [];
+    for (const part of parts) {
+      for (const step of part.steps) steps.push(step);
+      ends.push(steps.length);
+    }
     const done = (replies: readonly Uint8Array[]): void => {
       for (let at = 0, start = 0; at < parts.length; start = ends[at++]!) {
         parts[at]!.done(replies.slice(start, ends[at]));

@@ -40,7 +40,7 @@ const KEEP_LOG_TIMEOUTS = 20;
 
 /**
  * Followers learn of a commit with the next entries. If none are proposed for so many milliseconds,
- * those that await it get a message of their own. A client that writes in a loop is sooner.
+ * those that have asked get a message of their own. A client that writes in a loop is sooner.
  */
 const ANNOUNCE_COMMIT_MS = 2;
 

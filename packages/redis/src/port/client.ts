@@ -309,9 +309,9 @@ export class PortClient implements Subscriber {
     }
     const options = { protocol, caller: caller!, isGone: this.#isGone, late: this.giveBack };
     // When the replies come, the steps have left the caches of the CPU.
-    const hasSequel = steps.some(hasWatchOrFlush);
+    const hasWatchesOrFlush = steps.some(hasWatchOrFlush);
     this.port.pause.run(tracker?.begin(steps) ?? steps, options, (replies, rest) => {
-      for (let at = 0; hasSequel && at < replies.length; at++) {
+      for (let at = 0; hasWatchesOrFlush && at < replies.length; at++) {
         const { watches, commands } = steps[at]!;
         for (const watch of watches) watch.close();
         for (const words of commands) {
