@@ -76,15 +76,11 @@ it('a new leader tells a follower that has waited since the former one', async (
 
 it('costs no message while a client writes in a loop', async () => {
   for (const follower of followers) follower.isAwaited = true;
-  let isDone = false;
-  void (async () => {
-    for (let done = 0; done < 30; done++) {
-      await leader.put('key', `${done}`);
-      await new Promise<void>((resolve) => cluster.clock.setTimer(resolve, 1.5));
-    }
-    isDone = true;
-  })();
-  while (!isDone) await cluster.clock.run(1);
+  for (let done = 0; done < 30; done++) {
+    // The clock stands still during a write, so each is committed before the next millisecond.
+    await leader.put('key', `${done}`);
+    cluster.clock.pass(1);
+  }
   expect(announcements()).toEqual([]);
   await cluster.clock.run(SOON_MS);
   expect(followers.map((one) => one.get('key'))).toEqual(['29', '29']);
