@@ -24,8 +24,8 @@ import { REPOSITORY, readJson, workspacePackages } from './workspace.mjs';
 const DESTINATION = join(REPOSITORY, 'dist');
 /** The sources of the native addon are for systems without a prebuilt one. */
 const ADDON = ['native', 'prebuilds'];
-/** Of `apps/dle/dist`: the bundle, and the licences of the libraries in it. */
-const BUNDLE = /^[^.].*\.(?:c?js|txt)$/;
+/** Of `apps/dle/dist`: the bundle, its code cache, and the licences of the libraries in it. */
+const BUNDLE = /^[^.].*\.(?:c?js|txt|cache)$/;
 /** Of the `dist` of all packages, only the types are included, without those of test helpers. */
 const DECLARATIONS = /^(?!testing[\\/]).*\.d\.ts$/;
 const STALE_CHECK = /^import '\.\.\/bundle\/refuse-stale\.mjs';\n/m;
@@ -100,8 +100,8 @@ function copy(all) {
   }
   const bundle = join(REPOSITORY, 'apps/dle/dist');
   for (const name of readdirSync(bundle).filter((found) => BUNDLE.test(found))) {
-    const text = readFileSync(join(bundle, name), 'utf8');
-    writeFileSync(join(DESTINATION, 'dle/dist', name), text.replace(STALE_CHECK, ''));
+    const text = readFileSync(join(bundle, name), 'latin1');
+    writeFileSync(join(DESTINATION, 'dle/dist', name), text.replace(STALE_CHECK, ''), 'latin1');
   }
 }
 

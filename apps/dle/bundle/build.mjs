@@ -14,6 +14,7 @@ import { basename, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { LICENCES, licencesOf, QUICK_START, READABLE_OUTPUT } from '../../../scripts/bundling.mjs';
 import { fingerprint, STAMP } from './fingerprint.mjs';
+import { buildServerScript } from './server-script.mjs';
 
 const FOLDER = fileURLToPath(new URL('..', import.meta.url));
 const DIST = join(FOLDER, 'dist');
@@ -34,6 +35,7 @@ const PROGRAMS = {
 /** What the code loads or starts by its file name. */
 const INNER_ENTRIES = {
   'embedded-server': 'dist/modules/embedded-server.js',
+  'code-cache': 'dist/modules/code-cache.js',
   lua: `${PACKAGES}/lua/dist/index.js`,
   'background-worker': `${PACKAGES}/storage/dist/compaction/background-worker.js`,
   'beat-worker': '../server/dist/peers/beats/beat-worker.js',
@@ -58,7 +60,7 @@ const GROUPS = Object.entries({
   storage: /\/packages\/storage\/dist\/(?!cli\/|compaction\/background-worker)/,
   'cli-kit': /\/packages\/cli-kit\/dist\//,
   // What the thread for beats loads must not bring the whole server with it.
-  beats: /\/apps\/server\/dist\/peers\/beats\/(?:beat-requests|message-port)\.js/,
+  beats: /\/apps\/server\/dist\/(?:peers\/beats\/(?:beat-requests|message-port)|shared\/busy)\.js/,
   server:
     /\/(?:packages\/(?:raft|redis|console)|apps\/server)\/dist\/(?!cli\/|main\.js|peers\/beats\/beat(?:er|-worker))/,
 }).map(([name, pattern], place, all) => ({
@@ -137,6 +139,7 @@ function witnessesOf(modules) {
     // vite writes the page of the console.
     `${PACKAGES}/console/dist/site.js`,
     'bundle/build.mjs',
+    'bundle/server-script.mjs',
     '../../scripts/bundling.mjs',
     '../../pnpm-lock.yaml',
   ];
@@ -174,6 +177,7 @@ async function bundle() {
     const code = read(source).replace(/require\('.*'\)/, `require('./${entry}.js')`);
     writeFileSync(join(DIST, file), code.replace(/^\/\/# sourceMappingURL=.*/m, ''));
   }
+  await buildServerScript(DIST, INSTALLED);
   const modules = chunks.flatMap(({ moduleIds }) => moduleIds).filter(existsSync);
   writeFileSync(join(DIST, LICENCES), licencesOf(modules));
   const paths = witnessesOf(modules);

@@ -45,7 +45,6 @@ const errorOutput = new LineOutput('stderr');
 
 /** Runs the node that the arguments describe, until it stops. */
 export async function run(args: readonly string[], signals: StopSignals): Promise<void> {
-  const endRest = tuneEngine();
   let isStarting = false;
   try {
     const recovers = args[0] === 'recover';
@@ -59,7 +58,7 @@ export async function run(args: readonly string[], signals: StopSignals): Promis
     else {
       const configuration = await read();
       isStarting = true;
-      await runNode(configuration, read, signals, endRest);
+      await runNode(configuration, read, signals);
     }
   } catch (thrown) {
     const isUsage = isMistake(thrown);
@@ -92,7 +91,6 @@ async function runNode(
   configuration: Configuration,
   readAgain: () => Promise<Configuration>,
   signals: StopSignals,
-  endRest: () => void,
 ): Promise<void> {
   const { settings, warnings } = configuration;
   let node = settings.id;
@@ -115,9 +113,12 @@ async function runNode(
   // Keeps the process alive until the node listens.
   const starting = setInterval(() => {}, 60_000);
 
+  let endRest: (() => void) | undefined;
   const started = (running: DleNode, id: number): void => {
     node = id;
     clearInterval(starting);
+    // Not earlier: with other flags, Node compiles its own modules again as it loads them.
+    endRest ??= tuneEngine();
     running.internals.busy.onLong(endRest);
     const present = { ...settings, id };
     if (isTerminal('stderr')) errorOutput.write(`${greeting(running.address, present)}\n`);

@@ -1,0 +1,62 @@
+/**
+ * Runs a CommonJS file with the bytecode that the build has left beside it. Parsing and compiling
+ * would take a third of the start of a node.
+ */
+import { readFileSync, statSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { dirname } from 'node:path';
+import { Script } from 'node:vm';
+import { crc32 } from 'node:zlib';
+
+const CHECKSUM_BYTES = 4;
+
+/** Returns the exports of `file`, which must be ASCII. It also runs without a cache that fits. */
+export function runWithCache(file: string): unknown {
+  return run(file, compileWithCache(file));
+}
+
+export function compileWithCache(file: string): Script {
+  const source = readFileSync(file);
+  return compile(file, source, readCache(file, source));
+}
+
+/** Runs the file. The cache has only the functions that have run: all would take longer to load. */
+export function writeCache(file: string): void {
+  const source = readFileSync(file);
+  const script = compile(file, source, undefined);
+  run(file, script);
+  const bytecode = script.createCachedData();
+  const checksum = Buffer.alloc(CHECKSUM_BYTES);
+  checksum.writeUInt32LE(checksumOf(source, bytecode));
+  writeFileSync(`${file}.cache`, Buffer.concat([bytecode, checksum]));
+}
+
+function run(file: string, script: Script): unknown {
+  const exports = {};
+  script.runInThisContext()(exports, createRequire(file), file, dirname(file));
+  return exports;
+}
+
+function compile(filename: string, source: Buffer, cachedData: Buffer | undefined): Script {
+  const head = Buffer.from('(function (exports, require, __filename, __dirname) {');
+  const code = Buffer.concat([head, source, Buffer.from('\n})')]).toString('latin1');
+  return new Script(code, { filename, cachedData });
+}
+
+function readCache(file: string, source: Buffer): Buffer | undefined {
+  try {
+    const bytes = readFileSync(`${file}.cache`);
+    const bytecode = bytes.subarray(0, -CHECKSUM_BYTES);
+    const fits = bytes.readUInt32LE(bytecode.length) === checksumOf(source, bytecode);
+    return fits ? bytecode : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** V8 notices neither damage, nor another source of the same length, nor another build of Node. */
+function checksumOf(source: Buffer, bytecode: Buffer): number {
+  const { version, platform, arch, execPath } = process;
+  const node = `${version} ${platform} ${arch} ${statSync(execPath).size}`;
+  return crc32(bytecode, crc32(source, crc32(node)));
+}
