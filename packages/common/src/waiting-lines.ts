@@ -15,15 +15,23 @@ interface Line<Waiter> {
 export class WaitingLines<Waiter> {
   readonly #lines = new Map<string, Line<Waiter>>();
   readonly #linesOf = new Map<Waiter, Line<Waiter>[]>();
-  readonly #wake: (waiter: Waiter) => boolean;
+  readonly #wake: (waiter: Waiter, line: string) => boolean;
 
   /** `wake` returns whether the change is for the next waiter too. */
-  constructor(wake: (waiter: Waiter) => boolean = () => false) {
+  constructor(wake: (waiter: Waiter, line: string) => boolean = () => false) {
     this.#wake = wake;
   }
 
   first(name: string): Waiter | undefined {
     return this.#lines.get(name)?.waiters.values().next().value;
+  }
+
+  /** Returns the first `count` waiters of a line. */
+  front(name: string, count: number): Waiter[] {
+    const found: Waiter[] = [];
+    for (const waiter of this.#lines.get(name)?.waiters ?? [])
+      if (found.push(waiter) >= count) break;
+    return found;
   }
 
   count(name: string): number {
@@ -61,7 +69,7 @@ export class WaitingLines<Waiter> {
     }
   }
 
-  #wakeFirst({ waiters }: Line<Waiter>): void {
-    for (const waiter of waiters) if (!this.#wake(waiter)) return;
+  #wakeFirst({ name, waiters }: Line<Waiter>): void {
+    for (const waiter of waiters) if (!this.#wake(waiter, name)) return;
   }
 }

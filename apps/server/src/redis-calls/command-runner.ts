@@ -12,7 +12,7 @@ import type { Waits } from '../shared/waits.js';
 import { type Commands, onlyReads } from './commands.js';
 import { LongStrings } from './long-strings.js';
 import { NodeSession, SESSION_TTL_MS } from './node-session.js';
-import { type RedisWrite, WriteGroups } from './write-groups.js';
+import { isWoken, type RedisWrite, WriteGroups } from './write-groups.js';
 
 export const RETRY_MS = 25;
 /** A step that changes nothing. Under the slot of a call, it keeps that call from running. */
@@ -169,6 +169,11 @@ export class CommandRunner {
     }
     const hasEnded = error.code === 'DLE_SESSION_ENDED';
     if (run.parts !== undefined && run.doubt === undefined) {
+      if (isWoken(run) && isPassing(error)) {
+        // Retries of the parts could pass each other. The port begins again with the first client.
+        this.#giveUp(run, error);
+        return;
+      }
       // The error may be that of one client, and must not fail the others.
       this.#release(run, hasEnded);
       const now = this.#components.clock.now();

@@ -10,6 +10,10 @@ const MAX_STEPS = 256;
 const MAX_BYTES = 256 * 1024;
 /** A group waits for more writes for at most so many milliseconds. */
 const MAX_WAIT_MS = 2;
+/** The next group waits for one with so many writes: for its replies, and then for its clients. */
+const CROWD = 4;
+const MAX_REPLY_WAIT_MS = 5;
+const MAX_CLIENT_WAIT_MS = 1;
 /** A power of two. Different keys in the same place only keep their writes apart. */
 const PLACES = 32_768;
 
@@ -30,9 +34,12 @@ export interface RedisWrite {
  * entry has only the last value of a key, and watches must see each. Commands on members are
  * joined all the same: the value of a collection stays its label. So does that of a long string.
  *
- * Clients that were answered together send their next writes one after the other. So with several
- * clients, a group stays open until a turn adds nothing. Each group costs a round of consensus.
- * But the rest of a turn that has filled a group goes at once, and shares the round of that one.
+ * Each group costs a round of consensus, which takes as much CPU time as dozens of writes. Clients
+ * that were answered together send their next writes one after the other. So with several clients,
+ * a group stays open until the one before it is answered, it has half as many writes, and a turn
+ * adds nothing. But the rest of a turn that has filled a group goes at once, and shares its round.
+ *
+ * Blocked clients that are woken together form a group of their own, which keeps their order.
  */
 export class WriteGroups {
   readonly #clock: Clock;
@@ -55,7 +62,12 @@ export class WriteGroups {
   #lastSize = 0;
   #seenSize = 0;
   #waitsUntil = 0;
-  #hasFilledGroup = false;
+  #endsWithTurn = false;
+  /** The last group, until it is answered. */
+  #running: readonly RedisWrite[] | undefined;
+  /** Until this time, the open group may wait for the last one. */
+  #heldUntil = 0;
+  #cancelTimer: (() => void) | undefined;
 
   /** `send` gets the `parts` of a write that is a group. */
   constructor(
@@ -69,7 +81,7 @@ export class WriteGroups {
   }
 
   add(write: RedisWrite): void {
-    const [first] = this.#parts;
+    const first = this.#parts[0];
     if (first !== undefined && !isAlike(first, write)) this.#flush();
     const bytes = this.#claimKeys(write);
     // The others must not wait with a large write, or share the entry of one that reports keys.
@@ -80,31 +92,55 @@ export class WriteGroups {
     this.#parts.push(write);
     this.#steps += write.steps.length;
     this.#bytes += bytes;
-    if (this.#steps >= MAX_STEPS || this.#bytes >= MAX_BYTES) {
-      this.#hasFilledGroup = true;
-      this.#flush();
-    }
-    if (!this.#isScheduled) {
-      this.#isScheduled = true;
-      this.#clock.defer(this.#endTurn);
-    }
+    const isFull = this.#steps >= MAX_STEPS || this.#bytes >= MAX_BYTES;
+    if (isFull || isWoken(write)) this.#endsWithTurn = true;
+    if (isFull) this.#flush();
+    this.#schedule();
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.#clock.defer(this.#endTurn);
   }
 
   readonly #endTurn = (): void => {
-    const { length } = this.#parts;
-    if (!this.#hasFilledGroup && length > this.#seenSize && length + this.#lastSize > 2) {
-      const now = this.#clock.now();
-      if (this.#seenSize === 0) this.#waitsUntil = now + MAX_WAIT_MS;
-      this.#seenSize = length;
-      if (now < this.#waitsUntil) {
-        this.#clock.defer(this.#endTurn);
-        return;
-      }
-    }
     this.#isScheduled = false;
-    this.#hasFilledGroup = false;
-    this.#flush();
+    if (this.#endsWithTurn || !this.#waitForMore()) this.#flush();
+    this.#endsWithTurn = false;
   };
+
+  /** Returns false if the group should go now. */
+  #waitForMore(): boolean {
+    const { length } = this.#parts;
+    if (length === 0 || length + this.#lastSize <= 2) return false;
+    const now = this.#clock.now();
+    if (now < this.#heldUntil && (this.#running !== undefined || 2 * length < this.#lastSize)) {
+      this.#cancelTimer ??= this.#clock.setTimer(
+        () => this.#flush(),
+        Math.ceil(this.#heldUntil - now),
+      );
+      return true;
+    }
+    if (this.#seenSize === 0) this.#waitsUntil = now + MAX_WAIT_MS;
+    if (length === this.#seenSize || now >= this.#waitsUntil) return false;
+    this.#seenSize = length;
+    this.#stopTimer();
+    this.#schedule();
+    return true;
+  }
+
+  #answered(): void {
+    this.#running = undefined;
+    this.#heldUntil = this.#clock.now() + MAX_CLIENT_WAIT_MS;
+    this.#stopTimer();
+    if (this.#parts.length > 0) this.#schedule();
+  }
+
+  #stopTimer(): void {
+    this.#cancelTimer?.();
+    this.#cancelTimer = undefined;
+  }
 
   /** Returns the size of the write, or `Infinity` if it cannot join the group. */
   #claimKeys({ steps }: RedisWrite): number {
@@ -113,7 +149,7 @@ export class WriteGroups {
     let bytes = 0;
     for (const step of steps) {
       this.#isOnMembers = isOnMembers(step) || this.#isOnLongString?.(step) === true;
-      if (!visitKeys(step, this.#claim)) return Number.POSITIVE_INFINITY;
+      if (!step.isWoken && !visitKeys(step, this.#claim)) return Number.POSITIVE_INFINITY;
       const words = step.commands[0]!;
       for (let at = 1; at < words.length; at++) bytes += words[at]!.length;
     }
@@ -137,6 +173,10 @@ export class WriteGroups {
     this.#bytes = 0;
     this.#seenSize = 0;
     this.#lastSize = parts.length;
+    this.#stopTimer();
+    const holdsNext = parts.length >= CROWD && !this.#endsWithTurn;
+    this.#running = holdsNext ? parts : undefined;
+    this.#heldUntil = holdsNext ? this.#clock.now() + MAX_REPLY_WAIT_MS : 0;
     if (parts.length === 1) {
       this.#send(first);
       return;
@@ -151,6 +191,7 @@ export class WriteGroups {
       for (let at = 0, start = 0; at < parts.length; start = ends[at++]!) {
         parts[at]!.done(replies.slice(start, ends[at]));
       }
+      if (this.#running === parts) this.#answered();
     };
     this.#send({ steps, protocol: first.protocol, caller: first.caller, done }, parts);
   }
@@ -161,8 +202,15 @@ function mayBeginWithLargeRead({ steps }: RedisWrite): boolean {
   return steps.length > 1 && isReadOnly(steps[0]!);
 }
 
+/** Whether the write is a further attempt of blocked clients. These change only members. */
+export function isWoken({ steps }: Pick<RedisWrite, 'steps'>): boolean {
+  return steps[0]!.isWoken === true;
+}
+
 function isAlike(one: RedisWrite, other: RedisWrite): boolean {
-  const [hash, otherHash] = [one.caller.hash, other.caller.hash];
+  if (isWoken(one) !== isWoken(other)) return false;
+  const { hash } = one.caller;
+  const otherHash = other.caller.hash;
   const isSameToken = hash === otherHash || (hash && otherHash && equalBytes(hash, otherHash));
   return one.protocol === other.protocol && isSameToken === true;
 }

@@ -2,6 +2,7 @@ import { onVirtualTime, world } from '@dle/virtual/testing';
 import type { Redis } from 'ioredis';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { RequestMetrics } from '../../src/metrics/request-metrics.js';
+import { unavailable } from '../../src/shared/errors.js';
 import { interceptSteps, startRedisCluster } from './redis-cluster.js';
 
 onVirtualTime();
@@ -69,6 +70,59 @@ it('a follower of a quiet cluster wakes its client without waiting for a heartbe
   const atLeader = await longestWaitAt(1);
   for (const id of [2, 3]) expect(await longestWaitAt(id)).toBeLessThan(atLeader + 15);
 });
+
+/** Lets clients wait at node 2 with several commands. Each resolves with its element. */
+async function lineUp(connect: (id: number) => Redis, count: number): Promise<Promise<unknown>[]> {
+  const watcher = connect(2);
+  const pops: Promise<unknown>[] = [];
+  for (let at = 0; at < count; at++) {
+    const [name, ...words] = [
+      ['blpop', 'other', 'q', 0],
+      ['blmpop', 0, 1, 'q', 'left'],
+      ['blmove', 'q', 'taken', 'left', 'left', 0],
+    ][at % 3]!;
+    const reply = outcomeOf(connect(2).call(`${name}`, ...words));
+    pops.push(reply.then((found) => Number([found].flat(2).at(-1))));
+    await untilBlocked(watcher, at + 1);
+  }
+  return pops;
+}
+
+const upTo = (length: number): number[] => Array.from({ length }, (_, at) => at);
+
+it('serves a large push in a few rounds, in the order of arrival', async () => {
+  const { connect, redis } = await startRedisCluster(3);
+  const pops = await lineUp(connect, 60);
+  const calls = interceptSteps();
+  await redis.rpush('q', ...upTo(50));
+  expect(await Promise.all(pops.slice(0, 50))).toEqual(upTo(50));
+  expect(calls.mock.calls.length).toBeLessThan(10);
+  for (let at = 50; at < 60; at++) await redis.rpush('q', at);
+  expect(await Promise.all(pops)).toEqual(upTo(60));
+});
+
+it.for(['refuses', 'is killed before', 'is killed after'])(
+  'waiters keep their order if the leader %s their common attempt',
+  { tags: 'long' },
+  async (fault) => {
+    const { cluster, connect } = await startRedisCluster(3);
+    const pops = await lineUp(connect, 30);
+    let hasFailed = false;
+    interceptSteps((call, settle, run) => {
+      if (hasFailed || call.steps.length === 1) return run(call, settle);
+      hasFailed = true;
+      if (fault === 'refuses') settle(unavailable('try again'));
+      else if (fault === 'is killed before') cluster.killNode(1);
+      else run(call, () => cluster.killNode(1));
+    });
+    const redis = connect(3);
+    await redis.rpush('q', ...upTo(10));
+    await world.until('the fault', () => hasFailed);
+    for (let at = 10; at < 31; at++) await redis.rpush('q', at);
+    expect(await Promise.all(pops)).toEqual(upTo(30));
+    expect(await redis.lrange('q', 0, -1)).toEqual(['30']);
+  },
+);
 
 it.each(['killed', 'cut off'])('a leader is %s between a pop and its reply', async (fault) => {
   const { cluster, connect } = await startRedisCluster(3);

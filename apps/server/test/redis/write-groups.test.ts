@@ -7,14 +7,17 @@ function setUp() {
   const clock = new ManualClock();
   const sizes: number[] = [];
   const deferred: (() => void)[] = [];
+  const running: (() => void)[] = [];
   const turns = {
     ...clock,
     now: () => clock.now(),
+    setTimer: (work: () => void, ms: number) => clock.setTimer(work, ms),
     defer: (work: () => void) => deferred.push(work),
   };
-  const groups = new WriteGroups(turns as unknown as ManualClock, ({ steps }) =>
-    sizes.push(steps.length),
-  );
+  const groups = new WriteGroups(turns as unknown as ManualClock, ({ steps, done }) => {
+    sizes.push(steps.length);
+    running.push(() => done([]));
+  });
   let keys = 0;
   /** A turn of the event loop in which so many clients write. */
   const turn = (clients: number, ms = 0, pipeline = 1): void => {
@@ -26,7 +29,7 @@ function setUp() {
     clock.pass(ms);
     for (const work of deferred.splice(0)) work();
   };
-  return { sizes, turn };
+  return { sizes, turn, answer: () => running.shift()!() };
 }
 
 it('sends the write of a single client in its turn', () => {
@@ -39,7 +42,9 @@ it('sends the write of a single client in its turn', () => {
 
 it('joins the writes of several clients until a turn adds none', () => {
   const { sizes, turn } = setUp();
-  for (const clients of [5, 1, 3, 0, 1, 2, 0]) turn(clients);
+  for (const clients of [5, 1, 3, 0]) turn(clients);
+  turn(0, 5);
+  for (const clients of [1, 2, 0]) turn(clients);
   expect(sizes).toEqual([9, 3]);
 });
 
@@ -56,4 +61,28 @@ it('lets no write wait long behind a steady trickle', () => {
   const { sizes, turn } = setUp();
   for (const clients of [5, 1, 1]) turn(clients, 1);
   expect(sizes).toEqual([7]);
+});
+
+it('unites clients that have come in two groups', () => {
+  const { sizes, turn, answer } = setUp();
+  for (const clients of [12, 0, 3, 0, 0]) turn(clients);
+  answer();
+  for (const clients of [0, 2, 0, 0, 10, 0]) turn(clients);
+  expect(sizes).toEqual([12, 15]);
+});
+
+it.each([
+  ['that gets no answer', 5, false],
+  ['whose clients do not come back', 1, true],
+])('holds a write behind a group %s for %i ms', (_, ms, isAnswered) => {
+  const { sizes, turn, answer } = setUp();
+  for (const clients of [12, 0, 1]) turn(clients);
+  if (isAnswered) answer();
+  turn(0);
+  turn(0, ms - 0.5);
+  expect(sizes).toEqual([12]);
+  turn(0, 0.5);
+  expect(sizes).toEqual([12, 1]);
+  turn(1);
+  expect(sizes).toEqual([12, 1, 1]);
 });

@@ -41,8 +41,6 @@ class BlockingCall {
   readonly #client: PortClient;
   readonly #waiter: Waiter;
   #cancelTimeout: (() => void) | undefined;
-  /** Whether the waiter was woken, and no attempt has found since that there is nothing. */
-  #owesWake = false;
 
   constructor(wait: Wait, client: PortClient) {
     this.#client = client;
@@ -65,7 +63,7 @@ class BlockingCall {
     } finally {
       client.waiter = undefined;
       this.#cancelTimeout?.();
-      waiters.remove(waiter, this.#owesWake || waiter.isWoken);
+      waiters.remove(waiter);
     }
   }
 
@@ -84,11 +82,12 @@ class BlockingCall {
       if (!link.host.hasTime(link.host.now())) await nextTurn(link.host);
       link.endWait();
       if (waiter.end !== undefined) return waiter.end;
-      [waiter.isWoken, this.#owesWake] = [false, true];
+      waiter.isWoken = false;
       const reply = await this.#attempt(step);
-      if (isNull(reply)) this.#owesWake = false;
-      else if (isPassing(reply)) port.clock.setTimer(() => waiter.wake(), BACKOFF_MS);
-      else return reply;
+      if (isPassing(reply)) port.clock.setTimer(() => port.waiters.retry(waiter), BACKOFF_MS);
+      else if (!isNull(reply)) return reply;
+      else if (!waiter.isWoken) waiter.wokenIn.clear();
+      waiter.wave = 0;
     }
   }
 

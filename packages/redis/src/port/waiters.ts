@@ -2,6 +2,12 @@ import { latin1, WaitingLines } from '@dle/common/internal';
 import type { Backend } from '../backend.js';
 import type { Wait } from '../commands/command.js';
 
+/**
+ * An attempt takes a round of consensus, so a large push is served in waves. If the last waiter of
+ * a wave gets something, the next wave follows. Most pushes have few elements, so they begin small.
+ */
+const WAVES = [1, 1, 1, 1, 16, 128];
+
 /** A blocking command, from before its first attempt to its reply. */
 export class Waiter {
   readonly wait: Wait;
@@ -9,17 +15,30 @@ export class Waiter {
   isBlocked = false;
   /** Whether a key has changed since the last attempt began. */
   isWoken = false;
+  /** The lines that have woken it since an attempt has found nothing. Their keys may have more. */
+  readonly wokenIn: Set<string> = new Set();
   /** The reply with which the wait ends, unless an attempt in flight succeeds. */
   end: Uint8Array | undefined;
+  /** Rises in the order of arrival. */
+  number = 0;
+  /** The position in `WAVES` of the wave that it ends. 0 unless it is the last of a wave. */
+  wave = 0;
   #resume: (() => void) | undefined;
 
   constructor(wait: Wait) {
     this.wait = wait;
   }
 
-  wake(): void {
+  /** Whether it has no attempt in flight, and none is due. */
+  get isAsleep(): boolean {
+    return this.#resume !== undefined;
+  }
+
+  wake(line?: string): void {
+    if (line !== undefined) this.wokenIn.add(line);
     this.isWoken = true;
     this.#resume?.();
+    this.#resume = undefined;
   }
 
   interrupt(reply: Uint8Array): void {
@@ -45,12 +64,13 @@ export class Waiters {
   /** Whether a further blocking command ends its connection. */
   isClosed = false;
   readonly #backend: Backend;
-  readonly #lines = new WaitingLines<Waiter>((waiter) => {
-    waiter.wake();
+  readonly #lines = new WaitingLines<Waiter>((waiter, line) => {
+    waiter.wake(line);
     return waiter.wait.wakesAll === true;
   });
   /** The number of lines of each key. */
   readonly #keys = new Map<string, number>();
+  #arrivals = 0;
 
   constructor(backend: Backend) {
     this.#backend = backend;
@@ -65,6 +85,7 @@ export class Waiters {
   add(waiter: Waiter, database: number): void {
     const { keys, type, group, isReady } = waiter.wait;
     const kind = group === undefined ? type : `${type} ${group.length} ${latin1(group)}`;
+    waiter.number = ++this.#arrivals;
     for (const key of keys) {
       const name = `${database} ${latin1(key)}`;
       this.#lines.join(`${kind}:${name}`, waiter, (changed) => {
@@ -87,11 +108,28 @@ export class Waiters {
     if (Number.isFinite(waiter.wait.timeoutMs)) this.timedCount++;
   }
 
-  /** `passesOn`: the keys may have something for the next waiters. */
-  remove(waiter: Waiter, passesOn: boolean): void {
+  remove(waiter: Waiter): void {
     if (waiter.isBlocked) this.blockedCount--;
     if (waiter.isBlocked && Number.isFinite(waiter.wait.timeoutMs)) this.timedCount--;
-    this.#lines.leave(waiter, passesOn && !waiter.wait.wakesAll);
+    this.#lines.leave(waiter);
+    if (waiter.wokenIn.size > 0 && !waiter.wait.wakesAll) this.#wakeWaveAfter(waiter);
+  }
+
+  /** To be called when the backend has failed an attempt. Those in front may have failed too. */
+  retry(waiter: Waiter): void {
+    if (waiter.wait.wakesAll || waiter.wokenIn.size === 0) waiter.wake();
+    else for (const line of waiter.wokenIn) this.#lines.first(line)?.wake(line);
+  }
+
+  #wakeWaveAfter({ wave: before, wokenIn }: Waiter): void {
+    const wave = Math.min(before + 1, WAVES.length - 1);
+    const next = [...wokenIn]
+      .flatMap((line) => this.#lines.front(line, WAVES[wave]!).map((waiter) => ({ line, waiter })))
+      .sort((one, other) => one.waiter.number - other.waiter.number);
+    // One that is awake belongs to the same wave as the one that has left.
+    const last = next.at(-1)?.waiter;
+    if (last?.isAsleep) last.wave = wave;
+    for (const { line, waiter } of next) waiter.wake(line);
   }
 
   #countLines(key: string, by: number): void {
