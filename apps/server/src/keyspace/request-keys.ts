@@ -20,6 +20,7 @@ import { LARGE_STEPS_LEVEL } from '../shared/level.js';
 import { type StepLimits, tooManyBytes, tooManyKeys } from '../shared/step-limits.js';
 import { KEY_WORK, LIST_WORK, type WorkComponents, WorkMeter } from '../shared/work-meter.js';
 import { type Batch, EntryDraft, tooManyChanges } from '../state/batch.js';
+import type { InnerPageCache } from '../state/inner-page-cache.js';
 import { addEvents, eventFlagsIn, type KeyEvent } from '../state/key-events.js';
 import { LargeDraft } from '../state/large-draft.js';
 import { isWithin, type LatestState, successor } from '../state/latest-state.js';
@@ -64,6 +65,8 @@ export interface KeyState {
   isDeleted(key: Uint8Array): boolean;
   /** Number of keys in a Redis database. @throws DleError `DLE_UNAVAILABLE` */
   keyCount(database: number): number;
+  /** Only the state of the leader's writes has them. */
+  readonly innerPages?: InnerPageCache;
   readonly scriptCount: number;
   /** False if no key has a time to live, an owner or members. */
   readonly mayHaveLifetimes: boolean;
@@ -552,7 +555,7 @@ export class RequestKeys {
   }
 
   get #openCollections(): Collections {
-    this.#collections ??= new Collections(this.#pagesHost);
+    this.#collections ??= new Collections(this.#pagesHost, this.#state.innerPages);
     return this.#collections;
   }
 
@@ -708,7 +711,7 @@ export class RequestKeys {
       this.#opened.clear();
       this.#collections?.forget();
     }
-    const collection = stored && this.#openCollections.open(stored);
+    const collection = stored && this.#openCollections.open(stored, index);
     if (collection === undefined && string === undefined) {
       return { value, index, lifetime, collection };
     }

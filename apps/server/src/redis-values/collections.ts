@@ -1,7 +1,9 @@
 import { EMPTY_BYTES, equalBytes } from '@dle/common';
-import { latin1 } from '@dle/common/internal';
+import { latin1, pooledBytes } from '@dle/common/internal';
 import { Collection, type CollectionHost, type CollectionType } from '@dle/redis';
+import type { InnerPages } from '@dle/redis/internal';
 import type { Batch, EntryDraft } from '../state/batch.js';
+import type { InnerPageCache } from '../state/inner-page-cache.js';
 import type { StoredCollection } from '../state/lifetime-records.js';
 import { collectionId, droppedKey, ID_BYTES, pageKey } from '../state/system-keys.js';
 import { abandonedKey, encodeSubtrees } from './abandoned-pages.js';
@@ -12,6 +14,8 @@ const PAGE_BYTES = 512;
 const FEW_PAGES = 32;
 /** An entry with so many records leaves all further pages to `PageSweeper`. */
 const MANY_RECORDS = 10_000;
+/** A smaller collection has hardly any inner pages. */
+const MIN_CACHED_PAGES = 64;
 const NO_ID = new Uint8Array(ID_BYTES);
 
 /** What collections need of the keys of a request. */
@@ -30,25 +34,34 @@ export interface CollectionsHost extends Pick<CollectionHost, 'spend' | 'changin
  */
 export class Collections {
   readonly #host: CollectionsHost;
+  readonly #cache: InnerPageCache | undefined;
   /** By `latin1` the id. */
   readonly #open = new Map<string, Collection>();
   #moved: Set<string> | undefined;
   #writes = 0;
 
-  constructor(host: CollectionsHost) {
+  constructor(host: CollectionsHost, cache: InnerPageCache | undefined) {
     this.#host = host;
+    this.#cache = cache;
   }
 
   create(type: CollectionType): Collection {
     return Collection.create(type, new PagesHost(this.#host, undefined));
   }
 
-  /** Returns the same object each time, until `forget`. @throws DleError `DLE_INTERNAL` */
-  open({ id, head }: StoredCollection): Collection {
+  /**
+   * Returns the same object each time, until `forget`. `index`: of the entry that has written the
+   * head. @throws DleError `DLE_INTERNAL`
+   */
+  open({ id, head }: StoredCollection, index: number): Collection {
     const name = latin1(id);
     let collection = this.#open.get(name);
     if (collection === undefined) {
-      collection = Collection.open(head, new PagesHost(this.#host, id));
+      const host = new PagesHost(this.#host, id);
+      collection = Collection.open(head, host);
+      if (this.#cache && host.takesPatches && collection.pageCount >= MIN_CACHED_PAGES) {
+        host.innerPages = this.#cache.take(name, index) ?? new Map();
+      }
       this.#open.set(name, collection);
     }
     return collection;
@@ -79,6 +92,9 @@ export class Collections {
       if (page === undefined) draft.delete(pageKey(id, number));
       else draft.putFreeing(pageKey(id, number), page);
     });
+    const { innerPages } = collection.host;
+    if (innerPages?.size)
+      draft.whenPending((index) => this.#cache!.put(latin1(id), index, innerPages));
     const { abandoned } = collection;
     if (abandoned !== undefined) {
       draft.putFreeing(abandonedKey(id, batch.index), encodeSubtrees(abandoned));
@@ -108,6 +124,7 @@ class PagesHost implements CollectionHost {
   readonly changing: CollectionHost['changing'];
   /** Undefined until the collection is stored. */
   readonly id: Uint8Array | undefined;
+  innerPages: InnerPages | undefined;
   readonly #view: CollectionsHost['view'];
 
   constructor(host: CollectionsHost, id: Uint8Array | undefined) {
@@ -120,8 +137,16 @@ class PagesHost implements CollectionHost {
   }
 
   page(number: number): Uint8Array | undefined {
-    return this.id && this.#view(pageKey(this.id, number));
+    return this.id && this.#view(pageKey(this.id, number, lookupKey));
   }
+}
+
+/** By their lengths. A lookup does not keep its key. */
+const lookupKeys: Uint8Array[] = [];
+
+function lookupKey(length: number): Uint8Array {
+  lookupKeys[length] ??= pooledBytes(length);
+  return lookupKeys[length];
 }
 
 function idOf({ host }: Collection): Uint8Array | undefined {

@@ -5,6 +5,7 @@ import type { LogStore, StoredValue } from '@dle/storage';
 import { RecordKind } from '@dle/storage/internal';
 import { unavailable } from '../shared/errors.js';
 import { FirstKeys } from './first-keys.js';
+import { InnerPageCache } from './inner-page-cache.js';
 import { PendingWrites } from './pending-writes.js';
 import { RecentDeletes } from './recent-deletes.js';
 import { databaseOf, isLifetimeKey, isSystemKey } from './system-keys.js';
@@ -29,6 +30,7 @@ export interface AppliedCounts {
  * log before a write is evaluated.
  */
 export class LatestState {
+  readonly innerPages: InnerPageCache = new InnerPageCache();
   readonly #store: LogStore;
   readonly #counts: AppliedCounts;
   /** Index of the last entry with a lifetime that was added as pending. */
@@ -105,6 +107,7 @@ export class LatestState {
   /** Forgets all pending records, because the log did not accept them. */
   reset(): void {
     this.#pending.clear();
+    this.innerPages.clear();
     this.#firstKeys.clear();
     this.#deletes = undefined;
     this.#index = 0;

@@ -178,10 +178,14 @@ export function collectionId(index: number, place: number): Uint8Array {
  * The number follows the id with seven bits in each byte, the lowest first. A negative one names
  * the patch of a page, whose key ends with the byte 128.
  */
-export function pageKey(id: Uint8Array, number: number): Uint8Array {
+export function pageKey(
+  id: Uint8Array,
+  number: number,
+  allocate: (length: number) => Uint8Array = pooledBytes,
+): Uint8Array {
   let end = TAG_BYTES + ID_BYTES + 1;
   for (let limit = 128; Math.abs(number) >= limit; limit *= 128) end++;
-  const key = pooledBytes(number < 0 ? end + 1 : end);
+  const key = allocate(number < 0 ? end + 1 : end);
   for (let at = 0; at < TAG_BYTES; at++) key[at] = PAGE[at]!;
   for (let at = 0; at < ID_BYTES; at++) key[TAG_BYTES + at] = id[at]!;
   for (let at = TAG_BYTES + ID_BYTES, rest = Math.abs(number); at < end; at++) {
@@ -325,7 +329,8 @@ export function deadlineKey({ clock, due }: Deadline, key: Uint8Array): Uint8Arr
 /** `key` must be a key of the cluster. */
 export function isDeadlineKey(key: Uint8Array): boolean {
   const letter = key[TAG_BYTES - 1];
-  const isTagged = letter === DEADLINES.slow[TAG_BYTES - 1] || letter === DEADLINES.real.at(-1);
+  const isTagged =
+    letter === DEADLINES.slow[TAG_BYTES - 1] || letter === DEADLINES.real[TAG_BYTES - 1];
   return isTagged && key.length >= TAG_BYTES + 8;
 }
 

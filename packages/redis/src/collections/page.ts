@@ -1,4 +1,4 @@
-import { DleError, EMPTY_BYTES, MAX_VALUE_BYTES } from '@dle/common';
+import { DleError, EMPTY_BYTES, MAX_VALUE_BYTES, StoredBytes } from '@dle/common';
 import { latin1Between, pooledBytes } from '@dle/common/internal';
 import {
   copyBetween,
@@ -67,6 +67,7 @@ export class Page {
   counts: number[];
   /** The encoded items or children, and room for more. */
   #bytes: Uint8Array = EMPTY_BYTES;
+  #isPooled = true;
   /** Where each of them begins, and where the last one ends. */
   #starts: number[] = [0];
   /** `#bytes` as a string, of which keys and values are slices. */
@@ -277,6 +278,12 @@ export class Page {
     this.counts.splice(at, 1);
   }
 
+  /** For a page that lives long, and would keep all bytes of its pool in memory. */
+  leavePool(): void {
+    if (this.#isPooled) this.#bytes = new StoredBytes(this.#bytes);
+    this.#isPooled = false;
+  }
+
   copy(): Page {
     return this.#from(0);
   }
@@ -399,6 +406,7 @@ export class Page {
       const larger = pooledBytes(size + Math.max(end, SPARE_BYTES));
       copyBetween(this.#bytes, 0, end, larger, 0);
       this.#bytes = larger;
+      this.#isPooled = true;
     }
     if (size !== end && to < end) this.#bytes.copyWithin(from + length, to, end);
   }

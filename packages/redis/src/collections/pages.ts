@@ -13,6 +13,12 @@ const MAX_PARKED_PAGES = 32;
 /** A page of more than so many usual pages has one large item, and gets no patch. */
 const MAX_PATCHED_SIZE = 4;
 
+/** The limit for `InnerPages`. A page takes about two kilobytes. */
+export const MAX_INNER_PAGES = 4_096;
+
+/** Decoded inner pages of one collection, by their numbers. Each path to a member has several. */
+export type InnerPages = Map<number, Page>;
+
 /** What a collection needs of its store. */
 export interface CollectionHost {
   /** Pages are split above this size. A single larger item has a page to itself. */
@@ -21,6 +27,11 @@ export interface CollectionHost {
   readonly sweeps?: boolean;
   /** Whether a small change may write a patch. Its record has the negative number of its page. */
   readonly takesPatches?: boolean;
+  /**
+   * Empty, or as `writePages` has left them when it wrote the present head. The collection changes
+   * them, so they are of no use unless its own changes are stored too. Needs `takesPatches`.
+   */
+  readonly innerPages?: InnerPages | undefined;
   /** Returns a stored page or patch. The bytes are not kept. @throws DleError */
   page(number: number): Uint8Array | undefined;
   /** See `Keyspace.spend`. */
@@ -85,11 +96,20 @@ export class Pages {
   find(number: number, keeps: boolean, hasRanks: boolean = true): Page | undefined {
     const decoded = this.#decoded?.get(number);
     if (decoded !== undefined) return decoded;
+    const page = this.host.innerPages?.get(number) ?? this.#read(number, hasRanks);
+    if (page === undefined) return undefined;
+    this.host.spend(PAGE_WORK + page.bytes);
+    if (!keeps) return page;
+    this.#keep(page);
+    this.#decodedBytes += page.bytes;
+    return page;
+  }
+
+  #read(number: number, hasRanks: boolean): Page | undefined {
     const record = this.#record(number);
     if (record === undefined) return undefined;
     const isPatchable = hasRanks || record[0]! % 2 === 0;
     const patch = isPatchable ? this.#patchOf(number) : undefined;
-    this.host.spend(PAGE_WORK + record.length);
     const page = Page.read(new Reader(record), patch && new Reader(patch));
     page.number = number;
     const { takesPatches, pageBytes } = this.host;
@@ -97,9 +117,6 @@ export class Pages {
     const isStored = !this.#records?.has(number);
     if (takesPatches && isPatchable && isSmall && isStored) page.patch ??= new Patch(page.bytes);
     else page.patch = undefined;
-    if (!keeps) return page;
-    this.#keep(page);
-    this.#decodedBytes += record.length;
     return page;
   }
 
@@ -146,6 +163,7 @@ export class Pages {
   /** Encodes a page if it has changed, and forgets the object. It must not change without `touch`. */
   close(page: Page): void {
     this.#decoded?.delete(page.number);
+    this.host.innerPages?.delete(page.number);
     if (page.isDirty) this.#encode(page);
   }
 
@@ -158,6 +176,7 @@ export class Pages {
 
   free(page: Page): void {
     this.#decoded?.delete(page.number);
+    this.host.innerPages?.delete(page.number);
     this.#dropPatch(page);
     if (page.number > this.#lastStored) this.#records?.delete(page.number);
     else this.#set(page.number, undefined);
@@ -178,6 +197,7 @@ export class Pages {
   write(store: (number: number, page: Uint8Array | undefined) => void): void {
     this.#decoded?.forEach((page) => {
       if (page.isDirty) this.#encode(page);
+      if (!page.isLeaf) this.#handOn(page);
     });
     this.#records?.forEach((record, number) => {
       store(number, record);
@@ -223,6 +243,18 @@ export class Pages {
   #keep(page: Page): void {
     this.#decoded ??= new Map();
     this.#decoded.set(page.number, page);
+  }
+
+  /** A page that is written whole is read again, which begins its next patch. */
+  #handOn(page: Page): void {
+    const { innerPages, pageBytes } = this.host;
+    if (innerPages === undefined) return;
+    const { number } = page;
+    if (this.#records?.has(number) || page.bytes > 2 * pageBytes) innerPages.delete(number);
+    else if (innerPages.size < MAX_INNER_PAGES || innerPages.has(number)) {
+      page.leavePool();
+      innerPages.set(number, page);
+    }
   }
 
   #encode(page: Page): void {

@@ -88,7 +88,18 @@ export class Patch {
     }
     const removed = end - start - grown;
     if (removed === 0 && end + shift === start) splices.splice(first, next - first);
-    else splices.splice(first, next - first, start, end + shift, removed);
+    else this.#replace(first, next, start, end + shift, removed);
+  }
+
+  /** Puts one splice in place of those from `first` to below `next`. `Array.splice` is slow. */
+  #replace(first: number, next: number, start: number, end: number, removed: number): void {
+    const splices = this.#splices;
+    if (next === first) {
+      for (let at = splices.push(0, 0, 0) - 4; at >= first; at--) splices[at + 3] = splices[at]!;
+    } else if (next > first + 3) splices.splice(first, next - first - 3);
+    splices[first] = start;
+    splices[first + 1] = end;
+    splices[first + 2] = removed;
   }
 
   /**

@@ -1,5 +1,5 @@
 import { Collection, type CollectionType } from '../collections/collection.js';
-import type { CollectionHost, Subtree } from '../collections/pages.js';
+import type { CollectionHost, InnerPages, Subtree } from '../collections/pages.js';
 
 /** The records of a collection. */
 export interface StoredCollection {
@@ -7,6 +7,8 @@ export interface StoredCollection {
   /** With their patches. */
   readonly pages: Map<number, Uint8Array>;
   patches: number;
+  /** As the last step has left them, if it has written the collection. */
+  innerPages?: InnerPages | undefined;
   /** Whether its head may have the wrong number of pages. */
   isEstimated?: boolean;
 }
@@ -53,6 +55,7 @@ export class MemoryCollections {
         else stored.pages.set(number, page);
         if (number < 0) stored.patches += stored.pages.size - size;
       });
+      stored.innerPages = collection.host.innerPages;
       if (collection.pageCount === 0 && stored.patches > 0 && !collection.abandoned) {
         throw new Error('a patch was left behind');
       }
@@ -77,12 +80,15 @@ export class MemoryCollections {
     return collection;
   }
 
-  #hostOf({ pages }: StoredCollection): CollectionHost {
+  #hostOf(stored: StoredCollection): CollectionHost {
+    const { pages, innerPages = new Map() } = stored;
+    stored.innerPages = undefined;
     const page = (number: number): Uint8Array | undefined => pages.get(number);
     return {
       pageBytes: this.#pageBytes,
       sweeps: true,
       takesPatches: true,
+      innerPages,
       page,
       spend: this.#spend,
       changing: () => {},
