@@ -85,6 +85,12 @@ describe('the code cache', () => {
     );
   });
 
+  it('needs no import(), which fails in a script', () => {
+    expect(/\bimport\(/.test(readFileSync(join(PACKAGE, 'dist/server-script.cjs'), 'utf8'))).toBe(
+      false,
+    );
+  });
+
   const edit = (file: string) =>
     writeFileSync(file, readFileSync(file, 'latin1').replace('first', 'other'), 'latin1');
 

@@ -65,11 +65,13 @@ export interface SystemClocks {
  * is slow, so it is read only when the difference between the wall-clock time and the monotonic
  * clock has changed: after a suspension, or after a change of the wall-clock time.
  */
-export function countSleep({ monotonic, wall, boot }: SystemClocks): () => number {
+export function countSleep(
+  { monotonic, wall, boot }: SystemClocks,
+  slept: { ms: number } = { ms: 0 },
+): () => number {
   const start = monotonic();
   const bootOffset = boot() - start;
   let wallOffset = wall() - start;
-  let sleptMs = 0;
   return () => {
     const now = monotonic();
     const offset = wall() - now;
@@ -77,17 +79,29 @@ export function countSleep({ monotonic, wall, boot }: SystemClocks): () => numbe
       wallOffset = offset;
       // The monotonic clock was read first, so this is never less than the time of the suspension.
       const apart = boot() - now - bootOffset;
-      if (apart > sleptMs + APART_MS) sleptMs = apart;
+      if (apart > slept.ms + APART_MS) slept.ms = apart;
     }
-    return now + sleptMs;
+    return now + slept.ms;
   };
 }
+
+const machineSleep = { ms: 0 };
 
 function monotonicNow(): () => number {
   // The monotonic clocks of macOS and Windows include the time while the machine is suspended.
   if (process.platform !== 'linux') return monotonicTime;
   const boot = (): number => uptime() * 1_000;
-  return countSleep({ monotonic: monotonicTime, wall: wallTime, boot });
+  return countSleep({ monotonic: monotonicTime, wall: wallTime, boot }, machineSleep);
+}
+
+const systemNow = monotonicNow();
+
+/**
+ * As `clock.now`, but cheaper: a suspension counts only after `now` has noticed it. For statistics
+ * and time budgets, and never for a lease.
+ */
+export function quickNow(clock: Clock): number {
+  return clock.now === systemNow ? monotonicTime() + machineSleep.ms : clock.now();
 }
 
 /**
@@ -95,7 +109,7 @@ function monotonicNow(): () => number {
  * machine, for example for a live migration, unless the host informs the guest.
  */
 export const systemClock: Clock = {
-  now: monotonicNow(),
+  now: systemNow,
   setTimer(callback, delayMs) {
     const timer = startTimeout(callback, Math.min(delayMs, MAX_TIMER_MS));
     timer.unref();

@@ -3,12 +3,12 @@
 export { offAbort, onAbort } from './abort-listeners.js';
 export { allowListeners } from './any-signal.js';
 export { isEmpty, transientBytesOf } from './bytes.js';
-export { countSleep, timeOfDayOn } from './clock.js';
+export { countSleep, quickNow, timeOfDayOn } from './clock.js';
 export { closest } from './closest.js';
 export { crc32Between, useFasterCrc32 } from './crc32.js';
 export { FaultLog } from './fault-log.js';
 export { KeepAlive } from './keep-alive.js';
-export { latin1, latin1Between } from './latin1.js';
+export { isLatin1Of, latin1, latin1Between } from './latin1.js';
 export { Listeners } from './listeners.js';
 export { msgpackCodec } from './msgpack.js';
 export {

@@ -15,3 +15,13 @@ export function latin1(bytes: Uint8Array): string {
 export function latin1Between(bytes: Uint8Array, start: number, end: number): string {
   return latin1Slice.call(bytes, start, end);
 }
+
+/** Whether `latin1(bytes)` is `text`. For short keys, this is faster than making the string. */
+export function isLatin1Of(text: string, bytes: Uint8Array): boolean {
+  if (text.length !== bytes.length) return false;
+  // Similar keys differ at their ends.
+  for (let at = bytes.length - 1; at >= 0; at--) {
+    if (text.charCodeAt(at) !== bytes[at]) return false;
+  }
+  return true;
+}

@@ -24,13 +24,15 @@ import {
   untransferable,
   writeUint64,
 } from '../src/index.js';
-import { crc32Between, latin1 } from '../src/internal.js';
+import { crc32Between, isLatin1Of, latin1 } from '../src/internal.js';
 
 describe('latin1', () => {
   it('keeps every byte of a view, and only those', () => {
     const view = Uint8Array.of(1, 0, 0x80, 0xff, 2).subarray(1, 4);
     expect(latin1(view)).toBe('\x00\x80\xff');
     expect(latin1(view.subarray(3))).toBe('');
+    const texts = ['\x00\x80\xff', '\x01\x80\xff', '\x00\x80\xfe', '\x00\x80\xff\x00', ''];
+    expect(texts.filter((text) => isLatin1Of(text, view))).toEqual([latin1(view)]);
   });
 });
 

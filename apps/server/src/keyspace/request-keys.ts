@@ -1,5 +1,5 @@
 import { type Clock, compareBytes, type DleError, equalBytes } from '@dle/common';
-import { latin1, timeOfDayOn } from '@dle/common/internal';
+import { isLatin1Of, latin1, timeOfDayOn } from '@dle/common/internal';
 import {
   checkKeyLength,
   checkValueLength,
@@ -671,11 +671,11 @@ export class RequestKeys {
     return this.#changes?.get(this.#latin1(key), key);
   }
 
-  /** A command usually names one key several times. */
+  /** A command usually names one key several times, and the next one often has it too. */
   #latin1(key: Uint8Array): string {
     if (key !== this.#lastKey) {
+      if (!isLatin1Of(this.#lastText, key)) this.#lastText = latin1(key);
       this.#lastKey = key;
-      this.#lastText = latin1(key);
     }
     return this.#lastText;
   }

@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
 import { type Clock, DleError, type Logger } from '@dle/common';
+import { quickNow } from '@dle/common/internal';
 import {
   type Address,
   type Admission,
@@ -75,7 +76,7 @@ class NodeHost implements PortHost, Served {
   }
 
   now(): number {
-    return this.#components.clock.now();
+    return quickNow(this.#components.clock);
   }
 
   hasTime(now: number): boolean {

@@ -10,12 +10,16 @@ import { KeyWatch, WatchedKey, watchedBy } from './watched-keys.js';
  * then what `encodeSteps` returns.
  */
 
+/** A shorter reply costs less as a copy than as another part of a frame. */
+const MAX_JOINED_BYTES = 256;
+
 /** Returns the steps as bytes. */
 export function writeSteps(steps: readonly Step[]): Uint8Array {
   const writer = new ByteWriter();
-  const watches = steps.flatMap((step, place) =>
-    watchedBy(step).map((watch) => ({ place, watch })),
-  );
+  const watches: { place: number; watch: WatchedKey }[] = [];
+  for (let place = 0; place < steps.length; place++) {
+    for (const watch of watchedBy(steps[place]!)) watches.push({ place, watch });
+  }
   writer.uint32(watches.length);
   for (const { place, watch } of watches) {
     writer.uint32(place);
@@ -49,12 +53,14 @@ export function writeReplies(
   replies: readonly Uint8Array[],
   steps: readonly Step[],
 ): readonly Uint8Array[] {
-  const lengths = pooledBytes(4 + 4 * replies.length);
-  writeLengths(lengths, replies);
   const times = pooledBytes(4 * replies.length);
   for (let at = 0; at < replies.length; at++) {
     writeUint32(times, 4 * at, Math.round((steps[at]?.runMs ?? 0) * 1_000));
   }
+  if (replies.every(({ length }) => length <= MAX_JOINED_BYTES))
+    return [joinReplies(replies), times];
+  const lengths = pooledBytes(4 + 4 * replies.length);
+  writeLengths(lengths, replies);
   return [lengths, ...replies, times];
 }
 

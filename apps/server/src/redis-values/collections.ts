@@ -1,11 +1,11 @@
 import { EMPTY_BYTES, equalBytes } from '@dle/common';
-import { latin1, pooledBytes } from '@dle/common/internal';
+import { latin1 } from '@dle/common/internal';
 import { Collection, type CollectionHost, type CollectionType } from '@dle/redis';
 import type { InnerPages } from '@dle/redis/internal';
 import type { Batch, EntryDraft } from '../state/batch.js';
 import type { InnerPageCache } from '../state/inner-page-cache.js';
 import type { StoredCollection } from '../state/lifetime-records.js';
-import { collectionId, droppedKey, ID_BYTES, pageKey } from '../state/system-keys.js';
+import { collectionId, droppedKey, ID_BYTES, lookupKey, pageKey } from '../state/system-keys.js';
 import { abandonedKey, encodeSubtrees } from './abandoned-pages.js';
 
 /** Smaller pages save bytes in the log, and cost more records. */
@@ -139,14 +139,6 @@ class PagesHost implements CollectionHost {
   page(number: number): Uint8Array | undefined {
     return this.id && this.#view(pageKey(this.id, number, lookupKey));
   }
-}
-
-/** By their lengths. A lookup does not keep its key. */
-const lookupKeys: Uint8Array[] = [];
-
-function lookupKey(length: number): Uint8Array {
-  lookupKeys[length] ??= pooledBytes(length);
-  return lookupKeys[length];
 }
 
 function idOf({ host }: Collection): Uint8Array | undefined {

@@ -1,4 +1,5 @@
 import { type Clock, DleError } from '@dle/common';
+import { quickNow } from '@dle/common/internal';
 import type { FairTurns } from '@dle/net';
 import { MAX_CALL_KEYS } from '@dle/protocol';
 import type { Busy } from './busy.js';
@@ -57,7 +58,7 @@ export class WorkMeter {
   }
 
   now(): number {
-    return this.#components.clock.now();
+    return quickNow(this.#components.clock);
   }
 
   /** Begins another call, with limits of its own. */

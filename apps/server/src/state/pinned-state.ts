@@ -26,7 +26,9 @@ export class PinnedState extends AppliedState {
     const snapshot = this.#snapshot;
     const found = store.getEntry(key);
     if ((found?.index ?? store.appliedIndex) <= snapshot.index) return found;
-    const entries = store.entries({ gte: key, lte: key, snapshot });
+    // The key may be a `lookupKey`.
+    const bound = Uint8Array.from(key);
+    const entries = store.entries({ gte: bound, lte: bound, snapshot });
     try {
       return entries.nextvSync(1)[0];
     } finally {

@@ -306,6 +306,22 @@ export function ownershipIn(key: Uint8Array): { session: Uint8Array; owned: Uint
   return { session: key.subarray(TAG_BYTES, end), owned: key.subarray(end) };
 }
 
+/** By their lengths. */
+const lookupKeys = Array.from({ length: 128 }, (_, length) => pooledBytes(length));
+
+/** Returns memory for a key that is only looked up. The next call may return the same. */
+export function lookupKey(length: number): Uint8Array {
+  return length < lookupKeys.length ? lookupKeys[length]! : pooledBytes(length);
+}
+
+/** Does the same as `lifetimeKey` in a `lookupKey`. */
+export function lifetimeLookupKey(key: Uint8Array): Uint8Array {
+  const joined = lookupKey(TAG_BYTES + key.length);
+  for (let at = 0; at < TAG_BYTES; at++) joined[at] = LIFETIME[at]!;
+  joined.set(key, TAG_BYTES);
+  return joined;
+}
+
 /** Key of the lifetime of `key`. The lifetime is valid only if the same entry has written `key`. */
 export function lifetimeKey(key: Uint8Array): Uint8Array {
   return joinKey(LIFETIME, key);

@@ -18,6 +18,7 @@ import {
   type Deadline,
   deadlineKey,
   lifetimeKey,
+  lifetimeLookupKey,
   type Moment,
   ownedKey,
   pagedKey,
@@ -148,7 +149,7 @@ export function lifetimeRecord(
   state: Pick<LatestState, 'read'>,
   key: Uint8Array,
 ): StoredValue | undefined {
-  return key.length > MAX_OWNED_KEY_BYTES ? undefined : state.read(lifetimeKey(key));
+  return key.length > MAX_OWNED_KEY_BYTES ? undefined : state.read(lifetimeLookupKey(key));
 }
 
 /** A stored lifetime applies only to the value that was written by the same entry, or to its base. */

@@ -53,6 +53,8 @@ const BYTES_BETWEEN_CHECKS = 4_096;
 const LARGE_STEP_BYTES = 128 * 1024 * 1024;
 /** Closing an idle connection with less memory is not worth it, in bytes. */
 const NEGLIGIBLE_BYTES = 4_096;
+/** A loop copies so many bytes in the time that it takes to make a view of them. */
+const LOOP_BYTES = 192;
 
 /** After its last reply, a connection stays open until it was idle for so long, in milliseconds. */
 const LINGER_MS = 1_000;
@@ -139,7 +141,8 @@ export class Connection implements HostedConnection, Link {
       const chunk = isPooled
         ? (pooledBytes(length) as unknown as Buffer)
         : Buffer.allocUnsafeSlow(length);
-      chunk.set(new Uint8Array(bytes.buffer, bytes.byteOffset, length));
+      if (length > LOOP_BYTES) chunk.set(new Uint8Array(bytes.buffer, bytes.byteOffset, length));
+      else for (let at = 0; at < length; at++) chunk[at] = bytes[at]!;
       this.#receive(chunk);
     });
     socket.on('end', () => {
@@ -474,7 +477,8 @@ export class Connection implements HostedConnection, Link {
   #take(words: Command): number {
     const { client } = this;
     // Memory is not counted as free before the run has a reply.
-    const at = this.#replies.push(PENDING) - 1;
+    const at = this.#replies.length;
+    this.#replies = pushed(this.#replies, PENDING);
     let found: Answer;
     try {
       found = answer(words, client);
@@ -499,7 +503,7 @@ export class Connection implements HostedConnection, Link {
       if (at > this.#messages.length) this.#nextMessage = found;
       else this.#addMessage(found);
     } else {
-      this.#steps.push(found);
+      this.#steps = pushed(this.#steps, found);
     }
     return 0;
   }
@@ -533,7 +537,7 @@ export class Connection implements HostedConnection, Link {
       next++;
     }
     // The backend may leave steps. They run again when the client has read these replies.
-    this.#steps = steps.slice(next);
+    this.#steps = next === steps.length ? [] : steps.slice(next);
     let left = this.#steps.length > 0 ? replies.splice(replies.indexOf(PENDING)) : undefined;
     if (slices !== undefined) {
       left = [...replies.splice(at), ...(left ?? [])];
@@ -653,6 +657,13 @@ export class Connection implements HostedConnection, Link {
     if (this.#finished !== undefined) this.#endCommands();
     else if (this.client.isLeaving) socket.end(() => socket.destroy());
   }
+}
+
+/** Most runs have one command, and the first `push` would make room for 17. */
+function pushed<Item>(items: Item[], item: Item): Item[] {
+  if (items.length === 0) return [item];
+  items.push(item);
+  return items;
 }
 
 function failure(error: unknown): Uint8Array {

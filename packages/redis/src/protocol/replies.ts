@@ -22,6 +22,10 @@ const CR = 13;
 const LF = 10;
 const MINUS = 45;
 const ZERO = 48;
+const DOLLAR = 36;
+const COLON = 58;
+/** Integers from 0 to here need no string. */
+const MAX_QUICK_INTEGER = 2 ** 31 - 1;
 
 /** The reply for an absent value. */
 export function nullReply(protocol: Protocol): Uint8Array {
@@ -47,14 +51,21 @@ export function abortedReply(protocol: Protocol): Uint8Array {
 }
 
 export function integerReply(value: number | bigint): Uint8Array {
-  const constant = SMALL_INTEGERS[value as number];
-  return constant ?? Buffer.from(`:${value}\r\n`, 'latin1');
+  if (typeof value !== 'number' || value !== (value & MAX_QUICK_INTEGER)) {
+    return Buffer.from(`:${value}\r\n`, 'latin1');
+  }
+  if (value < SMALL_INTEGERS.length) return SMALL_INTEGERS[value]!;
+  const reply = Buffer.allocUnsafe(digitsOf(value) + 3);
+  writeLine(reply, COLON, value);
+  return reply;
 }
 
 /** A string of any bytes. */
 export function bulkReply(value: Uint8Array): Uint8Array {
   const reply = Buffer.allocUnsafe(value.length + digitsOf(value.length) + 5);
-  writeBulk(reply, 0, value);
+  copyBytes(value, reply, writeLine(reply, DOLLAR, value.length));
+  reply[reply.length - 2] = CR;
+  reply[reply.length - 1] = LF;
   return reply;
 }
 
@@ -118,22 +129,16 @@ function joined(head: string, items: readonly Uint8Array[]): Uint8Array {
   return reply;
 }
 
-function writeBulk(target: Uint8Array, start: number, value: Uint8Array): void {
-  let offset = start;
-  target[offset++] = 36; // $
-  let rest = value.length;
-  const digits = digitsOf(rest);
-  for (let at = offset + digits - 1; at >= offset; at--) {
+/** Writes the first line of a reply, and returns its length. */
+function writeLine(target: Uint8Array, sign: number, number: number): number {
+  const digits = digitsOf(number);
+  target[0] = sign;
+  for (let at = digits, rest = number; at > 0; at--, rest = (rest / 10) | 0) {
     target[at] = ZERO + (rest % 10);
-    rest = (rest / 10) | 0;
   }
-  offset += digits;
-  target[offset++] = CR;
-  target[offset++] = LF;
-  copyBytes(value, target, offset);
-  offset += value.length;
-  target[offset++] = CR;
-  target[offset] = LF;
+  target[digits + 1] = CR;
+  target[digits + 2] = LF;
+  return digits + 3;
 }
 
 function digitsOf(value: number): number {
