@@ -64,7 +64,10 @@ export function heapFlags(load: Load, youngBytes: () => number): string {
   ].join(' ');
 }
 
-/** Calls `checked` now and once a second. Returns a function that ends a rest at once. */
+/**
+ * Calls `checked` now and once a second. Returns a function that lifts a rest until the next
+ * check.
+ */
 export function followLoad(
   clock: Clock,
   usedMs: () => number,
@@ -85,9 +88,7 @@ export function followLoad(
   };
   watch();
   return () => {
-    const wasResting = quietChecks >= RESTING_CHECKS;
-    quietChecks = 0;
-    if (wasResting) report();
+    if (quietChecks >= RESTING_CHECKS) checked('calm');
   };
 }
 

@@ -62,6 +62,8 @@ it('counts a node as resting after 90 seconds without a busy one', () => {
   expect(after(30, 0)).toBe('resting');
   endRest();
   expect(present).toBe('calm');
+  // The work was short after all.
+  expect(after(1, 0.1)).toBe('resting');
 });
 
 it.each([

@@ -26,6 +26,8 @@ import {
 
 /** The key file of a segment up to this size takes less time than to start the thread. */
 const SMALL_SEGMENT_BYTES = 4 * 1024 * 1024;
+/** The limit for a store that rarely fills a segment. The thread would take 15 MB each time. */
+const RARE_SEGMENT_BYTES = 16 * 1024 * 1024;
 /** The thread ends after this time without a job, in milliseconds. That frees its memory. */
 const IDLE_MS = 30_000;
 
@@ -47,11 +49,13 @@ export class Background {
   readonly #directory: string;
   readonly #keepAlive = new KeepAlive();
   #thread: BackgroundShare | undefined;
+  #builtAt: number;
 
   constructor({ vfs, clock }: { readonly vfs: Vfs; readonly clock: Clock }, directory: string) {
     this.#vfs = vfs;
     this.#clock = clock;
     this.#directory = directory;
+    this.#builtAt = clock.now();
     // A CommonJS bundle has no `import.meta.url`.
     const isBuilt = import.meta.url?.endsWith('.js') === true;
     if (isBuilt && vfs instanceof NodeVfs) this.#thread = new BackgroundShare();
@@ -59,7 +63,10 @@ export class Background {
 
   /** Creates a key file. Rejects with `DLE_CORRUPT`, `DLE_DISK_FULL`, `DLE_IO`. */
   async build(segment: SegmentInfo): Promise<KeyFileHeader> {
-    if (this.#thread !== undefined && (shared !== undefined || !this.#isSmall(segment))) {
+    const now = this.#clock.now();
+    const most = now - this.#builtAt > IDLE_MS ? RARE_SEGMENT_BYTES : SMALL_SEGMENT_BYTES;
+    this.#builtAt = now;
+    if (this.#thread !== undefined && (shared !== undefined || !this.#isSmall(segment, most))) {
       try {
         return await this.#thread.build(this.#held(), this.#directory, segment);
       } catch (thrown) {
@@ -96,11 +103,9 @@ export class Background {
   /** Lets other work run in the main thread. */
   readonly pause = (): Promise<void> => endOfTurn(this.#clock);
 
-  #isSmall({ id, sorted }: SegmentInfo): boolean {
+  #isSmall({ id, sorted }: SegmentInfo, mostBytes: number): boolean {
     try {
-      return (
-        !sorted && statSync(join(this.#directory, segmentName(id))).size <= SMALL_SEGMENT_BYTES
-      );
+      return !sorted && statSync(join(this.#directory, segmentName(id))).size <= mostBytes;
     } catch {
       // The job reports the error.
       return false;

@@ -24,3 +24,12 @@ it('a compaction continues in the main thread if its worker has ended, and loses
   expect(await child.ends()).toBe(0);
   expect(child.lines).toEqual(['ended: true, missing: 0, after a start: 0']);
 });
+
+it.each([
+  [60, 0],
+  [1, 1],
+])('a store that fills a segment every %i s starts %i threads', async (seconds, threads) => {
+  const child = await Child.start('key-file-threads.mjs', directory(), `${seconds}`);
+  expect(await child.ends()).toBe(0);
+  expect(child.lines).toEqual([`${threads} threads`]);
+});
