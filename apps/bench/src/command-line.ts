@@ -20,7 +20,7 @@ const MIN_KEYS = 2_000;
 /** A `Map`, which `bench storage` measures, cannot have more entries. */
 const MAX_KEYS = 16_000_000;
 const MAX_GROWTH_KEYS = 200_000_000;
-const DEFAULT_MINUTES = 20;
+const DEFAULT_MINUTES = 40;
 /** `bench compare` takes ten minutes for all rows. */
 const SECONDS_PER_ROW = 35;
 /** With fewer starts, the intervals are wide. */

@@ -56,7 +56,7 @@ describe('parseCommandLine', () => {
 
   it('passes only the named settings to all benchmarks', async () => {
     const command = await parseCommandLine(['all', '--only', 'redis,store', '--rounds', '2']);
-    expect(command).toMatchObject({ benches: ['store', 'redis'], minutes: 20 });
+    expect(command).toMatchObject({ benches: ['store', 'redis'], minutes: 40 });
     expect(command).toHaveProperty('given', { rounds: 2 });
   });
 
