@@ -8,17 +8,16 @@ import { buildKeyFile } from '../key-files/build-key-file.js';
 import { FileModes } from '../vfs/file-system.js';
 import { NodeVfs } from '../vfs/node-vfs.js';
 import { CompactionJob } from './compaction-job.js';
-import {
-  type Answer,
-  type Candidates,
-  type CompactionHost,
-  type CompactionOutput,
-  type Moves,
-  memoryOf,
-  type PlainError,
-  type Question,
-  type Report,
-  type Request,
+import type {
+  Answer,
+  Candidates,
+  CompactionHost,
+  CompactionOutput,
+  Moves,
+  PlainError,
+  Question,
+  Report,
+  Request,
 } from './compaction-order.js';
 
 /** Kept for all jobs, because it takes a listing of the directory. */
@@ -39,15 +38,19 @@ class RemoteHost implements CompactionHost {
   }
 
   areLive(candidates: Candidates): Promise<Candidates> {
-    return this.#ask({ about: 'live', candidates }, candidates) as Promise<Candidates>;
+    return this.#ask({ about: 'live', candidates }) as Promise<Candidates>;
   }
 
   begin(): Promise<{ id: number; slot: number }> {
     return this.#ask({ about: 'begin' }) as Promise<{ id: number; slot: number }>;
   }
 
-  finished(output: CompactionOutput): Promise<Moves> {
-    return this.#ask({ about: 'finished', output }, output.moves) as Promise<Moves>;
+  finished(output: CompactionOutput): Promise<void> {
+    return this.#ask({ about: 'finished', output }) as Promise<void>;
+  }
+
+  copied(slot: number, moves: Moves): void {
+    report({ type: 'copied', job: this.#job, slot, moves });
   }
 
   progress(bytes: number): void {
@@ -59,20 +62,20 @@ class RemoteHost implements CompactionHost {
     this.#open.delete(number);
   }
 
-  #ask(question: Question, lent: object = {}): Promise<unknown> {
+  #ask(question: Question): Promise<unknown> {
     const number = ++this.#questions;
     return new Promise((resolve, reject) => {
       this.#open.set(number, (answer) => {
         if ('error' in answer) reject(new DleError(answer.error.code, answer.error.message));
         else resolve(answer.value);
       });
-      report({ type: 'ask', job: this.#job, number, question }, memoryOf(lent));
+      report({ type: 'ask', job: this.#job, number, question });
     });
   }
 }
 
-function report(message: Report, memory: ArrayBuffer[] = []): void {
-  parentPort?.postMessage(message, memory);
+function report(message: Report): void {
+  parentPort?.postMessage(message);
 }
 
 async function compact({ job, held, order }: Extract<Request, { type: 'compact' }>) {

@@ -12,16 +12,15 @@ import type { HeldDirectory } from '../vfs/held-directory.js';
 import { NodeVfs } from '../vfs/node-vfs.js';
 import type { Vfs } from '../vfs/vfs.js';
 import { CompactionJob } from './compaction-job.js';
-import {
-  type Answer,
-  type CompactionHost,
-  type CompactionOrder,
-  type CompactionOutcome,
-  memoryOf,
-  type PlainError,
-  type Question,
-  type Report,
-  type Request,
+import type {
+  Answer,
+  CompactionHost,
+  CompactionOrder,
+  CompactionOutcome,
+  PlainError,
+  Question,
+  Report,
+  Request,
 } from './compaction-order.js';
 
 /** The key file of a segment up to this size takes less time than to start the thread. */
@@ -209,6 +208,8 @@ class BackgroundThread {
     if (waiter === undefined) return;
     if (message.type === 'ask') {
       void this.#answer(message, waiter.host!);
+    } else if (message.type === 'copied') {
+      waiter.host?.copied(message.slot, message.moves);
     } else if (message.type === 'progress') {
       waiter.host?.progress(message.bytes);
     } else {
@@ -222,16 +223,13 @@ class BackgroundThread {
 
   async #answer({ job, number, question }: Asked, host: CompactionHost): Promise<void> {
     let answer: Answer;
-    let memory: ArrayBuffer[] = [];
     try {
-      const value = await ask(host, question);
-      answer = { value };
-      memory = memoryOf(value);
+      answer = { value: await ask(host, question) };
     } catch (thrown) {
       const { code, message, details } = DleError.from(thrown);
       answer = { error: { code, message, details } };
     }
-    this.#worker.postMessage({ type: 'answer', job, number, answer } satisfies Request, memory);
+    this.#worker.postMessage({ type: 'answer', job, number, answer } satisfies Request);
   }
 }
 
@@ -239,7 +237,7 @@ function errorOf({ code, message, details }: PlainError): DleError {
   return new DleError(code, message, details === undefined ? {} : { details });
 }
 
-function ask(host: CompactionHost, question: Question): Promise<object> {
+function ask(host: CompactionHost, question: Question): Promise<unknown> {
   if (question.about === 'live') return host.areLive(question.candidates);
   if (question.about === 'begin') return host.begin();
   return host.finished(question.output);

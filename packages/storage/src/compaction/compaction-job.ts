@@ -9,12 +9,11 @@ import type {
   CompactionHost,
   CompactionOrder,
   CompactionOutcome,
-  Moves,
 } from './compaction-order.js';
 import { JobInputs } from './job-inputs.js';
 import { Pace } from './job-speed.js';
+import { MoveList } from './moves.js';
 import { OlderKeys } from './older-keys.js';
-import { MoveList } from './relocation.js';
 import { SortedWriter } from './sorted-writer.js';
 
 /** Number of records in one question to the host. */
@@ -67,8 +66,6 @@ export class CompactionJob {
   readonly #asked: AskedBatch[] = [];
   /** Batches for reuse. */
   readonly #spare: CandidateBatch[] = [];
-  /** Memory of finished moves, for reuse. */
-  readonly #usedMoves: Moves[] = [];
   readonly #older: OlderKeys;
   readonly #pace: Pace;
   #output: Output | undefined;
@@ -222,7 +219,7 @@ export class CompactionJob {
     const { id, slot } = await this.#host.begin();
     const { firstIndex } = this.#inputs;
     const writer = new SortedWriter(this.#vfs, { directory, storeId, id, run, firstIndex });
-    return { slot, writer, moves: new MoveList(this.#usedMoves.pop()) };
+    return { slot, writer, moves: new MoveList((moves) => this.#host.copied(slot, moves)) };
   }
 
   /** Flushes and reports the output while the job continues. One output at a time. */
@@ -237,13 +234,13 @@ export class CompactionJob {
   }
 
   async #finish({ writer, moves }: Output): Promise<void> {
+    moves.flush();
     const header = await writer.finish().catch(async (thrown: unknown) => {
       await writer.discard();
       throw thrown;
     });
     const { tombstoneBytes } = moves;
-    const output = { id: header.segment, header, moves: moves.finish(), tombstoneBytes };
-    this.#usedMoves.push(await this.#host.finished(output));
+    await this.#host.finished({ id: header.segment, header, tombstoneBytes });
   }
 }
 

@@ -49,7 +49,7 @@ export interface Candidates {
 
 /** Old and new positions of copied records. */
 export interface Moves {
-  readonly count: number;
+  count: number;
   readonly hashes: Uint32Array;
   readonly from: Float64Array;
   readonly to: Float64Array;
@@ -63,24 +63,23 @@ export interface Moves {
 export interface CompactionOutput {
   readonly id: number;
   readonly header: KeyFileHeader;
-  readonly moves: Moves;
   /** Size of all deletes in the segment. */
   readonly tombstoneBytes: number;
 }
 
 /**
- * What a job needs from the main thread. Arrays are transferred with a question and come back with
- * the answer, so that no thread has to collect their memory as garbage.
+ * What a job needs from the main thread. Messages are small, and are copied between the threads:
+ * the first transfer of a buffer makes V8 discard all optimized code that uses typed arrays.
  */
 export interface CompactionHost {
   /** Fills `live` of the candidates and returns them. */
   areLive(candidates: Candidates): Promise<Candidates>;
   /** Returns id and slot for the next output. */
   begin(): Promise<{ readonly id: number; readonly slot: number }>;
-  /**
-   * Adds a finished output to the store. Returns its moves after they were applied to the index.
-   */
-  finished(output: CompactionOutput): Promise<Moves>;
+  /** Reports records of the output in `slot`. The arrays are valid only during the call. */
+  copied(slot: number, moves: Moves): void;
+  /** Adds a finished output to the store, and points the index to its records. */
+  finished(output: CompactionOutput): Promise<void>;
   /** Reports the examined bytes. */
   progress(bytes: number): void;
   /** Whether the job should stop soon. Finished outputs stay. */
@@ -133,6 +132,7 @@ export type Report =
       readonly result: KeyFileHeader | CompactionOutcome;
     }
   | { readonly type: 'failed'; readonly job: number; readonly error: PlainError }
+  | { readonly type: 'copied'; readonly job: number; readonly slot: number; readonly moves: Moves }
   | { readonly type: 'progress'; readonly job: number; readonly bytes: number }
   | {
       readonly type: 'ask';
@@ -146,21 +146,6 @@ export type Question =
   | { readonly about: 'live'; readonly candidates: Candidates }
   | { readonly about: 'begin' }
   | { readonly about: 'finished'; readonly output: CompactionOutput };
-
-/**
- * The first transfer makes V8 discard all optimized code of the thread that uses typed arrays.
- * Columns up to this size are copied, so a small store never pays for that.
- */
-const MAX_COPIED_BYTES = 1024 * 1024;
-
-/** Returns the memory of the columns that moves to the other thread without a copy. */
-export function memoryOf(columns: object): ArrayBuffer[] {
-  const buffers = Object.values(columns)
-    .filter((column) => ArrayBuffer.isView(column))
-    .map(({ buffer }) => buffer as ArrayBuffer);
-  const bytes = buffers.reduce((sum, { byteLength }) => sum + byteLength, 0);
-  return bytes > MAX_COPIED_BYTES ? buffers : [];
-}
 
 /** The result of a question, or its error. */
 export type Answer = { readonly value: unknown } | { readonly error: PlainError };

@@ -6,14 +6,11 @@ import type { NativeIndex } from '../files/segment-maps.js';
 import { sortedName } from '../key-files/sorted-segment.js';
 import type { HashSeed } from '../key-index/half-sip-hash.js';
 import type { KeyIndex } from '../key-index/key-index.js';
-import { type Position, positionBehind, type SegmentSlots, slotOf } from '../key-index/position.js';
+import { type SegmentSlots, slotOf } from '../key-index/position.js';
 import type { Log } from '../log/log.js';
 import type { SegmentFiles } from '../log/segment-files.js';
-import type { CandidateBatch } from './candidate-batch.js';
 import type { Candidates, CompactionHost, CompactionOutput, Moves } from './compaction-order.js';
-
-/** Number of keys moved at a time, which takes well below a millisecond. */
-const MOVED_AT_ONCE = 2_048;
+import { KeptMoves } from './moves.js';
 
 export interface RelocationComponents {
   readonly clock: Clock;
@@ -53,11 +50,13 @@ export class Relocation {
   }
 
   host(run: number, progress: (bytes: number) => void): Omit<CompactionHost, 'stopped'> {
+    const kept = new KeptMoves();
     return {
       areLive: async (candidates) => this.#areLive(candidates),
       begin: async () => this.#begin(),
+      copied: (slot, moves) => kept.add(slot, moves),
       finished: (output) => {
-        const moved = this.#finished(output, run);
+        const moved = this.#finished(output, run, kept);
         // The job reports the error.
         this.#moving = moved.catch(() => undefined);
         return moved;
@@ -107,98 +106,31 @@ export class Relocation {
     return { id, slot: this.slotOf(id) };
   }
 
-  async #finished(output: CompactionOutput, run: number): Promise<Moves> {
-    const { catalog, log, native } = this.#components;
-    const { header, id, moves, tombstoneBytes } = output;
+  async #finished(output: CompactionOutput, run: number, kept: KeptMoves): Promise<void> {
+    const { catalog, clock, log, native } = this.#components;
+    const { header, id, tombstoneBytes } = output;
     this.#unfinished.delete(id);
     log.space.adjust(0, header.segmentBytes);
     this.live.addTombstone(this.slotOf(id), tombstoneBytes);
     catalog.change([{ id, kind: 'sorted', run, header }]);
     // If that fails, the first reads are slower.
     await native?.maps.prefault(this.slotOf(id)).catch(() => undefined);
-    await this.#move(moves);
-    return moves;
+    await kept.drain(this.slotOf(id), (moves) => {
+      this.#move(moves);
+      return endOfTurn(clock);
+    });
   }
 
-  async #move(moves: Moves): Promise<void> {
-    const { clock } = this.#components;
-    for (let start = 0; start < moves.count; start += MOVED_AT_ONCE) {
-      this.#moveSome(moves, start, Math.min(start + MOVED_AT_ONCE, moves.count));
-      await endOfTurn(clock);
-    }
-  }
-
-  #moveSome({ hashes, from, to, lengths }: Moves, start: number, end: number): void {
+  #move({ hashes, from, to, lengths, count }: Moves): void {
     const { index, native } = this.#components;
     if (native !== undefined) {
-      native.lookup.move(hashes, from, to, lengths, start, end);
+      native.lookup.move(hashes, from, to, lengths, 0, count);
       return;
     }
-    for (let at = start; at < end; at++) {
+    for (let at = 0; at < count; at++) {
       if (!index.move(hashes[at]!, from[at]!, to[at]!)) continue;
       this.live.subtract(slotOf(from[at]!), lengths[at]!);
       this.live.add(slotOf(to[at]!), lengths[at]!);
     }
   }
-}
-
-const FIRST_CAPACITY = 4_096;
-
-/** Collects the old and new positions of the records in one output. */
-export class MoveList {
-  /** Size of the deletes, which need no entry in the index. */
-  tombstoneBytes = 0;
-  #count = 0;
-  #columns: Omit<Moves, 'count'>;
-
-  /** `used` are finished moves whose memory is reused. */
-  constructor(used: Moves = columnsFor(FIRST_CAPACITY)) {
-    this.#columns = used;
-  }
-
-  /** Adds the records at `places` of the batch, which are adjacent from `position` on. */
-  add(batch: CandidateBatch, places: Uint32Array, position: Position): void {
-    while (this.#count + places.length > this.#columns.hashes.length) this.#grow();
-    const { hashes, from, to, lengths } = this.#columns;
-    let target = position;
-    for (let place = 0; place < places.length; place++) {
-      const at = places[place]!;
-      const bytes = batch.bytesAt(at);
-      if (batch.isDelete(at)) {
-        this.tombstoneBytes += bytes;
-      } else {
-        const move = this.#count++;
-        hashes[move] = batch.hashAt(at);
-        from[move] = batch.positionAt(at);
-        to[move] = target;
-        lengths[move] = bytes;
-      }
-      target = positionBehind(target, bytes);
-    }
-  }
-
-  /** Returns the moves, which share the memory of this object. */
-  finish(): Moves {
-    return { ...this.#columns, count: this.#count };
-  }
-
-  #grow(): void {
-    const { hashes, from, to, lengths } = this.#columns;
-    const larger = columnsFor(hashes.length * 2);
-    larger.hashes.set(hashes);
-    larger.from.set(from);
-    larger.to.set(to);
-    larger.lengths.set(lengths);
-    this.#columns = larger;
-  }
-}
-
-function columnsFor(capacity: number): Moves {
-  return {
-    count: 0,
-    hashes: new Uint32Array(capacity),
-    from: new Float64Array(capacity),
-    to: new Float64Array(capacity),
-    lengths: new Uint32Array(capacity),
-  };
 }

@@ -33,6 +33,7 @@ class SlowHost implements CompactionHost {
   stopped = false;
   readonly open: Question[] = [];
   readonly outputs: CompactionOutput[] = [];
+  readonly from: number[] = [];
   asked = 0;
   looked = 0;
   #begun = 0;
@@ -47,10 +48,13 @@ class SlowHost implements CompactionHost {
     return Promise.resolve({ id, slot: id });
   }
 
-  finished(output: CompactionOutput): Promise<Moves> {
-    // The job reuses the memory.
-    this.outputs.push(structuredClone(output));
-    return Promise.resolve(output.moves);
+  finished(output: CompactionOutput): Promise<void> {
+    this.outputs.push(output);
+    return Promise.resolve();
+  }
+
+  copied(_slot: number, { from, count }: Moves): void {
+    this.from.push(...from.subarray(0, count));
   }
 
   progress(bytes: number): void {
@@ -131,7 +135,8 @@ describe('a compaction job', () => {
     expect(host.outputs.map(({ id }) => id)).toEqual(
       host.outputs.map((_, at) => FIRST_OUTPUT + at),
     );
-    const from = host.outputs.flatMap(({ moves }) => [...moves.from.subarray(0, moves.count)]);
+    const { from } = host;
+    expect(from).toHaveLength(kept);
     // The keys were written in order, and so are their records.
     expect(from).toEqual([...from].sort((a, b) => a - b));
   });

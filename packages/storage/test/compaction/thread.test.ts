@@ -16,14 +16,17 @@ afterEach(() => rmSync(desk, { recursive: true, force: true }));
 it('the built package compacts in a worker thread', async () => {
   const child = await Child.start('compacting-thread.mjs', directory());
   expect(await child.ends()).toBe(0);
-  expect(child.lines).toEqual(['1 jobs, 1 written by a thread']);
+  expect(child.lines).toEqual(['1 jobs, 1 written by a thread, 0 buffers transferred']);
 });
 
-it('a compaction continues in the main thread if its worker has ended, and loses nothing', async () => {
-  const child = await Child.start('ending-thread.mjs', directory());
-  expect(await child.ends()).toBe(0);
-  expect(child.lines).toEqual(['ended: true, missing: 0, after a start: 0']);
-});
+it.each(['finished', 'copied'])(
+  'a compaction continues in the main thread if its worker ends at the message %s, and loses nothing',
+  async (kind) => {
+    const child = await Child.start('ending-thread.mjs', directory(), kind);
+    expect(await child.ends()).toBe(0);
+    expect(child.lines).toEqual(['ended: true, missing: 0, after a start: 0']);
+  },
+);
 
 it.each([
   [60, 0],

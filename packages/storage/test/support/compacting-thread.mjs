@@ -3,7 +3,13 @@
 import { LogStore } from '../../dist/index.js';
 
 let written = 0;
+let transferred = 0;
 process.on('worker', (worker) => {
+  const { postMessage } = worker;
+  worker.postMessage = (message, buffers = []) => {
+    transferred += buffers.length;
+    postMessage.call(worker, message, buffers);
+  };
   worker.on('message', ({ type, question }) => {
     // The same thread creates key files, which do not count here.
     if (type === 'ask' && question.about === 'finished') written++;
@@ -12,8 +18,10 @@ process.on('worker', (worker) => {
 
 const store = await LogStore.open(process.argv[2], { compaction: { automatic: false } });
 for (const value of ['old', 'new']) {
-  await Promise.all(Array.from({ length: 100 }, (_, n) => store.put(`key ${n}`, value)));
+  await Promise.all(Array.from({ length: 50_000 }, (_, n) => store.put(`key ${n}`, value)));
 }
 await store.compact();
-console.log(`${store.stats().compaction.jobs} jobs, ${written} written by a thread`);
+console.log(
+  `${store.stats().compaction.jobs} jobs, ${written} written by a thread, ${transferred} buffers transferred`,
+);
 await store.close();

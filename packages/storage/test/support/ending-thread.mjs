@@ -1,5 +1,5 @@
-// Compacts the store in the given directory, and ends the background thread after its first output.
-// Prints how many keys are missing then.
+// Compacts the store in the given directory, and ends the background thread at its first message
+// of the given kind. Prints how many keys are missing then.
 import { pbkdf2 } from 'node:crypto';
 import { Worker } from 'node:worker_threads';
 import { LogStore } from '../../dist/index.js';
@@ -11,7 +11,8 @@ const textOf = (n) => `value ${n}`.padEnd(200, '.');
 let ended = false;
 const { emit } = Worker.prototype;
 Worker.prototype.emit = function (name, message) {
-  const ends = name === 'message' && message.question?.about === 'finished' && !ended;
+  const ends =
+    name === 'message' && (message.question?.about ?? message.type) === process.argv[3] && !ended;
   if (ends) {
     ended = true;
     // Keeps the thread pool busy, because the main thread needs it for that output.
