@@ -260,6 +260,17 @@ test('a new score in a large sorted set writes patches, and not pages', () => {
   expect(bytes / 5_000).toBeLessThan(1_300);
 });
 
+test('a new count does not repeat the new children of its page', () => {
+  const stored = new Stored('zset', 512);
+  let bytes = 0;
+  // Ten queues in one tree, like the pending entries of consumers.
+  for (let done = 0; done < 5_000; done++) {
+    stored.tree.set(`consumer:${done % 10}:${`${done}`.padStart(24, '0')}`, '');
+    bytes += logBytes(stored.commit());
+  }
+  expect(bytes / 5_000).toBeLessThan(560);
+});
+
 test('a store that takes no patches gets whole pages, and loses the patches of these', () => {
   const stored = new Stored('hash', 512);
   const keys = Array.from({ length: 200 }, (_, at) => `field:${at}`);

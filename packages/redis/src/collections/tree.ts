@@ -435,6 +435,8 @@ export class Tree {
     const key = page.isLeaf ? separator(page.keyAt(cut - 1)!, first) : first;
     this.#touch(page);
     const right = this.#pages.add(page.splitOff(cut));
+    // Counts change far more often than children. Each patch would repeat the new child.
+    parent.patch = undefined;
     parent.insertChild(at + 1, key, right.number, right.size);
     this.#split(parent, at + 1, 0);
     this.#split(parent, at, 0);
