@@ -100,7 +100,7 @@ const systemNow = monotonicNow();
  * As `clock.now`, but cheaper: a suspension counts only after `now` has noticed it. For statistics
  * and time budgets, and never for a lease.
  */
-export function quickNow(clock: Clock): number {
+export function quickNow(clock: Pick<Clock, 'now'>): number {
   return clock.now === systemNow ? monotonicTime() + machineSleep.ms : clock.now();
 }
 

@@ -1,4 +1,4 @@
-import type { Clock } from './clock.js';
+import { type Clock, quickNow } from './clock.js';
 
 /*
  * Long work for clients must not delay heartbeats or other clients. It is written as a generator,
@@ -23,7 +23,7 @@ export interface TurnComponents {
 
 /** Runs one slice: now, or in a later turn if this one is used up. */
 export function whenTime({ clock, turns }: TurnComponents, slice: () => void): void {
-  if (turns.hasTime(clock.now())) slice();
+  if (turns.hasTime(quickNow(clock))) slice();
   else turns.postpone(slice);
 }
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { countSleep, systemClock } from '../src/clock.js';
+import { countSleep, quickNow, systemClock } from '../src/clock.js';
 
 /** Clocks of a machine that can be suspended. Only the monotonic clock stops then. */
 function sleepyMachine() {
@@ -63,6 +63,12 @@ describe('a clock that includes the time while the machine is suspended', () => 
     for (let reads = 0; reads < 1_000; reads++) now();
     expect(machine.bootReads).toBe(2);
   });
+});
+
+it('quickNow has the time of the clock that it is given', () => {
+  expect(quickNow({ now: () => 7 })).toBe(7);
+  const times = [systemClock.now(), quickNow(systemClock), systemClock.now()];
+  expect(times).toEqual(times.toSorted((one, other) => one - other));
 });
 
 describe('the system clock', () => {

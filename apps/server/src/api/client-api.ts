@@ -1,5 +1,5 @@
 import { type Clock, DleError, type Logger, type Random } from '@dle/common';
-import { sleep } from '@dle/common/internal';
+import { quickNow, sleep } from '@dle/common/internal';
 import { type Answer, type Control, DeferredAnswer, type FairTurns, type Rpc } from '@dle/net';
 import {
   type ClientRequest,
@@ -168,7 +168,7 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
   /** Throws, or fails later, with the error that the client gets. */
   handle(control: Control, raw: Uint8Array, rpc: Rpc, caller: Caller): Answer | DeferredAnswer {
     const { metrics, clock, slowLog } = this.#components;
-    const startedAt = clock.now();
+    const startedAt = quickNow(clock);
     const request = parseRequest(control, raw);
     try {
       // The flag `forwarded` proves nothing: a client can set it.
@@ -176,7 +176,7 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
       const answer = this.#paced.concerns(request, raw.length, rpc)
         ? this.#answerPaced(request, raw.length, rpc, caller)
         : this.#answer(request, rpc, caller);
-      noteIfSlow(slowLog, clock.now() - startedAt, caller, request);
+      noteIfSlow(slowLog, quickNow(clock) - startedAt, caller, request);
       return metrics.watch(request.op, startedAt, answer);
     } catch (thrown) {
       const error = this.#toClientError(thrown);

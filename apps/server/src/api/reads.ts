@@ -1,6 +1,6 @@
 import { FIRST_WAIT_MS } from '@dle/client/internal';
 import { DleError, isDleError } from '@dle/common';
-import { type TurnComponents, whenTime } from '@dle/common/internal';
+import { quickNow, type TurnComponents, whenTime } from '@dle/common/internal';
 import { type Answer, type Control, DeferredAnswer, type Rpc } from '@dle/net';
 import {
   type ClientRequest,
@@ -236,9 +236,9 @@ export class Reads {
     const isStart = request.op === 'read' && request.raw.length === 0;
     const start = isStart ? watchStart(consensus) : undefined;
     const respond = (): void => {
-      const beganAt = clock.now();
+      const beganAt = quickNow(clock);
       responder.respond(later, () => this.#answer(consensus, request, caller, start));
-      noteIfSlow(slowLog, clock.now() - beganAt, caller, request);
+      noteIfSlow(slowLog, quickNow(clock) - beganAt, caller, request);
     };
     consensus.raft.read((error) => {
       if (error !== undefined) responder.fail(later, error);

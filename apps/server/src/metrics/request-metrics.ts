@@ -1,4 +1,5 @@
 import { type Clock, DleError, type DleErrorCode } from '@dle/common';
+import { quickNow } from '@dle/common/internal';
 import { type Answer, DeferredAnswer } from '@dle/net';
 import type { ClientRequest } from '@dle/protocol';
 import type { Outcome } from '@dle/redis';
@@ -92,7 +93,7 @@ export class RequestMetrics {
     const outcomes = { ok: 0, refused: 0, unavailable: 0, unknown: 0 };
     const ended = (error: unknown, startedAt: number): void => {
       outcomes[error === undefined ? 'ok' : outcomeOf(DleError.from(error))]++;
-      durations?.observe(this.#clock.now() - startedAt);
+      durations?.observe(quickNow(this.#clock) - startedAt);
     };
     return { outcomes, durations, ended };
   }

@@ -5,6 +5,14 @@ import { CallsByIndex, type Settle } from './waiting-calls.js';
 /** Maximum number of unanswered reads. Their closures take some megabytes. */
 const MAX_WAITING_READS = 65_536;
 
+/** The reads of one turn on one level. */
+interface Group {
+  readonly id: number;
+  readonly level: ReadLevel;
+  settles: Settle[];
+  since: number;
+}
+
 /**
  * All reads that wait for an answer. Each one is answered exactly once, after these steps:
  *
@@ -13,8 +21,8 @@ const MAX_WAITING_READS = 65_536;
  * 3. The read waits until the read index is applied.
  */
 export class ReadQueue {
-  readonly #queued = new Map<ReadLevel, Settle[]>();
-  readonly #confirming = new Map<number, { readonly settles: Settle[]; readonly since: number }>();
+  #queued: Group[] = [];
+  readonly #confirming = new Map<number, Group>();
   readonly #confirmed: CallsByIndex = new CallsByIndex();
   #lastId = 0;
   /** Number of reads in steps 1 and 2. */
@@ -32,21 +40,21 @@ export class ReadQueue {
       return new DleError('DLE_OVERLOADED', message, { retryable: true });
     }
     this.#unconfirmed++;
-    const queued = this.#queued.get(level) ?? [];
-    this.#queued.set(level, queued);
-    queued.push(settle);
+    const group = this.#queued.find((queued) => queued.level === level);
+    if (group !== undefined) group.settles.push(settle);
+    else this.#queued.push({ id: ++this.#lastId, level, settles: [settle], since: 0 });
     return undefined;
   }
 
   /** Empties the queue. Returns an id for all queued reads of each level, for the core. */
   take(now: number): readonly { readonly id: number; readonly level: ReadLevel }[] {
-    if (this.#queued.size === 0) return [];
-    const taken = [...this.#queued].map(([level, settles]) => {
-      const id = ++this.#lastId;
-      this.#confirming.set(id, { settles, since: now });
-      return { id, level };
-    });
-    this.#queued.clear();
+    const taken = this.#queued;
+    if (taken.length === 0) return [];
+    this.#queued = [];
+    for (const group of taken) {
+      group.since = now;
+      this.#confirming.set(group.id, group);
+    }
     return taken;
   }
 
@@ -73,8 +81,8 @@ export class ReadQueue {
   }
 
   failAll(error: DleError): void {
-    const queued = [...this.#queued.values()].flat();
-    this.#queued.clear();
+    const queued = this.#queued.flatMap(({ settles }) => settles);
+    this.#queued = [];
     this.#unconfirmed -= queued.length;
     this.refused([...this.#confirming.keys()], error);
     this.#confirmed.failAll(error);
@@ -83,7 +91,11 @@ export class ReadQueue {
 
   /** Removes and returns the reads of an id that the core has answered. */
   #remove(id: number): readonly Settle[] {
-    const settles = this.#confirming.get(id)?.settles ?? [];
+    const group = this.#confirming.get(id);
+    if (group === undefined) return [];
+    const { settles } = group;
+    // The former tables of a `Map` hold their entries until the next full garbage collection.
+    group.settles = [];
     this.#confirming.delete(id);
     this.#unconfirmed -= settles.length;
     return settles;

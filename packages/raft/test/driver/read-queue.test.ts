@@ -1,7 +1,12 @@
+import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { DleError } from '@dle/common';
 import { describe, expect, it } from 'vitest';
 import { ReadQueue } from '../../src/driver/read-queue.js';
 import { recordResults } from './settled-calls.js';
+
+setFlagsFromString('--expose-gc');
+const collectGarbage = runInNewContext('gc') as () => void;
 
 describe('ReadQueue', () => {
   it('confirms the reads of one turn together, and answers them when the index is applied', () => {
@@ -20,6 +25,30 @@ describe('ReadQueue', () => {
     expect(settled).toEqual({ a: 4, b: 4 });
     queue.refused([second], new DleError('DLE_NOT_LEADER', 'no'));
     expect(settled).toMatchObject({ c: 'DLE_NOT_LEADER' });
+  });
+
+  it('leaves answered reads to the collection of the young generation', () => {
+    const oldBytes = (): number =>
+      getHeapSpaceStatistics().find((space) => space.space_name === 'old_space')!.space_used_size;
+    const queue = new ReadQueue();
+    // The queue of a node is in the old generation.
+    collectGarbage();
+    collectGarbage();
+    let [promoted, before] = [0, oldBytes()];
+    let earlier: number[] = [];
+    for (let turn = 0; turn < 4_000; turn++) {
+      const request = new Array(4_000).fill(turn);
+      queue.push('linearizable', () => request.length);
+      const ids = queue.take(0).map(({ id }) => id);
+      queue.confirmed(earlier, 1, 0);
+      queue.applied(1);
+      earlier = ids;
+      const now = oldBytes();
+      promoted += Math.max(now - before, 0);
+      before = now;
+    }
+    // The requests have 128 MB.
+    expect(promoted).toBeLessThan(10e6);
   });
 
   it('confirms each level separately', () => {
