@@ -6,8 +6,13 @@ export type Load = 'busy' | 'calm' | 'resting';
 /** A node is busy if its event loop works for this part of the time. Compaction does not count. */
 const BUSY_SHARE = 0.3;
 const CHECK_MS = 1_000;
-/** A node rests if it was not busy at so many checks in a row. A burst each minute is no rest. */
+/** A node rests after so many checks without a burst. A burst each minute is no rest. */
 const RESTING_CHECKS = 90;
+/**
+ * A burst is a check with this share, or so many busy ones in a row. On a slow machine, a light
+ * load with a garbage collection or a full segment makes a busy check.
+ */
+const BURST = { share: 0.7, checks: 4 };
 /**
  * The size of the young generation at rest. V8 would keep 32 MiB. With much less than this, the
  * next burst of requests would run at a third of the speed.
@@ -73,16 +78,17 @@ export function followLoad(
   usedMs: () => number,
   checked: (load: Load) => void,
 ): () => void {
-  let isBusy = false;
+  let busyChecks = 0;
   let quietChecks = 0;
   const report = (): void =>
-    checked(isBusy ? 'busy' : quietChecks < RESTING_CHECKS ? 'calm' : 'resting');
+    checked(quietChecks >= RESTING_CHECKS ? 'resting' : busyChecks > 0 ? 'busy' : 'calm');
   const watch = (): void => {
     const [beganAt, usedBefore] = [clock.now(), usedMs()];
     report();
     clock.setTimer(() => {
-      isBusy = usedMs() - usedBefore > BUSY_SHARE * (clock.now() - beganAt);
-      quietChecks = isBusy ? 0 : quietChecks + 1;
+      const share = (usedMs() - usedBefore) / (clock.now() - beganAt);
+      busyChecks = share > BUSY_SHARE ? busyChecks + 1 : 0;
+      quietChecks = share > BURST.share || busyChecks >= BURST.checks ? 0 : quietChecks + 1;
       watch();
     }, CHECK_MS);
   };

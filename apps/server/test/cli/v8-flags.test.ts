@@ -38,7 +38,7 @@ it.each([
   expect(stdout).toBe(expected);
 });
 
-it('counts a node as resting after 90 seconds without a busy one', () => {
+it('counts a node as resting after 90 seconds without a burst', () => {
   const clock = new ManualClock();
   let present: Load | undefined;
   let usedMs = 5_000;
@@ -57,13 +57,15 @@ it('counts a node as resting after 90 seconds without a busy one', () => {
     return present;
   };
   expect([after(3, 0.25), after(1, 0.4), after(9, 1)]).toEqual(['calm', 'busy', 'busy']);
-  expect([after(89, 0), after(1, 0.1), after(1, 0.5)]).toEqual(['calm', 'resting', 'busy']);
+  expect([after(89, 0), after(1, 0.1), after(1, 0.8)]).toEqual(['calm', 'resting', 'busy']);
   expect([after(60, 0), after(1, 1), after(60, 0)]).toEqual(['calm', 'busy', 'calm']);
   expect(after(30, 0)).toBe('resting');
   endRest();
   expect(present).toBe('calm');
   // The work was short after all.
   expect(after(1, 0.1)).toBe('resting');
+  expect([after(3, 0.5), after(1, 0.1), after(4, 0.5)]).toEqual(['resting', 'resting', 'busy']);
+  expect([after(60, 0.1), after(1, 0.5), after(29, 0.1)]).toEqual(['calm', 'busy', 'resting']);
 });
 
 it.each([
