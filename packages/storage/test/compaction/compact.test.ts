@@ -11,7 +11,6 @@ import type {
   CompactionOrder,
   CompactionOutcome,
   CompactionOutput,
-  Moves,
 } from '../../src/compaction/compaction-order.js';
 import { SegmentMaps } from '../../src/files/segment-maps.js';
 import type { LogStore } from '../../src/index.js';
@@ -176,7 +175,7 @@ describe('compact', () => {
         const done = new Promise<CompactionOutcome>((resolve) => {
           end = resolve;
         });
-        const finished = (output: CompactionOutput): Promise<Moves> => {
+        const finished = (output: CompactionOutput): Promise<void> => {
           void host.finished(output);
           end({ complete: false, dropped: 0, bytesRead: 0, bytesWritten: 0 });
           // The thread has ended, so the question is never answered.
