@@ -1,8 +1,14 @@
 /** What Linux counts for a process of Node that was started with `NODE_FLAGS`. */
 import { readdirSync, readFileSync } from 'node:fs';
 
-/** V8 then has one helper thread, which only compiles. Garbage is collected in the main thread. */
-export const NODE_FLAGS: readonly string[] = ['--v8-pool-size=1', '--single-threaded-gc'];
+export const NODE_FLAGS: readonly string[] = [
+  // V8 then has one helper thread, which only compiles. Garbage is collected in the main thread.
+  '--v8-pool-size=1',
+  '--single-threaded-gc',
+  // A new process makes a few full collections whatever it does. Each would spoil one row.
+  '--no-memory-reducer',
+  '--initial-old-space-size=256',
+];
 /** Node starts that helper after the main thread and a thread for timers. */
 const COMPILER = 2;
 
