@@ -69,7 +69,7 @@ export async function measureCompare(
       const known = await Promise.all(pair.map((one) => one.start(wanted)));
       for (const row of wanted) if (!known.every((some) => some.includes(row))) skipped.add(row);
       const common = wanted.filter((row) => !skipped.has(row));
-      // Garbage collections come at the same points of each start. They must not hit the same rows.
+      // Segments become full at the same points of each start. That must not hit the same rows.
       common.push(...common.splice(0, Math.floor((start * common.length) / starts)));
       // On a busy machine, starting can use up the time. The run then takes longer.
       const until = Math.max(deadline, performance.now() + (seconds * 1_000) / starts / 2);
