@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { LogStore, nativeStatus } from '../../src/index.js';
 import { Child } from '../support/child.js';
 import { stride } from '../support/stride.js';
-import { canTrace, type Fault, runWithFault } from '../support/traced.js';
+import { canTrace, type Fault, type Outcome, runWithFault } from '../support/traced.js';
 import { changesOf } from '../support/writes.mjs';
 
 /**
@@ -85,14 +85,14 @@ beforeAll(async () => {
 
 afterAll(() => rm(root, { recursive: true }));
 
-async function run(fault: Fault, begins: string): Promise<readonly string[]> {
+/** With `ending`, only the calls for the numbered files with that ending fail. */
+async function run(fault: Fault, begins: string, ending?: string): Promise<Outcome> {
   const directory = await mkdtemp(join(root, 'store-'));
   await cp(pristine, directory, { recursive: true });
-  // Selects the memory maps of segments. There are never more than these.
-  const segments = Array.from({ length: 40 }, (_, n) =>
-    join(directory, `${(n + 1).toString(16).padStart(16, '0')}.segment`),
+  // There are never more segments than these.
+  const paths = Array.from({ length: ending === undefined ? 0 : 40 }, (_, n) =>
+    join(directory, `${(n + 1).toString(16).padStart(16, '0')}${ending}`),
   );
-  const paths = fault.call === 'mmap' ? segments : [];
   const outcome = await runWithFault('faulty.mjs', [directory, begins], { ...fault, paths });
   expect(outcome).toMatchObject({ code: 0, signal: null, errors: '' });
   for (const line of outcome.lines) {
@@ -106,7 +106,7 @@ async function run(fault: Fault, begins: string): Promise<readonly string[]> {
     expect(lines.filter((line) => /^read/.test(line) && !FINE.test(line))).toEqual([]);
   }
   await expectNothingLost(directory, lines);
-  return lines;
+  return outcome;
 }
 
 /**
@@ -159,12 +159,33 @@ describe.runIf(traced)('a process whose system calls fail (needs strace)', () =>
   it.each(each(WRITING))(
     'reports the failed operation, and loses nothing: $error of $call, $when, while it writes',
     async (fault) => {
-      const lines = await run(fault, 'after open');
-      const isTold = lines.some((line) => !FINE.test(line));
-      // Unflushed data may be lost, so it must not be acknowledged.
-      if (fault.call === 'fdatasync' && fault.error === 'EIO') expect(isTold).toBe(true);
+      const { lines, injected } = await run(fault, 'after open');
+      if (fault.call !== 'fdatasync' || fault.error !== 'EIO') return;
+      expect(injected).not.toEqual([]);
+      // Which file is hit depends on timing. A draft has no data of its own, and is written again.
+      const mayLoseData = injected.some((call) => !call.includes('.tmp>'));
+      expect(
+        lines.some((line) => !FINE.test(line)),
+        injected.join(),
+      ).toBe(mayLoseData);
     },
   );
+
+  it.each(['1', '4', '11'])('refuses writes after flush %s of the log has failed', async (when) => {
+    const { lines } = await run(
+      { call: 'fdatasync', error: 'EIO', when },
+      'after open',
+      '.segment',
+    );
+    expect(lines).toContainEqual(expect.stringMatching(/^refused \d+ DLE_STORAGE_POISONED/));
+  });
+
+  it('counts the failed flush of a key file, and accepts all writes', async () => {
+    const fault = { call: 'fdatasync', error: 'EIO', when: '1' };
+    const { lines } = await run(fault, 'after open', '.directory.tmp');
+    expect(lines.filter((line) => !FINE.test(line))).toEqual([]);
+    expect(lines).toContainEqual(expect.stringContaining('"failed":1,"poisoned":false'));
+  });
 
   it.each(each(STARTING))(
     'reports the failed operation, and loses nothing: $error of $call, $when, from its start on',
@@ -174,7 +195,11 @@ describe.runIf(traced)('a process whose system calls fail (needs strace)', () =>
   );
 
   it.each(each(UNNOTICED))('continues: $error of $call, $when', async (fault) => {
-    const lines = await run(fault, 'before open');
+    const { lines } = await run(
+      fault,
+      'before open',
+      fault.call === 'mmap' ? '.segment' : undefined,
+    );
     expect(lines.filter((line) => !FINE.test(line))).toEqual([]);
   });
 });

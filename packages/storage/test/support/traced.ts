@@ -22,6 +22,8 @@ export interface Fault {
 
 export interface Outcome {
   readonly lines: readonly string[];
+  /** The calls that strace made fail, with the paths of their files. */
+  readonly injected: readonly string[];
   readonly errors: string;
   readonly code: number | null;
   readonly signal: string | null;
@@ -44,16 +46,19 @@ export async function runWithFault(
   const gone = once(child, 'close') as Promise<[number | null, string | null]>;
   await output.has('ready\n', gone);
   const strace = spawn('strace', [
-    ...['-f', '-o', '/dev/null', '-p', `${child.pid}`],
+    ...['-f', '-y', '-p', `${child.pid}`],
     ...['-e', `trace=${call}`, '-e', `inject=${call}:error=${error}:when=${when}`],
     ...paths.flatMap((path) => ['-P', path]),
   ]);
   const straceGone = once(strace, 'close');
-  await textOf(strace.stderr).has('attached', straceGone);
+  const trace = textOf(strace.stderr);
+  await trace.has('attached', straceGone);
   child.stdin.end('go\n');
   const [code, signal] = await gone;
   await straceGone;
-  return { lines: output.text.split('\n').slice(0, -1), errors: errors.text, code, signal };
+  const injected = trace.text.split('\n').filter((line) => line.endsWith('(INJECTED)'));
+  const lines = output.text.split('\n').slice(0, -1);
+  return { lines, injected, errors: errors.text, code, signal };
 }
 
 /** Collects the text of a stream. */
