@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { randomBelow, SeededRandom } from '@dle/common';
 import { describe, expect, it } from 'vitest';
+import { figuresOf } from '../src/compare/figures.js';
 import { meanRatio, verdictOf } from '../src/compare/ratio.js';
 import { directory, finish, json, POSITIVE, start } from './support/program.js';
 
@@ -50,6 +51,23 @@ it('names a slower part if the whole is unclear', () => {
   const parts = { client: undefined, leader: between(1.02, 1.14), follower: between(1.005, 1.1) };
   expect(verdictOf(between(0.99, 1.06), parts)).toBe('SLOWER leader');
   expect(verdictOf(between(0.99, 1.03), parts)).toBe('within 3 %');
+});
+
+it('does not call a build faster that has moved more work to the background', () => {
+  const total = { value: 1.1, low: 1.04, high: 1.16 };
+  expect(verdictOf({ value: 0.9, low: 0.88, high: 0.92 }, {}, total)).toBe('SLOWER with upkeep');
+});
+
+it('finds 5 % although the faster build fills a segment, and counts that in the total', () => {
+  const block = (all: number) => {
+    const times = { client: 0, leader: all, follower: 0, all, total: all };
+    return { ...times, bytes: 500, operations: 10, elapsedMs: 5 };
+  };
+  const old = [100, 100, 400, 200, 100, 100, 100, 100];
+  expect(figuresOf(old.map((all) => [block(all), block(105)]))).toMatchObject([
+    { leader: 10, all: 10, total: 15, bytes: 50, rate: 2_000 },
+    { leader: 10.5, all: 10.5, total: 10.5 },
+  ]);
 });
 
 describe.runIf(existsSync('/proc/self/schedstat'))(

@@ -2,12 +2,9 @@ import type { Machine } from '../machine.js';
 import type { Report } from '../report.js';
 import { median } from '../summary.js';
 import { type Column, count, tableOf } from '../table.js';
-import type { Costs } from './contestant.js';
+import type { Figures } from './figures.js';
 import { meanRatio, type Ratio, verdictOf } from './ratio.js';
 import { groupOf, type RowName } from './rows.js';
-
-/** The costs of one operation, and the operations in a second. */
-export type Figures = Costs & { readonly rate: number };
 
 /** What one start has measured for one row. */
 export interface Sample {
@@ -28,6 +25,7 @@ const HEADINGS: Readonly<Record<keyof Figures, string>> = {
   leader: 'leader',
   follower: 'follower',
   all: 'all of dle',
+  total: 'with upkeep',
   bytes: 'bytes',
   rate: 'rate',
 };
@@ -38,7 +36,8 @@ const NOTES = [
   'Each start of new processes is one sample, so the interval covers the luck of a process with compiler and memory.',
   'The verdict is about the CPU time of all of dle. If it is unclear, run that row with --only and more --seconds.',
   'Second table: medians, old → new. A store is shown as a leader. Bytes: to files and sockets, by all nodes.',
-  'CPU time is that of all threads, with kernel and garbage collection, but without the optimizing compiler.',
+  'CPU time includes the kernel and garbage collection, but not the optimizing compiler.',
+  'Only "with upkeep" has the background thread and rare work, such as that for a full segment. It needs more --seconds.',
   'Redis rows have the same client for both builds. It is not a part of "all of dle".',
   'All processes share one core, and operations come in waves of a fixed size. So rates are lower than in other benchmarks.',
 ];
@@ -50,9 +49,10 @@ export function compareReport({ names, machine, samples, skipped }: Findings): R
     const ratios = each((field) => meanRatio(starts.map((one) => one.new[field] / one.old[field])));
     const medians = (build: keyof Sample) =>
       each((field) => median(starts.map((one) => one[build][field])));
-    const { all, leader, follower } = ratios;
+    const { all, total, leader, follower } = ratios;
     const client = groupOf(row) === 'redis' ? undefined : ratios.client;
-    const verdict = all === undefined ? 'unclear' : verdictOf(all, { client, leader, follower });
+    const verdict =
+      all === undefined ? 'unclear' : verdictOf(all, { client, leader, follower }, total);
     return {
       compared: { row, starts: starts.length, ...ratios, verdict },
       costs: { row, old: medians('old'), new: medians('new'), starts },

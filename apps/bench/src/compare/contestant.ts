@@ -13,6 +13,8 @@ export interface Costs {
   readonly follower: number;
   /** All processes that run code of the build. The Redis client is not one of them. */
   readonly all: number;
+  /** The same with their background threads. */
+  readonly total: number;
   readonly bytes: number;
 }
 
@@ -80,25 +82,27 @@ export class Contestant {
   costs(row: RowName): Costs {
     const group = groupOf(row);
     const subject = this.#subjects.get(group)!.pid!;
-    const client = cpuMicrosecondsOf(subject);
+    const { foreground: client, total } = cpuMicrosecondsOf(subject);
     if (group === 'store') {
       return {
         client: 0,
         leader: client,
         follower: 0,
         all: client,
+        total,
         bytes: bytesWrittenBy(subject),
       };
     }
     const pids = this.#cluster!.servers.map(({ pid }) => pid!);
     const times = pids.map(cpuMicrosecondsOf);
-    const leader = times[this.#leader - 1]!;
-    const nodes = sum(times);
+    const leader = times[this.#leader - 1]!.foreground;
+    const nodes = sum(times.map((time) => time.foreground));
     return {
       client,
       leader,
       follower: (nodes - leader) / (pids.length - 1),
       all: group === 'redis' ? nodes : nodes + client,
+      total: sum(times.map((time) => time.total)) + (group === 'redis' ? 0 : total),
       bytes: sum(pids.map(bytesWrittenBy)),
     };
   }

@@ -11,18 +11,25 @@ export const NODE_FLAGS: readonly string[] = [
 ];
 /** Node starts that helper after the main thread and a thread for timers. */
 const COMPILER = 2;
+/** The thread of the inspector and four for files follow. Later ones do background work. */
+const BACKGROUND = 8;
 
 /**
- * Returns the CPU time of all threads but the compiler. It works in bursts for many seconds after a
- * start, which would hide the cost of the operations.
+ * Returns the CPU time without and with the background thread. The compiler never counts. It works
+ * in bursts for many seconds after a start, which would hide the cost of the operations.
  */
-export function cpuMicrosecondsOf(pid: number): number {
-  let nanoseconds = 0;
-  for (const thread of threadsOf(pid).toSpliced(COMPILER, 1)) {
-    const counters = readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8');
-    nanoseconds += Number.parseInt(counters, 10);
+export function cpuMicrosecondsOf(pid: number): { foreground: number; total: number } {
+  const time = { foreground: 0, total: 0 };
+  for (const [at, thread] of threadsOf(pid).entries()) {
+    if (at === COMPILER) continue;
+    time.total += nanosecondsOf(pid, thread) / 1_000;
+    if (at < BACKGROUND) time.foreground = time.total;
   }
-  return nanoseconds / 1_000;
+  return time;
+}
+
+function nanosecondsOf(pid: number, thread: number): number {
+  return Number.parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8'), 10);
 }
 
 export function compilerOf(pid: number): number {

@@ -8,8 +8,9 @@ import { describeMachine } from '../machine.js';
 import { isInstalled } from '../programs.js';
 import type { Report } from '../report.js';
 import { Steps } from '../steps.js';
-import { compareReport, type Figures, type Sample } from './compare-report.js';
+import { compareReport, type Sample } from './compare-report.js';
 import { Contestant, type Costs } from './contestant.js';
+import { type Block, type Figures, figuresOf } from './figures.js';
 import type { RowName } from './rows.js';
 import { confine, moveCompilers, outerCores } from './scheduling.js';
 
@@ -19,6 +20,8 @@ const CHECKOUT = join(import.meta.dirname, '../../../..');
  * next. Both builds must see the same speed.
  */
 const ROUND_MS = 8;
+/** Shorter blocks would often have no garbage collection, and those that have one would not count. */
+const BLOCKS_OF_ROW = 12;
 /** The part of the time of a start in which the runtime compiles the hot code. */
 const WARM_UP_SHARE = 0.4;
 
@@ -137,24 +140,32 @@ async function warmUp(pair: Pair, row: RowName, ms: number): Promise<number> {
 async function measureRow(pair: Pair, row: RowName, waves: number, ms: number): Promise<Figures[]> {
   const deadline = performance.now() + ms;
   for (const one of pair) await one.run(row, waves);
-  const tallies = pair.map((one) => ({ one, before: one.costs(row), operations: 0, elapsedMs: 0 }));
+  const blocks: Block[][] = [];
+  let before = pair.map((one) => one.costs(row));
   do {
-    for (const tally of tallies) {
+    const end = deadline - ms * (1 - (blocks.length + 1) / BLOCKS_OF_ROW);
+    const tallies = await takeTurns(pair, row, waves, end);
+    const after = pair.map((one) => one.costs(row));
+    blocks.push(tallies.map((tally, at) => ({ ...tally, ...difference(after[at]!, before[at]!) })));
+    before = after;
+  } while (performance.now() < deadline);
+  return figuresOf(blocks);
+}
+
+async function takeTurns(pair: Pair, row: RowName, waves: number, deadline: number) {
+  const tallies = pair.map(() => ({ operations: 0, elapsedMs: 0 }));
+  do {
+    for (const [at, tally] of tallies.entries()) {
       const began = performance.now();
-      tally.operations += (await tally.one.run(row, waves))!;
+      tally.operations += (await pair[at]!.run(row, waves))!;
       tally.elapsedMs += performance.now() - began;
     }
   } while (performance.now() < deadline);
-  return tallies.map(({ one, before, operations, elapsedMs }) => {
-    const after = one.costs(row);
-    const each = (field: keyof Costs): number => (after[field] - before[field]) / operations;
-    return {
-      client: each('client'),
-      leader: each('leader'),
-      follower: each('follower'),
-      all: each('all'),
-      bytes: each('bytes'),
-      rate: (operations / elapsedMs) * 1_000,
-    };
-  });
+  return tallies;
+}
+
+function difference(after: Costs, before: Costs): Costs {
+  const costs = { ...after };
+  for (const field of Object.keys(costs) as (keyof Costs)[]) costs[field] -= before[field];
+  return costs;
 }

@@ -45,12 +45,14 @@ const SLOWER_PART = 1.01;
 
 /**
  * Says what an interval of CPU times proves. The noise of two parts can hide the loss of a third,
- * so `parts` has the ratios of each, by name.
+ * so `parts` has the ratios of each, by name. `total` includes the upkeep.
  */
 export function verdictOf(
   { low, high }: Ratio,
   parts: Readonly<Record<string, Ratio | undefined>> = {},
+  total?: Ratio,
 ): string {
+  if (low <= ALLOWED && (total?.low ?? 0) > ALLOWED) return 'SLOWER with upkeep';
   if (high < 1) return 'faster';
   if (high <= ALLOWED) return 'within 3 %';
   if (low > ALLOWED) return 'SLOWER by over 3 %';
