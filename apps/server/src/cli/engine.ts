@@ -17,7 +17,7 @@ const BURST = { share: 0.7, checks: 4 };
  * The size of the young generation at rest. V8 would keep 32 MiB. With much less than this, the
  * next burst of requests would run at a third of the speed.
  */
-const RESTING_YOUNG_BYTES = { min: 8 * 1024 ** 2, max: 16 * 1024 ** 2 };
+const RESTING_YOUNG_BYTES = { min: 6 * 1024 ** 2, max: 12 * 1024 ** 2 };
 
 /**
  * V8 optimizes a function after it has run this much. Most code of a node runs once for hundreds of
@@ -48,6 +48,8 @@ export function tuneEngine(nodeVersion: string = process.versions.node): () => v
       : `--invocation-count-for-turbofan=${CALLS_BEFORE_OPTIMIZING}`;
   systemClock.setTimer(() => setFlagsFromString(optimizeSooner), START_MS);
   let present = '';
+  // V8 sets the growth factor back to 2 when it creates the heap of a thread.
+  process.on('worker', (worker) => worker.once('online', () => setFlagsFromString(present)));
   return followLoad(systemClock, workedMs, (load) => {
     const flags = heapFlags(load, youngBytes);
     if (flags !== present) setFlagsFromString(flags);
@@ -102,7 +104,11 @@ function workedMs(): number {
   return performance.eventLoopUtilization().active;
 }
 
+/**
+ * Returns the size of both halves. `space_size` will not do: after a full collection, it lacks the
+ * unused half for a moment.
+ */
 function youngBytes(): number {
   const young = getHeapSpaceStatistics().find((space) => space.space_name === 'new_space');
-  return young?.space_size ?? 0;
+  return young === undefined ? 0 : 2 * (young.space_used_size + young.space_available_size);
 }

@@ -38,6 +38,31 @@ it.each([
   expect(stdout).toBe(expected);
 });
 
+it('keeps the young generation small at rest after a thread has started', () => {
+  const program = `
+    import { once } from 'node:events';
+    import { getHeapSpaceStatistics } from 'node:v8';
+    import { Worker } from 'node:worker_threads';
+    import { systemClock } from '@dle/common';
+    import { tuneEngine } from '${MODULE}';
+    const young = () =>
+      getHeapSpaceStatistics().find((one) => one.space_name === 'new_space').space_size / 1024 ** 2;
+    const kept = [];
+    const allocate = () => kept.push(new Array(1_000).fill(0));
+    let [now, check] = [0];
+    systemClock.now = () => (now += 1e6);
+    systemClock.setTimer = (callback) => (check = callback);
+    tuneEngine();
+    while (young() < 8) allocate();
+    for (let second = 0; second < 100; second++) check();
+    await once(new Worker('', { eval: true }), 'exit');
+    while (kept.length < 10_000) allocate();
+    process.stdout.write(String(young()));`;
+  const options = { encoding: 'utf8', cwd: import.meta.dirname } as const;
+  const { stdout } = spawnSync(process.execPath, ['--input-type=module', '-e', program], options);
+  expect(Number.parseFloat(stdout)).toBeLessThan(12);
+});
+
 it('counts a node as resting after 90 seconds without a burst', () => {
   const clock = new ManualClock();
   let present: Load | undefined;
@@ -72,7 +97,7 @@ it.each([
   ['busy', 32, 300, 2, 'no-'],
   ['calm', 32, 30, 2, 'no-'],
   ['resting', 32, 30, 1, ''],
-  ['resting', 16, 30, 1, 'no-'],
+  ['resting', 16, 30, 1, ''],
   ['resting', 8, 30, 1, 'no-'],
   ['resting', 2, 30, 2, 'no-'],
 ] as const)(
