@@ -178,6 +178,8 @@ export interface Backend {
   countsIn?(database: number): Pick<Backend, 'keyCount' | 'expiring'>;
   /** How many nodes beside the leader have each acknowledged write, at least. Default: 0. */
   readonly replicas?: number;
+  /** The other nodes, also those that are down. `WAIT` asks them for more replicas. */
+  otherNodes?(): readonly { readonly node: number; readonly isAnswering: boolean }[];
   /** How many connections all clients of this node may have, and how much memory. */
   readonly limits?: { readonly clients: number; readonly clientBytes: number };
   /** What this node has counted, for `INFO`. */

@@ -1,5 +1,5 @@
 import { concatBytes, DleError, EMPTY_BYTES } from '@dle/common';
-import { whenTime } from '@dle/common/internal';
+import { latin1, whenTime } from '@dle/common/internal';
 import { type Answer, type Control, DeferredAnswer, type Rpc } from '@dle/net';
 import {
   type CommandsRequest,
@@ -11,7 +11,14 @@ import {
   parseTransactionsResult,
   type QuestionRequest,
 } from '@dle/protocol';
-import { decodeWords, encodeWords, errorReply, isReadOnly, type RedisPort } from '@dle/redis';
+import {
+  type Command,
+  decodeWords,
+  encodeWords,
+  errorReply,
+  isReadOnly,
+  type RedisPort,
+} from '@dle/redis';
 import { isListing, listingOf } from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';
 import type { Permissions } from '../access/permissions.js';
@@ -147,8 +154,16 @@ export class Commands implements MemberCommands {
       raw: encodeWords(words),
     });
     const request = decodeWords(raw);
-    const words = this.port?.answerInTurns(request) ?? this.#components.slowLog.answer(request);
+    const words = this.port?.answerInTurns(request) ?? this.#answerWithoutPort(request);
     return words instanceof Promise ? words.then(answerOf) : answerOf(words);
+  }
+
+  /** A node without a port for Redis clients has slow requests too, and counts for `WAIT`. */
+  #answerWithoutPort(request: Command): Command | Promise<Command> {
+    if (latin1(request[0]!) !== 'catchUp') return this.#components.slowLog.answer(request);
+    const { raft } = this.#consensus();
+    const level = raft.isLeader ? 'linearizable' : 'follower';
+    return waitForReadIndex(raft, level).then(() => [Buffer.from('1')]);
   }
 
   /** Notes the revisions of keys, so that a later step can see whether they have changed. */

@@ -232,6 +232,11 @@ export class NodeBackend implements Backend {
     return Math.floor((configuration?.voters.length ?? 0) / 2);
   }
 
+  otherNodes(): ReturnType<NonNullable<Backend['otherNodes']>> {
+    const peers = [...(this.#components.consensus()?.transport.peers ?? [])];
+    return peers.map(({ member, isAnswering }) => ({ node: member.id, isAnswering }));
+  }
+
   get limits(): NonNullable<Backend['limits']> {
     const { maxConnections, memory } = this.#components.admission;
     return { clients: maxConnections, clientBytes: memory.maxBytes };

@@ -32,6 +32,40 @@ export function block(words: Command, wait: Wait, client: PortClient): Answer {
   };
 }
 
+/** Runs `wait` while the timeout, the connection and the port can interrupt `waiter`. */
+export async function withWaiter(
+  client: PortClient,
+  waiter: Waiter,
+  wait: () => Promise<Uint8Array>,
+): Promise<Uint8Array> {
+  const { waiters, clock } = client.port;
+  if (waiters.isClosed || client.isLeaving || client.link.isGone) return leave(client);
+  let cancelTimeout: (() => void) | undefined;
+  const deadline = clock.now() + waiter.wait.timeoutMs;
+  const checkTime = (): void => {
+    const leftMs = deadline - clock.now();
+    if (leftMs <= 0) waiter.interrupt(nullArrayReply(client.protocol));
+    else cancelTimeout = clock.setTimer(checkTime, Math.ceil(Math.min(leftMs, MAX_TIMER_MS)));
+  };
+  client.waiter = waiter;
+  try {
+    if (Number.isFinite(deadline)) checkTime();
+    waiters.add(waiter, client.database);
+    const reply = await wait();
+    return reply.length === 0 ? leave(client) : reply;
+  } finally {
+    client.waiter = undefined;
+    cancelTimeout?.();
+    waiters.remove(waiter);
+  }
+}
+
+/** The commands behind this one must not run, because it gets no reply. */
+function leave(client: PortClient): Uint8Array {
+  client.isLeaving = true;
+  return EMPTY_BYTES;
+}
+
 /**
  * Attempts a command until it has a result. The backend keeps nothing about a wait, so a new leader
  * needs nothing. The call does not depend on the turns of its connection: a client that reads no
@@ -40,31 +74,20 @@ export function block(words: Command, wait: Wait, client: PortClient): Answer {
 class BlockingCall {
   readonly #client: PortClient;
   readonly #waiter: Waiter;
-  #cancelTimeout: (() => void) | undefined;
 
   constructor(wait: Wait, client: PortClient) {
     this.#client = client;
     this.#waiter = new Waiter(wait);
   }
 
-  async run(words: Command): Promise<Uint8Array> {
+  run(words: Command): Promise<Uint8Array> {
     const client = this.#client;
-    const waiter = this.#waiter;
-    const { waiters, clock } = client.port;
-    if (waiters.isClosed || client.isLeaving || client.link.isGone) return this.#leave();
-    client.waiter = waiter;
-    try {
-      this.#endAt(clock.now() + waiter.wait.timeoutMs);
-      waiters.add(waiter, client.database);
+    return withWaiter(client, this.#waiter, async () => {
       const reply = await this.#attemptUntilEnd(words);
       if (!client.link.isGone) return reply;
       await client.giveBack([stepOf(words, client.database)], client.caller!, [reply]);
-      return this.#leave();
-    } finally {
-      client.waiter = undefined;
-      this.#cancelTimeout?.();
-      waiters.remove(waiter);
-    }
+      return EMPTY_BYTES;
+    });
   }
 
   async #attemptUntilEnd(sent: Command): Promise<Uint8Array> {
@@ -106,23 +129,6 @@ class BlockingCall {
       );
       if (reply !== undefined) return reply;
       await nextTurn(this.#client.link.host);
-    }
-  }
-
-  /** The commands behind this one must not run, because it gets no reply. */
-  #leave(): Uint8Array {
-    this.#client.isLeaving = true;
-    return EMPTY_BYTES;
-  }
-
-  #endAt(deadline: number): void {
-    if (deadline === Number.POSITIVE_INFINITY) return;
-    const { port, protocol } = this.#client;
-    const leftMs = deadline - port.clock.now();
-    if (leftMs <= 0) this.#waiter.interrupt(nullArrayReply(protocol));
-    else {
-      const delayMs = Math.ceil(Math.min(leftMs, MAX_TIMER_MS));
-      this.#cancelTimeout = port.clock.setTimer(() => this.#endAt(deadline), delayMs);
     }
   }
 }

@@ -25,7 +25,7 @@ import {
 } from './peer-request-words.js';
 import { askAll } from './peer-requests.js';
 import { NOT_IN_TRANSACTION, type PortCommand, portCommand } from './port-command.js';
-import { refusalOfTimeout } from './server-commands.js';
+import { refusalOfTimeout } from './replica-wait.js';
 import { TRACKING_COMMANDS } from './tracking-commands.js';
 
 const TYPES = ['normal', 'pubsub', 'master', 'replica', 'slave'];

@@ -43,8 +43,8 @@ export function answerRequest(
     case 'catchUp':
       return (
         backend.catchUp?.().then(
-          () => [],
-          () => [],
+          () => [numberWord(1)],
+          () => [numberWord(0)],
         ) ?? []
       );
     case 'kill':

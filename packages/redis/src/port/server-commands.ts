@@ -21,6 +21,7 @@ import type { PortClient } from './client.js';
 import { nameIn } from './command-list.js';
 import { type PortCommand, portCommand } from './port-command.js';
 import { info } from './port-info.js';
+import { waitForDisks, waitForReplicas } from './replica-wait.js';
 
 /** Programs compare the whole text before they fall back on one server, so it has no advice. */
 const NO_CLUSTER = errorMessage('ERR This instance has cluster support disabled');
@@ -34,10 +35,6 @@ const NO_MIGRATE = errorMessage('ERR dle does not connect to other servers: use 
 const SAVING = statusReply('Background saving started');
 const REWRITING = statusReply('Background append only file rewriting started');
 const NO_EVENTS = 'dle records no latency events. See SLOWLOG GET, and the metrics of the node.\n';
-const BAD_TIMEOUT = errorMessage('ERR timeout is not an integer or out of range');
-const NEGATIVE_TIMEOUT = errorMessage('ERR timeout is negative');
-const NOT_0_OR_1 = errorMessage('ERR value is out of range, value must between 0 and 1');
-const NOT_POSITIVE = errorMessage('ERR value is out of range, must be positive');
 const MASTER = 'master';
 
 /** What clients ask about the server and its cluster. */
@@ -109,28 +106,6 @@ function saveInBackground(words: Command): Uint8Array {
 
 function follow(words: Command): Uint8Array {
   return isWord(words[1]!, 'no') && isWord(words[2]!, 'one') ? OK : NO_REPLICA;
-}
-
-/** A write has its reply only when a majority has it, so there is nothing to wait for. */
-function waitForReplicas(words: Command, { port }: PortClient): Uint8Array {
-  if (Number.isNaN(parseInteger(words[1]!))) return NOT_AN_INTEGER;
-  return refusalOfTimeout(words[2]!) ?? integerReply(port.backend.replicas ?? 0);
-}
-
-/** That majority has also flushed it to disk. */
-function waitForDisks(words: Command, { port }: PortClient): Uint8Array {
-  const local = parseInteger(words[1]!);
-  if (Number.isNaN(local)) return NOT_AN_INTEGER;
-  if (local !== 0 && local !== 1) return NOT_0_OR_1;
-  if (!(parseInteger(words[2]!) >= 0)) return NOT_POSITIVE;
-  const disks = [1, port.backend.replicas ?? 0];
-  return refusalOfTimeout(words[3]!) ?? arrayReply(disks.map(integerReply));
-}
-
-export function refusalOfTimeout(word: Uint8Array): Uint8Array | undefined {
-  const timeoutMs = parseInteger(word);
-  if (Number.isNaN(timeoutMs)) return BAD_TIMEOUT;
-  return timeoutMs < 0 ? NEGATIVE_TIMEOUT : undefined;
 }
 
 /** Without the art, as Redis answers for a version that has none. */

@@ -8,9 +8,12 @@ import type { Wait } from '../commands/command.js';
  */
 const WAVES = [1, 1, 1, 1, 16, 128];
 
+/** `WAIT` has no keys, and so no type. */
+type AnyWait = Omit<Wait, 'type'> & Partial<Wait>;
+
 /** A blocking command, from before its first attempt to its reply. */
 export class Waiter {
-  readonly wait: Wait;
+  readonly wait: AnyWait;
   /** Whether an attempt has found nothing. */
   isBlocked = false;
   /** Whether a key has changed since the last attempt began. */
@@ -25,7 +28,7 @@ export class Waiter {
   wave = 0;
   #resume: (() => void) | undefined;
 
-  constructor(wait: Wait) {
+  constructor(wait: AnyWait) {
     this.wait = wait;
   }
 
