@@ -26,8 +26,6 @@ const RESTING_YOUNG_BYTES = { min: 6 * 1024 ** 2, max: 12 * 1024 ** 2 };
  */
 const BYTES_BEFORE_OPTIMIZING = 10_000;
 const CALLS_BEFORE_OPTIMIZING = 450;
-/** The code of the start is not worth that. */
-const START_MS = 500;
 
 /** Newest version of Node whose flags are known. V8 prints an error for an unknown flag. */
 const NEWEST_KNOWN_NODE = 26;
@@ -46,7 +44,7 @@ export function tuneEngine(nodeVersion: string = process.versions.node): () => v
     major === 20
       ? `--interrupt-budget=${BYTES_BEFORE_OPTIMIZING}`
       : `--invocation-count-for-turbofan=${CALLS_BEFORE_OPTIMIZING}`;
-  systemClock.setTimer(() => setFlagsFromString(optimizeSooner), START_MS);
+  setFlagsFromString(optimizeSooner);
   let present = '';
   // V8 sets the growth factor back to 2 when it creates the heap of a thread.
   process.on('worker', (worker) => worker.once('online', () => setFlagsFromString(present)));

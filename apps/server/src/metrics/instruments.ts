@@ -54,7 +54,8 @@ export class Histogram {
 
   /** Adds a duration in milliseconds, `count` times. */
   observe(ms: number, count = 1): void {
-    let [bucket, above] = [0, BOUNDS.length];
+    let bucket = 0;
+    let above = BOUNDS.length;
     while (bucket < above) {
       const middle = (bucket + above) >>> 1;
       if (ms > BOUNDS[middle]!) bucket = middle + 1;
@@ -66,7 +67,8 @@ export class Histogram {
 
   /** Adds the number of durations in each bucket to `counts`. */
   addTo(counts: Float64Array): void {
-    for (const [bucket, count] of this.#counts.entries()) counts[bucket]! += count;
+    for (let bucket = 0; bucket <= BOUNDS.length; bucket++)
+      counts[bucket]! += this.#counts[bucket]!;
   }
 
   write(text: MetricsText, name: string, labels = ''): void {
@@ -94,15 +96,16 @@ export function noCounts(): Float64Array {
  * estimated within its bucket. Undefined if there are no durations.
  */
 export function quantile(counts: Float64Array, part: number): number | undefined {
-  let left = part * counts.reduce((sum, count) => sum + count, 0);
+  let left = 0;
+  for (const count of counts) left += count;
+  left *= part;
   if (left === 0) return undefined;
-  for (const [bucket, count] of counts.entries()) {
-    const bound = BOUNDS[bucket];
-    // Longer durations are not told apart.
-    if (bound === undefined) break;
+  // Longer durations than the last bound are not told apart.
+  for (let bucket = 0; bucket < BOUNDS.length; bucket++) {
+    const count = counts[bucket]!;
     if (left <= count) {
       const lower = BOUNDS[bucket - 1] ?? 0;
-      return lower + ((bound - lower) * left) / count;
+      return lower + ((BOUNDS[bucket]! - lower) * left) / count;
     }
     left -= count;
   }

@@ -17,7 +17,14 @@ import type { ClientApi } from '../api/client-api.js';
 import { waitForReadIndex } from '../consensus/read-index.js';
 import { identityConflict } from '../membership/identity-conflicts.js';
 import { replacement } from '../membership/membership.js';
-import { answerIdentify, CLOCK, callerIn, FORMING_LANE, type NodeInfo } from '../peers/identify.js';
+import {
+  answerClock,
+  answerIdentify,
+  CLOCK,
+  callerIn,
+  FORMING_LANE,
+  type NodeInfo,
+} from '../peers/identify.js';
 import { BEAT_LANE, SNAPSHOT_LANE } from '../peers/peer.js';
 import { REPAIR_PERMIT } from '../repair/repair-permits.js';
 import type { Credentials } from '../security/credentials.js';
@@ -125,9 +132,7 @@ export class NodeAcceptor implements Acceptor {
           ? toRaft?.message?.(control, raw, rpc)
           : api.handleMessage(control, rpc),
       request: (control, raw, rpc) =>
-        control.op === CLOCK
-          ? answerIdentify(control, node.nodeInfo)
-          : api.handleForwarded(control, raw, rpc),
+        control.op === CLOCK ? answerClock(node.clockInfo) : api.handleForwarded(control, raw, rpc),
       closed: left,
     };
   }

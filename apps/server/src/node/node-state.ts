@@ -5,7 +5,7 @@ import type { LogStore } from '@dle/storage';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { metOf } from '../formation/decide.js';
 import type { Roster } from '../membership/roster.js';
-import type { NodeInfo } from '../peers/identify.js';
+import type { ClockInfo, NodeInfo } from '../peers/identify.js';
 import type { Replica } from '../replica/replica.js';
 import type { BusySections } from '../shared/busy.js';
 import { unavailable } from '../shared/errors.js';
@@ -156,25 +156,21 @@ export class NodeState {
   /** What this node answers to `identify` requests. */
   get nodeInfo(): NodeInfo {
     const known = this.parts.formation?.known ?? { met: metOf(this.self) };
-    const { redisPort, redisAddress, http } = this;
-    const info = { ...this.self, ...known, level: NEWEST_LEVEL, redisPort, redisAddress, http };
+    const info = { ...this.self, ...known, level: NEWEST_LEVEL, ...this.clockInfo };
     const { cluster } = this;
     if (cluster === undefined) return info;
     const { retired, replaced = [] } = this.roster.membership ?? {};
     const before = replaced.map((one) => one.cluster);
-    const own = this.parts.member?.transport.ownReport;
+    return { ...info, cluster, members: this.members, retired, replaced: before };
+  }
+
+  get clockInfo(): ClockInfo {
+    const { redisPort, redisAddress, http } = this;
+    if (this.cluster === undefined) return { redisPort, redisAddress, http };
+    const { time, monotonic, timing } = this.parts.member?.transport.ownReport ?? {};
     const reading = this.consensus?.coordinator.clock.reading;
     const freeBytes = this.freeBytes();
-    return {
-      ...info,
-      ...own,
-      freeBytes,
-      reading,
-      cluster,
-      members: this.members,
-      retired,
-      replaced: before,
-    };
+    return { redisPort, redisAddress, http, time, monotonic, timing, freeBytes, reading };
   }
 
   /** For simulations and tests, which call this only while the node has a store. */

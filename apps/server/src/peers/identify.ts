@@ -127,15 +127,35 @@ export async function identify(
  * @throws DleError `DLE_INVALID_ARGUMENT` for any other request
  */
 export function answerIdentify(control: Control, info: NodeInfo): Answer {
-  if (control.op === CLOCK) {
-    const { time = timeOfDay(), redisPort, redisAddress, http, timing, reading, freeBytes } = info;
-    const version = BUILD_VERSION;
-    const clocks = { time, monotonic: info.monotonic, reading };
-    return { control: { ...clocks, version, redisPort, redisAddress, http, freeBytes, ...timing } };
-  }
+  if (control.op === CLOCK) return answerClock(info);
   if (control.op === IDENTIFY) return { control: { ...info } };
   const message = `connections of the lane '${FORMING_LANE}' can only send '${IDENTIFY}' requests`;
   throw new DleError('DLE_INVALID_ARGUMENT', message);
+}
+
+/** The part of `NodeInfo` that the other members ask for several times a second. */
+export type ClockInfo = Pick<
+  NodeInfo,
+  'time' | 'monotonic' | 'reading' | 'timing' | 'freeBytes' | 'redisPort' | 'redisAddress' | 'http'
+>;
+
+export function answerClock(info: ClockInfo): Answer {
+  const { time = timeOfDay(), monotonic, reading, redisPort, redisAddress, http, freeBytes } = info;
+  const version = BUILD_VERSION;
+  const { timing } = info;
+  return {
+    control: {
+      time,
+      monotonic,
+      reading,
+      version,
+      redisPort,
+      redisAddress,
+      http,
+      freeBytes,
+      ...timing,
+    },
+  };
 }
 
 /**

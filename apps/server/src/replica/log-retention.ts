@@ -1,4 +1,5 @@
 import type { Clock } from '@dle/common';
+import { quickNow } from '@dle/common/internal';
 import type { LogStore } from '@dle/storage';
 
 /** A snapshot also has a fixed cost, and watches that resume need some history. */
@@ -6,7 +7,7 @@ const MIN_RETAINED_BYTES = 32 * 1024 * 1024;
 /** A member catches up faster from a snapshot than from a log this many times its size. */
 const LOG_PER_LIVE_BYTE = 2;
 /** How long the size of the live data is reused, in milliseconds. */
-const MEASURE_MS = 100;
+const MEASURE_MS = 500;
 /** How long the log grows for a watch after its last poll from far behind, in milliseconds. */
 const SLOW_WATCH_MS = 30_000;
 
@@ -36,7 +37,7 @@ export class LogRetention {
 
   get bytes(): number {
     const { clock, store } = this.#components;
-    const now = clock.now();
+    const now = quickNow(clock);
     if (now >= this.#measureAt) {
       this.#measureAt = now + MEASURE_MS;
       this.#forData = Math.max(MIN_RETAINED_BYTES, store.stats().liveBytes * LOG_PER_LIVE_BYTE);

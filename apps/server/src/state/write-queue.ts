@@ -116,7 +116,7 @@ export class WriteQueue {
 
   /** Fails all writes that arrived before the time `before`. They have changed nothing. */
   expire(before: number): void {
-    if (this.#hasGroup) return;
+    if (this.#hasGroup || (this.isEmpty && this.#readOnly.length === 0)) return;
     const error = unavailable('the leader could not commit an entry in time; try again');
     while (this.#readOnly.length > 0 && this.#readOnly[0]!.since < before) {
       for (const write of this.#readOnly.shift()!.writes) write.settle(error);

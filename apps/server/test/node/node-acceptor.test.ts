@@ -22,7 +22,7 @@ function acceptorWith(roster: Roster): NodeAcceptor {
   const transport = { peer: () => {}, addInbound: () => {}, handler: () => {} };
   const parts = { member: { cluster: 'c', transport } };
   return new NodeAcceptor({
-    node: { self: member(1), roster, commit: 0, parts, nodeInfo: {} },
+    node: { self: member(1), roster, commit: 0, parts, nodeInfo: {}, clockInfo: {} },
     credentials: { checkPeer: () => {} },
   } as unknown as NodeAcceptorComponents);
 }

@@ -146,8 +146,10 @@ export class Leader {
   get isClusterFull(): boolean {
     const { now, isFull, options } = this.#state;
     const silent = now - options.electionTimeoutMs;
+    let isAnyFull = isFull;
+    for (const peer of this.#peers) isAnyFull ||= peer.isFull;
     // Silent members count as full, but only if at least one member has reported a full disk.
-    if (!isFull && ![...this.#peers].some((peer) => peer.isFull)) return false;
+    if (!isAnyFull) return false;
     const hasSpace = (peer: Progress) => (peer.isFull || peer.lastHeard <= silent ? 0 : 1);
     return this.#peers.reachedByQuorum(hasSpace, isFull ? 0 : 1) === 0;
   }

@@ -46,6 +46,7 @@ export class BatchSubmitter<P extends Proposal> {
 
   #submitReads(): void {
     const { calls, clock, runner } = this.#components;
+    if (calls.reads.size === 0) return;
     for (const { id, level } of calls.reads.take(runner.callTime)) {
       if (runner.isStopped) return;
       runner.step({ type: 'read', now: clock.now(), id, level });

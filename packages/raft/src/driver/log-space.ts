@@ -112,8 +112,9 @@ export class LogSpace<P extends Proposal> {
    * space while no entries arrive.
    */
   retry(): void {
+    if (this.#refusal === undefined) return;
     const now = this.#components.clock.now();
-    if (this.#refusal === undefined || now < this.#nextRetry) return;
+    if (now < this.#nextRetry) return;
     this.#nextRetry = now + RETRY_MS;
     this.reserve(this.#refusedBytes);
   }

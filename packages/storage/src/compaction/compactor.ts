@@ -1,4 +1,5 @@
 import { type Clock, DleError, isDleError, untilAborted } from '@dle/common';
+import { quickNow } from '@dle/common/internal';
 import { FILE_OVERHEAD_BYTES } from '../files/disk-reserve.js';
 import type { FileRemover } from '../files/file-remover.js';
 import type { CompactionCounters } from '../shared/types.js';
@@ -140,7 +141,7 @@ export class Compactor {
   /** Schedules a check in `delayMs` milliseconds, unless one is due earlier. */
   #watch(delayMs: number): void {
     const { clock } = this.#components;
-    const due = clock.now() + delayMs;
+    const due = quickNow(clock) + delayMs;
     if (this.#closed || due >= this.#due) return;
     this.#cancelTimer?.();
     this.#due = due;

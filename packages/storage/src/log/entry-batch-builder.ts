@@ -134,7 +134,7 @@ export class EntryBatchBuilder {
     return new EntryBatch(
       this.#bytes.subarray(0, this.#length),
       this.#firstIndex,
-      Uint32Array.from(this.#starts),
+      new Uint32Array(this.#starts),
       this.#opaque,
     );
   }

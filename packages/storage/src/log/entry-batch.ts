@@ -122,7 +122,7 @@ export class EntryBatch {
     starts.push(length);
     const bytes = concatBytes(batches.map((batch) => batch.bytes));
     const opaque = batches.flatMap((batch) => batch.opaqueIndexes);
-    return new EntryBatch(bytes, first.firstIndex, Uint32Array.from(starts), opaque);
+    return new EntryBatch(bytes, first.firstIndex, new Uint32Array(starts), opaque);
   }
 
   /**
@@ -203,6 +203,6 @@ export class EntryBatch {
     }
     if (records !== 0) throw corrupt(origin, record.offset, 'the last entry is incomplete');
     starts.push(bytes.length);
-    return new EntryBatch(bytes, firstIndex, Uint32Array.from(starts), opaque, origin);
+    return new EntryBatch(bytes, firstIndex, new Uint32Array(starts), opaque, origin);
   }
 }

@@ -1,4 +1,5 @@
 import { readUint64, writeUint64 } from '@dle/common';
+import { pooledBytes } from '@dle/common/internal';
 import { type Origin, unknownFormat } from '../shared/errors.js';
 import { headerChecksum, isIntact } from './header.js';
 
@@ -35,8 +36,8 @@ export interface ReadFrameHeader extends FrameHeader {
 }
 
 export function encodeFrameHeader(header: FrameHeader): Uint8Array {
-  const bytes = new Uint8Array(FRAME_HEADER_BYTES);
-  const view = new DataView(bytes.buffer);
+  const bytes = pooledBytes(FRAME_HEADER_BYTES);
+  const view = new DataView(bytes.buffer, bytes.byteOffset, FRAME_HEADER_BYTES);
   view.setUint32(0, FRAME_MAGIC, true);
   view.setUint8(4, VERSION);
   view.setUint8(5, header.clean ? FLAG_CLEAN_CLOSE : 0);

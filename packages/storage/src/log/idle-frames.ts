@@ -1,4 +1,5 @@
 import { type Clock, EMPTY_BYTES, isDleError } from '@dle/common';
+import { quickNow } from '@dle/common/internal';
 import type { LogWriter } from './log-writer.js';
 import { ownFrame } from './pending-writes.js';
 import { SpaceBehind } from './segment-space.js';
@@ -128,7 +129,7 @@ export class IdleTimer {
 
   touch(): void {
     if (this.#stopped) return;
-    this.#lastTouch = this.#clock.now();
+    this.#lastTouch = quickNow(this.#clock);
     this.#cancel ??= this.#clock.setTimer(() => this.#expire(), this.#delayMs);
   }
 
@@ -140,7 +141,7 @@ export class IdleTimer {
 
   #expire(): void {
     this.#cancel = undefined;
-    const left = this.#lastTouch + this.#delayMs - this.#clock.now();
+    const left = this.#lastTouch + this.#delayMs - quickNow(this.#clock);
     if (left <= 0) this.#callback();
     // A timer can fire a fraction of a millisecond early, so the next one waits at least 1 ms.
     else this.#cancel = this.#clock.setTimer(() => this.#expire(), Math.max(1, left));

@@ -1,5 +1,5 @@
 import { type Clock, DleError } from '@dle/common';
-import { Listeners } from '@dle/common/internal';
+import { Listeners, quickNow } from '@dle/common/internal';
 import { closeAll } from '../shared/close-all.js';
 import type { Vfs } from '../vfs/vfs.js';
 import type { FlushedEnd } from './flush-mark.js';
@@ -309,7 +309,7 @@ export class LogWriter {
     this.#source.gather();
     this.#scheduled = false;
     const flushes = this.#wanted > this.#flushed;
-    if (!flushes && this.#clock.now() - this.#checkedAt > CHECK_MS) this.#checkInPlace();
+    if (!flushes && quickNow(this.#clock) - this.#checkedAt > CHECK_MS) this.#checkInPlace();
     this.#write();
     if (!flushes || this.#failure !== undefined) return;
     void this.#flush();
@@ -320,7 +320,7 @@ export class LogWriter {
   /** Files in a directory that was deleted or renamed take writes without an error. */
   #checkInPlace(): void {
     if (this.#failure !== undefined) return;
-    this.#checkedAt = this.#clock.now();
+    this.#checkedAt = quickNow(this.#clock);
     try {
       this.#options.checkInPlace();
     } catch (thrown) {
@@ -406,7 +406,7 @@ export class LogWriter {
     const end = this.#submittedEnd;
     const segments = this.#unflushed;
     const newNames = this.#newNames;
-    const startedAt = this.#clock.now();
+    const startedAt = quickNow(this.#clock);
     this.#unflushed = [];
     this.#newNames = false;
     try {
@@ -425,7 +425,7 @@ export class LogWriter {
       return;
     }
     this.#flushing = false;
-    this.flushMs = this.#clock.now() - startedAt;
+    this.flushMs = quickNow(this.#clock) - startedAt;
     if (this.#failure !== undefined) return;
     this.#rounds++;
     this.#flushed = sequence;

@@ -56,7 +56,7 @@ export class Beats implements SessionMirror {
   #startThread: StartBeatThread | undefined;
   #thread: BeatThread | undefined;
   /** What the thread has been told. */
-  #told: { state?: BeatState; tls?: MemberTls | undefined } = {};
+  #told: { state?: BeatState; text?: string; tls?: MemberTls | undefined } = {};
   #notBefore = Number.NEGATIVE_INFINITY;
   #isNeeded = false;
   #settledAt = Number.POSITIVE_INFINITY;
@@ -93,10 +93,9 @@ export class Beats implements SessionMirror {
     if (this.#thread === undefined) return;
     const [state, tls] = [stateOf(core(), peers), tlsOf()];
     if (tls !== undefined && tls !== this.#told.tls) this.#thread.post({ type: 'tls', tls });
-    if (JSON.stringify(state) !== JSON.stringify(this.#told.state)) {
-      this.#thread.post({ type: 'state', state });
-    }
-    this.#told = { state, tls };
+    const text = JSON.stringify(state);
+    if (text !== this.#told.text) this.#thread.post({ type: 'state', state });
+    this.#told = { state, text, tls };
   }
 
   /** To be called with each response to a heartbeat. A later beat must not contradict it. */
