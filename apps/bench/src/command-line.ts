@@ -3,7 +3,7 @@ import { dirname } from 'node:path';
 import yargs from 'yargs';
 import { BENCH_NAMES, type BenchName, DEFAULTS, isBenchName, type Settings } from './benches.js';
 import type { CompareOptions } from './compare/measure-compare.js';
-import { COMPARED_ROWS } from './compare/rows.js';
+import { COMPARED_ROWS, groupOf } from './compare/rows.js';
 import { fromWhereTyped } from './data-directory.js';
 import { FLEET_WORKLOAD_NAMES } from './fleet/measure-fleet.js';
 import { LARGE_STEP_NAMES } from './large-steps/large-steps.js';
@@ -25,8 +25,8 @@ const DEFAULT_MINUTES = 40;
 const SECONDS_PER_ROW = 35;
 /** With fewer starts, the intervals are wide. */
 const MIN_STARTS = 4;
-/** With shorter starts, the nodes are cold. */
-const SECONDS_OF_START = { fixed: 4, perRow: 3.25 };
+/** With shorter starts, the code is not optimized yet. Most of a node's runs only once in a wave. */
+const SECONDS_OF_START = { fixed: 4, perRow: 3.25, withNodes: 60 };
 
 /** The options of each command, besides those for its outputs. */
 const OPTIONS: Readonly<Record<BenchName | 'all' | 'compare', readonly string[]>> = {
@@ -86,8 +86,10 @@ export async function parseCommandLine(words: readonly string[]): Promise<Comman
   const { ops: operations, keys, rounds, 'round-ms': roundMs, kills, only } = flags;
   if (bench === 'compare') {
     const rows = choose(COMPARED_ROWS, only, 'row');
-    const seconds = flags.seconds ?? SECONDS_PER_ROW * rows.length;
-    const each = SECONDS_OF_START.fixed + SECONDS_OF_START.perRow * rows.length;
+    const { fixed, perRow, withNodes } = SECONDS_OF_START;
+    const hasNodes = rows.some((row) => groupOf(row) !== 'store');
+    const each = hasNodes ? withNodes : fixed + perRow * rows.length;
+    const seconds = flags.seconds ?? Math.max(SECONDS_PER_ROW * rows.length, MIN_STARTS * each);
     const starts = flags.starts ?? Math.max(MIN_STARTS, Math.round(seconds / each));
     const builds = { old: flags.old as string, new: flags.new as string | undefined };
     return { bench, ...builds, rows, seconds, starts, ...outputs };
@@ -178,7 +180,7 @@ function commandLine(words: readonly string[]) {
       },
       seconds: {
         ...integerBetween('--seconds', 1, 100_000),
-        describe: `compare: duration of the run [default: ${SECONDS_PER_ROW} for each row]`,
+        describe: `compare: duration of the run [default: ${SECONDS_PER_ROW} for each row, and at least ${MIN_STARTS * SECONDS_OF_START.withNodes} with nodes]`,
       },
       starts: {
         ...integerBetween('--starts', 2, 1_000),

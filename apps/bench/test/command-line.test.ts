@@ -60,11 +60,13 @@ describe('parseCommandLine', () => {
     expect(command).toHaveProperty('given', { rounds: 2 });
   });
 
-  it('compares all rows in ten minutes, and one in about half a minute', async () => {
+  it('compares all rows in ten minutes, and gives nodes a minute for each start', async () => {
     const all = { old: '1234567', new: undefined, seconds: 595, starts: 10 };
     expect(await parseCommandLine(['compare', '1234567'])).toMatchObject(all);
-    const one = { old: 'a', new: 'b', rows: ['SET'], seconds: 35, starts: 5 };
+    const one = { old: 'a', new: 'b', rows: ['SET'], seconds: 240, starts: 4 };
     expect(await parseCommandLine(['compare', 'a', 'b', '--only', 'SET'])).toMatchObject(one);
+    const store = await parseCommandLine(['compare', 'a', '--only', 'store-put']);
+    expect(store).toMatchObject({ seconds: 35, starts: 5 });
   });
 
   it('selects the large steps alone', async () => {
