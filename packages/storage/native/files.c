@@ -1,14 +1,16 @@
 /*
  * File functions that Node's fs does not have: allocation of disk space, kernel locks, free disk
- * space, reads that do not wait, and fast small writes. They return errnos, which TypeScript
- * converts to errors.
+ * space, reads that do not wait, and fast small writes and checks of a path. They return errnos,
+ * which TypeScript converts to errors.
  */
 #define _GNU_SOURCE
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/types.h>
 #include <sys/uio.h>
@@ -160,6 +162,34 @@ static napi_value free_bytes(napi_env env, napi_callback_info info) {
 }
 
 /*
+ * leadsTo(path, device, inode). Uses the number of the system call, because glibc exports stat only
+ * since 2.33. On these two machines, the kernel and the C libraries have the same struct.
+ */
+static napi_value leads_to(napi_env env, napi_callback_info info) {
+#if defined(__linux__) && (defined(__x86_64__) || defined(__aarch64__))
+  napi_value arguments[3];
+  size_t given = 3, length;
+  /* A path that was cut to fit is still too long for the kernel. */
+  char path[PATH_MAX + 8];
+  uint64_t device, inode;
+  bool is_exact;
+  if (napi_get_cb_info(env, info, &given, arguments, NULL, NULL) != napi_ok) return NULL;
+  if (napi_get_value_string_utf8(env, arguments[0], path, sizeof path, &length) != napi_ok ||
+      napi_get_value_bigint_uint64(env, arguments[1], &device, &is_exact) != napi_ok ||
+      napi_get_value_bigint_uint64(env, arguments[2], &inode, &is_exact) != napi_ok) {
+    napi_throw_type_error(env, NULL, "the arguments are not a path and two bigints");
+    return NULL;
+  }
+  struct stat found;
+  if (syscall(SYS_newfstatat, (long)AT_FDCWD, path, &found, 0L) != 0) return outcome(env, -errno);
+  return outcome(env, found.st_dev == device && found.st_ino == inode);
+#else
+  (void)info;
+  return outcome(env, -ENOTSUP);
+#endif
+}
+
+/*
  * Reads as many bytes as the page cache has. Uses the number of the system call, because musl has
  * preadv2 only since 1.2.5. The kernel takes the position in two halves, and a 64-bit kernel
  * ignores the second.
@@ -229,6 +259,7 @@ napi_status dle_files_init(napi_env env, napi_value exports) {
   static const dle_function functions[] = {
       {"preallocate", preallocate}, {"lockFile", lock_file},   {"shareFile", share_file},
       {"isWritten", is_written},    {"freeBytes", free_bytes}, {"writeAt", write_at},
+      {"leadsTo", leads_to},
   };
   return dle_export(env, exports, functions, sizeof functions / sizeof functions[0]);
 }

@@ -400,7 +400,7 @@ export class RequestKeys {
 
   /** Returns a collection that belongs to no key yet. */
   createCollection(type: CollectionType): Collection {
-    return this.#openCollections.create(type);
+    return this.#openCollections().create(type);
   }
 
   /** Does the same as `put`. A collection can be under one key only. */
@@ -412,7 +412,7 @@ export class RequestKeys {
   createString(key: Uint8Array, value: Uint8Array): PagedString | undefined {
     if (this.keepsOldFormats || key.length > MAX_OWNED_KEY_BYTES) return undefined;
     const index = value.length === 0 || this.hasChanged(key) ? 0 : this.stored(key)!.index;
-    return this.#openStrings.create(key, value, index);
+    return this.#openStrings().create(key, value, index);
   }
 
   /** Does the same as `put`. A paged string can be under one key only. */
@@ -554,17 +554,17 @@ export class RequestKeys {
     if (events !== undefined) addEvents(batch, draft, this.#leftToExpiry?.concat(events) ?? events);
   }
 
-  get #openCollections(): Collections {
-    this.#collections ??= new Collections(this.#pagesHost, this.#state.innerPages);
+  #openCollections(): Collections {
+    this.#collections ??= new Collections(this.#pagesHost(), this.#state.innerPages);
     return this.#collections;
   }
 
-  get #openStrings(): Strings {
-    this.#strings ??= new Strings(this.#pagesHost);
+  #openStrings(): Strings {
+    this.#strings ??= new Strings(this.#pagesHost());
     return this.#strings;
   }
 
-  get #pagesHost(): CollectionsHost {
+  #pagesHost(): CollectionsHost {
     return {
       view: (key) => this.#state.view(key),
       spend: (work) => this.work.spend(work),
@@ -574,7 +574,7 @@ export class RequestKeys {
     };
   }
 
-  get #isStep(): boolean {
+  #isStep(): boolean {
     return Number.isFinite(this.#maxBytes);
   }
 
@@ -641,7 +641,7 @@ export class RequestKeys {
     if (this.#created !== undefined) this.#noteCreated(change);
     this.#grow(bytes);
     if (changes.size <= this.#maxKeys) return;
-    throw this.#isStep ? tooManyKeys(this.stepLimits.maxStepKeys) : tooManyChanges(this.#maxKeys);
+    throw this.#isStep() ? tooManyKeys(this.stepLimits.maxStepKeys) : tooManyChanges(this.#maxKeys);
   }
 
   #unpark(change: Put): Put {
@@ -711,12 +711,12 @@ export class RequestKeys {
       this.#opened.clear();
       this.#collections?.forget();
     }
-    const collection = stored && this.#openCollections.open(stored, index);
+    const collection = stored && this.#openCollections().open(stored, index);
     if (collection === undefined && string === undefined) {
       return { value, index, lifetime, collection };
     }
     const entry = string
-      ? new PagedEntry(this.#openStrings.open(key, value, string), lifetime, record!)
+      ? new PagedEntry(this.#openStrings().open(key, value, string), lifetime, record!)
       : { value, index, lifetime, collection, record: record! };
     this.#opened ??= new Map();
     this.#opened.set(this.#latin1(key), entry);
@@ -726,7 +726,7 @@ export class RequestKeys {
   #noteExpired(key: Uint8Array): void {
     this.#expired ??= new Map();
     if (this.#expired.size < 2 * MAX_CALL_KEYS) this.#expired.set(this.#latin1(key), key);
-    else if (this.#isStep) this.#leftToExpiry ??= [];
+    else if (this.#isStep()) this.#leftToExpiry ??= [];
     else throw stillExpiring();
   }
 }

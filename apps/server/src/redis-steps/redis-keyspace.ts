@@ -117,7 +117,7 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
   }
 
   microseconds(): number {
-    return this.#leaderParts.dayClock.read();
+    return this.#leaderParts().dayClock.read();
   }
 
   get keepsOldFormats(): boolean {
@@ -151,7 +151,7 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
 
   get(key: Uint8Array): LivingString | undefined {
     const entry = this.keys.get(this.#storedKey('read', key));
-    if (this.#touched !== undefined && this.countsLookups) this.#notes.note('read', key);
+    if (this.#touched !== undefined && this.countsLookups) this.#notes().note('read', key);
     if (entry === undefined) {
       if (this.countsLookups) this.misses++;
       return undefined;
@@ -208,7 +208,7 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
 
   keysFrom(prefix: Uint8Array, from: Uint8Array, limit: number): readonly Uint8Array[] {
     const range = { gte: from, lt: prefixEnd(prefix) };
-    this.#permissions?.requireRange('read', range);
+    this.#permissions()?.requireRange('read', range);
     return this.keys.list(databaseRanges(this.database, range), limit).map(keyInDatabase);
   }
 
@@ -217,7 +217,7 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
   }
 
   count(): number {
-    this.#permissions?.requireRange('read', ALL_KEYS);
+    this.#permissions()?.requireRange('read', ALL_KEYS);
     return this.keys.count(this.database);
   }
 
@@ -228,7 +228,7 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
   }
 
   requireFlush(): void {
-    this.#permissions?.requireFlush(false);
+    this.#permissions()?.requireFlush(false);
   }
 
   isNative(key: Uint8Array): boolean {
@@ -236,12 +236,12 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
   }
 
   clearAll(): void {
-    this.#permissions?.requireFlush(true);
+    this.#permissions()?.requireFlush(true);
     this.#clear(databaseRanges(0, ALL_KEYS).toSpliced(1, 0, DATABASE_KEYS));
   }
 
   event(name: string, key: Uint8Array): void {
-    if (this.#flags === '') return;
+    if (this.#flags() === '') return;
     this.events.push({ name, key: databaseKey(this.database, key) });
     this.keys.noteChange(EVENT_MEMORY + key.length);
   }
@@ -264,7 +264,7 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
 
   allows(access: 'read' | 'write', key: Uint8Array = EMPTY_BYTES): boolean {
     // Only a grant for all keys covers the empty one.
-    return this.#permissions?.allowsKey(access, key, 0, key.length) ?? true;
+    return this.#permissions()?.allowsKey(access, key, 0, key.length) ?? true;
   }
 
   log(level: 'debug' | 'info' | 'warn', text: string): void {
@@ -293,29 +293,29 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
   }
 
   clearScripts(): void {
-    this.#permissions?.requireFlush(true);
+    this.#permissions()?.requireFlush(true);
     this.keys.scripts.clear();
     this.keys.noteChange(0);
   }
 
   publish(channel: Uint8Array, message: Uint8Array, isSharded: boolean): number {
-    this.#notes.add(channel, message, isSharded);
-    return this.#leaderParts.countSubscribers(channel, isSharded, (work) => this.spend(work));
+    this.#notes().add(channel, message, isSharded);
+    return this.#leaderParts().countSubscribers(channel, isSharded, (work) => this.spend(work));
   }
 
   subscribersOf(channel: Uint8Array, isSharded: boolean): number {
     this.spend(channel.length);
-    return this.#leaderParts.countSubscribers(channel, isSharded);
+    return this.#leaderParts().countSubscribers(channel, isSharded);
   }
 
   reportFlush(command: string): void {
     // A port of 0.2.0 would publish it.
     if (this.keepsOldFormats) return;
-    this.#notes.addFlush(command);
+    this.#notes().addFlush(command);
   }
 
   reportCall(words: readonly Uint8Array[]): void {
-    if (this.#reports & REPORTS_CALLS) this.#notes.addCall(this.database, words);
+    if (this.#reports & REPORTS_CALLS) this.#notes().addCall(this.database, words);
   }
 
   /** A key that the step has put and deleted again leaves no record. */
@@ -323,20 +323,20 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
     const { keys } = this;
     for (const [key, stored] of touched) {
       const isWritten = keys.hasChanged(stored) && (keys.get(stored) ?? keys.stored(stored));
-      if (isWritten) this.#notes.note('written', key);
+      if (isWritten) this.#notes().note('written', key);
     }
   }
 
-  get #notes(): StepMessages {
+  #notes(): StepMessages {
     this.#messages ??= new StepMessages();
     return this.#messages;
   }
 
-  get #permissions(): Permissions | undefined {
+  #permissions(): Permissions | undefined {
     return this.#role?.in(this.database);
   }
 
-  get #leaderParts(): LeaderParts {
+  #leaderParts(): LeaderParts {
     if (this.#leader === undefined) throw NEEDS_LEADER;
     return this.#leader;
   }
@@ -351,7 +351,7 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
   }
 
   #storedKey(access: 'read' | 'write', key: Uint8Array): Uint8Array {
-    this.#permissions?.requireKey(access, key);
+    this.#permissions()?.requireKey(access, key);
     const stored = databaseKey(this.database, key);
     const touched = access === 'write' ? this.#touched : undefined;
     if (touched !== undefined && touched.length < MAX_CALL_KEYS) touched.push([key, stored]);
@@ -361,12 +361,12 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
   /** Reports the key if it is new. */
   #keyToPut(key: Uint8Array): Uint8Array {
     const stored = this.#storedKey('write', key);
-    const isAsked = this.#flags !== '' && this.#flags.includes('n');
+    const isAsked = this.#flags() !== '' && this.#flags().includes('n');
     if (isAsked && this.keys.get(stored) === undefined) this.event('new', key);
     return stored;
   }
 
-  get #flags(): string {
+  #flags(): string {
     this.#eventFlags ??= this.keys.eventFlags;
     return this.#eventFlags;
   }

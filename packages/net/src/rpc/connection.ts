@@ -314,7 +314,7 @@ export class Connection {
     if (this.#parsing) return;
     this.#parsing = true;
     try {
-      while (this.#isTaking && this.#frames.next()) this.#take(this.#frames);
+      while (this.#isTaking() && this.#frames.next()) this.#take(this.#frames);
     } catch (error) {
       if (!(error instanceof DleError))
         this.#logger.error({ err: error }, 'the handler of a frame failed');
@@ -324,7 +324,7 @@ export class Connection {
     }
   }
 
-  get #isTaking(): boolean {
+  #isTaking(): boolean {
     return this.#reading && !this.#isPostponed && this.#closedReason === undefined;
   }
 

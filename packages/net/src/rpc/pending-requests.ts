@@ -96,7 +96,7 @@ export class PendingRequests {
    * The waiter fails with DLE_TIMEOUT, DLE_ABORTED, or the error given to `fail` or `failAll`.
    */
   wait(id: number, waiter: Waiter, { frame, timeoutMs, patienceMs, signal }: PendingOptions): void {
-    const askedAt = this.#now;
+    const askedAt = this.#now();
     const lastDeadline = askedAt + timeoutMs;
     const deadline = Math.min(askedAt + patienceMs, lastDeadline);
     const abort = signal && this.#failOnAbort(id, signal);
@@ -130,7 +130,7 @@ export class PendingRequests {
     this.#extendedMs += ms;
   }
 
-  get #now(): number {
+  #now(): number {
     return this.#clock.now() - this.#extendedMs;
   }
 
@@ -205,7 +205,7 @@ export class PendingRequests {
     if (deadline >= this.#timerAt) return;
     this.#cancelTimer?.();
     this.#timerAt = deadline;
-    const delayMs = Math.max(1, Math.ceil(deadline - this.#now));
+    const delayMs = Math.max(1, Math.ceil(deadline - this.#now()));
     // After a delay of the event loop, the timer may fire before received responses are read.
     // Deferring reads them first.
     const readFirst = (): void => this.#clock.defer(() => this.#expire());
@@ -213,7 +213,7 @@ export class PendingRequests {
   }
 
   #expire(): void {
-    const now = this.#now;
+    const now = this.#now();
     let next = Number.POSITIVE_INFINITY;
     const isReceiving = this.#isReceiving();
     for (const pending of this.#all()) {

@@ -82,18 +82,18 @@ export class FrameParser {
 
   /** Whether no frame is partly received. */
   get between(): boolean {
-    return this.#headerFilled === 0 && this.#assembler === undefined && this.#rest === 0;
+    return this.#headerFilled === 0 && this.#assembler === undefined && this.#rest() === 0;
   }
 
   /** Adds a chunk, which must not change afterwards. */
   push(bytes: Uint8Array): void {
-    const chunk = this.#rest > 0 ? concatBytes([this.#unread, bytes]) : bytes;
+    const chunk = this.#rest() > 0 ? concatBytes([this.#unread(), bytes]) : bytes;
     this.#use(viewed(chunk), chunk.length, false);
   }
 
   /** Adds the first `length` of `bytes` as a chunk, which may change after `giveBack`. */
   borrow(bytes: Uint8Array, length: number): void {
-    if (this.#rest > 0) {
+    if (this.#rest() > 0) {
       this.push(viewOf(bytes, 0, length));
       return;
     }
@@ -104,7 +104,7 @@ export class FrameParser {
   /** Copies what is left of a borrowed chunk. Ends the current frame. */
   giveBack(): void {
     if (!this.#isBorrowed) return;
-    const unread = new Uint8Array(this.#unread);
+    const unread = new Uint8Array(this.#unread());
     this.#use(viewed(unread), unread.length, false);
   }
 
@@ -117,7 +117,7 @@ export class FrameParser {
     if (this.#assembler === undefined) {
       if (!this.#readHeader()) return this.#releaseChunk();
       const bodyLength = this.controlLength + this.rawLength;
-      if (this.#rest >= bodyLength) {
+      if (this.#rest() >= bodyLength) {
         this.#source = this.#chunk.bytes;
         this.#bodyStart = this.#position;
         this.#position += bodyLength;
@@ -127,7 +127,7 @@ export class FrameParser {
       }
       this.#assembler = new BodyAssembler(bodyLength, this.#memory);
     }
-    this.#position += this.#assembler.take(this.#unread, 0);
+    this.#position += this.#assembler.take(this.#unread(), 0);
     if (!this.#assembler.isWhole) return this.#releaseChunk();
     const body = this.#assembler.finish();
     this.#assembler = undefined;
@@ -168,20 +168,20 @@ export class FrameParser {
     const isBorrowed = this.#isBorrowed && this.#source === this.#chunk.bytes;
     if (isBorrowed || this.rawLength * MAX_CHUNK_FACTOR < buffer.byteLength)
       return pooledCopy(part);
-    return this.#isAlone ? part : untransferable(part);
+    return this.#isAlone() ? part : untransferable(part);
   }
 
   /** Whether the memory of the current frame contains no other frame. */
-  get #isAlone(): boolean {
+  #isAlone(): boolean {
     if (this.#source !== this.#chunk.bytes) return true;
-    return this.#bodyStart <= FRAME_HEADER_BYTES && this.#rest === 0;
+    return this.#bodyStart <= FRAME_HEADER_BYTES && this.#rest() === 0;
   }
 
-  get #rest(): number {
+  #rest(): number {
     return this.#end - this.#position;
   }
 
-  get #unread(): Uint8Array {
+  #unread(): Uint8Array {
     return viewOf(this.#chunk.bytes, this.#position, this.#end);
   }
 
@@ -200,13 +200,13 @@ export class FrameParser {
   }
 
   #readHeader(): boolean {
-    if (this.#rest === 0) return false;
-    if (this.#headerFilled === 0 && this.#rest >= FRAME_HEADER_BYTES) {
+    if (this.#rest() === 0) return false;
+    if (this.#headerFilled === 0 && this.#rest() >= FRAME_HEADER_BYTES) {
       this.#parseHeader(this.#chunk, this.#position);
       this.#position += FRAME_HEADER_BYTES;
       return true;
     }
-    const taken = Math.min(FRAME_HEADER_BYTES - this.#headerFilled, this.#rest);
+    const taken = Math.min(FRAME_HEADER_BYTES - this.#headerFilled, this.#rest());
     const end = this.#position + taken;
     this.#header.bytes.set(this.#chunk.bytes.subarray(this.#position, end), this.#headerFilled);
     this.#headerFilled += taken;

@@ -31,7 +31,8 @@ export class BatchSubmitter<P extends Proposal> {
     this.#isScheduled = true;
     this.#components.clock.defer(() => {
       this.#isScheduled = false;
-      this.submit();
+      const { reads, proposals } = this.#components.calls;
+      if (reads.size > 0 || proposals.queued > 0) this.submit();
     });
   }
 

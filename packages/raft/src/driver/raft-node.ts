@@ -87,7 +87,7 @@ export class RaftNode<P extends Proposal> {
     if (snapshots !== undefined) {
       this.#purger = new LogPurger(core, stateMachine, config.logRetentionBytes);
       this.#snapshots = new SnapshotSender({ ...components, snapshots, core }, (peer, index) =>
-        this.#runner.step({ type: 'snapshotEnded', now: this.#now, peer, index }),
+        this.#runner.step({ type: 'snapshotEnded', now: this.#now(), peer, index }),
       );
     } else if (core.baseIndex > 0) {
       const message = `a log that starts after entry ${core.baseIndex} needs a SnapshotTransfer`;
@@ -137,7 +137,7 @@ export class RaftNode<P extends Proposal> {
     );
     this.#applier.applyUpTo(recovered.commit);
     // The only voter of a cluster becomes leader at once.
-    this.#runner.step({ type: 'tick', now: this.#now });
+    this.#runner.step({ type: 'tick', now: this.#now() });
   }
 
   /** The state of the core, for operators. */
@@ -220,7 +220,7 @@ export class RaftNode<P extends Proposal> {
   receive(message: Message, entryBytes?: Uint8Array): void {
     if (this.#stopped !== undefined) return;
     if (entryBytes === undefined || entryBytes.length === 0) {
-      const now = this.#now;
+      const now = this.#now();
       if (this.#isLeading) this.#spares.note(message, now);
       if (message.type === 'readIndexRequest') this.#gatherer.releaseTo(message.from, now);
       this.#runner.step({ type: 'message', now, message });
@@ -228,7 +228,7 @@ export class RaftNode<P extends Proposal> {
     }
     const entries = this.#space.receive(message, entryBytes);
     if (entries === undefined) this.#fullLog.onRefusal();
-    else this.#runner.step({ type: 'message', now: this.#now, message, entries });
+    else this.#runner.step({ type: 'message', now: this.#now(), message, entries });
   }
 
   /**
@@ -251,7 +251,7 @@ export class RaftNode<P extends Proposal> {
     }
     this.#runner.runSoon(() => {
       this.#calls.change.submitted(this.#core);
-      this.#runner.step({ type: 'changeMembers', now: this.#now, change });
+      this.#runner.step({ type: 'changeMembers', now: this.#now(), change });
     });
   }
 
@@ -269,7 +269,7 @@ export class RaftNode<P extends Proposal> {
     // Proposals from before this call are still accepted.
     if (!this.#runner.isStepping) this.submit();
     this.#runner.runSoon(() =>
-      this.#runner.step({ type: 'transfer', now: this.#now, target: target ?? 0 }),
+      this.#runner.step({ type: 'transfer', now: this.#now(), target: target ?? 0 }),
     );
   }
 
@@ -280,7 +280,7 @@ export class RaftNode<P extends Proposal> {
    */
   resign(): void {
     if (this.#leaderError() !== undefined) return;
-    this.#runner.runSoon(() => this.#runner.step({ type: 'resign', now: this.#now }));
+    this.#runner.runSoon(() => this.#runner.step({ type: 'resign', now: this.#now() }));
   }
 
   /**
@@ -297,12 +297,12 @@ export class RaftNode<P extends Proposal> {
    * A failover meanwhile takes that much longer, so end the pause with 0.
    */
   announcePause(pauseMs: number): void {
-    this.#runner.runSoon(() => this.#runner.step({ type: 'pause', now: this.#now, pauseMs }));
+    this.#runner.runSoon(() => this.#runner.step({ type: 'pause', now: this.#now(), pauseMs }));
   }
 
   /** Starts an election now, unless a leader is alive. */
   campaign(): void {
-    this.#runner.runSoon(() => this.#runner.step({ type: 'campaign', now: this.#now }));
+    this.#runner.runSoon(() => this.#runner.step({ type: 'campaign', now: this.#now() }));
   }
 
   /**
@@ -313,7 +313,7 @@ export class RaftNode<P extends Proposal> {
     this.#end(reason ?? new DleError('DLE_CLOSED', 'the node is stopping', { retryable: true }));
   }
 
-  get #now(): number {
+  #now(): number {
     return this.#components.clock.now();
   }
 
@@ -341,7 +341,7 @@ export class RaftNode<P extends Proposal> {
     this.#fullLog.onStep();
     const purgeable = this.#purger?.due(this.#space.isDiskFull);
     if (purgeable !== undefined) {
-      this.#runner.step({ type: 'purge', now: this.#now, index: purgeable });
+      this.#runner.step({ type: 'purge', now: this.#now(), index: purgeable });
     }
     if (event.type === 'tick')
       this.#calls.expire(this.#runner.callTime - this.#config.requestTimeoutMs);
@@ -409,18 +409,18 @@ export class RaftNode<P extends Proposal> {
       if (bytes === undefined) this.#gatherer.send(message, now);
       else this.#gatherer.add(message, bytes, this.#writer.isFlushing, now);
     } else if (message.type === 'heartbeat') this.#gatherer.addHeartbeat(message, now);
-    else if (message.type === 'appendResponse' && this.#awaitsCommit) {
+    else if (message.type === 'appendResponse' && this.#awaitsCommit()) {
       this.#components.transport.send({ ...message, awaitsCommit: true });
     } else this.#components.transport.send(message);
   }
 
-  get #awaitsCommit(): boolean {
+  #awaitsCommit(): boolean {
     return this.#components.stateMachine.isAwaited === true || this.#calls.reads.size > 0;
   }
 
   #onFlushed(ticket: number): void {
     if (this.#stopped !== undefined) return;
-    const now = this.#now;
+    const now = this.#now();
     if (this.#gatherer.flushed(now)) this.#components.transport.flush?.();
     const write = this.#writer.flushed(ticket);
     if (write !== undefined) this.#runner.step({ type: 'flushed', now, write });
@@ -430,7 +430,9 @@ export class RaftNode<P extends Proposal> {
     if (this.#stopped !== undefined) return;
     // A leader asks another node to take over at once, unless the core itself has failed.
     const isCoreBroken = error.code === 'DLE_INTERNAL';
-    for (const effect of isCoreBroken ? [] : this.#core.step({ type: 'resign', now: this.#now })) {
+    for (const effect of isCoreBroken
+      ? []
+      : this.#core.step({ type: 'resign', now: this.#now() })) {
       if (effect.type === 'send') this.#components.transport.send(effect.message);
     }
     this.#end(error);

@@ -42,7 +42,7 @@ export class CallsByIndex {
    * for that index too, which keeps the order.
    */
   addAll(settles: readonly Settle[], index: number, now: number): void {
-    const ordered = Math.max(index, this.#lastIndex);
+    const ordered = Math.max(index, this.#lastIndex());
     this.#add({ settles, index: ordered, offsets: undefined, bytes: 0, since: now });
   }
 
@@ -88,7 +88,7 @@ export class CallsByIndex {
     for (const settle of settles) settle(error, 0);
   }
 
-  get #lastIndex(): number {
+  #lastIndex(): number {
     const last = this.#groups.at(-1);
     return last === undefined ? 0 : last.index + (last.offsets?.at(-1) ?? 0);
   }

@@ -113,7 +113,7 @@ export class Page {
 
   write(writer: Writer): void {
     this.#writeCounts();
-    writer.number(this.#first);
+    writer.number(this.#first());
     writer.bytes(this.#bytes, 0, this.bytes);
   }
 
@@ -122,7 +122,7 @@ export class Page {
     if (this.patch === undefined) return false;
     this.#writeCounts();
     if (!this.isWorthPatching) return false;
-    writer.number(this.#first);
+    writer.number(this.#first());
     this.patch.write(writer, this.#bytes);
     return true;
   }
@@ -298,7 +298,7 @@ export class Page {
     return right;
   }
 
-  get #first(): number {
+  #first(): number {
     return this.length * 2 + (this.isLeaf ? 0 : 1);
   }
 

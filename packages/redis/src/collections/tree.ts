@@ -240,7 +240,7 @@ export class Tree {
         if (height > 1) copyBelow(source.#pages.get(number, false), height - 1);
       }
     };
-    copyBelow(source.#root, source.#height);
+    copyBelow(source.#root, source.#height());
     this.#count(source.size, 0);
     this.#root = source.#root.copy();
     this.#edgeCounts = source.#edgeCounts && new Map(source.#edgeCounts);
@@ -275,7 +275,7 @@ export class Tree {
     const branches = { childOf: this.childOf.bind(this), touch: this.#touch.bind(this) };
     const removal = new Removal(this.#pages, branches, goes);
     const end = count === this.size ? Number.POSITIVE_INFINITY : rank + count;
-    removal.run(this.#root, this.#height, rank, end);
+    removal.run(this.#root, this.#height(), rank, end);
     this.#count(-removal.items, -removal.bytes);
     if (removal.unread.length > 0) {
       this.size -= count - removal.items;
@@ -300,7 +300,7 @@ export class Tree {
     this.#pages.host.spend(work);
   }
 
-  get #height(): number {
+  #height(): number {
     return this.first().pages.length - 1;
   }
 

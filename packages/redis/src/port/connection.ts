@@ -204,7 +204,7 @@ export class Connection implements HostedConnection, Link {
     if (socket.destroyed) return;
     this.host.logClosed(this.client.addresses.remote, reason);
     // The client would take the error for the reply of a command that may have run.
-    if (socket.writable && socket.writableLength === 0 && !this.#isRunning) {
+    if (socket.writable && socket.writableLength === 0 && !this.#isRunning()) {
       socket.write(errorReply(reason));
     }
     socket.destroy();
@@ -249,7 +249,7 @@ export class Connection implements HostedConnection, Link {
       this.#finished = resolve;
       this.client.isLeaving = true;
       this.client.waiter?.interrupt(EMPTY_BYTES);
-      if (!this.#isBusy && (!this.#isRunning || !this.#socket.writable)) this.#endCommands();
+      if (!this.#isBusy && (!this.#isRunning() || !this.#socket.writable)) this.#endCommands();
     });
     return this.#finishing;
   }
@@ -281,18 +281,18 @@ export class Connection implements HostedConnection, Link {
   }
 
   /** Whether commands were taken from the parser and are not answered yet. */
-  get #isRunning(): boolean {
+  #isRunning(): boolean {
     const isAnswering = this.#replies.length > 0 || this.#rest !== undefined;
     return isAnswering || this.#work !== undefined || this.#nextMessage !== undefined;
   }
 
   /** Whether the memory is that of one command or transaction, and not of a pipeline. */
-  get #isReceivingStep(): boolean {
+  #isReceivingStep(): boolean {
     return this.#socket.writableLength <= MAX_UNSENT_BYTES || this.client.transaction !== undefined;
   }
 
   /** Backpressure: whether the client reads its replies too slowly. */
-  get #isFull(): boolean {
+  #isFull(): boolean {
     const unsent = this.#socket.writableLength;
     if (unsent <= ALWAYS_ALLOWED_BYTES) return false;
     const most = Math.max(MAX_UNSENT_BYTES, this.#parser.waitingBytes * UNSENT_SHARE);
@@ -316,9 +316,9 @@ export class Connection implements HostedConnection, Link {
     if (this.#isAdvancing) return;
     this.#isAdvancing = true;
     // Without a connection, the commands that are left must not run: `MULTI` is forgotten already.
-    while (!this.#isBusy && !this.#isPostponed && this.#socket.writable && !this.#isFull) {
+    while (!this.#isBusy && !this.#isPostponed && this.#socket.writable && !this.#isFull()) {
       if (this.#isFinished) break;
-      if (!this.#hasInput && !this.#isRunning) {
+      if (!this.#hasInput && !this.#isRunning()) {
         if (this.#hasEnded) this.#socket.end();
         break;
       }
@@ -379,7 +379,7 @@ export class Connection implements HostedConnection, Link {
       if (!reads) waiter.interrupt(TOO_MUCH_BEHIND);
     } else if (this.#isPostponed) reads = parser.waitingBytes <= MAX_POSTPONED_BYTES;
     else if (this.#isBusy) reads = hasRoom && parser.waitingBytes <= MAX_WAITING_BYTES;
-    else if (this.#isFull) reads = hasRoom && this.client.caller !== undefined;
+    else if (this.#isFull()) reads = hasRoom && this.client.caller !== undefined;
     // The bytes are the beginning of a large command. To wait for memory could take forever.
     else if (!hasRoom && parser.bytes > ALWAYS_ALLOWED_BYTES && parser.drop()) this.#count();
     if (reads === this.#socket.isPaused()) {
@@ -393,14 +393,14 @@ export class Connection implements HostedConnection, Link {
     if (used + bytes <= ALWAYS_ALLOWED_BYTES) return true;
     return this.memory.hasRoom(
       bytes,
-      isFirst || (used > LARGE_STEP_BYTES && this.#isReceivingStep),
+      isFirst || (used > LARGE_STEP_BYTES && this.#isReceivingStep()),
     );
   }
 
   /** Tells the host how much memory the connection uses, and returns that. */
   #count(): number {
     const { client, memory } = this;
-    if (this.#runFrom !== NOWHERE && !this.#isRunning) this.#endRun();
+    if (this.#runFrom !== NOWHERE && !this.#isRunning()) this.#endRun();
     const unsent = this.#output.bytes;
     const received = this.#parser.bytesFrom(Math.min(this.#runFrom, this.#transactionFrom));
     const bytes = received + client.bytes + unsent;
@@ -448,7 +448,7 @@ export class Connection implements HostedConnection, Link {
     this.#nextMessage = undefined;
     try {
       // Port commands that take long either have long words or give long replies.
-      for (let checkAt = parser.position + BYTES_BETWEEN_CHECKS; this.#hasSpace; ) {
+      for (let checkAt = parser.position + BYTES_BETWEEN_CHECKS; this.#hasSpace(); ) {
         const words = parser.next();
         if (words === undefined) this.#hasInput = false;
         if (words === undefined || words === UNFINISHED) return;
@@ -468,7 +468,7 @@ export class Connection implements HostedConnection, Link {
   }
 
   /** Whether another command fits into the run. */
-  get #hasSpace(): boolean {
+  #hasSpace(): boolean {
     const isEnded = this.#work !== undefined || this.#nextMessage !== undefined;
     return !isEnded && this.#replies.length < MAX_STEPS;
   }

@@ -25,7 +25,6 @@ export class EntryBatch {
   /** Indexes of the entries with an opaque record, in order. */
   readonly opaqueIndexes: readonly number[];
   readonly #origin: Origin;
-  readonly #view: DataView;
   /**
    * Start offsets of the entries, and the end of the last one. Slices share this array, so the
    * offsets refer to the bytes of the original batch.
@@ -46,7 +45,6 @@ export class EntryBatch {
     this.opaqueIndexes = opaqueIndexes;
     this.#starts = starts;
     this.#origin = origin;
-    this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   }
 
   get lastIndex(): number {
@@ -56,9 +54,9 @@ export class EntryBatch {
   /** Returns the term of the entry at `index`. `firstIndex <= index <= lastIndex`. */
   termAt(index: number): number {
     const offset = this.offsetAt(index) + 24;
-    return (
-      this.#view.getUint32(offset + 4, true) * 0x1_0000_0000 + this.#view.getUint32(offset, true)
-    );
+    let term = 0;
+    for (let at = offset + 7; at >= offset; at--) term = term * 256 + this.bytes[at]!;
+    return term;
   }
 
   /** Returns the size of the entry at `index` in bytes, with headers and padding. */

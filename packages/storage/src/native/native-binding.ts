@@ -4,7 +4,7 @@ import type { LookupBinding } from './lookup.js';
  * Version of the interface between TypeScript and C. Increase it here and in native/dle.h when a
  * function changes.
  */
-export const NATIVE_VERSION = 29;
+export const NATIVE_VERSION = 30;
 
 /** The functions that the addon exports. Functions that return an errno return 0 on success. */
 export interface NativeBinding extends LookupBinding {
@@ -28,6 +28,8 @@ export interface NativeBinding extends LookupBinding {
   isWritten(descriptor: number): number;
   /** Returns the free bytes of the disk that holds `path`, or a negative errno. */
   freeBytes(path: string): number;
+  /** Returns 1 if `path` leads to this inode, 0 if it leads to another one, or a negative errno. */
+  leadsTo(path: string, device: bigint, inode: bigint): number;
   /**
    * Writes the first `length` bytes at `position`. Returns the number of written bytes, or a
    * negative errno.

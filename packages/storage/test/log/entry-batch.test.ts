@@ -274,3 +274,10 @@ describe('EntryBatchBuilder', () => {
     expect(records).toBe(MAX_ENTRY_RECORDS);
   });
 });
+
+it.each([1, 256, 2 ** 32 + 5, Number.MAX_SAFE_INTEGER])('a batch keeps the term %i', (term) => {
+  const builder = new EntryBatchBuilder(1, term);
+  builder.delete(toBytes('key'));
+  builder.endEntry();
+  expect(EntryBatch.decode(builder.finish().bytes).termAt(1)).toBe(term);
+});

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
-import { closeSync, openSync, statSync } from 'node:fs';
+import { closeSync, openSync, statSync, symlinkSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { nativeStatus } from '../../src/index.js';
@@ -87,3 +87,23 @@ describe.runIf(nativeStatus().loaded)(
     });
   },
 );
+
+describe.runIf(nativeStatus().loaded && process.platform === 'linux')('leadsTo', () => {
+  it('knows a directory by the numbers that Node gives it, also behind a link', () => {
+    const { leadsTo } = nativeBinding()!;
+    const { dev, ino } = statSync(directory, { bigint: true });
+    const link = join(directory, 'größe 数');
+    symlinkSync(directory, link);
+    expect([leadsTo(directory, dev, ino), leadsTo(link, dev, ino)]).toEqual([1, 1]);
+    expect([leadsTo(directory, dev + 1n, ino), leadsTo(tmpdir(), dev, ino)]).toEqual([0, 0]);
+    expect(leadsTo(directory, dev, ino + 2n ** 32n)).toBe(0);
+  });
+
+  it('fails for a missing path, and does not cut a long one', () => {
+    const { leadsTo } = nativeBinding()!;
+    const { dev, ino } = statSync(directory, { bigint: true });
+    const { ENOENT, ENAMETOOLONG } = constants.errno;
+    expect(leadsTo(join(directory, 'missing'), dev, ino)).toBe(-ENOENT);
+    expect(leadsTo(`${directory}${'/'.repeat(5_000)}missing`, dev, ino)).toBe(-ENAMETOOLONG);
+  });
+});
