@@ -54,6 +54,11 @@ export function isDiskFailure(error: DleError): boolean {
   return isDleError(error, 'DLE_IO', 'DLE_DISK_FULL', 'DLE_STORAGE_POISONED') && !isDamage(error);
 }
 
+/** Whether a log has failed because its files were deleted or replaced. */
+export function hasLostFiles(failure: DleError | undefined): boolean {
+  return failure?.cause instanceof DleError && failure.cause.details?.operation === 'identify';
+}
+
 /** Whether the cause is a wrong path or missing permissions, and not the disk. */
 export function isPathError({ code, cause }: DleError): boolean {
   return (

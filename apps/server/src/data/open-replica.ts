@@ -20,6 +20,7 @@ export interface OpenReplicaComponents extends ReplicaComponents {
 export interface OpenReplicaOptions extends ReplicaOptions {
   /** Id of this node. */
   readonly id: number;
+  readonly lost?: LostData | undefined;
   /**
    * Called when the data is damaged. Resolves when the next attempt to open it is due, with whether
    * the store was reset. Rejects if there is no further attempt.
@@ -29,6 +30,13 @@ export interface OpenReplicaOptions extends ReplicaOptions {
     damage: DleError,
     earlier: EarlierRepairs,
   ) => Promise<boolean>;
+}
+
+/** What a running node knows of files that were deleted or replaced under it. */
+export interface LostData {
+  readonly identity: Identity;
+  /** The sequence number of the last flushed frame. */
+  readonly flushed: number;
 }
 
 export interface EarlierRepairs {
@@ -80,13 +88,20 @@ async function openOrReset(
     if (isPathError(DleError.from(thrown))) throw thrown;
   });
   for (let attempts = 0, wasReset = false; ; attempts++) {
-    const identity = await readIdentity(components, directory);
+    const found = await readIdentity(components, directory);
+    const lost = found?.instance === options.lost?.identity.instance ? options.lost : undefined;
+    // An older copy of the file does not know all terms in which this node has voted.
+    const identity = lost?.identity ?? found;
     const damage = await resumeStoreReset(components, directory);
     try {
       const { lastSegment = 0 } = identity ?? {};
       // After a reset, the segment ids start again.
       const reachesSegment = damage === undefined ? lastSegment : 0;
       const replica = await Replica.open(components, { ...options, reachesSegment });
+      if (lost !== undefined && damage === undefined && replica.store.log.flushed < lost.flushed) {
+        await replica.abandon(logger);
+        throw olderCopy(directory);
+      }
       return { replica, identity, damage };
     } catch (thrown) {
       const error = DleError.from(thrown);
@@ -104,6 +119,13 @@ async function openOrReset(
       wasReset = await options.awaitRepair(identity, error, { attempts, wasReset });
     }
   }
+}
+
+function olderCopy(directory: string): DleError {
+  const message =
+    `the data in ${directory} was replaced by an older copy while the node was running, and lacks ` +
+    'acknowledged writes. Always stop a node before you change its files';
+  return new DleError('DLE_CORRUPT', message, { details: { file: directory } });
 }
 
 function withDiskAdvice(cause: DleError, directory: string): DleError {

@@ -9,9 +9,9 @@ import {
   type MemberState,
   RaftRunner,
 } from '../consensus/raft-runner.js';
-import { type DamageFoundBy, missingDirectory } from '../data/damage.js';
+import { type DamageFoundBy, hasLostFiles, missingDirectory } from '../data/damage.js';
 import { IdentityKeeper } from '../data/identity.js';
-import type { OpenedReplica } from '../data/open-replica.js';
+import type { LostData, OpenedReplica } from '../data/open-replica.js';
 import type { ChangeFeed } from '../feed/change-feed.js';
 import type { ObservedKeys } from '../feed/observed-keys.js';
 import { membershipOf } from '../membership/membership.js';
@@ -54,7 +54,7 @@ export interface ClusterMemberComponents extends NodeComponents {
   /** The members that this node knows. */
   readonly roster: Roster;
   /** Opens the replica in the data directory. */
-  readonly open: () => Promise<OpenedReplica>;
+  readonly open: (lost?: LostData) => Promise<OpenedReplica>;
 }
 
 export interface ClusterMemberOptions {
@@ -167,7 +167,11 @@ export class ClusterMember {
       },
       { cluster, electionTimeoutMs },
     );
-    this.#reopener = new ReplicaReopener({ ...parts, hasFailed: options.hasFailed });
+    this.#reopener = new ReplicaReopener({
+      ...parts,
+      open: () => this.#reopen(),
+      hasFailed: options.hasFailed,
+    });
     this.receiver = new SnapshotReceiver(
       {
         ...components,
@@ -301,13 +305,19 @@ export class ClusterMember {
     return this.#reopener.report(error) || isRepaired;
   }
 
+  #reopen(): Promise<Replica> {
+    const { failure, flushed } = this.raftRunner.replica.store.log;
+    const { identity } = this.identity;
+    return this.#open(hasLostFiles(failure) ? { identity, flushed } : undefined);
+  }
+
   /** Opens the replica in the data directory. Rejects if it is not the data of this node. */
-  async #open(): Promise<Replica> {
+  async #open(lost?: LostData): Promise<Replica> {
     const { vfs, open, logger } = this.#components;
     const { directory, self } = this.#options;
     // A new store would not know the votes and acknowledgements of this node.
     if ((await vfs.list(directory)).length === 0) throw missingDirectory(directory);
-    const { replica, damage } = await open();
+    const { replica, damage } = await open(lost);
     try {
       if (replica.store.log.storeId !== self.instance) throw foreignData(directory);
       if (damage !== undefined) this.repairs.setCatchingUp(damage);

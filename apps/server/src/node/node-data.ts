@@ -1,6 +1,6 @@
 import { withResolvers } from '@dle/common/internal';
 import type { Vfs } from '@dle/storage/internal';
-import { type OpenedReplica, openReplica } from '../data/open-replica.js';
+import { type LostData, type OpenedReplica, openReplica } from '../data/open-replica.js';
 import type { ChangeFeed } from '../feed/change-feed.js';
 import type { NodeMetrics } from '../metrics/node-metrics.js';
 import { type AwaitRepairOptions, awaitRepair } from '../repair/await-repair.js';
@@ -21,7 +21,7 @@ export interface NodeData {
   readonly vfs: Vfs;
   readonly directory: string;
   /** Opens the replica in the directory. */
-  readonly open: () => Promise<OpenedReplica>;
+  readonly open: (lost?: LostData) => Promise<OpenedReplica>;
   /** The replica that the node opens when it starts. It may have to wait for a repair. */
   readonly first: Promise<OpenedReplica>;
   /** The random id of the directory. It is known before a repair. */
@@ -48,10 +48,11 @@ export function openData(
       waiting.resolve(identity.instance);
     },
   };
-  const open = (): Promise<OpenedReplica> =>
+  const open = (lost?: LostData): Promise<OpenedReplica> =>
     openReplica(components, {
       id,
       directory,
+      lost,
       store: { ...tuning?.store, segmentSize },
       isRetentionFixed: logRetentionBytes !== undefined,
       applied: (index) => life.parts.member?.applied(index),

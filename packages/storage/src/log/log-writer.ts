@@ -17,7 +17,7 @@ import { type Placement, SegmentSpace } from './segment-space.js';
  */
 const MAX_UNWRITTEN_BYTES = 16 * 1024 * 1024;
 
-/** Time between two checks of the directory while writes do not wait for the disk. */
+/** Time between two checks of the files while writes do not wait for the disk. */
 const CHECK_MS = 10;
 
 /** A segment that is complete: it is flushed, and so is the first frame of the next segment. */
@@ -110,7 +110,7 @@ export class LogWriter {
    * Whether a file was created since the last flush began. Its name needs a flush of the directory.
    */
   #newNames = false;
-  /** When the directory was last seen in its place. */
+  /** When the open segments were last seen in their place. */
   #checkedAt = Number.NEGATIVE_INFINITY;
   #scheduled = false;
   #flushing = false;
@@ -317,12 +317,17 @@ export class LogWriter {
     this.#checkInPlace();
   }
 
-  /** Files in a directory that was deleted or renamed take writes without an error. */
+  /** A file takes writes without an error when it, or its directory, was deleted or replaced. */
   #checkInPlace(): void {
     if (this.#failure !== undefined) return;
     this.#checkedAt = quickNow(this.#clock);
     try {
-      this.#options.checkInPlace();
+      for (const segment of this.#open) {
+        const isAtPath = segment.isAtPath();
+        if (isAtPath) continue;
+        this.#options.checkInPlace();
+        if (isAtPath === false && !segment.isInPlace(this.#vfs)) throw lostSegment(segment);
+      }
     } catch (thrown) {
       this.fail(thrown);
     }
@@ -477,4 +482,11 @@ export class LogWriter {
     this.onFailed.notify(this.#failure);
     this.#waiters.fail(this.#failure);
   }
+}
+
+function lostSegment({ path }: Segment): DleError {
+  const message =
+    `${path} was renamed, deleted or replaced while the store was open: ` +
+    'close the store, and put the file back or restore a backup';
+  return new DleError('DLE_IO', message, { details: { operation: 'identify' } });
 }

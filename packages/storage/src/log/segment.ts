@@ -90,6 +90,11 @@ export class Segment {
     }
   }
 
+  /** As `VfsFile.isAtPath`. Undefined if the file has no such check. */
+  isAtPath(): boolean | undefined {
+    return this.#file.isAtPath?.();
+  }
+
   /** Size of the file. */
   get reserved(): number {
     return this.#reserved;

@@ -1,7 +1,6 @@
 import * as fs from 'node:fs';
 import { resolve, sep } from 'node:path';
 import { DleError } from '@dle/common';
-import { nativeBinding } from '../native/native.js';
 import { systemCode } from '../shared/errors.js';
 import { attemptSync } from './system-error.js';
 
@@ -59,8 +58,6 @@ export function releaseDirectory({ descriptor }: HeldDirectory): void {
 
 /** Throws `DLE_IO` if the path of the directory does not lead to it. */
 export function checkInPlace({ path, device, inode }: HeldDirectory): void {
-  // Each flush comes here, and the result of `statSync` costs more than its system call.
-  if (nativeBinding()?.leadsTo(path, device, inode) === 1) return;
   try {
     const found = fs.statSync(path, { bigint: true });
     if (found.ino === inode && found.dev === device) return;

@@ -23,6 +23,7 @@ const CANNOT_ALLOCATE = new Set(['EOPNOTSUPP', 'ENOTSUP', 'ENOSYS', 'EINVAL']);
 export class NodeFile implements VfsFile {
   readonly path: string;
   readonly descriptor: number;
+  #inode: Pick<fs.BigIntStats, 'dev' | 'ino'> | undefined;
   #underWay = 0;
   #closing = false;
   #closed: Promise<void> | undefined;
@@ -38,10 +39,25 @@ export class NodeFile implements VfsFile {
   }
 
   identity(): string {
-    const { dev, ino } = this.#attempt('identify', () =>
-      fs.fstatSync(this.descriptor, { bigint: true }),
-    );
+    const { dev, ino } = this.#stats();
     return `${dev}:${ino}`;
+  }
+
+  isAtPath(): boolean {
+    try {
+      this.#inode ??= this.#stats();
+      const { dev, ino } = this.#inode;
+      // Each flush comes here, and the result of `statSync` costs more than its system call.
+      if (nativeBinding()?.leadsTo(this.path, dev, ino) === 1) return true;
+      const found = fs.statSync(this.path, { bigint: true });
+      return found.ino === ino && found.dev === dev;
+    } catch {
+      return false;
+    }
+  }
+
+  #stats(): fs.BigIntStats {
+    return this.#attempt('identify', () => fs.fstatSync(this.descriptor, { bigint: true }));
   }
 
   writeSync(parts: readonly Uint8Array[], position: number): void {

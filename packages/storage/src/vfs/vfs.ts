@@ -90,6 +90,8 @@ export interface VfsFile {
   size(): number;
   /** Returns the same string for all names of a file, and a different one for every other file. */
   identity(): string;
+  /** A quick check that `path` still leads to this file. False if it does not, or in doubt. */
+  isAtPath?(): boolean;
   /**
    * Writes all `parts` one after the other at `position`, or throws. Continues after short writes.
    * The caller may reuse the bytes afterwards.

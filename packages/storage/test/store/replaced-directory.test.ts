@@ -136,6 +136,33 @@ describe('a write into a directory that is gone fails at once, and says so', () 
   });
 });
 
+describe.each(['flush', 'none'] as const)('with durability %s, writes fail', (durability) => {
+  // Without flushes, the lookup of the key can miss the file before the next check does.
+  const LOST = { message: expect.stringMatching(/\.segment( was renamed, deleted or|: ENOENT)/) };
+  const replace = async (path: string): Promise<void> => {
+    await cp(path, join(root, 'copy'));
+    await rename(join(root, 'copy'), path);
+  };
+
+  it.each([
+    ['all files are deleted', '', rm],
+    ['the segment is deleted', '.segment', rm],
+    ['copies replace the files, as rsync does it', '', replace],
+  ])('if the directory stays and %s', async (_name, ending, change) => {
+    await using store = await LogStore.open(data, { durability });
+    await store.put('a', '1');
+    await store.flush();
+    const names = (await readdir(data)).filter((name) => name.endsWith(ending));
+    for (const name of names) await change(join(data, name));
+    const since = performance.now();
+    const write = () => store.put('a', '2');
+    while (durability === 'none' && performance.now() - since < 11) await write().catch(() => {});
+    await Promise.all(
+      Array.from({ length: 50 }, () => expect(write()).rejects.toMatchObject(LOST)),
+    );
+  });
+});
+
 it('reads go on in the directory that the store has opened, whatever its name is', async () => {
   // More files than are kept open.
   const keys = Array.from({ length: 200 }, (_, id) => `key ${id}`);

@@ -1,0 +1,94 @@
+// @module-tag long
+
+import { cpSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterEach, expect, it } from 'vitest';
+import { ProcessCluster } from '../../src/testing/index.js';
+
+const KEYS = Array.from({ length: 50 }, (_, at) => `key ${at}`);
+
+let cluster: ProcessCluster;
+afterEach(() => cluster.destroy());
+
+/** Changes the data directory of a running node. `copy` is an older copy of it. */
+type Mistake = (data: string, copy: string) => void;
+
+const deleteFiles =
+  (ending: string): Mistake =>
+  (data) => {
+    for (const name of readdirSync(data)) {
+      if (name.endsWith(ending)) rmSync(join(data, name), { recursive: true });
+    }
+  };
+
+const MISTAKES: [string, Mistake, RegExp][] = [
+  ['segments are deleted', deleteFiles('.segment'), /the data is damaged/],
+  [
+    'files are replaced by older copies',
+    (data, copy) => {
+      deleteFiles('')(data, copy);
+      cpSync(copy, data, { recursive: true });
+    },
+    /replaced by an older copy/,
+  ],
+  [
+    'directory is replaced by an older copy',
+    (data, copy) => {
+      renameSync(data, `${copy}-aside`);
+      renameSync(copy, data);
+    },
+    /replaced by an older copy/,
+  ],
+];
+
+/** Writes each key before and after the copy, and then makes the mistake at the leader. */
+async function begin(nodes: number, mistake: Mistake) {
+  cluster = await ProcessCluster.create({ nodes });
+  cluster.startAll();
+  const id = await cluster.leader();
+  const server = cluster.server(id);
+  const [data, copy] = [join(cluster.dataDir, `node-${id}`), join(cluster.dataDir, 'copy')];
+  await using client = cluster.client();
+  const steps = {
+    older: () => cpSync(data, copy, { recursive: true }),
+    newer: () => mistake(data, copy),
+  };
+  for (const [value, step] of Object.entries(steps)) {
+    await Promise.all(KEYS.map((key) => client.put(key, value)));
+    server.pause();
+    step();
+    server.resume();
+  }
+  return server;
+}
+
+it.each([...MISTAKES, ['files are deleted', deleteFiles(''), /directory .* is missing/]] as const)(
+  'a single node acknowledges no write and gives no old value after its %s',
+  async (_name, mistake, reason) => {
+    const server = await begin(1, mistake);
+    await using client = cluster.client();
+    const options = { timeoutMs: 2_000 };
+    await expect(client.put('later', '1', options)).rejects.toThrow();
+    await expect.poll(() => server.log(), { timeout: 20_000 }).toMatch(reason);
+    await expect(client.put('later', '2', options)).rejects.toThrow();
+    await expect(client.get(KEYS[0]!, options)).rejects.toThrow();
+  },
+  60_000,
+);
+
+it.each(MISTAKES)(
+  'the other nodes repair a leader whose %s',
+  async (_name, mistake, reason) => {
+    const server = await begin(3, mistake);
+    await using client = cluster.client();
+    await Promise.all(KEYS.map((key) => client.put(`later ${key}`, '1', { exactlyOnce: true })));
+    await expect.poll(() => server.log(), { timeout: 20_000 }).toMatch(reason);
+    await cluster.converged();
+    await cluster.stopAll('SIGKILL');
+    cluster.startAll();
+    await cluster.converged();
+    expect((await cluster.statuses()).map(({ keys }) => keys)).toEqual([100, 100, 100]);
+    for (const key of KEYS) expect(String(await client.get(key))).toBe('newer');
+  },
+  90_000,
+);
