@@ -89,7 +89,8 @@ async function openOrReset(
   });
   for (let attempts = 0, wasReset = false; ; attempts++) {
     const found = await readIdentity(components, directory);
-    const lost = found?.instance === options.lost?.identity.instance ? options.lost : undefined;
+    const isForeign = found !== undefined && found.instance !== options.lost?.identity.instance;
+    const lost = isForeign ? undefined : options.lost;
     // An older copy of the file does not know all terms in which this node has voted.
     const identity = lost?.identity ?? found;
     const damage = await resumeStoreReset(components, directory);

@@ -1,6 +1,6 @@
 // @module-tag long
 
-import { cpSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
 import { ProcessCluster } from '../../src/testing/index.js';
@@ -14,19 +14,29 @@ afterEach(() => cluster.destroy());
 type Mistake = (data: string, copy: string) => void;
 
 const deleteFiles =
-  (ending: string): Mistake =>
+  (names = /./): Mistake =>
   (data) => {
     for (const name of readdirSync(data)) {
-      if (name.endsWith(ending)) rmSync(join(data, name), { recursive: true });
+      if (names.test(name)) rmSync(join(data, name), { recursive: true });
     }
   };
 
 const MISTAKES: [string, Mistake, RegExp][] = [
-  ['segments are deleted', deleteFiles('.segment'), /the data is damaged/],
+  ['segments are deleted', deleteFiles(/\.segment$/), /the data is damaged/],
+  // The node writes its identity again by itself.
+  ['files are deleted, but for the identity', deleteFiles(/^(?!identity)/), /the data is damaged/],
+  [
+    'files are deleted, but for lost+found',
+    (data, copy) => {
+      deleteFiles()(data, copy);
+      mkdirSync(join(data, 'lost+found'));
+    },
+    /the data is damaged/,
+  ],
   [
     'files are replaced by older copies',
     (data, copy) => {
-      deleteFiles('')(data, copy);
+      deleteFiles()(data, copy);
       cpSync(copy, data, { recursive: true });
     },
     /replaced by an older copy/,
@@ -48,6 +58,9 @@ async function begin(nodes: number, mistake: Mistake) {
   const id = await cluster.leader();
   const server = cluster.server(id);
   const [data, copy] = [join(cluster.dataDir, `node-${id}`), join(cluster.dataDir, 'copy')];
+  // The last file of a start. Until it is written, files come and go in the directory.
+  const identity = () => readFileSync(join(data, 'identity.copy'), 'utf8');
+  await expect.poll(identity, { timeout: 20_000 }).toMatch(/"lastSegment":1,"members"/);
   await using client = cluster.client();
   const steps = {
     older: () => cpSync(data, copy, { recursive: true }),
@@ -62,7 +75,7 @@ async function begin(nodes: number, mistake: Mistake) {
   return server;
 }
 
-it.each([...MISTAKES, ['files are deleted', deleteFiles(''), /directory .* is missing/]] as const)(
+it.each([...MISTAKES, ['files are deleted', deleteFiles(), /directory .* is missing/]] as const)(
   'a single node acknowledges no write and gives no old value after its %s',
   async (_name, mistake, reason) => {
     const server = await begin(1, mistake);
