@@ -253,8 +253,10 @@ class StepsWrite implements Write {
       ];
     }
     const { call, isRetry } = this.#call;
+    // A key that was put and deleted again has no record, but `WATCH` needs an entry to see it.
+    const hasChanges = !draft.isEmpty || (run.keyspace?.keys.changed ?? 0) > 0;
     // Without a change, the slot only keeps an earlier copy of the call from running later.
-    if (slot !== undefined && (isRetry || !draft.isEmpty)) {
+    if (slot !== undefined && (isRetry || hasChanges)) {
       keepBytes(sessions, draft, slot, call!, keptOf(run));
     }
     if (!draft.isEmpty) batch.add(draft);

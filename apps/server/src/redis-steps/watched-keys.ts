@@ -23,7 +23,10 @@ export class WatchedKey {
     if (keys.hasChanged(this.key)) return true;
     const revision = keys.stored(this.key)?.index ?? 0;
     if (revision !== this.revision) return true;
-    return revision === 0 && state.mayBeDeletedSince(this.key, this.seenAt);
+    if (revision !== 0) return false;
+    const expired = state.read(this.key);
+    if (expired !== undefined) return expired.index > this.seenAt;
+    return state.mayBeDeletedSince(this.key, this.seenAt);
   }
 }
 

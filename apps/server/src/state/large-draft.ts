@@ -87,6 +87,7 @@ export class LargeDraft extends EntryDraft {
     this.#watchedBytes = 0;
     let [first, bytes] = [0, 0];
     for (const [at, { key, value }] of records.entries()) {
+      if (value === undefined) this.#batch.state.noteDelete(key, this.#batch.index);
       bytes += recordBytes(key.length, value?.length ?? 0);
       const next = records[at + 1]?.key;
       const goesOn = next && (bytes < pieceBytes || (isSystemKey(next) && isLifetimeKey(next)));

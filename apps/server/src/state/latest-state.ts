@@ -1,5 +1,4 @@
 import { compareBytes, type DleError, isDleError } from '@dle/common';
-import { latin1 } from '@dle/common/internal';
 import type { KeyBounds } from '@dle/protocol';
 import type { LogStore, StoredValue } from '@dle/storage';
 import { RecordKind } from '@dle/storage/internal';
@@ -39,7 +38,8 @@ export class LatestState {
   /** All entries up to this index are applied, or in `#pending`. */
   #index = 0;
   readonly #firstKeys: FirstKeys;
-  /** Undefined until the log was read. */
+  /** The deletes after this index are noted. Undefined until the log was read. */
+  #deletesAfter: number | undefined;
   #deletes: RecentDeletes | undefined;
 
   constructor(store: LogStore, counts: AppliedCounts) {
@@ -65,7 +65,7 @@ export class LatestState {
     const { log, appliedIndex } = this.#store;
     const to = log.lastIndex;
     this.#noteApplied(appliedIndex);
-    this.#deletes ??= new RecentDeletes(appliedIndex);
+    this.#deletesAfter ??= appliedIndex;
     const from = Math.max(appliedIndex, this.#index) + 1;
     if (from <= to) {
       if (log.bytesFrom(from) > MAX_TAIL_BYTES) {
@@ -86,17 +86,16 @@ export class LatestState {
     this.#pending.add(key, value, index);
     this.#index = index;
     if (isSystemKey(key) && isLifetimeKey(key)) this.#lifetimeIndex = index;
-    if (value === undefined) this.#deletes?.add(latin1(key), index);
+    if (value === undefined) this.noteDelete(key, index);
     else this.#firstKeys.added(key);
   }
 
   /**
-   * Notes that the entries up to `index` are too many to keep as pending. No write may be evaluated
-   * until they are applied.
+   * Notes that the last entries are too many to keep as pending. No write may be evaluated until
+   * they are applied.
    */
-  skipTo(index: number): void {
+  skipGroup(): void {
     this.#firstKeys.clear();
-    this.#deletes = new RecentDeletes(index);
   }
 
   /** To be called when more entries have been applied. The store contains their records. */
@@ -110,6 +109,7 @@ export class LatestState {
     this.innerPages.clear();
     this.#firstKeys.clear();
     this.#deletes = undefined;
+    this.#deletesAfter = undefined;
     this.#index = 0;
   }
 
@@ -149,14 +149,18 @@ export class LatestState {
     return count;
   }
 
-  /** Notes that the entry `index` has put `key` and deleted it again. */
+  /** Notes that the entry `index` deletes `key`. Only the keys of clients can be watched. */
   noteDelete(key: Uint8Array, index: number): void {
-    this.#deletes?.add(latin1(key), index);
+    if (databaseOf(key) === undefined) return;
+    this.#deletes ??= new RecentDeletes();
+    this.#deletes.add(key, index);
   }
 
   /** Whether `key` may have been deleted after the entry `index`. Certain for recent entries. */
   mayBeDeletedSince(key: Uint8Array, index: number): boolean {
-    return this.#deletes?.mayInclude(latin1(key), index) ?? true;
+    if (this.#deletesAfter === undefined || index < this.#deletesAfter) return true;
+    // A write may have noted a delete, and then got no entry.
+    return index < this.#index && this.#deletes?.mayInclude(key, index) === true;
   }
 
   /** Whether an entry that is not applied yet deletes `key`. */

@@ -115,8 +115,8 @@ function emptyBuckets(count: number): undefined[] {
   return new Array(count).fill(undefined);
 }
 
-export function hashOf(key: Uint8Array): number {
-  let hash = SEED;
+export function hashOf(key: Uint8Array, seed: number = SEED): number {
+  let hash = seed;
   for (let at = 0; at < key.length; at++) {
     hash = Math.imul(hash ^ key[at]!, 0x5bd1_e995);
     hash ^= hash >>> 15;

@@ -1,36 +1,48 @@
-/** Maximum size of the keys in each of the two maps, in characters. */
-const MAX_LENGTH: number = 1024 * 1024;
-/** What a key takes in memory beside its characters. */
-const ENTRY_LENGTH = 64;
+import { hashOf } from './pending-writes.js';
 
-/** Remembers the last deletes in the log. The key of each is given as text. */
+/** So many deletes are remembered. Each takes 16 bytes. */
+export const RECENT_DELETES = 250_000;
+/** A power of two. */
+const BUCKETS = 16_384;
+const SECOND_SEED = 0x2545_f491;
+
+/**
+ * Remembers the last deletes in the log, in a ring. A key is known by two hashes. One chooses its
+ * bucket, in which each delete leads to the one before it.
+ */
 export class RecentDeletes {
-  /** Index of the last delete, by key. */
-  #newer = new Map<string, number>();
-  #older = new Map<string, number>();
-  #newerLength = 0;
-  /** Up to this index, deletes may be forgotten. */
-  #forgotten: number;
-
-  /** `after`: the last index of the log whose deletes are not added. */
-  constructor(after: number) {
-    this.#forgotten = after;
-  }
+  /** Deletes are numbered from 1. */
+  #count = 0;
+  /** The number of the last delete in each bucket. */
+  readonly #last = new Float64Array(BUCKETS);
+  readonly #distances = new Uint32Array(RECENT_DELETES);
+  readonly #hashes = new Int32Array(RECENT_DELETES);
+  readonly #indexes = new Float64Array(RECENT_DELETES);
+  /** The index of the last delete that has left the ring. */
+  #forgotten = 0;
 
   /** To be called in log order. */
-  add(key: string, index: number): void {
-    this.#newer.set(key, index);
-    this.#newerLength += key.length + ENTRY_LENGTH;
-    if (this.#newerLength < MAX_LENGTH) return;
-    for (const last of this.#older.values()) this.#forgotten = Math.max(this.#forgotten, last);
-    this.#older = this.#newer;
-    this.#newer = new Map();
-    this.#newerLength = 0;
+  add(key: Uint8Array, index: number): void {
+    const place = ++this.#count % RECENT_DELETES;
+    const bucket = hashOf(key) & (BUCKETS - 1);
+    this.#forgotten = this.#indexes[place]!;
+    this.#indexes[place] = index;
+    this.#hashes[place] = hashOf(key, SECOND_SEED);
+    this.#distances[place] = Math.min(this.#count - this.#last[bucket]!, RECENT_DELETES);
+    this.#last[bucket] = this.#count;
   }
 
-  /** Whether `key` may have been deleted after the entry `index`. Certain for recent entries. */
-  mayInclude(key: string, index: number): boolean {
+  /** Whether `key` may have been deleted after the entry `index`. */
+  mayInclude(key: Uint8Array, index: number): boolean {
     if (index < this.#forgotten) return true;
-    return (this.#newer.get(key) ?? this.#older.get(key) ?? 0) > index;
+    const hash = hashOf(key, SECOND_SEED);
+    const end = Math.max(this.#count - RECENT_DELETES, 0);
+    for (let number = this.#last[hashOf(key) & (BUCKETS - 1)]!; number > end; ) {
+      const place = number % RECENT_DELETES;
+      if (this.#indexes[place]! <= index) break;
+      if (this.#hashes[place] === hash) return true;
+      number -= this.#distances[place]!;
+    }
+    return false;
   }
 }

@@ -259,7 +259,7 @@ export class WriteQueue {
       settle(refusal);
       return;
     }
-    state.skipTo(raft.core.lastIndex);
+    state.skipGroup();
     this.#holdUntil(raft.core.lastIndex);
     for (const callback of draft.accepted) callback();
   }

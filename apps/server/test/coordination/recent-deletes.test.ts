@@ -1,21 +1,26 @@
+import { toBytes } from '@dle/common';
 import { expect, it } from 'vitest';
-import { RecentDeletes } from '../../src/state/recent-deletes.js';
+import { RECENT_DELETES, RecentDeletes } from '../../src/state/recent-deletes.js';
 
-const KEYS = 50_000;
-
-it('never overlooks a delete, and is certain about recent ones', () => {
-  const deletes = new RecentDeletes(100);
-  const deletedAt = new Map<string, number>();
-  // More keys than it remembers.
-  for (let index = 101; index <= 100 + KEYS; index++) {
-    const key = `key ${(index * 7_919) % KEYS}`;
-    deletes.add(key, index);
-    deletedAt.set(key, index);
-  }
-  const last = 100 + KEYS;
-  for (const [key, index] of deletedAt) expect(deletes.mayInclude(key, index - 1)).toBe(true);
-  expect(deletes.mayInclude('another key', 50)).toBe(true);
-  expect(deletes.mayInclude('another key', last - 5_000)).toBe(false);
-  const recent = [...deletedAt].filter(([, index]) => index > last - 5_000);
-  for (const [key, index] of recent) expect(deletes.mayInclude(key, index)).toBe(false);
-});
+it.each([1_000, 2 * RECENT_DELETES + 1_000])(
+  'overlooks none of %d deletes, and is certain about recent ones',
+  (last) => {
+    const deletes = new RecentDeletes();
+    const deletedAt = new Map<number, number>();
+    for (let index = 1; index <= last; index++) {
+      const id = index % 3 === 0 ? index % 700 : index;
+      deletes.add(toBytes(`key ${id}`), index);
+      if (id % 50 === 0) deletedAt.set(id, index);
+    }
+    const forgotten = last - RECENT_DELETES;
+    const wrong = [...deletedAt].filter(([id, at]) =>
+      [0, at - 1, at, last].some(
+        (since) =>
+          deletes.mayInclude(toBytes(`key ${id}`), since) !== since < Math.max(at, forgotten),
+      ),
+    );
+    expect(wrong).toEqual([]);
+    expect(deletes.mayInclude(toBytes('another key'), Math.max(forgotten, 0))).toBe(false);
+    expect(deletes.mayInclude(toBytes('another key'), forgotten - 1)).toBe(true);
+  },
+);

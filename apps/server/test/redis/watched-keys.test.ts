@@ -1,0 +1,88 @@
+// @module-tag long
+
+import { onVirtualTime, world } from '@dle/virtual/testing';
+import type { Redis } from 'ioredis';
+import { describe, expect, it } from 'vitest';
+import { startRedisCluster } from './redis-cluster.js';
+
+onVirtualTime();
+
+type Work = (redis: Redis) => Promise<unknown>;
+
+const KEY = 'missing';
+/** Its entry has several pieces. */
+const LARGE = `for at = 1, 20 do redis.call('SET', 'large' .. at, string.rep('v', 1e5)) end`;
+const tuning = { pieceBytes: 1024 * 1024 };
+
+/** Calls a command for 30,000 values of `at`, in small steps. */
+async function often(redis: Redis, words: string): Promise<void> {
+  const script = `for at = ARGV[1], ARGV[1] + 999 do redis.call(${words}) end`;
+  for (let at = 0; at < 30_000; at += 1_000) await redis.eval(script, 0, at);
+}
+
+const OF_OTHER_KEYS: Record<string, Work> = {
+  'many deletes': async (redis) => {
+    await often(redis, `'SET', at, 1`);
+    await often(redis, `'DEL', at`);
+  },
+  'many pops': async (redis) => {
+    await often(redis, `'RPUSH', 'list', string.rep('v', 400)`);
+    await often(redis, `'LPOP', 'list'`);
+  },
+  'renewed times to live': async (redis) => {
+    await often(redis, `'SET', at, 1, 'EX', 100`);
+    await often(redis, `'EXPIRE', at, 200`);
+  },
+  'a large step': (redis) => redis.eval(LARGE, 0),
+  'the same name in another database': async (redis) => {
+    await redis.select(5);
+    await redis.set(KEY, 1);
+    await redis.del(KEY);
+  },
+};
+
+const OF_THE_KEY: Record<string, Work> = {
+  'is deleted again': (redis) => redis.set(KEY, 1).then(() => redis.del(KEY)),
+  'is deleted in the same step': (redis) => redis.multi().set(KEY, 1).del(KEY).exec(),
+  'is deleted by a large step': (redis) =>
+    redis.set(KEY, 1).then(() => redis.eval(`redis.call('DEL', KEYS[1]) ${LARGE}`, 1, KEY)),
+  'is flushed': (redis) => redis.set(KEY, 1).then(() => redis.flushall()),
+  'has just expired': (redis) => redis.set(KEY, 1, 'PX', 1),
+  'has long expired': (redis) => redis.set(KEY, 1, 'PX', 1).then(() => world.sleep(2_000)),
+};
+
+describe.each([
+  { node: 1, database: 0 },
+  { node: 2, database: 3 },
+])('after WATCH of a missing key at node $node in database $database', ({ node, database }) => {
+  /** Returns a function that tells how many of 50 transactions run after some work. */
+  async function start(): Promise<(work?: Work) => Promise<number>> {
+    const { connect } = await startRedisCluster(3, {}, (cluster, id) =>
+      cluster.startNode(id, {}, { tuning }),
+    );
+    const other = connect(1);
+    const clients = Array.from({ length: 50 }, () => connect(node));
+    await Promise.all([other, ...clients].map((redis) => redis.select(database)));
+    await Promise.all([other, clients[0]!].map((redis) => redis.incr('runs')));
+    return async (work) => {
+      await Promise.all(clients.map((redis) => redis.watch(KEY)));
+      await work?.(other);
+      const replies = await Promise.all(clients.map((redis) => redis.multi().incr('runs').exec()));
+      return replies.filter((reply) => reply !== null).length;
+    };
+  }
+
+  it.each(Object.entries(OF_OTHER_KEYS))('EXEC runs despite %s', async (_name, work) => {
+    const runsAfter = await start();
+    expect(await runsAfter(work)).toBe(50);
+  });
+
+  it.each(Object.entries(OF_THE_KEY))(
+    'EXEC fails once if it was set and %s',
+    async (_name, work) => {
+      const runsAfter = await start();
+      expect(await runsAfter(work)).toBe(0);
+      expect(await runsAfter()).toBe(50);
+    },
+  );
+});
