@@ -1,8 +1,12 @@
 // @module-tag long
 
+import { toBytes } from '@dle/common';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import type { Redis } from 'ioredis';
 import { describe, expect, it } from 'vitest';
+import { LatestState } from '../../src/state/latest-state.js';
+import { RECENT_DELETES } from '../../src/state/recent-deletes.js';
+import { collectionId, pageKey } from '../../src/state/system-keys.js';
 import { startRedisCluster } from './redis-cluster.js';
 
 onVirtualTime();
@@ -85,4 +89,37 @@ describe.each([
       expect(await runsAfter()).toBe(50);
     },
   );
+});
+
+it.each([
+  { when: 'before it led', leader: 3 },
+  { when: 'between its terms', leader: 1 },
+])('a leader overlooks no key that was set and deleted $when', async ({ leader }) => {
+  const { cluster, connect } = await startRedisCluster(3);
+  const [redis, other] = [connect(2), connect(2)];
+  await other.set('first', 1);
+  await redis.watch(KEY);
+  await cluster.client.transferLeadership(2);
+  await other.set(KEY, 1);
+  await other.del(KEY);
+  await cluster.converged();
+  await cluster.client.transferLeadership(leader);
+  expect(await redis.multi().incr('runs').exec()).toBeNull();
+  await redis.watch(KEY);
+  expect(await redis.multi().incr('runs').exec()).toEqual([[null, 1]]);
+});
+
+it('deleted pages, and a delete that has no entry, change no watched key', async () => {
+  const { cluster } = await startRedisCluster(1);
+  const { store, counts } = cluster.node(1).internals.consensus!.replica;
+  const state = new LatestState(store, counts);
+  state.readLogTail();
+  const [key, last] = [toBytes(KEY), store.log.lastIndex];
+  const page = pageKey(collectionId(1, 0), 1);
+  for (let count = 0; count <= RECENT_DELETES; count++) state.addPending(page, undefined, last + 1);
+  expect(state.mayBeDeletedSince(key, last)).toBe(false);
+  state.noteDelete(key, last + 2);
+  expect(state.mayBeDeletedSince(key, last + 1)).toBe(false);
+  state.addPending(key, undefined, last + 2);
+  expect(state.mayBeDeletedSince(key, last + 1)).toBe(true);
 });
