@@ -52,8 +52,11 @@ export class RedisPort {
   #lastId: number;
   #isFinishing = false;
   #hadLeader = true;
-  /** The connections that `reviewWaits` has not reached in its present round. */
-  #unreviewed: Iterator<Connection> = this.#connections.values();
+  /**
+   * The connections that `reviewWaits` has not reached in its present round. An iterator that
+   * stands still keeps every table that its map has outgrown, so there is none between rounds.
+   */
+  #unreviewed: Iterator<Connection> | undefined;
 
   constructor(backend: Backend, options: RedisPortOptions = {}) {
     const {
@@ -170,17 +173,17 @@ export class RedisPort {
     // A leader that this node does not hear may be changing keys.
     if (this.#hadLeader && backend.hasLeader === false) tracking.invalidateAll();
     this.#hadLeader = backend.hasLeader !== false;
+    const unreviewed = this.#unreviewed ?? this.#connections.values();
+    this.#unreviewed = undefined;
     if (waiters.blockedCount === 0) return;
     for (let left = REVIEWED_AT_ONCE; left > 0; left--) {
-      const { done, value } = this.#unreviewed.next();
-      if (done) {
-        this.#unreviewed = this.#connections.values();
-        return;
-      }
+      const { done, value } = unreviewed.next();
+      if (done) return;
       const { waiter, database } = value.client;
       // The attempt gets the error.
       if (waiter?.isBlocked && !value.client.mayRead(waiter.wait.keys[0], database)) waiter.wake();
     }
+    this.#unreviewed = unreviewed;
   }
 
   /**

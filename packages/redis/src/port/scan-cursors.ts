@@ -1,4 +1,5 @@
 import type { Random } from '@dle/common';
+import { OrderedMap } from './ordered-map.js';
 
 /** Cursors are whole numbers below 2^53, because some clients read them as numbers of JavaScript. */
 const NUMBERS = 2 ** 32;
@@ -9,9 +10,7 @@ const MAX_BYTES = 16 * 1024 * 1024;
 
 /** Positions by cursor. The oldest ones are forgotten. */
 class Positions {
-  readonly #positions = new Map<number, Uint8Array>();
-  /** Goes on where it has stopped: a new iterator would pass all deleted entries again. */
-  readonly #oldest = this.#positions.entries();
+  readonly #positions = new OrderedMap<number, Uint8Array>();
   #bytes = 0;
 
   add(cursor: number, position: Uint8Array): void {
@@ -19,9 +18,9 @@ class Positions {
     // A view would keep the whole page of keys in memory.
     this.#positions.set(cursor, new Uint8Array(position));
     while (this.#positions.size > MAX_POSITIONS || this.#bytes > MAX_BYTES) {
-      const [oldest, { length }] = this.#oldest.next().value!;
+      const oldest = this.#positions.oldestKey();
+      this.#bytes -= this.#positions.get(oldest)!.length;
       this.#positions.delete(oldest);
-      this.#bytes -= length;
     }
   }
 

@@ -1,5 +1,6 @@
 import { inTurns, latin1, type Sliced, type TurnComponents } from '@dle/common/internal';
 import type { Backend, ChangedKey, Following } from '../backend.js';
+import { OrderedMap } from './ordered-map.js';
 
 /** The memory of the table, and what each key of a client takes beside its bytes. */
 const MAX_BYTES = 64 * 1024 * 1024;
@@ -31,9 +32,7 @@ export class TrackingTable {
   readonly #backend: Backend;
   readonly #time: TurnComponents;
   #following: Following | undefined;
-  #keys = new Map<string, Set<Cache>>();
-  /** Goes on where it has stopped: a new iterator would pass all deleted entries again. */
-  #oldest = this.#keys.keys();
+  #keys = new OrderedMap<string, Set<Cache>>();
   #bytes = 0;
   readonly #prefixes = new Map<string, Set<Cache>>();
   /** How many prefixes have each length. */
@@ -91,7 +90,7 @@ export class TrackingTable {
   evict(most: number): void {
     const isOver = (): boolean => this.maxKeys > 0 && this.#keys.size > this.maxKeys;
     for (let left = most; this.#bytes > MAX_BYTES || (left > 0 && isOver()); left--) {
-      const key = this.#oldest.next().value!;
+      const key = this.#keys.oldestKey();
       for (const cache of this.#take(key)) cache.invalidate([key]);
     }
   }
@@ -150,8 +149,7 @@ export class TrackingTable {
   }
 
   #forgetAll(): void {
-    this.#keys = new Map();
-    this.#oldest = this.#keys.keys();
+    this.#keys = new OrderedMap();
     this.itemCount = 0;
     this.#bytes = 0;
   }
