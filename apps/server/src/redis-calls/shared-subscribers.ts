@@ -11,8 +11,9 @@ export const SUBSCRIBERS = 'subscribers';
 
 /** A request has names of about this size. */
 const PART_BYTES = 64 * 1024;
-/** So many parts are on their way to a member. */
-const MAX_PARTS = 4;
+/** So many bytes are on their way to a member. A request counts as `REQUEST_BYTES` more. */
+const MAX_SENT_BYTES = 4 * PART_BYTES;
+const REQUEST_BYTES = 256;
 
 export interface SharedSubscribersComponents {
   readonly clock: Clock;
@@ -24,7 +25,8 @@ interface Feed {
   readonly rpc: Rpc;
   /** The topics whose counts it has not sent. */
   readonly changed: Set<string>;
-  parts: number;
+  /** The size of the requests that are not answered yet. */
+  sentBytes: number;
   /** The calls that wait for the changes so far, and those that wait for the last part. */
   waiting: (() => void)[];
   readonly sent: Set<() => void>;
@@ -67,7 +69,7 @@ export class SharedSubscribers {
     const { raft, transport } = this.#components.consensus() ?? {};
     const leader = transport?.peer(raft!.core.leader);
     const feed = leader && this.#feedOf(leader);
-    if (feed === undefined || feed.changed.size + feed.parts === 0) return undefined;
+    if (feed === undefined || feed.changed.size + feed.sentBytes === 0) return undefined;
     return new Promise((resolve) => {
       feed.waiting.push(resolve);
       this.#send(feed);
@@ -105,7 +107,7 @@ export class SharedSubscribers {
     const known = this.#feeds.get(peer);
     if (known?.rpc === rpc) return known;
     const changed = new Set(this.#own.topics);
-    const feed: Feed = { rpc, changed, parts: 0, waiting: [], sent: new Set() };
+    const feed: Feed = { rpc, changed, sentBytes: 0, waiting: [], sent: new Set() };
     this.#feeds.set(peer, feed);
     void rpc.gone.then(() => {
       release(feed);
@@ -116,9 +118,9 @@ export class SharedSubscribers {
 
   #send(feed: Feed): void {
     const { rpc, changed, sent } = feed;
-    while (changed.size + feed.waiting.length > 0 && feed.parts < MAX_PARTS) {
+    while (changed.size + feed.waiting.length > 0 && feed.sentBytes < MAX_SENT_BYTES) {
       const topics: string[] = [];
-      let bytes = 0;
+      let bytes = REQUEST_BYTES;
       for (const topic of changed) {
         changed.delete(topic);
         topics.push(topic);
@@ -128,7 +130,7 @@ export class SharedSubscribers {
       const waiting = changed.size === 0 ? feed.waiting.splice(0) : [];
       for (const resolve of waiting) sent.add(resolve);
       const end = (): void => {
-        feed.parts--;
+        feed.sentBytes -= bytes;
         for (const resolve of waiting) if (sent.delete(resolve)) resolve();
       };
       const succeed = (): void => {
@@ -140,10 +142,10 @@ export class SharedSubscribers {
         for (const topic of topics) changed.add(topic);
         end();
       };
-      const { parts } = feed;
-      feed.parts++;
+      const { sentBytes } = feed;
+      feed.sentBytes += bytes;
       rpc.ask({ op: SUBSCRIBERS }, encodeWords(this.#own.describe(topics)), { succeed, fail });
-      if (feed.parts === parts) return;
+      if (feed.sentBytes === sentBytes) return;
     }
   }
 }

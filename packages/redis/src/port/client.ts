@@ -12,7 +12,7 @@ import {
   type Watch,
 } from '../backend.js';
 import { isFlush } from '../commands/keys.js';
-import { hasScript } from '../commands/run-step.js';
+import { hasScript, isReadOnly } from '../commands/run-step.js';
 import { failureOf } from '../protocol/errors.js';
 import { hasMessages, type StepNote } from '../protocol/messages.js';
 import { isError, isNull } from '../protocol/replies.js';
@@ -92,6 +92,11 @@ export interface Link {
   push(message: Uint8Array): void;
   /** Lets what is pushed from now on wait for the next replies. */
   holdMessages(): void;
+  /**
+   * Lets all replies and messages from now on wait for `ready`. If it rejects, the connection ends
+   * without them. Meanwhile only subscriptions change, and commands run that need no wait.
+   */
+  delayOutput(ready: Promise<unknown>): void;
   /** Returns an error reply if there is no memory for `bytes` more. */
   refusalOf(bytes: number): Uint8Array | undefined;
 }
@@ -302,6 +307,15 @@ export class PortClient implements Subscriber {
     steps: readonly Step[],
     done: (replies: readonly Uint8Array[], rest?: ReplyRest) => void,
   ): void {
+    const { subscriptions, backend } = this.port;
+    // A subscriber that came first gets the events of this write, so its revision must be earlier.
+    const { starting } = subscriptions;
+    if (starting === undefined || backend.eventFlags === '' || steps.every(isReadOnly)) {
+      this.#run(steps, done);
+    } else void starting.then(() => this.#run(steps, done));
+  }
+
+  #run(steps: readonly Step[], done: Parameters<Backend['run']>[2]): void {
     const { protocol, caller, tracker } = this;
     // An older leader would not know the flag.
     if (this.port.monitors.isOn && this.port.backend.hasClock) {

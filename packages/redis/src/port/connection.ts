@@ -179,7 +179,7 @@ export class Connection implements HostedConnection, Link {
   get buffers(): Buffers {
     return {
       receivedBytes: this.#parser.waitingBytes,
-      unsentBytes: this.#socket.writableLength,
+      unsentBytes: this.#output.unsentBytes(),
       unsentWrites: this.#output.waitingWrites,
       isReading: !this.#socket.isPaused(),
     };
@@ -204,7 +204,7 @@ export class Connection implements HostedConnection, Link {
     if (socket.destroyed) return;
     this.host.logClosed(this.client.addresses.remote, reason);
     // The client would take the error for the reply of a command that may have run.
-    if (socket.writable && socket.writableLength === 0 && !this.#isRunning()) {
+    if (socket.writable && this.#output.unsentBytes() === 0 && !this.#isRunning()) {
       socket.write(errorReply(reason));
     }
     socket.destroy();
@@ -217,7 +217,7 @@ export class Connection implements HostedConnection, Link {
   push(message: Uint8Array): void {
     if (!this.#socket.writable || this.#sentBytes > 0) return;
     const held = this.#held;
-    const unsent = this.#socket.writableLength + (held?.bytes ?? 0);
+    const unsent = this.#output.unsentBytes() + (held?.bytes ?? 0);
     const isBehind = unsent > MAX_UNSENT_BYTES && !this.memory.hasRoom(0, true);
     if (isBehind || unsent > MAX_UNSENT_MESSAGES) {
       const message = `the subscriber reads too slowly: ${unsent} bytes are queued for it`;
@@ -232,11 +232,15 @@ export class Connection implements HostedConnection, Link {
     this.client.activeAt = this.host.now();
     this.#output.writeShared(message);
     // This check lets the host notice that memory is short.
-    if (this.#socket.writableLength > 0) this.#hasRoom(0, false);
+    if (this.#output.unsentBytes() > 0) this.#hasRoom(0, false);
   }
 
   holdMessages(): void {
     this.#held ??= { messages: [], bytes: 0 };
+  }
+
+  delayOutput(ready: Promise<unknown>): void {
+    this.#output.delayUntil(ready);
   }
 
   refusalOf(bytes: number): Uint8Array | undefined {
@@ -270,6 +274,7 @@ export class Connection implements HostedConnection, Link {
   /** Closing a socket that gets data resets the connection, and the client loses its last replies. */
   async #linger(): Promise<void> {
     const socket = this.#socket;
+    if (this.#output.delay !== undefined) await this.#output.delay;
     if (socket.writable) socket.end();
     for (let ms = 0; ms < MAX_LINGER_MS && !socket.destroyed; ms += LINGER_MS) {
       this.#hasDiscarded = false;
@@ -293,7 +298,7 @@ export class Connection implements HostedConnection, Link {
 
   /** Backpressure: whether the client reads its replies too slowly. */
   #isFull(): boolean {
-    const unsent = this.#socket.writableLength;
+    const unsent = this.#output.unsentBytes();
     if (unsent <= ALWAYS_ALLOWED_BYTES) return false;
     const most = Math.max(MAX_UNSENT_BYTES, this.#parser.waitingBytes * UNSENT_SHARE);
     return unsent > most || this.client.caller === undefined || !this.#hasRoom(0, false);
@@ -319,7 +324,7 @@ export class Connection implements HostedConnection, Link {
     while (!this.#isBusy && !this.#isPostponed && this.#socket.writable && !this.#isFull()) {
       if (this.#isFinished) break;
       if (!this.#hasInput && !this.#isRunning()) {
-        if (this.#hasEnded) this.#socket.end();
+        if (this.#hasEnded && !this.#waitForOutput()) this.#socket.end();
         break;
       }
       const now = this.host.now();
@@ -337,6 +342,7 @@ export class Connection implements HostedConnection, Link {
       return;
     }
     if (this.#replies.length === 0 && this.#work === undefined) this.#collect(now);
+    if (this.#output.delay !== undefined && !this.#passesDelay() && this.#waitForOutput()) return;
     if (this.#messages.length > 0) {
       this.#wait(this.#sendMessages());
     } else if (this.#steps.length > 0) {
@@ -348,6 +354,20 @@ export class Connection implements HostedConnection, Link {
     } else if (this.#work !== undefined) {
       this.#continue(this.#work, this.host.now());
     }
+  }
+
+  /** Changes of subscriptions take effect while earlier ones wait for their confirmations. */
+  #passesDelay(): boolean {
+    if (this.#messages.length > 0 || this.#steps.length > 0 || this.client.isLeaving) return false;
+    const isWork = this.#replies.length === 0 && this.#work !== undefined;
+    return !isWork || this.client.lastCommand.endsWith('subscribe');
+  }
+
+  /** Returns false if the output is not delayed. */
+  #waitForOutput(): boolean {
+    const { delay } = this.#output;
+    if (delay !== undefined) this.#wait(delay);
+    return delay !== undefined;
   }
 
   #postpone(): void {

@@ -1,5 +1,5 @@
 import { type Clock, timeOfDay } from '@dle/common';
-import { latin1 } from '@dle/common/internal';
+import { latin1, sleep } from '@dle/common/internal';
 import type { Backend, Command } from '../backend.js';
 import { bytesOf, numberIn, numberWord, peerRequest, tell } from './peer-request-words.js';
 import { shownWords } from './shown-words.js';
@@ -25,7 +25,7 @@ const ESCAPES: Readonly<Record<string, string>> = {
 interface Monitor {
   readonly isAdmin: boolean;
   readonly push: (lines: Uint8Array) => void;
-  readonly link: { close(): void };
+  readonly link: { close(): void; delayOutput(ready: Promise<unknown>): void };
 }
 
 /** Shows the commands that arrive at this port to the clients of all nodes that have sent `MONITOR`. */
@@ -33,8 +33,6 @@ export class Monitors {
   readonly clients: Set<Monitor> = new Set();
   readonly #backend: Backend;
   readonly #clock: Clock;
-  /** The lines that wait for new monitors. Undefined until the monitor has its reply. */
-  readonly #waiting = new Map<Monitor, Uint8Array[] | undefined>();
   /** The other nodes that have monitors. */
   readonly #nodes = new Set<number>();
   /** Undefined after there were too many. */
@@ -50,19 +48,13 @@ export class Monitors {
     return this.clients.size > 0 || this.#nodes.size > 0;
   }
 
-  /** Resolves when the other nodes send their commands. */
-  async add(client: Monitor): Promise<void> {
-    if (this.clients.has(client)) return;
+  /** Shows the commands from now on. `reply` precedes them, when the other nodes send theirs. */
+  add(client: Monitor, reply: Uint8Array): void {
     this.clients.add(client);
-    this.#waiting.set(client, undefined);
-    await this.#backend.ask(this.#announcement);
-    const lines: Uint8Array[] = [];
-    this.#waiting.set(client, lines);
-    this.#clock.setTimer(() => {
-      if (this.#waiting.get(client) !== lines) return;
-      this.#waiting.delete(client);
-      if (this.clients.has(client)) for (const line of lines) client.push(line);
-    }, FIRST_LINE_MS);
+    const announced = this.#backend.ask(this.#announcement);
+    client.link.delayOutput(announced);
+    client.push(reply);
+    client.link.delayOutput(announced.then(() => sleep(this.#clock, FIRST_LINE_MS)));
   }
 
   /** Tells nodes that have started since, and ends monitors that have lost their role. */
@@ -92,7 +84,6 @@ export class Monitors {
     const copy = lines && bytesOf(latin1(lines));
     for (const client of this.clients) {
       if (copy === undefined) client.link.close();
-      else if (this.#waiting.has(client)) this.#waiting.get(client)?.push(copy);
       else client.push(copy);
     }
     return this.clients.size;

@@ -1,3 +1,4 @@
+import { EMPTY_BYTES } from '@dle/common';
 import type { Command } from '../backend.js';
 import { CommandTable } from '../commands/table.js';
 import { SYNTAX_ERROR, unknownSubcommand } from '../protocol/errors.js';
@@ -28,10 +29,11 @@ export const OPERATOR_COMMANDS: readonly PortCommand[] = [
 
 function monitor(_words: Command, client: PortClient): Answer {
   const { backend, monitors } = client.port;
-  return async () => {
+  return () => {
     backend.requireAdmin?.(client.caller!);
-    await monitors.add(client);
-    return OK;
+    if (monitors.clients.has(client)) return OK;
+    monitors.add(client, client.replyMode === 'on' ? OK : EMPTY_BYTES);
+    return EMPTY_BYTES;
   };
 }
 

@@ -14,6 +14,8 @@ const SENDERS = new WeakMap<Uint8Array, Set<Output>>();
 
 /** Writes to the socket of a client, and knows the memory of what is not sent yet. */
 export class Output {
+  /** Resolves when the delayed writes are made. Undefined if writes are not delayed. */
+  delay: Promise<void> | undefined;
   readonly #socket: PortSocket;
   readonly #totals: Totals;
   readonly #taken: () => void;
@@ -21,6 +23,9 @@ export class Output {
   #writes = 0;
   /** The unsent bytes that count for other connections. */
   #sharedBytes = 0;
+  /** The writes behind the last call of `delayUntil`. */
+  #delayed: Uint8Array[] | undefined;
+  #delayedBytes = 0;
 
   /**
    * `taken` is called whenever the operating system has accepted bytes, and `grown` when `bytes`
@@ -40,7 +45,35 @@ export class Output {
   get bytes(): number {
     const { writableLength } = this.#socket;
     if (writableLength === 0) this.#writes = 0;
-    return Math.max(0, writableLength - this.#sharedBytes) + this.#writes * WRITE_OVERHEAD;
+    const own = Math.max(0, writableLength - this.#sharedBytes) + this.#delayedBytes;
+    return own + this.#writes * WRITE_OVERHEAD;
+  }
+
+  /** The bytes that the socket has not sent, and those that are delayed. */
+  unsentBytes(): number {
+    return this.#socket.writableLength + this.#delayedBytes;
+  }
+
+  /**
+   * Lets the writes from now on wait for `ready`, and for earlier delays. If it rejects, the
+   * connection ends in their place.
+   */
+  delayUntil(ready: Promise<unknown>): void {
+    const socket = this.#socket;
+    const writes: Uint8Array[] = [];
+    const isReady = ready.then(
+      () => true,
+      () => false,
+    );
+    this.#delayed = writes;
+    this.delay = Promise.all([isReady, this.delay]).then(([sends]) => {
+      if (this.#delayed === writes) [this.#delayed, this.delay] = [undefined, undefined];
+      if (!sends && socket.writable) socket.end(() => socket.destroy());
+      for (const bytes of writes) {
+        this.#delayedBytes -= bytes.length;
+        if (socket.writable) this.#writeShared(bytes);
+      }
+    });
   }
 
   /** The number of writes that the operating system has not accepted yet. */
@@ -55,6 +88,14 @@ export class Output {
 
   /** Writes bytes that other connections may write as well. */
   writeShared(message: Uint8Array): void {
+    if (this.#delayed === undefined) this.#writeShared(message);
+    else {
+      this.#delayed.push(message);
+      this.#delayedBytes += message.length;
+    }
+  }
+
+  #writeShared(message: Uint8Array): void {
     this.#totals.writes++;
     this.#totals.sentBytes += message.length;
     const senders = message.length < MIN_SHARED ? undefined : (SENDERS.get(message) ?? new Set());
@@ -80,6 +121,10 @@ export class Output {
     let size = 0;
     for (const reply of replies) size += reply.length;
     if (size === 0) return;
+    if (this.#delayed !== undefined) {
+      this.writeShared(joinReplies(replies));
+      return;
+    }
     this.#totals.writes++;
     this.#totals.sentBytes += size;
     if (size <= MAX_JOINED) {

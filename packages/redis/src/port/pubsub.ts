@@ -75,25 +75,18 @@ function subscribeTo(kind: Kind, name: string): PortCommand['run'] {
     const { backend, subscriptions } = client.port;
     if (!subscriptions.eventsAfter.has(client) && topics.some((one) => hasEvents(kind, one))) {
       // A node that is behind still has to apply old writes. Their events are not for this client.
-      try {
-        const revision = backend.catchUp === undefined ? 0 : yield* waitFor(backend.catchUp());
-        subscriptions.eventsAfter.set(client, revision);
-      } catch {
-        // Libraries subscribe again after a lost connection, but not after an error.
-        client.isLeaving = true;
-      }
-      // The node may have hung up meanwhile. A confirmation would promise events that never come.
-      if (client.isLeaving) return EMPTY_BYTES;
+      const revision = backend.catchUp?.() ?? Promise.resolve(0);
+      subscriptions.startEvents(client, revision);
+      // After a failure the connection ends: libraries then subscribe again, but not after an error.
+      client.link.delayOutput(revision);
     }
-    const change = (word: Uint8Array): Uint8Array => {
+    return yield* confirmEach(client, topics, (word) => {
       const topic = latin1(word);
       if (!client[kind].has(topic)) backend.countSubscriber?.(kind, topic, 1);
       client[kind].add(topic);
+      subscriptions.add(kind, topic, client);
       return subscriptionReply(name, kind, bulkReply(word), client);
-    };
-    return yield* confirmEach(client, topics, change, (word) =>
-      subscriptions.add(kind, latin1(word), client),
-    );
+    });
   }
   return (words, client) => {
     const topics = words.slice(1);
@@ -117,31 +110,29 @@ function unsubscribeFrom(kind: Kind, name: string): PortCommand['run'] {
 }
 
 /**
- * Confirms changes when scripts count them. `begin` starts the delivery just before that, so that
- * no message comes before its confirmation.
+ * Makes changes at once, because some clients do not wait for their confirmations. These are sent
+ * when scripts count the changes, and the messages follow them.
  */
 function* confirmEach<T>(
   client: PortClient,
   topics: Iterable<T>,
   change: (topic: T) => Uint8Array,
-  begin?: (topic: T) => void,
 ): PortWork {
   const part: T[] = [];
-  function* changePart(): PortWork {
-    const replies = part.map(change);
+  const changePart = (): Uint8Array => {
+    const replies = part.splice(0).map(change);
     const counted = client.port.backend.whenCounted?.();
-    if (counted !== undefined) yield counted;
-    for (const topic of part.splice(0)) begin?.(topic);
+    if (counted !== undefined) client.link.delayOutput(counted);
     return joinReplies(replies);
-  }
+  };
   for (const topic of topics) {
     if (part.length === NAMES_AT_ONCE) {
-      client.push(yield* changePart());
+      client.push(changePart());
       yield;
     }
     part.push(topic);
   }
-  return confirm(yield* changePart(), client);
+  return confirm(changePart(), client);
 }
 
 /** Confirmations are sent like messages, also after `CLIENT REPLY OFF`. */

@@ -123,10 +123,12 @@ export class RedisPort {
 
   /** Tells the subscribers that events up to `revision` were lost, by ending their connections. */
   lostEvents(revision: number): void {
-    const { eventsAfter } = this.#state.subscriptions;
+    const { eventsAfter, starting } = this.#state.subscriptions;
     const hasMissed = (client: PortClient): boolean =>
       (eventsAfter.get(client) ?? revision) < revision;
-    this.#drop(hasMissed, 'this node has lost key-space events');
+    const drop = (): void => this.#drop(hasMissed, 'this node has lost key-space events');
+    if (starting === undefined) drop();
+    else void starting.then(drop);
   }
 
   /** Answers a request that the port of another node has sent with `Backend.ask`. */

@@ -87,6 +87,8 @@ export class Subscriptions {
   readonly shardChannels: Topics = new Topics();
   /** The subscribers of key-space events, each with the revision after which it gets them. */
   readonly eventsAfter: WeakMap<Subscriber, number> = new WeakMap();
+  /** Resolves when the subscribers so far have that revision. Undefined if they all have it. */
+  starting: Promise<void> | undefined;
   /** Messages do not wait for events, which come by the thousand. */
   readonly #messages: SlicedQueue;
   readonly #events: SlicedQueue;
@@ -107,6 +109,16 @@ export class Subscriptions {
 
   add(kind: Kind, name: string, subscriber: Subscriber): void {
     this[kind].add(name, subscriber, ++this.#lastNumber);
+  }
+
+  /** Lets a new subscriber get the events after `revision`. Events wait until that is known. */
+  startEvents(subscriber: Subscriber, revision: Promise<number>): void {
+    this.eventsAfter.set(subscriber, Number.POSITIVE_INFINITY);
+    const known = revision.then((after) => this.eventsAfter.set(subscriber, after));
+    const starting = Promise.allSettled([known, this.starting]).then(() => {
+      if (this.starting === starting) this.starting = undefined;
+    });
+    this.starting = starting;
   }
 
   /** Returns how many subscriptions the message has reached. Messages keep their order. */
@@ -139,7 +151,9 @@ export class Subscriptions {
 
   /** Sends the key-space events that `flags` ask for. */
   report(changes: Iterable<KeyChange>, flags: string): void | Promise<void> {
-    return this.#events.run(this.#report(changes, flags, this.#lastNumber));
+    const work = this.#report(changes, flags, this.#lastNumber);
+    const { starting } = this;
+    return starting ? starting.then(() => this.#events.run(work)) : this.#events.run(work);
   }
 
   *#report(changes: Iterable<KeyChange>, flags: string, last: number): Sliced<void> {

@@ -46,10 +46,14 @@ function setTracking(words: Command, client: PortClient): Answer {
   const options = optionsIn(words);
   if (options instanceof Uint8Array) return options;
   return async () => {
+    const isOn = isWord(words[2]!, 'on');
+    // The changes count from now on, and not only when another node has answered.
+    const early = isOn && client.tracker === undefined ? turnOn(options, client) : undefined;
     if (options.redirect !== undefined && !(await exists(options.redirect, client))) {
+      if (early !== undefined) client.stopTracking();
       return errorMessage('ERR The client ID you want redirect to does not exist');
     }
-    if (isWord(words[2]!, 'on')) return turnOn(options, client);
+    if (isOn) return early ?? turnOn(options, client);
     if (!isWord(words[2]!, 'off')) return SYNTAX_ERROR;
     client.stopTracking();
     return OK;
