@@ -1,11 +1,12 @@
 // @module-tag long
 
-import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { Page } from '../src/collections/page.js';
 import { KEY_COMMANDS } from '../src/commands/run-step.js';
+import { hasRedis, RawClient, type RedisServer, startRedis } from '../src/testing/index.js';
 import { MemoryKeyspace } from '../src/testing/memory-keyspace.js';
 import { STREAM_COMMANDS } from '../src/testing/random-streams.js';
-import { plain, words } from './support.js';
+import { plain, send, words } from './support.js';
 import { compareWithRedis } from './type-comparison.js';
 
 compareWithRedis('streams', STREAM_COMMANDS);
@@ -90,14 +91,16 @@ describe('ids', () => {
 
 describe('a trim with ~', () => {
   test.for([
-    [0, 0],
-    [3, 3],
-    [20, 24],
-    [555, 654],
-  ])('keeps from %i to %i entries', ([least, most]) => {
-    const store = new Store().fill(least!);
+    [0, 1, 0, 0],
+    [3, 1, 102, 152],
+    [555, 1, 654, 704],
+    [10, 1_000, 13, 16],
+    [10, 5_000, 10, 11],
+  ])('to %i entries of %i bytes keeps from %i to %i', ([length, bytes, least, most]) => {
+    const value = 'v'.repeat(bytes!);
+    const store = new Store().fill(least!, value);
     const lengths = Array.from({ length: 250 }, () => {
-      store.run(`XADD s MAXLEN ~ ${least} * f v`);
+      store.run(`XADD s MAXLEN ~ ${length} * f ${value}`);
       return store.length;
     });
     expect([Math.min(...lengths), Math.max(...lengths)]).toEqual([least, most]);
@@ -105,15 +108,67 @@ describe('a trim with ~', () => {
 
   test('removes no entry from MINID on, and no more than its LIMIT', () => {
     const store = new Store().fill(1_000);
-    expect(store.run('XTRIM s MINID ~ 251 LIMIT 30')).toBe(':30');
-    expect(store.run('XTRIM s MINID ~ 251')).toBe(':200');
-    expect(store.run('XRANGE s - + COUNT 1')).toBe('231-0 f v');
+    expect(store.run('XTRIM s MINID ~ 451 LIMIT 30')).toBe(':0');
+    expect(store.run('XTRIM s MINID ~ 451 LIMIT 130')).toBe(':100');
+    expect(store.run('XTRIM s MINID ~ 451')).toBe(':251');
+    expect(store.run('XRANGE s - + COUNT 1')).toBe('352-0 f v');
   });
 
-  test('ends after 10,000 entries', () => {
+  test('ends within 10,000 entries', () => {
     const store = new Store().fill(21_000);
-    expect(store.run('XTRIM s MAXLEN ~ 0')).toBe(':10000');
-    expect(store.run('XTRIM s MAXLEN ~ 0 LIMIT 0')).toBe(':11000');
+    expect(store.run('XTRIM s MAXLEN ~ 0')).toBe(':9901');
+    expect(store.run('XTRIM s MAXLEN ~ 0 LIMIT 0')).toBe(':11099');
+  });
+});
+
+describe.skipIf(!hasRedis())('a trim with ~ beside Redis (needs redis-server)', () => {
+  let redis: RedisServer;
+  beforeAll(async () => {
+    redis = await startRedis();
+  });
+  afterAll(() => redis?.stop());
+
+  /** Returns the length of the stream after each line, here and in Redis. */
+  async function lengthsAfter(lines: readonly string[]): Promise<[number, number][]> {
+    const client = await RawClient.connect(redis);
+    onTestFinished(() => client.close());
+    const replies = await send(client, 'DEL s', ...lines.flatMap((line) => [line, 'XLEN s']));
+    const store = new Store();
+    return lines.map((line, at) => {
+      store.run(line);
+      return [store.length, Number(replies[2 * at + 2]!.slice(1))];
+    });
+  }
+
+  const ENTRIES: Readonly<Record<string, (at: number) => string>> = {
+    tiny: () => 'f v',
+    numbers: (at) => `a ${at} b ${at * 1e12} c -${at} d 1234567890123456789 e ${at % 9}`,
+    'long fields': () => `${'f'.repeat(200)} ${'v'.repeat(40)}`,
+    'other fields': (at) => `field${at % 7} ${'v'.repeat(70)}`,
+    medium: () => `f ${'v'.repeat(400)}`,
+    large: () => `f ${'v'.repeat(4_100)}`,
+    mixed: (at) => `f ${'v'.repeat(at % 41 === 0 ? 3_000 : 1 + ((at * at) % 90))}`,
+  };
+
+  test.for(Object.entries(ENTRIES))('keeps what Redis keeps: %s', async ([, entry]) => {
+    const lines = Array.from({ length: 900 }, (_, at) => {
+      const trim = ['MAXLEN ~ 10', `MINID ~ ${at - 30}`, ''][Math.floor(at / 300)];
+      // These shift the nodes of Redis.
+      if (at % 97 === 96) return `XDEL s ${at - 2}`;
+      if (at === 450) return 'XTRIM s MAXLEN 17';
+      if (at > 600 && at % 50 === 0) return 'XTRIM s MAXLEN ~ 25';
+      return `XADD s ${trim && `${trim} `}${at + 1} ${entry(at + 1)}`;
+    });
+    const more = (await lengthsAfter(lines)).map(([own, other]) => own - other);
+    expect(Math.min(...more)).toBeGreaterThanOrEqual(0);
+    expect(Math.max(...more)).toBeLessThan(150);
+  });
+
+  test.for(Object.entries(ENTRIES))('stops at a small LIMIT as Redis: %s', async ([, entry]) => {
+    const adds = Array.from({ length: 900 }, (_, at) => `XADD s ${7 * at + 1} ${entry(at + 1)}`);
+    const trims = [5, 30, 99, 100, 250].map((limit) => `XTRIM s MAXLEN ~ 1 LIMIT ${limit}`);
+    const lengths = (await lengthsAfter([...adds, ...trims])).slice(adds.length);
+    expect(lengths.map(([own]) => own)).toEqual(lengths.map(([, other]) => other));
   });
 });
 

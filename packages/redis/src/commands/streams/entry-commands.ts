@@ -98,10 +98,11 @@ function add(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array
     if (wanted !== undefined && !(isOpen && haveSameTime(id, wanted))) return OLD_ID;
   }
   const stream = found ?? Stream.create(keyspace, words[1]!);
-  stream.entries.set(id, packFields(words, at + 1));
+  const packed = packFields(words, at + 1);
+  stream.entries.set(id, packed);
   stream.lastId = id;
   stream.entriesAdded = counterOf(stream.entriesAdded + 1);
-  const removed = trim.apply(stream);
+  const removed = trim.apply(stream, packed);
   stream.save('xadd');
   if (removed > 0) keyspace.event('xtrim', stream.key);
   return replyOf(bulkId(id));

@@ -1,11 +1,15 @@
 import type { Command } from '../../backend.js';
+import type { Tree } from '../../collections/tree.js';
 import { isWord } from '../../protocol/words.js';
 import { integerIn, refusal } from '../arguments.js';
 import { type Id, idIn, isSign } from './ids.js';
+import { fillNode, nodeStartAtLeast, wholeNodes } from './redis-nodes.js';
 import type { Stream } from './stream.js';
 
-/** A trim with `~` waits until it can remove this many entries, or a quarter of those that stay. */
-const BATCH_ENTRIES = 100;
+/** `XADD` with `~` trims when the excess fills so many nodes. One of them stays. */
+const EXCESS_NODES = 1.5;
+/** Up to this `LIMIT`, a trim removes the very nodes that Redis removes. */
+const SMALL_LIMIT = 1_000;
 /** A trim with `~` ends after so many entries, unless it has a `LIMIT`. */
 const DEFAULT_LIMIT = 10_000;
 
@@ -55,20 +59,28 @@ export class Trim {
     if (this.#limit !== undefined && !this.#isApproximate) throw EXACT_LIMIT;
   }
 
-  /** Returns the number of removed entries. The caller saves the stream. */
-  apply(stream: Stream): number {
+  /** Returns the number of removed entries. The caller saves the stream. `added`: the new entry. */
+  apply(stream: Stream, added?: string): number {
     const keeps = this.#keeps;
     if (keeps === undefined) return 0;
     const { entries } = stream;
     const excess = typeof keeps === 'number' ? entries.size - keeps : entries.rankOf(keeps);
     if (excess <= 0) return 0;
-    let count = excess;
-    if (this.#isApproximate) {
-      const batch = Math.max(1, Math.min(BATCH_ENTRIES, Math.floor((entries.size - excess) / 4)));
-      const limit = this.#limit === 0 ? excess : (this.#limit ?? DEFAULT_LIMIT);
-      count = Math.min(excess - (excess % batch), limit);
-    }
+    const count = this.#isApproximate ? this.#approximate(entries, excess, added) : excess;
     entries.removeAt(0, count);
     return count;
+  }
+
+  /** Returns how many entries Redis certainly removes. It keeps each node with one that stays. */
+  #approximate(entries: Tree, excess: number, added: string | undefined): number {
+    const mayWait = added !== undefined && excess < entries.size;
+    if (mayWait && !fillNode(excess / EXCESS_NODES, added)) return 0;
+    const count = nodeStartAtLeast(entries, excess);
+    const limit = this.#limit ?? DEFAULT_LIMIT;
+    if (limit === 0 || limit >= excess) return count;
+    const certain = nodeStartAtLeast(entries, limit);
+    // A node less than a small limit would be next to nothing, and the stream would grow.
+    const isSmall = certain < limit && limit <= SMALL_LIMIT;
+    return Math.min(count, isSmall ? wholeNodes(entries, limit) : certain);
   }
 }
