@@ -54,9 +54,12 @@ export class LeaderTime {
     } catch (thrown) {
       if (!keys.hasExpired) throw thrown;
     }
-    return this.settle(consensus, caller).then(({ time }) =>
-      read(coordinator.appliedKeys({ now: time, latest: time, isSettled: true }, stateOf?.())),
-    );
+    return this.settle(consensus, caller).then(({ time }) => {
+      // Keys that were written meanwhile count from a later time.
+      const { clock, isLeading } = coordinator;
+      const now = isLeading ? clock.now() : clock.notBeforeStamp(time);
+      return read(coordinator.appliedKeys({ now, latest: time, isSettled: true }, stateOf?.()));
+    });
   }
 
   /** Whether the applied state may contain expired keys. */
@@ -108,7 +111,7 @@ export class LeaderTime {
     }
     const { clock } = coordinator;
     const latest = clock.latest(known.time, known.askedAt);
-    return { now: clock.estimate(known), latest, isSettled: false };
+    return { now: clock.notBeforeStamp(clock.estimate(known)), latest, isSettled: false };
   }
 }
 

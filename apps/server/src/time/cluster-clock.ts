@@ -14,11 +14,8 @@ import { DayClock } from './day-clock.js';
 
 /** Maximum age of the newest stamp while keys have deadlines, in milliseconds. */
 const MAX_STAMP_AGE_MS = 10_000;
-/**
- * Maximum age of the newest stamp when a deadline is written, in milliseconds. An older stamp is
- * renewed in the entry of the deadline.
- */
-const MAX_STAMP_AGE_FOR_DEADLINE_MS = 1_000;
+/** A stamp is rounded down, and this much has passed when it is applied, in milliseconds. */
+const SINCE_STAMP_MS = 0.001;
 
 /** A time of the cluster, and when this node saw it by its own monotonic clock. */
 export interface Seen {
@@ -56,6 +53,7 @@ export class ClusterClock {
   #heard: (Seen & { readonly index: number }) | undefined;
   /** Slow time of the last stamp that this node wrote as the leader. */
   #stampedAt = Number.NEGATIVE_INFINITY;
+  #stampedReal = 0;
 
   /** `maxDriftPercent`: how much the clocks of members may differ in speed. */
   constructor(
@@ -80,6 +78,16 @@ export class ClusterClock {
     return this.#after(time, ms, time.day && Math.floor(time.day + ms));
   }
 
+  /** Advances a time that a follower has got from the leader to the newest applied stamp. */
+  notBeforeStamp({ slow, real, day }: Moment): Moment {
+    const { time } = this.#stamp;
+    return {
+      slow: Math.max(slow, time.slow + SINCE_STAMP_MS),
+      real: Math.max(real, time.real + SINCE_STAMP_MS),
+      day,
+    };
+  }
+
   /** Returns the latest time that the leader's clock can show now, if it showed `time` after `askedAt`. */
   latest(time: Moment, askedAt: number): Moment {
     // The leader has rounded its time down.
@@ -97,18 +105,22 @@ export class ClusterClock {
    * of the entry to `stampDeadline`.
    */
   deadline(ttlMs: number): number {
-    // The clock of another member may have advanced further since the newest stamp.
-    const uncertainty = this.#needsStampForDeadline ? 0 : 2 * this.#drift * this.#age;
-    return Math.ceil(this.now().slow + ttlMs + uncertainty);
+    return Math.ceil(this.now().slow + ttlMs);
   }
 
-  /** Adds a stamp to an entry that contains a deadline, if the newest stamp is too old. */
+  /**
+   * Adds a stamp to an entry that contains a deadline, unless the log has one of this millisecond.
+   * So no member that has the deadline is behind the time from which it counts.
+   */
   stampDeadline(draft: EntryDraft, isReal: boolean): void {
     if (isReal && !this.#hasRealHand) {
       this.#hasRealHand = true;
       this.#stampedAt = Number.NEGATIVE_INFINITY;
     }
-    if (this.#needsStampForDeadline && !draft.isStamped) this.stamp(draft);
+    if (draft.isStamped) return;
+    const { time, seenAt } = this.#stamp;
+    const isRealLater = isReal && time.real + this.#clock.now() - seenAt >= this.#stampedReal + 1;
+    if (isRealLater || this.#age >= 1) this.stamp(draft);
   }
 
   stamp(draft: EntryDraft): void {
@@ -118,6 +130,7 @@ export class ClusterClock {
     draft.isStamped = true;
     draft.whenAccepted(() => {
       this.#stampedAt = Math.floor(slow);
+      this.#stampedReal = Math.floor(real);
     });
   }
 
@@ -194,9 +207,5 @@ export class ClusterClock {
   get #age(): number {
     const { time, seenAt } = this.#stamp;
     return time.slow + (this.#clock.now() - seenAt) * this.slowness - this.#stampedAt;
-  }
-
-  get #needsStampForDeadline(): boolean {
-    return this.#age >= MAX_STAMP_AGE_FOR_DEADLINE_MS;
   }
 }

@@ -107,3 +107,53 @@ it('a follower that has just started gives the remaining time of the leader', as
   await cluster.client.transferLeadership(3);
   expect(await follower.pttl('k')).toBeLessThan(before + 1_000);
 });
+
+it.each([false, true])(
+  'no node reports more time than was set (new leaders: %s)',
+  async (moves) => {
+    const { cluster, connect } = await startRedisCluster(3);
+    const { client } = cluster;
+    const all = [1, 2, 3].map((id) => connect(id));
+    await all[0]!.set('model', 'x');
+    const payload = await all[0]!.dumpBuffer('model');
+    const MS = 20_000;
+    const inTwoSteps = (second: (redis: Redis, key: string) => Promise<unknown>) => {
+      return (redis: Redis, key: string) =>
+        Promise.all([redis.set(key, 'x'), redis.set('from', 'x', 'PX', MS), second(redis, key)]);
+    };
+    const ways: Readonly<Record<string, (redis: Redis, key: string) => Promise<unknown>>> = {
+      SET: (redis, key) => redis.set(key, 'x', 'PX', MS),
+      RESTORE: (redis, key) => redis.restore(key, MS, payload),
+      PEXPIRE: inTwoSteps((redis, key) => redis.pexpire(key, MS)),
+      GETEX: inTwoSteps((redis, key) => redis.getex(key, 'PX', MS)),
+      COPY: inTwoSteps((redis, key) => redis.copy('from', key, 'REPLACE')),
+      RENAME: inTwoSteps((redis, key) => redis.rename('from', key)),
+      put: (_, key) => client.put(key, 'x', { ttlMs: MS }),
+    };
+    const wrong: string[] = [];
+    for (let round = 0; round < 6; round++) {
+      // The followers hear the time of the leader late.
+      for (const id of [1, 2, 3]) world.network.slowDown(id, 30);
+      await world.sleep(11_000);
+      await Promise.all(all.map((redis) => redis.set('clock', 'x', 'PX', MS)));
+      await Promise.all(all.map((redis) => redis.pttl('clock')));
+      world.network.speedUp();
+      await world.sleep(200);
+      for (const [way, give] of Object.entries(ways)) {
+        const key = `${way}:${round}`;
+        await give(all[round % 3]!, key);
+        if (moves) await client.transferLeadership(1 + ((round + way.length) % 3));
+        const times = await Promise.all([
+          ...all.map((redis) => redis.pttl(key)),
+          ...all.map((redis) => redis.eval_ro("return redis.call('pttl', KEYS[1])", 1, key)),
+          ...(['linearizable', 'follower'] as const).map(
+            async (level) => (await client.entry(key, { level })).ttlMs,
+          ),
+        ]);
+        const isRight = times.every((ms) => Number(ms) <= MS && Number(ms) > MS - 1_000);
+        if (!isRight) wrong.push(`${key}: ${times}`);
+      }
+    }
+    expect(wrong).toEqual([]);
+  },
+);
