@@ -1,8 +1,9 @@
 // @module-tag long
 
 import { execFile } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import { commonWith70, hasRedis } from '@dle/redis/testing';
@@ -37,7 +38,9 @@ async function copy(from: string, to: string, more: Partial<RunOptions> = {}): P
   const flags = { replaces: false, deletes: false, verifies: false, scope: {}, timeoutMs: 30_000 };
   const usual = { ...flags, dle: 'target', stop: signal, abort: signal, say: () => {} } as const;
   const options = { source: source!, target: target!, ...usual, ...more };
-  const report = new Report({ ...options, target: 'dle' });
+  const { deletes, verifies, finish } = options;
+  const isStrict = deletes || verifies || finish !== undefined;
+  const report = new Report({ verifies, isStrict, target: 'dle' });
   await runCopy(options, report);
   return report;
 }
@@ -211,18 +214,49 @@ describe.skipIf(!hasRedis())('the copier (needs redis-server)', () => {
     await target.send('SADD a old', 'SET b old EX 5000', 'SET own 1');
     expect(await copy(source.url, target.url)).toMatchObject({ copied: 2, kept: 2 });
     expect(await target.send('TYPE a', 'GET b')).toEqual(['+set\r\n', '$3\r\nold\r\n']);
-    expect(await copy(source.url, target.url)).toMatchObject({ kept: 4, isComplete: false });
+    expect(await dle([source.url, target.url])).toMatchObject({
+      code: 0,
+      out: expect.stringMatching(/4 keys already in dle.*2 keys of those with another value/s),
+    });
     expect(await copy(source.url, target.url, { replaces: true })).toMatchObject({ copied: 4 });
     await expectSame(source, target, ['GET a', 'LRANGE b 0 -1', 'TTL b', 'LLEN c', 'LLEN list']);
     const { code, out } = await dle([source.url, target.url, '--replace']);
     expect([code, out]).toEqual([
-      1,
+      0,
       expect.stringMatching(/1 key only in the target.*\n {2}"own"/),
     ]);
+    expect(await dle([source.url, target.url, '--verify'])).toMatchObject({ code: 1 });
     expect(await copy(source.url, target.url, { deletes: true, replaces: true })).toMatchObject({
       deleted: 1,
     });
     expect(await copy(source.url, target.url)).toMatchObject({ kept: 4, isComplete: true });
+  });
+
+  test.for([false, true])('a writer fails only a strict import: %s', async (deletes) => {
+    const [source, target] = [await startSource(), await startTarget()];
+    await source.send('RPUSH a 1');
+    const slow = await interrupting(target, 'RESTORE', 1, () => source.send('SET new 1'));
+    const report = await copy(source.url, slow, { deletes });
+    expect(report.summary()).toMatch(/1 key changed in the source meanwhile.*\n {2}"new"/);
+    expect(report.isComplete).toBe(!deletes);
+  });
+
+  test('copies a Redis that cannot save, and lets no connection idle', async () => {
+    const folder = temporaryFolder();
+    const [source, target] = [await startSource('--dir', folder), await startTarget()];
+    // A save cannot rename its file to that of a folder. With save points, Redis would not stop.
+    mkdirSync(join(folder, 'dump.rdb'));
+    await source.send('RPUSH a 1', ['CONFIG', 'SET', 'save', '3600 1'], 'BGSAVE');
+    onTestFinished(async () => void (await source.send(['CONFIG', 'SET', 'save', ''])));
+    await expect.poll(async () => `${await source.send('PING')}`).toContain('MISCONF');
+    // Only the connection for tracking is idle in a long copy.
+    let clients = '';
+    const slow = await interrupting(target, 'RESTORE', 1, async () => {
+      await sleep(3_000);
+      clients = `${await source.send('CLIENT LIST')}`;
+    });
+    expect(await copy(source.url, slow, { deletes: true })).toMatchObject({ isComplete: true });
+    expect(clients).toMatch(/ idle=[01] flags=tB /);
   });
 
   test('keeps a key that is written to dle during the import', async () => {
@@ -323,7 +357,10 @@ describe.skipIf(!hasRedis())('the copier (needs redis-server)', () => {
     await expect(copy(target.url, target.url)).rejects.toThrow(/are the same dle/);
     await expect(copy(target.url, source.url)).rejects.toThrow(/target .* is not dle/);
     const replica = await startSource('--replicaof', '127.0.0.1', `${(await freePorts(1))[0]}`);
-    await expect(copy(replica.url, target.url)).rejects.toThrow(/has lost its master/);
+    const strict = { deletes: true };
+    await expect(copy(replica.url, target.url, strict)).rejects.toThrow(/has lost its master/);
+    const rescue = await copy(replica.url, target.url);
+    expect([rescue.isComplete, rescue.summary()]).toEqual([true, expect.stringMatching(/are old/)]);
     await expect(copy(source.url, source.url)).rejects.toThrow(/target .* is not dle/);
     const silent = await interrupting(source, 'INFO', 1, () => new Promise(() => {}));
     await expect(copy(silent, target.url, { timeoutMs: 50 })).rejects.toThrow(/no reply in 50 ms/);

@@ -42,9 +42,10 @@ const FILE = { ...TEXT, group: 'Security:' } as const;
 const NODE = 'URL of the --redis-port of a node';
 
 const EPILOGUE =
-  'The exit code is 0 if the target equals the source. It is 1 if a key was left out, differs ' +
-  'or has changed meanwhile, or if only the target has it. One exception: a copy that adds to ' +
-  'unrelated keys, without --replace, only names them. Expiries may differ by 5 seconds.\n\n' +
+  'The exit code is 1 if a key was left out. With --delete, --verify or --follow, it is 0 only if ' +
+  'the target equals the source; expiries may differ by 5 seconds. Without them, the summary only ' +
+  'names the keys that the source lacks, and for an import also those that differ or have changed ' +
+  'meanwhile.\n\n' +
   'A source that is Redis needs +@read +@connection +@transaction +info, and for replication ' +
   '+psync +replconf. Replication keeps what it has not yet written in the temporary folder. ' +
   '--follow waits two minutes for a server that is lost.';
@@ -128,7 +129,11 @@ async function copy(dle: Side, flags: Flags): Promise<void> {
   };
   // The other commands start faster without it.
   const { Report, runCopy } = await import('./run.js');
-  const report = new Report({ ...options, target: dle === 'target' ? 'dle' : 'Redis' });
+  const report = new Report({
+    target: dle === 'target' ? 'dle' : 'Redis',
+    verifies: flags.verify,
+    isStrict: flags.delete || flags.verify || flags.follow,
+  });
   const hide = flags.quiet ? () => {} : showProgress(() => progressOf(report));
   const withSignals = flags.follow ? untilFinished : interruptible;
   try {

@@ -6,6 +6,7 @@ import type { Scope } from './scope.js';
 /** The summary names so many keys for each reason, with so many bytes of each. */
 const SHOWN_KEYS = 10;
 const SHOWN_BYTES = 100;
+const LEFT_OUT = 'NOT copied';
 
 /** `kept`: the target has the key already. `gone`: it has expired or was deleted since it was listed. */
 export type Outcome =
@@ -51,12 +52,18 @@ export class Report {
     this.#kind = kind;
   }
 
-  /** Whether the target equals the source, or has got all its keys beside unrelated ones. */
+  /** Whether a difference between the two sides fails the copy. An import only names it. */
+  get mustBeEqual(): boolean {
+    return this.#kind.isStrict || this.#kind.target !== 'dle';
+  }
+
+  /** Whether the exit code is 0. */
   get isComplete(): boolean {
-    const { replaces, verifies } = this.#kind;
-    const isAdded = !replaces && !verifies && this.kept === 0 && this.copied > 0;
-    const harmless = isAdded && this.#faults.has(ONLY_IN_TARGET) ? 1 : 0;
-    return this.#faults.size === harmless && this.problems.size + this.expiringFields === 0;
+    const fails = (text: string): boolean => {
+      if (text === ONLY_IN_TARGET) return this.#kind.isStrict;
+      return this.mustBeEqual || text.startsWith(LEFT_OUT);
+    };
+    return ![...this.#faults.keys()].some(fails) && this.problems.size + this.expiringFields === 0;
   }
 
   add(database: number, { key, value }: Entry, outcome: Outcome): void {
@@ -68,15 +75,15 @@ export class Report {
   }
 
   refuse(database: number, key: string, reason: Refused): void {
-    const verb = this.#kind.verifies ? 'compared' : 'copied';
-    this.fault(`NOT ${verb}: ${reasonOf(reason)}`, 1, database, key);
+    const what = this.#kind.verifies ? 'NOT compared' : LEFT_OUT;
+    this.fault(`${what}: ${reasonOf(reason)}`, 1, database, key);
   }
 
   /** For the keys of a database that is not copied. */
   leave({ databases }: Scope, database: number, count: number): void {
     const advice = `copy it with --database ${database}, and end the target's URL with a free one`;
     if (databases !== undefined) this.otherKeys += count;
-    else this.fault(`NOT copied: dle has no database ${database}: ${advice}`, count, database);
+    else this.fault(`${LEFT_OUT}: dle has no database ${database}: ${advice}`, count, database);
   }
 
   /** `text` follows the number of keys in the summary. */
@@ -118,7 +125,8 @@ export class Report {
 
 interface ReportKind {
   readonly target: 'dle' | 'Redis';
-  readonly replaces: boolean;
+  /** Whether the target must equal the source, and have no other keys. */
+  readonly isStrict: boolean;
   readonly verifies: boolean;
 }
 

@@ -104,7 +104,7 @@ class Run {
       isDle,
       match: scope.match,
       isWhole: finish !== undefined || this.#options.dle === 'source',
-      isForRedis6: isDle && isOld,
+      isForRedis6: isDle && isOld && !targetFacts.has('dle_version'),
     });
     for (const one of this.#servers) one.patienceMs = finish === undefined ? 0 : PATIENCE_MS;
     if (finish === undefined) await this.#once(server, facts, reader, copy);
@@ -128,11 +128,13 @@ class Run {
   async #once(server: Connection, facts: Facts, reader: Source, copy: Copy): Promise<void> {
     const report = this.#report;
     const source = await this.#running(server, facts, reader, await this.#open('source'));
-    await copy.all(source.all());
+    await source.keepListening(copy.all(source.all()));
     report.nativeKeys = reader.nativeKeys;
     const changed = await source.takeChanged(true);
-    if (changed === 'all') report.problems.add(`The source was written meanwhile: ${WRITTEN}`);
-    else {
+    if (changed === 'all') {
+      const sentences = report.mustBeEqual ? report.problems : report.notes;
+      sentences.add(`The source was written meanwhile: ${WRITTEN}`);
+    } else {
       const batches = source.some(changed, await copy.databases());
       await copy.check(batches, `changed in the source meanwhile: ${WRITTEN}`);
     }
@@ -175,7 +177,7 @@ class Run {
         `${server.name} refuses CLIENT TRACKING: stop its writers, and copy without --follow`,
       );
     }
-    await copy.all(source.all());
+    await source.keepListening(copy.all(source.all()));
     report.nativeKeys = reader.nativeKeys;
     await follow(stepByTracking(source, [server, second], copy, report), { finish, say }, report);
   }
@@ -225,7 +227,7 @@ class Run {
   ): Promise<RunningSource> {
     const { scope } = this.#options;
     survey(facts, scope, this.#report, true);
-    const source = new RunningSource(server, listener, reader, scope);
+    const source = new RunningSource(server, listener, reader, scope, this.#report);
     await source.listen();
     return source;
   }
@@ -246,7 +248,7 @@ class Run {
         `${server.name} is not dle: name the --redis-port of a node, and the source first`,
       );
     }
-    checkServer(server, facts);
+    checkServer(server, facts, this.#report);
     return [server, facts];
   }
 

@@ -1,7 +1,9 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { CODES } from '@dle/redis/internal';
 import type { Connection, Words } from './connection.js';
 import { BATCH_KEYS, type Batch } from './entry.js';
 import { Refused } from './replies.js';
+import type { Report } from './report.js';
 import { matches, type Scope, targetOf } from './scope.js';
 import type { Source } from './source.js';
 import { checkServer, databasesOf, type Facts, factsOf } from './survey.js';
@@ -9,6 +11,11 @@ import { checkServer, databasesOf, type Facts, factsOf } from './survey.js';
 const STREAM_CODES: readonly number[] = Object.entries(CODES)
   .filter(([name]) => name.startsWith('stream'))
   .map(([, code]) => code);
+
+/** A Redis that cannot save refuses `PING`. */
+const NOTHING = ['ECHO', ''];
+/** The `timeout` of a Redis closes idle connections, after a second at the earliest. */
+const IDLE_MS = 500;
 
 /** The keys that have changed, in any database. `all`: the server cannot say which. */
 export type Changed = Words | 'all';
@@ -21,13 +28,21 @@ export class RunningSource {
   readonly #listener: Connection;
   readonly #reader: Source;
   readonly #scope: Scope;
+  readonly #report: Report;
   #changed: Set<string> | 'all' = new Set();
   /** Redis does not invalidate a stream whose groups change. */
   readonly #streams = new Set<string>();
   #isDle = false;
   #writes = '';
 
-  constructor(server: Connection, listener: Connection, reader: Source, scope: Scope) {
+  constructor(
+    server: Connection,
+    listener: Connection,
+    reader: Source,
+    scope: Scope,
+    report: Report,
+  ) {
+    this.#report = report;
     this.#server = server;
     this.#listener = listener;
     this.#reader = reader;
@@ -49,6 +64,21 @@ export class RunningSource {
       ['CLIENT', 'TRACKING', 'ON', 'BCAST'],
     ]);
     this.isTracking = !replies.some((reply) => reply instanceof Refused);
+  }
+
+  /** Keeps the connection for tracking open until `work` has ended. */
+  async keepListening(work: Promise<void>): Promise<void> {
+    const ended = new AbortController();
+    const keep = async (): Promise<void> => {
+      for (;;) {
+        await sleep(IDLE_MS, undefined, { signal: ended.signal });
+        await this.#listener.send([NOTHING]);
+      }
+    };
+    // The next call of `takeChanged` reports a lost connection.
+    const keeping = keep().catch(() => {});
+    await work.finally(() => ended.abort());
+    await keeping;
   }
 
   async *all(): AsyncGenerator<Batch> {
@@ -73,8 +103,8 @@ export class RunningSource {
   async takeChanged(withGroups: boolean): Promise<Changed> {
     // dle answers when it has told of all earlier writes. Redis tells at the end of each turn.
     const facts = await factsOf(this.#listener, 'default');
-    await this.#listener.require(['PING']);
-    checkServer(this.#listener, facts);
+    await this.#listener.require(NOTHING);
+    checkServer(this.#listener, facts, this.#report);
     const changed = this.#changed;
     this.#changed = new Set();
     if (!withGroups || writesIn(facts) === this.#writes)
