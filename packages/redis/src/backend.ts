@@ -140,6 +140,8 @@ export interface Backend {
    * revision that later writes exceed. Rejects if that takes too long. A single store needs none.
    */
   catchUp?(): Promise<number>;
+  /** The version of Redis that the port reports, such as `7.4.0`. Default: 7.2.4. */
+  readonly redisVersion?: string;
   /** Whether its keyspaces have `microseconds`, and all of them know `TIME`. */
   readonly hasClock?: boolean;
   /** Notes a subscription (1) or its end (-1), for `Keyspace.publish`. */

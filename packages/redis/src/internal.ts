@@ -22,6 +22,7 @@ export { SubscriberCounts } from './port/subscriber-counts.js';
 export { hasEvents } from './port/subscriptions.js';
 export { copyBytes } from './protocol/copy-bytes.js';
 export { failureOf, isPassing } from './protocol/errors.js';
+export { VERSION as REDIS_VERSION } from './protocol/redis-version.js';
 export { isError, isNull, MAX_REPLY_BYTES } from './protocol/replies.js';
 export { withRest } from './protocol/reply-rest.js';
 export { contentOf, splitArray } from './protocol/split-array.js';

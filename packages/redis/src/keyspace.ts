@@ -102,6 +102,8 @@ export interface Keyspace {
   clearAll?(): void;
   /** Whether the caller may use a key, or all keys if there is none. Default: true. */
   allows?(access: 'read' | 'write', key: Uint8Array | undefined): boolean;
+  /** See `Backend.redisVersion`. Scripts get this one. */
+  readonly redisVersion?: string | undefined;
   /** Writes what a script says to the log of the server. */
   log?(level: 'debug' | 'info' | 'warn', text: string): void;
   /** Returns a number from 0 to below 1. */

@@ -73,6 +73,7 @@ export interface ClientApiComponents {
   readonly random: Random;
   /** For `redis.log`. */
   readonly logger?: Logger | undefined;
+  readonly redisVersion?: string | undefined;
   readonly turns: FairTurns;
   readonly busy: Busy;
   /** See `PatientClock`. */

@@ -65,6 +65,7 @@ const DESCRIBED: Readonly<Record<SettingName, Described>> = {
   redisAdvertise: {
     describe: 'host:port at which Redis clients reach this node (default: its Redis port)',
   },
+  redisVersion: { describe: 'the version of Redis that the node reports; it adds no command' },
   tls: { describe: 'encrypt connections: off, optional or required' },
   tlsCert: { describe: 'file with the certificate of this node' },
   tlsKey: { describe: 'file with the private key of this node' },

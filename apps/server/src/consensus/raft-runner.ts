@@ -82,6 +82,7 @@ export interface RaftRunnerOptions {
   readonly electionTimeoutMs: number;
   readonly heartbeatIntervalMs: number;
   readonly stepLimits: StepLimits;
+  readonly redisVersion: string;
   readonly core?: CoreTuning | undefined;
   /** Called with each new state, and when the term or the leader has changed. */
   readonly entered: (state: MemberState) => void;
@@ -174,6 +175,7 @@ export class RaftRunner {
         mirror: transport.beats,
         random,
         logger,
+        redisVersion: this.#options.redisVersion,
         raft,
         counts,
         electionTimeoutMs,

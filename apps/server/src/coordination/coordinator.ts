@@ -79,6 +79,7 @@ export interface CoordinatorComponents extends WorkComponents {
   readonly random: Random;
   /** For `redis.log`. */
   readonly logger?: Logger | undefined;
+  readonly redisVersion?: string | undefined;
   readonly counts: KeyCounts;
   /** See `PatientClock`. */
   readonly patientClock: Clock;
@@ -101,6 +102,7 @@ export interface WriteParts {
   readonly random: Random;
   /** For `redis.log`. */
   readonly logger?: Logger | undefined;
+  readonly redisVersion?: string | undefined;
   readonly requestKeysOf: RequestKeysOf;
   readonly dayClock: DayClock;
   readonly keyStats: KeyStats;
@@ -166,6 +168,7 @@ export class Coordinator {
       ...parts,
       random,
       logger: components.logger,
+      redisVersion: components.redisVersion,
       dayClock: this.clock.day,
       keyStats,
     };

@@ -144,6 +144,7 @@ export class ClusterMember {
         self,
         electionTimeoutMs,
         heartbeatIntervalMs,
+        redisVersion: node.redisVersion,
         stepLimits: { ...node, pieceBytes: tuning?.pieceBytes },
         core: {
           logRetentionBytes,

@@ -165,6 +165,7 @@ export class DleNode {
       isLeaderBusy: () => state.isLeaderBusy,
       electionTimeoutMs: options.electionTimeoutMs,
       stepTimeoutMs: options.stepTimeoutMs,
+      redisVersion: options.redisVersion,
       metrics: metrics.requests,
       slowLog: services.slowLog,
       errorMapper: new ErrorMapper({

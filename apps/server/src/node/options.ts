@@ -9,6 +9,7 @@ import {
 } from '@dle/common';
 import { type AdmissionOptions, parseAddress, type Sockets } from '@dle/net';
 import { MAX_NODE_ID } from '@dle/protocol';
+import { REDIS_VERSION } from '@dle/redis/internal';
 import type { LogStoreOptions } from '@dle/storage';
 import { absolutePath, type Vfs } from '@dle/storage/internal';
 import { z } from 'zod';
@@ -122,6 +123,11 @@ export interface NodeOptions {
    * Default: the host of `advertise`, and `redisPort`.
    */
   readonly redisAdvertise?: string | undefined;
+  /**
+   * The version of Redis that the node reports, such as `7.4.0` for the caches of redis-py and
+   * Jedis. It adds no command. Scripts get that of the node that runs them. Default: `7.2.4`.
+   */
+  readonly redisVersion?: string;
 }
 
 export interface NodeComponents {
@@ -194,6 +200,10 @@ const MS = 'of milliseconds ';
 const BYTES = 'of bytes ';
 
 /** Each message completes the sentence "<option> must be". */
+const VERSION = "three numbers up to 255, such as '7.4.0'";
+const VERSION_PART = '(25[0-5]|2[0-4]\\d|1\\d\\d|[1-9]?\\d)';
+const VERSION_PATTERN = new RegExp(`^${VERSION_PART}(\\.${VERSION_PART}){2}$`);
+
 const schema = z.object({
   id: integerBetween(1, MAX_NODE_ID).default(1),
   host: z.string('a name or an address').min(1, 'a name or an address').default('127.0.0.1'),
@@ -227,6 +237,7 @@ const schema = z.object({
   insecure: z.boolean('true or false').default(false),
   redisPort: integerBetween(0, 65_535).optional(),
   redisAdvertise: z.string("an address, such as 'my-host:6379'").optional(),
+  redisVersion: z.string(VERSION).regex(VERSION_PATTERN, VERSION).default(REDIS_VERSION),
   httpNames: z
     .array(z.string(HOST_NAMES).trim().regex(HOST_NAME, HOST_NAMES), HOST_NAMES)
     .default([]),

@@ -41,6 +41,7 @@ export interface NodeBackendOptions {
   readonly id: number;
   /** Where clients reach the Redis port of this node. */
   readonly own: Address;
+  readonly redisVersion: string;
   /** Runs while clients have subscribed to key-space events. */
   readonly events: Pick<Subscription, 'start' | 'stop'>;
 }
@@ -48,6 +49,7 @@ export interface NodeBackendOptions {
 /** The store of a node and its cluster, as `@dle/redis` sees them. */
 export class NodeBackend implements Backend {
   readonly node: number;
+  readonly redisVersion: string;
   readonly #components: NodeBackendComponents;
   readonly #options: NodeBackendOptions;
   readonly #waitMs: number;
@@ -65,6 +67,7 @@ export class NodeBackend implements Backend {
     this.#runner = new CommandRunner(components);
     this.#questions = new PeerQuestions(() => components.consensus()?.transport, this.#waitMs);
     this.node = options.id;
+    this.redisVersion = options.redisVersion;
   }
 
   get anonymous(): Caller | undefined {

@@ -15,6 +15,7 @@ export interface RedisServiceOptions {
   readonly advertised: string;
   /** `host:port` at which clients reach the Redis port, if that is another than its own. */
   readonly redisAdvertise?: string | undefined;
+  readonly redisVersion: string;
 }
 
 type Components = NodeBackendComponents & RedisListenerComponents & { readonly slowLog: SlowLog };
@@ -46,7 +47,7 @@ export class RedisService {
 
   private constructor(components: Components, options: RedisServiceOptions, listening: Listening) {
     const { clock, commands, logger, admission } = components;
-    const { id, advertised, redisAdvertise, electionTimeoutMs } = options;
+    const { id, advertised, redisAdvertise, redisVersion, electionTimeoutMs } = options;
     this.port = listening.port;
     this.#clock = clock;
     this.#waits = components.waits;
@@ -56,7 +57,7 @@ export class RedisService {
         ? { host: parseAddress(advertised).host, port: listening.port }
         : parseAddress(redisAdvertise);
     const events = keySpaceEvents({ ...components, port: () => this.#port });
-    const backend = new NodeBackend(components, { id, own, events });
+    const backend = new NodeBackend(components, { id, own, events, redisVersion });
     const port = new RedisPort(backend, {
       clock,
       turns: admission.turns,

@@ -66,6 +66,7 @@ export interface RedisKeyspaceComponents {
   readonly random: Random;
   /** For `redis.log`. */
   readonly logger?: Logger | undefined;
+  readonly redisVersion?: string | undefined;
 }
 
 interface LivingString extends StoredString {
@@ -118,6 +119,10 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
 
   microseconds(): number {
     return this.#leaderParts().dayClock.read();
+  }
+
+  get redisVersion(): string | undefined {
+    return this.#components.redisVersion;
   }
 
   get keepsOldFormats(): boolean {

@@ -58,6 +58,9 @@ describe('resolveOptions', () => {
     [{ peers: ['x@localhost:1'] }, /host:port/],
     [{ host: '0.0.0.0', peers: ['localhost:9002'] }, /set advertise to the address/],
     [{ heartbeatIntervalMs: 500 }, /four times/],
+    [{ redisVersion: '7.4' }, /redisVersion must be three numbers .* such as '7.4.0', not '7.4'/],
+    [{ redisVersion: '7.256.0' }, /up to 255/],
+    [{ redisVersion: '7.4.0\r\n' }, /redisVersion/],
   ])('refuses %j, and says why', (options, reason) => {
     expect(() => resolveOptions(options)).toThrow(reason);
   });

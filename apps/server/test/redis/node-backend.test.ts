@@ -27,7 +27,12 @@ function startBackend(electionTimeoutMs: number) {
   } as unknown as NodeBackendComponents;
   const components = { ...parts, availability: new Availability(parts) };
   const own = { host: '127.0.0.1', port: 1 };
-  const options = { id: 1, own, events: { start: () => {}, stop: () => {} } };
+  const options = {
+    id: 1,
+    own,
+    redisVersion: '7.2.4',
+    events: { start: () => {}, stop: () => {} },
+  };
   return { clock, raft, backend: new NodeBackend(components, options) };
 }
 

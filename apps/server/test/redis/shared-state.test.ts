@@ -166,3 +166,25 @@ it('the event new reports only keys that did not exist', async () => {
   await world.until('the last event', () => heard.includes('end'));
   expect(heard).toEqual(['a', 'h', 'h', 'end']);
 });
+
+it('a node reports the version of Redis that it was given, also to scripts', async () => {
+  const { cluster, connect } = await startRedisCluster(3, {}, (cluster, id) =>
+    cluster.startNode(id, id === 3 ? {} : { redisVersion: '7.4.1' }),
+  );
+  const source =
+    "return {redis.REDIS_VERSION, redis.REDIS_VERSION_NUM, redis.call('info', 'server')}";
+  for (const [id, version, number] of [
+    [2, '7.4.1', 0x07_04_01],
+    [3, '7.2.4', 0x07_02_04],
+    [1, '7.4.1', 0x07_04_01],
+  ] as const) {
+    const redis = connect(id);
+    const info = expect.stringContaining(`# Server\r\nredis_version:${version}\r\n`);
+    await cluster.client.transferLeadership(id);
+    expect(await redis.info()).toEqual(info);
+    expect(await redis.call('hello')).toContain(version);
+    expect(await redis.call('lolwut')).toContain(version);
+    expect(await redis.eval(source, 0)).toEqual([version, number, info]);
+    expect(await redis.eval_ro(source, 0)).toEqual([version, number, info]);
+  }
+});

@@ -115,6 +115,11 @@ export function sectionsIn(words: Command): readonly Section[] {
   );
 }
 
+/** For the section `Server` of a backend or keyspace. */
+export function versionFact(source: { readonly redisVersion?: string | undefined }): Facts {
+  return { redis_version: source.redisVersion ?? VERSION };
+}
+
 /** Returns the reply of `INFO`: what the process knows, and `more`. */
 export function infoReply(
   sections: readonly Section[],

@@ -17,7 +17,7 @@ import { sha1 } from '../scripts/sha1.js';
 import { Refusal, unsupported } from './access.js';
 import { hasArity, type KeyCommand, NO_KEYS, read } from './command.js';
 import { keysOf } from './command-keys.js';
-import { infoReply, lastSave, sectionsIn } from './info.js';
+import { infoReply, lastSave, sectionsIn, versionFact } from './info.js';
 import { isFlush } from './keys.js';
 import { SYSTEM_CALL_WORK } from './memory.js';
 import { SCAN_START, scan } from './scan.js';
@@ -154,7 +154,7 @@ function refusalOfBlocking({ name, waits }: KeyCommand, words: Command): Uint8Ar
 function info(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
   const sections = sectionsIn(words);
   keyspace.spend?.(sections.length * SYSTEM_CALL_WORK);
-  return infoReply(sections, protocol);
+  return infoReply(sections, protocol, { Server: () => versionFact(keyspace) });
 }
 
 function countSubscribers(words: Command, keyspace: Keyspace): Uint8Array {

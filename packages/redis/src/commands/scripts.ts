@@ -83,7 +83,7 @@ function compile(source: Uint8Array, keyspace: Keyspace, knownSha?: string): Scr
   if (knownSha === undefined) keyspace.spend?.(sha1Work(source.length));
   const sha = knownSha ?? sha1(source);
   const cached = compiled.get(sha);
-  if (cached !== undefined) return cached;
+  if (cached !== undefined && cached.redisVersion === keyspace.redisVersion) return cached;
   const script = compileScript(sha, source, keyspace);
   if (script instanceof Uint8Array) throw new Refusal(script);
   compiled.set(sha, script, 1_024 + script.bytes);

@@ -1,6 +1,6 @@
 import { DleError } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
-import type { Command, Protocol } from '../backend.js';
+import type { Command } from '../backend.js';
 import { errorReply } from '../protocol/errors.js';
 import { parseInteger } from '../protocol/integers.js';
 import { VERSION } from '../protocol/redis-version.js';
@@ -82,14 +82,14 @@ function hello(words: Command, client: PortClient): Answer {
     const refusal = name && rename(client, name);
     if (refusal !== undefined) return refusal;
     client.protocol = protocol;
-    return facts(client.id, protocol);
+    return facts(client);
   };
 }
 
-function facts(id: number, protocol: Protocol): Uint8Array {
+function facts({ id, protocol, port }: PortClient): Uint8Array {
   const items = [
     ['server', textReply('redis')],
-    ['version', textReply(VERSION)],
+    ['version', textReply(port.backend.redisVersion ?? VERSION)],
     ['proto', integerReply(protocol)],
     ['id', integerReply(id)],
     ['mode', textReply('standalone')],

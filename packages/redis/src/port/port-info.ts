@@ -1,5 +1,5 @@
 import { type Backend, type Command, DATABASES } from '../backend.js';
-import { type Facts, infoReply, type Sections, sectionsIn } from '../commands/info.js';
+import { type Facts, infoReply, type Sections, sectionsIn, versionFact } from '../commands/info.js';
 import type { Later } from './answers.js';
 import type { PortClient } from './client.js';
 import type { Totals } from './totals.js';
@@ -36,7 +36,7 @@ function sectionsOf({ port, link }: PortClient): Sections {
   const { backend, clients, subscriptions, totals, waiters, tracking } = port;
   const { stats, limits } = backend;
   return {
-    Server: () => ({ tcp_port: backend.endpoints().own.port }),
+    Server: () => ({ ...versionFact(backend), tcp_port: backend.endpoints().own.port }),
     Clients: () => ({
       connected_clients: clients.size,
       cluster_connections: 0,

@@ -109,8 +109,9 @@ function follow(words: Command): Uint8Array {
 }
 
 /** Without the art, as Redis answers for a version that has none. */
-function showVersion(words: Command, { protocol }: PortClient): Uint8Array {
+function showVersion(words: Command, { protocol, port }: PortClient): Uint8Array {
+  const { redisVersion = VERSION } = port.backend;
   const hasVersion = words.length > 2 && isWord(words[1]!, 'version');
   if (hasVersion && Number.isNaN(parseInteger(words[2]!))) return NOT_AN_INTEGER;
-  return verbatimReply(`dle ${DLE_VERSION}, as Redis ver. ${VERSION}\n`, protocol);
+  return verbatimReply(`dle ${DLE_VERSION}, as Redis ver. ${redisVersion}\n`, protocol);
 }

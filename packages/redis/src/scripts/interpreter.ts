@@ -2,6 +2,7 @@ import { latin1 } from '@dle/common/internal';
 import type { Limits, Lua, LuaError, LuaFunction, LuaTable, Value } from '@dle/lua';
 import type { Command, Protocol } from '../backend.js';
 import type { Keyspace } from '../keyspace.js';
+import { VERSION } from '../protocol/redis-version.js';
 import { errorMessage } from '../protocol/replies.js';
 import { engine } from './engine.js';
 import { replyFromLua } from './from-lua.js';
@@ -15,6 +16,8 @@ const MAX_MESSAGE = 1024 * 1024;
 export interface Script {
   readonly sha: string;
   readonly main: LuaFunction;
+  /** That of the keyspace for which it was compiled. It runs only with this one. */
+  readonly redisVersion: string | undefined;
   /** What its first line declares, if it has such a line. */
   readonly writes: boolean | undefined;
   /** About the memory that it takes. */
@@ -30,11 +33,16 @@ export interface ScriptCall {
   readonly protocol: Protocol;
 }
 
-let lua: Lua | undefined;
+/** By the version of Redis that they report, which is compiled into scripts. */
+const interpreters = new Map<string, Lua>();
 let runningHost: ScriptHost | undefined;
 
-function interpreter(): Lua {
-  lua ??= new (engine().Lua)(redisGlobals(() => runningHost!));
+function interpreterFor({ redisVersion = VERSION }: Keyspace): Lua {
+  let lua = interpreters.get(redisVersion);
+  if (lua === undefined) {
+    lua = new (engine().Lua)(redisGlobals(() => runningHost!, redisVersion));
+    interpreters.set(redisVersion, lua);
+  }
   return lua;
 }
 
@@ -63,11 +71,12 @@ export function compileScript(
 ): Script | Uint8Array {
   const shebang = readShebang(latin1(source));
   if (shebang instanceof Uint8Array) return shebang;
-  const lua = interpreter();
+  const lua = interpreterFor(keyspace);
   const meter = new Meter(keyspace);
   try {
     const main = lua.run(meter, () => lua.compile(shebang.body, '@user_script'));
-    return { sha, main, writes: shebang.writes, bytes: meter.bytes };
+    const { redisVersion } = keyspace;
+    return { sha, main, redisVersion, writes: shebang.writes, bytes: meter.bytes };
   } catch (thrown) {
     if (!(thrown instanceof engine().LuaError)) throw thrown;
     const problem = `${thrown.value}`.slice(0, MAX_MESSAGE);
@@ -83,7 +92,7 @@ export function compileScript(
 export function runScript(script: Script, request: ScriptCall): Uint8Array {
   const { LuaError, NO_VALUES, call, first } = engine();
   const { host, keyspace } = request;
-  const lua = interpreter();
+  const lua = interpreterFor(keyspace);
   runningHost = host;
   try {
     return lua.run(new Meter(keyspace), () => {

@@ -1,7 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { LuaOptions, LuaTable, Native, Results, Value, Values } from '@dle/lua';
 import type { Command, Protocol } from '../backend.js';
-import { VERSION } from '../protocol/redis-version.js';
 import { engine } from './engine.js';
 import { wordsFromLua } from './from-lua.js';
 import { sha1Work } from './sha1.js';
@@ -28,10 +27,10 @@ const NO_WORDS = 'ERR Please specify at least one argument for this redis lib ca
 const WRONG_WORDS = 'ERR Lua redis lib command arguments must be strings or integers';
 
 /** The globals that Redis adds to Lua. `host` returns that of the running script. */
-export function redisGlobals(host: () => ScriptHost): LuaOptions {
+export function redisGlobals(host: () => ScriptHost, version: string): LuaOptions {
   const { LuaTable, fail, toText, untilZero } = engine();
   return {
-    globals: { redis: LuaTable.of({ ...functionsOf(host), ...constants() }), pcall },
+    globals: { redis: LuaTable.of({ ...functionsOf(host), ...constants(version) }), pcall },
     inputs: ['KEYS', 'ARGV'],
     missingGlobal: (args) => {
       const name = toText(args[1]) ?? fail('the name of a global must be a string or number');
@@ -143,7 +142,7 @@ function functionsOf(host: () => ScriptHost): Record<string, Native> {
   };
 }
 
-function constants(): Record<string, Value> {
+function constants(version: string): Record<string, Value> {
   return {
     LOG_DEBUG: 0,
     LOG_VERBOSE: 1,
@@ -154,7 +153,7 @@ function constants(): Record<string, Value> {
     REPL_SLAVE: 2,
     REPL_REPLICA: 2,
     REPL_ALL: 3,
-    REDIS_VERSION: VERSION,
-    REDIS_VERSION_NUM: VERSION.split('.').reduce((number, part) => number * 256 + +part, 0),
+    REDIS_VERSION: version,
+    REDIS_VERSION_NUM: version.split('.').reduce((number, part) => number * 256 + +part, 0),
   };
 }
