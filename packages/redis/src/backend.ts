@@ -17,8 +17,12 @@ export interface Step {
   readonly database?: number | undefined;
   /** Set for the attempts of a blocking command after the first. */
   readonly isWoken?: boolean | undefined;
-  /** What the reply has to bring along: `REPORTS_KEYS`, `REPORTS_CALLS`, or both. */
+  /** What the reply has to bring along: the sum of some `REPORTS_` constants. */
   reports?: number | undefined;
+  /** The port sets it to what a pop has reported for `REPORTS_EXPIRY`. */
+  expiresAt?: Uint8Array | undefined;
+  /** Set for a step that puts back what a pop has taken. `RunOptions.late` treats it as a pop. */
+  readonly isReturn?: boolean | undefined;
   /** The backend sets it to the milliseconds for which the step has run, without waiting. */
   runMs?: number | undefined;
 }
@@ -27,6 +31,8 @@ export interface Step {
 export const REPORTS_KEYS = 1;
 /** The commands that its scripts have called. */
 export const REPORTS_CALLS = 2;
+/** For a pop: when its key was to expire. A pop calls no commands, so the two share a bit. */
+export const REPORTS_EXPIRY = 2;
 
 export interface ChangedKey {
   readonly key: Uint8Array;

@@ -13,6 +13,7 @@ export {
   isBasic,
   isOnMembers,
   isOnPart,
+  isShort,
   isUnbounded,
   KEY_COMMANDS,
   visitKeys,

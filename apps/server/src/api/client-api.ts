@@ -128,7 +128,7 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
     this.#forwardedRequests = new ForwardedRequests(components);
     const toClientError = (thrown: unknown): DleError => this.#toClientError(thrown);
     const { clock } = components;
-    this.#leases = new MemberLeases(clock, () => components.runningConsensus()?.raft.core.term);
+    this.#leases = new MemberLeases(components, () => components.runningConsensus());
     this.#orders = new WriteOrders(() => components.runningConsensus()?.raft.core.term ?? 0);
     const leaderTime = new LeaderTime({ clock, forwardedRequests: this.#forwardedRequests });
     this.#leaderTime = leaderTime;

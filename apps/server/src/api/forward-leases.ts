@@ -3,6 +3,8 @@ import type { Control, Rpc } from '@dle/net';
 import { DEFAULT_RAFT_CONFIG } from '@dle/raft';
 import type { Consensus } from '../consensus/raft-runner.js';
 import type { Peer } from '../peers/peer.js';
+import { LEASE_LEVEL } from '../shared/level.js';
+import { type WaitSettings, waitsOf } from '../shared/waits.js';
 
 /*
  * A network can deliver a forwarded write long after its node has reported a failure. So the leader
@@ -34,7 +36,7 @@ export class OwnLease {
   /** By the clock of this node. */
   #endsAt = Number.NEGATIVE_INFINITY;
 
-  /** The probe must have read the clock of `leader`. */
+  /** The probe must have read the clock of the process at the end of `rpc`. */
   constructor(components: LeaseComponents, raft: Consensus['raft'], leader: Peer, rpc: Rpc) {
     this.rpc = rpc;
     this.term = raft.core.term;
@@ -76,35 +78,57 @@ export class OwnLease {
 
 interface Lease {
   readonly id: unknown;
+  readonly term: unknown;
   until: number;
   readonly isValid: () => boolean;
 }
 
+const isNever = (): boolean => false;
+
 /** The leases of the other members, at the leader. */
 export class MemberLeases {
   readonly #clock: Clock;
-  readonly #term: () => number | undefined;
+  readonly #settings: WaitSettings;
+  readonly #consensus: () => Consensus | undefined;
   readonly #byConnection = new WeakMap<Rpc, Lease>();
   /** The newest lease of each member. */
   readonly #byMember = new Map<number | undefined, Lease>();
 
-  constructor(clock: Clock, term: () => number | undefined) {
-    this.#clock = clock;
-    this.#term = term;
+  constructor(
+    components: { readonly clock: Clock } & WaitSettings,
+    consensus: () => Consensus | undefined,
+  ) {
+    this.#clock = components.clock;
+    this.#settings = components;
+    this.#consensus = consensus;
   }
 
-  /** Returns the test for the request that has just arrived. Older releases have no leases. */
+  /**
+   * Returns the test for the request that has just arrived. Nodes of 0.2.0 have no leases. A later
+   * one may send a write before it can ask for a lease, and then retries it.
+   */
   of(rpc: Rpc): (() => boolean) | undefined {
-    return this.#byConnection.get(rpc)?.isValid;
+    const isValid = this.#byConnection.get(rpc)?.isValid;
+    return isValid ?? ((rpc.hello.level ?? 0) >= LEASE_LEVEL ? isNever : undefined);
   }
 
   hear({ id, term, until }: Control, rpc: Rpc): void {
     const { node, lane } = rpc.hello;
     const known = this.#byMember.get(node);
-    const isValid = (): boolean => this.#clock.now() <= lease.until && this.#term() === term;
-    const lease: Lease = known !== undefined && known.id === id ? known : { id, until: 0, isValid };
-    lease.until = lease === known ? Math.max(lease.until, Number(until)) : Number(until);
+    const isValid = (): boolean =>
+      this.#clock.now() <= lease.until && this.#consensus()?.raft.core.term === term;
+    const isKnown = known !== undefined && known.id === id && known.term === term;
+    const lease: Lease = isKnown ? known : { id, term, until: Number.NEGATIVE_INFINITY, isValid };
+    // The member may have read the clock of an earlier process, or this one may have slept since.
+    const latest = this.#clock.now() + this.#leaseMsOf(node);
+    lease.until = Math.max(lease.until, Math.min(Number(until), latest));
     this.#byMember.set(node, lease);
     if (lane === 'forward') this.#byConnection.set(rpc, lease);
+  }
+
+  #leaseMsOf(node: number = 0): number {
+    const { stepTimeoutMs, electionTimeoutMs: own } = this.#settings;
+    const electionTimeoutMs = this.#consensus()?.transport.peer(node)?.report?.electionTimeoutMs;
+    return waitsOf({ stepTimeoutMs, electionTimeoutMs: electionTimeoutMs ?? own }).leaseMs;
   }
 }

@@ -104,7 +104,10 @@ export class ForwardedRequests {
     if (request.forwarded) throw notLeader(address);
     if (this.#finished !== undefined) throw notLeader(address);
     const rpc = peer.rpc('forward');
-    if (rpc === undefined) {
+    // A long poll is meant to take effect later. Its client ends it through its slot.
+    const isWrite = !READS.has(request.op) && waitMsOf(request) === 0;
+    // A lease needs the clock of this very process of the leader. That takes one round trip.
+    if (rpc === undefined || (isWrite && !peer.isReportCurrent)) {
       throw unavailable(`the leader, node ${leader}, cannot be reached at ${address}; try again`);
     }
     const { level = FIRST_LEVEL } = rpc.welcome;
@@ -118,8 +121,6 @@ export class ForwardedRequests {
     );
     const timeoutMs = this.#timeoutMs + waitMs;
     const isLeading = (): boolean => raft.core.leader === leader;
-    // A long poll is meant to take effect later. Its client ends it through its slot.
-    const isWrite = !READS.has(request.op) && waitMsOf(request) === 0;
     const lease = isWrite ? this.#leaseFor(raft, peer, rpc) : undefined;
     if (isWrite) this.#writes++;
     return this.#send(rpc, envelope, isLeading, timeoutMs, lease).then(

@@ -54,6 +54,7 @@ export class Peer {
   readonly #beatValidMs: number;
   #beatAt = Number.NEGATIVE_INFINITY;
   #losses = 0;
+  #forwardOpenedAt = Number.POSITIVE_INFINITY;
 
   constructor(
     components: IdentifyComponents & {
@@ -129,6 +130,15 @@ export class Peer {
         client.onDisconnected(() => this.#losses++);
         client.onDisconnected(options.lost);
         client.onDisconnected(() => this.#probe.ask());
+      }
+      if (lane === 'forward') {
+        client.onConnected(() => {
+          this.#forwardOpenedAt = this.#clock.now();
+          if (this.reachable) this.#probe.ask();
+        });
+        client.onDisconnected(() => {
+          this.#forwardOpenedAt = Number.POSITIVE_INFINITY;
+        });
       }
       void this.#reportErrors(client);
       return [lane, client];
@@ -215,6 +225,12 @@ export class Peer {
   /** The last answer of the member to the probe. It is kept while the member does not answer. */
   get report(): PeerReport | undefined {
     return this.#probe.report;
+  }
+
+  /** Whether `report` is not from an earlier process than that at the end of the lane `forward`. */
+  get isReportCurrent(): boolean {
+    const { report } = this.#probe;
+    return report !== undefined && report.askedAt >= this.#forwardOpenedAt;
   }
 
   /** The highest cluster version that the member supports. Undefined while it is not connected. */

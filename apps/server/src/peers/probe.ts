@@ -21,6 +21,7 @@ export interface PeerReport extends Timing {
   readonly clockOffsetMs: number | undefined;
   /** What its monotonic clock has shown, before `receivedAt` by that of this node. */
   readonly monotonic: number | undefined;
+  readonly askedAt: number;
   readonly receivedAt: number;
   /** The time by which keys expire, as it has read it. */
   readonly reading: ClockReading | undefined;
@@ -87,7 +88,7 @@ export class Probe {
     this.#excusedMs = 0;
     const settle = (answer: Control | undefined): void => {
       if (round !== this.#round) return;
-      if (answer !== undefined) this.#read(answer, clock.now() - askedAt);
+      if (answer !== undefined) this.#read(answer, askedAt);
       this.#finish(answer !== undefined);
     };
     this.#expectAnswer(round, PATIENCE_MS + (this.#report?.usualRoundTripMs ?? 0));
@@ -139,7 +140,8 @@ export class Probe {
     this.#components.probed();
   }
 
-  #read(answer: Control, tookMs: number): void {
+  #read(answer: Control, askedAt: number): void {
+    const tookMs = this.#components.clock.now() - askedAt;
     const { time, version, http, redisPort, redisAddress } = answer;
     // The last measurements stay if a step has spoiled this one.
     const earlier = this.#excusedMs > 0 ? this.#report : undefined;
@@ -153,6 +155,7 @@ export class Probe {
       usualRoundTripMs: Math.min(...this.#roundTrips),
       clockOffsetMs: offsetMs ?? earlier?.clockOffsetMs,
       monotonic: numberOf(answer.monotonic),
+      askedAt,
       receivedAt: this.#components.clock.now(),
       reading: parseClockReading(answer.reading),
       version: textOf(version),

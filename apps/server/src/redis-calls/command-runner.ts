@@ -205,7 +205,7 @@ export class CommandRunner {
   /** An error that lasts may be that of the first step alone, so the others get their own attempt. */
   #giveUp(run: Run, error: DleError): void {
     const hasEnded = error.code === 'DLE_SESSION_ENDED';
-    if (run.doubt && run.call && !hasEnded && run.steps.some(isPop)) this.#reportLate(run);
+    if (run.doubt && run.call && !hasEnded && run.steps.some(movesElements)) this.#reportLate(run);
     else this.#release(run, hasEnded);
     const reply = errorReply(run.doubt ?? error);
     run.done(run.doubt !== undefined || isPassing(error) ? run.steps.map(() => reply) : [reply]);
@@ -241,7 +241,7 @@ export class CommandRunner {
       const start = end;
       end += steps.length;
       const own = outcome.then((replies) => replies?.slice(start, start + steps.length));
-      if (steps.some(isPop)) late?.(steps, caller, own);
+      if (steps.some(movesElements)) late?.(steps, caller, own);
     }
   }
 
@@ -318,6 +318,11 @@ function basicPartOf(call: StepsCall): StepsCall {
   const end = call.steps.findIndex((step) => !isBasic(step));
   if (end === 0) throw upgradeNotFinished();
   return end < 0 ? call : { ...call, steps: call.steps.slice(0, end) };
+}
+
+/** Whether elements are lost unless the port learns the outcome of the step. */
+function movesElements(step: Step): boolean {
+  return step.isReturn === true || isPop(step);
 }
 
 function isPassing({ retryable, effect }: DleError): boolean {

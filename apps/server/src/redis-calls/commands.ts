@@ -285,10 +285,12 @@ export class Commands implements MemberCommands {
       if (result instanceof Promise) result.then(succeed, fail);
       else succeed(result);
     };
+    const { beats } = consensus.transport;
     raft.read(
       (error) => {
-        if (error === undefined) whenTime(this.#components, attempt);
-        else settle(error);
+        if (error !== undefined) settle(error);
+        else if (!beats.holdsBack(call.steps)) whenTime(this.#components, attempt);
+        else beats.whenReady(() => whenTime(this.#components, attempt));
       },
       raft.isLeader ? 'linearizable' : 'follower',
     );

@@ -35,6 +35,13 @@ export class RunningSteps {
 
   /** Does the same as `writeAtLeader`. `node`: the member that has forwarded the call. */
   write(consensus: Consensus, call: StepsCall, settle: SettleSteps, node?: number): void {
+    const { beats } = consensus.transport;
+    if (beats.holdsBack(call.steps))
+      beats.whenReady(() => this.#write(consensus, call, settle, node));
+    else this.#write(consensus, call, settle, node);
+  }
+
+  #write(consensus: Consensus, call: StepsCall, settle: SettleSteps, node?: number): void {
     const end = call.isRetry && call.call ? call.steps.findIndex(isUnbounded) : -1;
     const part = end < 0 ? call : { ...call, steps: call.steps.slice(0, Math.max(end, 1)) };
     if (end !== 0) writeAtLeader(part, consensus.coordinator.writeParts, settle);

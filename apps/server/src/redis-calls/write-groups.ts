@@ -1,5 +1,12 @@
 import { type Clock, equalBytes } from '@dle/common';
-import { isReadOnly, type Protocol, type ReplyRest, type RunOptions, type Step } from '@dle/redis';
+import {
+  isReadOnly,
+  type Protocol,
+  REPORTS_KEYS,
+  type ReplyRest,
+  type RunOptions,
+  type Step,
+} from '@dle/redis';
 import { isOnMembers, visitKeys } from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';
 import { LARGE_WRITE_BYTES } from '../waiting/large-writes.js';
@@ -85,7 +92,7 @@ export class WriteGroups {
     if (first !== undefined && !isAlike(first, write)) this.#flush();
     const bytes = this.#claimKeys(write);
     // The others must not wait with a large write, or share the entry of one that reports keys.
-    if (bytes >= LARGE_WRITE_BYTES || mayBeginWithLargeRead(write) || write.steps[0]!.reports) {
+    if (bytes >= LARGE_WRITE_BYTES || mayBeginWithLargeRead(write) || reportsKeys(write)) {
       this.#send(write);
       return;
     }
@@ -200,6 +207,10 @@ export class WriteGroups {
 /** Only the first step of a call gets a reply in slices, and a group cannot pass that on. */
 function mayBeginWithLargeRead({ steps }: RedisWrite): boolean {
   return steps.length > 1 && isReadOnly(steps[0]!);
+}
+
+function reportsKeys({ steps }: RedisWrite): boolean {
+  return ((steps[0]!.reports ?? 0) & REPORTS_KEYS) !== 0;
 }
 
 /** Whether the write is a further attempt of blocked clients. These change only members. */

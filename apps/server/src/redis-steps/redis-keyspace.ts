@@ -15,6 +15,7 @@ import {
   type Keyspace,
   type Protocol,
   REPORTS_CALLS,
+  REPORTS_EXPIRY,
   REPORTS_KEYS,
   runStep,
   type Step,
@@ -22,7 +23,7 @@ import {
   type StoredString,
   type StringStore,
 } from '@dle/redis';
-import { isNativeKey } from '@dle/redis/internal';
+import { isNativeKey, isPop } from '@dle/redis/internal';
 import type { Permissions } from '../access/permissions.js';
 import type { RequestKeys } from '../keyspace/request-keys.js';
 import { isSameCollection } from '../redis-values/collections.js';
@@ -96,6 +97,8 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
   #strings: StringStore | undefined;
   /** The `reports` of the step that is running. */
   #reports = 0;
+  /** When the last key that it has found expires. A pop looks no further than its key. */
+  #lastExpiry: number | undefined;
   /** The keys that it may have changed, as it has named and as they are stored. */
   #touched: (readonly [Uint8Array, Uint8Array])[] | undefined;
 
@@ -149,7 +152,11 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
     this.#messages = undefined;
     this.#reports = step.reports ?? 0;
     this.#touched = this.#reports & REPORTS_KEYS ? [] : undefined;
+    const { version } = this.keys;
     const reply = runStep(step, this, protocol);
+    if (this.#reports & REPORTS_EXPIRY && this.#lastExpiry !== undefined) {
+      if (this.keys.version !== version && isPop(step)) this.#notes().addExpiry(this.#lastExpiry);
+    }
     if (this.#touched !== undefined) this.#noteWritten(this.#touched);
     return (this.#messages as StepMessages | undefined)?.attachTo(reply) ?? reply;
   }
@@ -165,18 +172,13 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
     const { lifetime, collection, paged } = entry;
     const value = paged === undefined ? entry.value : EMPTY_BYTES;
     const ttlMs = this.keys.ttlMs(entry);
+    this.#lastExpiry = undefined;
     if (ttlMs === undefined)
       return { value, collection, paged, lifetime, ttlMs, expiresAt: undefined };
     const asked = lifetime !== undefined && 'due' in lifetime ? lifetime.expiresAt : undefined;
     const isOnTime = asked !== undefined && Math.abs(asked - this.now - ttlMs) <= TOLERANCE_MS;
-    return {
-      value,
-      collection,
-      paged,
-      lifetime,
-      ttlMs,
-      expiresAt: isOnTime ? asked : this.now + ttlMs,
-    };
+    this.#lastExpiry = isOnTime ? asked : this.now + ttlMs;
+    return { value, collection, paged, lifetime, ttlMs, expiresAt: this.#lastExpiry };
   }
 
   set(key: Uint8Array, value: Uint8Array, expiresAt?: number, like?: StoredString): void {

@@ -1,4 +1,4 @@
-import { DleError, MAX_VALUE_BYTES } from '@dle/common';
+import { DleError, equalBytes, MAX_VALUE_BYTES } from '@dle/common';
 import { MAX_CALL_KEYS, type SessionCall } from '@dle/protocol';
 import {
   abortedReply,
@@ -9,14 +9,14 @@ import {
   type ReplyRest,
   type Step,
 } from '@dle/redis';
-import { hasScript, isFlush, readInSlices } from '@dle/redis/internal';
+import { hasScript, isFlush, isPop, readInSlices } from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';
 import type { Permissions } from '../access/permissions.js';
 import type { WriteParts } from '../coordination/coordinator.js';
 import type { RequestKeys } from '../keyspace/request-keys.js';
-import { keepBytes, type Slot, slotOf } from '../sessions/slots.js';
+import { keepBytes, keepOverflow, overflowOf, type Slot, slotOf } from '../sessions/slots.js';
 import { type Batch, EntryDraft, type Write } from '../state/batch.js';
-import { needsUpgrade } from '../state/large-draft.js';
+import { LargeDraft, needsUpgrade } from '../state/large-draft.js';
 import { isUnreadable, type LatestState } from '../state/latest-state.js';
 import { FLUSH_KEY } from '../state/system-keys.js';
 import { joinReplies, readReplies } from './encoding.js';
@@ -189,6 +189,9 @@ class StepsWrite implements Write {
     // Before the caller is checked: the steps have run, even if its token was revoked meanwhile.
     if (slot?.kept !== undefined) {
       const replies = readReplies(slot.kept.outcome);
+      if (replies.length > 0 && equalBytes(replies.at(-1)!, REPLY_LOST)) {
+        replies[replies.length - 1] = overflowOf(batch.state, call!) ?? REPLY_LOST;
+      }
       this.#result = { replies, rest: replies.length === 0 ? from : undefined };
       return;
     }
@@ -257,7 +260,14 @@ class StepsWrite implements Write {
     const hasChanges = !draft.isEmpty || (run.keyspace?.keys.changed ?? 0) > 0;
     // Without a change, the slot only keeps an earlier copy of the call from running later.
     if (slot !== undefined && (isRetry || hasChanges)) {
-      keepBytes(sessions, draft, slot, call!, keptOf(run));
+      const kept = keptOf(run);
+      const last = kept.length - 1;
+      // The elements of a pop are nowhere else.
+      const overflows = kept[last] === REPLY_LOST && isPop(this.#call.steps[last]!);
+      if (overflows && draft instanceof LargeDraft && !batch.isDiskFull) {
+        keepOverflow(draft, call!, run.replies[last]!);
+      }
+      keepBytes(sessions, draft, slot, call!, joinReplies(kept));
     }
     if (!draft.isEmpty) batch.add(draft);
     this.#components.keyStats.addLookups(run.keyspace);
@@ -270,12 +280,12 @@ class StepsWrite implements Write {
 }
 
 /** Returns the replies that a retried call gets. Its other steps have changed nothing and run again. */
-function keptOf({ replies, changing }: Run): Uint8Array {
+function keptOf({ replies, changing }: Run): Uint8Array[] {
   const kept = replies.slice(0, changing);
   let bytes = 0;
   for (const { length } of kept) bytes += length;
   if (bytes > MAX_KEPT_BYTES) kept[changing - 1] = REPLY_LOST;
-  return joinReplies(kept);
+  return kept;
 }
 
 function tooManyToClear(): DleError {

@@ -1,4 +1,4 @@
-import { DleError } from '@dle/common';
+import { concatBytes, DleError } from '@dle/common';
 import { pooledBytes } from '@dle/common/internal';
 import {
   type EncodedOutcome,
@@ -15,6 +15,8 @@ import type { Sessions } from './sessions.js';
 /** Maximum size of a stored outcome, in bytes. A longer one is stored without its results. */
 const MAX_KEPT_BYTES = 1_024;
 const HEADER_BYTES = 12;
+/** An overflow is stored in records of this size. One byte numbers them. */
+const OVERFLOW_PART_BYTES = 4 * 1024 * 1024;
 
 /** The slot of a call. `kept` is the stored outcome if the call has already been executed. */
 export interface Slot {
@@ -65,12 +67,40 @@ export function keepBytes(
   kept: Uint8Array,
 ): void {
   if (isNew) draft.whenAccepted(() => sessions.slotAdded(call.session));
+  draft.putBeside(key, recordOf(call, kept));
+}
+
+/** Stores what is too large for the slot of `call`. The records end with the session, as slots do. */
+export function keepOverflow(draft: EntryDraft, call: SessionCall, bytes: Uint8Array): void {
+  for (let part = 0; part * OVERFLOW_PART_BYTES < bytes.length; part++) {
+    const start = part * OVERFLOW_PART_BYTES;
+    const value = recordOf(call, bytes.subarray(start, start + OVERFLOW_PART_BYTES));
+    draft.putBeside(overflowKey(call, part), value);
+  }
+}
+
+/** Returns what `keepOverflow` has stored for `call`. Further parts may be those of an earlier call. */
+export function overflowOf(state: LatestState, call: SessionCall): Uint8Array | undefined {
+  const parts: Uint8Array[] = [];
+  for (;;) {
+    const value = state.read(overflowKey(call, parts.length))?.value;
+    if (value === undefined || decodeNumber(value) !== call.sequence) break;
+    parts.push(value.subarray(HEADER_BYTES));
+  }
+  return parts.length > 0 ? concatBytes(parts) : undefined;
+}
+
+function overflowKey({ session, slot }: SessionCall, part: number): Uint8Array {
+  return concatBytes([slotKey(session, slot), Uint8Array.of(part)]);
+}
+
+function recordOf(call: SessionCall, kept: Uint8Array): Uint8Array {
   const value = pooledBytes(HEADER_BYTES + kept.length);
   writeUint32(value, 0, call.sequence);
   writeUint32(value, 4, call.sequence / 2 ** 32);
   writeUint32(value, 8, call.random);
   value.set(kept, HEADER_BYTES);
-  draft.putBeside(key, value);
+  return value;
 }
 
 export function sessionEnded(): DleError {

@@ -26,6 +26,8 @@ export const REDIS_LEVEL = 4;
 export const LARGE_STEPS_LEVEL = 5;
 /** From this cluster version on, the leader checks the order marks of writes. */
 export const ORDER_LEVEL = 5;
+/** A node that supports this cluster version forwards writes under a lease. */
+export const LEASE_LEVEL = 5;
 
 /**
  * Returns the level in `configuration`. A leader uses the newest configuration in its log, because

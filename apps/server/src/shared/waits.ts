@@ -11,6 +11,8 @@ export interface WaitSettings {
 export interface Waits {
   /** From one beat of a busy node to the next. The first one leaves after at most three of these. */
   readonly beatMs: number;
+  /** A step that may be long waits for the thread for beats to start and to connect. */
+  readonly threadMs: number;
   /** A member counts as busy for this time after its last beat. */
   readonly beatValidMs: number;
   /**
@@ -42,6 +44,7 @@ export interface Waits {
 export function waitsOf({ electionTimeoutMs, stepTimeoutMs }: WaitSettings): Waits {
   return {
     beatMs: Math.min(50, electionTimeoutMs / 10),
+    threadMs: Math.max(4_000, 8 * electionTimeoutMs),
     beatValidMs: 600,
     maxBusyMs: stepTimeoutMs + Math.max(stepTimeoutMs / 2, 10 * electionTimeoutMs),
     leaderMs: 5 * electionTimeoutMs,

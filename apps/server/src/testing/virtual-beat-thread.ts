@@ -1,6 +1,11 @@
 import type { Clock, Random } from '@dle/common';
 import type { Sockets } from '@dle/net';
-import type { BeatOrder, StartBeatThread, ThreadPort } from '../peers/beats/beat-thread.js';
+import type {
+  BeatNews,
+  BeatOrder,
+  StartBeatThread,
+  ThreadPort,
+} from '../peers/beats/beat-thread.js';
 import { Beater } from '../peers/beats/beater.js';
 
 /** Another thread of a process on virtual time. */
@@ -18,9 +23,9 @@ export function virtualBeatThread(clock: Clock, newThread: () => VirtualThread):
   return (settings) => {
     const { components, end } = newThread();
     const orders = new Inbox<BeatOrder>(components.clock);
-    const renewals = new Inbox<string>(clock);
-    new Beater({ ...components, port: portOf(orders, renewals) }, settings);
-    return { ...portOf(renewals, orders), stop: async () => end() };
+    const news = new Inbox<BeatNews>(clock);
+    new Beater({ ...components, port: portOf(orders, news) }, settings);
+    return { ...portOf(news, orders), stop: async () => end() };
   };
 }
 

@@ -1,9 +1,11 @@
 // @module-tag long
 
 import { DleError } from '@dle/common';
+import { hasScript } from '@dle/redis/internal';
 import { onVirtualTime, world } from '@dle/virtual/testing';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { StartBeatThread } from '../../src/peers/beats/beat-thread.js';
+import { RedisKeyspace } from '../../src/redis-steps/redis-keyspace.js';
 import { waitsOf } from '../../src/shared/waits.js';
 import { virtualBeatThread } from '../../src/testing/virtual-beat-thread.js';
 import { startRedisCluster } from '../redis/redis-cluster.js';
@@ -203,6 +205,83 @@ describe('beats', () => {
     await expect(redis.incr('n')).rejects.toThrow();
     expect(world.now - since).toBeLessThan(5_000);
     await over;
+  });
+});
+
+describe('a long script just after a start', () => {
+  const LOAD_MS = 2_000;
+
+  /** The thread runs only after `LOAD_MS`, as on a slow machine. */
+  function startSlowNode(cluster: VirtualCluster, id: number): Promise<unknown> {
+    const startBeatThread: StartBeatThread = (...given) => {
+      const { components, thread } = cluster.processOf(id);
+      const slowThread: typeof thread = () => {
+        const started = thread();
+        const { clock, sockets } = started.components;
+        const loadedAt = clock.now() + LOAD_MS;
+        const setTimer: typeof clock.setTimer = (callback, ms) =>
+          clock.setTimer(callback, Math.max(ms, loadedAt - clock.now()));
+        const slow = { now: () => clock.now(), defer: clock.defer.bind(clock), setTimer };
+        return { ...started, components: { ...started.components, sockets, clock: slow } };
+      };
+      return virtualBeatThread(components.clock, slowThread)(...given);
+    };
+    return cluster.startNode(id, {}, { startBeatThread });
+  }
+
+  /** Each script blocks the node that runs it. */
+  function blockInScripts(cluster: VirtualCluster, nodeOf: () => number): void {
+    const { run } = RedisKeyspace.prototype;
+    const spy = vi.spyOn(RedisKeyspace.prototype, 'run');
+    spy.mockImplementation(function (this: RedisKeyspace, ...args) {
+      if (hasScript(args[0])) void cluster.step(nodeOf(), 3_000);
+      return run.apply(this, args);
+    });
+    onTestFinished(() => spy.mockRestore());
+  }
+
+  const termsOf = (cluster: VirtualCluster) => cluster.nodes.map((node) => node!.status().term);
+
+  it.each([
+    ['all nodes', [1, 2, 3], 'EVAL', 2],
+    ['all nodes', [1, 2, 3], 'EVAL', 1],
+    ['the next leader', [1], 'EVAL', 3],
+    ['the next leader', [1], 'EVAL_RO', 1],
+  ])('of %s %j causes no election: %s at node %i', async (_, ids, name, at) => {
+    const { cluster, connect } = await start();
+    await connect(1).script('LOAD', 'return 7');
+    for (const id of ids) cluster.killNode(id);
+    await Promise.all(ids.map((id) => startSlowNode(cluster, id)));
+    await cluster.client.transferLeadership(1);
+    await cluster.converged();
+    const before = termsOf(cluster);
+    blockInScripts(cluster, () => 1);
+    expect(await connect(at).call(name, 'return 7', 0)).toBe(7);
+    await world.sleep(4_000);
+    expect(termsOf(cluster)).toEqual(before);
+  });
+
+  it('does not keep a SET waiting for the thread', async () => {
+    const { cluster, connect } = await start();
+    for (const id of [1, 2, 3]) cluster.killNode(id);
+    await Promise.all([1, 2, 3].map((id) => startSlowNode(cluster, id)));
+    await cluster.leader();
+    const since = world.now;
+    await connect(2).set('key', 'value');
+    expect(world.now - since).toBeLessThan(LOAD_MS / 4);
+  });
+
+  it('runs in the end if the thread never connects', async () => {
+    const startBeatThread: StartBeatThread = () => {
+      return { post: () => {}, listen: () => {}, drain: () => {}, stop: async () => {} };
+    };
+    const { redis } = await startRedisCluster(3, {}, (cluster, id) =>
+      cluster.startNode(id, {}, { startBeatThread }),
+    );
+    expect(await redis.eval('return 7', 0)).toBe(7);
+    const since = world.now;
+    expect(await redis.eval('return 8', 0)).toBe(8);
+    expect(world.now - since).toBeLessThan(100);
   });
 });
 

@@ -1,10 +1,11 @@
 // @module-tag long
 import { crc32 } from 'node:zlib';
-import type { DleError } from '@dle/common';
-import { putRequest } from '@dle/protocol';
+import type { Clock, DleError } from '@dle/common';
+import { type DelRequest, forwardRequest, parseRequest, putRequest } from '@dle/protocol';
 import type { Step } from '@dle/redis';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { Probe } from '../../src/peers/probe.js';
 import { RedisKeyspace } from '../../src/redis-steps/redis-keyspace.js';
 import type { VirtualCluster } from '../support/virtual-cluster.js';
 import { startRedisCluster } from './redis-cluster.js';
@@ -93,6 +94,83 @@ it('a write waits behind a busy leader without failing', async () => {
   await client.incr('n');
   cluster.processOf(1).pause(1_900);
   await Promise.all([rpc.request(control, raw), client.incr('n')]);
+});
+
+/** Starts a node whose monotonic clock is an hour ahead of that of its next process. */
+function startAfterAnHour(cluster: VirtualCluster, id: number): Promise<unknown> {
+  const own = (): Clock => cluster.processOf(id).components.clock;
+  const clock: Clock = {
+    now: () => own().now() + 3_600_000,
+    timeOfDay: () => own().timeOfDay!(),
+    setTimer: (callback, delayMs) => own().setTimer(callback, delayMs),
+    defer: (callback) => own().defer(callback),
+  };
+  return cluster.startNode(id, {}, { clock });
+}
+
+/** Keeps all nodes from reading the clocks of the others. The returned function ends that. */
+function holdProbes(): () => void {
+  const { ask } = Probe.prototype;
+  const held = new Set<Probe>();
+  const spy = vi.spyOn(Probe.prototype, 'ask').mockImplementation(function (this: Probe) {
+    held.add(this);
+  });
+  onTestFinished(() => spy.mockRestore());
+  return () => {
+    spy.mockRestore();
+    for (const probe of held) ask.call(probe);
+  };
+}
+
+it.each([
+  ['its own start', [2]],
+  ['the start of a leader whose clock begins anew', [1]],
+])(
+  'a write that a node forwards just after %s does not run after it has failed',
+  async (_, ids) => {
+    const { cluster, connect } = await startRedisCluster(3, {}, startAfterAnHour);
+    await connect(3).set('key', 'first');
+    const probe = holdProbes();
+    for (const id of ids) cluster.killNode(id);
+    await Promise.all(ids.map((id) => cluster.startNode(id)));
+    await cluster.client.transferLeadership(1);
+    const { raft, transport } = cluster.node(2).internals.consensus!;
+    await world.until(
+      'the leader',
+      () => raft.core.leader === 1 && !!transport.peer(1)!.rpc('forward'),
+    );
+    const rpc = await cluster.connect(2);
+    const deliver = holdForwarded(cluster);
+    const { control, raw } = putOf('old');
+    await expect(rpc.request(control, raw)).rejects.toThrow();
+    deliver();
+    probe();
+    await world.sleep(1_000);
+    expect(await connect(3).get('key')).toBe('first');
+    expect(await connect(2).set('key', 'new')).toBe('OK');
+  },
+);
+
+it.each([
+  ['without a lease', undefined],
+  ['under a lease by the clock of an earlier process', 1e12],
+])('a leader does not begin a late write that a member has sent %s', async (_, until) => {
+  const { cluster, redis } = await startRedisCluster(3);
+  await redis.set('key', 'first');
+  const { raft, transport } = cluster.node(2).internals.consensus!;
+  const rpc = transport.peer(1)!.rpc('forward')!;
+  if (until !== undefined) rpc.send({ op: 'lease', id: 1, term: raft.core.term, until });
+  await world.sleep(1_100);
+  const { control, raw } = forwardRequest(
+    parseRequest(
+      { op: 'del', keyLength: 3, checksum: crc32('key') },
+      Buffer.from('key'),
+    ) as DelRequest,
+    undefined,
+    undefined,
+  );
+  await expect(rpc.request(control, raw)).rejects.toThrow('too late');
+  expect(await redis.get('key')).toBe('first');
 });
 
 it.each([

@@ -1,4 +1,5 @@
 import type { Command, Step } from '../backend.js';
+import { detachMessages } from '../protocol/messages.js';
 import { stringsIn } from '../protocol/split-array.js';
 import { isWord } from '../protocol/words.js';
 import { CommandTable } from './table.js';
@@ -14,6 +15,24 @@ interface Pop {
 const [LPUSH, RPUSH, SADD, ZADD, NX] = ['lpush', 'rpush', 'sadd', 'zadd', 'nx'].map((word) =>
   Buffer.from(word),
 );
+
+/**
+ * Runs the command `ARGV[2]` on a key, in parts that `unpack` can take. The key gets the expiry
+ * `ARGV[1]` only if that creates it: a key that exists has the expiry that its last writer wants.
+ */
+const WITH_EXPIRY = [
+  'eval',
+  `local key, words = KEYS[1], ARGV
+local isNew = redis.call('exists', key) == 0
+local first = words[2] == 'zadd' and 4 or 3
+for at = first, #words, 1000 do
+  local last = math.min(at + 999, #words)
+  if first == 3 then redis.call(words[2], key, unpack(words, at, last))
+  else redis.call(words[2], key, words[3], unpack(words, at, last)) end
+end
+if isNew then redis.call('pexpireat', key, words[1]) end`,
+  '1',
+].map((word) => Buffer.from(word));
 
 const pushLeft: Pop['undo'] = (key, items) => [LPUSH!, key, ...items.toReversed()];
 const pushRight: Pop['undo'] = (key, items) => [RPUSH!, key, ...items.toReversed()];
@@ -50,12 +69,19 @@ export function isPop({ commands, isTransaction }: Step): boolean {
   return !isTransaction && POPS.find(commands[0]![0]!) !== undefined;
 }
 
-/** Returns the command that puts back what a step has popped, if it has popped something. */
+/**
+ * Returns the command that puts back what a step has popped, if it has popped something. The reply
+ * may still have its notes.
+ */
 export function giveBackOf(step: Step, reply: Uint8Array): Command | undefined {
   if (!isPop(step)) return undefined;
   const words = step.commands[0]!;
   const { namesKey, undo } = POPS.find(words[0]!)!;
-  const items = stringsIn(reply);
+  const detached = detachMessages(reply);
+  const items = stringsIn(detached?.reply ?? reply);
   if (items.length === 0) return undefined;
-  return namesKey ? undo(items[0]!, items.slice(1), words) : undo(words[1]!, items, words);
+  const push = namesKey ? undo(items[0]!, items.slice(1), words) : undo(words[1]!, items, words);
+  const expiresAt = detached?.notes.find(({ kind }) => kind === 'expiry')?.word ?? step.expiresAt;
+  if (expiresAt === undefined) return push;
+  return [...WITH_EXPIRY, push[1]!, expiresAt, push[0]!, ...push.slice(2)];
 }

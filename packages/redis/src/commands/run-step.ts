@@ -143,6 +143,17 @@ function isUnboundedCommand(words: Command): boolean {
   return found !== undefined && found.keys !== ONE_KEY && !found.waits;
 }
 
+const MAX_SHORT_BYTES = 64 * 1024;
+const SHORT_COMMANDS = new Set(['get', 'set', 'setex', 'psetex', 'setnx', 'incr', 'del', 'exists']);
+
+/** Whether the step is a plain use of a few keys, which is short whatever these contain. */
+export function isShort({ commands }: Step): boolean {
+  const words = commands.length === 1 ? commands[0]! : [];
+  if (words.length === 0 || words.length > MANY_PARTS) return false;
+  const name = KEY_COMMANDS.find(words[0]!)?.name ?? '';
+  return SHORT_COMMANDS.has(name) && words.every(({ length }) => length <= MAX_SHORT_BYTES);
+}
+
 /** Whether the step runs or compiles a script. */
 export function hasScript({ commands }: Step): boolean {
   for (const words of commands) {

@@ -74,6 +74,7 @@ function leave(client: PortClient): Uint8Array {
 class BlockingCall {
   readonly #client: PortClient;
   readonly #waiter: Waiter;
+  #lastStep: Step | undefined;
 
   constructor(wait: Wait, client: PortClient) {
     this.#client = client;
@@ -85,7 +86,7 @@ class BlockingCall {
     return withWaiter(client, this.#waiter, async () => {
       const reply = await this.#attemptUntilEnd(words);
       if (!client.link.isGone) return reply;
-      await client.giveBack([stepOf(words, client.database)], client.caller!, [reply]);
+      await client.giveBack([this.#lastStep!], client.caller!, [reply]);
       return EMPTY_BYTES;
     });
   }
@@ -123,6 +124,7 @@ class BlockingCall {
   }
 
   async #attempt(step: Step): Promise<Uint8Array> {
+    this.#lastStep = step;
     for (;;) {
       const [reply] = await new Promise<readonly Uint8Array[]>((resolve) =>
         this.#client.run([step], resolve),

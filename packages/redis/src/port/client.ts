@@ -6,11 +6,13 @@ import {
   type Command,
   type Protocol,
   REPORTS_CALLS,
+  REPORTS_EXPIRY,
   type ReplyRest,
   type Step,
   type TopicKind,
   type Watch,
 } from '../backend.js';
+import { isPop } from '../commands/give-back.js';
 import { isFlush } from '../commands/keys.js';
 import { hasScript, isReadOnly } from '../commands/run-step.js';
 import { failureOf } from '../protocol/errors.js';
@@ -317,9 +319,11 @@ export class PortClient implements Subscriber {
 
   #run(steps: readonly Step[], done: Parameters<Backend['run']>[2]): void {
     const { protocol, caller, tracker } = this;
-    // An older leader would not know the flag.
-    if (this.port.monitors.isOn && this.port.backend.hasClock) {
-      for (const step of steps) if (hasScript(step)) step.reports = REPORTS_CALLS;
+    const { monitors, backend } = this.port;
+    for (const step of steps) {
+      // An older leader would not know the flags.
+      if (isPop(step) && backend.hasClock) step.reports = REPORTS_EXPIRY;
+      else if (monitors.isOn && backend.hasClock && hasScript(step)) step.reports = REPORTS_CALLS;
     }
     const options = { protocol, caller: caller!, isGone: this.#isGone, late: this.giveBack };
     // When the replies come, the steps have left the caches of the CPU.
@@ -341,6 +345,7 @@ export class PortClient implements Subscriber {
       this.link.holdMessages();
       const noted = (note: StepNote): void => {
         if (note.kind === 'flush') this.#logFlush(note.word, caller!);
+        else if (note.kind === 'expiry') steps[note.step]!.expiresAt = note.word;
         else if (note.kind !== 'call') notes.push(note);
         else {
           const [database, ...words] = decodeWords(note.word);

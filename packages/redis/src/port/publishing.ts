@@ -51,7 +51,9 @@ export async function publishAttached(
   } catch (thrown) {
     const { code, message } = DleError.from(thrown);
     const failure = errorReply(new DleError(code, message, { effect: 'unknown' }));
-    return replies.map((reply, at) => (detached[at] === undefined ? reply : failure));
+    return replies.map((reply, at) =>
+      detached[at]?.messages.length ? failure : (detached[at]?.reply ?? reply),
+    );
   }
   return replies.map((reply, at) => detached[at]?.reply ?? reply);
 }

@@ -1,6 +1,6 @@
 import type { Clock } from '@dle/common';
 import { latin1, sleep } from '@dle/common/internal';
-import type { Backend, Caller, Step } from '../backend.js';
+import type { Backend, Caller, RunOptions, Step } from '../backend.js';
 import { giveBackOf } from '../commands/give-back.js';
 import { isPassing } from '../protocol/errors.js';
 import { isError } from '../protocol/replies.js';
@@ -49,7 +49,13 @@ export class Returns {
       const { database } = steps[at]!;
       const words = giveBackOf(steps[at]!, replies![at]!);
       if (words === undefined) continue;
-      const step = { commands: [words], isTransaction: false, watches: [], database };
+      const step = {
+        commands: [words],
+        isTransaction: false,
+        watches: [],
+        database,
+        isReturn: true,
+      };
       const reply = await this.#run(step, caller);
       if (isError(reply)) lost(latin1(reply.subarray(1, -2)));
     }
@@ -57,9 +63,15 @@ export class Returns {
 
   async #run(step: Step, caller: Caller): Promise<Uint8Array> {
     for (;;) {
-      const [reply] = await new Promise<Replies>((resolve) =>
-        this.#backend.run([step], { protocol: 2, caller }, resolve),
+      let outcome: Promise<Replies | undefined> | undefined;
+      const late: RunOptions['late'] = (_steps, _caller, replies) => {
+        outcome = replies;
+      };
+      const [first] = await new Promise<Replies>((resolve) =>
+        this.#backend.run([step], { protocol: 2, caller, late }, resolve),
       );
+      // A step of unknown outcome is sent again only if it is certain not to have run.
+      const [reply] = (await outcome) ?? [first];
       if (reply !== undefined && (this.isClosed || !isPassing(reply))) return reply;
       await sleep(this.#clock, reply === undefined ? 1 : BACKOFF_MS);
     }

@@ -16,7 +16,14 @@ const MESSAGE_BYTES = 64;
 const SHARDED = Buffer.from('s');
 const PLAIN = Buffer.from('p');
 /** What else the port learns of a step. Each kind has a letter in place of those of messages. */
-const NOTES = { flush: 102, read: 114, written: 119, call: 99, tooManyKeys: 111 } as const;
+const NOTES = {
+  flush: 102,
+  read: 114,
+  written: 119,
+  call: 99,
+  tooManyKeys: 111,
+  expiry: 101,
+} as const;
 const KINDS = new Map(
   Object.entries(NOTES).map(([kind, letter]) => [letter as number, kind as NoteKind]),
 );
@@ -27,7 +34,7 @@ type NoteKind = keyof typeof NOTES;
 
 export interface StepNote {
   readonly kind: NoteKind;
-  /** The name of a flush command, a key, or the `encodeWords` of a database and a call. */
+  /** The name of a flush command, a key, a Unix time, or the `encodeWords` of a database and a call. */
   readonly word: Uint8Array;
   /** The place of its step in the run. */
   readonly step: number;
@@ -63,6 +70,11 @@ export class StepMessages {
 
   addFlush(command: string): void {
     this.#noteOnce('flush', Buffer.from(command));
+  }
+
+  /** Notes a Unix time in milliseconds for `REPORTS_EXPIRY`. */
+  addExpiry(expiresAt: number): void {
+    this.#noteOnce('expiry', Buffer.from(`${BigInt(Math.ceil(expiresAt))}`));
   }
 
   /** Notes a key for `REPORTS_KEYS`. */

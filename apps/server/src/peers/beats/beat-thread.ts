@@ -37,6 +37,9 @@ export type BeatOrder =
   | { readonly type: 'noSessions' }
   | { readonly type: 'wake' };
 
+/** From the thread: the id of a session that it has renewed, or the members that beats can reach. */
+export type BeatNews = string | { readonly linked: readonly number[] };
+
 /** One end of the channel between the two threads. */
 export interface ThreadPort<In, Out> {
   /** The other end can take the message as soon as this call returns. */
@@ -47,8 +50,8 @@ export interface ThreadPort<In, Out> {
   drain(): void;
 }
 
-/** The thread as the main thread sees it. It posts the ids of the sessions that it has renewed. */
-export interface BeatThread extends ThreadPort<string, BeatOrder> {
+/** The thread as the main thread sees it. */
+export interface BeatThread extends ThreadPort<BeatNews, BeatOrder> {
   stop(): Promise<void>;
 }
 

@@ -12,7 +12,14 @@ import {
 import type { MemberTls } from '../../security/credentials.js';
 import { killScript } from '../../shared/busy.js';
 import { KILL, RENEW, TERM } from './beat-requests.js';
-import type { BeatOrder, BeatSettings, BeatState, BeatTarget, ThreadPort } from './beat-thread.js';
+import type {
+  BeatNews,
+  BeatOrder,
+  BeatSettings,
+  BeatState,
+  BeatTarget,
+  ThreadPort,
+} from './beat-thread.js';
 
 /** A member that starts during a step gets beats before its first election timeout. */
 const BACKOFF = { minMs: 20, maxMs: 400 };
@@ -24,8 +31,7 @@ export interface BeaterComponents {
   readonly random: Random;
   /** Default: the network of this machine. */
   readonly sockets?: Sockets | undefined;
-  /** Takes the ids of renewed sessions. */
-  readonly port: ThreadPort<BeatOrder, string>;
+  readonly port: ThreadPort<BeatOrder, BeatNews>;
 }
 
 /**
@@ -125,7 +131,13 @@ export class Beater {
     for (const target of targets) {
       if (!this.#links.has(target.id)) this.#links.set(target.id, this.#open(target));
     }
+    this.#reportLinks();
   }
+
+  readonly #reportLinks = (): void => {
+    const linked = [...this.#links.keys()].filter((id) => this.#rpcOf(id) !== undefined);
+    this.#components.port.post({ linked });
+  };
 
   #open(target: BeatTarget): { target: BeatTarget; client: TcpClient } {
     const { clock, random, sockets = this.#tls } = this.#components;
@@ -143,6 +155,8 @@ export class Beater {
         backoff: BACKOFF,
       },
     );
+    client.onConnected(this.#reportLinks);
+    client.onDisconnected(this.#reportLinks);
     // The client goes on to connect after this call has timed out.
     client.connect({ timeoutMs: 1 }).catch(() => {});
     return { target, client };

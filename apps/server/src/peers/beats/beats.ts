@@ -2,16 +2,18 @@ import { type Clock, DleError, type Logger } from '@dle/common';
 import { FaultLog } from '@dle/common/internal';
 import type { Hello } from '@dle/net';
 import type { RaftCore } from '@dle/raft';
+import type { Step } from '@dle/redis';
+import { isShort } from '@dle/redis/internal';
 import type { MemberTls } from '../../security/credentials.js';
 import type { BusySections } from '../../shared/busy.js';
 import type { SessionMirror } from '../../shared/session-mirror.js';
 import type { Waits } from '../../shared/waits.js';
 import type { Peer } from '../peer.js';
-import type { BeatState, BeatThread, StartBeatThread } from './beat-thread.js';
+import type { BeatNews, BeatState, BeatThread, StartBeatThread } from './beat-thread.js';
 
 /** A thread that has failed is started again after this time, in milliseconds. */
 const RESTART_MS = 10_000;
-/** After a restart, the thread starts so long after there is a leader, or with the first long step. */
+/** After a restart, the thread starts so long after there is a leader, or for the first step that may be long. */
 const SETTLED_MS = 200;
 const SUBJECT = 'the thread for beats';
 
@@ -60,6 +62,16 @@ export class Beats implements SessionMirror {
   #notBefore = Number.NEGATIVE_INFINITY;
   #isNeeded = false;
   #settledAt = Number.POSITIVE_INFINITY;
+  /** Whether a step has come that may be long. The probe may not have found its port yet. */
+  #hasSteps = false;
+  /** The members that the thread has reached. Undefined until it runs. */
+  #linked: readonly number[] | undefined;
+  /** Whether a step that begins now has beats, or would wait for them in vain. */
+  #isReady = false;
+  /** Whether steps have waited for the thread as long as they can. */
+  #isOverdue = false;
+  readonly #waiting: (() => void)[] = [];
+  #cancelWait: (() => void) | undefined;
 
   constructor(components: BeatsComponents, options: BeatsOptions) {
     this.#components = components;
@@ -80,17 +92,43 @@ export class Beats implements SessionMirror {
     return this.#isNeeded;
   }
 
+  /** Whether steps have to use `whenReady`. Short ones only keep their place behind others. */
+  holdsBack(steps: readonly Step[]): boolean {
+    return this.#waiting.length > 0 || (!this.#isReady && !steps.every(isShort));
+  }
+
+  /**
+   * Starts the thread, and calls `begin` when beats would reach a quorum. A thread has to load and
+   * to connect, which on a slow machine takes longer than an election timeout.
+   */
+  whenReady(begin: () => void): void {
+    this.#waiting.push(begin);
+    this.#hasSteps = true;
+    this.#settledAt = Number.NEGATIVE_INFINITY;
+    this.#cancelWait ??= this.#components.clock.setTimer(() => {
+      this.#isOverdue = true;
+      this.#checkReady();
+    }, this.#options.waits.threadMs);
+    this.review();
+  }
+
   /**
    * To be called regularly, and at once when the role, the term or the members have changed: the
    * next step may begin in the same turn.
    */
   review(): void {
-    const { core, tls: tlsOf } = this.#components;
     const peers = [...this.#components.peers()];
     const hasRedisPort = ({ report }: Peer): boolean => report?.redisPort !== undefined;
-    this.#isNeeded = peers.length > 0 && (this.#options.hasRedisPort || peers.some(hasRedisPort));
+    const hasSteps = this.#hasSteps || this.#options.hasRedisPort || peers.some(hasRedisPort);
+    this.#isNeeded = peers.length > 0 && hasSteps;
     if (this.#thread === undefined && this.#isNeeded && this.#mayStart) this.#start();
+    this.#tell(peers);
+    this.#checkReady();
+  }
+
+  #tell(peers: readonly Peer[]): void {
     if (this.#thread === undefined) return;
+    const { core, tls: tlsOf } = this.#components;
     const [state, tls] = [stateOf(core(), peers), tlsOf()];
     if (tls !== undefined && tls !== this.#told.tls) this.#thread.post({ type: 'tls', tls });
     const text = JSON.stringify(state);
@@ -132,7 +170,32 @@ export class Beats implements SessionMirror {
     this.#notBefore = Number.POSITIVE_INFINITY;
     this.#stopListening();
     this.#faults.clear();
+    this.#checkReady();
     await thread?.stop();
+  }
+
+  #checkReady(): void {
+    const { clock, core, peers: peersOf } = this.#components;
+    const peers = [...peersOf()];
+    const canRun = this.#startThread !== undefined && clock.now() >= this.#notBefore;
+    const isHeard = this.#linked !== undefined && isHeardBy(this.#linked, core(), peers);
+    if (isHeard) this.#isOverdue = false;
+    this.#isReady = isHeard || this.#isOverdue || !canRun || peers.length === 0;
+    if (!this.#isReady || this.#waiting.length === 0) return;
+    // Deferred, because Raft or a step may be the caller.
+    clock.defer(() => {
+      this.#cancelWait?.();
+      this.#cancelWait = undefined;
+      for (const begin of this.#waiting.splice(0)) begin();
+    });
+  }
+
+  #hear(news: BeatNews): void {
+    if (typeof news === 'string') this.#renewed.add(news);
+    else {
+      this.#linked = news.linked;
+      this.#checkReady();
+    }
   }
 
   /** Starting a thread takes a third of the time of a start, which the first write should not wait for. */
@@ -155,7 +218,7 @@ export class Beats implements SessionMirror {
     } catch (thrown) {
       this.#failed(thrown);
     }
-    this.#thread?.listen((id) => this.#renewed.add(id));
+    this.#thread?.listen((news) => this.#hear(news));
     this.#thread?.post({ type: 'sessionsLive', ids: [...this.#sessions] });
   }
 
@@ -165,11 +228,13 @@ export class Beats implements SessionMirror {
     void this.#thread?.stop();
     this.#thread = undefined;
     this.#told = {};
+    this.#linked = undefined;
+    this.#notBefore = Math.max(this.#notBefore, this.#components.clock.now() + RESTART_MS);
+    this.#checkReady();
     if (isMissingFile(thrown)) {
       this.#startThread = undefined;
       return;
     }
-    this.#notBefore = Math.max(this.#notBefore, this.#components.clock.now() + RESTART_MS);
     const error = DleError.from(thrown);
     const effect = 'Until it runs again, a long Redis command or script can cause an election';
     this.#faults.report(SUBJECT, `${SUBJECT} has failed: ${error.message}. ${effect}`, error);
@@ -188,6 +253,20 @@ export class Beats implements SessionMirror {
 /** A bundler has left out the file of the thread. That matters only if a step takes long. */
 function isMissingFile(thrown: unknown): boolean {
   return /MODULE_NOT_FOUND$/.test((thrown as NodeJS.ErrnoException | undefined)?.code ?? '');
+}
+
+/** Whether the thread reaches a quorum, or all members that this node reaches itself. */
+function isHeardBy(
+  linked: readonly number[],
+  core: CoreView | undefined,
+  peers: readonly Peer[],
+): boolean {
+  const hears = (id: number): boolean => id === core?.id || linked.includes(id);
+  const isMajority = (ids: readonly number[]): boolean => 2 * ids.filter(hears).length > ids.length;
+  return (
+    votersOf(core).every(isMajority) ||
+    peers.every(({ member, reachable }) => !reachable || hears(member.id))
+  );
 }
 
 function stateOf(core: CoreView | undefined, peers: readonly Peer[]): BeatState {

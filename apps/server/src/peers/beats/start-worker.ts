@@ -1,6 +1,6 @@
 import { MessageChannel, Worker } from 'node:worker_threads';
 import { DleError } from '@dle/common';
-import type { BeatOrder, StartBeatThread } from './beat-thread.js';
+import type { BeatNews, BeatOrder, StartBeatThread } from './beat-thread.js';
 import { threadPortOf } from './message-port.js';
 
 /** The thread allocates next to nothing. */
@@ -31,7 +31,7 @@ function start(...[settings, failed]: Parameters<StartBeatThread>): ReturnType<S
   };
   worker.on('error', end);
   worker.on('exit', (code) => end(new DleError('DLE_INTERNAL', `it has ended with code ${code}`)));
-  const threadPort = threadPortOf<string, BeatOrder>(own);
+  const threadPort = threadPortOf<BeatNews, BeatOrder>(own);
   // A process may end without closing its node. This must follow the listeners, because listening
   // for messages keeps the process alive.
   worker.unref();

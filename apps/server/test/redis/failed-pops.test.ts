@@ -1,0 +1,138 @@
+// @module-tag long
+import { onVirtualTime, world } from '@dle/virtual/testing';
+import type { Redis } from 'ioredis';
+import { describe, expect, it } from 'vitest';
+import type { VirtualCluster } from '../support/virtual-cluster.js';
+import { interceptSteps, startRedisCluster } from './redis-cluster.js';
+
+onVirtualTime();
+
+const HOUR_MS = 3_600_000;
+const FILL = { l: 'RPUSH l a b', z: 'ZADD z 1 a 2.5 b', s: 'SADD s a b' };
+const SHOW = { l: 'LRANGE l 0 -1', z: 'ZRANGE z 0 -1 WITHSCORES', s: 'SORT s ALPHA' };
+const POPS = [
+  ...['LPOP l', 'RPOP l 2', 'BLPOP none l 0', 'LMPOP 2 none l LEFT COUNT 2', 'BLMPOP 0 1 l RIGHT'],
+  ...['ZPOPMIN z 2', 'BZPOPMAX z 0', 'BZMPOP 0 1 z MIN COUNT 5', 'SPOP s', 'SPOP s 2'],
+];
+
+function send(redis: Redis, line: string): Promise<unknown> {
+  const [name, ...words] = line.split(' ');
+  return redis.call(name!, ...words).catch((error: Error) => error.message);
+}
+
+/** Lets a pop at node 2 run and fail. Node 2 stays cut off. */
+async function failPop(cluster: VirtualCluster, worker: Redis, pop: string): Promise<void> {
+  const spy = interceptSteps((call, settle, run) => {
+    spy.mockRestore();
+    cluster.partition(2);
+    run(call, settle);
+  });
+  expect(await send(worker, pop)).toContain('DLE_OUTCOME_UNKNOWN');
+}
+
+async function heal(cluster: VirtualCluster): Promise<void> {
+  cluster.heal();
+  await world.sleep(5_000);
+}
+
+describe('a pop that has run and failed goes back, and its key keeps the expiry', () => {
+  it.each([
+    'PING',
+    'CLIENT TRACKING ON NOLOOP',
+    'CLIENT TRACKING ON BCAST NOLOOP',
+    'CLIENT TRACKING ON OPTIN',
+    'SELECT 3',
+  ])('after %s', async (setting) => {
+    const { cluster, connect, redis } = await startRedisCluster(3);
+    if (setting.startsWith('SELECT')) await send(redis, setting);
+    for (const pop of POPS) {
+      // A node that is cut off closes its connections.
+      const worker = connect(2);
+      await send(worker, setting);
+      await worker.incr('session');
+      const key = /\b[lzs]\b/.exec(pop)![0] as keyof typeof FILL;
+      await redis.del(key);
+      await send(redis, FILL[key]);
+      await redis.pexpire(key, HOUR_MS);
+      const show = () => Promise.all([send(redis, SHOW[key]), redis.pexpiretime(key)]);
+      const before = await show();
+      await failPop(cluster, worker, pop);
+      expect(await show(), pop).not.toEqual(before);
+      await heal(cluster);
+      expect(await show(), pop).toEqual(before);
+    }
+  });
+
+  it('if it was blocked, and its client has left', async () => {
+    const { connect, redis } = await startRedisCluster(3);
+    const worker = connect(2);
+    void send(worker, 'BLPOP l 0');
+    await world.sleep(100);
+    interceptSteps((call, settle, run) => {
+      if (!call.steps[0]!.isWoken) return run(call, settle);
+      worker.disconnect();
+      run(call, (...outcome) => void world.sleep(100).then(() => settle(...outcome)));
+    });
+    await redis.multi().rpush('l', 'a').pexpire('l', HOUR_MS).exec();
+    await world.sleep(50);
+    expect(await redis.exists('l')).toBe(0);
+    await world.sleep(1_000);
+    expect(await redis.lrange('l', 0, -1)).toEqual(['a']);
+    expect(await redis.pttl('l')).toBeGreaterThan(HOUR_MS - 2_000);
+  });
+
+  it.each([
+    ['many members', 2_501, 8],
+    ['a reply that is too large for a slot', 3, 3_500_000],
+  ])('with %s', async (_, count, bytes) => {
+    const { cluster, connect, redis } = await startRedisCluster(3);
+    const worker = connect(2);
+    await worker.incr('session');
+    const members = Array.from({ length: count }, (_, at) => `${at}`.padEnd(bytes, 'x'));
+    await redis.rpush('l', ...members);
+    await redis.pexpire('l', HOUR_MS);
+    await failPop(cluster, worker, `LPOP l ${count}`);
+    expect(await redis.exists('l')).toBe(0);
+    await heal(cluster);
+    expect((await redis.lrange('l', 0, -1)).join() === members.join()).toBe(true);
+    expect(await redis.pttl('l')).toBeGreaterThan(0);
+  });
+});
+
+describe('what goes back', () => {
+  async function start(ttlMs: number) {
+    const started = await startRedisCluster(3);
+    const worker = started.connect(2);
+    await worker.multi().rpush('l', 'a').pexpire('l', ttlMs).exec();
+    await failPop(started.cluster, worker, 'LPOP l');
+    return started;
+  }
+
+  it('gives no expiry to a key that another client has created meanwhile', async () => {
+    const { cluster, redis } = await start(HOUR_MS);
+    await redis.rpush('l', 'b');
+    await heal(cluster);
+    expect([await redis.lrange('l', 0, -1), await redis.pttl('l')]).toEqual([['a', 'b'], -1]);
+  });
+
+  it('does not revive a key whose time is over', async () => {
+    const { cluster, redis } = await start(1_000);
+    await heal(cluster);
+    expect(await redis.exists('l')).toBe(0);
+  });
+
+  it.each([true, false])('is there once if its own outcome is unknown (run: %s)', async (isRun) => {
+    const { cluster, redis } = await start(HOUR_MS);
+    const spy = interceptSteps((call, settle, run) => {
+      if (call.steps[0]!.commands.length === 0) return run(call, settle);
+      spy.mockRestore();
+      cluster.partition(2);
+      if (isRun) run(call, settle);
+    });
+    cluster.heal();
+    await world.sleep(15_000);
+    expect(await redis.llen('l')).toBe(isRun ? 1 : 0);
+    await heal(cluster);
+    expect(await redis.lrange('l', 0, -1)).toEqual(['a']);
+  });
+});
