@@ -3,3 +3,4 @@
 export { type NewNode, type Restored, restoreBackup, verifyBackup } from './backup/restore.js';
 export { removeUnfinished } from './backup/work-directory.js';
 export { type BackupProgress, type WrittenBackup, writeBackup } from './backup/write-backup.js';
+export { Thresholds, thresholds } from './shared/thresholds.js';

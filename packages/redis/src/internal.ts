@@ -19,6 +19,7 @@ export {
   visitKeys,
 } from './commands/run-step.js';
 export { isNativeKey } from './native-keys.js';
+export type { PeerRequestName } from './port/peer-request-words.js';
 export { SubscriberCounts } from './port/subscriber-counts.js';
 export { hasEvents } from './port/subscriptions.js';
 export { copyBytes } from './protocol/copy-bytes.js';
@@ -35,3 +36,4 @@ export { encodingOf, type Visitor } from './rdb/read-value.js';
 export { decodeHead, encodeHead, type StringHead } from './strings/head.js';
 export { Page as StringPage } from './strings/page.js';
 export { PagedString, recordOfPage, type StringHost } from './strings/paged-string.js';
+export { Thresholds, thresholds } from './thresholds.js';

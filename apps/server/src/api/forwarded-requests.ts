@@ -38,6 +38,12 @@ const READS: ReadonlySet<ClientRequest['op']> = new Set([
   'locks',
 ]);
 
+/** One connection to the node that led when it was chosen. */
+export interface LeaderConnection {
+  readonly peer: Peer;
+  readonly rpc: Rpc;
+}
+
 interface PendingRequest {
   readonly isLeading: () => boolean;
   readonly fail: (error: DleError) => void;
@@ -90,26 +96,21 @@ export class ForwardedRequests {
    * @throws DleError `DLE_NOT_LEADER`, `DLE_UNAVAILABLE`
    */
   forward(
-    { raft, transport }: Consensus,
+    consensus: Consensus,
     request: LeaderRequest,
     caller: Caller,
     waitMs: number = waitMsOf(request),
   ): Promise<Answer> {
-    const leader = raft.core.leader;
-    const peer = transport.peer(leader);
-    if (leader === 0 || peer === undefined) {
-      throw unavailable('there is no leader at the moment; try again');
-    }
-    const { address } = peer.member;
+    const { raft } = consensus;
+    const peer = leaderOf(consensus);
+    const { id: leader, address } = peer.member;
     if (request.forwarded) throw notLeader(address);
     if (this.#finished !== undefined) throw notLeader(address);
-    const rpc = peer.rpc('forward');
+    const rpc = rpcTo(peer);
     // A long poll is meant to take effect later. Its client ends it through its slot.
     const isWrite = !READS.has(request.op) && waitMsOf(request) === 0;
     // A lease needs the clock of this very process of the leader. That takes one round trip.
-    if (rpc === undefined || (isWrite && !peer.isReportCurrent)) {
-      throw unavailable(`the leader, node ${leader}, cannot be reached at ${address}; try again`);
-    }
+    if (isWrite && !peer.isReportCurrent) throw unreachable(peer);
     const { level = FIRST_LEVEL } = rpc.welcome;
     const order = level >= ORDER_LEVEL && 'order' in request ? request.order : undefined;
     // Sent even if this node needs no token: while nodes restart with an administrator token, the
@@ -141,21 +142,23 @@ export class ForwardedRequests {
   }
 
   /**
-   * Returns a function that sends requests without effect to the present leader, on the connection
-   * of `forward`. They fail with `DLE_UNAVAILABLE`.
+   * Sends a request without effect on `connection`, for as long as its node leads or answers the
+   * probe. Rejects with `DLE_UNAVAILABLE`.
    */
-  askerOf({ raft, transport }: Consensus): (control: Control, raw?: Uint8Array) => Promise<Answer> {
-    const { leader } = raft.core;
-    const rpc = transport.peer(leader)?.rpc('forward');
-    const isLeading = (): boolean => raft.core.leader === leader;
-    return async (control, raw) => {
-      if (rpc === undefined) throw unavailable('the leader cannot be reached; try again');
-      const envelope = { control, raw: raw === undefined ? [] : [raw] };
-      return this.#send(rpc, envelope, isLeading, this.#timeoutMs, undefined).catch((thrown) => {
-        const cause = DleError.from(thrown);
-        throw unavailable(`the leader was lost (${cause.message}); try again`, cause);
-      });
-    };
+  async ask(
+    { raft }: Consensus,
+    { peer, rpc }: LeaderConnection,
+    control: Control,
+    raw?: Uint8Array,
+  ): Promise<Answer> {
+    const envelope = { control, raw: raw === undefined ? [] : [raw] };
+    const isServing = (): boolean => raft.core.leader === peer.member.id || peer.isAnswering;
+    try {
+      return await this.#send(rpc, envelope, isServing, this.#timeoutMs, undefined);
+    } catch (thrown) {
+      const cause = DleError.from(thrown);
+      throw unavailable(`the leader was lost (${cause.message}); try again`, cause);
+    }
   }
 
   #endWrite(): void {
@@ -232,6 +235,32 @@ export class ForwardedRequests {
       // The leader then refuses the writes, and they are sent again.
     }
   }
+}
+
+/**
+ * Returns the connection that `forward` uses at this moment.
+ *
+ * @throws DleError `DLE_UNAVAILABLE`
+ */
+export function leaderConnection(consensus: Consensus): LeaderConnection {
+  const peer = leaderOf(consensus);
+  return { peer, rpc: rpcTo(peer) };
+}
+
+function leaderOf({ raft, transport }: Consensus): Peer {
+  const peer = transport.peer(raft.core.leader);
+  if (peer === undefined) throw unavailable('there is no leader at the moment; try again');
+  return peer;
+}
+
+function rpcTo(leader: Peer): Rpc {
+  const rpc = leader.rpc('forward');
+  if (rpc === undefined) throw unreachable(leader);
+  return rpc;
+}
+
+function unreachable({ member: { id, address } }: Peer): DleError {
+  return unavailable(`the leader, node ${id}, cannot be reached at ${address}; try again`);
 }
 
 /** Returns how long the leader may wait before it answers. */

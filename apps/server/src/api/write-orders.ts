@@ -1,9 +1,8 @@
 import type { DleError } from '@dle/common';
 import { type OrderMark, outOfOrder } from '@dle/protocol';
 import type { Turn } from '../access/access.js';
+import { thresholds } from '../shared/thresholds.js';
 
-/** The leader forgets all writers when it knows this many, and begins a new era. */
-const MAX_WRITERS = 65_536;
 const ERAS_PER_TERM = 65_536;
 
 /** The attempts that a client has sent one behind the other, without waiting for answers. */
@@ -24,7 +23,7 @@ export class WriteOrders {
   readonly #runs = new Map<number, Run>();
   #era = 0;
 
-  constructor(term: () => number, maxWriters: number = MAX_WRITERS) {
+  constructor(term: () => number, maxWriters: number = thresholds.orderedWriters) {
     this.#term = term;
     this.#maxWriters = maxWriters;
   }

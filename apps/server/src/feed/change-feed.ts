@@ -1,10 +1,8 @@
 import type { Clock } from '@dle/common';
 import type { LogStore } from '@dle/storage';
+import { thresholds } from '../shared/thresholds.js';
 import type { KeyCounts } from '../state/key-counts.js';
 import { type ChangeCursor, Changes } from './changes.js';
-
-/** About so many bytes of entries are read at once. This takes a few milliseconds. */
-export const READ_BYTES: number = 512 * 1024;
 
 /** The open replica of the node. */
 export interface FeedSource {
@@ -83,7 +81,7 @@ export class ChangeFeed {
     }
     const { log } = this.#source!.store;
     const changes = new Changes(after);
-    const to = endOfRead(log, after + 1, last, READ_BYTES);
+    const to = endOfRead(log, after + 1, last, thresholds.feedReadBytes);
     log.entries.visit(after + 1, to, (batch, ...part) => changes.add(batch.slice(...part)));
     return changes.from(after);
   }
@@ -91,7 +89,8 @@ export class ChangeFeed {
   #decode(store: FeedSource['store'], index: number): void {
     const { log, appliedIndex } = store;
     const after = this.#next?.after ?? appliedIndex;
-    const isKept = this.#listeners.size > 0 && bytesBetween(log, after + 1, index) <= READ_BYTES;
+    const isKept =
+      this.#listeners.size > 0 && bytesBetween(log, after + 1, index) <= thresholds.feedReadBytes;
     const changes = isKept ? (this.#next ?? new Changes(after)) : undefined;
     this.#next = changes;
     if (changes === undefined) return;

@@ -10,14 +10,14 @@ import {
 } from '@dle/protocol';
 import type { LogStore } from '@dle/storage';
 import type { RequestKeys, RequestKeysOf } from '../keyspace/request-keys.js';
+import { thresholds } from '../shared/thresholds.js';
 import { type Batch, EntryDraft, type Write } from '../state/batch.js';
 import type { KeyCounts } from '../state/key-counts.js';
 import type { IndexedQueue, Owner } from '../state/queue-index.js';
 
 /** Maximum number of jobs of a queue that one review starts, and of owners that it checks. */
 const MAX_PER_REVIEW = 10_000;
-/** Limits of one entry. It ends with the job that reaches one. */
-const MAX_ENTRY_JOBS = 500;
+/** An entry ends with the job that takes it above this size. */
 const MAX_ENTRY_BYTES: number = 1024 * 1024;
 /** Number of queues that are reviewed at the same time. */
 const QUEUES_AT_ONCE = 16;
@@ -142,7 +142,7 @@ export class JobScheduler {
     let at = first;
     const evaluate = (batch: Batch): void => {
       const keys = this.#components.requestKeysOf(batch.state);
-      const end = Math.min(moves.length, first + MAX_ENTRY_JOBS);
+      const end = Math.min(moves.length, first + thresholds.movedJobs);
       for (at = first; at < end && keys.bytes < MAX_ENTRY_BYTES; at++) moves[at]!.run(keys);
       keys.deleteExpired(batch);
       const draft = new EntryDraft();

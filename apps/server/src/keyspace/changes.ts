@@ -1,9 +1,5 @@
+import { thresholds } from '../shared/thresholds.js';
 import { MAX_PACKED_VALUE_BYTES, PackedChanges, type PlainChange } from './packed-changes.js';
-
-/** So many changes stay objects. Nearly all requests have fewer. */
-const MAX_OBJECTS = 4_096;
-/** Removed changes are dropped when they take more than this, and more than the others. */
-const MAX_REMOVED_BYTES = 32 * 1024 * 1024;
 
 /** How changes become bytes, and objects again. */
 export interface Packing<Change> {
@@ -18,7 +14,7 @@ export class Changes<Change extends { readonly key: Uint8Array }> {
   readonly objects: Map<string, Change> = new Map();
   readonly #packing: Packing<Change>;
   #packed: PackedChanges | undefined;
-  #packsAt = MAX_OBJECTS;
+  #packsAt = thresholds.changeObjects;
 
   constructor(packing: Packing<Change>) {
     this.#packing = packing;
@@ -70,7 +66,7 @@ export class Changes<Change extends { readonly key: Uint8Array }> {
   /** Turns as many objects as possible into bytes. */
   pack(): void {
     let packed = this.#packed ?? new PackedChanges();
-    if (packed.removedBytes > Math.max(MAX_REMOVED_BYTES, packed.liveBytes)) {
+    if (packed.removedBytes > Math.max(thresholds.removedChangeBytes, packed.liveBytes)) {
       const old = packed.values(true);
       packed = new PackedChanges();
       for (const plain of old) packed.add(plain);
@@ -85,6 +81,6 @@ export class Changes<Change extends { readonly key: Uint8Array }> {
     this.objects.clear();
     for (const [text, change] of staying) this.objects.set(text, change);
     // Each call looks at the objects that stay, so the calls become rarer as these grow.
-    this.#packsAt = 1.25 * this.objects.size + MAX_OBJECTS;
+    this.#packsAt = 1.25 * this.objects.size + thresholds.changeObjects;
   }
 }

@@ -18,6 +18,7 @@ import { endString, PagedEntry, Strings } from '../redis-values/strings.js';
 import { unavailable } from '../shared/errors.js';
 import { LARGE_STEPS_LEVEL } from '../shared/level.js';
 import { type StepLimits, tooManyBytes, tooManyKeys } from '../shared/step-limits.js';
+import { thresholds } from '../shared/thresholds.js';
 import { KEY_WORK, LIST_WORK, type WorkComponents, WorkMeter } from '../shared/work-meter.js';
 import { type Batch, EntryDraft, tooManyChanges } from '../state/batch.js';
 import type { InnerPageCache } from '../state/inner-page-cache.js';
@@ -42,14 +43,10 @@ import {
   type Moment,
   refuseSystemKey,
 } from '../state/system-keys.js';
-import { deleteExpired, MAX_EXPIRED_PER_ENTRY } from '../time/expiry.js';
+import { deleteExpired } from '../time/expiry.js';
 import { checkOwnedKey, type Lifetimes, lifetimeOf, lifetimeRecord } from '../time/lifetimes.js';
 import { Changes, type Packing } from './changes.js';
 
-/** A larger value is read only once, because each read verifies its checksum. */
-const LARGE_BYTES = 16 * 1024;
-/** A request keeps about so many collections as objects. Each takes more than a kilobyte. */
-const MAX_OPEN = 4_096;
 /** What the objects of a changed paged string take in memory. It counts against the limit. */
 const STRING_BYTES = 4_096;
 export const ABSENT: FoundEntry = { value: undefined, revision: 0, ttlMs: undefined };
@@ -193,7 +190,7 @@ export class RequestKeys {
   #collections: Collections | undefined;
   /** About how many changes have a collection as an object. */
   #unparked = 0;
-  #parksAt = MAX_OPEN;
+  #parksAt = thresholds.openCollections;
   #strings: Strings | undefined;
   #scripts: StoredScripts | undefined;
   #lastKey: Uint8Array | undefined;
@@ -283,7 +280,7 @@ export class RequestKeys {
     const value = this.#state.view(key);
     this.work.spendOnValue(value);
     if (value === undefined) return undefined;
-    if (value.length > LARGE_BYTES) this.#large = new Map();
+    if (value.length > thresholds.largeValueBytes) this.#large = new Map();
     return { value, index: 0, lifetime: undefined, collection: undefined };
   }
 
@@ -365,9 +362,9 @@ export class RequestKeys {
   firstFrom(key: Uint8Array, { lt }: KeyBounds): Uint8Array | undefined {
     if (!this.isExpired(key)) return key;
     for (let gte = successor(key); ; ) {
-      const keys = this.#state.keysInOrder({ gte, lt }, MAX_EXPIRED_PER_ENTRY);
+      const keys = this.#state.keysInOrder({ gte, lt }, thresholds.expiredKeys);
       const first = keys.find((one) => !this.#state.isDeleted(one) && !this.isExpired(one));
-      if (first !== undefined || keys.length < MAX_EXPIRED_PER_ENTRY) return first;
+      if (first !== undefined || keys.length < thresholds.expiredKeys) return first;
       gte = successor(keys.at(-1)!);
     }
   }
@@ -459,7 +456,7 @@ export class RequestKeys {
     }
     this.#changes!.pack();
     // Each call looks at the objects that stay, so the calls become rarer as these grow.
-    this.#parksAt = this.#unparked + MAX_OPEN + objects.size / 4;
+    this.#parksAt = this.#unparked + thresholds.openCollections + objects.size / 4;
   }
 
   forgetChanges(): void {
@@ -487,9 +484,9 @@ export class RequestKeys {
     this.#expired = undefined;
     this.#large = undefined;
     for (const change of this.#changes?.objects.values() ?? []) change.record = undefined;
-    for (let at = 0; at < keys.length; at += MAX_EXPIRED_PER_ENTRY) {
+    for (let at = 0; at < keys.length; at += thresholds.expiredKeys) {
       const draft = new EntryDraft();
-      deleteExpired(this.#lifetimes, batch, draft, keys.slice(at, at + MAX_EXPIRED_PER_ENTRY));
+      deleteExpired(this.#lifetimes, batch, draft, keys.slice(at, at + thresholds.expiredKeys));
       batch.add(draft);
     }
     if (this.#leftToExpiry !== undefined) {
@@ -688,7 +685,7 @@ export class RequestKeys {
     const found = this.#large?.get(this.#latin1(key)) ?? this.#state.read(key);
     this.work.spendOnValue(found?.value);
     if (found === undefined) return undefined;
-    if (found.value.length > LARGE_BYTES) {
+    if (found.value.length > thresholds.largeValueBytes) {
       this.#large ??= new Map();
       // Without the native addon, each value is a copy.
       if (this.#large.size === 4) this.#large.clear();
@@ -707,7 +704,7 @@ export class RequestKeys {
     const head = record && keyIndexOf(record) === index ? record.value : undefined;
     const stored = head && collectionIn(head);
     const string = head && stringIn(head);
-    if (head !== undefined && this.#opened?.size === MAX_OPEN) {
+    if (head !== undefined && this.#opened?.size === thresholds.openCollections) {
       this.#opened.clear();
       this.#collections?.forget();
     }

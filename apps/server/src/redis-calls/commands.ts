@@ -23,7 +23,11 @@ import { isListing, listingOf } from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';
 import type { Permissions } from '../access/permissions.js';
 import type { ApiParts, MemberCommands } from '../api/client-api.js';
-import { isLeaderOutdated, requireCoordination } from '../api/forwarded-requests.js';
+import {
+  isLeaderOutdated,
+  leaderConnection,
+  requireCoordination,
+} from '../api/forwarded-requests.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { waitForReadIndex } from '../consensus/read-index.js';
 import type { KeyState, RequestKeys } from '../keyspace/request-keys.js';
@@ -39,6 +43,7 @@ import {
 import { KeyWatch, WatchedKey } from '../redis-steps/watched-keys.js';
 import { unavailable, upgradeNotFinished } from '../shared/errors.js';
 import { LARGE_STEPS_LEVEL, REDIS_LEVEL } from '../shared/level.js';
+import { thresholds } from '../shared/thresholds.js';
 import { waitsOf } from '../shared/waits.js';
 import type { Settle } from '../state/batch.js';
 import { isUnreadable } from '../state/latest-state.js';
@@ -46,15 +51,13 @@ import { PinnedState } from '../state/pinned-state.js';
 import { databaseKey } from '../state/system-keys.js';
 import type { Leave } from '../waiting/large-writes.js';
 import { RedisListings } from './listings.js';
-import { fetchParcel, PART_BYTES, Parcels, sendParcel } from './parcels.js';
+import { type AskHolder, fetchParcel, Parcels, sendParcel } from './parcels.js';
 import { RUNNING, RunningSteps } from './running-steps.js';
 import { SharedSubscribers, SUBSCRIBERS } from './shared-subscribers.js';
 import { SlicedRead } from './sliced-read.js';
 
 /** An older leader takes commands of this size in one frame. */
 const MAX_UNPARCELED_BYTES = 24 * 1024 * 1024;
-/** Encoding a call of this size can take long, if its words are short. */
-const LARGE_CALL_BYTES = 256 * 1024;
 
 /** Runs the commands of Redis clients: reads at this node, and everything else at the leader. */
 export class Commands implements MemberCommands {
@@ -73,10 +76,10 @@ export class Commands implements MemberCommands {
   constructor(components: ApiParts) {
     this.#components = components;
     this.electionTimeoutMs = components.electionTimeoutMs;
-    const { clock, runningConsensus: consensus } = components;
+    const { clock, random, runningConsensus: consensus } = components;
     this.subscribers = new SharedSubscribers({ clock, consensus });
     this.#oldLeaderMs = waitsOf(components).oldLeaderMs;
-    this.#parcels = new Parcels(components);
+    this.#parcels = new Parcels({ clock, random, term: () => consensus()?.raft.core.term });
     this.running = new RunningSteps(components);
     this.#listings = new RedisListings(components);
   }
@@ -119,7 +122,7 @@ export class Commands implements MemberCommands {
       const replies = writeReplies(result.replies, steps);
       let bytes = 0;
       for (const { length } of replies) bytes += length;
-      if (bytes <= PART_BYTES || isOutdated) {
+      if (bytes <= thresholds.parcelPartBytes || isOutdated) {
         later.answer(commandsResult(replies, result.rest, result));
         return;
       }
@@ -145,6 +148,11 @@ export class Commands implements MemberCommands {
     if (control.op === RUNNING) return this.running.hear(control);
     if (control.op === SUBSCRIBERS) return this.subscribers.hear(raw, rpc);
     return this.#parcels.answer(control, raw, rpc);
+  }
+
+  /** See `Parcels.finish`. */
+  finish(): Promise<void> {
+    return this.#parcels.finish();
   }
 
   /** Answers the port of another member. */
@@ -390,10 +398,15 @@ export class Commands implements MemberCommands {
     const isOutdated = stepsCall.from !== undefined && isLeaderOutdated(consensus, REDIS_LEVEL);
     const hasParcels = !isLeaderOutdated(consensus, LARGE_STEPS_LEVEL);
     const { forwardedRequests } = this.#components;
-    const isLarge = bytesOf(stepsCall) > LARGE_CALL_BYTES;
+    const isLarge = bytesOf(stepsCall) > thresholds.largeCallBytes;
     const raw = isLarge ? this.#whileBusy(() => writeSteps(steps)) : writeSteps(steps);
     if (!hasParcels && raw.length > MAX_UNPARCELED_BYTES) throw upgradeNotFinished();
-    const isParcel = hasParcels && raw.length > PART_BYTES;
+    const isParcel = hasParcels && raw.length > thresholds.parcelPartBytes;
+    const connection = leaderConnection(consensus);
+    const ask: AskHolder = (control, part) =>
+      forwardedRequests.ask(consensus, connection, control, part);
+    const sent = isParcel ? await sendParcel(ask, raw) : undefined;
+    if (isParcel && leaderConnection(consensus).rpc !== connection.rpc) throw leaderChanged();
     const request: CommandsRequest = {
       op: 'commands',
       raw: isParcel ? EMPTY_BYTES : raw,
@@ -401,7 +414,7 @@ export class Commands implements MemberCommands {
       call,
       repeated: isRetry,
       from: isOutdated ? undefined : stepsCall.from,
-      parcel: isParcel ? await sendParcel(forwardedRequests.askerOf(consensus), raw) : undefined,
+      parcel: sent,
       readsWhole: hasParcels ? stepsCall.readsWhole : undefined,
       forwarded: false,
     };
@@ -411,7 +424,7 @@ export class Commands implements MemberCommands {
     const replies =
       parcel === undefined
         ? (answer.raw as Uint8Array)
-        : await fetchParcel(forwardedRequests.askerOf(consensus), parcel).catch(replyLost);
+        : await fetchParcel(ask, parcel).catch(replyLost);
     return { replies: readReplies(replies, steps), rest, isLargeRead };
   }
 
@@ -421,6 +434,10 @@ export class Commands implements MemberCommands {
     requireCoordination(consensus);
     return consensus;
   }
+}
+
+function leaderChanged(): DleError {
+  return unavailable('the leader has changed while it received a large call; try again');
 }
 
 /** The retry of the call then gets what its slot holds. */

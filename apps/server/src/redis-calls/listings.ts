@@ -5,10 +5,9 @@ import { type KeyListing, MAX_REPLY_BYTES } from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';
 import type { PagedReads } from '../api/paged-reads.js';
 import type { Replica } from '../replica/replica.js';
+import { thresholds } from '../shared/thresholds.js';
 import { keyInDatabase } from '../state/system-keys.js';
 
-/** Size of a page of keys, in bytes. It has at most 4,700 keys. */
-const PAGE_BYTES = 64 * 1024;
 /** So many steps of pattern matching run without a look at the time budget: about a millisecond. */
 const STEPS_AT_ONCE = 256 * 1024;
 /** Maximum size of the replies that are being collected at this node, in bytes. */
@@ -41,7 +40,7 @@ export class RedisListings {
         for (const entries of page.entries)
           await inTurns(this.#components, this.#add(listing, entries));
         if (page.cursor === undefined) return listing.reply();
-        page = await ranges.next(page.cursor, PAGE_BYTES, HOLDER);
+        page = await ranges.next(page.cursor, thresholds.listingPageBytes, HOLDER);
       }
     } finally {
       this.#running.delete(listing);
@@ -75,6 +74,6 @@ function requestFor(prefix: Uint8Array): RangeRequest {
     reverse: false,
     limit: undefined,
     cursor: undefined,
-    maxBytes: PAGE_BYTES,
+    maxBytes: thresholds.listingPageBytes,
   };
 }

@@ -1,114 +1,178 @@
-import { type Clock, DleError } from '@dle/common';
+import { type Clock, DleError, type Random } from '@dle/common';
+import { type Resolvers, withResolvers } from '@dle/common/internal';
 import type { Answer, Control, Rpc } from '@dle/net';
 import { unavailable } from '../shared/errors.js';
+import { thresholds } from '../shared/thresholds.js';
 
 /*
  * Commands and replies can be larger than a frame, and would hold up all other requests of their
  * connection. So members send them as parcels, part by part, and the call names only the parcel.
+ *
+ * Two rules keep an id from naming the parcel of another call. A member uses one connection for all
+ * requests of a call, and the ids of a node mean nothing at any other. Older releases follow
+ * neither rule, so each of them has to be enough alone.
  */
 
-/** Anything larger travels as a parcel, in parts of this size. */
-export const PART_BYTES: number = 4 * 1024 * 1024;
 /** The largest command or reply, with room for the lengths of its words. */
 const MAX_PARCEL_BYTES = 384 * 1024 * 1024;
 /** A parcel is dropped when its member has not asked about it for this time, in milliseconds. */
 const IDLE_MS = 60_000;
 const REVIEW_MS = 1_000;
+/** Ids are random numbers from here to 2^53. Older releases count from 1. */
+const FIRST_ID = 2 ** 52;
 
 const PUT = 'putPart';
 const GET = 'getPart';
 
-interface Parcel {
+export interface ParcelsComponents {
+  readonly clock: Clock;
+  readonly random: Random;
+  /** The term of this node, if it takes part in the cluster. */
+  readonly term: () => number | undefined;
+}
+
+interface Held {
   readonly rpc: Rpc;
-  /** The parts that have not been fetched, or the memory for those that arrive. */
-  readonly parts: Uint8Array[];
   idleMs: number;
+}
+
+/** Commands that arrive. They can run only in the term in which their first part came. */
+interface Incoming extends Held {
+  readonly term: number | undefined;
+  readonly bytes: Uint8Array;
+  received: number;
+}
+
+/** Replies that wait. They stay when the leadership moves, because no other node may have them. */
+interface Outgoing extends Held {
+  /** What the member has not fetched yet. */
+  readonly parts: Uint8Array[];
 }
 
 /** The parcels that wait at the leader. Each belongs to the connection of one member. */
 export class Parcels {
-  readonly #clock: Clock;
-  readonly #parcels = new Map<number, Parcel>();
-  #lastId = 0;
+  readonly #components: ParcelsComponents;
+  readonly #incoming = new Map<number, Incoming>();
+  readonly #outgoing = new Map<number, Outgoing>();
   #hasTimer = false;
+  #finished: Resolvers<void> | undefined;
 
-  constructor(components: { readonly clock: Clock }) {
-    this.#clock = components.clock;
+  constructor(components: ParcelsComponents) {
+    this.#components = components;
   }
 
-  /** Keeps `parts` until the member fetches them, and returns the id of the parcel. */
+  /** Keeps the replies `parts` until the member fetches them, and returns the id of the parcel. */
   offer(rpc: Rpc, parts: readonly Uint8Array[]): number {
-    this.#parcels.set(++this.#lastId, { rpc, parts: [...parts], idleMs: 0 });
-    if (!this.#hasTimer) this.#reviewLater();
-    return this.#lastId;
+    return this.#add(this.#outgoing, { rpc, parts: [...parts], idleMs: 0 });
   }
 
   /** Returns what a member has sent, and forgets it. @throws DleError `DLE_UNAVAILABLE` */
   take(rpc: Rpc, id: number): Uint8Array {
-    const [bytes] = this.#find(rpc, id).parts;
-    this.#parcels.delete(id);
-    return bytes!;
+    const { term, bytes, received } = find(this.#incoming, rpc, id);
+    this.#incoming.delete(id);
+    if (term !== this.#components.term() || received < bytes.length) throw dropped();
+    return bytes;
   }
 
   /** Answers a request for a part. Undefined for other requests. @throws DleError */
   answer(control: Control, raw: Uint8Array, rpc: Rpc): Answer | undefined {
-    if (control.op === GET)
-      return { control: {}, raw: this.#nextPart(rpc, Number(control.parcel)) };
-    if (control.op !== PUT) return undefined;
-    const bytes = checkedSize(control.bytes);
-    const parcel = Number(control.parcel ?? this.offer(rpc, [Buffer.allocUnsafeSlow(bytes)]));
-    this.#find(rpc, parcel).parts[0]!.set(raw, Number(control.at));
-    return { control: { parcel } };
+    if (control.op === PUT) return { control: { parcel: this.#addPart(rpc, control, raw) } };
+    if (control.op !== GET) return undefined;
+    return { control: {}, raw: this.#nextPart(rpc, Number(control.parcel)) };
+  }
+
+  /** For a node that stops: resolves when the members have fetched their replies, or do not ask. */
+  finish(): Promise<void> {
+    this.#finished ??= withResolvers();
+    if (this.#outgoing.size === 0) this.#finished.resolve();
+    return this.#finished.promise;
+  }
+
+  #add<Parcel extends Held>(parcels: Map<number, Parcel>, parcel: Parcel): number {
+    const { random } = this.#components;
+    const id = FIRST_ID + (random.nextUint32() >>> 12) * 2 ** 32 + random.nextUint32();
+    parcels.set(id, parcel);
+    if (!this.#hasTimer) this.#reviewLater();
+    return id;
+  }
+
+  #addPart(rpc: Rpc, control: Control, part: Uint8Array): number {
+    const id = Number(control.parcel ?? this.#expect(rpc, checkedSize(control.bytes)));
+    const parcel = find(this.#incoming, rpc, id);
+    const { bytes, received } = parcel;
+    if (control.at !== received || received + part.length > bytes.length) throw dropped();
+    bytes.set(part, received);
+    parcel.received += part.length;
+    return id;
+  }
+
+  #expect(rpc: Rpc, size: number): number {
+    const [term, bytes] = [this.#components.term(), Buffer.allocUnsafeSlow(size)];
+    return this.#add(this.#incoming, { rpc, term, bytes, received: 0, idleMs: 0 });
   }
 
   #nextPart(rpc: Rpc, id: number): Uint8Array[] {
-    const { parts } = this.#find(rpc, id);
+    const { parts } = find(this.#outgoing, rpc, id);
     const taken: Uint8Array[] = [];
-    for (let room = PART_BYTES; room > 0 && parts.length > 0; room -= taken.at(-1)!.length) {
+    let room = thresholds.parcelPartBytes;
+    for (; room > 0 && parts.length > 0; room -= taken.at(-1)!.length) {
       taken.push(parts[0]!.subarray(0, room));
       if (parts[0]!.length <= room) parts.shift();
       else parts[0] = parts[0]!.subarray(room);
     }
-    if (parts.length === 0) this.#parcels.delete(id);
+    if (parts.length === 0) this.#outgoing.delete(id);
+    if (this.#outgoing.size === 0) this.#finished?.resolve();
     return taken;
-  }
-
-  #find(rpc: Rpc, id: number): Parcel {
-    const parcel = this.#parcels.get(id);
-    if (parcel?.rpc !== rpc) throw unavailable('the leader has dropped a large call; try again');
-    parcel.idleMs = 0;
-    return parcel;
   }
 
   /** Counts reviews and not time, so that a long step of this node drops nothing. */
   #reviewLater(): void {
     this.#hasTimer = true;
-    this.#clock.setTimer(() => {
+    this.#components.clock.setTimer(() => {
       this.#hasTimer = false;
-      for (const [id, parcel] of this.#parcels) {
+      const maxIdleMs = this.#finished === undefined ? IDLE_MS : REVIEW_MS;
+      const isAbandoned = (parcel: Held): boolean => {
         parcel.idleMs += REVIEW_MS;
-        if (parcel.idleMs > IDLE_MS || parcel.rpc.closedReason) this.#parcels.delete(id);
+        return parcel.idleMs > maxIdleMs || parcel.rpc.closedReason !== undefined;
+      };
+      const term = this.#components.term();
+      for (const [id, parcel] of this.#incoming) {
+        if (isAbandoned(parcel) || parcel.term !== term) this.#incoming.delete(id);
       }
-      if (this.#parcels.size > 0) this.#reviewLater();
+      for (const [id, parcel] of this.#outgoing) if (isAbandoned(parcel)) this.#outgoing.delete(id);
+      if (this.#outgoing.size === 0) this.#finished?.resolve();
+      if (this.#incoming.size + this.#outgoing.size > 0) this.#reviewLater();
     }, REVIEW_MS);
   }
 }
 
-/** Sends one request to the leader that has the parcel. */
-export type AskLeader = (control: Control, raw?: Uint8Array) => Promise<Answer>;
+function find<Parcel extends Held>(parcels: Map<number, Parcel>, rpc: Rpc, id: number): Parcel {
+  const parcel = parcels.get(id);
+  if (parcel?.rpc !== rpc) throw dropped();
+  parcel.idleMs = 0;
+  return parcel;
+}
+
+function dropped(): DleError {
+  return unavailable('the leader has dropped a large call; try again');
+}
+
+/** Sends one request on the connection to which the parcel belongs. */
+export type AskHolder = (control: Control, raw?: Uint8Array) => Promise<Answer>;
 
 /** Resolves with the id of the parcel at the leader. */
-export async function sendParcel(ask: AskLeader, bytes: Uint8Array): Promise<number> {
+export async function sendParcel(ask: AskHolder, bytes: Uint8Array): Promise<number> {
+  const { parcelPartBytes } = thresholds;
   let parcel: unknown;
-  for (let at = 0; at < bytes.length; at += PART_BYTES) {
+  for (let at = 0; at < bytes.length; at += parcelPartBytes) {
     const control = { op: PUT, parcel, bytes: bytes.length, at };
-    ({ parcel } = (await ask(control, bytes.subarray(at, at + PART_BYTES))).control);
+    ({ parcel } = (await ask(control, bytes.subarray(at, at + parcelPartBytes))).control);
   }
   return Number(parcel);
 }
 
 export async function fetchParcel(
-  ask: AskLeader,
+  ask: AskHolder,
   { id, bytes }: { readonly id: number; readonly bytes: number },
 ): Promise<Uint8Array> {
   const whole = Buffer.allocUnsafeSlow(checkedSize(bytes));

@@ -5,14 +5,13 @@ import { SubscriberCounts, type TopicKind } from '@dle/redis/internal';
 import type { Consensus } from '../consensus/raft-runner.js';
 import type { Peer } from '../peers/peer.js';
 import { LARGE_STEPS_LEVEL } from '../shared/level.js';
+import { thresholds } from '../shared/thresholds.js';
 
 /** The request in which a member says how many subscribers its channels and patterns have. */
 export const SUBSCRIBERS = 'subscribers';
 
-/** A request has names of about this size. */
-const PART_BYTES = 64 * 1024;
 /** So many bytes are on their way to a member. A request counts as `REQUEST_BYTES` more. */
-const MAX_SENT_BYTES = 4 * PART_BYTES;
+const MAX_SENT_BYTES = 256 * 1024;
 const REQUEST_BYTES = 256;
 
 export interface SharedSubscribersComponents {
@@ -125,7 +124,7 @@ export class SharedSubscribers {
         changed.delete(topic);
         topics.push(topic);
         bytes += topic.length + 16;
-        if (bytes > PART_BYTES) break;
+        if (bytes > thresholds.subscriberPartBytes) break;
       }
       const waiting = changed.size === 0 ? feed.waiting.splice(0) : [];
       for (const resolve of waiting) sent.add(resolve);

@@ -9,16 +9,12 @@ import {
 } from '@dle/redis';
 import { isOnMembers, visitKeys } from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';
-import { LARGE_WRITE_BYTES } from '../waiting/large-writes.js';
+import { thresholds } from '../shared/thresholds.js';
 import { hashOf } from './key-hash.js';
 
-/** A group gets no further write when it has so many steps or bytes. */
-const MAX_STEPS = 256;
-const MAX_BYTES = 256 * 1024;
 /** A group waits for more writes for at most so many milliseconds. */
 const MAX_WAIT_MS = 2;
-/** The next group waits for one with so many writes: for its replies, and then for its clients. */
-const CROWD = 4;
+/** After a group of `thresholds.crowdWrites`, the next one waits for its replies and its clients. */
 const MAX_REPLY_WAIT_MS = 5;
 const MAX_CLIENT_WAIT_MS = 1;
 /** A power of two. Different keys in the same place only keep their writes apart. */
@@ -92,14 +88,14 @@ export class WriteGroups {
     if (first !== undefined && !isAlike(first, write)) this.#flush();
     const bytes = this.#claimKeys(write);
     // The others must not wait with a large write, or share the entry of one that reports keys.
-    if (bytes >= LARGE_WRITE_BYTES || mayBeginWithLargeRead(write) || reportsKeys(write)) {
+    if (bytes >= thresholds.largeWriteBytes || mayBeginWithLargeRead(write) || reportsKeys(write)) {
       this.#send(write);
       return;
     }
     this.#parts.push(write);
     this.#steps += write.steps.length;
     this.#bytes += bytes;
-    const isFull = this.#steps >= MAX_STEPS || this.#bytes >= MAX_BYTES;
+    const isFull = this.#steps >= thresholds.groupSteps || this.#bytes >= thresholds.groupBytes;
     if (isFull || isWoken(write)) this.#endsWithTurn = true;
     if (isFull) this.#flush();
     this.#schedule();
@@ -181,7 +177,7 @@ export class WriteGroups {
     this.#seenSize = 0;
     this.#lastSize = parts.length;
     this.#stopTimer();
-    const holdsNext = parts.length >= CROWD && !this.#endsWithTurn;
+    const holdsNext = parts.length >= thresholds.crowdWrites && !this.#endsWithTurn;
     this.#running = holdsNext ? parts : undefined;
     this.#heldUntil = holdsNext ? this.#clock.now() + MAX_REPLY_WAIT_MS : 0;
     if (parts.length === 1) {

@@ -27,9 +27,9 @@ import { isNativeKey, isPop } from '@dle/redis/internal';
 import type { Permissions } from '../access/permissions.js';
 import type { RequestKeys } from '../keyspace/request-keys.js';
 import { isSameCollection } from '../redis-values/collections.js';
+import { thresholds } from '../shared/thresholds.js';
 import type { KeyEvent } from '../state/key-events.js';
 import type { StoredLifetime } from '../state/lifetime-records.js';
-import { PLAIN_BYTES } from '../state/string-records.js';
 import { DATABASE_KEYS, databaseKey, databaseRanges, keyInDatabase } from '../state/system-keys.js';
 import type { DayClock } from '../time/day-clock.js';
 
@@ -138,7 +138,7 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
 
   get strings(): StringStore {
     this.#strings ??= {
-      plainBytes: PLAIN_BYTES,
+      plainBytes: thresholds.plainStringBytes,
       create: (key, value = EMPTY_BYTES) =>
         this.keys.createString(this.#storedKey('write', key), value),
       put: (key, string, expiresAt, like) =>

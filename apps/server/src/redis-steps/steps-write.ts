@@ -1,5 +1,5 @@
 import { DleError, equalBytes, MAX_VALUE_BYTES } from '@dle/common';
-import { MAX_CALL_KEYS, type SessionCall } from '@dle/protocol';
+import type { SessionCall } from '@dle/protocol';
 import {
   abortedReply,
   errorReply,
@@ -15,6 +15,7 @@ import type { Permissions } from '../access/permissions.js';
 import type { WriteParts } from '../coordination/coordinator.js';
 import type { RequestKeys } from '../keyspace/request-keys.js';
 import { keepBytes, keepOverflow, overflowOf, type Slot, slotOf } from '../sessions/slots.js';
+import { thresholds } from '../shared/thresholds.js';
 import { type Batch, EntryDraft, type Write } from '../state/batch.js';
 import { LargeDraft, needsUpgrade } from '../state/large-draft.js';
 import { isUnreadable, type LatestState } from '../state/latest-state.js';
@@ -23,11 +24,6 @@ import { joinReplies, readReplies } from './encoding.js';
 import { type LeaderParts, RedisKeyspace } from './redis-keyspace.js';
 import { watchedBy } from './watched-keys.js';
 
-/** An entry gets no further step when it changes so many bytes or keys. */
-const MAX_ENTRY_BYTES: number = 1024 * 1024;
-const MAX_ENTRY_KEYS = MAX_CALL_KEYS / 2;
-/** No further write joins replies of this size, because the slot would have to store them. */
-const MAX_EARLIER_REPLY_BYTES: number = 1024 * 1024;
 /** The replies in a slot are the value of a record. */
 const MAX_KEPT_BYTES = MAX_VALUE_BYTES - 4 * 1024;
 
@@ -105,7 +101,7 @@ export function runSteps(
     const { version } = keys;
     const at = replies.length;
     if (at > 0 && !haveFitted && isFull(keys, bytes)) break;
-    if (call.call !== undefined && bytes > MAX_EARLIER_REPLY_BYTES && !isReadOnly(step)) break;
+    if (call.call !== undefined && bytes > thresholds.earlierReplyBytes && !isReadOnly(step)) break;
     keys.beginStep();
     // A node loads Lua for its first script, and cold code takes far longer than its work says.
     if (hasScript(step)) keys.work.renew(false);
@@ -150,8 +146,8 @@ export function runSteps(
 }
 
 function isFull(keys: RequestKeys, replyBytes: number): boolean {
-  if (replyBytes >= MAX_RUN_BYTES || keys.bytes >= MAX_ENTRY_BYTES) return true;
-  return keys.changed >= MAX_ENTRY_KEYS || keys.work.isTurnOver;
+  if (replyBytes >= MAX_RUN_BYTES || keys.bytes >= thresholds.entryBytes) return true;
+  return keys.changed >= thresholds.entryKeys || keys.work.isTurnOver;
 }
 
 function hasChanged(step: Step, state: LatestState, keys: RequestKeys): boolean {

@@ -2,20 +2,13 @@ import { EMPTY_BYTES, equalBytes } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
 import { Collection, type CollectionHost, type CollectionType } from '@dle/redis';
 import type { InnerPages } from '@dle/redis/internal';
+import { thresholds } from '../shared/thresholds.js';
 import type { Batch, EntryDraft } from '../state/batch.js';
 import type { InnerPageCache } from '../state/inner-page-cache.js';
 import type { StoredCollection } from '../state/lifetime-records.js';
 import { collectionId, droppedKey, ID_BYTES, lookupKey, pageKey } from '../state/system-keys.js';
 import { abandonedKey, encodeSubtrees } from './abandoned-pages.js';
 
-/** Smaller pages save bytes in the log, and cost more records. */
-const PAGE_BYTES = 512;
-/** The entry that deletes a collection deletes its pages too if it has never had more. */
-const FEW_PAGES = 32;
-/** An entry with so many records leaves all further pages to `PageSweeper`. */
-const MANY_RECORDS = 10_000;
-/** A smaller collection has hardly any inner pages. */
-const MIN_CACHED_PAGES = 64;
 const NO_ID = new Uint8Array(ID_BYTES);
 
 /** What collections need of the keys of a request. */
@@ -59,7 +52,7 @@ export class Collections {
     if (collection === undefined) {
       const host = new PagesHost(this.#host, id);
       collection = Collection.open(head, host);
-      if (this.#cache && host.takesPatches && collection.pageCount >= MIN_CACHED_PAGES) {
+      if (this.#cache && host.takesPatches && collection.pageCount >= thresholds.cachedFromPages) {
         host.innerPages = this.#cache.take(name, index) ?? new Map();
       }
       this.#open.set(name, collection);
@@ -117,7 +110,7 @@ export class Collections {
 
 /** Finds the pages of one collection. */
 class PagesHost implements CollectionHost {
-  readonly pageBytes = PAGE_BYTES;
+  readonly pageBytes = thresholds.collectionPageBytes;
   readonly sweeps: boolean;
   readonly takesPatches: boolean;
   readonly spend: CollectionHost['spend'];
@@ -159,9 +152,9 @@ export function isSameCollection(one: Collection, other: Collection): boolean {
 export function dropPages(batch: Batch, draft: EntryDraft, { id, head }: StoredCollection): number {
   const { lastPage, pageCount, mayHavePatches } = Collection.summaryOf(head);
   if (pageCount === 0) return 0;
-  if (lastPage > FEW_PAGES || draft.records > MANY_RECORDS) {
+  if (lastPage > thresholds.fewPages || draft.records > thresholds.manyRecords) {
     draft.putFreeing(droppedKey(id), EMPTY_BYTES);
-    return (pageCount * PAGE_BYTES) / 2;
+    return (pageCount * thresholds.collectionPageBytes) / 2;
   }
   for (let number = mayHavePatches ? -lastPage : 1; number <= lastPage; number++) {
     const key = pageKey(id, number);

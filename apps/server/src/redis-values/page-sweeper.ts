@@ -2,6 +2,7 @@ import type { Clock } from '@dle/common';
 import type { LogProposal, RaftNode } from '@dle/raft';
 import { Collection } from '@dle/redis';
 import type { LogStore } from '@dle/storage';
+import { thresholds } from '../shared/thresholds.js';
 import { type Batch, EntryDraft, evaluated, type Write } from '../state/batch.js';
 import type { KeyCounts } from '../state/key-counts.js';
 import { successor } from '../state/latest-state.js';
@@ -19,8 +20,6 @@ import {
   isAbandonedKey,
 } from './abandoned-pages.js';
 
-/** One entry deletes at most so many records. */
-const RECORDS_PER_ENTRY = 1_000;
 /** Interval at which the leader looks for deleted strings that no watch needs, in milliseconds. */
 const STRINGS_MS = 5_000;
 /** Watches get the last revisions of a deleted string for this time or twice that, in milliseconds. */
@@ -88,7 +87,7 @@ export class PageSweeper {
   ): Promise<void> {
     // No iterator stays open during a write: it would keep compacted files on a full disk.
     for (let gte = records.gte; ; ) {
-      const range = { gte, lt: records.lt, limit: RECORDS_PER_ENTRY, signal };
+      const range = { gte, lt: records.lt, limit: thresholds.sweptRecords, signal };
       const dropped = await this.#components.store.keys(range).all();
       if (dropped.length === 0) return;
       for (const record of dropped) {
@@ -110,13 +109,13 @@ export class PageSweeper {
     const { store } = this.#components;
     const range = { ...all, signal };
     for (let isDone = false; !isDone; ) {
-      const limit = RECORDS_PER_ENTRY - keys.length;
+      const limit = thresholds.sweptRecords - keys.length;
       const pages = await store.keys({ ...range, limit }).all();
       keys.push(...pages);
       isDone = pages.length < limit;
       if (isDone) keys.push(record);
       else range.gte = successor(pages.at(-1)!);
-      if (keys.length === RECORDS_PER_ENTRY) await this.#delete(keys.splice(0), signal);
+      if (keys.length === thresholds.sweptRecords) await this.#delete(keys.splice(0), signal);
     }
   }
 
@@ -146,7 +145,7 @@ function deleteSomeSubtrees(batch: Batch, record: Uint8Array): boolean {
   const id = idInAbandoned(record);
   const left = decodeSubtrees(value);
   const draft = new EntryDraft();
-  for (let pages = 1; pages + 1 < RECORDS_PER_ENTRY && left.length > 0; pages++) {
+  for (let pages = 1; pages + 1 < thresholds.sweptRecords && left.length > 0; pages++) {
     const { number, height } = left.pop()!;
     const key = pageKey(id, number);
     // The whole collection may have been deleted meanwhile.

@@ -2,13 +2,12 @@ import { EMPTY_BYTES, equalBytes, MAX_VALUE_BYTES } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
 import { PagedString, type StringHost } from '@dle/redis/internal';
 import type { StoredValue } from '@dle/storage';
+import { thresholds } from '../shared/thresholds.js';
 import type { Batch, EntryDraft } from '../state/batch.js';
 import { type StoredLifetime, type StoredPages, stringIn } from '../state/lifetime-records.js';
-import { KEPT_BASE, PLAIN_BYTES, STRING_LABEL, valueOfString } from '../state/string-records.js';
+import { KEPT_BASE, STRING_LABEL, valueOfString } from '../state/string-records.js';
 import { endedStringKey, isSystemKey, stringId, stringPageKey } from '../state/system-keys.js';
 
-/** Smaller pages save bytes in the log, and cost more records. */
-const PAGE_BYTES = 512;
 /** Every member has so much of the log, unless it was told otherwise: see `LogRetention`. */
 const RECENT_BYTES: number = 32 * 1024 * 1024;
 /** An entry of this size keeps no further base. */
@@ -61,8 +60,12 @@ export class Strings {
 
   /** Returns a string with the present value of `key`. `index` is 0 if that is not stored. */
   create(key: Uint8Array, value: Uint8Array, index: number): PagedString {
-    const string = PagedString.create(PAGE_BYTES, value.length, this.#hostOf(undefined, value));
-    if (value.length <= PLAIN_BYTES) string.absorbBase();
+    const string = PagedString.create(
+      thresholds.stringPageBytes,
+      value.length,
+      this.#hostOf(undefined, value),
+    );
+    if (value.length <= thresholds.plainStringBytes) string.absorbBase();
     const baseIndex = string.baseBytes > 0 ? index : 0;
     this.#places.set(string, { id: undefined, baseKey: key, baseIndex });
     return string;

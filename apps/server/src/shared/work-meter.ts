@@ -4,6 +4,7 @@ import type { FairTurns } from '@dle/net';
 import { MAX_CALL_KEYS } from '@dle/protocol';
 import type { Busy } from './busy.js';
 import { type StepLimits, tooSlow } from './step-limits.js';
+import { thresholds } from './thresholds.js';
 
 /* Work is counted in bytes: the unit is about the time to verify and copy one byte of a value. */
 
@@ -14,8 +15,6 @@ export const LIST_WORK: number = 64 * KEY_WORK;
 
 /** A call is never refused for so much work: the largest reply, and as many keys as a call has. */
 const FREE_WORK = 64 * 1024 * 1024;
-/** The time of a Redis step counts from this much work on. Most steps never read the clock. */
-const UNTIMED_WORK = 2 * 1024 * 1024;
 /** The clock is read once in so much work. */
 const LOOK_WORK = 64 * KEY_WORK;
 /** After its free work, a call may go on for this part of the election timeout. */
@@ -71,7 +70,7 @@ export class WorkMeter {
   beginStep(): void {
     this.#isStep = true;
     this.#hasFreeValue = true;
-    this.#looksAt = this.#done + UNTIMED_WORK;
+    this.#looksAt = this.#done + thresholds.untimedWork;
     this.#beganAt = undefined;
   }
 

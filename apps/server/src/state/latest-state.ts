@@ -3,6 +3,7 @@ import type { KeyBounds } from '@dle/protocol';
 import type { LogStore, StoredValue } from '@dle/storage';
 import { RecordKind } from '@dle/storage/internal';
 import { unavailable } from '../shared/errors.js';
+import { thresholds } from '../shared/thresholds.js';
 import { FirstKeys } from './first-keys.js';
 import { InnerPageCache } from './inner-page-cache.js';
 import { PendingWrites } from './pending-writes.js';
@@ -11,10 +12,6 @@ import { databaseOf, isLifetimeKey, isSystemKey } from './system-keys.js';
 
 /** The leader evaluates no writes while more bytes of its log than this are not applied. */
 const MAX_TAIL_BYTES: number = 64 * 1024 * 1024;
-/** It is faster to read the first keys again than to look for them in more bytes of the log. */
-const MAX_NOTED_BYTES: number = 4 * 1024 * 1024;
-/** Number of keys that are read from the store at a time. */
-const LISTED_AT_ONCE = 1_024;
 
 /** What is known about the applied state without reading it. */
 export interface AppliedCounts {
@@ -192,7 +189,7 @@ export class LatestState {
     const iterator = this.#store.keys(lt === undefined ? { gte } : { gte, lt });
     try {
       while (found.length <= limit) {
-        const some = iterator.nextvSync(LISTED_AT_ONCE);
+        const some = iterator.nextvSync(thresholds.listedKeys);
         if (some.length === 0) break;
         for (const key of some) if (this.#pending.get(key) === undefined) found.push(key);
       }
@@ -210,7 +207,7 @@ export class LatestState {
     if (this.#firstKeys.isEmpty || appliedIndex <= this.#index) return;
     const { log } = this.#store;
     const from = this.#index + 1;
-    if (from < log.firstIndex || log.bytesFrom(from) > MAX_NOTED_BYTES) {
+    if (from < log.firstIndex || log.bytesFrom(from) > thresholds.notedLogBytes) {
       this.#firstKeys.clear();
       return;
     }

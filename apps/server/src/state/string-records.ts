@@ -2,6 +2,7 @@ import { equalBytes, MAX_VALUE_BYTES } from '@dle/common';
 import { MAX_OWNED_KEY_BYTES } from '@dle/protocol';
 import { PagedString } from '@dle/redis/internal';
 import type { LogStore, StoredValue } from '@dle/storage';
+import { thresholds } from '../shared/thresholds.js';
 import { keyIndexOf, type StoredPages, stringIn } from './lifetime-records.js';
 import { lifetimeKey, stringPageKey } from './system-keys.js';
 
@@ -12,8 +13,6 @@ import { lifetimeKey, stringPageKey } from './system-keys.js';
 
 /** The value of a paged string without a base, and what clients of dle see of a long one. */
 export const STRING_LABEL: Uint8Array = Buffer.from('(Redis long string)');
-/** A value up to this size is written whole for each change. Only a longer one can be a base. */
-export const PLAIN_BYTES: number = 16 * 1024;
 /** The number of the record that keeps the base of a string whose key was replaced. */
 export const KEPT_BASE = 0xff_ffff;
 
@@ -35,7 +34,7 @@ export function readString(
 /** Whether the record of a key can belong to a paged string. Small values need no further lookup. */
 export function mayHavePages(value: Uint8Array): boolean {
   if (value.length === STRING_LABEL.length) return equalBytes(value, STRING_LABEL);
-  return value.length > PLAIN_BYTES;
+  return value.length > thresholds.plainStringBytes;
 }
 
 /** Returns what clients of dle see of `key` if it is a paged string, whether or not it has expired. */

@@ -3,12 +3,10 @@ import type { FairTurns } from '@dle/net';
 import type { LogProposal, RaftNode } from '@dle/raft';
 import type { Busy } from '../shared/busy.js';
 import { unavailable } from '../shared/errors.js';
+import { thresholds } from '../shared/thresholds.js';
 import { Batch, type Write } from './batch.js';
 import type { LatestState } from './latest-state.js';
 
-/** A batch with this many entries or bytes accepts no further write. */
-const MAX_BATCH_ENTRIES = 2_048;
-const MAX_BATCH_BYTES: number = 1024 * 1024;
 /**
  * Writes are evaluated for this time even if reading requests has used up the turn, in
  * milliseconds. Otherwise requests would arrive faster than they end.
@@ -206,7 +204,8 @@ export class WriteQueue {
       }
       const next = batch.takeNext();
       if (next.length > 0) this.#queue.splice(taken, 0, ...next);
-      const isFull = batch.bytes >= MAX_BATCH_BYTES || batch.sizes.length >= MAX_BATCH_ENTRIES;
+      const isFull =
+        batch.bytes >= thresholds.batchBytes || batch.sizes.length >= thresholds.batchEntries;
       if (isAlone || isFull || batch.group !== undefined || this.#isTurnOver()) break;
     }
     this.#queue.splice(0, taken);

@@ -2,6 +2,7 @@ import { isDleError } from '@dle/common';
 import type { LogStore } from '@dle/storage';
 import { dropPages } from '../redis-values/collections.js';
 import { endString } from '../redis-values/strings.js';
+import { thresholds } from '../shared/thresholds.js';
 import { type Batch, EntryDraft, evaluated, type Write } from '../state/batch.js';
 import { addEvents, type KeyEvent } from '../state/key-events.js';
 import { collectionIn, decodeLifetime, isDue, keyIndexOf } from '../state/lifetime-records.js';
@@ -16,8 +17,6 @@ import {
 import type { ClusterClock } from './cluster-clock.js';
 import { type Lifetimes, lifetimeRecord } from './lifetimes.js';
 
-/** Maximum number of expired keys that one entry deletes. Millions may expire in the same second. */
-export const MAX_EXPIRED_PER_ENTRY = 500;
 /** Each value is read to see that it is the one that expires. One entry reads about so many bytes. */
 const MAX_READ_BYTES: number = 16 * 1024 * 1024;
 
@@ -122,7 +121,7 @@ export class Expiry {
       // After this empty write, all earlier deadlines are applied and found by `keys`.
       // `deadlineSet` reports later ones.
       await this.#write(() => {});
-      const limit = MAX_EXPIRED_PER_ENTRY + 1;
+      const limit = thresholds.expiredKeys + 1;
       const listed = await this.#components.store.keys({ gte, lt: lt!, limit, signal }).all();
       const due = listed.slice(0, limit - 1).filter((key) => isDue(deadlineIn(key), now));
       let done = 0;

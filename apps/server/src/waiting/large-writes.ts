@@ -3,10 +3,9 @@ import { DleError } from '@dle/common';
 import { inTurns, type Sliced } from '@dle/common/internal';
 import { DEFAULT_RAFT_CONFIG } from '@dle/raft';
 import { MIN_SLICE_MS, type NodeTurns } from '../shared/node-turns.js';
+import { thresholds } from '../shared/thresholds.js';
 import { WriteWindow } from './write-window.js';
 
-/** A write of this size is large, in bytes. A client's batch of small puts stays below it. */
-export const LARGE_WRITE_BYTES: number = 20 * 1024;
 /** The limit for all large writes, in progress or waiting: that of the log for its own writes. */
 const MAX_BYTES = DEFAULT_RAFT_CONFIG.maxProposalBytes;
 /** Waiting writes fail if no large write succeeds for this time, in milliseconds. */
@@ -67,7 +66,9 @@ export class LargeWrites {
 
   /** Whether a write needs `add`: it is large, or it must not overtake one that waits. */
   concerns(bytes: number, connection: object): boolean {
-    return bytes >= LARGE_WRITE_BYTES || (this.#lines.size > 0 && this.#lines.has(connection));
+    return (
+      bytes >= thresholds.largeWriteBytes || (this.#lines.size > 0 && this.#lines.has(connection))
+    );
   }
 
   /** Starts or refuses `write`, now or later. */
@@ -175,7 +176,7 @@ export class LargeWrites {
 
 /** Small writes need no place in the window. */
 function weightOf({ bytes }: PacedWrite): number {
-  return bytes < LARGE_WRITE_BYTES ? 0 : bytes;
+  return bytes < thresholds.largeWriteBytes ? 0 : bytes;
 }
 
 function overloaded(reason: string): DleError {

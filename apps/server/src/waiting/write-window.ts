@@ -1,7 +1,5 @@
-/** Enough to keep a slow machine busy: one write of 1 MiB, or 22 of 64 KiB. */
-const MIN_BYTES: number = 1_408 * 1024;
-/** What the leader sends to a follower without an acknowledgement. */
-const MAX_BYTES: number = 16 * 1024 * 1024;
+import { thresholds } from '../shared/thresholds.js';
+
 /**
  * A write should take at most so many times as long as the fastest one. Even without a queue, it
  * may arrive during a flush and wait for the next one.
@@ -21,7 +19,7 @@ const PERIOD_MS = 30_000;
  * as between distant nodes, and shrinks otherwise, like the window of delay-based TCP.
  */
 export class WriteWindow {
-  #bytes = MIN_BYTES;
+  #bytes = thresholds.minWindowBytes;
   #fastestMs = Number.POSITIVE_INFINITY;
   #periodBeganAt = Number.NEGATIVE_INFINITY;
 
@@ -33,7 +31,7 @@ export class WriteWindow {
   /** Notes a write that has succeeded. `runningBytes` were in progress when it had started. */
   note(runningBytes: number, startedAt: number, now: number): void {
     if (now >= this.#periodBeganAt + PERIOD_MS) {
-      this.#bytes = MIN_BYTES;
+      this.#bytes = thresholds.minWindowBytes;
       this.#fastestMs = Number.POSITIVE_INFINITY;
       this.#periodBeganAt = now;
     }
@@ -45,6 +43,6 @@ export class WriteWindow {
     const bytes = (runningBytes * targetMs) / ms;
     // A write that was in time may have started in a window that was not full.
     const wanted = ms <= targetMs ? Math.max(bytes, this.#bytes) : bytes;
-    this.#bytes = Math.min(MAX_BYTES, Math.max(MIN_BYTES, wanted));
+    this.#bytes = Math.min(thresholds.maxWindowBytes, Math.max(thresholds.minWindowBytes, wanted));
   }
 }

@@ -1,9 +1,7 @@
 import type { DleError } from '@dle/common';
 import type { KeyBounds, WatchAnswer } from '@dle/protocol';
+import { thresholds } from '../shared/thresholds.js';
 import type { LongPoll } from '../waiting/long-polls.js';
-
-/** Maximum size of an answer, in bytes. A single larger revision is sent whole. */
-const MAX_ANSWER_BYTES = 1024 * 1024;
 
 /** Called once, with the answer to a poll or with an error. */
 export type SettlePoll = (
@@ -65,7 +63,7 @@ export class Poll implements LongPoll {
   accepts(revision: number, entryBytes: number): boolean {
     if (revision <= this.position || this.#through !== undefined) return false;
     if (revision === this.#revision) return true;
-    if (this.#bytes > 0 && this.#bytes + entryBytes > MAX_ANSWER_BYTES) {
+    if (this.#bytes > 0 && this.#bytes + entryBytes > thresholds.watchAnswerBytes) {
       this.#through = revision - 1;
       return false;
     }

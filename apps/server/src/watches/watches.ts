@@ -2,8 +2,9 @@ import { DleError, EMPTY_BYTES, type Random } from '@dle/common';
 import { inTurns, type Sliced } from '@dle/common/internal';
 import type { RevisionGroup, WatchRequest } from '@dle/protocol';
 import type { LogStore } from '@dle/storage';
-import { type ChangeFeed, lowest, READ_BYTES } from '../feed/change-feed.js';
+import { type ChangeFeed, lowest } from '../feed/change-feed.js';
 import { MIN_SLICE_MS, type NodeTurns } from '../shared/node-turns.js';
+import { thresholds } from '../shared/thresholds.js';
 import type { LongPolls, PollKind } from '../waiting/long-polls.js';
 import { Poll, type SettlePoll } from './poll.js';
 import { PollGroup } from './poll-group.js';
@@ -44,7 +45,7 @@ export class Watches {
   /** Polls that have seen all entries up to `#position`. */
   readonly #synced: PollGroup;
   #position = 0;
-  /** Polls that are at most `READ_BYTES` behind `#position`. */
+  /** Polls that are at most `thresholds.feedReadBytes` behind `#position`. */
   readonly #near: PollGroup;
   /** Polls that are further behind. They need several scans. */
   readonly #behind: PollGroup;
@@ -218,7 +219,7 @@ export class Watches {
     if (position >= this.#position) return this.#synced;
     if (position + 1 < this.#components.store.log.firstIndex) return this.#behind;
     const bytes = this.#bytesAfter(position) - this.#bytesAfter(this.#position);
-    return bytes <= READ_BYTES ? this.#near : this.#behind;
+    return bytes <= thresholds.feedReadBytes ? this.#near : this.#behind;
   }
 
   /** Returns the size of the entries after the one at `index`. */

@@ -1,11 +1,10 @@
+import { thresholds } from '../thresholds.js';
 import { checkedBytes, Page, separator } from './page.js';
 import type { Pages } from './pages.js';
 
 /** The work of adding an item, without its bytes. See `Keyspace.spend`. */
 const ITEM_WORK = 100;
-/** After so many leaves, the others are larger: a record costs more than its bytes. */
-const SMALL_LEAVES = 256;
-/** Their size, in usual pages. Items that are added to one split it later. */
+/** The size of a later leaf, in usual pages. Items that are added to one split it again. */
 const LARGE_LEAF = 4;
 
 /** Makes the pages of a tree from its items in order, and encodes each page when it is full. */
@@ -28,7 +27,7 @@ export class Builder {
     const bytes = checkedBytes(key, value);
     const { host } = this.#pages;
     host.spend(ITEM_WORK + bytes);
-    const most = host.pageBytes * (this.#leaves.length < SMALL_LEAVES ? 1 : LARGE_LEAF);
+    const most = host.pageBytes * (this.#leaves.length < thresholds.smallLeaves ? 1 : LARGE_LEAF);
     if (this.#leaf.bytes + bytes > most) this.#endLeaf();
     this.#leaf.insertItem(this.#leaf.length, key, value);
     this.size++;

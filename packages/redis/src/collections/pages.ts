@@ -1,17 +1,12 @@
 import type { DleError } from '@dle/common';
 import { latin1, pooledCopy } from '@dle/common/internal';
+import { thresholds } from '../thresholds.js';
 import { damaged, Reader, Writer } from './encoding.js';
 import { Page } from './page.js';
 import { Patch } from './patch.js';
 
 /** The work of reading or writing a page, without its bytes. See `Keyspace.spend`. */
 const PAGE_WORK = 3_000;
-/** About so many pages of a collection stay decoded. That takes twice their size. */
-const DECODED_PAGES = 32_768;
-/** A collection with more pages in use stays an object: see `Collection.park`. */
-const MAX_PARKED_PAGES = 32;
-/** A page of more than so many usual pages has one large item, and gets no patch. */
-const MAX_PATCHED_SIZE = 4;
 
 /** The limit for `InnerPages`. A page takes about two kilobytes. */
 export const MAX_INNER_PAGES = 4_096;
@@ -113,7 +108,7 @@ export class Pages {
     const page = Page.read(new Reader(record), patch && new Reader(patch));
     page.number = number;
     const { takesPatches, pageBytes } = this.host;
-    const isSmall = record.length <= MAX_PATCHED_SIZE * pageBytes + 2;
+    const isSmall = record.length <= thresholds.patchedPages * pageBytes + 2;
     const isStored = !this.#records?.has(number);
     if (takesPatches && isPatchable && isSmall && isStored) page.patch ??= new Patch(page.bytes);
     else page.patch = undefined;
@@ -169,7 +164,7 @@ export class Pages {
 
   /** Closes all pages if they take much memory. Not in the middle of a change. */
   makeRoom(): void {
-    if (this.#decodedBytes <= DECODED_PAGES * this.host.pageBytes) return;
+    if (this.#decodedBytes <= thresholds.decodedPages * this.host.pageBytes) return;
     this.#decodedBytes = 0;
     for (const page of this.#decoded!.values()) this.close(page);
   }
@@ -207,7 +202,7 @@ export class Pages {
   /** Whether `park` writes little. */
   get canPark(): boolean {
     const inUse = (this.#decoded?.size ?? 0) + (this.#records?.size ?? 0);
-    return this.abandoned === undefined && inUse <= MAX_PARKED_PAGES;
+    return this.abandoned === undefined && inUse <= thresholds.parkedPages;
   }
 
   /** Writes what the head does not tell: the changes since the collection was opened. */

@@ -1,8 +1,7 @@
+import { thresholds } from '../thresholds.js';
 import type { ItemTest, Page } from './page.js';
 import type { Pages, Subtree } from './pages.js';
 
-/** A removal reads and frees items of the size of so many pages. The store frees the others later. */
-const FREED_PAGES = 2_048;
 /** The work of testing an item. See `Keyspace.spend`. */
 const TEST_WORK = 50;
 
@@ -68,7 +67,9 @@ export class Removal {
 
   get #hasReadEnough(): boolean {
     const { sweeps, pageBytes } = this.#pages.host;
-    return sweeps === true && this.#goes === undefined && this.bytes > FREED_PAGES * pageBytes;
+    return (
+      sweeps === true && this.#goes === undefined && this.bytes > thresholds.freedPages * pageBytes
+    );
   }
 
   #inLeaf(leaf: Page, from: number, to: number): number {

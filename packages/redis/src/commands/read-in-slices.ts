@@ -1,11 +1,12 @@
 import type { Protocol, Step } from '../backend.js';
 import type { Keyspace } from '../keyspace.js';
 import { replyOf } from '../protocol/reply-list.js';
+import { thresholds } from '../thresholds.js';
 import { Refusal } from './access.js';
 import { hasArity } from './command.js';
 import { useDatabase } from './databases.js';
 import { KEY_COMMANDS } from './run-step.js';
-import { SLICE_BYTES, type Slices } from './slices.js';
+import type { Slices } from './slices.js';
 
 /**
  * For a single command that reads many members, yields the reply of `runStep` in pieces of about
@@ -35,8 +36,8 @@ function* encode(begin: () => Slices): Generator<Uint8Array> {
   try {
     for (const slice of begin()) {
       let at = 0;
-      for (; slice.length - at >= 2 * SLICE_BYTES; at += SLICE_BYTES) {
-        yield replyOf(slice.slice(at, at + SLICE_BYTES));
+      for (; slice.length - at >= 2 * thresholds.sliceBytes; at += thresholds.sliceBytes) {
+        yield replyOf(slice.slice(at, at + thresholds.sliceBytes));
       }
       yield replyOf(slice.slice(at));
     }

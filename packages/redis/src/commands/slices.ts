@@ -2,15 +2,10 @@ import type { Command, Protocol } from '../backend.js';
 import type { Cursor } from '../collections/cursor.js';
 import type { Keyspace } from '../keyspace.js';
 import { checkReplyLength, replyOf } from '../protocol/reply-list.js';
+import { thresholds } from '../thresholds.js';
 import { type KeyCommand, type KeyPositions, read } from './command.js';
 
 /* Reads whose replies can have any size. They produce a reply piece by piece, and can pause. */
-
-export const SLICE_BYTES: number = 64 * 1024;
-/** A search pauses after so many items. */
-export const SLICE_ITEMS = 512;
-/** A search keeps so much of its reply while it counts. For a longer one, it runs twice. */
-export const KEPT_BYTES: number = 1024 * 1024;
 
 /** The pieces of an encoded reply. An empty one is only a chance to pause. */
 export type Slices = Iterable<string>;
@@ -38,7 +33,7 @@ export function wholeReply(slices: Slices): Uint8Array {
     length += slice.length;
     checkReplyLength(length);
     text += slice;
-    if (text.length < SLICE_BYTES) continue;
+    if (text.length < thresholds.sliceBytes) continue;
     // As text, the reply would keep an object for each member.
     parts ??= [];
     parts.push(replyOf(text));
@@ -61,7 +56,7 @@ export function* itemSlices(
     if (left === 1) break;
     if (isReversed) at.previous();
     else at.next();
-    if (text.length < SLICE_BYTES) continue;
+    if (text.length < thresholds.sliceBytes) continue;
     yield text;
     text = '';
   }
@@ -81,16 +76,16 @@ export function* foundSlices<T>(
   let count = 0;
   let seen = 0;
   for (const found of search()) {
-    if (++seen % SLICE_ITEMS === 0) yield '';
+    if (++seen % thresholds.sliceItems === 0) yield '';
     if (found === undefined) continue;
     count++;
-    if (text.length <= KEPT_BYTES) text += textOf(found);
+    if (text.length <= thresholds.keptSearchBytes) text += textOf(found);
   }
-  const isKept = text.length <= KEPT_BYTES;
+  const isKept = text.length <= thresholds.keptSearchBytes;
   text = `${sign}${count}\r\n${isKept ? text : ''}`;
   for (const found of isKept ? [] : search()) {
     if (found !== undefined) text += textOf(found);
-    if (++seen % SLICE_ITEMS !== 0 && text.length < SLICE_BYTES) continue;
+    if (++seen % thresholds.sliceItems !== 0 && text.length < thresholds.sliceBytes) continue;
     yield text;
     text = '';
   }

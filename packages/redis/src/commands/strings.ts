@@ -14,6 +14,7 @@ import {
 } from '../protocol/replies.js';
 import { isWord } from '../protocol/words.js';
 import type { Content } from '../strings/content.js';
+import { thresholds } from '../thresholds.js';
 import { findString, putStored } from './access.js';
 import { appended } from './appended.js';
 import { integerIn } from './arguments.js';
@@ -27,7 +28,7 @@ import {
   type TimeUnit,
 } from './expiry.js';
 import { set, valueReply } from './set.js';
-import { SLICE_BYTES, type Slices } from './slices.js';
+import type { Slices } from './slices.js';
 import {
   bytesOf,
   contentOf,
@@ -122,8 +123,8 @@ function rangeSlices(words: Command, keyspace: Keyspace): Slices {
 
 function* bulkSlices(content: Content, start: number, end: number): Slices {
   yield `$${end - start}\r\n`;
-  for (let at = start; at < end; at += SLICE_BYTES) {
-    yield latin1(content.read(at, Math.min(at + SLICE_BYTES, end)));
+  for (let at = start; at < end; at += thresholds.sliceBytes) {
+    yield latin1(content.read(at, Math.min(at + thresholds.sliceBytes, end)));
   }
   yield '\r\n';
 }

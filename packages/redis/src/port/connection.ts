@@ -11,6 +11,7 @@ import {
   UNFINISHED,
   WORD_MEMORY,
 } from '../protocol/request-parser.js';
+import { thresholds } from '../thresholds.js';
 import { answer } from './answer.js';
 import { type Answer, isLater, isStep, Message, type PortWork, workOf } from './answers.js';
 import type { Buffers, Link, PortClient } from './client.js';
@@ -45,8 +46,6 @@ const MAX_UNSENT_BYTES = 1024 * 1024;
 const UNSENT_SHARE = 1 / 4;
 /** A subscriber that reads too slowly loses its connection, as in Redis. */
 const MAX_UNSENT_MESSAGES = 32 * 1024 * 1024;
-/** A run has at most so many steps. */
-const MAX_STEPS = 256;
 /** The clock is read after so many bytes of commands, and of replies of the port. */
 const BYTES_BETWEEN_CHECKS = 4_096;
 /** A step that has so much memory may use the second half of the limit, as a first reply may. */
@@ -490,7 +489,7 @@ export class Connection implements HostedConnection, Link {
   /** Whether another command fits into the run. */
   #hasSpace(): boolean {
     const isEnded = this.#work !== undefined || this.#nextMessage !== undefined;
-    return !isEnded && this.#replies.length < MAX_STEPS;
+    return !isEnded && this.#replies.length < thresholds.stepsAtOnce;
   }
 
   /** Adds a command to the run. Returns the size of its reply, if it has one already. */

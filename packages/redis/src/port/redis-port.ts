@@ -15,12 +15,13 @@ import { Connection } from './connection.js';
 import { NO_HOST, type PortHost } from './host.js';
 import { Masters } from './masters.js';
 import { Monitors } from './monitors.js';
+import { NodeNumbers } from './node-numbers.js';
 import { Pause } from './pause.js';
 import { numberWord } from './peer-request-words.js';
 import { answerInTurns, answerRequest } from './peer-requests.js';
 import type { PortSocket } from './port-socket.js';
 import { Returns } from './returns.js';
-import { firstNumberOf, ScanCursors } from './scan-cursors.js';
+import { ScanCursors } from './scan-cursors.js';
 import { SlicedQueue } from './sliced-queue.js';
 import { SlowLog } from './slow-log.js';
 import { Subscriptions } from './subscriptions.js';
@@ -49,7 +50,7 @@ export interface RedisPortOptions {
 export class RedisPort {
   readonly #state: PortState;
   readonly #connections = new Map<PortSocket, Connection>();
-  #lastId: number;
+  readonly #ids: NodeNumbers;
   #isFinishing = false;
   #hadLeader = true;
   /**
@@ -65,8 +66,8 @@ export class RedisPort {
       turns = NO_LIMIT,
       reviewMs = 500,
     } = options;
-    // Clients of different nodes have different ids.
-    this.#lastId = firstNumberOf(backend.node);
+    // Outside of a cluster, the ids of clients end with their process, and begin at 1 as in Redis.
+    this.#ids = new NodeNumbers(backend.node, backend.node === 0 ? undefined : random);
     const overflow = (): void => this.#drop(() => true, 'too many messages wait for delivery');
     const subscriptions = new Subscriptions({ clock, turns }, overflow);
     const publish = subscriptions.publish.bind(subscriptions);
@@ -101,7 +102,9 @@ export class RedisPort {
    */
   accept(...arrival: Arrival): void {
     const [socket] = arrival;
-    this.#connections.set(socket, serve(this.#state, ++this.#lastId, ...arrival));
+    let id = this.#ids.next();
+    while (this.#state.clients.has(id)) id = this.#ids.next();
+    this.#connections.set(socket, serve(this.#state, id, ...arrival));
     socket.on('close', () => this.#connections.delete(socket));
     if (this.#isFinishing) this.#connections.get(socket)!.hangUp();
   }

@@ -1,9 +1,7 @@
 import type { Random } from '@dle/common';
+import { NodeNumbers } from './node-numbers.js';
 import { OrderedMap } from './ordered-map.js';
 
-/** Cursors are whole numbers below 2^53, because some clients read them as numbers of JavaScript. */
-const NUMBERS = 2 ** 32;
-const NODES = 2 ** 21;
 /** How many positions a port remembers, and how many bytes they may take. */
 const MAX_POSITIONS = 65_536;
 const MAX_BYTES = 16 * 1024 * 1024;
@@ -31,25 +29,19 @@ class Positions {
 
 /**
  * The positions behind the cursors that `SCAN` has returned at this port, and copies from the
- * other ports. A cursor is the number of the node and a number of its own.
+ * other ports.
  */
 export class ScanCursors {
-  readonly #node: number;
+  readonly #numbers: NodeNumbers;
   readonly #own = new Positions();
   readonly #copies = new Positions();
-  #last: number;
 
   constructor(node: number, random: Random) {
-    this.#node = node % NODES;
-    // After a restart, a cursor from before must not lead to the position of another one.
-    this.#last = random.nextUint32();
+    this.#numbers = new NodeNumbers(node, random);
   }
 
   add(position: Uint8Array): number {
-    this.#last = (this.#last + 1) % NUMBERS;
-    const cursor = this.#node * NUMBERS + this.#last;
-    // No cursor is 0: this means the beginning and the end.
-    if (cursor === 0) return this.add(position);
+    const cursor = this.#numbers.next();
     this.#own.add(cursor, position);
     return cursor;
   }
@@ -63,20 +55,10 @@ export class ScanCursors {
 
   /** Whether this port has returned the cursor. */
   owns(cursor: number): boolean {
-    return nodeOf(cursor) === this.#node;
+    return this.#numbers.owns(cursor);
   }
 
   find(cursor: number): Uint8Array | undefined {
     return this.#own.find(cursor) ?? this.#copies.find(cursor);
   }
-}
-
-/** The number of the node that has returned the cursor. */
-export function nodeOf(cursor: number): number {
-  return Math.floor(cursor / NUMBERS);
-}
-
-/** Returns the lowest of the numbers that belong to a node. */
-export function firstNumberOf(node: number): number {
-  return (node % NODES) * NUMBERS;
 }

@@ -5,8 +5,8 @@ import { SCAN_START } from '../commands/scan.js';
 import { arrayReply, textReply } from '../protocol/replies.js';
 import { contentOf, splitArray } from '../protocol/split-array.js';
 import type { PortClient } from './client.js';
+import { nodeOf } from './node-numbers.js';
 import { numberWord, peerRequest, tell } from './peer-request-words.js';
-import { nodeOf } from './scan-cursors.js';
 
 /** Backends answer this position with an error. */
 const NO_POSITION = new Uint8Array(0);

@@ -11,14 +11,13 @@ import {
   pushReply,
   textReply,
 } from '../protocol/replies.js';
+import { thresholds } from '../thresholds.js';
+import { nodeOf } from './node-numbers.js';
 import { bytesOf, numberIn, numberWord, peerRequest } from './peer-request-words.js';
-import { nodeOf } from './scan-cursors.js';
 import type { Subscriber } from './subscriptions.js';
 import type { Cache, TrackingTable } from './tracking-table.js';
 
-/** After so many keys during one run, the client invalidates everything instead. */
-const MAX_HELD_KEYS = 10_000;
-/** The same for the keys that wait for the node of a redirection. */
+/** A client is disconnected if so many keys wait for the node of its redirection. */
 const MAX_UNSENT_KEYS = 100_000;
 
 const INVALIDATE = textReply('invalidate');
@@ -146,7 +145,7 @@ export class Tracker implements Cache {
       return;
     }
     if (flight === undefined) this.#send(keys);
-    else if (keys === undefined || flight.heldKeys > MAX_HELD_KEYS) flight.held = undefined;
+    else if (keys === undefined || flight.heldKeys > thresholds.heldKeys) flight.held = undefined;
     else {
       flight.held?.push(keys);
       flight.heldKeys += keys.length;
@@ -155,7 +154,7 @@ export class Tracker implements Cache {
 
   readonly #witness = (key: string): void => {
     const changes = this.#flight!.changes!;
-    if (changes.size <= MAX_HELD_KEYS) changes.set(key, (changes.get(key) ?? 0) + 1);
+    if (changes.size <= thresholds.heldKeys) changes.set(key, (changes.get(key) ?? 0) + 1);
   };
 
   #finish(flight: Flight, notes: readonly StepNote[]): void {
@@ -163,7 +162,7 @@ export class Tracker implements Cache {
     if (client === undefined) return;
     client.port.tracking.witnesses.delete(this.#witness);
     const { changes, steps } = flight;
-    const isComplete = changes !== undefined && changes.size <= MAX_HELD_KEYS;
+    const isComplete = changes !== undefined && changes.size <= thresholds.heldKeys;
     const own = new Set<string>();
     for (const { kind, word, step } of notes) {
       const isTracked = this.#choices.get(steps[step]!) ?? this.tracksReads;

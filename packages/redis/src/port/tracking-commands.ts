@@ -16,9 +16,9 @@ import { isWord } from '../protocol/words.js';
 import type { Answer } from './answers.js';
 import type { PortClient } from './client.js';
 import { NAME_OVERHEAD } from './names.js';
+import { nodeOf } from './node-numbers.js';
 import { bytesOf, numberWord, peerRequest } from './peer-request-words.js';
 import { BEFORE_KEYS, type PortCommand, portCommand } from './port-command.js';
-import { nodeOf } from './scan-cursors.js';
 import { Tracker } from './tracker.js';
 
 /** Each new prefix of a client is compared with its others. */

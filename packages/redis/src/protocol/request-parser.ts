@@ -1,5 +1,6 @@
 import { EMPTY_BYTES, MAX_VALUE_BYTES } from '@dle/common';
 import type { Command } from '../backend.js';
+import { thresholds } from '../thresholds.js';
 import { ByteQueue } from './byte-queue.js';
 import { parseInteger } from './integers.js';
 import { splitLine } from './split-line.js';
@@ -21,8 +22,6 @@ export const MAX_COMMAND_BYTES: number = 320 * 1024 * 1024;
 export const WORD_OVERHEAD = 64;
 /** What a word takes in memory in addition to its bytes. */
 export const WORD_MEMORY = 112;
-/** One call reads at most so many words or empty lines. */
-const MAX_WORDS_AT_ONCE = 4_096;
 /** Longer than the name of every command. */
 const MAX_NAME_BYTES = 32;
 /** Only strings and payloads can be longer than a value of the store. */
@@ -116,7 +115,7 @@ export class RequestParser {
 
   #next(): Command | undefined {
     const input = this.#input;
-    let left = MAX_WORDS_AT_ONCE;
+    let left = thresholds.wordsAtOnce;
     while (this.#missing === 0) {
       if (!input.has(1)) return undefined;
       if (input.buffer[input.at] === STAR) {

@@ -2,10 +2,11 @@ import type { Command } from '../../backend.js';
 import type { Keyspace } from '../../keyspace.js';
 import { errorMessage } from '../../protocol/replies.js';
 import type { Content } from '../../strings/content.js';
+import { thresholds } from '../../thresholds.js';
 import { findString, Refusal } from '../access.js';
 import { BAD_SYNTAX, choiceIn, integerIn } from '../arguments.js';
 import { type KeyCommand, ONE_KEY } from '../command.js';
-import { SLICE_BYTES, type Slices, sliced } from '../slices.js';
+import { type Slices, sliced } from '../slices.js';
 import { contentOf } from '../string-content.js';
 import { BYTE_WORK, bitAt, byteOf } from './bit-strings.js';
 
@@ -100,12 +101,15 @@ function* visitParts(
 ): Generator<string, boolean> {
   let sincePause = 0;
   for (const { start, bytes } of value.parts(from, end)) {
-    for (let at = 0; at < bytes.length; at += SLICE_BYTES) {
-      const piece = bytes.length <= SLICE_BYTES ? bytes : bytes.subarray(at, at + SLICE_BYTES);
+    for (let at = 0; at < bytes.length; at += thresholds.sliceBytes) {
+      const piece =
+        bytes.length <= thresholds.sliceBytes
+          ? bytes
+          : bytes.subarray(at, at + thresholds.sliceBytes);
       keyspace.spend?.(piece.length * BYTE_WORK);
       if (!visit(start + at, piece)) return false;
       sincePause += PART_BYTES + piece.length;
-      if (sincePause < SLICE_BYTES) continue;
+      if (sincePause < thresholds.sliceBytes) continue;
       sincePause = 0;
       yield '';
     }

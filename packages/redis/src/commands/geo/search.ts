@@ -1,8 +1,9 @@
 import type { Protocol } from '../../backend.js';
 import type { Keyspace } from '../../keyspace.js';
 import { bulkText } from '../../protocol/reply-list.js';
+import { thresholds } from '../../thresholds.js';
 import { HeldTexts, orderOfNumbers } from '../ordering.js';
-import { foundSlices, SLICE_BYTES, SLICE_ITEMS, type Slices } from '../slices.js';
+import { foundSlices, type Slices } from '../slices.js';
 import {
   buildSortedSet,
   encodeScore,
@@ -57,7 +58,7 @@ function* sortedSlices(query: Query, keyspace: Keyspace, textOf: (found: Found) 
   let text = `*${all.length}\r\n`;
   for (const found of all) {
     text += textOf(found);
-    if (text.length < SLICE_BYTES) continue;
+    if (text.length < thresholds.sliceBytes) continue;
     yield text;
     text = '';
   }
@@ -75,7 +76,7 @@ function* collect(query: Query, keyspace: Keyspace): Generator<string, Found[]> 
   };
   let seen = 0;
   for (const found of search(query, keyspace)) {
-    if (++seen % SLICE_ITEMS === 0) yield '';
+    if (++seen % thresholds.sliceItems === 0) yield '';
     if (found === undefined) continue;
     held.add(found.entry);
     if (all.push(found) < 2 * query.count + SURPLUS) continue;

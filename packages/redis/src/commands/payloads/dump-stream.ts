@@ -1,6 +1,7 @@
 import { CODES } from '../../rdb/format.js';
 import { idText, int64Text, lengthText, nodeText, stringText } from '../../rdb/output.js';
-import { SLICE_BYTES, type Slices } from '../slices.js';
+import { thresholds } from '../../thresholds.js';
+import type { Slices } from '../slices.js';
 import { unpackFields } from '../streams/entries.js';
 import { Group } from '../streams/group.js';
 import { type Id, MIN_ID } from '../streams/ids.js';
@@ -19,7 +20,7 @@ export function* streamSlices(stream: Stream, isForRedis6: boolean): Slices {
   let text = lengthText(nodes);
   for (const part of partsOf(stream, code)) {
     text += part;
-    if (text.length < SLICE_BYTES) continue;
+    if (text.length < thresholds.sliceBytes) continue;
     yield text;
     text = '';
   }

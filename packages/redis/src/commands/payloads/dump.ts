@@ -10,18 +10,12 @@ import { Checksum } from '../../rdb/checksum.js';
 import { CODES } from '../../rdb/format.js';
 import { doubleText, lengthText, stringText } from '../../rdb/output.js';
 import type { Content } from '../../strings/content.js';
+import { thresholds } from '../../thresholds.js';
 import { Refusal } from '../access.js';
 import { type KeyCommand, ONE_KEY } from '../command.js';
 import { isListpack, itemsInOrder } from '../compact.js';
 import { memberOf } from '../sets/member-keys.js';
-import {
-  type ItemText,
-  itemSlices,
-  KEPT_BYTES,
-  SLICE_BYTES,
-  type Slices,
-  sliced,
-} from '../slices.js';
+import { type ItemText, itemSlices, type Slices, sliced } from '../slices.js';
 import { memberIn, scoreIn } from '../sorted-sets/members.js';
 import { Stream } from '../streams/stream.js';
 import { contentOf } from '../string-content.js';
@@ -68,16 +62,16 @@ function* dump(words: Command, keyspace: Keyspace, protocol: Protocol): Slices {
   let length = 0;
   for (const slice of slices()) {
     length += slice.length;
-    if (length <= KEPT_BYTES) kept += slice;
-    if (length > SLICE_BYTES) yield '';
+    if (length <= thresholds.keptSearchBytes) kept += slice;
+    if (length > thresholds.sliceBytes) yield '';
   }
   const checksum = new Checksum();
   let text = `$${length + FOOTER_BYTES}\r\n`;
-  for (const slice of length <= KEPT_BYTES ? [kept] : slices()) {
+  for (const slice of length <= thresholds.keptSearchBytes ? [kept] : slices()) {
     keyspace.spend?.(CHECKSUM_WORK * slice.length);
     checksum.add(replyOf(slice));
     text += slice;
-    if (length <= KEPT_BYTES) break;
+    if (length <= thresholds.keptSearchBytes) break;
     yield text;
     text = '';
   }
@@ -96,8 +90,8 @@ function valueSlices(stored: StoredString, keyspace: Keyspace, words: Command): 
 
 function* stringSlices(content: Content): Slices {
   yield String.fromCharCode(CODES.string) + lengthText(content.length);
-  for (let at = 0; at < content.length; at += SLICE_BYTES) {
-    yield latin1(content.read(at, Math.min(at + SLICE_BYTES, content.length)));
+  for (let at = 0; at < content.length; at += thresholds.sliceBytes) {
+    yield latin1(content.read(at, Math.min(at + thresholds.sliceBytes, content.length)));
   }
 }
 

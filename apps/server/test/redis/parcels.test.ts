@@ -1,0 +1,189 @@
+import { SeededRandom } from '@dle/common';
+import type { Control, Reply, Rpc } from '@dle/net';
+import { onVirtualTime, world } from '@dle/virtual/testing';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { Parcels } from '../../src/redis-calls/parcels.js';
+import { Thresholds, thresholds } from '../../src/shared/thresholds.js';
+import type { VirtualCluster } from '../support/virtual-cluster.js';
+import { RawConnection } from './raw-connection.js';
+import { startRedisCluster } from './redis-cluster.js';
+
+onVirtualTime();
+
+const PART_BYTES = 1_000;
+
+function useTinyParts(): void {
+  thresholds.parcelPartBytes = PART_BYTES;
+  onTestFinished(() => void Object.assign(thresholds, new Thresholds()));
+}
+
+/** Gives the parcels of each node the ids 1, 2, 3 and so on, as older releases do. */
+function countIdsFromOne(): void {
+  const ids = new Map<Parcels, unknown[]>();
+  const shown = (parcels: Parcels, id: unknown): number => {
+    const known = ids.get(parcels) ?? [];
+    ids.set(parcels, known);
+    return known.indexOf(id) + 1 || known.push(id);
+  };
+  const real = (parcels: Parcels, id: unknown): number =>
+    Number(ids.get(parcels)?.[Number(id) - 1] ?? 0);
+  const { offer, take, answer } = Parcels.prototype;
+  const spies = [
+    vi.spyOn(Parcels.prototype, 'offer').mockImplementation(function (this: Parcels, ...given) {
+      return shown(this, offer.apply(this, given));
+    }),
+    vi.spyOn(Parcels.prototype, 'take').mockImplementation(function (this: Parcels, rpc, id) {
+      return take.call(this, rpc, real(this, id));
+    }),
+    vi.spyOn(Parcels.prototype, 'answer').mockImplementation(function (this: Parcels, ...given) {
+      const [control, raw, rpc] = given;
+      const named = control.parcel ? { ...control, parcel: real(this, control.parcel) } : control;
+      const answered = answer.call(this, named, raw, rpc);
+      const id = answered?.control.parcel;
+      return id === undefined ? answered : { control: { parcel: shown(this, id) } };
+    }),
+  ];
+  onTestFinished(() => {
+    for (const spy of spies) spy.mockRestore();
+  });
+}
+
+/**
+ * Holds back the next request of node 3 to `leader` that `isWanted`, or its answer. Resolves with
+ * the function that lets it go on.
+ */
+function holdNext(
+  cluster: VirtualCluster,
+  leader: number,
+  what: 'request' | 'answer',
+  isWanted: (control: Control) => boolean,
+): Promise<() => void> {
+  const rpc = cluster.node(3).internals.consensus!.transport.peer(leader)!.rpc('forward')!;
+  const ask = rpc.ask.bind(rpc);
+  return new Promise((resolve) => {
+    const spy = vi.spyOn(rpc, 'ask').mockImplementation((control, raw, waiter, options) => {
+      if (!isWanted(control)) return ask(control, raw, waiter, options);
+      spy.mockRestore();
+      if (what === 'request') return resolve(() => ask(control, raw, waiter, options));
+      const succeed = (reply: Reply): void => resolve(() => waiter.succeed(reply));
+      ask(control, raw, { succeed, fail: (error) => waiter.fail(error) }, options);
+    });
+  });
+}
+
+const isCall = ({ op }: Control): boolean => op === 'commands';
+const isFetch = ({ op }: Control): boolean => op === 'getPart';
+
+async function moveLeadership(cluster: VirtualCluster, to: number): Promise<void> {
+  await cluster.client.transferLeadership(to);
+  const { core } = cluster.node(3).internals.consensus!.raft;
+  await world.until('a follower that knows the leader', () => core.leader === to || undefined);
+}
+
+// In each test, two leaders hold their first parcel, each for another client of node 3.
+describe.each([
+  ['of this release', () => {}],
+  ['that count their parcels from 1', countIdsFromOne],
+])('with leaders %s', (_, prepare) => {
+  const [a, b] = ['a'.repeat(1.5 * PART_BYTES), 'b'.repeat(1.5 * PART_BYTES)];
+
+  it('a large command does not run as that of another client', async () => {
+    useTinyParts();
+    prepare();
+    const { cluster, connect, redis } = await startRedisCluster(3);
+    const lastPart = holdNext(cluster, 1, 'answer', ({ at }) => at === PART_BYTES);
+    const first = connect(3).rpush('list', a);
+    const goOn = await lastPart;
+    await moveLeadership(cluster, 2);
+    const call = holdNext(cluster, 2, 'request', isCall);
+    const second = connect(3).rpush('list', b);
+    const run = await call;
+    goOn();
+    await world.sleep(100);
+    run();
+    expect([await first, await second]).toEqual([1, 2]);
+    expect(await redis.lrange('list', 0, -1)).toEqual([a, b]);
+  });
+
+  it('a large reply does not go to another client', async () => {
+    useTinyParts();
+    prepare();
+    const { cluster, connect, redis } = await startRedisCluster(3);
+    await redis.mset('a', a, 'b', b);
+    const answer = holdNext(cluster, 1, 'answer', isCall);
+    const first = connect(3).getdel('a');
+    const goOn = await answer;
+    await moveLeadership(cluster, 2);
+    const request = holdNext(cluster, 2, 'request', isFetch);
+    const second = connect(3).getdel('b');
+    const fetch = await request;
+    goOn();
+    await world.sleep(100);
+    fetch();
+    expect([await first, await second]).toEqual([a, b]);
+  });
+});
+
+describe('a reply that is too large for its slot', { tags: 'long' }, () => {
+  it.each([
+    ['hands over the leadership', (cluster: VirtualCluster) => moveLeadership(cluster, 2)],
+    ['stops', async (cluster: VirtualCluster) => void cluster.stopNode(1)],
+  ])('reaches its client if the leader %s meanwhile', async (_, act) => {
+    const { cluster, connect, redis } = await startRedisCluster(3);
+    const value = 'v'.repeat(5_000_000);
+    await redis.set('key', value);
+    const held = holdNext(cluster, 1, 'request', isFetch);
+    const script = "local value = redis.call('GETDEL', KEYS[1]) return { value, value }";
+    const taken = connect(3).eval(script, 1, 'key') as Promise<string[]>;
+    const fetch = await held;
+    await act(cluster);
+    await world.sleep(700);
+    fetch();
+    expect((await taken).map((one) => one === value)).toEqual([true, true]);
+  });
+});
+
+describe('the id of a parcel', () => {
+  const rpc = {} as Rpc;
+  const bytes = Buffer.from('ab');
+  const nodeWith = (seed: number, term = () => 1): Parcels =>
+    new Parcels({ clock: world.clock, random: new SeededRandom(seed), term });
+  const put = (parcels: Parcels, size = bytes.length): number =>
+    Number(parcels.answer({ op: 'putPart', bytes: size, at: 0 }, bytes, rpc)!.control.parcel);
+
+  // A member of an older release sends an id to the node that leads by then.
+  it('names nothing at another node, and neither does that of an older release', () => {
+    const [one, other] = [nodeWith(1), nodeWith(2)];
+    const [id, own] = [put(one), put(other)];
+    const offered = one.offer(rpc, [bytes]);
+    other.offer(rpc, [bytes]);
+    for (const foreign of [id, offered, 1, 2]) {
+      expect(() => other.take(rpc, foreign)).toThrow('dropped');
+      expect(() => other.answer({ op: 'getPart', parcel: foreign }, bytes, rpc)).toThrow('dropped');
+    }
+    expect(other.take(rpc, own)).toEqual(bytes);
+  });
+
+  it('runs no commands of an earlier term, no incomplete ones, and no replies', () => {
+    let term = 1;
+    const parcels = nodeWith(1, () => term);
+    const early = put(parcels);
+    term++;
+    for (const id of [early, put(parcels, 3), parcels.offer(rpc, [bytes])]) {
+      expect(() => parcels.take(rpc, id)).toThrow('dropped');
+    }
+  });
+});
+
+it('the id of a client names no other client after a restart of its node', async () => {
+  const { cluster } = await startRedisCluster(3);
+  const id = await (await RawConnection.open(3)).send('CLIENT ID');
+  await cluster.stopNode(3);
+  await cluster.startNode(3);
+  await cluster.converged();
+  const [stranger, operator] = [await RawConnection.open(3, 'PING'), await RawConnection.open(1)];
+  await world.sleep(2_000);
+  expect(await operator.send(`CLIENT TRACKING ON REDIRECT ${id}`)).toContain('does not exist');
+  expect(await operator.send(`CLIENT KILL ID ${id}`)).toBe(0);
+  expect(await stranger.send('PING')).toBe('PONG');
+});
