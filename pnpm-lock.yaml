@@ -477,6 +477,9 @@ importers:
       '@dle/raft':
         specifier: workspace:*
         version: link:../raft
+      '@dle/redis':
+        specifier: workspace:*
+        version: link:../redis
       '@dle/server':
         specifier: workspace:*
         version: link:../../apps/server

@@ -6,4 +6,6 @@
 export { maxDescriptors } from './admission/max-connections.js';
 export { isAddress } from './sockets/address.js';
 export { certificatesIn, chainOf, textIn } from './tls/pem.js';
+export { FrameKind } from './wire/frame.js';
+export { FrameParser } from './wire/frame-parser.js';
 export { ALWAYS_HELD_BYTES } from './wire/shared-memory.js';

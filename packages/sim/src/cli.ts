@@ -19,6 +19,8 @@ const HELP = `Simulates whole clusters and their clients with faults, and checks
   --without LIST   skip the faults with these numbers, for example 1,3-7
   --no-shrink      do not search for a shorter run of a failure
   --workload NAME  run queue or replicate instead, in one thread, up to the first failure
+  --unreached      list the kinds of messages and the source files of the server that no seed
+                   runs, and fail if one has no reason. It stops as soon as all have one
 
   mutants          check that the simulation finds known mistakes: see mutants --help
 `;
@@ -49,6 +51,7 @@ async function main(): Promise<void> {
       without: { type: 'string', default: '' },
       'no-shrink': { type: 'boolean', default: false },
       workload: { type: 'string' },
+      unreached: { type: 'boolean', default: false },
       help: { type: 'boolean', default: false },
     },
   });
@@ -65,6 +68,11 @@ async function main(): Promise<void> {
   // it.
   process.env.DLE_NATIVE = '0';
   if (values.workload !== undefined) return runWorkload(values.workload, first, count);
+  if (values.unreached) {
+    const { listUnreached } = await import('./reach/unreached.js');
+    if (!(await listUnreached(first, count, print))) process.exitCode = 1;
+    return;
+  }
   const { Coverage } = await import('./checks/coverage.js');
   const { runSeed } = await import('./seed-report.js');
   const { runOnAllCores } = await import('./run-on-all-cores.js');

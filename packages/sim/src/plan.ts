@@ -56,13 +56,17 @@ export interface RedisPlan {
   readonly consumers: number;
   /** Number of clients that run scripts. */
   readonly tellers: number;
+  /** Number of clients that send pipelines. */
+  readonly writers: number;
+  /** Whether a client sends the commands of an operator. */
+  readonly hasInspector: boolean;
   readonly maxMemberBytes: number;
   readonly maxRestMs: number;
   /** Seed for the random numbers of these clients. */
   readonly seed: number;
 }
 
-export type OwnedType = 'hash' | 'list' | 'zset';
+export type OwnedType = 'hash' | 'list' | 'zset' | 'string';
 export type Take = 'BLPOP' | 'BLMOVE' | 'XREADGROUP';
 
 export interface WorkloadPlan {

@@ -5,8 +5,9 @@ import { audit, History } from '@dle/server/testing';
 import { nativeStatus } from '@dle/storage';
 import type { Vfs } from '@dle/storage/internal';
 import type { MemVfs } from '@dle/storage/testing';
-import { isolated } from '@dle/virtual';
+import { isolated, type VirtualSocket } from '@dle/virtual';
 import { Coverage } from './checks/coverage.js';
+import { checkParcelIds } from './checks/parcel-ids.js';
 import { RunHistory } from './checks/run-history.js';
 import { contentOf } from './checks/state.js';
 import { statusProblems } from './checks/status-problems.js';
@@ -21,13 +22,14 @@ import {
   membersOf,
   settledConfiguration,
 } from './cluster/at-rest.js';
-import type { Machine } from './cluster/machine.js';
+import { type Machine, REDIS_PORT } from './cluster/machine.js';
 import { SimCluster } from './cluster/sim-cluster.js';
 import { Nemesis } from './faults/nemesis.js';
 import { OneFault } from './faults/one-fault.js';
 import { drawPlan, type Plan } from './plan.js';
 import { pageProblems } from './redis/page-problems.js';
 import { hasRedisClients, withRedisClients } from './redis/redis-plan.js';
+import { drawThresholds, type ThresholdPlan, withThresholds } from './thresholds.js';
 
 const OPERATOR_HOST = 509;
 /** Events with faults for each node, and the largest number of nodes that count. */
@@ -66,6 +68,8 @@ export interface SimulationOptions {
   readonly mostEvents?: number | undefined;
   /** Called with a line for each important event. */
   readonly trace?: ((line: string) => void) | undefined;
+  /** Called with each socket that connects to the port of a node. */
+  readonly onConnect?: ((socket: VirtualSocket) => void) | undefined;
   /** Replaces the disks of the nodes, to test that the simulation finds defects. */
   readonly wrapDisk?: ((vfs: MemVfs) => Vfs) | undefined;
 }
@@ -141,7 +145,13 @@ export async function simulate(
   // Errors are frequent in a simulation, and their stack traces are expensive.
   if (options.trace === undefined) Error.stackTraceLimit = 0;
   try {
-    return await isolated(() => simulation.run());
+    // `INFO` and `MONITOR` label their lines with the date.
+    const run = () =>
+      isolated(
+        () => simulation.run(),
+        () => simulation.result.virtualMs,
+      );
+    return await withThresholds(simulation.thresholds, run);
   } catch (thrown) {
     throw new SimulationFailure(simulation.result, runHistory.lines, options, thrown);
   } finally {
@@ -150,6 +160,7 @@ export async function simulate(
 }
 
 class Simulation {
+  readonly thresholds: ThresholdPlan;
   readonly #seed: number;
   readonly #runHistory: RunHistory;
   readonly #options: SimulationOptions;
@@ -169,17 +180,24 @@ class Simulation {
     const plan = drawPlan(dice, new Dice(seed, 1));
     const hasRedis = options.redis === true || hasRedisClients(seed);
     this.#plan = hasRedis ? withRedisClients(plan, new Dice(seed, 2)) : plan;
+    this.thresholds = drawThresholds(new Dice(seed, 3));
     this.#options = options;
     const { wrapDisk = (vfs: MemVfs) => vfs } = options;
     const components = { dice, runHistory, coverage: this.#coverage, wrapDisk };
     this.#cluster = new SimCluster(components, this.#plan);
-    const { time } = this.#cluster;
+    const { time, network, machines, coverage, fail } = this.#cluster;
+    const hasParcels = hasRedis && this.thresholds.server.parcelPartBytes !== undefined;
+    network.onConnect = (socket) => {
+      if (socket.remotePort === REDIS_PORT) return;
+      options.onConnect?.(socket);
+      if (hasParcels && socket.host <= machines.length) checkParcelIds({ coverage, fail }, socket);
+    };
     this.#history = new History({ now: () => time.now });
   }
 
   async run(): Promise<SimulationResult> {
     const cluster = this.#cluster;
-    cluster.say('plan', JSON.stringify(this.#plan));
+    cluster.say('plan', JSON.stringify({ ...this.#plan, thresholds: this.thresholds }));
     if (this.#plan.skew > 0) cluster.coverage.count('clocks with different speeds');
     for (const machine of cluster.machines) cluster.startLater(machine);
     if (this.#plan.formsWithoutFaults) {

@@ -84,6 +84,7 @@ const EVENTS = [
   'get answered',
   'get without answer',
   'dump compared',
+  'backup compared',
   'call done',
   'call done, conditions not met',
   'call refused',
@@ -112,6 +113,13 @@ const EVENTS = [
   'redis: tree of three levels',
   'redis: page with a patch',
   'redis: pages swept',
+  'redis: paged string',
+  'redis: string watched',
+  'redis: pipeline sent',
+  'redis: watched transaction run',
+  'redis: keys listed',
+  'redis: parcel named',
+  'redis: part of a reply fetched',
 ] as const;
 
 export type SimEvent = (typeof EVENTS)[number];

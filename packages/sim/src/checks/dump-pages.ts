@@ -1,8 +1,7 @@
 import { compareBytes } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
 import { type DumpPage, readPairs } from '@dle/protocol';
-import { nameOfPayload } from '@dle/server/testing';
-import type { Ledger, Pairs } from './ledger.js';
+import { type Ledger, nameOf, type Pairs } from './ledger.js';
 
 export interface DumpRules {
   /** Returns the lowest index that the dump may show, when the first page has arrived. */
@@ -51,7 +50,7 @@ export class DumpPages {
   #compare(pairs: Uint8Array): string | undefined {
     for (const pair of readPairs(pairs)) {
       const key = latin1(pair.key);
-      const value = nameOfPayload(pair.value);
+      const value = nameOf(key, pair.value);
       const expected = this.#state.get(key);
       if (value !== expected) return `${key} is ${value}, but it had ${expected} at ${this.#index}`;
       if (this.#found.has(key)) return `${key} is repeated`;

@@ -2,8 +2,9 @@ import { latin1 } from '@dle/common/internal';
 import { SESSION_ID_BYTES } from '@dle/protocol';
 import { nameOfPayload } from '@dle/server/testing';
 import { RecordKind } from '@dle/storage/internal';
+import { pagedValue } from './paged-strings.js';
 import type { Store } from './state.js';
-import { isOfRedis, isSystemKey, partsOf, systemKey } from './system-records.js';
+import { isOfRedis, isSystemKey, nameIn, partsOf, systemKey } from './system-records.js';
 
 /** The effect of an entry on a key of clients. */
 export interface Write {
@@ -39,7 +40,9 @@ export type Pairs = ReadonlyMap<string, string>;
 export class Ledger {
   readonly #writes: Write[] = [];
   readonly #entries: LedgerEntry[] = [];
-  readonly #keys = new Set<string>();
+  readonly #records = new Map<string, Uint8Array>();
+  /** The keys whose lifetime records the unfinished step has written, with the index of each. */
+  readonly #withNewHeads = new Map<string, number>();
   /** The entries after which more of the same step follow. */
   readonly #continued = new Set<number>();
   #index = 0;
@@ -61,12 +64,12 @@ export class Ledger {
 
   /** The existing keys of clients. */
   get keys(): ReadonlySet<string> {
-    return new Set([...this.#keys].filter((key) => !isSystemKey(key)));
+    return new Set([...this.#records.keys()].filter((key) => !isSystemKey(key)));
   }
 
   /** All existing keys, including system keys. */
   get allKeys(): ReadonlySet<string> {
-    return this.#keys;
+    return new Set(this.#records.keys());
   }
 
   /**
@@ -108,6 +111,18 @@ export class Ledger {
     return pairs;
   }
 
+  /** Returns all records after the entry at `index`, with those of the cluster. */
+  recordsAt(index: number): Map<string, Uint8Array> {
+    const all = new Map<string, Uint8Array>();
+    for (const { records } of this.#entries.filter((entry) => entry.index <= index)) {
+      for (const { key, value } of records) {
+        if (value === undefined) all.delete(key);
+        else all.set(key, value);
+      }
+    }
+    return all;
+  }
+
   /** Whether the value that `key` has after the entry at `index` has a time to live. */
   hasDeadline(key: string, index: number): boolean {
     const written = this.#writes.findLast((write) => write.key === key && write.index <= index);
@@ -137,13 +152,27 @@ export class Ledger {
     this.#entries.push(entry);
     const { index } = entry;
     for (const { key, value } of entry.records) {
-      if (value === undefined) this.#keys.delete(key);
-      else this.#keys.add(key);
+      if (value === undefined) this.#records.delete(key);
+      else this.#records.set(key, value);
+      const owner = nameIn('lifetime', key);
+      if (owner !== undefined && !isSystemKey(owner)) this.#withNewHeads.set(owner, index);
       if (isSystemKey(key)) continue;
       const isCollection = isOfRedis(key) && !!lifetimeIn(entry.records, key)?.idAndHead;
-      this.#writes.push({ index, key, value: value && nameOfPayload(value), isCollection });
+      this.#writes.push({ index, key, value: value && nameOf(key, value), isCollection });
     }
+    if (this.#continued.has(index)) return;
+    for (const [key, headIndex] of this.#withNewHeads) {
+      const value = pagedValue(this.#records, key);
+      if (value === undefined) continue;
+      this.#writes.push({ index: headIndex, key, value: nameOf(key, value), isCollection: false });
+    }
+    this.#withNewHeads.clear();
   }
+}
+
+/** Returns what the ledger keeps of a value. Redis clients write no payloads with a name. */
+export function nameOf(key: string, value: Uint8Array): string {
+  return isOfRedis(key) ? latin1(value) : nameOfPayload(value);
 }
 
 /** Returns the lifetime record that an entry has written with `key`. */

@@ -38,7 +38,18 @@ export function slotProblems(ledger: Ledger): string[] {
 
 /** Size of a session id in bytes. */
 const SESSION_ID_BYTES = 12;
-const LASTING = ['clock', 'page', 'script', 'scriptAge', 'events'] as const;
+const LASTING = [
+  'clock',
+  'page',
+  'script',
+  'scriptAge',
+  'events',
+  'eventFlags',
+  'timeOfDay',
+  'stringPage',
+  'pagedString',
+  'endedString',
+] as const;
 
 /**
  * Returns the locks, deadlines, session keys and deleted collections that still exist after all

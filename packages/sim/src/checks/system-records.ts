@@ -15,6 +15,11 @@ const LETTERS = {
   script: 'y',
   scriptAge: 'v',
   events: 'e',
+  eventFlags: 'f',
+  timeOfDay: 'w',
+  stringPage: 'q',
+  pagedString: 'P',
+  endedString: 'Z',
 } as const;
 
 export type SystemRecord = keyof typeof LETTERS;
@@ -40,6 +45,8 @@ export const OF_REDIS = 'r/';
 const DATABASES = 16;
 /** A lifetime record with a collection is longer than all others. */
 const MIN_COLLECTION_BYTES = 18;
+/** Added to the first byte of the lifetime record of a paged string. */
+const STRING_FLAG = 128;
 
 /** Whether a stored key is that of a client, in any Redis database. */
 export function isOfClient(key: string): boolean {
@@ -51,9 +58,17 @@ export function isOfRedis(key: string): boolean {
   return isSystemKey(key) ? key.charCodeAt(PREFIX.length) < DATABASES : key.startsWith(OF_REDIS);
 }
 
-/** Returns the parts of a lifetime record. Only a Redis collection has an id and a head. */
-export function partsOf(record: Uint8Array): { lifetime: Uint8Array; idAndHead?: Uint8Array } {
+export interface LifetimeParts {
+  readonly lifetime: Uint8Array;
+  /** Only of a Redis collection. */
+  readonly idAndHead?: Uint8Array;
+  /** Only of a paged string. */
+  readonly stringHead?: Uint8Array;
+}
+
+export function partsOf(record: Uint8Array): LifetimeParts {
   if (record.length < MIN_COLLECTION_BYTES) return { lifetime: record };
-  const end = 1 + record[0]!;
-  return { lifetime: record.subarray(1, end), idAndHead: record.subarray(end) };
+  const end = 1 + (record[0]! % STRING_FLAG);
+  const [lifetime, rest] = [record.subarray(1, end), record.subarray(end)];
+  return record[0]! < STRING_FLAG ? { lifetime, idAndHead: rest } : { lifetime, stringHead: rest };
 }

@@ -1,24 +1,42 @@
-import { DleError, type DleErrorCode, isDleError, silentLogger, toBytes } from '@dle/common';
+import {
+  DleError,
+  type DleErrorCode,
+  EMPTY_BYTES,
+  equalBytes,
+  isDleError,
+  silentLogger,
+  toBytes,
+} from '@dle/common';
+import { latin1 } from '@dle/common/internal';
 import { Dice } from '@dle/common/testing';
 import { PROTOCOL_RANGE, type Reply, TcpClient } from '@dle/net';
 import {
+  type BackupPart,
+  backupRequest,
   dumpRequest,
   type Envelope,
   getRequest,
+  locksRequest,
+  parseBackupPart,
   parseDumpPage,
   parseGetResult,
+  parseLocksResult,
   type ReadLevel,
   releaseRequest,
 } from '@dle/protocol';
-import { type History, nameOfPayload } from '@dle/server/testing';
+import type { History } from '@dle/server/testing';
+import { RecordView } from '@dle/storage/internal';
 import type { Life } from '@dle/virtual';
 import { DumpPages } from '../checks/dump-pages.js';
+import { nameOf } from '../checks/ledger.js';
+import { systemKey } from '../checks/system-records.js';
 import type { Machine } from '../cluster/machine.js';
 import type { SimCluster } from '../cluster/sim-cluster.js';
 import { EXPECTED_CODES } from './call-log.js';
 
 const LEVELS: readonly ReadLevel[] = ['linearizable', 'lease', 'follower', 'stale'];
 const TIMEOUT_MS = 1_000;
+const BACKUP_PART_BYTES = 8_192;
 /** Longest pause between two reads, and between two pages of a dump, in election timeouts. */
 const REST_TIMEOUTS = 12;
 const PAGE_REST_TIMEOUTS = 3;
@@ -93,25 +111,76 @@ export class Reader {
       },
     );
     const source = { machine, client };
-    const outcome = await (this.#dice.chance(0.3) ? this.#get(source) : this.#dump(source)).catch(
-      (thrown: unknown) => {
-        const error = DleError.from(thrown);
-        if (!isDleError(error, ...CODES)) this.#complain(`it got: ${error}`);
-        return `${error}`;
-      },
-    );
+    const outcome = await this.#readFrom(source).catch((thrown: unknown) => {
+      const error = DleError.from(thrown);
+      if (!isDleError(error, ...CODES)) this.#complain(`it got: ${error}`);
+      return `${error}`;
+    });
     this.#cluster.say(`reader at ${machine.id}`, outcome);
     await client.close();
   }
 
   /** Returns a description of the result. */
+  #readFrom(source: Source): Promise<string> {
+    const lot = this.#dice.between(0, 19);
+    if (lot < 6) return this.#get(source);
+    if (lot < 8) return this.#listLocks(source);
+    return lot < 11 ? this.#backUp(source) : this.#dump(source);
+  }
+
+  async #listLocks(source: Source): Promise<string> {
+    const { ledger } = this.#cluster.invariants;
+    const { control, raw } = await this.#ask(
+      source,
+      locksRequest({ gte: EMPTY_BYTES, lt: undefined }),
+    );
+    const { locks } = parseLocksResult(control, raw);
+    for (const { key, token } of locks) {
+      const grant = ledger.entries.find(({ index }) => index === token);
+      const name = systemKey('lock', latin1(key));
+      if (grant?.records.some((record) => record.key === name && record.value) === true) continue;
+      return this.#complain(`entry ${token} has not granted the lock ${latin1(key)}`);
+    }
+    return `${locks.length} locks`;
+  }
+
+  /** A backup has every record of the committed state at its index, and no other. */
+  async #backUp(source: Source): Promise<string> {
+    const { ledger } = this.#cluster.invariants;
+    const [maxBytes, least] = [BACKUP_PART_BYTES, this.#acknowledged()];
+    let part: BackupPart | undefined;
+    let missing: Map<string, Uint8Array> | undefined;
+    do {
+      const request = backupRequest({ cursor: part?.cursor, after: part?.next, maxBytes });
+      const { control, raw } = await this.#ask(source, request);
+      part = parseBackupPart(control, raw);
+      const { index, records } = part;
+      if (index < least) return this.#complain(`a backup at ${index} lacks entry ${least}`);
+      missing ??= ledger.recordsAt(index);
+      const record = new RecordView(records, { name: 'a part of a backup', offset: 0 });
+      while (record.end < records.length) {
+        record.moveTo(record.end);
+        const [key, expected] = [latin1(record.key), missing.get(latin1(record.key))];
+        if (expected === undefined || !equalBytes(expected, record.value)) {
+          return this.#complain(`a backup at ${index} has a wrong ${JSON.stringify(key)}`);
+        }
+        missing.delete(key);
+      }
+      this.#compact(source.machine);
+    } while (part.next !== undefined);
+    if (missing.size > 0) return this.#complain(`a backup lacks ${missing.size} records`);
+    this.#cluster.coverage.count('backup compared');
+    await this.#ask(source, releaseRequest(part.cursor));
+    return `backup at ${part.index}`;
+  }
+
   async #get(source: Source): Promise<string> {
     const { ledger } = this.#cluster.invariants;
     const { key } = this.#dice.pick([...ledger.writes.slice(-10), { key: 'k1' }]);
     const least = this.#appliedAt(source.machine);
     const { control, raw } = await this.#ask(source, getRequest(toBytes(key), 'stale'));
     const { value } = parseGetResult(control, raw);
-    const name = value && nameOfPayload(value);
+    const name = value && nameOf(key, value);
     const what = `stale get ${key}: ${name}`;
     if (ledger.hasHeld(key, name, least())) return what;
     // The node leaves out a key that has expired by its own clock.
@@ -119,7 +188,6 @@ export class Reader {
     return this.#complain(`${what}, which it was not at ${least()} or later`);
   }
 
-  /** Returns a description of the result. */
   async #dump(source: Source): Promise<string> {
     const level = this.#dice.pick(LEVELS);
     const maxBytes = this.#dice.magnitude(this.#maxBytes);

@@ -66,6 +66,11 @@ export class SimCluster {
   #lives = 0;
   #isCalm = false;
 
+  /** Ends the run after the present event. */
+  readonly fail = (problem: string): void => {
+    this.#broken ??= new InvariantViolation(problem);
+  };
+
   constructor({ dice, runHistory, coverage, wrapDisk }: SimClusterComponents, plan: Plan) {
     this.dice = dice;
     this.coverage = coverage;
@@ -95,9 +100,7 @@ export class SimCluster {
       coverage,
       timeouts: (count: number) => this.timeouts(count),
       wasDamaged: (machine: Machine) => this.damagedFiles(machine).size > 0,
-      fail: (problem: string) => {
-        this.#broken ??= new InvariantViolation(problem);
-      },
+      fail: this.fail,
       nextNumber: () => ++this.#lives,
       born: (life: Life, machine: Machine) => void this.#machineOf.set(life, machine),
       exited: (machine: Machine, error: DleError) => this.#exited(machine, error),

@@ -29,6 +29,9 @@ export interface RedisRun {
 const REFUSAL = new RegExp(
   `^(LOADING |OOM |ERR (${EXPECTED_CODES.join('|')}) |ERR DLE_LIMIT the call needs a long time)`,
 );
+const REFUSED: Outcome = { kind: 'refused' };
+/** A watch ends with one of the last two. */
+const CLIENT_CODES = [...EXPECTED_CODES, 'DLE_HISTORY_GONE', 'DLE_ABORTED'] as const;
 const UNKNOWN = 'ERR DLE_OUTCOME_UNKNOWN ';
 const TIMEOUT_MS = 2_500;
 /** A read of a whole collection takes long in a narrow network. */
@@ -69,25 +72,19 @@ export class Caller {
   }
 
   /** Sends one command, or a transaction. */
-  async send(
-    commands: readonly Words[],
-    timeoutMs: number = this.#run.isCalm ? CALM_TIMEOUT_MS : TIMEOUT_MS,
-  ): Promise<Outcome> {
-    const { cluster } = this.#run;
-    const connection = await this.#connect();
-    const reply = await connection?.send(commands, timeoutMs);
-    const outcome: Outcome = connection === undefined ? { kind: 'refused' } : this.#judge(reply);
-    if (connection !== undefined) {
-      const result = reply === undefined ? 'no reply' : brief(reply);
-      cluster.say(
-        `${this.name} at ${connection.machine.id}`,
-        `${commands.map(brief).join(' ')}: ${result}`,
-      );
-    }
-    if (outcome.kind === 'done') return outcome;
-    this.close();
-    await this.sleep(REST_AFTER_FAILURE_MS);
-    return outcome;
+  async send(commands: readonly Words[], timeoutMs?: number): Promise<Outcome> {
+    return (await this.#sendOn(await this.#connect(), commands, false, timeoutMs))[0]!;
+  }
+
+  /** Does the same as `send`, on the connection of the last command. */
+  async goOn(commands: readonly Words[]): Promise<Outcome> {
+    const connection = this.#connection?.isClosed === false ? this.#connection : undefined;
+    return (await this.#sendOn(connection, commands, false))[0]!;
+  }
+
+  /** Sends several commands at once, and returns the outcome of each. */
+  async pipeline(commands: readonly Words[]): Promise<Outcome[]> {
+    return this.#sendOn(await this.#connect(), commands, true);
   }
 
   /** Retries a command that may run twice, until it has a reply. */
@@ -98,22 +95,25 @@ export class Caller {
     }
   }
 
-  /** Writes a key of database 0 with the client of dle. */
-  async put(key: string, value: string): Promise<Outcome> {
+  /** Runs `use` with a client of dle, which sees database 0. */
+  async withClient(what: string, use: (client: Client) => Promise<Reply>): Promise<Outcome> {
     const { cluster } = this.#run;
     const sockets = cluster.network.socketsOf(this.#life, this.#host);
     const client = new Client(
       { clock: this.#life.clock, random: this.dice.random, logger: silentLogger, sockets },
       { endpoints: cluster.machines.map(({ address }) => address), requestTimeoutMs: TIMEOUT_MS },
     );
-    const outcome = await client.put(key, value).then(
-      (): Outcome => ({ kind: 'done', reply: 'OK' }),
+    const outcome = await use(client).then(
+      (reply): Outcome => ({ kind: 'done', reply }),
       (thrown: unknown): Outcome => {
-        if (!isDleError(thrown, ...EXPECTED_CODES)) this.complain(`a put got ${thrown}`);
+        if (!isDleError(thrown, ...CLIENT_CODES)) this.complain(`${what} got ${thrown}`);
         return { kind: DleError.from(thrown).effect === 'none' ? 'refused' : 'unknown' };
       },
     );
-    cluster.say(this.name, `put ${key}: ${outcome.kind}`);
+    cluster.say(
+      this.name,
+      `${what}: ${outcome.kind === 'done' ? brief(outcome.reply) : outcome.kind}`,
+    );
     await client.close();
     return outcome;
   }
@@ -134,6 +134,29 @@ export class Caller {
   close(): void {
     this.#connection?.close();
     this.#connection = undefined;
+  }
+
+  /** Returns the outcome of each command, or only that of the last one. */
+  async #sendOn(
+    connection: Connection | undefined,
+    commands: readonly Words[],
+    isPipeline: boolean,
+    timeoutMs: number = this.#run.isCalm ? CALM_TIMEOUT_MS : TIMEOUT_MS,
+  ): Promise<Outcome[]> {
+    const last = await connection?.send(commands, timeoutMs);
+    const replies = isPipeline ? commands.map((_, at) => connection?.replies[at]) : [last];
+    const outcomes = replies.map((reply): Outcome => (connection ? this.#judge(reply) : REFUSED));
+    if (connection !== undefined) {
+      const results = replies.map((reply) => (reply === undefined ? 'no reply' : brief(reply)));
+      this.#run.cluster.say(
+        `${this.name} at ${connection.machine.id}`,
+        `${commands.map(brief).join(' ')}: ${results.join(' ')}`,
+      );
+    }
+    if (outcomes.every(({ kind }) => kind === 'done')) return outcomes;
+    this.close();
+    await this.sleep(REST_AFTER_FAILURE_MS);
+    return outcomes;
   }
 
   async #connect(): Promise<Connection | undefined> {

@@ -12,6 +12,8 @@ const KEEP_ALIVE_TIMEOUTS = 5;
 /** A connection to the Redis port of one node, for one request at a time. */
 export class Connection {
   readonly machine: Machine;
+  /** The replies to the commands of the last `send`, as far as they have arrived. */
+  replies: Reply[] = [];
   readonly #cluster: SimCluster;
   readonly #life: Life;
   readonly #socket: VirtualSocket;
@@ -44,6 +46,7 @@ export class Connection {
   send(commands: readonly Words[], timeoutMs: number): Promise<Reply | undefined> {
     this.#socket.write(Buffer.from(commands.map(encode).join(''), 'latin1'));
     this.#awaited = commands.length;
+    this.replies = [];
     const { clock } = this.#life;
     let cancel: () => void;
     const keepAlive = (): void => {
@@ -71,6 +74,7 @@ export class Connection {
     this.#received += text;
     for (let parsed = parse(this.#received, 0); parsed; parsed = parse(this.#received, 0)) {
       this.#received = this.#received.slice(parsed.end);
+      this.replies.push(parsed.reply);
       if (--this.#awaited === 0) this.#settle(parsed.reply);
     }
   }

@@ -3,12 +3,15 @@ import type { OwnedType } from '../plan.js';
 import type { Caller } from './caller.js';
 import type { Reply, Words } from './connection.js';
 
+type CollectionType = Exclude<OwnedType, 'string'>;
+
 /** A member with its value or score, in the order of the type. A list has no values. */
 type Item = readonly [member: string, value: string];
 
 interface Value {
-  /** Undefined for a string. */
-  readonly items: readonly Item[] | undefined;
+  /** A collection has items, and a string has a text. */
+  readonly items?: readonly Item[];
+  readonly text?: string;
   readonly expires: boolean;
 }
 
@@ -32,7 +35,7 @@ const MOST_ADDED = 60;
 const MAX_TTL_MS = 2_000;
 
 /** Returns the command that reads a whole collection. */
-export function readAll(type: OwnedType, key: string): Command {
+export function readAll(type: CollectionType, key: string): Command {
   if (type === 'list') return read(['LRANGE', key, 0, -1], (items) => [items.map(memberOf)]);
   const words = type === 'hash' ? ['HGETALL', key] : ['ZRANGE', key, 0, -1, 'WITHSCORES'];
   return read(words, (items) => [items.flat()]);
@@ -41,7 +44,7 @@ export function readAll(type: OwnedType, key: string): Command {
 /** Returns a command on the members of `key`, which probably has the items `known`. */
 export function drawMemberCommand(
   caller: Caller,
-  type: OwnedType,
+  type: CollectionType,
   key: string,
   known: readonly Item[],
 ): Command {
@@ -118,7 +121,7 @@ export function remove(key: string): Command {
 }
 
 export function overwrite(key: string): Command {
-  const text = { items: undefined, expires: false };
+  const text = { text: 'text', expires: false };
   return { sent: [['SET', key, 'text']], run: (keys) => ['OK', { ...keys, [key]: text }] };
 }
 
@@ -151,6 +154,10 @@ function drawOfList({ dice, key, from, count, member }: Choices): Command {
     ]),
     write(['RPOP', key], (items) => [items.at(-1)?.[0] ?? null, items.slice(0, -1)]),
     write(['LREM', key, 0, member], (items) => without(items, (at) => items[at]![0] === member)),
+    write(['LTRIM', key, from, from + count], (items) => [
+      'OK',
+      items.slice(from, from + count + 1),
+    ]),
     read(['LINDEX', key, from], (items) => [items[from]?.[0] ?? null]),
   ]);
 }

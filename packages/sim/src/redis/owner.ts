@@ -1,4 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
+import type { Client } from '@dle/client';
+import { latin1 } from '@dle/common/internal';
 import { OF_REDIS } from '../checks/system-records.js';
 import type { OwnedType } from '../plan.js';
 import { brief, Caller, type Outcome, type RedisRun } from './caller.js';
@@ -13,6 +15,7 @@ import {
   remove,
   transaction,
 } from './owned-commands.js';
+import { drawStringCommand, readString } from './owned-strings.js';
 
 /** Each command of unknown outcome multiplies the states. After so many, the owner takes new keys. */
 const MOST_UNKNOWN = 3;
@@ -28,6 +31,8 @@ class KeyModel {
   readonly names: readonly [string, string];
   /** Number of commands of unknown outcome. */
   unknown = 0;
+  /** Each key with each text that it may have had. */
+  readonly texts = new Set<string>();
   #states: readonly State[] = [{ keys: {}, pending: [] }];
 
   constructor(prefix: string) {
@@ -66,6 +71,7 @@ class KeyModel {
       if (states.some((known) => this.#isSame(known, state))) return;
       states.push(state);
       const { keys, pending } = state;
+      for (const name of this.names) this.texts.add(`${name} ${keys[name]?.text}`);
       for (const late of pending) {
         visit({ keys: late.run(keys)[1], pending: pending.filter((one) => one !== late) });
       }
@@ -86,13 +92,16 @@ class KeyModel {
   }
 }
 
-/** A client that has its collections to itself, and compares each reply with a model. */
+/** A client that has its keys to itself, and compares each reply with a model. */
 export class Owner {
   readonly #run: RedisRun;
   readonly #type: OwnedType;
   readonly #database: number;
   readonly #caller: Caller;
   readonly #models: KeyModel[] = [];
+  /** Each key with each value that a watch of dle has reported for it. */
+  readonly #watched = new Set<string>();
+  readonly #stopping = new AbortController();
   #hasFailed = false;
 
   constructor(run: RedisRun, type: OwnedType, number: number) {
@@ -103,6 +112,7 @@ export class Owner {
   }
 
   async work(): Promise<void> {
+    if (this.#isReadByDle) void this.#watch();
     while (!this.#run.isCalm && !this.#hasFailed) {
       const model = new KeyModel(`${OF_REDIS}${this.#caller.name}/${this.#models.length}`);
       this.#models.push(model);
@@ -114,15 +124,46 @@ export class Owner {
   }
 
   async audit(): Promise<void> {
+    this.#stopping.abort();
     for (const model of this.#hasFailed ? [] : this.#models) {
       for (const key of model.names) {
-        const command = readAll(this.#type, key);
+        const command = this.#readAll(key);
         const reply = await this.#caller.insist(command.sent[0]!);
         this.#note(model, command, { kind: 'done', reply });
         this.#run.cluster.coverage.count('redis: collection compared');
       }
     }
+    for (const change of this.#hasFailed ? [] : this.#watched) {
+      if (this.#models.some(({ texts }) => texts.has(change))) continue;
+      this.#caller.complain(`a watch has reported ${brief(change)}, which never was so`);
+    }
     this.#caller.close();
+  }
+
+  /** Clients of dle see the strings of database 0, which nodes assemble from their pages. */
+  get #isReadByDle(): boolean {
+    return this.#type === 'string' && this.#database === 0;
+  }
+
+  async #watch(): Promise<void> {
+    const { signal } = this.#stopping;
+    const prefix = `${OF_REDIS}${this.#caller.name}/`;
+    while (!signal.aborted) {
+      await this.#caller.withClient(`watch ${prefix}`, async (client) => {
+        for await (const { changes } of client.watch({ prefix }, { signal })) {
+          for (const { key, value } of changes) {
+            this.#watched.add(`${latin1(key)} ${value && latin1(value)}`);
+            this.#run.cluster.coverage.count('redis: string watched');
+          }
+        }
+        return null;
+      });
+      await this.#caller.rest();
+    }
+  }
+
+  #readAll(key: string): Command {
+    return this.#type === 'string' ? readString(key) : readAll(this.#type, key);
   }
 
   async #step(model: KeyModel): Promise<void> {
@@ -130,7 +171,14 @@ export class Owner {
     const { dice } = caller;
     if (this.#database === 0 && dice.chance(0.08)) {
       const key = dice.pick(model.names);
-      this.#note(model, overwrite(key), await caller.put(key, 'text'));
+      const put = (client: Client): Promise<Reply> => client.put(key, 'text').then(() => 'OK');
+      this.#note(model, overwrite(key), await caller.withClient(`put ${key}`, put));
+      return;
+    }
+    if (this.#isReadByDle && dice.chance(0.15)) {
+      const [key, read] = [dice.pick(model.names), dice.pick([byGet, byRange])];
+      const outcome = await caller.withClient(`read ${key}`, (client) => read(client, key));
+      this.#note(model, readString(key), outcome);
       return;
     }
     let keys = model.likely;
@@ -147,10 +195,12 @@ export class Owner {
     const { dice } = this.#caller;
     const [key, other] = dice.chance(0.5) ? [first, second] : [second, first];
     const value = keys[key];
-    if (value !== undefined && value.items === undefined && dice.chance(0.7)) return remove(key);
-    if (dice.chance(0.1)) return readAll(this.#type, key);
+    const type = this.#type;
+    if (type !== 'string' && value?.text !== undefined && dice.chance(0.7)) return remove(key);
+    if (dice.chance(0.1)) return this.#readAll(key);
     if (dice.chance(value === undefined ? 0.05 : 0.4)) return drawKeyCommand(dice, key, other);
-    return drawMemberCommand(this.#caller, this.#type, key, value?.items ?? []);
+    if (type === 'string') return drawStringCommand(this.#caller, key, value?.text);
+    return drawMemberCommand(this.#caller, type, key, value?.items ?? []);
   }
 
   #note(model: KeyModel, command: Command, outcome: Outcome): void {
@@ -159,6 +209,16 @@ export class Owner {
     this.#hasFailed = true;
     this.#caller.complain(problem);
   }
+}
+
+async function byGet(client: Client, key: string): Promise<Reply> {
+  const value = await client.get(key);
+  return value === undefined ? null : latin1(value);
+}
+
+async function byRange(client: Client, key: string): Promise<Reply> {
+  for await (const { value } of client.range({ prefix: key })) return latin1(value!);
+  return null;
 }
 
 /** Keeps only the first word of each error. */

@@ -1,5 +1,6 @@
 import { latin1 } from '@dle/common/internal';
 import type { Coverage } from '../checks/coverage.js';
+import { stringProblems } from '../checks/paged-strings.js';
 import { contentOf, type Store } from '../checks/state.js';
 import { nameIn, partsOf, systemKey } from '../checks/system-records.js';
 
@@ -19,8 +20,9 @@ export function pageProblems(name: string, store: Store, coverage: Coverage): st
   const pages = new Map([...content].filter(([key]) => nameIn('page', key) !== undefined));
   const indexOf = (key: string): number | undefined =>
     store.getEntry(Buffer.from(key, 'latin1'))?.index;
-  const problems: string[] = [];
+  const problems = stringProblems(name, content);
   for (const [record, value] of content) {
+    if (nameIn('pagedString', record) !== undefined) coverage.count('redis: paged string');
     const key = nameIn('lifetime', record);
     const idAndHead = key === undefined ? undefined : partsOf(value).idAndHead;
     if (idAndHead === undefined) continue;

@@ -4,6 +4,8 @@ import type { SimCluster } from '../cluster/sim-cluster.js';
 import type { RedisPlan } from '../plan.js';
 import { Bank } from './bank.js';
 import type { RedisRun } from './caller.js';
+import { Inspector } from './inspector.js';
+import { Journal } from './journal.js';
 import { Owner } from './owner.js';
 import { Queue } from './queue.js';
 
@@ -26,6 +28,8 @@ export class RedisClients {
       ...plan.owners.map((type, at) => new Owner(run, type, at)),
       ...plan.queues.map((take) => new Queue(run, take)),
       ...(plan.tellers > 0 ? [new Bank(run)] : []),
+      ...(plan.writers > 0 ? [new Journal(run)] : []),
+      ...(plan.hasInspector ? [new Inspector(run)] : []),
     ];
     const stopped = new Promise<void>((resolve) => {
       this.#stop = resolve;

@@ -1,7 +1,7 @@
 import type { Dice } from '@dle/common/testing';
-import type { Fault, OwnedType, Plan, Take } from '../plan.js';
+import type { Change, Fault, OwnedType, Plan, Take } from '../plan.js';
 
-const OWNED_TYPES: readonly OwnedType[] = ['hash', 'list', 'zset'];
+const OWNED_TYPES: readonly OwnedType[] = ['hash', 'list', 'zset', 'string'];
 const TAKES: readonly Take[] = ['BLPOP', 'BLMOVE', 'XREADGROUP'];
 
 /** One seed in six has Redis clients, because these runs take longer. */
@@ -11,11 +11,18 @@ export function hasRedisClients(seed: number): boolean {
 
 /** Adds Redis clients to a plan. They take the place of most other clients. */
 export function withRedisClients(plan: Plan, dice: Dice): Plan {
-  const { options, tuning, network, workload, coordination } = plan;
+  const { options, tuning, network, workload, operator, coordination } = plan;
   const more: readonly Fault[] = dice.pick([[], ['changeLeaders'], ['fillDisk', 'fillDisk']]);
   const steps = Array<Fault>(dice.pick([0, 1, Math.ceil(plan.faults.length / 3)])).fill('longStep');
+  // Transfers keep all connections, so what a leader holds for a member is there when it returns.
+  const transfers = {
+    ...operator,
+    changes: [...operator.changes, ...Array<Change>(4 * operator.changes.length).fill('transfer')],
+    msBetweenChanges: Math.ceil(options.electionTimeoutMs / 4),
+  };
   return {
     ...plan,
+    operator: dice.chance(0.4) ? transfers : operator,
     tuning: { ...tuning, pieceBytes: dice.pick([128, 512, 2_048]) },
     // The Redis protocol has no frames to shuffle, and no checksums.
     network: { ...network, doubled: 0, overtaken: 0 },
@@ -36,6 +43,8 @@ export function withRedisClients(plan: Plan, dice: Dice): Plan {
       queues: dice.pick([['BLPOP'], [dice.pick(TAKES)], TAKES]),
       consumers: dice.between(1, 4),
       tellers: dice.between(0, 2),
+      writers: dice.pick([0, 1, 4]),
+      hasInspector: dice.chance(0.4),
       maxMemberBytes: dice.pick([150, 600, 1_000]),
       maxRestMs: Math.ceil(options.electionTimeoutMs * dice.pick([0.05, 0.2, 0.5])),
       seed: dice.random.nextUint32(),

@@ -7,6 +7,7 @@ import { RunHistory } from '../checks/run-history.js';
 import { isServing } from '../cluster/at-rest.js';
 import { SimCluster } from '../cluster/sim-cluster.js';
 import { drawPlan } from '../plan.js';
+import { drawThresholds, withThresholds } from '../thresholds.js';
 
 const ADDED = 40;
 /** So many of these jobs add another one when they are done. */
@@ -177,7 +178,9 @@ async function persist<Result>(sleep: Program['sleep'], call: () => Promise<Resu
 /** The workload `queue`. Throws at a violation, and returns how many jobs have run again. */
 export async function runQueue(seed: number): Promise<{ repeats: number }> {
   const run = new QueueRun(seed);
-  const counts = await isolated(() => run.run());
+  const counts = await withThresholds(drawThresholds(new Dice(seed, 3)), () =>
+    isolated(() => run.run()),
+  );
   if (counts === undefined) throw new Error('waited in vain for all jobs to be done');
   const wrong = counts.findIndex((count) => count !== '1');
   if (wrong >= JOBS || counts.length !== JOBS)

@@ -10,6 +10,7 @@ import type { Machine } from '../cluster/machine.js';
 import { SimCluster } from '../cluster/sim-cluster.js';
 import { Nemesis } from '../faults/nemesis.js';
 import { drawPlan, type Plan } from '../plan.js';
+import { drawThresholds, withThresholds } from '../thresholds.js';
 
 const HOSTS = [400, 401, 402];
 const OPERATOR_HOST = 509;
@@ -109,7 +110,7 @@ class ReplicateRun {
 /** The workload `replicate`. Throws at a violation, and returns what the faults have met. */
 export async function runReplicate(seed: number): Promise<{ restores: number; failures: number }> {
   const run = new ReplicateRun(seed);
-  await isolated(() => run.run());
+  await withThresholds(drawThresholds(new Dice(seed, 3)), () => isolated(() => run.run()));
   const { problems, restores, failures } = run.history;
   if (problems.length > 0) throw new Error(problems.join('; '));
   return { restores, failures };

@@ -34,6 +34,8 @@ export class VirtualNetwork implements SocketWire {
   readonly time: VirtualTime;
   readonly plan: NetworkPlan;
   readonly links: Links = new Links();
+  /** Called with each socket that begins to connect. */
+  onConnect: ((socket: VirtualSocket) => void) | undefined;
   readonly #dice: Dice;
   readonly #coverage: Coverage | undefined;
   readonly #doors = new Map<string, Door>();
@@ -188,6 +190,7 @@ export class VirtualNetwork implements SocketWire {
     const remote = { host: hostOf(address), address: address.host, port: address.port };
     const socket = new VirtualSocket(this, { life, host, remote }, true);
     this.#sockets.add(socket);
+    this.onConnect?.(socket);
     this.#tryToConnect(socket, nameOf(address), FIRST_RETRY_MS);
     return socket;
   }

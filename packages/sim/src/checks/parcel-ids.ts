@@ -1,0 +1,44 @@
+import { FrameKind, FrameParser } from '@dle/net/internal';
+import type { VirtualSocket } from '@dle/virtual';
+import type { Coverage } from './coverage.js';
+
+const MAX_BODY_BYTES = 2 ** 30;
+
+export interface ParcelCheckComponents {
+  readonly coverage: Coverage;
+  readonly fail: (problem: string) => void;
+}
+
+/**
+ * Checks that a member names a parcel only on the connection on which it has got the id. A leader
+ * of an older release would take a foreign id for one of its own parcels.
+ */
+export function checkParcelIds(
+  { coverage, fail }: ParcelCheckComponents,
+  socket: VirtualSocket,
+): void {
+  const ids = new Set<unknown>();
+  const [sent, received] = [new FrameParser(MAX_BODY_BYTES), new FrameParser(MAX_BODY_BYTES)];
+  const [write, receive] = [socket.write.bind(socket), socket.receive.bind(socket)];
+  socket.receive = (bytes) => {
+    received.push(Uint8Array.from(bytes));
+    while (received.next()) {
+      const parcel = received.kind === FrameKind.response ? received.control().parcel : undefined;
+      if (parcel !== undefined) ids.add((parcel as { id?: number }).id ?? parcel);
+    }
+    receive(bytes);
+  };
+  socket.write = (bytes, taken) => {
+    sent.push(Uint8Array.from(bytes));
+    while (sent.next()) {
+      const { op, parcel } = sent.kind === FrameKind.request ? sent.control() : {};
+      if (parcel === undefined) continue;
+      coverage.count(op === 'getPart' ? 'redis: part of a reply fetched' : 'redis: parcel named');
+      if (ids.has(parcel)) continue;
+      fail(
+        `node ${socket.host} names a parcel to node ${socket.remoteHost} that is not from there`,
+      );
+    }
+    return write(bytes, taken);
+  };
+}
