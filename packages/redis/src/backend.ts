@@ -150,6 +150,8 @@ export interface Backend {
   readonly redisVersion?: string;
   /** Whether its keyspaces have `microseconds`, and all of them know `TIME`. */
   readonly hasClock?: boolean;
+  /** Whether `hasClock` may be false only because the node has not caught up since its start. */
+  readonly isStarting?: boolean;
   /** Notes a subscription (1) or its end (-1), for `Keyspace.publish`. */
   countSubscriber?(kind: TopicKind, name: string, by: number): void;
   /** Resolves when later steps count the subscriptions so far. Undefined if they do already. */

@@ -445,8 +445,8 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
 
   #consensus(): Consensus {
     const consensus = this.#components.consensus();
-    if (consensus === undefined) throw unavailable('the cluster is still being formed; try again');
-    return consensus;
+    if (consensus !== undefined) return consensus;
+    throw unavailable('the node is starting, and has not joined its cluster; try again');
   }
 }
 

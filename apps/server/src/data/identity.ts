@@ -174,11 +174,12 @@ export class IdentityKeeper {
   }
 
   async #isDamaged(): Promise<boolean> {
+    const wanted = this.#identity;
     for (const name of IDENTITY_NAMES) {
-      const wanted = this.#identity;
       const found = await readJsonFile(this.#vfs, this.#directory, name).catch(() => undefined);
-      // If the identity has changed meanwhile, that change writes both copies.
-      if (wanted === this.#identity && !isDeepStrictEqual(found, wanted)) return true;
+      // If the identity has changed meanwhile, that change is writing both copies.
+      if (wanted !== this.#identity) return false;
+      if (JSON.stringify(found) !== JSON.stringify(wanted)) return true;
     }
     return false;
   }

@@ -206,7 +206,8 @@ export class NodeAcceptor implements Acceptor {
     const { parts, self, isWaiting } = this.#components.node;
     const isLooking = parts.formation !== undefined;
     if (isLooking && cluster !== undefined && lane === 'control') return;
-    const what = isWaiting ? 'waits for the repair of its data' : 'is not in a cluster yet';
+    const state = isLooking ? 'is not in a cluster yet' : 'is starting';
+    const what = isWaiting ? 'waits for the repair of its data' : state;
     throw refused('DLE_UNAVAILABLE', `node ${self.id} ${what}`);
   }
 

@@ -139,6 +139,7 @@ export class NodeState {
   get reason(): string | undefined {
     const { last, parts } = this.life;
     if (last.name === 'removed' || last.name === 'returning') return last.refusal?.message;
+    if (last.name === 'opening' || last.name === 'opened') return 'it opens its data';
     if (last.name === 'forming') return last.formation.reason;
     if (last.name === 'waitingForRepair') {
       return 'its data is damaged, and it waits until the other members can repair it';

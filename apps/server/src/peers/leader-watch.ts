@@ -9,6 +9,8 @@ import type { Peer } from './peer.js';
 
 /** So many leaders, lost within `windowMs` although they were connected, are no accident. */
 const MANY_LOSSES = 3;
+/** A flush does not count if the event loop was blocked for this part of it. Its time is rounded up. */
+const BLOCKED_PART = 0.5;
 
 /** Returns the periods that depend on the election timeout, in milliseconds. */
 function periodsOf(timeoutMs: number) {
@@ -59,6 +61,7 @@ export class LeaderWatch {
   /** The kinds of the causes in the log. */
   readonly #reported = new Set<string>();
   #instability: string | undefined;
+  #lastLateMs = 0;
   #cancelTimer: () => void = () => {};
 
   constructor(
@@ -130,15 +133,24 @@ export class LeaderWatch {
 
   #tickLater(): void {
     const { clock, busy } = this.#components;
-    const dueAt = clock.now() - busy.blockedMs + this.#periods.tickMs;
+    const lateFrom = clock.now() + this.#periods.tickMs;
+    const dueAt = lateFrom - busy.blockedMs;
     this.#cancelTimer = clock.setTimer(() => {
       const now = clock.now();
       this.#pauses.note(now, now - busy.blockedMs - dueAt);
-      this.#flushes.note(now, this.#longestFlushMs());
+      this.#noteFlushes(now, now - lateFrom);
       this.#forget(now);
       this.#review(now);
       this.#tickLater();
     }, this.#periods.tickMs);
+  }
+
+  /** A flush seems to last until the event loop sees its end, before or after a late tick. */
+  #noteFlushes(now: number, lateMs: number): void {
+    const ms = this.#longestFlushMs();
+    const isExplained = lateMs + this.#lastLateMs >= BLOCKED_PART * ms;
+    this.#flushes.note(now, isExplained ? 0 : ms);
+    this.#lastLateMs = lateMs;
   }
 
   #forget(now: number): void {

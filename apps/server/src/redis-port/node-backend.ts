@@ -1,6 +1,7 @@
 import { type Clock, DleError, type Logger } from '@dle/common';
 import { type Address, type Admission, parseAddress } from '@dle/net';
 import type { Backend, Command, Endpoint, Following, TopicKind, Watch } from '@dle/redis';
+import { errorReply } from '@dle/redis';
 import { hasEvents } from '@dle/redis/internal';
 import type { Access, Caller, ReadableState } from '../access/access.js';
 import type { Permissions } from '../access/permissions.js';
@@ -59,6 +60,8 @@ export class NodeBackend implements Backend {
   readonly #questions: PeerQuestions;
   /** The metrics go on counting after `resetStats`. */
   #rejectedBefore = 0;
+  #hasClock = false;
+  #caughtUpOn: Consensus | undefined;
 
   constructor(components: NodeBackendComponents, options: NodeBackendOptions) {
     this.#components = components;
@@ -92,8 +95,15 @@ export class NodeBackend implements Backend {
     return consensus?.transport.peer(consensus.raft.core.leader)?.isBusy === true;
   }
 
-  run(...call: Parameters<Backend['run']>): void {
-    this.#runner.run(...call);
+  run(...[steps, options, done]: Parameters<Backend['run']>): void {
+    if (!this.isStarting) {
+      this.#runner.run(steps, options, done);
+      return;
+    }
+    this.#catchUp(this.#components.waits.leaderMs).then(
+      () => this.#runner.run(steps, options, done),
+      (thrown) => done(steps.map(() => errorReply(DleError.from(thrown)))),
+    );
   }
 
   watch(keys: readonly Uint8Array[], caller: object, database: number = 0): Promise<Watch> {
@@ -158,8 +168,18 @@ export class NodeBackend implements Backend {
   }
 
   get hasClock(): boolean {
-    const configuration = this.#components.consensus()?.raft.core.configuration?.configuration;
-    return levelOf(configuration) >= LARGE_STEPS_LEVEL;
+    // The cluster version never falls, and a node that replaces its data has no configuration.
+    this.#hasClock ||=
+      levelOf(this.#components.consensus()?.raft.core.configuration?.configuration) >=
+      LARGE_STEPS_LEVEL;
+    return this.#hasClock;
+  }
+
+  /** Until it has caught up, a node has no configuration or one from before an upgrade. */
+  get isStarting(): boolean {
+    return (
+      !this.hasClock && !(this.#caughtUpOn && this.#caughtUpOn === this.#components.consensus())
+    );
   }
 
   countSubscriber(kind: TopicKind, name: string, by: number): void {
@@ -188,11 +208,20 @@ export class NodeBackend implements Backend {
   }
 
   catchUp(): Promise<number> {
-    return this.#withLeader(() => {
-      const raft = this.#components.consensus()?.raft;
-      if (raft === undefined) throw unavailable('the node has not joined its cluster; try again');
-      return waitForReadIndex(raft, raft.isLeader ? 'linearizable' : 'follower');
-    }, this.#waitMs);
+    return this.#catchUp(this.#waitMs);
+  }
+
+  #catchUp(waitMs: number): Promise<number> {
+    return this.#withLeader(async () => {
+      const consensus = this.#components.consensus();
+      if (consensus === undefined) {
+        throw unavailable('the node is starting, and has not joined its cluster; try again');
+      }
+      const { raft } = consensus;
+      const index = await waitForReadIndex(raft, raft.isLeader ? 'linearizable' : 'follower');
+      this.#caughtUpOn = consensus;
+      return index;
+    }, waitMs);
   }
 
   /** The password is a token. Its role says what the caller may do, whatever the name is. */
@@ -227,7 +256,7 @@ export class NodeBackend implements Backend {
   }
 
   requireDatabases(): void {
-    if (this.#runner.isOutdated) throw upgradeNotFinished();
+    if (this.#runner.isOutdated && !this.isStarting) throw upgradeNotFinished();
   }
 
   get replicas(): number {

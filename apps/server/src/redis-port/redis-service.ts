@@ -70,6 +70,8 @@ export class RedisService {
     const review = (): void => {
       this.#cancelTimer = clock.setTimer(review, electionTimeoutMs);
       if (backend.isCutOff) port.hangUp();
+      // A refusal that needs no wait, such as that of `SELECT`, needs the cluster version.
+      if (backend.isStarting) backend.catchUp().catch(() => {});
       port.reviewWaits();
       port.reviewNodes().catch((err) => logger.error({ err }, 'cannot review the other nodes'));
     };

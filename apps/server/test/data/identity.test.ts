@@ -1,6 +1,6 @@
 import { silentLogger } from '@dle/common';
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import {
   canBeRepaired,
   IDENTITY_NAMES,
@@ -108,6 +108,22 @@ describe('the identity of a node', () => {
     await keeper.check();
     expect(vfs.operations - operations).toBe(looking);
     await keeper.close();
+  });
+
+  it('is not taken for damaged if it changes during the check', async () => {
+    const disk = diskOf(1);
+    await disk.vfs.makeDirectory(DIRECTORY);
+    const warn = vi.fn();
+    const logger = { ...silentLogger, warn };
+    const keeper = new IdentityKeeper({ vfs: disk.vfs, logger }, DIRECTORY, WHO);
+    await keeper.settled;
+    const checked = keeper.check();
+    keeper.updateSegment(7);
+    await Promise.all([checked, keeper.settled]);
+    expect(warn).not.toHaveBeenCalled();
+    await disk.vfs.unlink(`${DIRECTORY}/identity.copy`);
+    await keeper.check();
+    expect(warn).toHaveBeenCalledOnce();
   });
 
   it('reports a missing directory', async () => {

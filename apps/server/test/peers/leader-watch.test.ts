@@ -77,6 +77,18 @@ describe.each([
     expect(node.watch.instability).toContain('electionTimeoutMs is 500');
   });
 
+  it.each([0, 1])(
+    'does not blame the disk for a flush that ends %i ticks after a pause',
+    (ticks) => {
+      const node = watching();
+      if (ticks === 0) node.flushes.observe(9_000);
+      node.clock.pause(9_000);
+      if (ticks === 1) node.flushes.observe(9_000);
+      suffer(node);
+      expect(node.warnings).toEqual([expect.stringContaining('the event loop of node 1')]);
+    },
+  );
+
   it('says when it is over', () => {
     const node = watching();
     suffer(node);

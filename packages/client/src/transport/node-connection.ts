@@ -294,9 +294,12 @@ export class NodeConnection {
   }
 
   async #askForCluster(rpc: Rpc): Promise<void> {
-    const { cluster, reason = 'it is being formed' } = await askForStatus(rpc, IDENTIFY_TIMEOUT_MS);
+    const { cluster, reason = 'it has not joined its cluster' } = await askForStatus(
+      rpc,
+      IDENTIFY_TIMEOUT_MS,
+    );
     if (cluster === undefined) {
-      const message = `the node is not in a cluster yet: ${reason}`;
+      const message = `the node is starting: ${reason}`;
       throw new DleError('DLE_UNAVAILABLE', message, { retryable: true });
     }
     this.#checkCluster(rpc, cluster);

@@ -39,7 +39,13 @@ const ABORTED = errorMessage(
   "EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command",
 );
 
-const OWN_TIME = portCommand('time', 1, () => timeReply(timeOfDay() * 1_000));
+const OWN_TIME = portCommand('time', 1, ownTime);
+/** Waits until the node knows whether its cluster has a clock. */
+const LATER_TIME = portCommand('time', 1, (words, client) => async () => {
+  const { backend } = client.port;
+  await backend.catchUp?.();
+  return backend.hasClock ? client.runOne(stepOf(words, client.database)) : ownTime();
+});
 
 /** These run at once, although a transaction has begun. */
 const UNQUEUED = new Set(['multi', 'exec', 'discard', 'watch', 'quit', 'reset']);
@@ -77,7 +83,7 @@ function decide(words: Command, client: PortClient): Answer {
   if (words instanceof Dropped) return refuseDropped(words, client);
   let command = COMMANDS.find(words[0]!);
   if (command === undefined) return refuseUnknown(words, client);
-  if (command === TIME_COMMAND && client.port.backend.hasClock !== true) command = OWN_TIME;
+  if (command === TIME_COMMAND) command = timeCommandFor(client);
   const { totals } = client.port;
   client.stats = totals.statsOf(command.name);
   if (!hasArity(command, words)) {
@@ -125,6 +131,15 @@ function decide(words: Command, client: PortClient): Answer {
   const wait = command.waits?.(words);
   if (wait !== undefined) return block(words, wait, client);
   return command.hasCursor ? () => scan(words, client) : stepOf(words, client.database);
+}
+
+function timeCommandFor({ port: { backend } }: PortClient): AnyCommand {
+  if (backend.hasClock) return TIME_COMMAND;
+  return backend.isStarting ? LATER_TIME : OWN_TIME;
+}
+
+function ownTime(): Uint8Array {
+  return timeReply(timeOfDay() * 1_000);
 }
 
 function* afterPause(command: PortCommand, words: Command, client: PortClient): PortWork {

@@ -47,6 +47,8 @@ function setTracking(words: Command, client: PortClient): Answer {
   if (options instanceof Uint8Array) return options;
   return async () => {
     const isOn = isWord(words[2]!, 'on');
+    const { backend } = client.port;
+    if (isOn && backend.isStarting) await backend.catchUp?.();
     // The changes count from now on, and not only when another node has answered.
     const early = isOn && client.tracker === undefined ? turnOn(options, client) : undefined;
     if (options.redirect !== undefined && !(await exists(options.redirect, client))) {
