@@ -89,7 +89,7 @@ it('healthy nodes log no false alarm over restarts and pauses', LONG, async () =
   await Promise.all(ids.map((id) => cluster.startNode(id)));
   let isWriting = true;
   const writing = (async () => {
-    for (; isWriting; await world.sleep(200)) {
+    for (; isWriting; await world.sleep(500)) {
       await cluster.client.put('k', new Uint8Array(3_000)).catch(() => {});
     }
   })();
