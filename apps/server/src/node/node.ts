@@ -213,10 +213,7 @@ export class DleNode {
         state.consensus?.polls.close(isStopping);
       },
       // A leader without other voters can still commit the writes that it has accepted.
-      finishWrites: async () => {
-        await (isAlone(state.consensus) ? server.close() : api.finishForwarded());
-        await api.commands.finish();
-      },
+      finishWrites: () => (isAlone(state.consensus) ? server.close() : api.finishForwarded()),
       stopRaft: () => state.parts.member?.raftRunner.stop(),
       closeServer: async () => {
         // Joining uses the log, so the log is closed after it.

@@ -150,11 +150,6 @@ export class Commands implements MemberCommands {
     return this.#parcels.answer(control, raw, rpc);
   }
 
-  /** See `Parcels.finish`. */
-  finish(): Promise<void> {
-    return this.#parcels.finish();
-  }
-
   /** Answers the port of another member. */
   answerMember({ raw }: QuestionRequest): Answer | Promise<Answer> {
     const answerOf = (words: readonly Uint8Array[]): Answer => ({

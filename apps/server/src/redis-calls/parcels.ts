@@ -1,5 +1,4 @@
 import { type Clock, DleError, type Random } from '@dle/common';
-import { type Resolvers, withResolvers } from '@dle/common/internal';
 import type { Answer, Control, Rpc } from '@dle/net';
 import { unavailable } from '../shared/errors.js';
 import { thresholds } from '../shared/thresholds.js';
@@ -43,7 +42,7 @@ interface Incoming extends Held {
   received: number;
 }
 
-/** Replies that wait. They stay when the leadership moves, because no other node may have them. */
+/** Replies that wait. They stay when the leadership moves, so that the member can finish. */
 interface Outgoing extends Held {
   /** What the member has not fetched yet. */
   readonly parts: Uint8Array[];
@@ -55,7 +54,6 @@ export class Parcels {
   readonly #incoming = new Map<number, Incoming>();
   readonly #outgoing = new Map<number, Outgoing>();
   #hasTimer = false;
-  #finished: Resolvers<void> | undefined;
 
   constructor(components: ParcelsComponents) {
     this.#components = components;
@@ -79,13 +77,6 @@ export class Parcels {
     if (control.op === PUT) return { control: { parcel: this.#addPart(rpc, control, raw) } };
     if (control.op !== GET) return undefined;
     return { control: {}, raw: this.#nextPart(rpc, Number(control.parcel)) };
-  }
-
-  /** For a node that stops: resolves when the members have fetched their replies, or do not ask. */
-  finish(): Promise<void> {
-    this.#finished ??= withResolvers();
-    if (this.#outgoing.size === 0) this.#finished.resolve();
-    return this.#finished.promise;
   }
 
   #add<Parcel extends Held>(parcels: Map<number, Parcel>, parcel: Parcel): number {
@@ -121,7 +112,6 @@ export class Parcels {
       else parts[0] = parts[0]!.subarray(room);
     }
     if (parts.length === 0) this.#outgoing.delete(id);
-    if (this.#outgoing.size === 0) this.#finished?.resolve();
     return taken;
   }
 
@@ -130,17 +120,15 @@ export class Parcels {
     this.#hasTimer = true;
     this.#components.clock.setTimer(() => {
       this.#hasTimer = false;
-      const maxIdleMs = this.#finished === undefined ? IDLE_MS : REVIEW_MS;
       const isAbandoned = (parcel: Held): boolean => {
         parcel.idleMs += REVIEW_MS;
-        return parcel.idleMs > maxIdleMs || parcel.rpc.closedReason !== undefined;
+        return parcel.idleMs > IDLE_MS || parcel.rpc.closedReason !== undefined;
       };
       const term = this.#components.term();
       for (const [id, parcel] of this.#incoming) {
         if (isAbandoned(parcel) || parcel.term !== term) this.#incoming.delete(id);
       }
       for (const [id, parcel] of this.#outgoing) if (isAbandoned(parcel)) this.#outgoing.delete(id);
-      if (this.#outgoing.size === 0) this.#finished?.resolve();
       if (this.#incoming.size + this.#outgoing.size > 0) this.#reviewLater();
     }, REVIEW_MS);
   }

@@ -9,7 +9,7 @@ import {
   type ReplyRest,
   type Step,
 } from '@dle/redis';
-import { hasScript, isFlush, isPop, readInSlices } from '@dle/redis/internal';
+import { hasScript, isFlush, readInSlices } from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';
 import type { Permissions } from '../access/permissions.js';
 import type { WriteParts } from '../coordination/coordinator.js';
@@ -258,9 +258,8 @@ class StepsWrite implements Write {
     if (slot !== undefined && (isRetry || hasChanges)) {
       const kept = keptOf(run);
       const last = kept.length - 1;
-      // The elements of a pop are nowhere else.
-      const overflows = kept[last] === REPLY_LOST && isPop(this.#call.steps[last]!);
-      if (overflows && draft instanceof LargeDraft && !batch.isDiskFull) {
+      // What a pop or `GETDEL` returns is nowhere else.
+      if (kept[last] === REPLY_LOST && draft instanceof LargeDraft && !batch.isDiskFull) {
         keepOverflow(draft, call!, run.replies[last]!);
       }
       keepBytes(sessions, draft, slot, call!, joinReplies(kept));

@@ -292,12 +292,16 @@ describe('commands in a slot', () => {
     expect(node.text('lock')).toBeUndefined();
   });
 
-  it('run even if their reply is too large to keep', async () => {
+  it.each([
+    [4, /^-ERR .* has run, but its large reply was lost/],
+    [5, /^\$8388608 /],
+  ])('run once with a reply that is too large for a record, at level %d', async (level, kept) => {
+    node.level = level;
     const call = (await node.openSession()).call();
     await node.redis([`SETRANGE k ${8 * 1024 * 1024 - 1} x`]);
     expect((await node.redis(['GETDEL k'], { call }))[0]).toMatch(/^\$8388608 /);
     const [again] = await node.redis(['GETDEL k'], { call, isRetry: true });
-    expect(again).toMatch(/^-ERR .* has run, but its large reply was lost/);
+    expect(again).toMatch(kept);
   });
 });
 

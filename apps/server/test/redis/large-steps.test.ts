@@ -280,14 +280,14 @@ describe('a large reply or command', () => {
     expect(popped!.join() === values.join()).toBe(true);
   });
 
-  it('says that the command has run if its leader is lost on the way', async () => {
+  it('arrives if its leader is lost on the way', async () => {
     const { cluster, connect } = await startRedisCluster(3);
     const redis = connect(2);
     await redis.rpush('list', ...values);
-    const popped = redis.lpop('list', values.length).catch((error: Error) => error.message);
+    const popped = redis.lpop('list', values.length);
     await world.until('the pop', () => !storeOf(cluster, 1).has('list') || undefined);
     cluster.killNode(1);
-    expect(await popped).toMatch(/the command has run/);
+    expect((await popped)!.join() === values.join()).toBe(true);
     expect(await redis.llen('list')).toBe(0);
   });
 

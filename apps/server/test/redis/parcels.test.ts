@@ -127,7 +127,8 @@ describe.each([
 describe('a reply that is too large for its slot', { tags: 'long' }, () => {
   it.each([
     ['hands over the leadership', (cluster: VirtualCluster) => moveLeadership(cluster, 2)],
-    ['stops', async (cluster: VirtualCluster) => void cluster.stopNode(1)],
+    ['stops', (cluster: VirtualCluster) => cluster.stopNode(1)],
+    ['dies', async (cluster: VirtualCluster) => cluster.killNode(1)],
   ])('reaches its client if the leader %s meanwhile', async (_, act) => {
     const { cluster, connect, redis } = await startRedisCluster(3);
     const value = 'v'.repeat(5_000_000);

@@ -4,7 +4,7 @@ import type { Client } from '@dle/client';
 import { buildCommit } from '@dle/harness';
 
 /** The released commits, oldest first. */
-export const RELEASES = ['2d7d81b', '3dd1630', 'c5d1cfb', 'ad45459'] as const;
+export const RELEASES = ['2d7d81b', '3dd1630', 'c5d1cfb', 'ad45459', '2027ef1'] as const;
 export const FIRST_RELEASE = '2d7d81b';
 export type ReleaseName = (typeof RELEASES)[number];
 
@@ -14,6 +14,7 @@ const COMMITS: Readonly<Record<ReleaseName, string>> = {
   '3dd1630': '3dd16309ed30c0d136fb13ba4daf19bd44eb2f9a',
   c5d1cfb: 'c5d1cfb828d69919c49b6fe10db6b5284b2aaed6',
   ad45459: 'ad4545944ac48b27ca0e02e55a6686099bba6d50',
+  '2027ef1': '2027ef18878454633920e7f6efc0cfee5feeb0f0',
 };
 
 export interface Release {

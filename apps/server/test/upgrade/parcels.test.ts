@@ -1,0 +1,28 @@
+// @module-tag long
+
+import { Redis } from 'ioredis';
+import { expect, it, onTestFinished } from 'vitest';
+import { MixedCluster, START_TIMEOUT_MS } from './mixed-cluster.js';
+
+/** More than one part of a parcel. */
+const VALUE_BYTES = 4_500_000;
+
+it('large commands and replies pass between nodes of 2027ef1 and new ones', {
+  timeout: 5 * START_TIMEOUT_MS,
+}, async () => {
+  const mixed = await MixedCluster.start({ release: '2027ef1', keptLog: '256MB', redis: true });
+  onTestFinished(() => mixed.destroy());
+  await mixed.restart(1, 'new');
+  for (const [leader, follower] of [
+    [1, 2],
+    [2, 1],
+  ] as const) {
+    await mixed.ledBy(leader, async () => {
+      const redis = new Redis(mixed.cluster.redisPorts[follower - 1]!, '127.0.0.1');
+      onTestFinished(() => redis.disconnect());
+      const value = `${leader}`.repeat(VALUE_BYTES);
+      await redis.set('key', value);
+      expect((await redis.getdel('key')) === value).toBe(true);
+    });
+  }
+});
