@@ -49,7 +49,7 @@ const PLANS: Readonly<Record<BenchName, PartPlan>> = {
 
 /** One benchmark of a run. */
 export interface Part {
-  readonly bench: BenchName | 'compare';
+  readonly bench: BenchName | 'compare' | 'soak';
   /** Incomplete or missing if there is an error. */
   readonly report?: Report | undefined;
   readonly error?: string | undefined;

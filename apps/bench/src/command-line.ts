@@ -8,6 +8,7 @@ import { fromWhereTyped } from './data-directory.js';
 import { FLEET_WORKLOAD_NAMES } from './fleet/measure-fleet.js';
 import { LARGE_STEP_NAMES } from './large-steps/large-steps.js';
 import { REDIS_WORKLOAD_NAMES } from './redis.js';
+import type { SoakOptions } from './soak/measure-soak.js';
 import { WORKLOAD_NAMES } from './storage/workloads.js';
 
 const WIDTH = 100;
@@ -21,6 +22,7 @@ const MIN_KEYS = 2_000;
 const MAX_KEYS = 16_000_000;
 const MAX_GROWTH_KEYS = 200_000_000;
 const DEFAULT_MINUTES = 40;
+const SOAK_SECONDS = 7_200;
 /** `bench compare` takes ten minutes for all rows. */
 const SECONDS_PER_ROW = 35;
 /** With fewer starts, the intervals are wide. */
@@ -29,7 +31,7 @@ const MIN_STARTS = 4;
 const SECONDS_OF_START = { fixed: 4, perRow: 3.25, withNodes: 60 };
 
 /** The options of each command, besides those for its outputs. */
-const OPTIONS: Readonly<Record<BenchName | 'all' | 'compare', readonly string[]>> = {
+const OPTIONS: Readonly<Record<BenchName | 'all' | 'compare' | 'soak', readonly string[]>> = {
   store: ['ops'],
   cluster: ['ops', 'rounds', 'round-ms'],
   fleet: ['ops', 'rounds', 'round-ms', 'only'],
@@ -40,6 +42,7 @@ const OPTIONS: Readonly<Record<BenchName | 'all' | 'compare', readonly string[]>
   operations: ['ops'],
   all: ['ops', 'keys', 'rounds', 'round-ms', 'kills', 'only', 'minutes'],
   compare: ['only', 'seconds', 'starts'],
+  soak: ['seconds', 'pace'],
 };
 
 /** The command line is not valid. */
@@ -68,6 +71,7 @@ export type Command = Outputs &
     | ({ readonly bench: BenchName } & Settings)
     | ({ readonly bench: 'all' } & All)
     | ({ readonly bench: 'compare' } & CompareOptions)
+    | ({ readonly bench: 'soak' } & SoakOptions)
   );
 
 /** Parses the arguments. Returns undefined after printing the help text. */
@@ -75,7 +79,7 @@ export async function parseCommandLine(words: readonly string[]): Promise<Comman
   const flags = await commandLine(words).parseAsync();
   if (flags.help === true) return undefined;
   const bench = flags._.join(' ') || 'store';
-  if (bench !== 'all' && bench !== 'compare' && !isBenchName(bench)) {
+  if (bench !== 'all' && bench !== 'compare' && bench !== 'soak' && !isBenchName(bench)) {
     throw new UsageError(`unknown benchmark: ${bench}`);
   }
   for (const name of Object.values(OPTIONS).flat()) {
@@ -84,6 +88,9 @@ export async function parseCommandLine(words: readonly string[]): Promise<Comman
   }
   const outputs = { jsonFile: flags.json, htmlFile: flags.html, dataDirectory: flags['data-dir'] };
   const { ops: operations, keys, rounds, 'round-ms': roundMs, kills, only } = flags;
+  if (bench === 'soak') {
+    return { bench, seconds: flags.seconds ?? SOAK_SECONDS, pace: flags.pace ?? 1, ...outputs };
+  }
   if (bench === 'compare') {
     const rows = choose(COMPARED_ROWS, only, 'row');
     const { fixed, perRow, withNodes } = SECONDS_OF_START;
@@ -128,6 +135,7 @@ function commandLine(words: readonly string[]) {
     .command('storage', 'the store compared to lmdb, classic-level, a Map and plain files')
     .command('growth', 'time, memory and stalls with up to 50 million keys: a store and a cluster')
     .command('all', 'all of them, with shorter rounds and fewer sizes')
+    .command('soak', 'memory under a light load of everything that comes and goes: three nodes')
     .command(
       'compare <old> [new]',
       'CPU time, bytes and rate of this checkout, or of new, relative to old',
@@ -180,7 +188,11 @@ function commandLine(words: readonly string[]) {
       },
       seconds: {
         ...integerBetween('--seconds', 1, 100_000),
-        describe: `compare: duration of the run [default: ${SECONDS_PER_ROW} for each row, and at least ${MIN_STARTS * SECONDS_OF_START.withNodes} with nodes]`,
+        describe: `compare: duration of the run [default: ${SECONDS_PER_ROW} for each row, and at least ${MIN_STARTS * SECONDS_OF_START.withNodes} with nodes]; soak: the same [default: ${SOAK_SECONDS}]`,
+      },
+      pace: {
+        ...integerBetween('--pace', 1, 100),
+        describe: 'soak: multiplies the rate of all calls [default: 1]',
       },
       starts: {
         ...integerBetween('--starts', 2, 1_000),

@@ -7,6 +7,7 @@ import { withDataDirectory } from './data-directory.js';
 import { Interrupted, interruptible } from './interruption.js';
 import { renderPage } from './page/page.js';
 import { fieldsOf, type Report, renderReport } from './report.js';
+import { measureSoak } from './soak/measure-soak.js';
 import { messageOf } from './steps.js';
 
 const EXIT_FAILED = 1;
@@ -60,9 +61,10 @@ async function measure(command: Command, signal: AbortSignal, directory: string)
     };
     try {
       const components = { signal, progress, keep };
-      report = await (command.bench === 'compare'
-        ? measureCompare(components, { ...command, directory })
-        : BENCHES[command.bench](components, { ...command, directory }));
+      const options = { ...command, directory };
+      if (options.bench === 'compare') report = await measureCompare(components, options);
+      else if (options.bench === 'soak') report = await measureSoak(components, options);
+      else report = await BENCHES[options.bench](components, options);
     } catch (thrown) {
       if (report !== undefined) add({ bench, report, error: messageOf(thrown) });
       throw thrown;

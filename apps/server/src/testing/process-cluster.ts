@@ -132,8 +132,8 @@ export class ProcessCluster {
     return answer?.status === 200;
   }
 
-  http(id: number, path: string): Promise<Response> {
-    return fetch(`http://127.0.0.1:${this.#httpPorts[id - 1]}${path}`);
+  http(id: number, path: string, init?: RequestInit): Promise<Response> {
+    return fetch(`http://127.0.0.1:${this.#httpPorts[id - 1]}${path}`, init);
   }
 
   /** Returns the status of a node, or undefined if it does not answer. */
