@@ -3,16 +3,13 @@ import { DleError } from '@dle/common';
 import { expect, test } from 'vitest';
 import { detachMessages } from '../src/protocol/messages.js';
 import { BoundedCache } from '../src/scripts/bounded-cache.js';
+import { compiled } from '../src/scripts/compiled.js';
 import { MemoryKeyspace } from '../src/testing/memory-keyspace.js';
 
 const sha = (source: string) => createHash('sha1').update(source).digest('hex');
 
-function start() {
-  const keyspace = new MemoryKeyspace(
-    () => 1_700_000_000_123,
-    () => {},
-    512,
-  );
+function start(now = () => 1_700_000_000_123) {
+  const keyspace = new MemoryKeyspace(now, () => {}, 512);
   const raw = (...words: string[]) => {
     const commands = [words.map((word) => Buffer.from(word, 'latin1'))];
     return keyspace.run({ commands, isTransaction: false, watches: [] }, 2);
@@ -218,6 +215,23 @@ test('EVAL_RO writes nothing but its source', () => {
   expect(send('EVAL_RO', source, '0')).toMatch(/^-ERR Write commands are not allowed/);
   expect(send('EVALSHA_RO', sha(source), '0')).toMatch(/^-ERR Write commands are not allowed/);
   expect(send('SCRIPT', 'EXISTS', sha(source))).toBe(':1');
+});
+
+test('a new script each second does not fill the cache, and one in use stays compiled', () => {
+  let now = 1_700_000_000_000;
+  const { evaluate } = start(() => now);
+  const used = 'return "used"';
+  evaluate(used);
+  const script = compiled.get(sha(used), now);
+  for (let second = 0; second < 600; second++) {
+    now += 1_000;
+    expect(evaluate(`return ${second}`)).toBe(`:${second}`);
+    if (second % 30 === 0) evaluate(used);
+  }
+  expect(compiled.get(sha(used), now)).toBe(script);
+  const kept = Array.from({ length: 600 }, (_, second) => compiled.get(sha(`return ${second}`)));
+  expect(kept.filter((one) => one !== undefined).length).toBeLessThanOrEqual(120);
+  expect(evaluate('return 0')).toBe(':0');
 });
 
 test('the cache forgets its oldest entries', () => {

@@ -82,11 +82,11 @@ function store(keyspace: Keyspace, sha: string, source: Uint8Array, isLoaded: bo
 function compile(source: Uint8Array, keyspace: Keyspace, knownSha?: string): Script {
   if (knownSha === undefined) keyspace.spend?.(sha1Work(source.length));
   const sha = knownSha ?? sha1(source);
-  const cached = compiled.get(sha);
+  const cached = compiled.get(sha, keyspace.now);
   if (cached !== undefined && cached.redisVersion === keyspace.redisVersion) return cached;
   const script = compileScript(sha, source, keyspace);
   if (script instanceof Uint8Array) throw new Refusal(script);
-  compiled.set(sha, script, 1_024 + script.bytes);
+  compiled.set(sha, script, 1_024 + script.bytes, keyspace.now);
   return script;
 }
 

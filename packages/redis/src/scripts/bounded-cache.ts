@@ -1,10 +1,22 @@
-/** A map that forgets its oldest entries when their sizes add up to more than a limit. */
-export class BoundedCache<Value> {
-  readonly #entries = new Map<string, { readonly value: Value; readonly size: number }>();
-  readonly #maxSize: number;
-  #size = 0;
+interface Entry<Value> {
+  readonly value: Value;
+  readonly size: number;
+  usedAt: number;
+}
 
-  constructor(maxSize: number) {
+/**
+ * A map that forgets its oldest entries when their sizes add up to more than a limit. While new
+ * entries come, it also forgets those that were not used for `unusedMs`, by the times of the calls.
+ */
+export class BoundedCache<Value> {
+  readonly #entries = new Map<string, Entry<Value>>();
+  readonly #maxSize: number;
+  readonly #unusedMs: number;
+  #size = 0;
+  #sweptAt = 0;
+
+  constructor(maxSize: number, unusedMs: number = Number.POSITIVE_INFINITY) {
+    this.#unusedMs = unusedMs;
     this.#maxSize = maxSize;
   }
 
@@ -13,24 +25,35 @@ export class BoundedCache<Value> {
     return this.#size;
   }
 
-  get(key: string): Value | undefined {
-    return this.#entries.get(key)?.value;
+  get(key: string, now: number = 0): Value | undefined {
+    const entry = this.#entries.get(key);
+    if (entry !== undefined) entry.usedAt = now;
+    return entry?.value;
   }
 
   /** The new entry stays, whatever its size. */
-  set(key: string, value: Value, size: number): void {
+  set(key: string, value: Value, size: number, now: number = 0): void {
+    // The time of day can also go back.
+    if (Math.abs(now - this.#sweptAt) >= this.#unusedMs) this.#sweep(now);
     this.#delete(key);
     this.#size += size;
     for (const oldest of this.#entries.keys()) {
       if (this.#size <= this.#maxSize) break;
       this.#delete(oldest);
     }
-    this.#entries.set(key, { value, size });
+    this.#entries.set(key, { value, size, usedAt: now });
   }
 
   clear(): void {
     this.#entries.clear();
     this.#size = 0;
+  }
+
+  #sweep(now: number): void {
+    this.#sweptAt = now;
+    for (const [key, { usedAt }] of this.#entries) {
+      if (Math.abs(now - usedAt) >= this.#unusedMs) this.#delete(key);
+    }
   }
 
   #delete(key: string): void {
