@@ -6,6 +6,7 @@ import { endOfTurn, KeepAlive } from '@dle/common/internal';
 import { buildKeyFile } from '../key-files/build-key-file.js';
 import type { KeyFileHeader } from '../key-files/key-file-format.js';
 import type { SegmentInfo } from '../key-files/read-log-segment.js';
+import { sortedName } from '../key-files/sorted-segment.js';
 import { segmentName } from '../log/segment-header.js';
 import { nativeStatus } from '../native/native.js';
 import type { HeldDirectory } from '../vfs/held-directory.js';
@@ -27,6 +28,8 @@ import type {
 const SMALL_SEGMENT_BYTES = 4 * 1024 * 1024;
 /** The limit for a store that rarely fills a segment. The thread would take 15 MB each time. */
 const RARE_SEGMENT_BYTES = 16 * 1024 * 1024;
+/** If small segments last this long, compactions up to `RARE_SEGMENT_BYTES` need no thread. */
+const SLOW_SEGMENT_MS = 5_000;
 /** The thread ends after this time without a job, in milliseconds. That frees its memory. */
 const IDLE_MS = 30_000;
 
@@ -49,6 +52,7 @@ export class Background {
   readonly #keepAlive = new KeepAlive();
   #thread: BackgroundShare | undefined;
   #builtAt: number;
+  #isSlow = false;
 
   constructor({ vfs, clock }: { readonly vfs: Vfs; readonly clock: Clock }, directory: string) {
     this.#vfs = vfs;
@@ -64,8 +68,12 @@ export class Background {
   async build(segment: SegmentInfo): Promise<KeyFileHeader> {
     const now = this.#clock.now();
     const most = now - this.#builtAt > IDLE_MS ? RARE_SEGMENT_BYTES : SMALL_SEGMENT_BYTES;
+    this.#isSlow =
+      now - this.#builtAt > SLOW_SEGMENT_MS && this.#isSmall(segment, SMALL_SEGMENT_BYTES);
     this.#builtAt = now;
-    if (this.#thread !== undefined && (shared !== undefined || !this.#isSmall(segment, most))) {
+    // A slow store would otherwise keep a running thread alive for ever.
+    const isThreadFree = shared !== undefined && !this.#isSlow;
+    if (this.#thread !== undefined && (isThreadFree || !this.#isSmall(segment, most))) {
       try {
         return await this.#thread.build(this.#held(), this.#directory, segment);
       } catch (thrown) {
@@ -76,7 +84,9 @@ export class Background {
   }
 
   compact(order: CompactionOrder, host: Omit<CompactionHost, 'stopped'>): RunningCompaction {
-    if (this.#thread === undefined) return this.#compactHere(order, { ...host, stopped: false });
+    if (this.#thread === undefined || this.#isLight(order)) {
+      return this.#compactHere(order, { ...host, stopped: false });
+    }
     const remote = this.#thread.compact(this.#held(), order, { ...host, stopped: false });
     const done = remote.done.catch((thrown: unknown) => {
       this.#giveUpThread(thrown);
@@ -103,11 +113,21 @@ export class Background {
   readonly pause = (): Promise<void> => endOfTurn(this.#clock);
 
   #isSmall({ id, sorted }: SegmentInfo, mostBytes: number): boolean {
+    return !sorted && this.#sizeOf(segmentName(id)) <= mostBytes;
+  }
+
+  #isLight({ inputs }: CompactionOrder): boolean {
+    if (!this.#isSlow) return false;
+    const names = inputs.map(({ id, kind }) => (kind === 'log' ? segmentName(id) : sortedName(id)));
+    return names.reduce((bytes, name) => bytes + this.#sizeOf(name), 0) <= RARE_SEGMENT_BYTES;
+  }
+
+  #sizeOf(name: string): number {
     try {
-      return !sorted && statSync(join(this.#directory, segmentName(id))).size <= mostBytes;
+      return statSync(join(this.#directory, name)).size;
     } catch {
       // The job reports the error.
-      return false;
+      return Number.POSITIVE_INFINITY;
     }
   }
 

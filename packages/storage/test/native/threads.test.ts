@@ -49,6 +49,16 @@ it.runIf(process.platform === 'linux')(
   },
 );
 
+it.runIf(process.platform === 'linux').each([
+  [6_000, 0],
+  [1_000, 1],
+])('with a small segment each %i ms, compaction starts %i threads', (segmentMs, threads) => {
+  const program = fileURLToPath(new URL('../support/slow-store.mjs', import.meta.url));
+  const options = { encoding: 'utf8', timeout: 20_000 } as const;
+  const said = execFileSync(process.execPath, [program, directory, `${segmentMs}`], options);
+  expect(said).toBe(`${threads} third\n`);
+});
+
 describe('stores in worker threads', () => {
   it('can be opened again after their thread was terminated', async () => {
     const places = [1, 2, 3, 4].map((n) => join(directory, `${n}`));
