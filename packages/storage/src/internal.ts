@@ -18,6 +18,7 @@ export {
   RecordView,
   recordBytes,
 } from './log/record.js';
+export { nativeBinding } from './native/native.js';
 export {
   MAX_BATCH_BYTES,
   MAX_ENTRY_RECORDS,

@@ -1,7 +1,9 @@
+import { readFileSync } from 'node:fs';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 import { type Clock, systemClock } from '@dle/common';
+import { nativeBinding } from '@dle/storage/internal';
 
-export type Load = 'busy' | 'calm' | 'resting';
+export type Load = 'busy' | 'long step' | 'calm' | 'resting';
 
 /** A node is busy if its event loop works for this part of the time. Compaction does not count. */
 const BUSY_SHARE = 0.3;
@@ -14,10 +16,22 @@ const RESTING_CHECKS = 90;
  */
 const BURST = { share: 0.7, checks: 4 };
 /**
- * The size of the young generation at rest. V8 would keep 32 MiB. With much less than this, the
- * next burst of requests would run at a third of the speed.
+ * Without load, the young generation grows up to this size. V8 would go on to 32 MiB. If it could
+ * not grow from much less, the next burst of requests would run at a third of the speed.
  */
-const RESTING_YOUNG_BYTES = { min: 6 * 1024 ** 2, max: 12 * 1024 ** 2 };
+const QUIET_YOUNG_BYTES = 6 * 1024 ** 2;
+/** At rest, a full collection starts after this part of the growth that V8 would allow. */
+const RESTING_TRIGGER_PERCENT = 20;
+/** At rest, free memory is returned and the use of the processor is judged after so many checks. */
+const REST_LOOK_CHECKS = 5;
+/** Below this part of a core for all threads, faster code would save next to nothing. */
+const LIGHT_CPU_SHARE = 0.25;
+/** The default of V8. */
+const MOST_OPTIMIZED_BYTES = 60 * 1024;
+/** On a crowded machine, the event loop also counts as working while it waits for a processor. */
+const MOST_WORK_PER_CPU = 1.5;
+/** Times in /proc are in hundredths of a second. */
+const MS_PER_TICK = 10;
 
 /**
  * V8 optimizes a function after it has run this much. Most code of a node runs once for hundreds of
@@ -48,30 +62,55 @@ export function tuneEngine(nodeVersion: string = process.versions.node): () => v
   let present = '';
   // V8 sets the growth factor back to 2 when it creates the heap of a thread.
   process.on('worker', (worker) => worker.once('online', () => setFlagsFromString(present)));
-  return followLoad(systemClock, workedMs, (load) => {
-    const flags = heapFlags(load, youngBytes);
+  const rest = followRest(systemClock, processCpuMs);
+  return followLoad(systemClock, workMeter(), (load) => {
+    const flags = `${heapFlags(load, youngBytes)} ${rest(load === 'resting')}`;
     if (flags !== present) setFlagsFromString(flags);
     present = flags;
   });
 }
 
 /**
+ * Returns a function for each check. At rest, it gives free memory back to the system. It returns
+ * the flag that stops further optimizing while the process has little to do. Hot code was optimized
+ * before the rest began, and all other code would follow in time and take 10 MB. V8 still counts
+ * how much each function runs, so it catches up at once.
+ */
+export function followRest(clock: Clock, cpuMs: () => number): (isResting: boolean) => string {
+  let [checks, lookedAt, cpuBefore, isLight] = [0, clock.now(), cpuMs(), false];
+  return (isResting) => {
+    if (!isResting) {
+      if (checks > 0) nativeBinding()?.keepFreeMemory(true);
+      [checks, isLight] = [0, false];
+    } else if (checks++ % REST_LOOK_CHECKS === 0) {
+      nativeBinding()?.keepFreeMemory(false);
+      const [now, cpu] = [clock.now(), cpuMs()];
+      isLight = (cpu - cpuBefore) / (now - lookedAt) < LIGHT_CPU_SHARE;
+      [lookedAt, cpuBefore] = [now, cpu];
+    }
+    return `--max-optimized-bytecode-size=${isLight ? 0 : MOST_OPTIMIZED_BYTES}`;
+  };
+}
+
+/**
  * With V8's default growth of the heap between full garbage collections (about 50 %), a busy node
  * needs one every 30,000 puts, which takes a twelfth of their time. The larger growth costs about
- * 40 MB. At rest, a full collection shrinks the young generation once, and it grows back in part.
+ * 40 MB. At rest, full collections come early, and each one shrinks both generations.
  */
 export function heapFlags(load: Load, youngBytes: () => number): string {
-  const young = load === 'resting' ? youngBytes() : 0;
+  const isResting = load === 'resting';
+  const mayGrow = load === 'busy' || load === 'long step' || youngBytes() < QUIET_YOUNG_BYTES;
   return [
     `--heap-growing-percent=${load === 'busy' ? 300 : 30}`,
-    `--semi-space-growth-factor=${young < RESTING_YOUNG_BYTES.min ? 2 : 1}`,
-    young > RESTING_YOUNG_BYTES.max ? '--optimize-for-size' : '--no-optimize-for-size',
+    `--semi-space-growth-factor=${mayGrow ? 2 : 1}`,
+    `--incremental-marking-hard-trigger=${isResting ? RESTING_TRIGGER_PERCENT : 0}`,
+    isResting ? '--optimize-for-size' : '--no-optimize-for-size',
   ].join(' ');
 }
 
 /**
- * Calls `checked` now and once a second. Returns a function that lifts a rest until the next
- * check.
+ * Calls `checked` now and once a second. Returns a function that lets the heap grow for a long
+ * step, until the next check.
  */
 export function followLoad(
   clock: Clock,
@@ -94,12 +133,38 @@ export function followLoad(
   };
   watch();
   return () => {
-    if (quietChecks >= RESTING_CHECKS) checked('calm');
+    if (quietChecks >= RESTING_CHECKS || busyChecks === 0) checked('long step');
   };
 }
 
-function workedMs(): number {
-  return performance.eventLoopUtilization().active;
+/** The result returns how long the event loop has worked so far, in milliseconds. */
+export function workMeter(): () => number {
+  let [workedMs, activeBefore, cpuBefore] = [0, 0, 0];
+  return () => {
+    const { active } = performance.eventLoopUtilization();
+    const cpu = threadCpuMs();
+    const [activeMs, mostMs] = [active - activeBefore, MOST_WORK_PER_CPU * (cpu - cpuBefore)];
+    workedMs += Number.isNaN(mostMs) ? activeMs : Math.min(activeMs, mostMs);
+    [activeBefore, cpuBefore] = [active, cpu];
+    return workedMs;
+  };
+}
+
+function processCpuMs(): number {
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1_000;
+}
+
+/** Returns the processor time of this thread. NaN without /proc, or without a free descriptor. */
+function threadCpuMs(): number {
+  try {
+    const stat = readFileSync('/proc/thread-self/stat', 'latin1');
+    // The fields follow the name of the program, which may contain spaces.
+    const fields = stat.slice(stat.lastIndexOf(') ') + 2).split(' ');
+    return (Number(fields[11]) + Number(fields[12])) * MS_PER_TICK;
+  } catch {
+    return Number.NaN;
+  }
 }
 
 /**

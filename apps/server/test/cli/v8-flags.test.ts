@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { ManualClock } from '@dle/common/testing';
 import { expect, it } from 'vitest';
-import { followLoad, heapFlags, type Load } from '../../src/cli/engine.js';
+import { followLoad, followRest, heapFlags, type Load, workMeter } from '../../src/cli/engine.js';
 
 const MODULE = new URL('../../dist/cli/engine.js', import.meta.url);
 
@@ -86,7 +86,7 @@ it('counts a node as resting after 90 seconds without a burst', () => {
   expect([after(60, 0), after(1, 1), after(60, 0)]).toEqual(['calm', 'busy', 'calm']);
   expect(after(30, 0)).toBe('resting');
   endRest();
-  expect(present).toBe('calm');
+  expect(present).toBe('long step');
   // The work was short after all.
   expect(after(1, 0.1)).toBe('resting');
   expect([after(3, 0.5), after(1, 0.1), after(4, 0.5)]).toEqual(['resting', 'resting', 'busy']);
@@ -94,20 +94,47 @@ it('counts a node as resting after 90 seconds without a burst', () => {
 });
 
 it.each([
-  ['busy', 32, 300, 2, 'no-'],
-  ['calm', 32, 30, 2, 'no-'],
-  ['resting', 32, 30, 1, ''],
-  ['resting', 16, 30, 1, ''],
-  ['resting', 8, 30, 1, 'no-'],
-  ['resting', 2, 30, 2, 'no-'],
-] as const)(
-  'sizes the heap of a %s node with a young generation of %i MiB',
-  (load, young, ...set) => {
-    const [percent, factor, no] = set;
-    expect(heapFlags(load, () => young * 1024 ** 2).split(' ')).toEqual([
-      `--heap-growing-percent=${percent}`,
-      `--semi-space-growth-factor=${factor}`,
-      `--${no}optimize-for-size`,
-    ]);
-  },
-);
+  ['busy', 32, 300, 2, 0, 'no-'],
+  ['long step', 8, 30, 2, 0, 'no-'],
+  ['calm', 8, 30, 1, 0, 'no-'],
+  ['calm', 2, 30, 2, 0, 'no-'],
+  ['resting', 32, 30, 1, 20, ''],
+  ['resting', 8, 30, 1, 20, ''],
+  ['resting', 2, 30, 2, 20, ''],
+] as const)('sizes the heap for %s with a young generation of %i MiB', (load, young, ...set) => {
+  const [percent, factor, trigger, no] = set;
+  expect(heapFlags(load, () => young * 1024 ** 2).split(' ')).toEqual([
+    `--heap-growing-percent=${percent}`,
+    `--semi-space-growth-factor=${factor}`,
+    `--incremental-marking-hard-trigger=${trigger}`,
+    `--${no}optimize-for-size`,
+  ]);
+});
+
+it.runIf(process.platform === 'linux')('takes no wait for the machine as work', () => {
+  const worked = workMeter();
+  const before = worked();
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 200);
+  expect(worked() - before).toBeLessThan(100);
+});
+
+it('optimizes no further code only while the whole process has little to do at rest', () => {
+  const clock = new ManualClock();
+  let cpuMs = 0;
+  const check = followRest(clock, () => cpuMs);
+  const optimizesAfter = (seconds: number, share: number, isResting: boolean): boolean => {
+    let flag = '';
+    for (let second = 0; second < seconds; second++) {
+      cpuMs += 1_000 * share;
+      clock.pass(1_000);
+      flag = check(isResting);
+    }
+    return !flag.endsWith('=0');
+  };
+  expect(optimizesAfter(90, 0.1, false)).toBe(true);
+  expect(optimizesAfter(6, 0.1, true)).toBe(false);
+  // A compaction runs in its thread.
+  expect(optimizesAfter(5, 1, true)).toBe(true);
+  expect(optimizesAfter(10, 0.1, true)).toBe(false);
+  expect(optimizesAfter(1, 0.1, false)).toBe(true);
+});

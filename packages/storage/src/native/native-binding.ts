@@ -4,7 +4,7 @@ import type { LookupBinding } from './lookup.js';
  * Version of the interface between TypeScript and C. Increase it here and in native/dle.h when a
  * function changes.
  */
-export const NATIVE_VERSION = 30;
+export const NATIVE_VERSION = 31;
 
 /** The functions that the addon exports. Functions that return an errno return 0 on success. */
 export interface NativeBinding extends LookupBinding {
@@ -35,6 +35,11 @@ export interface NativeBinding extends LookupBinding {
    * negative errno.
    */
   writeAt(descriptor: number, bytes: Uint8Array, length: number, position: number): number;
+  /**
+   * Sets whether `malloc` keeps free memory of the whole process for reuse. If not, also returns
+   * what is free now to the system. Does nothing without glibc.
+   */
+  keepFreeMemory(keeps: boolean): void;
   /** Does the same as `crc32Between` of `@dle/common`. */
   crc32(bytes: Uint8Array, start: number, end: number, seed: number): number;
   /** `results` receives the results that do not fit into one number, see `KeyFileResult`. */
