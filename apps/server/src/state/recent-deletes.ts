@@ -2,6 +2,8 @@ import { hashOf } from './pending-writes.js';
 
 /** So many deletes are remembered. Each takes 16 bytes. */
 export const RECENT_DELETES = 250_000;
+/** The ring starts small, because each new leader makes one, and most never fill it. */
+const FIRST_PLACES = 4_096;
 /** A power of two. */
 const BUCKETS = 16_384;
 const SECOND_SEED = 0x2545_f491;
@@ -15,15 +17,16 @@ export class RecentDeletes {
   #count = 0;
   /** The number of the last delete in each bucket. */
   readonly #last = new Float64Array(BUCKETS);
-  readonly #distances = new Uint32Array(RECENT_DELETES);
-  readonly #hashes = new Int32Array(RECENT_DELETES);
-  readonly #indexes = new Float64Array(RECENT_DELETES);
+  #distances = new Uint32Array(FIRST_PLACES);
+  #hashes = new Int32Array(FIRST_PLACES);
+  #indexes = new Float64Array(FIRST_PLACES);
   /** The index of the last delete that has left the ring. */
   #forgotten = 0;
 
   /** To be called in log order. */
   add(key: Uint8Array, index: number): void {
     const place = ++this.#count % RECENT_DELETES;
+    if (place === this.#indexes.length) this.#grow();
     const bucket = hashOf(key) & (BUCKETS - 1);
     this.#forgotten = this.#indexes[place]!;
     this.#indexes[place] = index;
@@ -44,5 +47,16 @@ export class RecentDeletes {
       number -= this.#distances[place]!;
     }
     return false;
+  }
+
+  #grow(): void {
+    const places = Math.min(2 * this.#indexes.length, RECENT_DELETES);
+    const [distances, hashes, indexes] = [this.#distances, this.#hashes, this.#indexes];
+    this.#distances = new Uint32Array(places);
+    this.#distances.set(distances);
+    this.#hashes = new Int32Array(places);
+    this.#hashes.set(hashes);
+    this.#indexes = new Float64Array(places);
+    this.#indexes.set(indexes);
   }
 }
