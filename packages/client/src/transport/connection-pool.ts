@@ -110,7 +110,7 @@ export class ConnectionPool {
     this.endpointRoute = {
       connections: () => this.#endpoints,
       start: () => this.#start(),
-      pick: (now) => this.#unlessConnecting(this.#bestEndpoint(now), now),
+      pick: (now) => this.#pickEndpoint(now),
       refusal: () => this.#refusal(),
     };
     this.leaderRoute = {
@@ -360,6 +360,14 @@ export class ConnectionPool {
       this.#discovered.get(address) ??
       this.#endpoints.find((connection) => connection.address === address)
     );
+  }
+
+  #pickEndpoint(now: number): NodeConnection | undefined {
+    const best = this.#bestEndpoint(now);
+    // The pool closes all idle endpoints while it needs only a leader that is not among them.
+    const isConnecting = best === undefined && this.#endpoints.some((one) => one.isConnecting);
+    if (best === undefined && !isConnecting) this.#connectAll();
+    return this.#unlessConnecting(best, now);
   }
 
   #pickLeader(now: number): NodeConnection | undefined {
