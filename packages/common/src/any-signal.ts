@@ -1,4 +1,5 @@
 import { setMaxListeners } from 'node:events';
+import { offAbort, onAbort } from './abort-listeners.js';
 
 const sources = new WeakMap<AbortSignal, readonly AbortSignal[]>();
 
@@ -10,6 +11,47 @@ export function anySignal(signals: readonly AbortSignal[]): AbortSignal {
   const combined = AbortSignal.any([...signals]);
   sources.set(combined, signals);
   return combined;
+}
+
+export interface LinkedSignal {
+  readonly signal: AbortSignal;
+  /** Removes the listeners from the sources. An abort does that too. */
+  readonly unlink: () => void;
+}
+
+/**
+ * Links a new signal to `signals`, of which the first one aborts it. Use this if one of them lives
+ * long: with `anySignal`, Node keeps some bytes at each source for as long as that lives.
+ */
+export function linkSignal(...signals: readonly (AbortSignal | undefined)[]): LinkedSignal {
+  const given = signals.filter((signal) => signal !== undefined);
+  if (given.length === 1) return { signal: given[0]!, unlink: () => {} };
+  const controller = new AbortController();
+  const unlink = (): void => {
+    for (const signal of given) offAbort(signal, follow);
+  };
+  const follow = (): void => {
+    const first = given.find(({ aborted }) => aborted);
+    if (first === undefined) return;
+    unlink();
+    controller.abort(first.reason);
+  };
+  for (const signal of given) onAbort(signal, follow);
+  follow();
+  return { signal: controller.signal, unlink };
+}
+
+/** Runs `work` with a signal that aborts with the first of `signals`. */
+export async function withSignals<Result>(
+  signals: readonly (AbortSignal | undefined)[],
+  work: (signal: AbortSignal) => Promise<Result>,
+): Promise<Result> {
+  const { signal, unlink } = linkSignal(...signals);
+  try {
+    return await work(signal);
+  } finally {
+    unlink();
+  }
 }
 
 /**

@@ -1,7 +1,7 @@
 /** Tools for the other packages of this repository. They may change in any release. */
 
 export { offAbort, onAbort } from './abort-listeners.js';
-export { allowListeners } from './any-signal.js';
+export { allowListeners, linkSignal, withSignals } from './any-signal.js';
 export { isEmpty, transientBytesOf } from './bytes.js';
 export { countSleep, quickNow, timeOfDayOn } from './clock.js';
 export { closest } from './closest.js';

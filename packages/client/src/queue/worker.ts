@@ -1,12 +1,5 @@
-import {
-  anySignal,
-  checkOptions,
-  DleError,
-  type DleErrorCode,
-  isDleError,
-  toBytes,
-} from '@dle/common';
-import { timeOfDayOn } from '@dle/common/internal';
+import { checkOptions, DleError, type DleErrorCode, isDleError, toBytes } from '@dle/common';
+import { linkSignal, timeOfDayOn } from '@dle/common/internal';
 import {
   CURRENT_WORKER,
   decodeJob,
@@ -123,6 +116,8 @@ export class Worker<Job> implements AsyncDisposable {
   readonly #running = new Set<Taken>();
   readonly #left: Promise<void>;
   #session: Session | undefined;
+  /** Aborts when the worker closes or its session ends. */
+  #sessionSignal = AbortSignal.abort();
   #epoch: Promise<WorkerEpoch> | undefined;
   /** Ends when no call of this worker waits for a job. */
   #waiting: Promise<unknown> = Promise.resolve();
@@ -265,6 +260,7 @@ export class Worker<Job> implements AsyncDisposable {
       const session = await this.#components.openSession({ ttlMs: this.#options.ttlMs, signal });
       session.signal.addEventListener('abort', () => this.#abortRuns(session.signal.reason));
       this.#session = session;
+      this.#sessionSignal = linkSignal(signal, session.signal).signal;
     }
     const isRunning = (key: string, revision: number): boolean =>
       [...this.#running].some((job) => job.key === key && (job.revision ?? revision) === revision);
@@ -277,6 +273,7 @@ export class Worker<Job> implements AsyncDisposable {
     isRunning: (key: string, revision: number) => boolean,
   ): Promise<WorkerEpoch> {
     const { client, keys } = this.#components;
+    const signal = this.#sessionSignal;
     const owner = CURRENT_WORKER + Buffer.from(session.id).toString('hex');
     const options = { signal: this.#leaving.signal };
     const { revision } = await client.put(keys.owner(owner), '', { session, ...options });
@@ -289,7 +286,6 @@ export class Worker<Job> implements AsyncDisposable {
       returns.push({ if: [{ key, revision: held.revision }], do: [{ del: key }, { put, value }] });
     }
     await Promise.all(returns.map((txn) => client.txn(txn, options)));
-    const signal = anySignal([this.#closing.signal, session.signal]);
     // Each job needs these keys, so they are encoded once.
     const taking = {
       if: [

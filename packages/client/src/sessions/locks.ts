@@ -1,12 +1,11 @@
 import {
-  anySignal,
   checkWriteOptions,
   DleError,
   isDleError,
   type OptionNames,
   StoredBytes,
 } from '@dle/common';
-import { allowListeners, latin1 } from '@dle/common/internal';
+import { allowListeners, latin1, withSignals } from '@dle/common/internal';
 import { lockRequest, parseLockResult } from '@dle/protocol';
 import {
   CALL_OPTIONS,
@@ -193,8 +192,9 @@ export class Locks {
   async #takeInSession(owner: Session, call: LockCall): Promise<Lock | undefined> {
     const { name, ifFree, limits } = call;
     if (ifFree) return this.#takeInSlot(owner, call);
-    const signal = eitherSignal(owner.signal, limits.signal);
-    if (!(await this.#queue.enter(name, { timeoutMs: this.#remainingMs(call), signal }))) {
+    const enter = (signal: AbortSignal) =>
+      this.#queue.enter(name, { timeoutMs: this.#remainingMs(call), signal });
+    if (!(await withSignals([owner.signal, limits.signal], enter))) {
       if (limits.signal?.aborted === true) throw closedError(false, limits.signal);
       if (owner.signal.aborted) throw owner.signal.reason;
       return undefined;
@@ -214,7 +214,8 @@ export class Locks {
     const letExit = this.#holdProcess(session);
     const release = () => sessions.releaseLock(owner, lockSlot, call.key).finally(letExit);
     try {
-      const token = await this.#wait(lockSlot, call);
+      const wait = (either: AbortSignal) => this.#wait(lockSlot, call, either);
+      const token = await withSignals([session.signal, signal], wait);
       if (token !== undefined) return this.#hold(new Lock(call.key, token, session, release));
     } catch (thrown) {
       // The leader may still grant the lock to this request. Release it in that case, too.
@@ -258,9 +259,13 @@ export class Locks {
   }
 
   /** Resolves with the fencing token. Undefined if the lock is taken until the time is over. */
-  async #wait({ session, slot }: LockSlot, call: LockCall): Promise<number | undefined> {
+  async #wait(
+    { session, slot }: LockSlot,
+    call: LockCall,
+    signal: AbortSignal,
+  ): Promise<number | undefined> {
     const { calls } = this.#components;
-    const { key, value, limits } = call;
+    const { key, value } = call;
     const { holder } = this.#components;
     const request = {
       name: 'wait for a lock',
@@ -269,7 +274,6 @@ export class Locks {
       isWrite: true,
       waitMs: MAX_WAIT_MS,
     };
-    const signal = eitherSignal(session.signal, limits.signal);
     for (let timeoutMs: number; ; ) {
       timeoutMs = this.#remainingMs(call);
       if (timeoutMs <= 0) break;
@@ -300,10 +304,6 @@ export class Locks {
         'holds itself. A lock is not reentrant: a task that holds it and asks again waits forever.',
     );
   }
-}
-
-function eitherSignal(one: AbortSignal, other: AbortSignal | undefined): AbortSignal {
-  return other === undefined ? one : anySignal([one, other]);
 }
 
 function lockLostError(message: string, cause?: DleError): DleError {

@@ -1,5 +1,4 @@
 import {
-  anySignal,
   checkOptions,
   DleError,
   isDleError,
@@ -7,7 +6,7 @@ import {
   pooledCopy,
   type StoredBytes,
 } from '@dle/common';
-import type { KeepAlive } from '@dle/common/internal';
+import { type KeepAlive, linkSignal } from '@dle/common/internal';
 import {
   type KeyBounds,
   MAX_WAIT_MS,
@@ -135,9 +134,8 @@ export class Watches {
     }
     const signal = checkSignal(options?.signal);
     const left = new AbortController();
-    const stop = signal === undefined ? left.signal : anySignal([left.signal, signal]);
-    const request = { range: boundsOf(range, 'watch'), after, initial, until, signal: stop };
-    const events = oneByOne(this.#chunks(request, left));
+    const request = { range: boundsOf(range, 'watch'), after, initial, until };
+    const events = oneByOne(this.#chunks(request, left, signal));
     const end = events.return.bind(events);
     // Without this, `return` would wait for the next event.
     events.return = (value) => {
@@ -148,12 +146,13 @@ export class Watches {
   }
 
   async *#chunks(
-    request: WatchState,
+    request: Omit<WatchState, 'signal'>,
     left: AbortController,
+    given: AbortSignal | undefined,
   ): AsyncGenerator<Chunk<WatchEvent>, void, undefined> {
     const { clock, pool } = this.#calls.components;
-    const { signal } = request;
-    const pages = this.#events(request, left.signal);
+    const { signal } = linkSignal(left.signal, given);
+    const pages = this.#events({ ...request, signal }, left.signal);
     const [keepAlive, total] = [this.#keepAlive, this.#readAhead];
     const reader = new ReadAhead({ clock, keepAlive, pages, bytesOf, total });
     try {

@@ -1,5 +1,6 @@
 import { join } from 'node:path';
-import { anySignal, DleError } from '@dle/common';
+import { DleError } from '@dle/common';
+import { linkSignal } from '@dle/common/internal';
 import { isLockName, isStoreName, isVolumeName, storeIdOf } from '../files/store-names.js';
 import { isMarker, readMarker, Unfinished } from '../files/unfinished.js';
 import type { TaskOptions } from '../shared/types.js';
@@ -36,16 +37,17 @@ export class Backups {
       throw new DleError('DLE_INVALID_ARGUMENT', `${target} is the directory of the store itself`);
     }
     if (!this.#components.log.isReadOnly) this.#components.log.checkWritable();
-    const signals = [this.#closing.signal, ...(options.signal ? [options.signal] : [])];
-    const signal = anySignal(signals);
-    signal.throwIfAborted();
+    this.#closing.signal.throwIfAborted();
+    options.signal?.throwIfAborted();
     const source = new BackupSource(this.#components, this.#directory);
+    const { signal, unlink } = linkSignal(this.#closing.signal, options.signal);
     const making = this.#make(source, target, { ...options, signal });
     const settled = making.catch(() => undefined);
     this.#running.add(settled);
     try {
       return await making;
     } finally {
+      unlink();
       source.release();
       this.#running.delete(settled);
     }

@@ -1,6 +1,6 @@
 import { basename, join } from 'node:path';
-import { anySignal, type Clock, DleError } from '@dle/common';
-import { sleep } from '@dle/common/internal';
+import { type Clock, DleError } from '@dle/common';
+import { sleep, withSignals } from '@dle/common/internal';
 import type { Catalog, SealedFile } from '../files/catalog.js';
 import type { DamageList, FoundDamage } from '../files/damage.js';
 import type { ManifestWriter } from '../files/manifest-writer.js';
@@ -98,7 +98,8 @@ export class Scrubber {
   /** Runs one round. Rejects with `DLE_CLOSED`, `DLE_IO` or the reason of `signal`. */
   async scrub({ signal, bytesPerSecond = 0, onProgress }: ScrubOptions): Promise<ScrubReport> {
     checkBytes('bytesPerSecond', bytesPerSecond);
-    return this.#track(this.#round(this.#signalWith(signal), () => bytesPerSecond, onProgress));
+    const round = (either: AbortSignal) => this.#round(either, () => bytesPerSecond, onProgress);
+    return this.#track(withSignals([this.#closing.signal, signal], round));
   }
 
   /**
@@ -238,11 +239,6 @@ export class Scrubber {
     const sizes = files.map(({ header }) => header.segmentBytes + keyFileBytes(header));
     const bytes = sizes.reduce((sum, size) => sum + size, 0);
     return Math.max(1, bytes / PERIOD_SECONDS);
-  }
-
-  #signalWith(signal: AbortSignal | undefined): AbortSignal {
-    const closing = this.#closing.signal;
-    return signal === undefined ? closing : anySignal([closing, signal]);
   }
 
   #track<T>(work: Promise<T>): Promise<T> {
