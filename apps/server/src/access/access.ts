@@ -122,7 +122,10 @@ export class Access {
     const cached = this.#cache.get(text);
     if (cached !== undefined && equalBytes(cached.version, version)) return cached.permissions;
     const permissions = readPermissions(state, hash);
-    if (this.#cache.size >= MAX_CACHED) this.#cache.clear();
+    // Entries of other versions are useless, and those of revoked tokens are never replaced.
+    const [oldest] = this.#cache.values();
+    const isOutdated = oldest !== undefined && !equalBytes(oldest.version, version);
+    if (isOutdated || this.#cache.size >= MAX_CACHED) this.#cache.clear();
     this.#cache.set(text, { version: version.slice(), permissions });
     return permissions;
   }

@@ -150,12 +150,16 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
       coordinator: () => components.consensus()?.coordinator,
       atLeader: (request, caller, serve) => this.#atLeader(request, caller, serve),
     });
-    components.access.onUse = reportUses(clock, async (hash) => {
+    const report = async (hash: Uint8Array): Promise<void> => {
       const request = { op: 'access', change: { action: 'noteUse' }, forwarded: false } as const;
       const caller = components.access.caller(hash);
       await this.#atLeader(request, caller, (consensus) =>
         changeAccess(consensus, components, request.change, caller),
       );
+    };
+    components.access.onUse = reportUses(clock, report, (hash) => {
+      const state = components.runningConsensus()?.replica.state;
+      return state !== undefined && components.access.knows(hash, state);
     });
   }
 

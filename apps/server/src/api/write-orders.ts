@@ -4,6 +4,8 @@ import type { Turn } from '../access/access.js';
 import { thresholds } from '../shared/thresholds.js';
 
 const ERAS_PER_TERM = 65_536;
+/** The leader keeps so many of the newest writers, even if it may forget them. */
+const NEW_WRITERS = 128;
 
 /** The attempts that a client has sent one behind the other, without waiting for answers. */
 interface Run {
@@ -11,6 +13,8 @@ interface Run {
   sequence: number;
   /** An attempt was refused, and its client will send it again. Later ones must not pass it. */
   isBroken: boolean;
+  /** All attempts of the writer up to `sequence` have begun, so none of them can come late. */
+  readonly isComplete: boolean;
 }
 
 /**
@@ -21,6 +25,8 @@ export class WriteOrders {
   readonly #term: () => number;
   readonly #maxWriters: number;
   readonly #runs = new Map<number, Run>();
+  /** The newest writers, in the order of their arrival. */
+  readonly #newWriters: number[] = [];
   #era = 0;
 
   constructor(term: () => number, maxWriters: number = thresholds.orderedWriters) {
@@ -50,17 +56,29 @@ export class WriteOrders {
       return run;
     }
     if (run === undefined && this.#runs.size >= this.#maxWriters) {
-      // To forget a single writer would let its late writes in.
+      // To forget a single writer with a gap would let its late writes in.
       this.#beginEra(this.#era + ((this.#era + 1) % ERAS_PER_TERM === 0 ? 0 : 1));
       throw this.refusal(undefined);
     }
-    const begun = { sequence, isBroken: false };
+    const isComplete = (run?.isComplete ?? true) && sequence === (run?.sequence ?? 0) + 1;
+    const begun = { sequence, isBroken: false, isComplete };
     this.#runs.set(writer, begun);
+    if (run === undefined) this.#noteNew(writer);
     return begun;
   }
 
   refusal(run: Run | undefined): DleError {
     return outOfOrder({ era: this.#era, sequence: run?.sequence ?? 0 });
+  }
+
+  /**
+   * Most clients that come and go have no late writes, and leave nothing behind. One that is
+   * forgotten and writes again has a gap in its attempts, and so stays.
+   */
+  #noteNew(writer: number): void {
+    if (this.#newWriters.push(writer) <= Math.min(NEW_WRITERS, this.#maxWriters - 1)) return;
+    const oldest = this.#newWriters.shift()!;
+    if (this.#runs.get(oldest)?.isComplete) this.#runs.delete(oldest);
   }
 
   #beginEra(era: number): void {

@@ -110,6 +110,19 @@ describe('a write that arrives late', () => {
     expect(await textOf('key')).toBe('later');
   });
 
+  it('is refused after a later one, however many clients have come and gone', () => {
+    const orders = new WriteOrders(() => 1);
+    const { era } = orders;
+    orders.admit({ ...mark, era, writer: 8 });
+    orders.admit({ ...mark, era, writer: 8, sequence: 3 });
+    orders.admit({ ...mark, era, writer: 9 });
+    for (let writer = 10; writer < 100_000; writer++) orders.admit({ ...mark, era, writer });
+    expect(() => orders.admit({ ...mark, era, writer: 8, sequence: 2 })).toThrow('not the next');
+    orders.admit({ ...mark, era, writer: 9, sequence: 3 });
+    for (let writer = 100_000; writer < 101_000; writer++) orders.admit({ ...mark, era, writer });
+    expect(() => orders.admit({ ...mark, era, writer: 9, sequence: 2 })).toThrow('not the next');
+  });
+
   it('is refused after the leader has forgotten its writer', () => {
     const orders = new WriteOrders(() => 1, 1);
     const { era } = orders;

@@ -1,29 +1,44 @@
 import type { Random } from '@dle/common';
+import { latin1 } from '@dle/common/internal';
 import { NodeNumbers } from './node-numbers.js';
-import { OrderedMap } from './ordered-map.js';
 
 /** How many positions a port remembers, and how many bytes they may take. */
 const MAX_POSITIONS = 65_536;
 const MAX_BYTES = 16 * 1024 * 1024;
+/** To remove an element from the front moves a whole list. */
+const REMOVED_AT_ONCE = 1_024;
 
-/** Positions by cursor. The oldest ones are forgotten. */
+/**
+ * Positions by cursor. The oldest ones are forgotten. A node that serves scans has all of them, and
+ * two lists take an eighth of the memory of a map of byte arrays. Most lookups are for a new cursor.
+ */
 class Positions {
-  readonly #positions = new OrderedMap<number, Uint8Array>();
+  readonly #cursors: number[] = [];
+  /** One character a byte. */
+  readonly #positions: string[] = [];
+  /** The number of forgotten ones at the front of the lists. */
+  #forgotten = 0;
   #bytes = 0;
 
   add(cursor: number, position: Uint8Array): void {
-    this.#bytes += position.length - (this.#positions.get(cursor)?.length ?? 0);
-    // A view would keep the whole page of keys in memory.
-    this.#positions.set(cursor, new Uint8Array(position));
-    while (this.#positions.size > MAX_POSITIONS || this.#bytes > MAX_BYTES) {
-      const oldest = this.#positions.oldestKey();
-      this.#bytes -= this.#positions.get(oldest)!.length;
-      this.#positions.delete(oldest);
+    const positions = this.#positions;
+    this.#cursors.push(cursor);
+    positions.push(latin1(position));
+    this.#bytes += position.length;
+    while (positions.length - this.#forgotten > MAX_POSITIONS || this.#bytes > MAX_BYTES) {
+      this.#bytes -= positions[this.#forgotten]!.length;
+      positions[this.#forgotten++] = '';
     }
+    if (this.#forgotten < REMOVED_AT_ONCE) return;
+    this.#cursors.splice(0, this.#forgotten);
+    positions.splice(0, this.#forgotten);
+    this.#forgotten = 0;
   }
 
   find(cursor: number): Uint8Array | undefined {
-    return this.#positions.get(cursor);
+    const at = this.#cursors.lastIndexOf(cursor);
+    if (at < this.#forgotten) return undefined;
+    return new Uint8Array(Buffer.from(this.#positions[at]!, 'latin1'));
   }
 }
 

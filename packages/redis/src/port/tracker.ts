@@ -57,6 +57,7 @@ export class Tracker implements Cache {
   /** The id of the client that gets the messages, or 0. */
   redirect = 0;
   isBroken = false;
+  addedKeys = 0;
   readonly prefixes: Set<string> = new Set();
   /** The memory of the prefixes. */
   bytes = 0;

@@ -12,6 +12,8 @@ const SLICE_LOOKUPS = 2_000;
 
 /** A client that caches keys. They have one character a byte. */
 export interface Cache {
+  /** How often the table has added a key for it. */
+  addedKeys: number;
   /** Without keys: all of them. `database`: where they have changed, if they have. */
   invalidate(keys?: readonly string[], database?: number): void;
 }
@@ -34,6 +36,8 @@ export class TrackingTable {
   #following: Following | undefined;
   #keys = new OrderedMap<string, Set<Cache>>();
   #bytes = 0;
+  /** At most so many pairs belong to clients that have left since the last sweep began. */
+  #orphans = 0;
   readonly #prefixes = new Map<string, Set<Cache>>();
   /** How many prefixes have each length. */
   readonly #lengths = new Map<number, number>();
@@ -56,7 +60,7 @@ export class TrackingTable {
     this.#following ??= this.#backend.follow!((keys) => inTurns(this.#time, this.#changed(keys)));
   }
 
-  /** Its keys stay until they change or are evicted. */
+  /** Its keys stay until such keys may be half of the table, which pays for a sweep. */
   remove(cache: Cache, prefixes: Iterable<string>): void {
     for (const prefix of prefixes) {
       const caches = this.#prefixes.get(prefix)!;
@@ -65,10 +69,12 @@ export class TrackingTable {
       this.#countLength(prefix, -1);
     }
     this.caches.delete(cache);
-    if (this.caches.size > 0) return;
-    this.#following?.close();
-    this.#following = undefined;
-    this.#forgetAll();
+    this.#orphans += cache.addedKeys;
+    if (this.caches.size === 0) {
+      this.#following?.close();
+      this.#following = undefined;
+      this.#forgetAll();
+    } else if (2 * this.#orphans > this.itemCount) void inTurns(this.#time, this.#sweep());
   }
 
   addPrefix(prefix: string, cache: Cache): void {
@@ -80,6 +86,7 @@ export class TrackingTable {
     const caches = this.#keys.get(key) ?? new Set<Cache>();
     if (caches.has(cache)) return;
     this.#keys.set(key, caches.add(cache));
+    cache.addedKeys++;
     this.itemCount++;
     this.#bytes += KEY_OVERHEAD + key.length;
     // After a lower limit, each new key evicts some more.
@@ -140,6 +147,27 @@ export class TrackingTable {
     }
   }
 
+  /** Removes the keys of the clients that have left. */
+  *#sweep(): Sliced {
+    const keys = this.#keys;
+    let lookups = 0;
+    this.#orphans = 0;
+    for (const [key, caches] of keys) {
+      lookups += caches.size;
+      for (const cache of caches) {
+        if (this.caches.has(cache)) continue;
+        caches.delete(cache);
+        this.itemCount--;
+        this.#bytes -= KEY_OVERHEAD + key.length;
+      }
+      if (caches.size === 0) keys.delete(key);
+      if (lookups < SLICE_LOOKUPS) continue;
+      lookups = 0;
+      yield;
+      if (keys !== this.#keys) return;
+    }
+  }
+
   #take(key: string): Set<Cache> {
     const caches = this.#keys.get(key)!;
     this.#keys.delete(key);
@@ -151,6 +179,7 @@ export class TrackingTable {
   #forgetAll(): void {
     this.#keys = new OrderedMap();
     this.itemCount = 0;
+    this.#orphans = 0;
     this.#bytes = 0;
   }
 
