@@ -78,7 +78,8 @@ function subscribeTo(kind: Kind, name: string): PortCommand['run'] {
       const revision = backend.catchUp?.() ?? Promise.resolve(0);
       subscriptions.startEvents(client, revision);
       // After a failure the connection ends: libraries then subscribe again, but not after an error.
-      client.link.delayOutput(revision);
+      // The node may also have hung up meanwhile, and a confirmation would promise events in vain.
+      client.link.delayOutput(revision.then(() => client.isLeaving && Promise.reject()));
     }
     return yield* confirmEach(client, topics, (word) => {
       const topic = latin1(word);
