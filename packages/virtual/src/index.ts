@@ -1,6 +1,6 @@
 export { isolated } from './isolation.js';
 export { drawNetworkPlan, type NetworkPlan } from './network/network-plan.js';
-export { addressOf, VirtualNetwork } from './network/virtual-network.js';
+export { addressOf, type HoldRule, VirtualNetwork } from './network/virtual-network.js';
 export type { VirtualSocket } from './network/virtual-socket.js';
 export { Life } from './time/life.js';
 export { type Actor, VirtualTime, WORLD } from './time/virtual-time.js';

@@ -1,6 +1,5 @@
 import type { Clock, Random } from '@dle/common';
 import type { Control, Rpc } from '@dle/net';
-import { DEFAULT_RAFT_CONFIG } from '@dle/raft';
 import type { Consensus } from '../consensus/raft-runner.js';
 import type { Peer } from '../peers/peer.js';
 import { LEASE_LEVEL } from '../shared/level.js';
@@ -14,9 +13,6 @@ import { type WaitSettings, waitsOf } from '../shared/waits.js';
 
 /** The message that begins or renews a lease. */
 export const LEASE = 'lease';
-
-/** The speed of another member's clock, at the least. */
-const SLOWEST = 1 - DEFAULT_RAFT_CONFIG.maxClockDriftPercent / 100;
 
 export interface LeaseComponents {
   readonly clock: Clock;
@@ -32,17 +28,20 @@ export class OwnLease {
   readonly #raft: Consensus['raft'];
   readonly #leader: Peer;
   readonly #id: number;
+  /** The speed of the leader's clock, at the least. */
+  readonly #slowest: number;
   #renewedAt = Number.NEGATIVE_INFINITY;
   /** By the clock of this node. */
   #endsAt = Number.NEGATIVE_INFINITY;
 
   /** The probe must have read the clock of the process at the end of `rpc`. */
-  constructor(components: LeaseComponents, raft: Consensus['raft'], leader: Peer, rpc: Rpc) {
+  constructor(components: LeaseComponents, { raft, drift }: Consensus, leader: Peer, rpc: Rpc) {
     this.rpc = rpc;
     this.term = raft.core.term;
     this.#components = components;
     this.#raft = raft;
     this.#leader = leader;
+    this.#slowest = 1 - drift / 100;
     this.#id = components.random.nextUint32();
   }
 
@@ -70,7 +69,7 @@ export class OwnLease {
     if (monotonic === undefined) return;
     const now = clock.now();
     const aheadMs = now - receivedAt + usualRoundTripMs + leaseMs;
-    this.#endsAt = Math.max(this.#endsAt, receivedAt + aheadMs / SLOWEST);
+    this.#endsAt = Math.max(this.#endsAt, receivedAt + aheadMs / this.#slowest);
     rpc.send({ op: LEASE, id: this.#id, term: this.term, until: monotonic + aheadMs });
     if (rpc === this.rpc) this.#renewedAt = now;
   }

@@ -122,7 +122,7 @@ export class ForwardedRequests {
     );
     const timeoutMs = this.#timeoutMs + waitMs;
     const isLeading = (): boolean => raft.core.leader === leader;
-    const lease = isWrite ? this.#leaseFor(raft, peer, rpc) : undefined;
+    const lease = isWrite ? this.#leaseFor(consensus, peer, rpc) : undefined;
     if (isWrite) this.#writes++;
     return this.#send(rpc, envelope, isLeading, timeoutMs, lease).then(
       ({ control, raw }) => {
@@ -166,10 +166,10 @@ export class ForwardedRequests {
   }
 
   /** Undefined if the release of the leader has no leases. @throws DleError of `Rpc.send` */
-  #leaseFor(raft: Consensus['raft'], leader: Peer, rpc: Rpc): OwnLease | undefined {
+  #leaseFor(consensus: Consensus, leader: Peer, rpc: Rpc): OwnLease | undefined {
     if (leader.report?.monotonic === undefined) return undefined;
-    if (this.#lease?.rpc !== rpc || this.#lease.term !== raft.core.term) {
-      this.#lease = new OwnLease(this.#leaseParts, raft, leader, rpc);
+    if (this.#lease?.rpc !== rpc || this.#lease.term !== consensus.raft.core.term) {
+      this.#lease = new OwnLease(this.#leaseParts, consensus, leader, rpc);
     }
     this.#lease.begin();
     return this.#lease;

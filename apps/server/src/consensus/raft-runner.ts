@@ -42,6 +42,8 @@ export interface Consensus {
   readonly polls: LongPolls;
   readonly watches: Watches;
   readonly feed: ChangeFeed;
+  /** How much the speeds of the members' clocks may differ, in percent. */
+  readonly drift: number;
 }
 
 /** What a running member does, with what exists meanwhile. */
@@ -189,7 +191,17 @@ export class RaftRunner {
       { ...this.#components, raft, coordinator },
       { self, retryMs: electionTimeoutMs, silentMs: electionTimeoutMs / 2 },
     );
-    const consensus = { replica, raft, transport, changes, coordinator, polls, watches, feed };
+    const consensus = {
+      replica,
+      raft,
+      transport,
+      changes,
+      coordinator,
+      polls,
+      watches,
+      feed,
+      drift,
+    };
     this.#consensus = consensus;
     const enterRole = (): void => {
       if (raft.stopped !== undefined) return;

@@ -1,6 +1,6 @@
 import { reliesOn, type SessionTenure } from '../clients/tenures.js';
 import type { Ledger } from './ledger.js';
-import { isOfRedis, isSystemKey, nameIn, systemKey } from './system-records.js';
+import { isOfRedis, isSystemKey, nameIn, POPPED, systemKey } from './system-records.js';
 
 /** Checks that no session ends while its client relies on it, unless the client was paused. */
 export function sessionProblems(ledger: Ledger, sessions: readonly SessionTenure[]): string[] {
@@ -57,7 +57,9 @@ const LASTING = [
  * `areSessionsOver` says that even the sessions of abandoned clients must have expired.
  */
 export function leftovers(keys: ReadonlySet<string>, areSessionsOver: boolean): string[] {
-  const system = [...keys].filter((key) => isSystemKey(key) && !isLasting(key));
+  const system = [...keys].filter(
+    (key) => isSystemKey(key) && !isLasting(key) && !key.includes(POPPED),
+  );
   if (areSessionsOver) return system;
   const sessions = new Set<string>();
   for (const key of system) {

@@ -41,6 +41,8 @@ export function nameIn(kind: SystemRecord, key: string): string | undefined {
 
 /** Prefix of the keys that only the Redis clients change. */
 export const OF_REDIS = 'r/';
+/** Prefix of those whose expiry outlasts a run. A late command may create one after its end. */
+export const POPPED: string = `${OF_REDIS}popped/`;
 /** The keys of the Redis databases from 1 on have their number in place of a letter. */
 const DATABASES = 16;
 /** A lifetime record with a collection is longer than all others. */

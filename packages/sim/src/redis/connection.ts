@@ -9,17 +9,27 @@ export type Reply = string | number | null | { readonly error: string } | readon
 /** A client that waits finds out after so long that the other end is gone, in election timeouts. */
 const KEEP_ALIVE_TIMEOUTS = 5;
 
+const MESSAGES = new Set([
+  'message',
+  'pmessage',
+  'smessage',
+  'invalidate',
+  'tracking-redir-broken',
+]);
+
 /** A connection to the Redis port of one node, for one request at a time. */
 export class Connection {
   readonly machine: Machine;
   /** The replies to the commands of the last `send`, as far as they have arrived. */
   replies: Reply[] = [];
+  /** Gets what is no reply: the messages for subscribers and caches. */
+  onMessage: ((message: readonly Reply[]) => void) | undefined;
   readonly #cluster: SimCluster;
   readonly #life: Life;
   readonly #socket: VirtualSocket;
   #received = '';
   #awaited = 0;
-  #settle: (reply: Reply | undefined) => void = () => {};
+  #settle: (replies: readonly Reply[] | undefined) => void = () => {};
 
   constructor(cluster: SimCluster, life: Life, host: number, machine: Machine) {
     this.machine = machine;
@@ -44,9 +54,19 @@ export class Connection {
    * A timeout closes it.
    */
   send(commands: readonly Words[], timeoutMs: number): Promise<Reply | undefined> {
+    return this.exchange(commands, timeoutMs, (replies) => replies?.at(-1));
+  }
+
+  /** Does the same with all replies. `take` gets them before any message that follows them. */
+  exchange<Result>(
+    commands: readonly Words[],
+    timeoutMs: number,
+    take: (replies: readonly Reply[] | undefined) => Result,
+  ): Promise<Result> {
+    this.replies = [];
+    if (this.isClosed) return Promise.resolve(take(undefined));
     this.#socket.write(Buffer.from(commands.map(encode).join(''), 'latin1'));
     this.#awaited = commands.length;
-    this.replies = [];
     const { clock } = this.#life;
     let cancel: () => void;
     const keepAlive = (): void => {
@@ -58,10 +78,22 @@ export class Connection {
     if (timeoutMs === Number.POSITIVE_INFINITY) keepAlive();
     else cancel = clock.setTimer(() => this.close(), timeoutMs);
     return new Promise((resolve) => {
-      this.#settle = (reply) => {
+      this.#settle = (replies) => {
+        this.#settle = () => {};
         cancel();
-        resolve(reply);
+        resolve(take(replies));
       };
+    });
+  }
+
+  /** Resolves when the node has read `words`, which are sent next. Only a simulation can know. */
+  whenRead(words: Words): Promise<void> {
+    let left = encode(words).length;
+    return new Promise((resolve) => {
+      this.#socket.peer?.on('data', ({ length }: Uint8Array) => {
+        left -= length;
+        if (left <= 0) resolve();
+      });
     });
   }
 
@@ -74,8 +106,9 @@ export class Connection {
     this.#received += text;
     for (let parsed = parse(this.#received, 0); parsed; parsed = parse(this.#received, 0)) {
       this.#received = this.#received.slice(parsed.end);
-      this.replies.push(parsed.reply);
-      if (--this.#awaited === 0) this.#settle(parsed.reply);
+      const { reply } = parsed;
+      if (this.onMessage && Array.isArray(reply) && MESSAGES.has(reply[0])) this.onMessage(reply);
+      else if (this.replies.push(reply) === this.#awaited) this.#settle(this.replies);
     }
   }
 }
@@ -85,23 +118,23 @@ function encode(words: Words): string {
   return `*${words.length}\r\n${parts.join('')}`;
 }
 
-/** Reads a reply of RESP 2. Undefined if it is not complete. */
+/** Reads a reply. Maps, sets and pushes become arrays. Undefined if it is not complete. */
 function parse(text: string, start: number): { reply: Reply; end: number } | undefined {
   const lineEnd = text.indexOf('\r\n', start);
   if (lineEnd < 0) return undefined;
   const [kind, line] = [text[start], text.slice(start + 1, lineEnd)];
   const number = Number(line);
   let end = lineEnd + 2;
-  if (kind === '+') return { reply: line, end };
+  if (kind === '+' || kind === ',') return { reply: line, end };
   if (kind === '-') return { reply: { error: line }, end };
   if (kind === ':') return { reply: number, end };
-  if (number < 0) return { reply: null, end };
+  if (kind === '_' || number < 0) return { reply: null, end };
   if (kind === '$') {
     if (text.length < end + number + 2) return undefined;
     return { reply: text.slice(end, end + number), end: end + number + 2 };
   }
   const reply: Reply[] = [];
-  while (reply.length < number) {
+  while (reply.length < (kind === '%' ? 2 * number : number)) {
     const item = parse(text, end);
     if (item === undefined) return undefined;
     reply.push(item.reply);

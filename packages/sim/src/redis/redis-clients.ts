@@ -3,13 +3,20 @@ import { nameIn } from '../checks/system-records.js';
 import type { SimCluster } from '../cluster/sim-cluster.js';
 import type { RedisPlan } from '../plan.js';
 import { Bank } from './bank.js';
+import { Caches } from './caches.js';
 import type { RedisRun } from './caller.js';
+import { Channels } from './channels.js';
+import { FailedPops } from './failed-pops.js';
 import { Inspector } from './inspector.js';
 import { Journal } from './journal.js';
+import { LateWrites } from './late-writes.js';
 import { Owner } from './owner.js';
 import { Queue } from './queue.js';
 
 const HOSTS = [300, 301, 302];
+const FURTHER_CLIENTS = [Caches, Channels, FailedPops, LateWrites];
+/** The share of the runs that have each of these. */
+const FURTHER_SHARE = 0.5;
 /** Most examples in the report of a broken cluster. */
 const MOST_PROOFS = 5;
 
@@ -30,6 +37,7 @@ export class RedisClients {
       ...(plan.tellers > 0 ? [new Bank(run)] : []),
       ...(plan.writers > 0 ? [new Journal(run)] : []),
       ...(plan.hasInspector ? [new Inspector(run)] : []),
+      ...FURTHER_CLIENTS.filter(() => dice.chance(FURTHER_SHARE)).map((Kind) => new Kind(run)),
     ];
     const stopped = new Promise<void>((resolve) => {
       this.#stop = resolve;

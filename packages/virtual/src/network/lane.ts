@@ -14,6 +14,8 @@ export interface Wire extends MessageFate {
   /** Returns the latency of the next packet in milliseconds. */
   latency(from: number, to: number): number;
   isLost(): boolean;
+  /** Returns for how many milliseconds a packet is held back beside its latency. */
+  holdOf(packet: Uint8Array, from: LaneEnd): number;
   /** Damages a packet of `host` if that is planned. */
   damage(packet: Uint8Array, host: number): void;
   isUp(from: number, to: number): boolean;
@@ -100,7 +102,8 @@ export class Lane {
     if (this.#dropped) return;
     const { time, plan } = this.#wire;
     const { host, remoteHost } = this.#from;
-    const delay = this.#wire.isLost() ? plan.resendMs : 0;
+    const heldMs = packet === 'end' ? 0 : this.#wire.holdOf(packet, this.#from);
+    const delay = heldMs + (this.#wire.isLost() ? plan.resendMs : 0);
     const due = time.now + delay + this.#wire.latency(host, remoteHost);
     this.#lastDue = Math.max(due, this.#lastDue);
     this.#packets.push(packet);

@@ -20,6 +20,9 @@ interface Coverage {
   count(event: Mishap): void;
 }
 
+/** Returns for how many milliseconds a packet is held back, with all that its socket sends later. */
+export type HoldRule = (packet: Buffer, from: VirtualSocket) => number;
+
 interface Door {
   readonly life: Life;
   readonly host: number;
@@ -36,6 +39,8 @@ export class VirtualNetwork implements SocketWire {
   readonly links: Links = new Links();
   /** Called with each socket that begins to connect. */
   onConnect: ((socket: VirtualSocket) => void) | undefined;
+  /** The longest hold counts. It lasts beyond the end of the faults. */
+  readonly holdRules: Set<HoldRule> = new Set();
   readonly #dice: Dice;
   readonly #coverage: Coverage | undefined;
   readonly #doors = new Map<string, Door>();
@@ -131,6 +136,13 @@ export class VirtualNetwork implements SocketWire {
       return this.#dice.within(0, Math.min(CALM_LATENCY_MS, this.plan.maxLatencyMs));
     const times = Math.max(this.#slow.get(from) ?? 1, this.#slow.get(to) ?? 1);
     return this.#dice.within(0, this.plan.maxLatencyMs * times);
+  }
+
+  holdOf({ buffer, byteOffset, length }: Uint8Array, from: VirtualSocket): number {
+    let ms = 0;
+    for (const rule of this.holdRules)
+      ms = Math.max(ms, rule(Buffer.from(buffer, byteOffset, length), from));
+    return ms;
   }
 
   isLost(): boolean {

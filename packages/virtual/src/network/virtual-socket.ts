@@ -74,6 +74,11 @@ export class VirtualSocket extends EventEmitter implements Socket {
     return this.#peer?.dead === true;
   }
 
+  /** The other end, once it has accepted the connection. */
+  get peer(): VirtualSocket | undefined {
+    return this.#peer;
+  }
+
   get unreadBytes(): number {
     return this.#inboxBytes;
   }
