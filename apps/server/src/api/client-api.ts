@@ -267,6 +267,7 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
       case 'commands':
         return this.commands.answer(request, caller, rpc);
       case 'question':
+        this.#components.consensus()?.transport.requireNewest(rpc);
         return this.commands.answerMember(request);
       case 'lock':
         return this.#coordinate(request, caller, ({ coordinator }) => {

@@ -78,6 +78,10 @@ export class PeerTransport implements Transport {
   readonly #inbound = new Map<number, Rpc>();
   /** The same for all lanes. */
   readonly #allInbound = new Set<Rpc>();
+  /** Their numbers in the order of arrival, and by member the highest one that has had a question. */
+  readonly #numbers = new WeakMap<Rpc, number>();
+  readonly #newestAsker = new Map<number | undefined, number>();
+  #accepted = 0;
   readonly #faults: FaultLog;
   readonly #memberFinder: MemberFinder;
   readonly #probed: Listeners<Peer>;
@@ -208,8 +212,23 @@ export class PeerTransport implements Transport {
   /** Adds a connection that a member has opened to this node. */
   addInbound(rpc: Rpc): void {
     this.#allInbound.add(rpc);
+    this.#numbers.set(rpc, ++this.#accepted);
     const { node, lane } = rpc.hello;
     if (node !== undefined && lane === 'control') this.#inbound.set(node, rpc);
+  }
+
+  /**
+   * Keeps the questions of a member in order, and with them its published messages. The network can
+   * still deliver on a connection that the member has given up.
+   *
+   * @throws DleError `DLE_UNAVAILABLE` if a later connection has had a question
+   */
+  requireNewest(rpc: Rpc): void {
+    const number = this.#numbers.get(rpc) ?? 0;
+    if (number < (this.#newestAsker.get(rpc.hello.node) ?? 0)) {
+      throw unavailable('the question has arrived after later ones of the same member');
+    }
+    this.#newestAsker.set(rpc.hello.node, number);
   }
 
   removeInbound(rpc: Rpc): void {

@@ -10,19 +10,20 @@ export function isBetweenNodes({ machines }: SimCluster, socket: VirtualSocket):
 }
 
 /**
- * Calls `rule` for the first packet with `text` that `machine` sends to another node. Returns a
- * function that ends the wait for it.
+ * Calls `rule` for the first packet with `text` that `machine` sends to another node, or to `to`.
+ * Returns a function that ends the wait for it.
  */
 export function ambush(
   cluster: SimCluster,
   machine: Machine,
   text: string,
   rule: (from: VirtualSocket) => number,
+  to?: Machine,
 ): () => void {
   const { holdRules } = cluster.network;
   const waiting: HoldRule = (packet, from) => {
     if (from.host !== machine.id || !isBetweenNodes(cluster, from)) return 0;
-    if (!packet.includes(text)) return 0;
+    if ((to !== undefined && from.remoteHost !== to.id) || !packet.includes(text)) return 0;
     holdRules.delete(waiting);
     return rule(from);
   };

@@ -118,7 +118,7 @@ export class Channels {
 
   /** Resolves with whether it has tried to hold a message back. */
   async #publish(
-    { channel, isSharded, publisher, published }: Round,
+    { channel, isSharded, publisher, published, subscribers }: Round,
     near: Subscriber,
     mayHold: boolean,
   ): Promise<boolean> {
@@ -139,14 +139,15 @@ export class Channels {
     });
     if (form === 'script' || form === 'transaction')
       for (const one of numbers) this.#written.add(one);
-    const isHeld = form === 'bare' && mayHold && dice.chance(0.5);
+    const far = subscribers[0]!.connection.machine;
+    const isHeld = form === 'bare' && mayHold && far !== publisher.machine && dice.chance(0.5);
     const hold: Parameters<typeof ambush>[3] = (socket) => {
       cluster.coverage.count('redis: message held back');
       const ms = dice.within(0, 3 * RECONNECT_MS);
       this.#heldUntil = cluster.time.now + ms + RECONNECT_MS;
       return strand(cluster, socket, ms);
     };
-    const endAmbush = isHeld ? ambush(cluster, publisher.machine, channel, hold) : undefined;
+    const endAmbush = isHeld ? ambush(cluster, publisher.machine, 'publish', hold, far) : undefined;
     if (!near.isConfirmed)
       cluster.coverage.count('redis: message published before the confirmation');
     const replies = await client.ask(publisher, commands.flat());
