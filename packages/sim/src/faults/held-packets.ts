@@ -50,8 +50,10 @@ export function strand(cluster: SimCluster, socket: VirtualSocket, ms: number): 
   const what = `loses a connection to node ${socket.remoteHost}`;
   cluster.say(`node ${socket.host}`, `${what}, whose last packet takes ${Math.round(ms)} ms`);
   const error = Object.assign(new Error('ETIMEDOUT'), { code: 'ETIMEDOUT' });
-  cluster.schedule(0, () => socket.destroy(error));
-  // A packet for the closed socket would reset the connection.
-  holdFor(cluster, 2 * ms, (from) => from === socket.peer);
+  cluster.schedule(0, () => {
+    // The receiver must not learn of the end first, or by a reset in answer to its own packets.
+    holdFor(cluster, 2 * ms, (from) => from === socket || from === socket.peer);
+    socket.destroy(error);
+  });
   return ms;
 }

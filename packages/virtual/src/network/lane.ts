@@ -4,6 +4,7 @@ import type { NetworkPlan } from './network-plan.js';
 
 /** Longest delay before a packet is sent again, in milliseconds. */
 const MAX_RESEND_MS = 1_000;
+const NO_BYTES = new Uint8Array(0);
 
 /** The network between two sockets. */
 export interface Wire extends MessageFate {
@@ -102,7 +103,7 @@ export class Lane {
     if (this.#dropped) return;
     const { time, plan } = this.#wire;
     const { host, remoteHost } = this.#from;
-    const heldMs = packet === 'end' ? 0 : this.#wire.holdOf(packet, this.#from);
+    const heldMs = this.#wire.holdOf(packet === 'end' ? NO_BYTES : packet, this.#from);
     const delay = heldMs + (this.#wire.isLost() ? plan.resendMs : 0);
     const due = time.now + delay + this.#wire.latency(host, remoteHost);
     this.#lastDue = Math.max(due, this.#lastDue);
