@@ -1,4 +1,5 @@
 import { latin1 } from '@dle/common/internal';
+import { Thresholds, thresholds } from '@dle/redis/internal';
 import type { Coverage } from '../checks/coverage.js';
 import { stringProblems } from '../checks/paged-strings.js';
 import { contentOf, type Store } from '../checks/state.js';
@@ -62,7 +63,11 @@ class Walk {
     }
     if (this.patches > 0 && type < PATCHED) this.problems.push('its head denies its patches');
     const reached = size - pages.size - this.patches;
-    if (reached !== pageCount) this.problems.push(`it has ${reached} pages, and says ${pageCount}`);
+    // A large trim leaves an estimate. Only a tiny threshold makes a trim large here.
+    const isExact = pageCount === 0 || thresholds.freedPages === new Thresholds().freedPages;
+    if (isExact && reached !== pageCount) {
+      this.problems.push(`it has ${reached} pages, and says ${pageCount}`);
+    }
   }
 
   #countItems(page: Fields, level: number): number {
