@@ -29,7 +29,9 @@ const LIGHT_CPU_SHARE = 0.25;
 /** The default of V8. */
 const MOST_OPTIMIZED_BYTES = 60 * 1024;
 /** On a crowded machine, the event loop also counts as working while it waits for a processor. */
-const MOST_WORK_PER_CPU = 1.5;
+const MOST_WORK_PER_CPU = 2;
+/** A loop that is this full for so many checks is busy on any part of a core, as under a quota. */
+const FULL = { share: 0.98, checks: 5 };
 /** Times in /proc are in hundredths of a second. */
 const MS_PER_TICK = 10;
 
@@ -138,14 +140,19 @@ export function followLoad(
 }
 
 /** The result returns how long the event loop has worked so far, in milliseconds. */
-export function workMeter(): () => number {
-  let [workedMs, activeBefore, cpuBefore] = [0, 0, 0];
+export function workMeter(
+  loopMs: () => { active: number; idle: number } = () => performance.eventLoopUtilization(),
+  cpuMs: () => number = threadCpuMs,
+): () => number {
+  let [workedMs, fullChecks, loopBefore, cpuBefore] = [0, 0, loopMs(), cpuMs()];
   return () => {
-    const { active } = performance.eventLoopUtilization();
-    const cpu = threadCpuMs();
-    const [activeMs, mostMs] = [active - activeBefore, MOST_WORK_PER_CPU * (cpu - cpuBefore)];
-    workedMs += Number.isNaN(mostMs) ? activeMs : Math.min(activeMs, mostMs);
-    [activeBefore, cpuBefore] = [active, cpu];
+    const [loop, cpu] = [loopMs(), cpuMs()];
+    const [activeMs, idleMs] = [loop.active - loopBefore.active, loop.idle - loopBefore.idle];
+    const mostMs = MOST_WORK_PER_CPU * (cpu - cpuBefore);
+    fullChecks = activeMs > FULL.share * (activeMs + idleMs) ? fullChecks + 1 : 0;
+    const isAllWork = fullChecks >= FULL.checks || Number.isNaN(mostMs);
+    workedMs += isAllWork ? activeMs : Math.min(activeMs, mostMs);
+    [loopBefore, cpuBefore] = [loop, cpu];
     return workedMs;
   };
 }

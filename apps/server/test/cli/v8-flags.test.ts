@@ -118,6 +118,20 @@ it.runIf(process.platform === 'linux')('takes no wait for the machine as work', 
   expect(worked() - before).toBeLessThan(100);
 });
 
+it.each([
+  ['a crowded machine', 850, 100, 200],
+  ['a quota that is used up', 1_000, 100, 1_000],
+  ['a machine with time', 500, 500, 500],
+  ['a system without /proc', 500, Number.NaN, 500],
+])('measures the work of a second on %s', (_, activeMs, cpuMs, expected) => {
+  let seconds = 0;
+  const loop = () => ({ active: seconds * activeMs, idle: seconds * (1_000 - activeMs) });
+  const worked = workMeter(loop, () => seconds * cpuMs);
+  let before = 0;
+  for (seconds = 1; seconds < 10; seconds++) before = worked();
+  expect(worked() - before).toBe(expected);
+});
+
 it('optimizes no further code only while the whole process has little to do at rest', () => {
   const clock = new ManualClock();
   let cpuMs = 0;
