@@ -77,7 +77,7 @@ function subscribeTo(kind: Kind, name: string): PortCommand['run'] {
       // A node that is behind still has to apply old writes. Their events are not for this client.
       const revision = backend.catchUp?.() ?? Promise.resolve(0);
       subscriptions.startEvents(client, revision);
-      // After a failure the connection ends: libraries then subscribe again, but not after an error.
+      // A failure ends the connection: libraries then subscribe again, but not after an error.
       // The node may also have hung up meanwhile, and a confirmation would promise events in vain.
       client.link.delayOutput(revision.then(() => client.isLeaving && Promise.reject()));
     }
