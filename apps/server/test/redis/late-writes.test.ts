@@ -134,6 +134,7 @@ it.each([
     for (const id of ids) cluster.killNode(id);
     await Promise.all(ids.map((id) => cluster.startNode(id)));
     await cluster.client.transferLeadership(1);
+    await world.until('Raft', () => cluster.node(2).internals.consensus !== undefined);
     const { raft, transport } = cluster.node(2).internals.consensus!;
     await world.until(
       'the leader',
