@@ -26,12 +26,10 @@ const RESTING_TRIGGER_PERCENT = 20;
 const REST_LOOK_CHECKS = 5;
 /** Below this part of a core for all threads, faster code would save next to nothing. */
 const LIGHT_CPU_SHARE = 0.25;
-/** The default of V8. */
-const MOST_OPTIMIZED_BYTES = 60 * 1024;
+/** With more requests and entries a second, the load is not light, whatever part of a core it gets. */
+const LIGHT_RATE = 1_000;
 /** On a crowded machine, the event loop also counts as working while it waits for a processor. */
-const MOST_WORK_PER_CPU = 2;
-/** A loop that is this full for so many checks is busy on any part of a core, as under a quota. */
-const FULL = { share: 0.98, checks: 5 };
+const MOST_WORK_PER_CPU = 1.5;
 /** Times in /proc are in hundredths of a second. */
 const MS_PER_TICK = 10;
 
@@ -43,14 +41,20 @@ const MS_PER_TICK = 10;
 const BYTES_BEFORE_OPTIMIZING = 10_000;
 const CALLS_BEFORE_OPTIMIZING = 450;
 
+const WITHOUT_OPTIMIZER = /--(?:jitless|lite.mode|no.?opt\b|no.?turbofan)/;
+
 /** Newest version of Node whose flags are known. V8 prints an error for an unknown flag. */
 const NEWEST_KNOWN_NODE = 26;
 
 /**
  * Sets flags of V8 that suit a process that runs only a node, unless `DLE_V8_FLAGS` is 0. Returns
- * a function to call when long work begins, during which no timer can notice the load.
+ * a function to call when long work begins, during which no timer can notice the load. `handled`
+ * counts the requests and entries of the node.
  */
-export function tuneEngine(nodeVersion: string = process.versions.node): () => void {
+export function tuneEngine(
+  handled: () => number = () => 0,
+  nodeVersion: string = process.versions.node,
+): () => void {
   const major = Number.parseInt(nodeVersion, 10);
   if (major > NEWEST_KNOWN_NODE || process.env.DLE_V8_FLAGS === '0') return () => {};
   // Requests that wait for a flush survive a collection. In some runs, V8 concludes that all later
@@ -64,9 +68,12 @@ export function tuneEngine(nodeVersion: string = process.versions.node): () => v
   let present = '';
   // V8 sets the growth factor back to 2 when it creates the heap of a thread.
   process.on('worker', (worker) => worker.once('online', () => setFlagsFromString(present)));
-  const rest = followRest(systemClock, processCpuMs);
-  return followLoad(systemClock, workMeter(), (load) => {
-    const flags = `${heapFlags(load, youngBytes)} ${rest(load === 'resting')}`;
+  const rest = followRest(systemClock, processCpuMs, handled);
+  // An optimizer that the user has turned off must stay off.
+  const mayOptimize = !WITHOUT_OPTIMIZER.test(`${process.execArgv} ${process.env.NODE_OPTIONS}`);
+  return followLoad(systemClock, workMeter(handled), (load) => {
+    const isLight = rest(load === 'resting');
+    const flags = `${heapFlags(load, youngBytes)} --${isLight || !mayOptimize ? 'no-' : ''}turbofan`;
     if (flags !== present) setFlagsFromString(flags);
     present = flags;
   });
@@ -74,23 +81,30 @@ export function tuneEngine(nodeVersion: string = process.versions.node): () => v
 
 /**
  * Returns a function for each check. At rest, it gives free memory back to the system. It returns
- * the flag that stops further optimizing while the process has little to do. Hot code was optimized
- * before the rest began, and all other code would follow in time and take 10 MB. V8 still counts
- * how much each function runs, so it catches up at once.
+ * whether the process has so little to do that V8 should optimize no further code. Hot code was
+ * optimized before the rest began, and all other code would follow in time and take 10 MB.
  */
-export function followRest(clock: Clock, cpuMs: () => number): (isResting: boolean) => string {
-  let [checks, lookedAt, cpuBefore, isLight] = [0, clock.now(), cpuMs(), false];
+export function followRest(
+  clock: Clock,
+  cpuMs: () => number,
+  handled: () => number,
+): (isResting: boolean) => boolean {
+  const look = () => ({ at: clock.now(), cpuMs: cpuMs(), handled: handled() });
+  let [checks, before, isLight] = [0, look(), false];
   return (isResting) => {
     if (!isResting) {
       if (checks > 0) nativeBinding()?.keepFreeMemory(true);
       [checks, isLight] = [0, false];
     } else if (checks++ % REST_LOOK_CHECKS === 0) {
       nativeBinding()?.keepFreeMemory(false);
-      const [now, cpu] = [clock.now(), cpuMs()];
-      isLight = (cpu - cpuBefore) / (now - lookedAt) < LIGHT_CPU_SHARE;
-      [lookedAt, cpuBefore] = [now, cpu];
+      const now = look();
+      const ms = now.at - before.at;
+      isLight =
+        now.cpuMs - before.cpuMs < LIGHT_CPU_SHARE * ms &&
+        now.handled - before.handled < (LIGHT_RATE * ms) / 1_000;
+      before = now;
     }
-    return `--max-optimized-bytecode-size=${isLight ? 0 : MOST_OPTIMIZED_BYTES}`;
+    return isLight;
   };
 }
 
@@ -139,20 +153,20 @@ export function followLoad(
   };
 }
 
-/** The result returns how long the event loop has worked so far, in milliseconds. */
+/** The result is for each check, and returns how many milliseconds the event loop has worked. */
 export function workMeter(
-  loopMs: () => { active: number; idle: number } = () => performance.eventLoopUtilization(),
+  handled: () => number,
+  activeMs: () => number = () => performance.eventLoopUtilization().active,
   cpuMs: () => number = threadCpuMs,
 ): () => number {
-  let [workedMs, fullChecks, loopBefore, cpuBefore] = [0, 0, loopMs(), cpuMs()];
+  const look = () => ({ handled: handled(), activeMs: activeMs(), cpuMs: cpuMs() });
+  let [workedMs, before] = [0, look()];
   return () => {
-    const [loop, cpu] = [loopMs(), cpuMs()];
-    const [activeMs, idleMs] = [loop.active - loopBefore.active, loop.idle - loopBefore.idle];
-    const mostMs = MOST_WORK_PER_CPU * (cpu - cpuBefore);
-    fullChecks = activeMs > FULL.share * (activeMs + idleMs) ? fullChecks + 1 : 0;
-    const isAllWork = fullChecks >= FULL.checks || Number.isNaN(mostMs);
-    workedMs += isAllWork ? activeMs : Math.min(activeMs, mostMs);
-    [loopBefore, cpuBefore] = [loop, cpu];
+    const now = look();
+    const [ms, cpu] = [now.activeMs - before.activeMs, now.cpuMs - before.cpuMs];
+    const isLight = now.handled - before.handled < (LIGHT_RATE * CHECK_MS) / 1_000;
+    workedMs += isLight && !Number.isNaN(cpu) ? Math.min(ms, MOST_WORK_PER_CPU * cpu) : ms;
+    before = now;
     return workedMs;
   };
 }

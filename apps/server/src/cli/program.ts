@@ -114,11 +114,13 @@ async function runNode(
   const starting = setInterval(() => {}, 60_000);
 
   let endRest: (() => void) | undefined;
+  let newest: DleNode;
   const started = (running: DleNode, id: number): void => {
     node = id;
+    newest = running;
     clearInterval(starting);
     // Not earlier: with other flags, Node compiles its own modules again as it loads them.
-    endRest ??= tuneEngine();
+    endRest ??= tuneEngine(() => newest.internals.handled);
     running.internals.busy.onLong(endRest);
     const present = { ...settings, id };
     if (isTerminal('stderr')) errorOutput.write(`${greeting(running.address, present)}\n`);

@@ -59,6 +59,15 @@ export class RequestMetrics {
     durations?.observe(ms, requests);
   }
 
+  /** The number of requests that have ended. */
+  get total(): number {
+    let total = 0;
+    for (const { outcomes } of this.#ops.values()) {
+      total += outcomes.ok + outcomes.refused + outcomes.unavailable + outcomes.unknown;
+    }
+    return total;
+  }
+
   /** Adds the durations of all requests for data to `counts`. */
   addTo(counts: Float64Array): void {
     // The console itself asks for these all the time.

@@ -15,7 +15,7 @@ import type { Life, Parts } from './life.js';
 /** What simulations read about a node. */
 export type NodeInternals = Pick<
   NodeState,
-  'busy' | 'cluster' | 'consensus' | 'failure' | 'isWaiting' | 'store'
+  'busy' | 'cluster' | 'consensus' | 'failure' | 'handled' | 'isWaiting' | 'store'
 >;
 
 /** What the other parts of a node read about it. */
@@ -26,6 +26,7 @@ export class NodeState {
   redisAddress: string | undefined;
   /** `host:port` of the console, metrics and health checks, if the node serves them. */
   http: string | undefined;
+  requests: { readonly total: number } | undefined;
   readonly life: Life;
   readonly busy: BusySections;
   /** The members that this node knows. */
@@ -76,6 +77,11 @@ export class NodeState {
   get isLeaderBusy(): boolean {
     const { running } = this;
     return running?.transport.peer(running.raft.core.leader)?.isBusy === true;
+  }
+
+  /** Rises with each request of a client, and with each applied entry. */
+  get handled(): number {
+    return (this.requests?.total ?? 0) + (this.openReplica?.store.appliedIndex ?? 0);
   }
 
   get isStopping(): boolean {

@@ -114,6 +114,7 @@ export class DleNode {
     });
     const self = { id, instance, address: advertise ?? formatAddress({ host, port }) };
     const state = new NodeState(life, roster, self, busy);
+    state.requests = metrics.requests;
     state.http = services.monitoring?.address;
     const node = new DleNode(options, parts, data, services, state, stopping);
     try {

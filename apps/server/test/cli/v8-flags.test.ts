@@ -112,43 +112,71 @@ it.each([
 });
 
 it.runIf(process.platform === 'linux')('takes no wait for the machine as work', () => {
-  const worked = workMeter();
+  const worked = workMeter(() => 0);
   const before = worked();
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 200);
   expect(worked() - before).toBeLessThan(100);
 });
 
 it.each([
-  ['a crowded machine', 850, 100, 200],
-  ['a quota that is used up', 1_000, 100, 1_000],
-  ['a machine with time', 500, 500, 500],
-  ['a system without /proc', 500, Number.NaN, 500],
-])('measures the work of a second on %s', (_, activeMs, cpuMs, expected) => {
+  ['light load on a crowded machine', 100, 850, 100, 150],
+  ['full load on a crowded machine', 8_000, 850, 100, 850],
+  ['few, large requests', 100, 500, 500, 500],
+  ['a system without /proc', 100, 500, Number.NaN, 500],
+])('measures the work of a second with %s', (_, requests, activeMs, cpuMs, expected) => {
   let seconds = 0;
-  const loop = () => ({ active: seconds * activeMs, idle: seconds * (1_000 - activeMs) });
-  const worked = workMeter(loop, () => seconds * cpuMs);
-  let before = 0;
-  for (seconds = 1; seconds < 10; seconds++) before = worked();
-  expect(worked() - before).toBe(expected);
+  const times = (each: number) => () => seconds * each;
+  const worked = workMeter(times(requests), times(activeMs), times(cpuMs));
+  seconds++;
+  expect(worked()).toBe(expected);
 });
 
-it('optimizes no further code only while the whole process has little to do at rest', () => {
+it('counts a rest as light only while the whole process has little to do', () => {
   const clock = new ManualClock();
-  let cpuMs = 0;
-  const check = followRest(clock, () => cpuMs);
-  const optimizesAfter = (seconds: number, share: number, isResting: boolean): boolean => {
-    let flag = '';
+  let [cpuMs, handled] = [0, 0];
+  const check = followRest(
+    clock,
+    () => cpuMs,
+    () => handled,
+  );
+  const after = (seconds: number, share: number, rate: number, isResting = true): boolean => {
+    let isLight = false;
     for (let second = 0; second < seconds; second++) {
       cpuMs += 1_000 * share;
+      handled += rate;
       clock.pass(1_000);
-      flag = check(isResting);
+      isLight = check(isResting);
     }
-    return !flag.endsWith('=0');
+    return isLight;
   };
-  expect(optimizesAfter(90, 0.1, false)).toBe(true);
-  expect(optimizesAfter(6, 0.1, true)).toBe(false);
+  expect([after(90, 0.1, 100, false), after(6, 0.1, 100)]).toEqual([false, true]);
   // A compaction runs in its thread.
-  expect(optimizesAfter(5, 1, true)).toBe(true);
-  expect(optimizesAfter(10, 0.1, true)).toBe(false);
-  expect(optimizesAfter(1, 0.1, false)).toBe(true);
+  expect([after(5, 1, 100), after(5, 0.1, 100)]).toEqual([false, true]);
+  expect([after(5, 0.1, 2_000), after(5, 0.1, 100)]).toEqual([false, true]);
+  expect(after(1, 0.1, 100, false)).toBe(false);
+});
+
+it('optimizes after a rest the code that has become hot during it', () => {
+  const program = `
+    import { systemClock } from '@dle/common';
+    import { tuneEngine } from '${MODULE}';
+    let [now, check] = [0];
+    systemClock.now = () => (now += 1e6);
+    systemClock.setTimer = (callback) => (check = callback);
+    const endRest = tuneEngine();
+    for (let second = 0; second < 100; second++) check();
+    for (const name of ['at rest', 'afterwards']) {
+      %GlobalPrint(name);
+      for (let at = 0; at < 1e6; at++) Reflect.apply(hot, undefined, [at]);
+      endRest();
+    }
+    function hot(number) {
+      return [number, number + 1].join().length;
+    }`;
+  const flags = ['--trace-opt', '--no-concurrent-recompilation', '--no-turbo-inlining'];
+  const options = { encoding: 'utf8', cwd: import.meta.dirname } as const;
+  const words = [...flags, '--input-type=module', '-e', program];
+  const { stdout } = spawnSync(process.execPath, ['--allow-natives-syntax', ...words], options);
+  const optimized = /completed (?:compiling|optimizing) .*JSFunction hot .*TURBOFAN/;
+  expect(stdout.split('afterwards').map((part) => optimized.test(part))).toEqual([false, true]);
 });
