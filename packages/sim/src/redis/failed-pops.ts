@@ -53,8 +53,8 @@ interface FailedPop {
 }
 
 /**
- * A worker that pops from keys with an expiry, while its node often hears nothing more. The elements
- * of a pop that has got an error are back in the end, once, and their key still expires.
+ * A worker that pops from keys with an expiry, while its node often hears nothing more. The
+ * elements of a pop that has got an error are back in the end, once, and their key still expires.
  */
 export class FailedPops {
   readonly #run: RedisRun;

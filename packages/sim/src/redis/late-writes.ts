@@ -11,8 +11,6 @@ import { leaderOf, Resident } from './resident.js';
 
 const KEY = `${OF_REDIS}late`;
 const VALUE = 'late.';
-/** The share of the processes whose first probes are answered late. */
-const LATE_READERS = 0.5;
 
 /**
  * One writer of one key, whose forwarded writes the network holds back beyond their bound. A write
@@ -27,6 +25,8 @@ export class LateWrites {
   readonly #unanswered = new Set<number>();
   /** Until when the answers to probes from and to a process are held back. */
   readonly #probesHeld = new WeakMap<Life, number>();
+  /** Whether it holds back only the writes just after a start, so as to miss none of these. */
+  readonly #awaitsStarts: boolean;
   #writes = 0;
   /** When the last write that is held back arrives. */
   #heldUntil = 0;
@@ -34,6 +34,7 @@ export class LateWrites {
   constructor(run: RedisRun) {
     this.#run = run;
     this.#client = new Resident(run, 'forwarder');
+    this.#awaitsStarts = run.dice.chance(0.5);
     this.#boundMs = Math.max(1_000, run.cluster.timeouts(2));
     for (const { life, node } of run.cluster.machines) if (node) this.#probesHeld.set(life, 0);
     run.cluster.network.holdRules.add(this.#watchPackets);
@@ -49,13 +50,13 @@ export class LateWrites {
           (this.#isNew(one) || !cluster.machines.some((other) => this.#isNew(other))),
       );
       const isNew = this.#isNew(machine);
-      const isHeld = !isLeader(machine) && !this.#run.isCalm;
+      const isHeld = !isLeader(machine) && !this.#run.isCalm && (isNew || !this.#awaitsStarts);
       if (isNew) cluster.coverage.count('write at a follower just after a start');
-      if (!isNew && client.dice.chance(0.2)) await this.#set(machine, isHeld);
+      if (!this.#awaitsStarts && client.dice.chance(0.3)) await this.#set(machine, isHeld);
       else await this.#put(machine, isHeld);
       // The worst moment for the next write: right after the failure.
       if (isHeld) await this.#put(await client.pickNode(isLeader), false);
-      await client.rest(2);
+      await client.rest();
     }
   }
 
@@ -157,7 +158,7 @@ export class LateWrites {
     const { cluster } = this.#run;
     const { dice } = this.#client;
     if (!this.#probesHeld.has(life)) {
-      const ms = dice.chance(LATE_READERS) ? cluster.timeouts(dice.within(2, 6)) : 0;
+      const ms = this.#awaitsStarts ? cluster.timeouts(dice.within(2, 6)) : 0;
       this.#probesHeld.set(life, cluster.time.now + ms);
     }
     return this.#probesHeld.get(life)! - cluster.time.now;
