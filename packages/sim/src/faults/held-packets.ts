@@ -37,10 +37,15 @@ export function deafen(cluster: SimCluster, machine: Machine, ms: number): void 
   holdFor(cluster, ms, (from) => from.remoteHost === machine.id && isBetweenNodes(cluster, from));
 }
 
-function holdFor(cluster: SimCluster, ms: number, isHeld: (from: VirtualSocket) => boolean): void {
+/** Holds back the packets of the next `ms` that `isHeld` chooses, until these are over. */
+export function holdFor(
+  cluster: SimCluster,
+  ms: number,
+  isHeld: (from: VirtualSocket, packet: Buffer) => boolean,
+): void {
   const { time, network } = cluster;
   const until = time.now + ms;
-  const rule: HoldRule = (_, from) => (isHeld(from) ? until - time.now : 0);
+  const rule: HoldRule = (packet, from) => (isHeld(from, packet) ? until - time.now : 0);
   network.holdRules.add(rule);
   cluster.schedule(ms, () => network.holdRules.delete(rule));
 }

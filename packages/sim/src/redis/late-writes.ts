@@ -1,16 +1,18 @@
 import { DleError } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
 import { PinnedClient } from '@dle/server/testing';
-import type { HoldRule, Life } from '@dle/virtual';
+import type { HoldRule } from '@dle/virtual';
 import { OF_REDIS } from '../checks/system-records.js';
 import type { Machine } from '../cluster/machine.js';
-import { ambush, deafen, isBetweenNodes, strand } from '../faults/held-packets.js';
+import { ambush, deafen, holdFor, strand } from '../faults/held-packets.js';
 import type { RedisRun } from './caller.js';
 import { errorIn } from './connection.js';
 import { leaderOf, Resident } from './resident.js';
 
 const KEY = `${OF_REDIS}late`;
 const VALUE = 'late.';
+/** A node has started and heard of its leader well within this time. */
+const FIRST_PROBE_MS = 400;
 
 /**
  * One writer of one key, whose forwarded writes the network holds back beyond their bound. A write
@@ -23,10 +25,6 @@ export class LateWrites {
   readonly #boundMs: number;
   /** The writes that have no answer from their node. They may take effect at any time. */
   readonly #unanswered = new Set<number>();
-  /** Until when the answers to probes from and to a process are held back. */
-  readonly #probesHeld = new WeakMap<Life, number>();
-  /** Whether it holds back only the writes just after a start, so as to miss none of these. */
-  readonly #awaitsStarts: boolean;
   #writes = 0;
   /** When the last write that is held back arrives. */
   #heldUntil = 0;
@@ -34,28 +32,18 @@ export class LateWrites {
   constructor(run: RedisRun) {
     this.#run = run;
     this.#client = new Resident(run, 'forwarder');
-    this.#awaitsStarts = run.dice.chance(0.5);
     this.#boundMs = Math.max(1_000, run.cluster.timeouts(2));
-    for (const { life, node } of run.cluster.machines) if (node) this.#probesHeld.set(life, 0);
-    run.cluster.network.holdRules.add(this.#watchPackets);
+    run.cluster.network.holdRules.add(this.#countRefusals);
   }
 
   async work(): Promise<void> {
     const client = this.#client;
-    const { cluster } = this.#run;
     while (!this.#run.isCalm) {
-      const machine = await client.pickNode(
-        (one) =>
-          !isLeader(one) &&
-          (this.#isNew(one) || !cluster.machines.some((other) => this.#isNew(other))),
-      );
-      const isNew = this.#isNew(machine);
-      const isHeld = !isLeader(machine) && !this.#run.isCalm && (isNew || !this.#awaitsStarts);
-      if (isNew) cluster.coverage.count('write at a follower just after a start');
-      if (!this.#awaitsStarts && client.dice.chance(0.3)) await this.#set(machine, isHeld);
+      const machine = await client.pickNode((one) => !isLeader(one));
+      const isHeld = !isLeader(machine) && !this.#run.isCalm;
+      if (client.dice.chance(0.25)) await this.#set(machine, isHeld);
       else await this.#put(machine, isHeld);
-      // The worst moment for the next write: right after the failure.
-      if (isHeld) await this.#put(await client.pickNode(isLeader), false);
+      if (isHeld) await this.#writeAtLeader();
       await client.rest();
     }
   }
@@ -63,10 +51,11 @@ export class LateWrites {
   async audit(): Promise<void> {
     const client = this.#client;
     const { time, network, invariants } = this.#run.cluster;
+    await this.#writeAfterStart();
     await client.sleep(this.#heldUntil - time.now);
     await client.insist(['GET', KEY]);
     client.close();
-    network.holdRules.delete(this.#watchPackets);
+    network.holdRules.delete(this.#countRefusals);
     let newest = 0;
     for (const { key, value } of invariants.ledger.entries.flatMap(({ records }) => records)) {
       if (key !== KEY) continue;
@@ -78,16 +67,51 @@ export class LateWrites {
     }
   }
 
+  /**
+   * Restarts a follower, and writes at it until it forwards. The answers to its first probes are
+   * held back, because the time until they arrive would be too short to meet.
+   */
+  async #writeAfterStart(): Promise<void> {
+    const client = this.#client;
+    const { cluster } = this.#run;
+    const machine = await client.pickNode((one) => !isLeader(one));
+    if (isLeader(machine)) return;
+    machine.kill();
+    cluster.startLater(machine);
+    const isProbe = (packet: Buffer): boolean =>
+      packet.includes('monotonic') && !packet.includes('instance');
+    holdFor(
+      cluster,
+      FIRST_PROBE_MS,
+      (from, packet) => from.remoteHost === machine.id && isProbe(packet),
+    );
+    const [heldUntil, since] = [this.#heldUntil, cluster.time.now];
+    while (this.#heldUntil === heldUntil && cluster.time.now - since < 2 * FIRST_PROBE_MS) {
+      await client.sleep(FIRST_PROBE_MS / 5);
+      if (leaderOf(cluster, machine) === undefined) continue;
+      if (cluster.time.now - since < FIRST_PROBE_MS)
+        cluster.coverage.count('write at a follower just after a start');
+      await this.#put(machine, true);
+    }
+    await this.#writeAtLeader();
+  }
+
+  /** The worst moment for the next write is right after a failure. */
+  async #writeAtLeader(): Promise<void> {
+    await this.#put(await this.#client.pickNode(isLeader), false);
+  }
+
   /** The node loses the connection on which it has forwarded the put. */
   async #put(machine: Machine, isHeld: boolean): Promise<void> {
     const client = this.#client;
     const { cluster } = this.#run;
     const number = ++this.#writes;
     const hold: Parameters<typeof ambush>[3] = (socket) =>
-      strand(cluster, socket, this.#hold(this.#boundMs * client.dice.within(0.5, 1.7)));
+      strand(cluster, socket, this.#hold(this.#boundMs * client.dice.within(0.8, 1.5)));
     const endAmbush = isHeld ? ambush(cluster, machine, textOf(number), hold) : undefined;
+    const timeoutMs = cluster.timeouts(3) + (isHeld ? 2 * this.#boundMs : 0);
     const pinned = new PinnedClient(client.components, machine.address);
-    const code = await pinned.put(KEY, Buffer.from(textOf(number)), client.patienceMs).then(
+    const code = await pinned.put(KEY, Buffer.from(textOf(number)), timeoutMs).then(
       () => 'OK',
       (thrown: unknown) => DleError.from(thrown).code,
     );
@@ -135,34 +159,11 @@ export class LateWrites {
       this.#run.cluster.coverage.count('forwarded write failed');
   }
 
-  /** Whether a follower cannot have read the clock of its leader since one of the two has started. */
-  #isNew(machine: Machine): boolean {
-    const { cluster } = this.#run;
-    const leader = leaderOf(cluster, machine);
-    if (leader === undefined || leader === machine) return false;
-    return [machine, leader].some(
-      ({ life }) => cluster.time.now < (this.#probesHeld.get(life) ?? 0),
-    );
-  }
-
-  /** Without this, the time from a start to the first answer to a probe is too short to meet. */
-  readonly #watchPackets: HoldRule = (packet, from) => {
-    const { cluster, isCalm } = this.#run;
-    if (!isBetweenNodes(cluster, from)) return 0;
-    if (packet.includes('too late')) cluster.coverage.count('forwarded write refused as late');
-    if (isCalm || !packet.includes('monotonic')) return 0;
-    return Math.max(this.#probeHoldMs(from.life), this.#probeHoldMs(from.peer!.life));
+  readonly #countRefusals: HoldRule = (packet) => {
+    if (packet.includes('too late'))
+      this.#run.cluster.coverage.count('forwarded write refused as late');
+    return 0;
   };
-
-  #probeHoldMs(life: Life): number {
-    const { cluster } = this.#run;
-    const { dice } = this.#client;
-    if (!this.#probesHeld.has(life)) {
-      const ms = this.#awaitsStarts ? cluster.timeouts(dice.within(2, 6)) : 0;
-      this.#probesHeld.set(life, cluster.time.now + ms);
-    }
-    return this.#probesHeld.get(life)! - cluster.time.now;
-  }
 }
 
 function textOf(number: number): string {
