@@ -417,6 +417,7 @@ export class Coordinator {
     const overdue = this.#sessions.advance();
     const failed = (thrown: unknown): void => this.#failed(thrown, signal);
     if (!this.#isEndingSessions) this.#endSessions(overdue, signal).catch(failed);
+    this.#state.review();
     this.#expiry.review(signal).catch(failed);
     this.#sweeper.review(signal).catch(failed);
     this.#scheduler.review(signal).catch(failed);

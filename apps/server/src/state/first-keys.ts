@@ -8,6 +8,8 @@ const MAX_READ = 1_024;
 const MAX_BYTES: number = 8 * 1024 * 1024;
 /** Memory of a key without its bytes. */
 const KEY_BYTES = 128;
+/** A front goes if it is not used for so many reviews, or at most twice as many. */
+const UNUSED_REVIEWS = 20;
 
 export interface FirstKeysSource {
   /** Returns the first `limit` keys of a range in order, and perhaps keys that no longer exist. */
@@ -23,6 +25,8 @@ interface Front {
   readonly keys: Uint8Array[];
   /** Number of keys that were requested from the store. */
   readonly limit: number;
+  /** Whether it was used since the last look for unused ones. */
+  isUsed: boolean;
 }
 
 /**
@@ -35,6 +39,7 @@ export class FirstKeys {
   /** In key order. They do not overlap, so a key belongs to at most one. */
   #fronts: Front[] = [];
   #bytes = 0;
+  #reviews = 0;
 
   constructor(source: FirstKeysSource, maxBytes: number = MAX_BYTES) {
     this.#source = source;
@@ -55,6 +60,7 @@ export class FirstKeys {
     const { gte, lt } = range;
     if (!isBelow(gte, lt)) return undefined;
     for (let front = this.#frontOf(gte) ?? this.#read(range, gte, FIRST_READ); ; ) {
+      front.isUsed = true;
       const key = this.#firstFrom(front, gte);
       if (key !== undefined) return isBelow(key, lt) ? key : undefined;
       if (front.lt === undefined || !isBelow(front.lt, lt)) return undefined;
@@ -76,6 +82,14 @@ export class FirstKeys {
       front.lt = keys.pop();
     }
     this.#limitMemory();
+  }
+
+  /** To be called regularly. It forgets the fronts of queues that are idle or gone. */
+  review(): void {
+    if (++this.#reviews % UNUSED_REVIEWS !== 0) return;
+    this.#fronts = this.#fronts.filter(({ isUsed }) => isUsed);
+    this.#bytes = bytesOfFronts(this.#fronts);
+    for (const front of this.#fronts) front.isUsed = false;
   }
 
   clear(): void {
@@ -114,7 +128,13 @@ export class FirstKeys {
     // The keys and the bounds may be parts of large buffers.
     const keys = this.#source.list({ gte: from, lt }, limit + 1).map((key) => new Uint8Array(key));
     const end = keys.length > limit ? keys.pop() : lt;
-    const front = { gte: new Uint8Array(gte), lt: end && new Uint8Array(end), keys, limit };
+    const front = {
+      gte: new Uint8Array(gte),
+      lt: end && new Uint8Array(end),
+      keys,
+      limit,
+      isUsed: true,
+    };
     this.#limitMemory();
     const fronts = this.#fronts;
     const first = this.#firstBeyond(gte);

@@ -21,7 +21,7 @@ import {
 const LISTED_AT_ONCE = 1_024;
 const QUEUE_KEYS = { gte: toBytes(QUEUES), lt: prefixEnd(toBytes(QUEUES))! };
 /** Empty queues are forgotten once in so many entries. */
-const FORGET_EVERY = 10_000;
+export const FORGET_EVERY = 10_000;
 /** After an error of the store, counting begins again after this time, in milliseconds. */
 const RETRY_MS = 5_000;
 

@@ -177,6 +177,11 @@ export class LatestState {
     return pending === undefined ? this.#store.getView(key) : pending.value;
   }
 
+  /** To be called regularly. */
+  review(): void {
+    this.#firstKeys.review();
+  }
+
   /** Returns the first key of a range. */
   firstKeyIn(range: KeyBounds): Uint8Array | undefined {
     return this.#firstKeys.find(range);

@@ -1,4 +1,5 @@
 import { type Clock, DleError, isDleError } from '@dle/common';
+import { linkSignal } from '@dle/common/internal';
 import type { CallLimits } from '../base/client-options.js';
 import { describeDuration } from '../base/duration.js';
 import type { Notifier } from '../base/notifier.js';
@@ -43,7 +44,11 @@ export class SharedSession {
         () => undefined,
         (thrown: unknown) => DleError.from(thrown),
       );
-      const failure = await Promise.race([failed, pool.closing.wait(remainingMs, signal)]);
+      const over = new AbortController();
+      const waiting = pool.closing.wait(remainingMs, linkSignal(over.signal, signal).signal);
+      const failure = await Promise.race([failed, waiting]);
+      // For a lock without a timeout, the wait would stay in memory for weeks.
+      over.abort();
       if (this.current !== undefined) return this.current;
       // The call that started to open the session may have had less time, or was aborted.
       const isFinal = failure && !isDleError(failure, 'DLE_TIMEOUT', 'DLE_ABORTED');
