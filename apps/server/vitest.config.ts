@@ -1,3 +1,12 @@
 import { packageTests } from '../../vitest.shared.ts';
 
-export default packageTests();
+const root = import.meta.dirname;
+const MEMORY = 'test/memory/*.test.ts';
+
+export default packageTests({
+  projects: [
+    packageTests({ name: 'server', root, exclude: [MEMORY] }),
+    // A heap snapshot would take long with all that other files have left in the process.
+    packageTests({ name: 'memory', root, include: [MEMORY], isolate: true }),
+  ],
+});

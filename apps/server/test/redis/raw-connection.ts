@@ -1,3 +1,4 @@
+import type { Socket } from '@dle/net';
 import { addressOf } from '@dle/virtual';
 import { world } from '@dle/virtual/testing';
 import { onTestFinished } from 'vitest';
@@ -19,7 +20,9 @@ export class RawConnection {
 
   /** Connects to the Redis port of a node, and sends the commands. */
   static async open(id: number, ...commands: string[]): Promise<RawConnection> {
-    const connection = new RawConnection(id);
+    const { sockets } = world.process().components;
+    const connection = new RawConnection(sockets.connect({ host: addressOf(id), port: 6_379 }));
+    onTestFinished(() => connection.close());
     for (const command of commands) {
       const reply = await connection.send(command);
       if (/^-/.test(`${reply}`)) throw new Error(`${command}: ${reply}`);
@@ -28,8 +31,8 @@ export class RawConnection {
     return connection;
   }
 
-  private constructor(id: number) {
-    this.#socket = world.process().components.sockets.connect({ host: addressOf(id), port: 6_379 });
+  constructor(socket: Socket) {
+    this.#socket = socket;
     this.#socket.on('data', (chunk) => this.#receive(Buffer.from(chunk as Uint8Array)));
     const closed = (): void => {
       this.isClosed = true;
@@ -38,7 +41,6 @@ export class RawConnection {
     this.#socket.on('error', closed);
     this.#socket.on('end', closed);
     this.#socket.on('close', closed);
-    onTestFinished(() => this.close());
   }
 
   /** A text is split at its spaces. `onReply` runs before any later push is seen. */

@@ -10,7 +10,7 @@ const REMOVED_AT_ONCE = 1_024;
 
 /**
  * Positions by cursor. The oldest ones are forgotten. A node that serves scans has all of them, and
- * two lists take an eighth of the memory of a map of byte arrays. Most lookups are for a new cursor.
+ * two lists take an eighth of the memory of a map of byte arrays. Lookups begin at the end.
  */
 class Positions {
   readonly #cursors: number[] = [];

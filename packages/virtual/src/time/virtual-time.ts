@@ -26,9 +26,11 @@ export const NETWORK: Actor = { ...WORLD, isPlain: true };
 
 interface Happening {
   readonly actor: Actor;
-  readonly action: () => void;
+  action: () => void;
   cancelled: boolean;
 }
+
+const nothing = (): void => {};
 
 /** Simulated time, which jumps from one event to the next. It contains all pending events. */
 export class VirtualTime {
@@ -62,6 +64,8 @@ export class VirtualTime {
     this.#queue.schedule(this.#now + afterMs, happening);
     return () => {
       happening.cancelled = true;
+      // The event stays in the queue until its time, and must keep nothing in memory.
+      happening.action = nothing;
     };
   }
 
