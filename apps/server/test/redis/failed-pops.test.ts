@@ -63,6 +63,20 @@ describe('a pop that has run and failed goes back, and its key keeps the expiry'
     }
   });
 
+  it('for a role that has only its own keys', async () => {
+    const adminToken = 'a-token-of-the-administrator-for-this-test';
+    const { cluster, connect, redis } = await startRedisCluster(3, { adminToken });
+    await using admin = cluster.newClient({ token: adminToken });
+    await admin.access.setRole('worker', { read: ['jobs/'], write: ['jobs/'] });
+    const worker = connect(2, (await admin.access.createToken({ role: 'worker' })).token);
+    await worker.multi().rpush('jobs/l', 'a').pexpire('jobs/l', HOUR_MS).exec();
+    await failPop(cluster, worker, 'LPOP jobs/l');
+    expect(await redis.exists('jobs/l')).toBe(0);
+    await heal(cluster);
+    expect(await redis.lrange('jobs/l', 0, -1)).toEqual(['a']);
+    expect(await redis.pttl('jobs/l')).toBeGreaterThan(0);
+  });
+
   it('if it was blocked, and its client has left', async () => {
     const { connect, redis } = await startRedisCluster(3);
     const worker = connect(2);

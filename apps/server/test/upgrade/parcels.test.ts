@@ -23,6 +23,9 @@ it('large commands and replies pass between nodes of 2027ef1 and new ones', {
       const value = `${leader}`.repeat(VALUE_BYTES);
       await redis.set('key', value);
       expect((await redis.getdel('key')) === value).toBe(true);
+      // A new node asks for the expiry of the key, and only a new leader reports it.
+      await redis.multi().rpush('list', value).expire('list', 1_000).exec();
+      expect((await redis.lpop('list')) === value).toBe(true);
     });
   }
 });

@@ -5,7 +5,7 @@ import type { SimCluster } from '../cluster/sim-cluster.js';
 /* Faults that a client aims at the worst moment of its own request. */
 
 /** Whether both ends of the connection are nodes. */
-export function isBetweenNodes({ machines }: SimCluster, socket: VirtualSocket): boolean {
+function isBetweenNodes({ machines }: SimCluster, socket: VirtualSocket): boolean {
   return socket.host <= machines.length && socket.remoteHost <= machines.length;
 }
 
