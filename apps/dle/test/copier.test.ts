@@ -232,13 +232,13 @@ describe.skipIf(!hasRedis())('the copier (needs redis-server)', () => {
     expect(await copy(source.url, target.url)).toMatchObject({ kept: 4, isComplete: true });
   });
 
-  test.for([false, true])('a writer fails only a strict import: %s', async (deletes) => {
+  test.for([false, true])('a writer fails an import, with --delete: %s', async (deletes) => {
     const [source, target] = [await startSource(), await startTarget()];
     await source.send('RPUSH a 1');
     const slow = await interrupting(target, 'RESTORE', 1, () => source.send('SET new 1'));
     const report = await copy(source.url, slow, { deletes });
     expect(report.summary()).toMatch(/1 key changed in the source meanwhile.*\n {2}"new"/);
-    expect(report.isComplete).toBe(!deletes);
+    expect(report.isComplete).toBe(false);
   });
 
   test('copies a Redis that cannot save, and lets no connection idle', async () => {
@@ -357,10 +357,7 @@ describe.skipIf(!hasRedis())('the copier (needs redis-server)', () => {
     await expect(copy(target.url, target.url)).rejects.toThrow(/are the same dle/);
     await expect(copy(target.url, source.url)).rejects.toThrow(/target .* is not dle/);
     const replica = await startSource('--replicaof', '127.0.0.1', `${(await freePorts(1))[0]}`);
-    const strict = { deletes: true };
-    await expect(copy(replica.url, target.url, strict)).rejects.toThrow(/has lost its master/);
-    const rescue = await copy(replica.url, target.url);
-    expect([rescue.isComplete, rescue.summary()]).toEqual([true, expect.stringMatching(/are old/)]);
+    await expect(copy(replica.url, target.url)).rejects.toThrow(/has lost its master/);
     await expect(copy(source.url, source.url)).rejects.toThrow(/target .* is not dle/);
     const silent = await interrupting(source, 'INFO', 1, () => new Promise(() => {}));
     await expect(copy(silent, target.url, { timeoutMs: 50 })).rejects.toThrow(/no reply in 50 ms/);

@@ -42,10 +42,10 @@ const FILE = { ...TEXT, group: 'Security:' } as const;
 const NODE = 'URL of the --redis-port of a node';
 
 const EPILOGUE =
-  'The exit code is 1 if a key was left out. With --delete, --verify or --follow, it is 0 only if ' +
-  'the target equals the source; expiries may differ by 5 seconds. Without them, the summary only ' +
-  'names the keys that the source lacks, and for an import also those that differ or have changed ' +
-  'meanwhile.\n\n' +
+  'The exit code is 1 if a key was left out or has changed meanwhile. With --delete, --verify or ' +
+  '--follow, it is 0 only if the target equals the source; expiries may differ by 5 seconds. ' +
+  'Without them, the summary only names the keys that the source lacks, and for an import those ' +
+  'that the target has kept.\n\n' +
   'A source that is Redis needs +@read +@connection +@transaction +info, and for replication ' +
   '+psync +replconf. Replication keeps what it has not yet written in the temporary folder. ' +
   '--follow waits two minutes for a server that is lost.';

@@ -3,7 +3,7 @@ import type { Connection, Words } from './connection.js';
 import { type Batch, ttlOf } from './entry.js';
 import { KeySet } from './key-set.js';
 import { Refused } from './replies.js';
-import type { Report } from './report.js';
+import { KEPT_DIFFERS, type Report } from './report.js';
 import { type Scope, targetOf } from './scope.js';
 import { Source } from './source.js';
 import { databasesOf, type Facts } from './survey.js';
@@ -158,7 +158,7 @@ export class Copy {
     const differing = await differences(kept, reader);
     for (const [at, entry] of entries.entries()) this.#report.add(database, entry, outcomes[at]!);
     for (const key of differing.keys()) {
-      this.#report.fault('of those with another value or expiry in the source', 1, database, key);
+      this.#report.fault(KEPT_DIFFERS, 1, database, key);
     }
   }
 

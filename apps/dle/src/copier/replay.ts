@@ -110,7 +110,7 @@ export class Replay {
   }
 
   async #replayTo(facts: Facts): Promise<void> {
-    checkServer(this.#source, facts, this.#report);
+    checkServer(this.#source, facts);
     const link = this.#link;
     const end = link.offsetIn(facts);
     for (let isInTransaction = false; link.offset < end || isInTransaction; ) {

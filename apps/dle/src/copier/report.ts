@@ -6,7 +6,7 @@ import type { Scope } from './scope.js';
 /** The summary names so many keys for each reason, with so many bytes of each. */
 const SHOWN_KEYS = 10;
 const SHOWN_BYTES = 100;
-const LEFT_OUT = 'NOT copied';
+export const KEPT_DIFFERS = 'of those with another value or expiry in the source';
 
 /** `kept`: the target has the key already. `gone`: it has expired or was deleted since it was listed. */
 export type Outcome =
@@ -52,16 +52,13 @@ export class Report {
     this.#kind = kind;
   }
 
-  /** Whether a difference between the two sides fails the copy. An import only names it. */
-  get mustBeEqual(): boolean {
-    return this.#kind.isStrict || this.#kind.target !== 'dle';
-  }
-
   /** Whether the exit code is 0. */
   get isComplete(): boolean {
+    const { isStrict, target } = this.#kind;
+    // An import without `--replace` is meant to leave the keys of the target as they are.
     const fails = (text: string): boolean => {
-      if (text === ONLY_IN_TARGET) return this.#kind.isStrict;
-      return this.mustBeEqual || text.startsWith(LEFT_OUT);
+      if (isStrict) return true;
+      return text !== ONLY_IN_TARGET && (text !== KEPT_DIFFERS || target !== 'dle');
     };
     return ![...this.#faults.keys()].some(fails) && this.problems.size + this.expiringFields === 0;
   }
@@ -75,15 +72,15 @@ export class Report {
   }
 
   refuse(database: number, key: string, reason: Refused): void {
-    const what = this.#kind.verifies ? 'NOT compared' : LEFT_OUT;
-    this.fault(`${what}: ${reasonOf(reason)}`, 1, database, key);
+    const verb = this.#kind.verifies ? 'compared' : 'copied';
+    this.fault(`NOT ${verb}: ${reasonOf(reason)}`, 1, database, key);
   }
 
   /** For the keys of a database that is not copied. */
   leave({ databases }: Scope, database: number, count: number): void {
     const advice = `copy it with --database ${database}, and end the target's URL with a free one`;
     if (databases !== undefined) this.otherKeys += count;
-    else this.fault(`${LEFT_OUT}: dle has no database ${database}: ${advice}`, count, database);
+    else this.fault(`NOT copied: dle has no database ${database}: ${advice}`, count, database);
   }
 
   /** `text` follows the number of keys in the summary. */

@@ -131,10 +131,8 @@ class Run {
     await source.keepListening(copy.all(source.all()));
     report.nativeKeys = reader.nativeKeys;
     const changed = await source.takeChanged(true);
-    if (changed === 'all') {
-      const sentences = report.mustBeEqual ? report.problems : report.notes;
-      sentences.add(`The source was written meanwhile: ${WRITTEN}`);
-    } else {
+    if (changed === 'all') report.problems.add(`The source was written meanwhile: ${WRITTEN}`);
+    else {
       const batches = source.some(changed, await copy.databases());
       await copy.check(batches, `changed in the source meanwhile: ${WRITTEN}`);
     }
@@ -227,7 +225,7 @@ class Run {
   ): Promise<RunningSource> {
     const { scope } = this.#options;
     survey(facts, scope, this.#report, true);
-    const source = new RunningSource(server, listener, reader, scope, this.#report);
+    const source = new RunningSource(server, listener, reader, scope);
     await source.listen();
     return source;
   }
@@ -248,7 +246,7 @@ class Run {
         `${server.name} is not dle: name the --redis-port of a node, and the source first`,
       );
     }
-    checkServer(server, facts, this.#report);
+    checkServer(server, facts);
     return [server, facts];
   }
 

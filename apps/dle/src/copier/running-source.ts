@@ -3,7 +3,6 @@ import { CODES } from '@dle/redis/internal';
 import type { Connection, Words } from './connection.js';
 import { BATCH_KEYS, type Batch } from './entry.js';
 import { Refused } from './replies.js';
-import type { Report } from './report.js';
 import { matches, type Scope, targetOf } from './scope.js';
 import type { Source } from './source.js';
 import { checkServer, databasesOf, type Facts, factsOf } from './survey.js';
@@ -28,21 +27,13 @@ export class RunningSource {
   readonly #listener: Connection;
   readonly #reader: Source;
   readonly #scope: Scope;
-  readonly #report: Report;
   #changed: Set<string> | 'all' = new Set();
   /** Redis does not invalidate a stream whose groups change. */
   readonly #streams = new Set<string>();
   #isDle = false;
   #writes = '';
 
-  constructor(
-    server: Connection,
-    listener: Connection,
-    reader: Source,
-    scope: Scope,
-    report: Report,
-  ) {
-    this.#report = report;
+  constructor(server: Connection, listener: Connection, reader: Source, scope: Scope) {
     this.#server = server;
     this.#listener = listener;
     this.#reader = reader;
@@ -104,7 +95,7 @@ export class RunningSource {
     // dle answers when it has told of all earlier writes. Redis tells at the end of each turn.
     const facts = await factsOf(this.#listener, 'default');
     await this.#listener.require(NOTHING);
-    checkServer(this.#listener, facts, this.#report);
+    checkServer(this.#listener, facts);
     const changed = this.#changed;
     this.#changed = new Set();
     if (!withGroups || writesIn(facts) === this.#writes)

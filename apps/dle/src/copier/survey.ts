@@ -27,7 +27,7 @@ export async function databasesOf(server: Connection): Promise<number[]> {
 }
 
 /** Refuses a server that does not have all current keys. @throws DleError */
-export function checkServer({ name }: Connection, facts: Facts, report: Report): void {
+export function checkServer({ name }: Connection, facts: Facts): void {
   const mode = facts.get('redis_mode') ?? facts.get('server_mode');
   if (mode === 'cluster' || facts.get('cluster_enabled') === '1') {
     throw refusal(`${name} is in cluster mode, and has only a part of the keys: use one Redis`);
@@ -36,10 +36,11 @@ export function checkServer({ name }: Connection, facts: Facts, report: Report):
   if (facts.get('master_sync_in_progress') === '1') {
     throw refusal(`${name} is a replica that still loads its keys: wait, or name its master`);
   }
-  if (facts.get('master_link_status') !== 'down') return;
-  const old = `${name} is a replica that has lost its master, so its keys are old`;
-  if (report.mustBeEqual || facts.has('dle_version')) throw refusal(`${old}: name the master`);
-  report.notes.add(`Note that ${old}`);
+  if (facts.get('master_link_status') === 'down') {
+    throw refusal(
+      `${name} is a replica that has lost its master, so its keys are old: name the master`,
+    );
+  }
 }
 
 /** Whether two ports of dle belong to one cluster. `CLIENT LIST` covers all its nodes. */
