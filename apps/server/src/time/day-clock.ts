@@ -46,14 +46,14 @@ export class DayClock {
 
   /** Raises the limit if a time has passed it. Call it before the entry of a step is added. */
   reserve(batch: Batch): void {
-    // A script that deletes keys must work on a full disk.
-    if (!this.#isRead || batch.isDiskFull) return;
+    if (!this.#isRead) return;
     this.#isRead = false;
     const stored = batch.state.view(TIME_LIMIT_KEY);
     const aheadUs = stored === undefined ? -1 : decodeNumber(stored) - this.#time;
     if (aheadUs >= 0 && aheadUs <= RESERVED_US) return;
     const draft = new EntryDraft();
-    draft.put(TIME_LIMIT_KEY, encodeNumber(this.#time + RESERVED_US));
+    // A script that reads the time and deletes keys must work on a full disk.
+    draft.putFreeing(TIME_LIMIT_KEY, encodeNumber(this.#time + RESERVED_US));
     batch.add(draft);
   }
 }

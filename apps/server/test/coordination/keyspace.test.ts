@@ -7,7 +7,7 @@ import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { KeyCounts } from '../../src/state/key-counts.js';
 import { readEvents } from '../../src/state/key-events.js';
-import { EVENTS_KEY, isSystemKey } from '../../src/state/system-keys.js';
+import { EVENTS_KEY, isSystemKey, TIME_LIMIT_KEY } from '../../src/state/system-keys.js';
 import { ANONYMOUS } from '../support/anonymous-caller.js';
 import { del, put, revisionIs, ScriptedNode } from './support/scripted-node.js';
 
@@ -109,6 +109,16 @@ describe('a key that has expired and is not deleted yet', () => {
     await node.live(2_000);
     expect(node.text('k')).toBeUndefined();
   });
+});
+
+it('stores the limit for TIME on a full disk too, where a script can still delete', async () => {
+  node.level = 5;
+  await node.redis(['SET k 1']);
+  node.refusal = new DleError('DLE_DISK_FULL', 'the disk is full', { retryable: true });
+  expect(await node.redis(['SET other 1'])).toEqual([expect.stringMatching(/^-OOM/)]);
+  const script = "redis.call('TIME');return(redis.call('DEL','k'))";
+  expect(await node.redis([`EVAL ${script} 0`])).toEqual([':1']);
+  expect(await node.store.get(TIME_LIMIT_KEY)).toBeDefined();
 });
 
 it.each([
