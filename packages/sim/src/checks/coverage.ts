@@ -118,6 +118,7 @@ const EVENTS = [
   'redis: pipeline sent',
   'redis: watched transaction run',
   'redis: keys listed',
+  'redis: key-space event heard',
   'redis: parcel named',
   'redis: part of a reply fetched',
   'redis: value cached',

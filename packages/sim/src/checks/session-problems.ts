@@ -45,6 +45,7 @@ const LASTING = [
   'scriptAge',
   'events',
   'eventFlags',
+  'backupTime',
   'timeOfDay',
   'stringPage',
   'pagedString',

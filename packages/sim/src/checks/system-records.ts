@@ -16,6 +16,7 @@ const LETTERS = {
   scriptAge: 'v',
   events: 'e',
   eventFlags: 'f',
+  backupTime: 'b',
   timeOfDay: 'w',
   stringPage: 'q',
   pagedString: 'P',

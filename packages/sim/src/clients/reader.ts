@@ -17,6 +17,7 @@ import {
   type Envelope,
   getRequest,
   locksRequest,
+  noteBackupRequest,
   parseBackupPart,
   parseDumpPage,
   parseGetResult,
@@ -171,6 +172,7 @@ export class Reader {
     if (missing.size > 0) return this.#complain(`a backup lacks ${missing.size} records`);
     this.#cluster.coverage.count('backup compared');
     await this.#ask(source, releaseRequest(part.cursor));
+    await this.#ask(source, noteBackupRequest(part.index));
     return `backup at ${part.index}`;
   }
 

@@ -34,7 +34,7 @@ const QUESTIONS = allOf<PeerRequestName>()(
 );
 
 /** These have no common type. A test compares the list with the sources of the server. */
-export const OF_MEMBERS: readonly string[] = [
+const OF_MEMBERS: readonly string[] = [
   ...['identify', 'spare', 'clock', 'lease', 'snapshotBegin', 'snapshotChunk', 'snapshotFinish'],
   ...['putPart', 'getPart', 'running', 'subscribers', 'term', 'renew', 'kill'],
 ];

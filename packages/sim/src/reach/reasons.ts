@@ -1,6 +1,48 @@
+const TOKENS =
+  'Simulated clusters have no tokens. apps/server/test/security takes them through all ports.';
+const ONE_RELEASE = 'It needs nodes of an older release, which apps/server/test/upgrade runs.';
+const STEP_OF_SECONDS =
+  'A client renews its session through another member only in a step of seconds, and simulated ' +
+  'steps are shorter. apps/server/test/coordination/beside-a-step.test.ts runs it on virtual time.';
+const REAL_THREAD =
+  'It starts a real thread. The simulation runs the same Beater as a virtual one.';
+const REAL_PROCESS = 'It reports figures of the real process, which no seed can repeat.';
+
 /** Why no seed runs a kind of message, or a file or folder of `apps/server/src`. */
-export const REASONS: Readonly<Record<string, string>> = {};
+export const REASONS: Readonly<Record<string, string>> = {
+  access: TOKENS,
+  finishUpgrade: ONE_RELEASE,
+  'question masters': ONE_RELEASE,
+  renew: STEP_OF_SECONDS,
+  term: STEP_OF_SECONDS,
+  usage: REAL_PROCESS,
+
+  'access/': TOKENS,
+  'api/change-access.ts': TOKENS,
+  'api/token-uses.ts': TOKENS,
+  'backup/': 'It writes and restores real files, outside of a node. The requests of a backup run.',
+  'cli/': 'It reads the flags and signals of a real process. Simulated nodes use createNode.',
+  'consensus/replace-lost-member.ts':
+    'Only the flag --replace-lost calls it. The simulated operator sends the same requests.',
+  'http/': 'The port needs the HTTP server of Node, and the console is an ordinary client.',
+  'main.ts': 'It starts a real process.',
+  'metrics/latency-history.ts': 'Only the HTTP port reads it.',
+  'metrics/node-metrics.ts': 'Most of its functions run when the HTTP port is asked for metrics.',
+  'metrics/resources.ts': REAL_PROCESS,
+  'peers/ask-nodes.ts':
+    'Most of it serves host names with several addresses, and virtual hosts have one. ' +
+    'apps/server/test/formation/shared-name.test.ts runs that.',
+  'peers/beats/beat-worker.ts': REAL_THREAD,
+  'peers/beats/message-port.ts': REAL_THREAD,
+  'peers/beats/start-worker.ts': REAL_THREAD,
+  'security/': 'TLS needs real sockets.',
+  'shared/size.ts': 'It parses and prints sizes for flags and messages.',
+  'shared/step-limits.ts':
+    'It has the errors for steps above a limit. Computing takes no virtual time, and the least ' +
+    'limits for keys and bytes are far above a simulated step.',
+  'testing/': 'It starts real processes, or describes a history that has failed.',
+};
 
 export function reasonFor(name: string): string | undefined {
-  return REASONS[name] ?? REASONS[`${name.split('/')[0]}/`];
+  return REASONS[name] ?? REASONS[name.replace(/\/.*/, '/')];
 }

@@ -18,7 +18,6 @@ const QUESTIONS: readonly Words[] = [
   ['CLIENT', 'KILL', 'USER', 'default', 'ADDR', '192.0.2.1:1'],
   ['CLIENT', 'PAUSE', 20, 'WRITE'],
   ['CLIENT', 'UNPAUSE'],
-  ['CONFIG', 'SET', 'notify-keyspace-events', 'KEA'],
   ['SCRIPT', 'KILL'],
   ['INFO'],
 ];
@@ -50,7 +49,13 @@ export class Inspector {
     }
   }
 
+  /** The faults leave time for few questions, so each one is also asked after them. */
   async audit(): Promise<void> {
+    for (const words of QUESTIONS) await this.#ask(words);
+    // No node has given out this cursor.
+    const scan = await this.#caller.insist(['SCAN', 2 ** 32 + 1]);
+    if (!errorIn(scan)?.includes('invalid cursor'))
+      this.#caller.complain(`SCAN got ${brief(scan)}`);
     this.#caller.close();
   }
 
@@ -130,8 +135,7 @@ export class Inspector {
     this.#timeUs = timeUs;
   };
 
-  readonly #ask = async (): Promise<void> => {
-    const words = this.#caller.dice.pick(QUESTIONS);
+  readonly #ask = async (words: Words = this.#caller.dice.pick(QUESTIONS)): Promise<void> => {
     const outcome = await this.#caller.call(words);
     const error = outcome.kind === 'done' ? errorIn(outcome.reply) : undefined;
     if (error === undefined || /^NOTBUSY |not all nodes have confirmed/.test(error)) return;

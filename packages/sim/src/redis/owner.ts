@@ -107,7 +107,7 @@ export class Owner {
   constructor(run: RedisRun, type: OwnedType, number: number) {
     this.#run = run;
     this.#type = type;
-    this.#database = run.dice.pick([0, 0, 1, 15]);
+    this.#database = run.dice.pick(type === 'string' ? [0, 0, 0, 0, 1] : [0, 0, 1, 15]);
     this.#caller = new Caller(run, `${type}${number}`, this.#database);
   }
 
@@ -145,20 +145,27 @@ export class Owner {
     return this.#type === 'string' && this.#database === 0;
   }
 
+  /** Some watches go back to an earlier revision, whose value the node has to rebuild. */
   async #watch(): Promise<void> {
     const { signal } = this.#stopping;
-    const prefix = `${OF_REDIS}${this.#caller.name}/`;
+    const { dice, name } = this.#caller;
+    const prefix = `${OF_REDIS}${name}/`;
+    const revisions = [0];
     while (!signal.aborted) {
+      const from = dice.chance(0.7) ? { after: dice.pick(revisions.slice(-5)) } : {};
       await this.#caller.withClient(`watch ${prefix}`, async (client) => {
-        for await (const { changes } of client.watch({ prefix }, { signal })) {
+        for await (const { changes, revision } of client.watch({ prefix }, { signal, ...from })) {
           for (const { key, value } of changes) {
             this.#watched.add(`${latin1(key)} ${value && latin1(value)}`);
             this.#run.cluster.coverage.count('redis: string watched');
           }
+          if (revision <= revisions.at(-1)!) continue;
+          revisions.push(revision);
+          if (dice.chance(0.3)) break;
         }
         return null;
       });
-      await this.#caller.rest();
+      await this.#caller.rest(4);
     }
   }
 

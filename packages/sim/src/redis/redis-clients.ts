@@ -9,12 +9,13 @@ import { Channels } from './channels.js';
 import { FailedPops } from './failed-pops.js';
 import { Inspector } from './inspector.js';
 import { Journal } from './journal.js';
+import { KeyEvents } from './key-events.js';
 import { LateWrites } from './late-writes.js';
 import { Owner } from './owner.js';
 import { Queue } from './queue.js';
 
 const HOSTS = [300, 301, 302];
-const FURTHER_CLIENTS = [Caches, Channels, FailedPops, LateWrites];
+const FURTHER_CLIENTS = [Caches, Channels, FailedPops, KeyEvents, LateWrites];
 /** The share of the runs that have each of these. */
 const FURTHER_SHARE = 0.5;
 /** Most examples in the report of a broken cluster. */
