@@ -28,8 +28,11 @@ import type {
 const SMALL_SEGMENT_BYTES = 4 * 1024 * 1024;
 /** The limit for a store that rarely fills a segment. The thread would take 15 MB each time. */
 const RARE_SEGMENT_BYTES = 16 * 1024 * 1024;
-/** If small segments last this long, compactions up to `RARE_SEGMENT_BYTES` need no thread. */
-const SLOW_SEGMENT_MS = 5_000;
+/**
+ * A store is slow if such a segment lasts this long. It does jobs up to `RARE_SEGMENT_BYTES` without
+ * the thread, which they would keep alive for ever.
+ */
+const SLOW = { segmentBytes: 8 * 1024 * 1024, ms: 5_000 };
 /** The thread ends after this time without a job, in milliseconds. That frees its memory. */
 const IDLE_MS = 30_000;
 
@@ -68,12 +71,10 @@ export class Background {
   async build(segment: SegmentInfo): Promise<KeyFileHeader> {
     const now = this.#clock.now();
     const most = now - this.#builtAt > IDLE_MS ? RARE_SEGMENT_BYTES : SMALL_SEGMENT_BYTES;
-    this.#isSlow =
-      now - this.#builtAt > SLOW_SEGMENT_MS && this.#isSmall(segment, SMALL_SEGMENT_BYTES);
+    this.#isSlow = now - this.#builtAt > SLOW.ms && this.#isSmall(segment, SLOW.segmentBytes);
     this.#builtAt = now;
-    // A slow store would otherwise keep a running thread alive for ever.
-    const isThreadFree = shared !== undefined && !this.#isSlow;
-    if (this.#thread !== undefined && (isThreadFree || !this.#isSmall(segment, most))) {
+    const needsNoThread = this.#isSlow || (shared === undefined && this.#isSmall(segment, most));
+    if (this.#thread !== undefined && !needsNoThread) {
       try {
         return await this.#thread.build(this.#held(), this.#directory, segment);
       } catch (thrown) {

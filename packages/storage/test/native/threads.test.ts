@@ -51,8 +51,8 @@ it.runIf(process.platform === 'linux')(
 
 it.runIf(process.platform === 'linux').each([
   [6_000, 0],
-  [1_000, 1],
-])('with a small segment each %i ms, compaction starts %i threads', (segmentMs, threads) => {
+  [1, 1],
+])('with %i ms or more for a small segment, compaction starts %i threads', (segmentMs, threads) => {
   const program = fileURLToPath(new URL('../support/slow-store.mjs', import.meta.url));
   const options = { encoding: 'utf8', timeout: 20_000 } as const;
   const said = execFileSync(process.execPath, [program, directory, `${segmentMs}`], options);
