@@ -41,6 +41,8 @@ const MS_PER_TICK = 10;
 const BYTES_BEFORE_OPTIMIZING = 10_000;
 const CALLS_BEFORE_OPTIMIZING = 450;
 
+/** What Maglev compiles while the optimizer is off never reaches the optimizer afterwards. */
+const FIRST_NODE_WITH_MAGLEV = 23;
 const WITHOUT_OPTIMIZER = /--(?:jitless|lite.mode|no.?opt\b|no.?turbofan)/;
 
 /** Newest version of Node whose flags are known. V8 prints an error for an unknown flag. */
@@ -70,10 +72,13 @@ export function tuneEngine(
   process.on('worker', (worker) => worker.once('online', () => setFlagsFromString(present)));
   const rest = followRest(systemClock, processCpuMs, handled);
   // An optimizer that the user has turned off must stay off.
-  const mayOptimize = !WITHOUT_OPTIMIZER.test(`${process.execArgv} ${process.env.NODE_OPTIONS}`);
+  const mayPause =
+    major < FIRST_NODE_WITH_MAGLEV &&
+    !WITHOUT_OPTIMIZER.test(`${process.execArgv} ${process.env.NODE_OPTIONS}`);
   return followLoad(systemClock, workMeter(handled), (load) => {
     const isLight = rest(load === 'resting');
-    const flags = `${heapFlags(load, youngBytes)} --${isLight || !mayOptimize ? 'no-' : ''}turbofan`;
+    const optimizer = mayPause ? ` --${isLight ? 'no-' : ''}turbofan` : '';
+    const flags = heapFlags(load, youngBytes) + optimizer;
     if (flags !== present) setFlagsFromString(flags);
     present = flags;
   });

@@ -156,7 +156,7 @@ it('counts a rest as light only while the whole process has little to do', () =>
   expect(after(1, 0.1, 100, false)).toBe(false);
 });
 
-it('optimizes after a rest the code that has become hot during it', () => {
+it('optimizes code that has become hot during a rest, at the latest after it', () => {
   const program = `
     import { systemClock } from '@dle/common';
     import { tuneEngine } from '${MODULE}';
@@ -178,5 +178,6 @@ it('optimizes after a rest the code that has become hot during it', () => {
   const words = [...flags, '--input-type=module', '-e', program];
   const { stdout } = spawnSync(process.execPath, ['--allow-natives-syntax', ...words], options);
   const optimized = /completed (?:compiling|optimizing) .*JSFunction hot .*TURBOFAN/;
-  expect(stdout.split('afterwards').map((part) => optimized.test(part))).toEqual([false, true]);
+  const waits = Number.parseInt(process.versions.node, 10) <= 22;
+  expect(stdout.split('afterwards').map((part) => optimized.test(part))).toEqual([!waits, waits]);
 });
