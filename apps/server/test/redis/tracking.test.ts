@@ -39,6 +39,18 @@ it('a key that was read is invalidated once, whichever node, port or clock chang
   expect(await invalidated(cache)).toEqual(keys.map((key) => [key]));
 });
 
+it('the keys of closed connections go, and those of an open one stay', async () => {
+  const { redis } = await startRedisCluster(3);
+  const [staying, leaving] = [await cacheAt(2), await cacheAt(2)];
+  await staying.send('GET shared');
+  await leaving.send('MGET shared own');
+  leaving.close();
+  await world.sleep(200);
+  expect(await staying.send('INFO')).toContain('tracking_total_keys:1\r');
+  await redis.set('shared', '');
+  expect(await invalidated(staying)).toEqual([['shared']]);
+});
+
 it('a flush invalidates everything in one message, also without keys', async () => {
   const { redis } = await startRedisCluster(3);
   await redis.mset('a', 1, 'b', 2);
