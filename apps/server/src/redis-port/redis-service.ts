@@ -1,4 +1,4 @@
-import type { Clock } from '@dle/common';
+import type { Clock, Random } from '@dle/common';
 import { type Address, formatAddress, type Listening, parseAddress } from '@dle/net';
 import { RedisPort, type SlowLog } from '@dle/redis';
 import type { Waits } from '../shared/waits.js';
@@ -18,7 +18,8 @@ export interface RedisServiceOptions {
   readonly redisVersion: string;
 }
 
-type Components = NodeBackendComponents & RedisListenerComponents & { readonly slowLog: SlowLog };
+type Components = NodeBackendComponents &
+  RedisListenerComponents & { readonly slowLog: SlowLog; readonly random: Random };
 
 /** The port of a node for Redis clients. */
 export class RedisService {
@@ -60,6 +61,7 @@ export class RedisService {
     const backend = new NodeBackend(components, { id, own, events, redisVersion });
     const port = new RedisPort(backend, {
       clock,
+      random: components.random,
       turns: admission.turns,
       reviewMs: electionTimeoutMs,
       slowLog: components.slowLog,
