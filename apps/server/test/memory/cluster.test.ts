@@ -368,6 +368,8 @@ const GROUPS: readonly (readonly [name: string, uses: Record<string, Use>, atOnc
 const IGNORED = [
   // The simulation: its disks, its cancelled timers, and what stays of killed processes.
   ...['MemVfs', 'MemInode', 'EventQueue.#heap', 'Life', 'Timeout'],
+  // The queues of the test's own sockets, whose capacity varies.
+  ...['VirtualSocket.#writing', 'Redis.#waiting'],
   // Caches with a fixed size, which these rounds do not fill.
   ...['BoundedCache', 'RecentDeletes'],
 ];
