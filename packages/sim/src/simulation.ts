@@ -179,14 +179,14 @@ class Simulation {
     const dice = new Dice(seed, 0);
     const plan = drawPlan(dice, new Dice(seed, 1));
     const hasRedis = options.redis === true || hasRedisClients(seed);
-    this.#plan = hasRedis ? withRedisClients(plan, new Dice(seed, 2)) : plan;
     this.thresholds = drawThresholds(new Dice(seed, 3));
+    const hasParcels = hasRedis && this.thresholds.server.parcelPartBytes !== undefined;
+    this.#plan = hasRedis ? withRedisClients(plan, new Dice(seed, 2), hasParcels) : plan;
     this.#options = options;
     const { wrapDisk = (vfs: MemVfs) => vfs } = options;
     const components = { dice, runHistory, coverage: this.#coverage, wrapDisk };
     this.#cluster = new SimCluster(components, this.#plan);
     const { time, network, machines, coverage, fail } = this.#cluster;
-    const hasParcels = hasRedis && this.thresholds.server.parcelPartBytes !== undefined;
     network.onConnect = (socket) => {
       if (socket.remotePort === REDIS_PORT) return;
       options.onConnect?.(socket);

@@ -9,8 +9,11 @@ export function hasRedisClients(seed: number): boolean {
   return seed % 6 === 0;
 }
 
-/** Adds Redis clients to a plan. They take the place of most other clients. */
-export function withRedisClients(plan: Plan, dice: Dice): Plan {
+/**
+ * Adds Redis clients to a plan. They take the place of most other clients. With `hasParcels`, many
+ * calls are on their way while the leadership moves.
+ */
+export function withRedisClients(plan: Plan, dice: Dice, hasParcels: boolean = false): Plan {
   const { options, tuning, network, workload, operator, coordination } = plan;
   const more: readonly Fault[] = dice.pick([[], ['changeLeaders'], ['fillDisk', 'fillDisk']]);
   const steps = Array<Fault>(dice.pick([0, 1, Math.ceil(plan.faults.length / 3)])).fill('longStep');
@@ -22,7 +25,7 @@ export function withRedisClients(plan: Plan, dice: Dice): Plan {
   };
   return {
     ...plan,
-    operator: dice.chance(0.4) ? transfers : operator,
+    operator: dice.chance(hasParcels ? 0.9 : 0.2) ? transfers : operator,
     tuning: { ...tuning, pieceBytes: dice.pick([128, 512, 2_048]) },
     // The Redis protocol has no frames to shuffle, and no checksums.
     network: { ...network, doubled: 0, overtaken: 0 },
@@ -43,7 +46,7 @@ export function withRedisClients(plan: Plan, dice: Dice): Plan {
       queues: dice.pick([['BLPOP'], [dice.pick(TAKES)], TAKES]),
       consumers: dice.between(1, 4),
       tellers: dice.between(0, 2),
-      writers: dice.pick([0, 1, 4]),
+      writers: dice.pick(hasParcels ? [3, 6] : [0, 0, 1, 4]),
       hasInspector: dice.chance(0.4),
       maxMemberBytes: dice.pick([150, 600, 1_000]),
       maxRestMs: Math.ceil(options.electionTimeoutMs * dice.pick([0.05, 0.2, 0.5])),
