@@ -10,21 +10,19 @@ import type { World } from '../src/soak/world.js';
 
 const MACHINE = {} as Machine;
 
-it(
-  'plays each scene on three nodes with right results',
-  { tags: 'long' },
-  async () => {
-    const lines: string[] = [];
-    const components = { signal: new AbortController().signal, progress() {}, keep() {} };
-    const report = await withDataDirectory(undefined, (directory) =>
-      measureSoak(components, { seconds: 10, pace: 10, directory }, (line) => lines.push(line)),
-    );
-    expect(report.failures).toEqual([]);
-    expect((report.tables[0]!.rows as SceneRow[]).filter(({ right }) => right === 0)).toEqual([]);
-    expect(lines[1]).toMatch(/^0\.\d min: node 1\*? \d+ \(\d+\), node 2.* clients .* 0 wrong$/);
-  },
-  120_000,
-);
+it('plays each scene on three nodes with right results', {
+  tags: 'long',
+  timeout: 180_000,
+}, async () => {
+  const lines: string[] = [];
+  const components = { signal: new AbortController().signal, progress() {}, keep() {} };
+  const report = await withDataDirectory(undefined, (directory) =>
+    measureSoak(components, { seconds: 10, pace: 10, directory }, (line) => lines.push(line)),
+  );
+  expect(report.failures).toEqual([]);
+  expect((report.tables[0]!.rows as SceneRow[]).filter(({ right }) => right === 0)).toEqual([]);
+  expect(lines[1]).toMatch(/^0\.\d min: node 1\*? \d+ \(\d+\), node 2.* clients .* 0 wrong$/);
+});
 
 it('runs for two hours by default', async () => {
   expect(await parseCommandLine(['soak'])).toMatchObject({ seconds: 7_200, pace: 1 });

@@ -29,8 +29,8 @@ const SMALL_SEGMENT_BYTES = 4 * 1024 * 1024;
 /** The limit for a store that rarely fills a segment. The thread would take 15 MB each time. */
 const RARE_SEGMENT_BYTES = 16 * 1024 * 1024;
 /**
- * A store is slow if such a segment lasts this long. It does jobs up to `RARE_SEGMENT_BYTES` without
- * the thread, which they would keep alive for ever.
+ * A store is slow if such a segment lasts this long. It does jobs up to `RARE_SEGMENT_BYTES`
+ * without the thread, which they would keep alive for ever.
  */
 const SLOW = { segmentBytes: 8 * 1024 * 1024, ms: 5_000 };
 /** The thread ends after this time without a job, in milliseconds. That frees its memory. */

@@ -33,6 +33,9 @@ const MIN_RELEASED_BYTES = 1024 * 1024;
 /** With more live data, writes would soon touch all released pages again. */
 const SMALL_STORE_BYTES = 12 * 1024 * 1024;
 
+/** A small store releases all pages this often. Mapping them again takes about a millisecond. */
+const RELEASE_MS = 5_000;
+
 /** Files open during recovery. TypeScript reads the records in other segments. */
 const MAX_LENT = 128;
 
@@ -62,6 +65,7 @@ export class SegmentMaps {
   readonly #sizes: (number | undefined)[] = [];
   readonly #shown: (ArrayBuffer | undefined)[] = [];
   #count = 0;
+  #releasedAt = 0;
   /** Files that C reads during recovery, by slot. Undefined afterwards, when there are maps. */
   #lent: Map<number, VfsFile> | undefined = new Map();
 
@@ -161,6 +165,17 @@ export class SegmentMaps {
       const isSparse = this.#live.liveOf(slot) < header.segmentBytes * SPARSE_PART;
       if (isSparse) this.#lookup.releasePages?.(slot);
     }
+  }
+
+  /**
+   * Releases all pages of a small store, at most once in `RELEASE_MS`. A light load takes minutes
+   * to fill a segment, and most of it is overwritten by then.
+   */
+  releaseInTime(now: number): void {
+    if (now - this.#releasedAt < RELEASE_MS) return;
+    this.#releasedAt = now;
+    if (this.#live.total > SMALL_STORE_BYTES) return;
+    for (const [slot, size] of this.#sizes.entries()) if (size) this.#lookup.releasePages?.(slot);
   }
 
   /** Forgets a removed segment. Existing views of it stay valid. */

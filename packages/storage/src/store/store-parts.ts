@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { type Clock, DleError, EMPTY_BYTES, type Random } from '@dle/common';
+import { quickNow } from '@dle/common/internal';
 import { Backups } from '../backup/backups.js';
 import { Background } from '../compaction/background.js';
 import { Compactor } from '../compaction/compactor.js';
@@ -258,6 +259,7 @@ async function connectParts(
         forSpeed = segmentBytesAt(growth.measure(written()), segmentSize);
         maps?.releaseSparse(catalog.files);
       });
+      if (maps !== undefined) log.onFlushed(() => maps.releaseInTime(quickNow(clock)));
       // An ordered read would sort the keys of each segment whose key file is not loaded yet.
       await keyFiles.idle();
     }

@@ -1,7 +1,7 @@
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { toBytes } from '@dle/common';
+import { systemClock, toBytes } from '@dle/common';
 import { expect, it, onTestFinished } from 'vitest';
 import { LogStore, nativeStatus } from '../../src/index.js';
 import { EntryBatchBuilder } from '../../src/internal.js';
@@ -41,5 +41,35 @@ it.runIf(process.platform === 'linux' && nativeStatus().loaded)(
     expect(store.stats().bytes).toBeGreaterThan(20 * MIB);
     expect(await residentBytes(directory)).toBeLessThan(6 * MIB);
     expect(value.every((byte) => byte === 1)).toBe(true);
+  },
+);
+
+it.runIf(process.platform === 'linux' && nativeStatus().loaded)(
+  'what a small store has read some seconds ago does not count as memory (needs the native addon)',
+  async () => {
+    const directory = await mkdtemp(join(tmpdir(), 'dle-resident-'));
+    onTestFinished(() => rm(directory, { recursive: true }));
+    let now = 0;
+    const clock = { ...systemClock, now: () => now };
+    await using store = await LogStore.open(directory, { replicated: true }, { clock });
+    const keysOf = (index: number) => Array.from({ length: 256 }, (_, at) => `key ${index} ${at}`);
+    const write = async (index: number): Promise<void> => {
+      const builder = new EntryBatchBuilder(index, 1);
+      for (const key of keysOf(index)) builder.put(toBytes(key), new Uint8Array(4_096).fill(index));
+      builder.endEntry();
+      store.log.append(builder.finish());
+      store.log.setCommit(index);
+      await store.flush();
+      store.apply(index);
+    };
+    const isRight = (index: number) =>
+      keysOf(index).every((key) => store.getSync(key)!.every((byte) => byte === index));
+    await write(1);
+    expect(isRight(1)).toBe(true);
+    expect(await residentBytes(directory)).toBeGreaterThanOrEqual(MIB);
+    now += 5_000;
+    await write(2);
+    expect(await residentBytes(directory)).toBeLessThan(MIB / 2);
+    expect([isRight(1), isRight(2)]).toEqual([true, true]);
   },
 );

@@ -1,5 +1,5 @@
-// Writes and compacts, and prints how many threads that has started. The second argument is the time
-// that passes between two looks at the clock.
+// Writes and compacts, and prints how many threads that has started. The second argument is the
+// time that passes between two looks at the clock.
 import { readdirSync } from 'node:fs';
 import { systemClock } from '@dle/common';
 import { LogStore } from '../../dist/index.js';
