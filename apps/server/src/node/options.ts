@@ -198,12 +198,11 @@ const DIRECTORY = 'a path or a file: URL';
 const TOKEN = 'a string of at least 16 characters without spaces';
 const MS = 'of milliseconds ';
 const BYTES = 'of bytes ';
-
-/** Each message completes the sentence "<option> must be". */
 const VERSION = "three numbers up to 255, such as '7.4.0'";
 const VERSION_PART = '(25[0-5]|2[0-4]\\d|1\\d\\d|[1-9]?\\d)';
 const VERSION_PATTERN = new RegExp(`^${VERSION_PART}(\\.${VERSION_PART}){2}$`);
 
+/** Each message completes the sentence "<option> must be". */
 const schema = z.object({
   id: integerBetween(1, MAX_NODE_ID).default(1),
   host: z.string('a name or an address').min(1, 'a name or an address').default('127.0.0.1'),
