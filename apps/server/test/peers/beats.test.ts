@@ -247,7 +247,7 @@ describe('a long script just after a start', () => {
     ['all nodes', [1, 2, 3], 'EVAL', 1],
     ['the next leader', [1], 'EVAL', 3],
     ['the next leader', [1], 'EVAL_RO', 1],
-  ])('of %s %j causes no election: %s at node %i', async (_, ids, name, at) => {
+  ])('causes no election after a restart of %s %j: %s at node %i', async (_, ids, name, at) => {
     const { cluster, connect } = await start();
     await connect(1).script('LOAD', 'return 7');
     for (const id of ids) cluster.killNode(id);

@@ -42,7 +42,7 @@ describe('a pop that has run and failed goes back, and its key keeps the expiry'
     'CLIENT TRACKING ON BCAST NOLOOP',
     'CLIENT TRACKING ON OPTIN',
     'SELECT 3',
-  ])('after %s', async (setting) => {
+  ])('for each kind of pop, after %s', async (setting) => {
     const { cluster, connect, redis } = await startRedisCluster(3);
     if (setting.startsWith('SELECT')) await send(redis, setting);
     for (const pop of POPS) {
