@@ -16,7 +16,7 @@ it('each kind of message and each file of the server is run by a seed, or has a 
   // V8 lists only the functions of modules that are loaded after the command has begun.
   const output = await new Promise<string>((resolve) => {
     const flags = ['--unreached', '--seeds', '300'];
-    execFile(process.execPath, [CLI, ...flags], (_, stdout, stderr) => resolve(stdout + stderr));
+    execFile(process.execPath, [CLI, ...flags], (_, stdout, stderr) => resolve(stderr + stdout));
   });
   expect(output).toMatch(/ not run, 0 without a reason\n$/);
 });

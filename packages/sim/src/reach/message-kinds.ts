@@ -49,19 +49,37 @@ export const MESSAGE_KINDS: readonly string[] = [
 
 const MAX_BODY_BYTES = 2 ** 30;
 
-/** Adds the kind of each message and request that `socket` sends to `kinds`. */
+/** Adds the kind of each message and request that passes `socket` to `kinds`. */
 export function noteKinds(socket: VirtualSocket, kinds: Set<string>): void {
-  const parser = new FrameParser(MAX_BODY_BYTES);
-  const write = socket.write.bind(socket);
+  const [noteSent, noteReceived] = [readerInto(kinds), readerInto(kinds)];
+  const [write, receive] = [socket.write.bind(socket), socket.receive.bind(socket)];
   socket.write = (bytes, taken) => {
-    parser.push(Uint8Array.from(bytes));
-    while (parser.next()) {
-      if (parser.kind !== FrameKind.request && parser.kind !== FrameKind.message) continue;
-      // Puts have no control part.
-      const { op, type } = parser.control();
-      kinds.add(`${op ?? type ?? 'put'}`);
-      if (op === 'question') kinds.add(`question ${latin1(decodeWords(parser.raw())[0]!)}`);
-    }
+    noteSent(bytes);
     return write(bytes, taken);
+  };
+  socket.receive = (bytes) => {
+    noteReceived(bytes);
+    receive(bytes);
+  };
+}
+
+function readerInto(kinds: Set<string>): (bytes: Uint8Array) => void {
+  const parser = new FrameParser(MAX_BODY_BYTES);
+  let isDamaged = false;
+  return (bytes) => {
+    if (isDamaged) return;
+    parser.push(Uint8Array.from(bytes));
+    try {
+      while (parser.next()) {
+        if (parser.kind !== FrameKind.request && parser.kind !== FrameKind.message) continue;
+        // Puts have no control part.
+        const { op, type } = parser.control();
+        kinds.add(`${op ?? type ?? 'put'}`);
+        if (op === 'question') kinds.add(`question ${latin1(decodeWords(parser.raw())[0]!)}`);
+      }
+    } catch {
+      // A fault has damaged a packet, which ends the connection.
+      isDamaged = true;
+    }
   };
 }

@@ -29,7 +29,9 @@ export async function listUnreached(
     if (failure !== undefined) throw new Error(failure.message);
     if ((++seed - first) % ROUND !== 0 && seed < first + count) continue;
     left = [...MESSAGE_KINDS.filter((kind) => !kinds.has(kind)), ...(await files.unreached())];
-    if (left.every((name) => reasonFor(name) !== undefined)) break;
+    const sought = left.filter((name) => reasonFor(name) === undefined);
+    if (sought.length === 0) break;
+    process.stderr.write(`${seed - first} seeds have not run: ${sought.join(', ')}\n`);
   }
   for (const name of left) print(`${name}: ${reasonFor(name) ?? 'NO REASON'}`);
   const unexplained = left.filter((name) => reasonFor(name) === undefined).length;
