@@ -181,7 +181,9 @@ class Simulation {
     const hasRedis = options.redis === true || hasRedisClients(seed);
     this.thresholds = drawThresholds(new Dice(seed, 3));
     const hasParcels = hasRedis && this.thresholds.server.parcelPartBytes !== undefined;
-    this.#plan = hasRedis ? withRedisClients(plan, new Dice(seed, 2), hasParcels) : plan;
+    this.#plan = hasRedis
+      ? withRedisClients(plan, new Dice(seed, 2), this.thresholds.server)
+      : plan;
     this.#options = options;
     const { wrapDisk = (vfs: MemVfs) => vfs } = options;
     const components = { dice, runHistory, coverage: this.#coverage, wrapDisk };

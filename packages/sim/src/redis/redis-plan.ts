@@ -1,5 +1,6 @@
 import type { Dice } from '@dle/common/testing';
 import type { Change, Fault, OwnedType, Plan, Take } from '../plan.js';
+import type { ThresholdPlan } from '../thresholds.js';
 
 const OWNED_TYPES: readonly OwnedType[] = ['hash', 'list', 'zset', 'string'];
 const TAKES: readonly Take[] = ['BLPOP', 'BLMOVE', 'XREADGROUP'];
@@ -10,10 +11,12 @@ export function hasRedisClients(seed: number): boolean {
 }
 
 /**
- * Adds Redis clients to a plan. They take the place of most other clients. With `hasParcels`, many
- * calls are on their way while the leadership moves.
+ * Adds Redis clients to a plan. They take the place of most other clients. A `tiny` threshold
+ * gets the clients that pass it: with parcels, many calls are on their way as the leadership moves.
  */
-export function withRedisClients(plan: Plan, dice: Dice, hasParcels: boolean = false): Plan {
+export function withRedisClients(plan: Plan, dice: Dice, tiny: ThresholdPlan['server'] = {}): Plan {
+  const hasParcels = tiny.parcelPartBytes !== undefined;
+  const strings: readonly OwnedType[] = tiny.plainStringBytes === undefined ? [] : ['string'];
   const { options, tuning, network, workload, operator, coordination } = plan;
   const more: readonly Fault[] = dice.pick([[], ['changeLeaders'], ['fillDisk', 'fillDisk']]);
   const steps = Array<Fault>(dice.pick([0, 1, Math.ceil(plan.faults.length / 3)])).fill('longStep');
@@ -42,7 +45,10 @@ export function withRedisClients(plan: Plan, dice: Dice, hasParcels: boolean = f
       outlivesSessions: false,
     },
     redis: {
-      owners: Array.from({ length: dice.between(1, 3) }, () => dice.pick(OWNED_TYPES)),
+      owners: [
+        ...strings,
+        ...Array.from({ length: dice.between(1, 3) }, () => dice.pick(OWNED_TYPES)),
+      ],
       queues: dice.pick([['BLPOP'], [dice.pick(TAKES)], TAKES]),
       consumers: dice.between(1, 4),
       tellers: dice.between(0, 2),
