@@ -40,6 +40,7 @@ import { LEASE, MemberLeases } from './forward-leases.js';
 import {
   ForwardedRequests,
   isLeaderOutdated,
+  needsLease,
   requireCoordination,
   waitMsOf,
 } from './forwarded-requests.js';
@@ -196,8 +197,9 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
     if (heard !== undefined) return heard;
     const request = parseRequest(control, raw);
     const hash = 'caller' in request ? request.caller : undefined;
+    const lease = needsLease(request) ? this.#leases.of(rpc) : undefined;
     try {
-      return this.#answer(request, rpc, this.#components.access.caller(hash, this.#leases.of(rpc)));
+      return this.#answer(request, rpc, this.#components.access.caller(hash, lease));
     } catch (thrown) {
       throw this.#toClientError(thrown);
     }

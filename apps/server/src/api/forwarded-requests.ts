@@ -107,8 +107,7 @@ export class ForwardedRequests {
     if (request.forwarded) throw notLeader(address);
     if (this.#finished !== undefined) throw notLeader(address);
     const rpc = rpcTo(peer);
-    // A long poll is meant to take effect later. Its client ends it through its slot.
-    const isWrite = !READS.has(request.op) && waitMsOf(request) === 0;
+    const isWrite = needsLease(request);
     // A lease needs the clock of this very process of the leader. That takes one round trip.
     if (isWrite && !peer.isReportCurrent) throw unreachable(peer);
     const { level = FIRST_LEVEL } = rpc.welcome;
@@ -263,8 +262,13 @@ function unreachable({ member: { id, address } }: Peer): DleError {
   return unavailable(`the leader, node ${id}, cannot be reached at ${address}; try again`);
 }
 
+/** A long poll needs no lease: it is meant to take effect later, and ends through its slot. */
+export function needsLease(request: ClientRequest): boolean {
+  return !READS.has(request.op) && waitMsOf(request) === 0;
+}
+
 /** Returns how long the leader may wait before it answers. */
-export function waitMsOf(request: LeaderRequest): number {
+export function waitMsOf(request: ClientRequest): number {
   if (request.op === 'wait') return Math.min(request.waitMs, MAX_WAIT_MS);
   return request.op === 'lock' ? LOCK_WAIT_MS : 0;
 }

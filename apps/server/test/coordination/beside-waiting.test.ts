@@ -36,3 +36,18 @@ it('large transactions that wait do not hold up the put for which they wait', as
     expect(await cluster.client.get('large/1')).toBeUndefined();
   }
 });
+
+it('a transaction waits at a follower whose lease for writes is over', async () => {
+  const cluster = await VirtualCluster.start(3);
+  onTestFinished(() => cluster.close());
+  const rpc = await cluster.connect((await cluster.followers())[0]);
+  const key = toBytes('key');
+  await world.sleep(1_000);
+  await ask(rpc, putRequest([newPut(key, toBytes('x'))]));
+  await world.sleep(5_000);
+  const conditions = [{ type: 'exists', key } as const];
+  const whenMet = [{ type: 'delete', key } as const];
+  const bytes = encodeTransactions([{ call: undefined, conditions, whenMet, otherwise: [] }]);
+  await ask(rpc, waitRequest(bytes, false, 1_000));
+  expect(await cluster.client.get('key')).toBeUndefined();
+});
