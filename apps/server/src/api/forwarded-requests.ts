@@ -141,8 +141,9 @@ export class ForwardedRequests {
   }
 
   /**
-   * Sends a request without effect on `connection`, for as long as its node leads or answers the
-   * probe. Rejects with `DLE_UNAVAILABLE`.
+   * Sends a request without effect on `connection`, for as long as its node leads. One without
+   * `raw` fetches something, which a former leader can give while it answers the probe.
+   * Rejects with `DLE_UNAVAILABLE`.
    */
   async ask(
     { raft }: Consensus,
@@ -151,7 +152,8 @@ export class ForwardedRequests {
     raw?: Uint8Array,
   ): Promise<Answer> {
     const envelope = { control, raw: raw === undefined ? [] : [raw] };
-    const isServing = (): boolean => raft.core.leader === peer.member.id || peer.isAnswering;
+    const isServing = (): boolean =>
+      raft.core.leader === peer.member.id || (raw === undefined && peer.isAnswering);
     try {
       return await this.#send(rpc, envelope, isServing, this.#timeoutMs, undefined);
     } catch (thrown) {
