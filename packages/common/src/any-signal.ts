@@ -13,7 +13,7 @@ export function anySignal(signals: readonly AbortSignal[]): AbortSignal {
   return combined;
 }
 
-export interface LinkedSignal {
+interface LinkedSignal {
   readonly signal: AbortSignal;
   /** Removes the listeners from the sources. An abort does that too. */
   readonly unlink: () => void;
