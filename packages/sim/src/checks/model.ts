@@ -107,12 +107,20 @@ export class Model {
 
   /** Whether the conditions are met with and without the keys that may have expired at `now`. */
   isSurelyMet(content: Pick<Content, 'conditions'>, now: number): boolean {
-    if (!this.isMet(content)) return false;
-    const living = new Model();
-    for (const [key, found] of this.#keys) {
-      if (found.endsAt === undefined || found.endsAt > now) living.#keys.set(key, found);
-    }
-    return living.isMet(content);
+    return this.isMet(content) && this.without(this.dueKeys(now)).isMet(content);
+  }
+
+  /** Returns the keys that may have expired at `now`. */
+  dueKeys(now: number): string[] {
+    return this.expiringKeys.filter((key) => this.#keys.get(key)!.endsAt! <= now);
+  }
+
+  /** Returns a model for evaluations in which `keys` are absent. */
+  without(keys: readonly string[]): Model {
+    if (keys.length === 0) return this;
+    const rest = new Model();
+    for (const [key, found] of this.#keys) if (!keys.includes(key)) rest.#keys.set(key, found);
+    return rest;
   }
 
   /** `revision`: that of the call, if it changes anything. */

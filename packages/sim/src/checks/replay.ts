@@ -9,6 +9,8 @@ import { nameIn, systemKey } from './system-records.js';
 export const COORDINATED = 'c/';
 /** Size of a session id, with which the record of a lock begins. */
 const SESSION_ID_BYTES = 12;
+/** A read is compared with each subset of so many expired keys. */
+const MAX_DUE_KEYS = 16;
 
 type Writes = ReadonlyMap<string, string | undefined>;
 type Done = RecordedCall & { readonly outcome: { readonly kind: 'done' } };
@@ -25,7 +27,8 @@ interface Step {
  * - Each entry must be the result of its call on the state before it, or the end of a lifetime,
  *   session or lock.
  * - Each acknowledged call has exactly one entry, or has changed nothing.
- * - Each answer must be that of the model at its revision.
+ * - Each answer must be that of the model at its revision. A read may miss a key that had expired
+ *   when that revision was written, and then no later call may see the key.
  * - A call that waits for its conditions is done soon after they are met.
  */
 export function replayProblems(ledger: Ledger, calls: readonly RecordedCall[]): string[] {
@@ -47,6 +50,10 @@ class Replay {
   /** Clients by their sessions, which are in the entries of repeatable calls. */
   readonly #clients = new Map<string, string>();
   readonly #lateAnswers: LateAnswers;
+  /** Expired keys that are not deleted yet, with the revision of the first read that missed each. */
+  readonly #missed = new Map<string, number>();
+  /** When the last entry was written. */
+  #writtenAt = 0;
 
   constructor(calls: readonly RecordedCall[]) {
     this.#calls = calls;
@@ -75,8 +82,10 @@ class Replay {
     const late = this.#lateAnswers.find(index, writtenAt);
     if (late !== undefined) this.#complain(late.call, `it was done ${late.lateMs} ms too late`);
     this.#model.apply(index, writtenAt, kept, lifetimes);
+    this.#writtenAt = writtenAt;
     if (kept.length > 0) look();
     for (const { key, value } of kept) {
+      this.#missed.delete(key);
       const steps = this.#steps.get(key) ?? [];
       steps.push({ index, revision: value === undefined ? 0 : index });
       this.#steps.set(key, steps);
@@ -122,7 +131,7 @@ class Replay {
     const session = slots[0]?.slice(0, SESSION_ID_BYTES);
     const told = this.#done
       .filter(({ outcome }) => outcome.revision === index)
-      .map((call) => ({ call, evaluation: this.#model.evaluate(call, index) }))
+      .map((call) => ({ call, evaluation: this.#modelFor(call).evaluate(call, index) }))
       .filter(({ evaluation }) => isSame(evaluation.writes, written));
     // A call that finds the key deleted returns the same revision as the call that deleted it.
     const isDue = [...written.keys()].every((key) => this.#isDue(key, writtenAt));
@@ -141,7 +150,7 @@ class Replay {
     const client = session && this.#clients.get(session);
     for (const call of open) {
       if (call.began > writtenAt || (client !== undefined && call.client !== client)) continue;
-      const evaluation = this.#model.evaluate(call, index);
+      const evaluation = this.#modelFor(call).evaluate(call, index);
       if (!isSame(evaluation.writes, written)) continue;
       if (!isDue) this.#open.delete(call);
       return evaluation;
@@ -167,7 +176,7 @@ class Replay {
     while (this.#done.length > 0 && this.#done[0]!.outcome.revision <= index) {
       const call = this.#done.shift()!;
       const { revision } = call.outcome;
-      const evaluation = this.#model.evaluate(call, revision);
+      const evaluation = this.#evaluateRead(call);
       if (evaluation.writes.size > 0) {
         this.#complain(call, `answered with revision ${revision}, which has none of its writes`);
         continue;
@@ -176,6 +185,30 @@ class Replay {
       if (revision < call.least)
         this.#complain(call, `it sees revision ${revision}, and not ${call.least}`);
     }
+  }
+
+  /** A leader with a backlog of expired keys hides them from reads before it deletes them. */
+  #evaluateRead(call: Done): Evaluation {
+    const { revision } = call.outcome;
+    const model = this.#modelFor(call);
+    const plain = model.evaluate(call, revision);
+    if (isAnswer(call, plain)) return plain;
+    const due = model.dueKeys(this.#writtenAt).slice(0, MAX_DUE_KEYS);
+    // In this order, the first subset that fits has no key that the read could have seen.
+    for (let subset = 1; subset < 2 ** due.length; subset++) {
+      const hidden = due.filter((_, at) => (subset >> at) & 1);
+      const evaluation = model.without(hidden).evaluate(call, revision);
+      if (!isAnswer(call, evaluation)) continue;
+      for (const key of hidden) if (!this.#missed.has(key)) this.#missed.set(key, revision);
+      return evaluation;
+    }
+    return plain;
+  }
+
+  /** Returns the model without the keys that reads had missed before `call` began. */
+  #modelFor({ least }: RecordedCall): Model {
+    const missed = [...this.#missed].filter(([, revision]) => revision <= least);
+    return this.#model.without(missed.map(([key]) => key));
   }
 
   #compareAnswer(call: Done, evaluation: Evaluation): void {
