@@ -51,16 +51,18 @@ interface DynamicSymbol {
   readonly name: string;
   readonly version: string | undefined;
   readonly isDefined: boolean;
+  /** The loader sets a weak symbol to NULL if no library has it. */
+  readonly isWeak: boolean;
 }
 
 async function symbolsOf(library: string): Promise<DynamicSymbol[]> {
   const { stdout } = await run('readelf', ['--wide', '--dyn-syms', library]);
   return stdout.split('\n').flatMap((line) => {
     // The columns of readelf: Num, Value, Size, Type, Bind, Vis, Ndx, Name@@Version.
-    const [number, , , , , , section, symbol] = line.trim().split(/\s+/);
+    const [number, , , , binding, , section, symbol] = line.trim().split(/\s+/);
     if (symbol === undefined || !/^\d+:$/.test(number!)) return [];
     const [name, version] = symbol.split(/@+/);
-    return { name: name!, version, isDefined: section !== 'UND' };
+    return { name: name!, version, isDefined: section !== 'UND', isWeak: binding === 'WEAK' };
   });
 }
 
@@ -85,7 +87,7 @@ describe.runIf(possible)(
     it.each([
       ['linux-x64', 'cc'],
       ['linux-arm64', ARM64_COMPILER],
-    ])('uses only functions that all C libraries have: %s', async (target, compiler) => {
+    ])('needs only functions that all C libraries have: %s', async (target, compiler) => {
       const glibc = await functionsOfGlibc(compiler);
       const musl = (await symbolsOf(MUSL)).filter(({ isDefined }) => isDefined);
       const both = musl.filter(({ name }) => glibc.has(name)).map(({ name }) => name);
@@ -93,7 +95,10 @@ describe.runIf(possible)(
       const binary = join(root, 'prebuilds', target, 'dle-storage.node');
       const wanted = (await symbolsOf(binary)).filter(({ isDefined }) => !isDefined);
       expect(wanted.length).toBeGreaterThan(10);
-      expect(wanted.filter(({ name }) => name !== '' && !known.has(name))).toEqual([]);
+      const unknown = wanted.filter(({ name }) => name !== '' && !known.has(name));
+      expect(unknown.filter(({ isWeak }) => !isWeak)).toEqual([]);
+      // native/allocator.c tests these for NULL before it calls them.
+      expect(unknown.map(({ name }) => name).sort()).toEqual(['malloc_trim', 'mallopt']);
       const { stdout } = await run('readelf', ['--dynamic', binary]);
       expect(stdout).not.toContain('(NEEDED)');
     });

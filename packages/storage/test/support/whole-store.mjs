@@ -47,6 +47,10 @@ function hashOf(values) {
   return hash.digest('hex').slice(0, 16);
 }
 
+// This call uses functions that only glibc has.
+const { nativeBinding } = await import(entry.replace(/index\.js$/, 'internal.js'));
+for (const keeps of [true, false]) nativeBinding()?.keepFreeMemory(keeps);
+
 console.log(nativeStatus().loaded ? 'with the addon' : 'without the addon');
 let store = await LogStore.open(directory, options);
 await write(store, 0, 300);
