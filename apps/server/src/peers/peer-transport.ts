@@ -72,12 +72,10 @@ export class PeerTransport implements Transport {
   /** Functions that cancel the pending disconnect of a removed member, by its id. */
   readonly #cancelDisconnect = new Map<number, () => void>();
   /**
-   * Connections that members have opened to this node, by member id. A new member does not know any
-   * addresses until it has received the configuration, and answers on these connections.
+   * Connections that members have opened to this node. A member that is new or was away does not
+   * know the address of the leader until it has received the configuration, and answers on these.
    */
-  readonly #inbound = new Map<number, Rpc>();
-  /** The same for all lanes. */
-  readonly #allInbound = new Set<Rpc>();
+  readonly #inbound = new Set<Rpc>();
   /** Their numbers in the order of arrival, and by member the highest one that has had a question. */
   readonly #numbers = new WeakMap<Rpc, number>();
   readonly #newestAsker = new Map<number | undefined, number>();
@@ -169,7 +167,7 @@ export class PeerTransport implements Transport {
     // could overtake the entries before it. The follower would reject it, and the leader would send
     // all entries in flight again.
     const lane: Lane = message.type === 'appendRequest' ? 'log' : 'control';
-    const rpc = this.#peers.get(message.to)?.rpc(lane) ?? this.#inbound.get(message.to);
+    const rpc = this.#peers.get(message.to)?.rpc(lane) ?? this.#inboundOf(message.to, 'control');
     if (rpc === undefined) return;
     try {
       rpc.send(message as unknown as Control, entries);
@@ -204,17 +202,13 @@ export class PeerTransport implements Transport {
 
   /** Returns the newest connection that the thread of member `id` has opened, if there is one. */
   threadOf(id: number): Rpc | undefined {
-    return [...this.#allInbound].findLast(
-      ({ hello }) => hello.node === id && hello.lane === BEAT_LANE,
-    );
+    return this.#inboundOf(id, BEAT_LANE);
   }
 
   /** Adds a connection that a member has opened to this node. */
   addInbound(rpc: Rpc): void {
-    this.#allInbound.add(rpc);
+    this.#inbound.add(rpc);
     this.#numbers.set(rpc, ++this.#accepted);
-    const { node, lane } = rpc.hello;
-    if (node !== undefined && lane === 'control') this.#inbound.set(node, rpc);
   }
 
   /**
@@ -232,9 +226,7 @@ export class PeerTransport implements Transport {
   }
 
   removeInbound(rpc: Rpc): void {
-    this.#allInbound.delete(rpc);
-    const { node } = rpc.hello;
-    if (node !== undefined && this.#inbound.get(node) === rpc) this.#inbound.delete(node);
+    this.#inbound.delete(rpc);
   }
 
   async close(): Promise<void> {
@@ -247,6 +239,18 @@ export class PeerTransport implements Transport {
     this.#peers.clear();
     this.#faults.clear();
     await stopped;
+  }
+
+  /**
+   * Returns the newest open connection of a member on a lane. After a partition, one that the member
+   * has given up can arrive last. When that closes, the one before it serves again.
+   */
+  #inboundOf(id: number, lane: Lane): Rpc | undefined {
+    let newest: Rpc | undefined;
+    for (const rpc of this.#inbound) {
+      if (rpc.hello.node === id && rpc.hello.lane === lane) newest = rpc;
+    }
+    return newest;
   }
 
   #disconnectLater(peer: Peer): void {
@@ -269,7 +273,7 @@ export class PeerTransport implements Transport {
    */
   #closeInbound(id: number): void {
     const message = `node ${id} has been removed from the cluster`;
-    this.#inbound.get(id)?.close(new DleError('DLE_MEMBER_REMOVED', message));
+    this.#inboundOf(id, 'control')?.close(new DleError('DLE_MEMBER_REMOVED', message));
   }
 
   #disconnect(peer: Peer): void {
@@ -335,7 +339,7 @@ export class PeerTransport implements Transport {
   }
 
   #heardBeat(id: number): void {
-    for (const rpc of this.#allInbound) if (rpc.hello.node === id) rpc.markAlive();
+    for (const rpc of this.#inbound) if (rpc.hello.node === id) rpc.markAlive();
     const peer = this.#peers.get(id);
     if (peer !== undefined) this.#busyMembers.heard(peer);
   }

@@ -1,14 +1,16 @@
 // @module-tag long
 
 import { silentLogger, systemClock, systemRandom } from '@dle/common';
+import type { Rpc } from '@dle/net';
 import { FaultProxy } from '@dle/net/testing';
+import type { Message } from '@dle/raft';
 import {
   type FaultyTransportUnderTest,
   type TransportEnd,
   transportComplianceSuite,
   transportFaultsComplianceSuite,
 } from '@dle/raft/testing';
-import { describe, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { freePorts } from '../../src/testing/index.js';
 import { startTransport, type TransportNode } from '../support/transport-node.js';
 
@@ -66,4 +68,38 @@ describe('PeerTransport', () => {
     transportComplianceSuite(it, () => underTest((caller) => caller === 1));
     transportFaultsComplianceSuite(it, () => underTest((caller) => caller === 1));
   });
+
+  it('answers a leader that it does not know after a late connection of that leader has closed', async () => {
+    const controls: Rpc[] = [];
+    const ports = await freePorts(3);
+    const listening = (id: number, at: number, accepted?: (rpc: Rpc) => void) =>
+      startTransport(COMPONENTS, id, { host: '127.0.0.1', port: ports[at]! }, undefined, accepted);
+    const follower = await listening(2, 0, (rpc) => {
+      if (rpc.hello.lane === 'control') controls.push(rpc);
+    });
+    // The second transport stands for a connection that the leader gave up during a partition.
+    const [leader, late] = [await listening(1, 1), await listening(1, 2)];
+    onTestFinished(async () => {
+      const nodes = [follower, leader, late];
+      await Promise.all(nodes.flatMap((node) => [node.transport.close(), node.server.close()]));
+    });
+    for (const [before, { transport }] of [leader, late].entries()) {
+      transport.setMembers([follower.self]);
+      await vi.waitFor(() => expect(controls).toHaveLength(before + 1), 40_000);
+    }
+    await late.transport.close();
+    await vi.waitFor(() => expect(follower.closed).toContain(controls[1]), 40_000);
+    const received: Message[] = [];
+    leader.transport.onMessage((message) => received.push(message));
+    const answer: Message = {
+      type: 'voteResponse',
+      from: 2,
+      to: 1,
+      term: 1,
+      granted: true,
+      lostData: false,
+    };
+    follower.transport.send(answer);
+    await vi.waitFor(() => expect(received).toEqual([answer]), 10_000);
+  }, 60_000);
 });
