@@ -78,6 +78,9 @@ importers:
 
   apps/bench:
     dependencies:
+      '@dle/cli-kit':
+        specifier: workspace:*
+        version: link:../../packages/cli-kit
       '@dle/client':
         specifier: workspace:*
         version: link:../../packages/client

@@ -6,5 +6,5 @@ if ! command -v node >/dev/null; then
 fi
 top="$(cd "$(dirname "$0")/.." && pwd)"
 node "$top/scripts/setup.mjs" || exit
-# Of two --data-dir, the last one counts.
-exec node "$top/apps/dle/bin/dle.js" up --data-dir "$top/data" "$@"
+[[ " $*" == *' --data-dir'* ]] || set -- --data-dir "$top/data" "$@"
+exec node "$top/apps/dle/bin/dle.js" up "$@"

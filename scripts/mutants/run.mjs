@@ -1,6 +1,6 @@
 /** Tests a simulation with mutants: it must find each deliberate mistake. */
 import { resolve } from 'node:path';
-import { parseArgs } from 'node:util';
+import { parseFlags } from '../../packages/cli-kit/dist/index.js';
 import { readMutants } from './mutant.mjs';
 import { Workbench } from './workbench.mjs';
 
@@ -36,7 +36,7 @@ export async function runMutants(task) {
 
 /** @param {Task} task */
 async function run({ about, patches, subject }) {
-  const { values } = parseArgs({
+  const { values } = parseFlags({
     args: process.argv.slice(2).filter((argument) => argument !== '--'),
     options: {
       only: { type: 'string', multiple: true, default: [] },

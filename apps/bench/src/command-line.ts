@@ -1,5 +1,6 @@
 import { accessSync, constants } from 'node:fs';
 import { dirname } from 'node:path';
+import { reportDropped } from '@dle/cli-kit';
 import yargs from 'yargs';
 import { BENCH_NAMES, type BenchName, DEFAULTS, isBenchName, type Settings } from './benches.js';
 import type { CompareOptions } from './compare/measure-compare.js';
@@ -119,7 +120,7 @@ function chooseWorkloads(bench: BenchName, only: string | undefined): Partial<Se
 }
 
 function commandLine(words: readonly string[]) {
-  return yargs([...words])
+  return reportDropped(yargs([...words]), 'bench', words)
     .scriptName('bench')
     .usage('$0 [benchmark] [options]\n\nMeasures dle on this machine.')
     .parserConfiguration({ 'duplicate-arguments-array': false, 'boolean-negation': false })

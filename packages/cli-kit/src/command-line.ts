@@ -1,5 +1,6 @@
 import { VERSION } from '@dle/common/internal';
 import yargs, { type Argv } from 'yargs';
+import { type OnRepeat, reportDropped } from './dropped-options.js';
 import { UsageError } from './failure.js';
 import { type CommandHelp, explainMistake, seeHelp, unknownCommand } from './mistakes.js';
 import { markOperands, unmarkArguments, WORDS_AS_THEY_STAND } from './words.js';
@@ -21,7 +22,7 @@ interface YargsInternals {
  *
  * `parseAsync` rejects with a `UsageError` for a mistake, and with the errors of the commands.
  */
-export function commandLine(program: string, words: readonly string[]): Argv {
+export function commandLine(program: string, words: readonly string[], onRepeat?: OnRepeat): Argv {
   // For completion, the shell passes on the words of the user unchanged.
   const isCompletion = words[0] === '--get-yargs-completions';
   const marked = isCompletion ? words : markOperands(spelledOut(withHelpOption(words)));
@@ -49,6 +50,7 @@ export function commandLine(program: string, words: readonly string[]): Argv {
       mistake.advice ??= seeHelp(program, help);
       throw mistake;
     });
+  if (!isCompletion) reportDropped(line, program.split(' ')[0]!, marked, onRepeat);
   const help = (line as unknown as YargsInternals).getInternalMethods().getUsageInstance();
   // yargs lays out the help of each command that it runs, to print it after a failure. That takes
   // longer than most commands, and `fail` above does not print it.

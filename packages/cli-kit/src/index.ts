@@ -3,6 +3,7 @@
  */
 
 export { commandLine } from './command-line.js';
+export { reportDropped } from './dropped-options.js';
 export { type DumpFlags, dumpFlags, dumpRecords } from './dump-flags.js';
 export {
   complain,
@@ -23,7 +24,7 @@ export {
   readOptionsOf,
 } from './load-flags.js';
 export { describeProgress, showProgress } from './load-progress.js';
-export { operand, switchOption, textOption } from './options.js';
+export { listOption, operand, switchOption, textOption } from './options.js';
 export { openOutput, print } from './output.js';
 export { runProgram } from './program.js';
 export { bytesToJson, jsonlWriter } from './records/json.js';
@@ -34,6 +35,5 @@ export { variableIn, withoutQuotes } from './variable.js';
 export {
   markOperands,
   unmarkArguments,
-  WORDS_AS_THEY_STAND,
   wordsBehind,
 } from './words.js';

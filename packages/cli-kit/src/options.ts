@@ -9,6 +9,16 @@ export function textOption(describe: string): {
   return { describe, type: 'string', requiresArg: true };
 }
 
+/** An option that may be given several times. Its values add up. */
+export function listOption(describe: string): {
+  describe: string;
+  type: 'string';
+  array: true;
+  nargs: 1;
+} {
+  return { describe, type: 'string', array: true, nargs: 1 };
+}
+
 /** An option without a value, which is off by default. */
 export function switchOption(describe: string): {
   describe: string;

@@ -1,6 +1,6 @@
 import { dirname, join, resolve } from 'node:path';
 import { showProgress, switchOption, UsageError } from '@dle/cli-kit';
-import { type FurtherCommand, interruptible } from '@dle/client/cli';
+import { type FurtherCommand, interruptible, withoutClusterOptions } from '@dle/client/cli';
 import { NEWEST_LEVEL } from '@dle/protocol';
 
 interface RestoreFlags {
@@ -17,7 +17,7 @@ export const restoreCommand: FurtherCommand = {
   command: 'restore <file>',
   describe: 'Create a new cluster of one node from a backup',
   builder: (yargs) =>
-    yargs
+    withoutClusterOptions(yargs)
       .positional('file', { describe: 'A file written by "dle backup"' })
       .options({
         'data-dir': {
@@ -39,8 +39,6 @@ export const restoreCommand: FurtherCommand = {
         verify: switchOption('Only test whether the file can be restored'),
         quiet: switchOption('Show no progress'),
       })
-      .hide('endpoints')
-      .hide('timeout')
       .example([
         ['$0 restore today.backup --data-dir ./restored', 'create the data directory'],
         ['dle-server --id 1 --data-dir ./restored', 'start the node; others can join it'],

@@ -3,6 +3,7 @@ import {
   complain,
   EXIT_FAILED,
   failureLine,
+  listOption,
   showProgress,
   switchOption,
   UsageError,
@@ -32,13 +33,12 @@ type Flags = ClusterArguments & {
 } & { readonly [name in `${Side}-${'ca' | 'cert' | 'key'}`]?: string } & {
   readonly [name in 'replace' | 'delete' | 'follow' | 'verify' | 'quiet']: boolean;
 } & {
-  readonly database?: string;
-  readonly match?: string;
+  readonly database?: readonly string[];
+  readonly match?: readonly string[];
   readonly 'for-redis-6'?: boolean;
 };
 
-const TEXT = { type: 'string', requiresArg: true } as const;
-const FILE = { ...TEXT, group: 'Security:' } as const;
+const FILE = { type: 'string', requiresArg: true, group: 'Security:' } as const;
 const NODE = 'URL of the --redis-port of a node';
 
 const EPILOGUE =
@@ -94,8 +94,8 @@ function copyCommand(
           delete: switchOption('Also delete keys that only the target has; implies --replace'),
           follow: switchOption('Keep up with the writers, until Ctrl-C or SIGTERM'),
           verify: switchOption('Write nothing, and name the keys that differ'),
-          database: { ...TEXT, describe: 'Only these databases, such as 0,3' },
-          match: { ...TEXT, describe: 'Only keys that match this pattern of SCAN' },
+          database: listOption('Only these databases, such as 0,3; several add up'),
+          match: listOption('Only keys that match this pattern of SCAN; several add up'),
           ...(dle === 'source' ? { 'for-redis-6': forFile } : {}),
           quiet: switchOption('Show no progress'),
           [`${other}-ca`]: { ...FILE, describe: 'File with the CA certificates of the Redis' },
@@ -232,11 +232,12 @@ function nodeOf(side: Side, flags: Flags): Server {
 
 function scopeOf(flags: Flags, ...sides: (Server | string)[]): Scope {
   const [from, into] = sides.map((side) => (typeof side === 'string' ? undefined : side.database));
-  const listed = flags.database;
+  const listed = flags.database?.join();
   if (listed !== undefined && (from !== undefined || !/^\d{1,9}(?:,\d{1,9})*$/.test(listed))) {
     throw new UsageError('--database takes numbers such as 0,3, for a source whose URL names none');
   }
-  const databases = from === undefined ? listed?.split(',').map(Number) : [from];
+  const numbers = listed === undefined ? undefined : [...new Set(listed.split(',').map(Number))];
+  const databases = from === undefined ? numbers : [from];
   if (into !== undefined && databases?.length !== 1) {
     throw new UsageError(
       'the target names a database, so the source or --database must name one too',
@@ -247,6 +248,6 @@ function scopeOf(flags: Flags, ...sides: (Server | string)[]): Scope {
       `dle has the databases 0 to ${DATABASES - 1}: end the target with one, as in /1`,
     );
   }
-  const match = flags.match === undefined ? undefined : Buffer.from(flags.match).toString('latin1');
-  return { databases: databases && [...new Set(databases)], into, match };
+  const match = flags.match?.map((pattern) => Buffer.from(pattern).toString('latin1'));
+  return { databases, into, match };
 }

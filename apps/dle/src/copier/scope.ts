@@ -7,8 +7,8 @@ export interface Scope {
   readonly databases?: readonly number[] | undefined;
   /** The database of the target, if there is one in `databases`. Default: the same number. */
   readonly into?: number | undefined;
-  /** A pattern of `SCAN`, with one character for each byte. */
-  readonly match?: string | undefined;
+  /** Patterns of `SCAN`, with one character for each byte. A key must match one of them. */
+  readonly match?: readonly string[] | undefined;
 }
 
 /** Returns where a database of the source goes, or undefined if it is not copied. */
@@ -19,5 +19,6 @@ export function targetOf({ databases, into }: Scope, database: number): number |
 
 export function matches({ match }: Scope, key: string): boolean {
   if (match === undefined) return true;
-  return matchesGlob(Buffer.from(match, 'latin1'), Buffer.from(key, 'latin1'));
+  const bytes = Buffer.from(key, 'latin1');
+  return match.some((pattern) => matchesGlob(Buffer.from(pattern, 'latin1'), bytes));
 }

@@ -2,6 +2,7 @@ import { isNativeKey } from '@dle/redis/internal';
 import type { Connection, Words } from './connection.js';
 import { BATCH_BYTES, BATCH_KEYS, deadlineOf, type Entry, without } from './entry.js';
 import { Refused, type Reply } from './replies.js';
+import { matches, type Scope } from './scope.js';
 import { CommandReader } from './source-commands.js';
 
 /** A larger value is read in parts: its `DUMP` would hold up Redis. */
@@ -11,7 +12,7 @@ const ASSUMED_BYTES = 64 * 1024;
 
 interface SourceOptions {
   readonly isDle: boolean;
-  readonly match: string | undefined;
+  readonly match: Scope['match'];
   /** Also large values are read with `DUMP`, which shows one moment. */
   readonly isWhole?: boolean;
   /** For a source that is dle: see its `DUMP`. */
@@ -32,12 +33,14 @@ export class Source {
 
   async *pages(): AsyncGenerator<Words> {
     const { match } = this.#options;
-    const options = ['COUNT', `${BATCH_KEYS}`, ...(match === undefined ? [] : ['MATCH', match])];
+    // `SCAN` takes only one pattern.
+    const isOne = match?.length === 1;
+    const options = ['COUNT', `${BATCH_KEYS}`, ...(isOne ? ['MATCH', match[0]!] : [])];
     let cursor = '0';
     do {
       const page = await this.#server.require<[string, Words]>(['SCAN', cursor, ...options]);
       cursor = page[0];
-      yield await this.withoutNative(page[1]);
+      yield await this.withoutNative(page[1].filter((key) => isOne || matches({ match }, key)));
     } while (cursor !== '0');
   }
 

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { UsageError } from '@dle/cli-kit';
-import type { FurtherCommand } from '@dle/client/cli';
+import { type FurtherCommand, withoutClusterOptions } from '@dle/client/cli';
 import type { UpOptions } from './cluster.js';
 import { DEFAULT_BASE_PORT, DEFAULT_NODES, MAX_NODES } from './layout.js';
 
@@ -14,7 +14,7 @@ export const upCommand: FurtherCommand = {
   command: 'up',
   describe: 'Start a cluster on this machine, until Ctrl-C',
   builder: (yargs) =>
-    yargs
+    withoutClusterOptions(yargs)
       .options({
         nodes: {
           describe: `How many nodes, 1 to ${MAX_NODES}  [default: ${DEFAULT_NODES}]`,
@@ -45,9 +45,6 @@ export const upCommand: FurtherCommand = {
         stop: { describe: 'Stop the nodes that run on the data directory', type: 'boolean' },
       })
       .conflicts('stop', ['nodes', 'base-port', 'redis-port', 'detach'])
-      // These options need a running cluster.
-      .hide('endpoints')
-      .hide('timeout')
       .example('$0 up', 'three nodes, with their data in ./data')
       .example('$0 up --nodes 1 --detach', 'one node, in the background')
       .example('$0 up --redis-port 6379', 'also for Redis clients')

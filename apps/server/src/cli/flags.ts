@@ -1,4 +1,4 @@
-import { UsageError } from '@dle/cli-kit';
+import { commandLine } from '@dle/cli-kit';
 import type { Argv, Options } from 'yargs';
 import { flagOf, hasFlag, LOG_LEVELS, SETTING_NAMES, SETTINGS } from './settings.js';
 
@@ -47,21 +47,14 @@ export function withRecoveryFlags(line: Argv): Argv {
     });
 }
 
-/**
- * Returns the arguments for yargs. A flag with a value may be given only once, because yargs would
- * ignore all but one. The last one of several switches counts.
- *
- * @throws UsageError
- */
-export function checkedArguments(args: readonly string[]): string[] {
+/** Creates the parser. It refuses a flag with a value that is given twice. */
+export function serverCommandLine(program: string, args: readonly string[]): Argv {
+  return commandLine(program, spelledOut(args), 'refuse');
+}
+
+function spelledOut(args: readonly string[]): string[] {
   const names = SETTING_NAMES.filter((name) => SETTINGS[name].isSwitch !== true);
-  const spellings = [...names, 'config'].map((name) => [flagOf(name), `--${name}`]);
-  for (const [flag, other] of spellings) {
-    const given = args.map((arg) => arg.split('=', 1)[0]);
-    const { length } = given.filter((arg) => arg === flag || arg === other);
-    if (length > 1) throw new UsageError(`${flag} is given ${length} times`);
-  }
-  const withValue = new Set(spellings.flat());
+  const withValue = new Set([...names, 'config'].flatMap((name) => [flagOf(name), `--${name}`]));
   return args.map((arg, at) => {
     if (arg === '--no-join') return '--join=false';
     // yargs would show the help and report no help flag, so the node would start.

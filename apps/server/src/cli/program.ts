@@ -1,13 +1,6 @@
 import { join } from 'node:path';
 import { isDeepStrictEqual, styleText } from 'node:util';
-import {
-  commandLine,
-  complain,
-  EXIT_FAILED,
-  EXIT_USAGE,
-  failureLine,
-  UsageError,
-} from '@dle/cli-kit';
+import { complain, EXIT_FAILED, EXIT_USAGE, failureLine, UsageError } from '@dle/cli-kit';
 import { DleError, isDleError, silentLogger, systemClock } from '@dle/common';
 import { BUILD_VERSION } from '@dle/common/internal';
 import { NodeVfs } from '@dle/storage/internal';
@@ -25,7 +18,7 @@ import {
   readConfiguration,
 } from './configuration.js';
 import { tuneEngine } from './engine.js';
-import { checkedArguments, withFlags, withRecoveryFlags } from './flags.js';
+import { serverCommandLine, withFlags, withRecoveryFlags } from './flags.js';
 import { LineOutput } from './line-output.js';
 import { withOwner } from './owner.js';
 import { recoverNode } from './recover-node.js';
@@ -48,7 +41,7 @@ export async function run(args: readonly string[], signals: StopSignals): Promis
   let isStarting = false;
   try {
     const recovers = args[0] === 'recover';
-    const line = commandLine(PROGRAM, checkedArguments(recovers ? args.slice(1) : args));
+    const line = serverCommandLine(PROGRAM, recovers ? args.slice(1) : args);
     const flags = await (recovers ? withRecoveryFlags : withFlags)(line).parseAsync();
     // yargs has already printed it.
     if (flags.help === true || flags.version === true) return;

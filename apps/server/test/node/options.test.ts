@@ -1,13 +1,12 @@
 import { resolve } from 'node:path';
-import { commandLine } from '@dle/cli-kit';
 import { describe, expect, it } from 'vitest';
 import { readConfiguration } from '../../src/cli/configuration.js';
-import { checkedArguments, withFlags } from '../../src/cli/flags.js';
+import { serverCommandLine, withFlags } from '../../src/cli/flags.js';
 import { resolveOptions } from '../../src/node/options.js';
 import { parseSize } from '../../src/shared/size.js';
 
 async function settingsOf(words: readonly string[]): Promise<object> {
-  const flags = await withFlags(commandLine('dle-server', checkedArguments(words))).parseAsync();
+  const flags = await withFlags(serverCommandLine('dle-server', words)).parseAsync();
   return (await readConfiguration(flags, {})).settings;
 }
 

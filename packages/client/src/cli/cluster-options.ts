@@ -54,6 +54,12 @@ export function withClusterOptions(yargs: Argv): Argv<ClusterArguments> {
   return described as unknown as Argv<ClusterArguments>;
 }
 
+/** For a command that connects to no cluster. */
+export function withoutClusterOptions<T>(yargs: Argv<T>): Argv<T> {
+  for (const name of ['endpoints', 'timeout', ...Object.keys(CREDENTIALS)]) yargs.hide(name);
+  return yargs;
+}
+
 /** Calls `use` with a client of the cluster that `options` name, and closes the client. */
 export async function withClient<Result>(
   options: ClusterArguments,

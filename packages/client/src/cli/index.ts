@@ -1,5 +1,10 @@
 /** For the package `dle`, which adds its own commands. */
-export { type ClusterArguments, type FurtherCommand, withClient } from './cluster-options.js';
+export {
+  type ClusterArguments,
+  type FurtherCommand,
+  withClient,
+  withoutClusterOptions,
+} from './cluster-options.js';
 export { credentialsOf } from './credentials.js';
 export { interruptible } from './interruption.js';
 export { run } from './run.js';

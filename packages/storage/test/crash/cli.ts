@@ -1,4 +1,4 @@
-import { parseArgs } from 'node:util';
+import { parseFlags, wholeNumber } from '@dle/cli-kit';
 import { Coverage } from './coverage.js';
 import { CrashFailure } from './crash-failure.js';
 import { runSeeds } from './run-seeds.js';
@@ -12,7 +12,7 @@ const HELP = `Fills, crashes and opens stores on a disk in memory, and checks th
 `;
 
 async function main(): Promise<void> {
-  const { values } = parseArgs({
+  const { values } = parseFlags({
     args: process.argv.slice(2).filter((argument) => argument !== '--'),
     options: {
       seeds: { type: 'string', default: '1000' },
@@ -48,13 +48,6 @@ async function main(): Promise<void> {
     ...coverage.describe(),
   ];
   process.stdout.write(`${lines.join('\n')}\n`);
-}
-
-function wholeNumber(name: string, text: string): number {
-  const value = Number(text);
-  if (Number.isSafeInteger(value) && value >= 0) return value;
-  process.stderr.write(`${name} must be a whole number, not ${text}\n`);
-  process.exit(2);
 }
 
 try {

@@ -1,5 +1,5 @@
 import type { CommandModule } from 'yargs';
-import type { ClusterArguments } from '../cluster-options.js';
+import { type ClusterArguments, withoutClusterOptions } from '../cluster-options.js';
 
 /**
  * The completion script for each shell. It asks `dle` itself for the candidates, so they match the
@@ -57,10 +57,8 @@ export const completionCommand: CommandModule<ClusterArguments, CompletionArgume
   command: 'completion <shell>',
   describe: 'Print a script that completes dle commands in a shell',
   builder: (yargs) =>
-    yargs
+    withoutClusterOptions(yargs)
       .positional('shell', { describe: 'Your shell', choices: SHELLS, demandOption: true })
-      .hide('endpoints')
-      .hide('timeout')
       .epilogue(
         'To install it, run the line for your shell:\n\n' +
           `  echo 'eval "$(dle completion bash)"' >> ~/.bashrc\n` +

@@ -1,4 +1,4 @@
-import { operand, switchOption, WORDS_AS_THEY_STAND } from '@dle/cli-kit';
+import { listOption, operand, switchOption } from '@dle/cli-kit';
 import { DleError } from '@dle/common';
 import { ADMIN_ROLE, type Grants } from '@dle/protocol';
 import type { CommandModule } from 'yargs';
@@ -19,13 +19,9 @@ interface SetArguments extends RoleArguments {
   readonly 'deny-flush': boolean;
 }
 
-const PREFIX = {
-  type: 'string',
-  array: true,
-  nargs: 1,
-  default: [] as string[],
-  defaultDescription: 'none',
-} as const;
+function grantOption(describe: string, byDefault = 'none') {
+  return { ...listOption(describe), default: [] as string[], defaultDescription: byDefault };
+}
 
 const setCommand: CommandModule<ClusterArguments, SetArguments> = {
   command: 'set <name>',
@@ -33,19 +29,13 @@ const setCommand: CommandModule<ClusterArguments, SetArguments> = {
   builder: (yargs) =>
     withJson(
       yargs
-        // Lets `--read` and `--write` appear several times.
-        .parserConfiguration({ ...WORDS_AS_THEY_STAND, 'duplicate-arguments-array': true })
         .positional('name', operand('Letters, digits, . - _'))
-        .option('read', { ...PREFIX, describe: 'Read keys that begin with this text; "" for all' })
-        .option('write', {
-          ...PREFIX,
-          describe: 'Write keys that begin with this text: put, delete, lock',
-        })
-        .option('database', {
-          ...PREFIX,
-          describe: 'Use only this Redis database; clients of dle use 0',
-          defaultDescription: 'all',
-        })
+        .option('read', grantOption('Read keys that begin with this text; "" for all'))
+        .option('write', grantOption('Write keys that begin with this text: put, delete, lock'))
+        .option(
+          'database',
+          grantOption('Use only this Redis database; clients of dle use 0', 'all'),
+        )
         .option('deny-flush', switchOption('Refuse FLUSHDB, FLUSHALL and SCRIPT FLUSH'))
         .option('backup', switchOption('Back up all data'))
         .option('metrics', switchOption('Read metrics and status over HTTP')),

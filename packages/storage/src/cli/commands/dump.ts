@@ -12,7 +12,8 @@ export function dumpCommand(context: Context): CommandModule<CommonArguments, Du
   return {
     command: 'dump',
     describe: 'Write all keys and values, sorted by key',
-    builder: (yargs) => yargs.options(dumpFlags(FORMAT)) as unknown as Argv<DumpArguments>,
+    builder: (yargs) =>
+      yargs.hide('encoding').options(dumpFlags(FORMAT)) as unknown as Argv<DumpArguments>,
     async handler(args) {
       await context.reading((store) => dumpRecords(store.entries({ signal }), args, FORMAT));
     },

@@ -27,7 +27,10 @@ export function loadCommand(context: Context): CommandModule<CommonArguments, Lo
     describe: 'Store all records of a file',
     builder: (yargs) => {
       const { file, ...flags } = LOAD_FLAGS;
-      return yargs.positional('file', file).options(flags) as unknown as Argv<LoadArguments>;
+      return yargs
+        .hide('encoding')
+        .positional('file', file)
+        .options(flags) as unknown as Argv<LoadArguments>;
     },
     async handler(args) {
       const options = readOptionsOf(PROGRAM, args);
