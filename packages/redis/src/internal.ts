@@ -19,6 +19,7 @@ export {
   visitKeys,
 } from './commands/run-step.js';
 export { isNativeKey } from './native-keys.js';
+export { nodeInNumbers } from './port/node-numbers.js';
 export type { PeerRequestName } from './port/peer-request-words.js';
 export { SubscriberCounts } from './port/subscriber-counts.js';
 export { hasEvents } from './port/subscriptions.js';

@@ -1,5 +1,6 @@
 import { questionRequest } from '@dle/protocol';
 import { type Command, decodeWords, encodeWords } from '@dle/redis';
+import { nodeInNumbers } from '@dle/redis/internal';
 import type { Peer } from '../peers/peer.js';
 import type { PeerTransport } from '../peers/peer-transport.js';
 
@@ -27,9 +28,8 @@ export class PeerQuestions {
     if (transport === undefined) return [];
     transport.onProbed(this.#probed);
     const request = questionRequest(encodeWords(question));
-    const asked = [...transport.peers].filter(
-      ({ member }) => node === undefined || member.id === node,
-    );
+    const peers = [...transport.peers];
+    const asked = node === undefined ? peers : peersNamed(peers, node);
     const answers = await Promise.all(asked.map((peer) => this.#askOne(peer, request)));
     return answers.filter((answer) => answer !== undefined).map(decodeWords);
   }
@@ -70,4 +70,10 @@ export class PeerQuestions {
     for (const end of this.#waits.get(peer) ?? []) end(undefined);
     this.#waits.delete(peer);
   };
+}
+
+/** `node` is the id of a member, or the part of it that the id of a client or a cursor has room for. */
+function peersNamed(peers: readonly Peer[], node: number): readonly Peer[] {
+  const exact = peers.filter(({ member }) => member.id === node);
+  return exact.length > 0 ? exact : peers.filter(({ member }) => nodeInNumbers(member.id) === node);
 }

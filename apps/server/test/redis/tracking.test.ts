@@ -3,6 +3,7 @@
 import { SeededRandom } from '@dle/common';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it } from 'vitest';
+import { endpointOf } from '../support/virtual-cluster.js';
 import { RawConnection, type Value } from './raw-connection.js';
 import { startRedisCluster } from './redis-cluster.js';
 
@@ -138,6 +139,22 @@ it.each([2, 3])('invalidations are redirected to a subscriber at node %i', async
   await world.sleep(200);
   expect(cache.pushes).toEqual([['tracking-redir-broken', target]]);
   expect(await cache.send(`CLIENT TRACKING ON REDIRECT ${target}`)).toMatch(/does not exist/);
+});
+
+it('invalidations are redirected to a node with a large id', async () => {
+  const { cluster, redis } = await startRedisCluster(1);
+  const [host, id] = [cluster.addHost(), 2 ** 21 + 7];
+  await cluster.startNode(host, { id, join: true, peers: [] });
+  await cluster.client.addMember(id, endpointOf(host));
+  await world.sleep(2_000);
+  const listener = await RawConnection.open(host);
+  const target = await listener.send('CLIENT ID');
+  await listener.send('SUBSCRIBE __redis__:invalidate');
+  const cache = await cacheAt(1, `REDIRECT ${target}`);
+  await cache.send('GET a');
+  await redis.set('a', '');
+  await world.sleep(200);
+  expect(listener.pushes).toEqual([['message', '__redis__:invalidate', ['a']]]);
 });
 
 it('a role hears only of its keys, and a revoked token of none', async () => {

@@ -1,7 +1,9 @@
 // @module-tag long
 
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { expect, it, onTestFinished } from 'vitest';
+import { exchangeOwnValues } from '../redis/own-values.js';
 import { MixedCluster, START_TIMEOUT_MS } from './mixed-cluster.js';
 
 /** More than one part of a parcel. */
@@ -28,4 +30,25 @@ it('large commands and replies pass between nodes of 2027ef1 and new ones', {
       expect((await redis.lpop('list')) === value).toBe(true);
     });
   }
+});
+
+it('large values keep their clients while the leadership moves beside nodes of 2027ef1', {
+  timeout: 5 * START_TIMEOUT_MS,
+}, async () => {
+  const mixed = await MixedCluster.start({ release: '2027ef1', keptLog: '256MB', redis: true });
+  onTestFinished(() => mixed.destroy());
+  const exchangeAt = (follower: number, leaders: readonly number[]): Promise<void> => {
+    const connect = (): Redis => {
+      const redis = new Redis(mixed.cluster.redisPorts[follower - 1]!, '127.0.0.1');
+      onTestFinished(() => redis.disconnect());
+      return redis;
+    };
+    return exchangeOwnValues(connect, async () => {
+      for (const leader of [...leaders, ...leaders]) await mixed.ledBy(leader, () => sleep(200));
+    });
+  };
+  await mixed.restart(1, 'new');
+  await exchangeAt(1, [2, 3]);
+  await mixed.restart(2, 'new');
+  await exchangeAt(3, [1, 2]);
 });

@@ -15,7 +15,7 @@ export class NodeNumbers {
 
   /** Without `random`, the numbers begin at 1. */
   constructor(node: number, random: Random | undefined) {
-    this.#node = node % NODES;
+    this.#node = nodeInNumbers(node);
     // At least half of the numbers are left before they begin again.
     this.#last = (random?.nextUint32() ?? 0) >>> 1;
   }
@@ -35,4 +35,9 @@ export class NodeNumbers {
 /** Returns the node that has given out a number. */
 export function nodeOf(number: number): number {
   return Math.floor(number / NUMBERS);
+}
+
+/** Returns what `nodeOf` gives for the numbers of the node with this id. */
+export function nodeInNumbers(id: number): number {
+  return id % NODES;
 }
