@@ -27,7 +27,8 @@ export interface RedisRun {
 
 /** Errors that faults may cause, and that promise that the command has had no effect. */
 const REFUSAL = new RegExp(
-  `^(LOADING |OOM |ERR (${EXPECTED_CODES.join('|')}) |ERR DLE_LIMIT the call needs a long time)`,
+  `^(LOADING |OOM |ERR (${EXPECTED_CODES.join('|')}) |` +
+    'ERR DLE_LIMIT (the call needs a long time|two leaders were lost))',
 );
 const REFUSED: Outcome = { kind: 'refused' };
 /** A watch ends with one of the last two. */
