@@ -15,8 +15,12 @@ const ABOUT_A_KEY =
 
 /** A restart or an election ends these. */
 const PASSING: readonly string[] = ['DLE_CONNECTION_LOST', 'DLE_TIMEOUT', 'DLE_UNAVAILABLE'];
-/** Also lets a write that was sent to a lost node take effect before it is repeated. */
-const RETRY_MS = 1_000;
+/** The backoff of `retry` doubles from the first to the second. */
+const [FIRST_RETRY_MS, MAX_RETRY_MS] = [50, 1_000];
+/** The `timeout` of a Redis closes idle connections, after a second at the earliest. */
+const IDLE_MS = 500;
+/** A Redis that cannot save refuses `PING`. */
+export const NOTHING: Words = ['ECHO', ''];
 /** The default of `repl-timeout`. A master sends a ping every ten seconds. */
 const SILENCE_MS = 60_000;
 
@@ -33,15 +37,16 @@ export interface Server extends Address {
 
 /** A connection to a server of the Redis protocol. It has one pipeline in progress at a time. */
 export class Connection {
-  /** Such as `the source 127.0.0.1:6379`. */
-  readonly name: string;
   /** How long `retry` goes on. */
   patienceMs = 0;
+  /** `retry` calls it for each new connection. */
+  onReopen: (() => Promise<void>) | undefined;
   /** Gets the keys of each invalidation of `CLIENT TRACKING`, or null for all. */
   onInvalidate: ((keys: Words | null) => void) | undefined;
   /** Gets all bytes instead of the reader of replies, and the error at their end. */
   raw: { data(chunk: Buffer): void; end(reason: DleError): void } | undefined;
-  readonly #server: Server;
+  readonly #side: string;
+  #server: Server;
   #socket!: Socket;
   #reader!: ReplyReader;
   readonly #timeoutMs: number;
@@ -51,11 +56,19 @@ export class Connection {
   #isEnded = false;
   #silence: NodeJS.Timeout | undefined;
   #database = 0;
+  #idle: NodeJS.Timeout | undefined;
+  /** Whether the next reply is that of a keepalive. */
+  #skipsReply = false;
 
   constructor(side: string, server: Server, timeoutMs: number) {
-    this.name = `the ${side} ${server.host}:${server.port}`;
+    this.#side = side;
     this.#server = server;
     this.#timeoutMs = timeoutMs;
+  }
+
+  /** Such as `the source 127.0.0.1:6379`. */
+  get name(): string {
+    return `the ${this.#side} ${this.#server.host}:${this.#server.port}`;
   }
 
   get database(): number {
@@ -63,8 +76,11 @@ export class Connection {
   }
 
   /** Connects, also again, and logs in. @throws DleError */
-  async open(): Promise<void> {
+  async open(server: Server = this.#server): Promise<void> {
     if (this.#isEnded) throw this.#failure;
+    this.#server = server;
+    this.#skipsReply = false;
+    this.#idle ??= setInterval(() => this.#keepAlive(), IDLE_MS).unref();
     this.raw = undefined;
     clearTimeout(this.#silence);
     this.#socket
@@ -89,16 +105,28 @@ export class Connection {
 
   /** Repeats `work` on a new connection if this one is lost. `work` selects its database. */
   async retry<T>(work: (isRepeated: boolean) => Promise<T>): Promise<T> {
-    for (let giveUpAt: number | undefined; ; await sleep(RETRY_MS)) {
+    let giveUpAt: number | undefined;
+    for (let backoffMs = FIRST_RETRY_MS; ; backoffMs = Math.min(2 * backoffMs, MAX_RETRY_MS)) {
       try {
-        if (giveUpAt !== undefined) await this.open();
+        if (giveUpAt !== undefined) await this.open().then(this.onReopen);
         return await work(giveUpAt !== undefined);
       } catch (thrown) {
         giveUpAt ??= performance.now() + this.patienceMs;
-        const isPassing = thrown === this.#failure && PASSING.includes(this.#failure!.code);
-        if (!isPassing || this.#isEnded || performance.now() >= giveUpAt) throw thrown;
+        if (!this.isLostBy(thrown) || performance.now() >= giveUpAt) throw thrown;
       }
+      await sleep(backoffMs);
     }
+  }
+
+  /** Whether the error has ended this connection, and a new one may work. */
+  isLostBy(thrown: unknown): boolean {
+    return thrown === this.#failure && PASSING.includes(this.#failure!.code) && !this.#isEnded;
+  }
+
+  #keepAlive(): void {
+    if (this.#waiting || this.#skipsReply || this.raw || this.#failure) return;
+    this.#skipsReply = true;
+    this.write([NOTHING]);
   }
 
   async #logIn(): Promise<void> {
@@ -168,10 +196,12 @@ export class Connection {
 
   close(reason: DleError = new DleError('DLE_CLOSED', 'the copy has ended')): void {
     this.#isEnded = true;
-    this.#fail(reason);
+    clearInterval(this.#idle);
+    this.drop(reason);
   }
 
-  #fail(reason: DleError): void {
+  /** Ends the connection until the next `open`. */
+  drop(reason: DleError): void {
     clearTimeout(this.#silence);
     if (this.#failure === undefined) this.raw?.end(reason);
     this.#failure ??= reason;
@@ -187,12 +217,16 @@ export class Connection {
     }
     for (const reply of replies) {
       this.#hasAnswered = true;
-      if (reply instanceof Refused && !ABOUT_A_KEY.test(reply.message)) {
-        this.#fail(this.#errorOf(reply, ''));
-      }
       if (this.onInvalidate && Array.isArray(reply) && reply[0] === 'invalidate') {
         this.onInvalidate(reply[1]);
         continue;
+      }
+      if (this.#skipsReply) {
+        this.#skipsReply = false;
+        continue;
+      }
+      if (reply instanceof Refused && !ABOUT_A_KEY.test(reply.message)) {
+        this.drop(this.#errorOf(reply, ''));
       }
       const waiting = this.#waiting;
       if (waiting === undefined || waiting.replies.push(reply) < waiting.count) continue;
@@ -213,6 +247,6 @@ export class Connection {
     const advice = this.#hasAnswered
       ? ''
       : `; check that this is its Redis port, and whether it ${tls}`;
-    this.#fail(new DleError(code, `${this.name}: ${reason}${advice}`));
+    this.drop(new DleError(code, `${this.name}: ${reason}${advice}`));
   }
 }

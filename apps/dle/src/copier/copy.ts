@@ -1,12 +1,13 @@
 import { differences, ONLY_IN_TARGET } from './compare.js';
-import type { Connection, Words } from './connection.js';
-import { type Batch, ttlOf } from './entry.js';
+import { type Connection, NOTHING, type Words } from './connection.js';
+import { type Batch, hasPassed } from './entry.js';
+import { Fence } from './fence.js';
 import { KeySet } from './key-set.js';
 import { Refused } from './replies.js';
 import { KEPT_DIFFERS, type Report } from './report.js';
 import { type Scope, targetOf } from './scope.js';
 import { Source } from './source.js';
-import { databasesOf, type Facts } from './survey.js';
+import { databasesOf, type Facts, factsOf } from './survey.js';
 import { isDraft, Target } from './target.js';
 
 export interface CopyOptions {
@@ -30,15 +31,22 @@ interface Lane {
 
 /** Makes a running target equal to the batches of a source, and reports the outcome of each key. */
 export class Copy {
+  readonly fence: Fence = new Fence();
+  /** Whether a new connection has found a target that may lack what was written to it. */
+  hasLostKeys = false;
+  #runId: string | undefined;
   readonly #lanes: readonly Lane[];
   readonly #options: CopyOptions;
   readonly #report: Report;
 
   constructor(servers: readonly Connection[], facts: Facts, options: CopyOptions, report: Report) {
     const isDle = facts.has('dle_version');
+    const hasPxat = !/^(?:[1-5]\.|6\.0)/.test(facts.get('redis_version') ?? '') || isDle;
+    this.#runId = facts.get('run_id');
+    for (const server of servers) server.onReopen = () => this.#reopened(server);
     this.#lanes = servers.map((server) => ({
       server,
-      writer: new Target(server, { ...options, isDle }, report),
+      writer: new Target(server, { ...options, isDle, hasPxat, fence: this.fence }, report),
       reader: new Source(server, { isDle, match: options.scope.match }),
     }));
     this.#options = options;
@@ -48,6 +56,21 @@ export class Copy {
   /** For other work between the calls of this class. */
   get server(): Connection {
     return this.#lanes[0]!.server;
+  }
+
+  /** Notices a loss of the target also if there is nothing to write. */
+  async checkTarget(): Promise<void> {
+    await this.server.retry(() => this.server.send([NOTHING]));
+  }
+
+  async #reopened(server: Connection): Promise<void> {
+    await this.fence.raise(server);
+    const facts = await factsOf(server, 'default');
+    const isOther = facts.get('run_id') !== this.#runId;
+    this.#runId = facts.get('run_id');
+    // Each node of dle has all writes, unless the whole cluster is a new one.
+    const isEmpty = ![...facts.keys()].some((name) => /^db\d+$/.test(name));
+    this.hasLostKeys ||= isOther && (isEmpty || !facts.has('dle_version'));
   }
 
   /** Takes all keys of a source, and then looks for keys that only the target has. */
@@ -148,8 +171,9 @@ export class Copy {
       }
     } finally {
       await Promise.allSettled(running);
+      // A failure of the target comes first, because one of the source may be passing.
+      await Promise.all(running);
     }
-    await Promise.all(running);
   }
 
   async #put({ writer, reader }: Lane, { database, entries }: Batch): Promise<void> {
@@ -172,7 +196,7 @@ export class Copy {
     const differing = await differences(entries, reader);
     for (const entry of entries) {
       const difference = differing.get(entry.key);
-      const alike = ttlOf(entry.deadline) > 0 ? 'equal' : 'gone';
+      const alike = hasPassed(entry.deadline) ? 'gone' : 'equal';
       const outcome = typeof difference === 'string' ? { difference } : (difference ?? alike);
       this.#report.add(database, entry, outcome);
     }

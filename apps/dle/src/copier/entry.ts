@@ -40,9 +40,13 @@ export function deadlineOf(ttlMs: number): Deadline {
 }
 
 /** Some hundred thousand years. dle takes no time beyond 2^53. */
-const MAX_TTL_MS = 2 ** 52;
+export const MAX_TIME_MS: number = 2 ** 52;
 
 export function ttlOf(deadline: Deadline): number {
   if (deadline === NEVER) return deadline;
-  return Math.min(Math.ceil(deadline - performance.now()), MAX_TTL_MS);
+  return Math.min(Math.ceil(deadline - performance.now()), MAX_TIME_MS);
+}
+
+export function hasPassed(deadline: Deadline): boolean {
+  return deadline <= performance.now();
 }

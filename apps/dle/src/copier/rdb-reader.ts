@@ -4,6 +4,7 @@ import { createGunzip } from 'node:zlib';
 import { DleError } from '@dle/common';
 import { Checksum, encodingOf, Input, RdbError, type Reading } from '@dle/redis/internal';
 import { BATCH_KEYS, type Batch, type Entry, NEVER, without } from './entry.js';
+import { RemoteClock } from './expiry.js';
 import { partsIn, payloadOf } from './payload.js';
 import { Refused } from './replies.js';
 import type { Report } from './report.js';
@@ -80,6 +81,10 @@ function unreadable(name: string, reason: string): DleError {
 
 /** Reads one file. A large value goes to disk, so the memory is that of its longest string. */
 export class RdbReader extends Input {
+  /** The clock of the times in the file. */
+  clock: RemoteClock = new RemoteClock();
+  /** In the snapshot of a replica: the database of the commands that follow it. */
+  streamDatabase = 0;
   readonly #name: string;
   readonly #scope: Scope;
   readonly #report: Report;
@@ -147,7 +152,7 @@ export class RdbReader extends Input {
   }
 
   #readOther(code: number): void {
-    const inTime = (unixMs: number): number => performance.now() + unixMs - Date.now();
+    const inTime = (unixMs: number): number => unixMs - this.clock.offsetMs;
     if (code === OPCODES.expiry) this.#deadline = inTime(Number(this.signed(8)));
     else if (code === OPCODES.expiryInSeconds) this.#deadline = inTime(1_000 * this.unsigned(4));
     else if (code === OPCODES.database) this.#database = this.length();
@@ -164,6 +169,7 @@ export class RdbReader extends Input {
       this.#report.notes.add('The functions of the source are not copied: dle has none');
     } else if (code === OPCODES.fact) {
       const [name, value] = [this.string(), this.string()];
+      if (name === 'repl-stream-db') this.streamDatabase = Number(value);
       if (/^aof-(?:base|preamble)$/.test(name) && value === '1') {
         throw unreadable(this.#name, APPEND_ONLY);
       }

@@ -2,18 +2,22 @@ import { KEY_COMMANDS, keysOf } from '@dle/redis/internal';
 import type { Connection, Words } from './connection.js';
 import type { Copy } from './copy.js';
 import { BATCH_BYTES, BATCH_KEYS, type Batch, type Entry, NEVER } from './entry.js';
+import { type RemoteClock, SLACK_MS, sendWithTtls } from './expiry.js';
 import { KeyFilter } from './key-set.js';
+import type { RdbReader } from './rdb-reader.js';
 import type { Replication } from './replication.js';
-import { Refused, type Reply } from './replies.js';
+import { Refused } from './replies.js';
 import type { Report } from './report.js';
 import { matches, type Scope, targetOf } from './scope.js';
 import { entriesOf, type Source } from './source.js';
-import { checkServer, type Facts, factsIn, factsOf, refusal } from './survey.js';
+import { groupsOf, mayBeStream, repairsOf } from './stream-groups.js';
+import { type Facts, factsIn, factsOf, refusal, SourceChanged } from './survey.js';
 import { bytesOf } from './writes.js';
 
 const NO_WRITES = /^(?:ping|replconf|publish|spublish|script|function)$/;
 /** Redis 6 sends times that count from now. `PFCOUNT` writes only in Redis. */
 const NOT_REPEATABLE = /^(?:p?expire|p?setex|pfcount|sort|restore)$/;
+const OFFSET: Words = ['INFO', 'replication'];
 
 /** A command of the source. Without `words`, its keys are copied again instead. */
 interface Change {
@@ -24,6 +28,8 @@ interface Change {
   /** Those of the keys that the target may have expired. */
   readonly expiring: Words;
 }
+
+type KeysByDatabase = Map<number, Set<string>>;
 
 /**
  * Repeats the writes of a source in the target, each at most once. Where the effect is in doubt,
@@ -39,12 +45,20 @@ export class Replay {
   readonly #copy: Copy;
   readonly #scope: Scope;
   readonly #report: Report;
-  readonly #stale = new Map<number, Set<string>>();
+  readonly #clock: RemoteClock;
+  readonly #stale: KeysByDatabase = new Map();
+  /** The keys that may have consumer groups. */
+  readonly #streams: KeysByDatabase = new Map();
   readonly #expiring = new KeyFilter();
   #changes: Change[] = [];
   #bytes = 0;
   #database = 0;
   #writes = 0;
+  /** These two outlast a loss of the source in the middle of a step. */
+  #isInTransaction = false;
+  #taking: Words | undefined;
+  /** Stale keys that were read after the offset `from`. A later change takes its key out. */
+  #reading: { readonly from: number; readonly keys: Set<string> } | undefined;
 
   constructor(parts: {
     link: Replication;
@@ -53,7 +67,9 @@ export class Replay {
     copy: Copy;
     scope: Scope;
     report: Report;
+    clock: RemoteClock;
   }) {
+    this.#clock = parts.clock;
     this.#link = parts.link;
     this.#source = parts.source;
     this.#reader = parts.reader;
@@ -62,77 +78,109 @@ export class Replay {
     this.#report = parts.report;
   }
 
-  /** Passes on the snapshot, and notes its keys that expire. */
-  async *noting(batches: AsyncIterable<Batch>): AsyncGenerator<Batch> {
-    for await (const batch of batches) {
-      this.#note(batch.entries);
+  /** Passes on the snapshot, and notes its streams and its keys that expire. */
+  async *snapshot(file: RdbReader): AsyncGenerator<Batch> {
+    for await (const batch of this.#link.snapshot(file)) {
+      this.#note(batch.database, batch.entries);
       yield batch;
     }
+    this.#database = file.streamDatabase;
   }
 
-  #note(entries: readonly Entry[]): void {
-    for (const { key, value, deadline } of entries) {
-      if (value !== undefined && deadline !== NEVER) this.#expiring.add(key);
+  #note(database: number, entries: readonly Entry[]): void {
+    for (const entry of entries) {
+      if (entry.value !== undefined && entry.deadline !== NEVER) this.#expiring.add(entry.key);
+      if (mayBeStream(entry)) keysIn(this.#streams, database).add(entry.key);
     }
   }
 
-  /** See `Step`. */
-  async step(): Promise<number> {
-    const source = this.#source;
+  /** Catches up with `facts`. Returns the number of writes, and of keys that are still stale. */
+  async step(facts: Facts, isLast: boolean): Promise<number> {
     this.#writes = 0;
-    await this.#replayTo(await source.retry(() => factsOf(source, 'replication')));
-    for (const [database, stale] of [...this.#stale]) {
-      const all = [...stale];
-      for (let at = 0; at < all.length; at += BATCH_KEYS) {
-        const page = all.slice(at, at + BATCH_KEYS).filter((key) => stale.has(key));
-        const [groups] = await this.#atSource(database, () => this.#reader.groupsOf(page));
-        for (const keys of groups) await this.#copyAgain(database, keys);
-      }
+    await this.#replayTo(facts);
+    if (isLast && this.#writes === 0) {
+      for (const [database, keys] of pagesOf(this.#streams))
+        await this.#repairGroups(database, keys);
+      await this.#replayTo(await factsOf(this.#source, 'replication'));
     }
-    return this.#writes;
+    for (const [database, page] of pagesOf(this.#stale)) {
+      await this.#source.select(database);
+      const [groups] = await this.#reader.groupsOf(page);
+      for (const keys of groups) await this.#copyAgain(database, keys);
+    }
+    return [...this.#stale.values()].reduce((sum, { size }) => sum + size, this.#writes);
   }
 
+  async #repairGroups(database: number, keys: Words): Promise<void> {
+    await this.#source.select(database);
+    const ours = await groupsOf(this.#source, keys);
+    const withGroups = keys.filter((_, at) => ours[at]!.length > 0);
+    const { server } = this.#copy;
+    const theirs = await server.retry(async () => {
+      await server.select(targetOf(this.#scope, database)!);
+      return await groupsOf(server, withGroups);
+    });
+    const changes = ours
+      .filter(({ length }) => length > 0)
+      .flatMap((groups, at) => {
+        const key = withGroups[at]!;
+        const repairs = repairsOf(key, groups, theirs[at]!) ?? [undefined];
+        return repairs.map((words) => ({ keys: [key], words, overwrites: false, expiring: [] }));
+      });
+    await this.#apply(database, changes);
+  }
+
+  /** A Redis at its `maxmemory` refuses `MULTI`, so the offsets around the read tell its moment. */
   async #copyAgain(database: number, keys: Words): Promise<void> {
-    const commands = [['MULTI'], ...this.#reader.dumps(keys), ['INFO', 'replication'], ['EXEC']];
-    const replies = (await this.#atSource(database, () => this.#source.send(commands, true))).at(
-      -1,
-    );
-    if (!Array.isArray(replies)) throw refusal(`${this.#source.name} refuses DUMP or MULTI`);
-    const entries = entriesOf(keys, replies);
-    await this.#replayTo(factsIn(replies.at(-1)));
-    this.#note(entries);
-    await this.#copy.again([{ database, entries }]);
-    for (const key of keys) this.#staleIn(database).delete(key);
-  }
-
-  #atSource<T>(database: number, work: () => Promise<T>): Promise<T> {
-    return this.#source.retry(() => this.#source.select(database).then(work));
+    const commands = [OFFSET, ...this.#reader.dumps(keys)];
+    const [[before, ...values], ttls, [after]] = await sendWithTtls(this.#source, commands, keys, [
+      OFFSET,
+    ]);
+    const reading = { from: this.#link.offsetIn(factsIn(`${before}`)), keys: new Set(keys) };
+    const entries = entriesOf(keys, values, ttls);
+    this.#reading = reading;
+    await this.#replayTo(factsIn(`${after}`)).finally(() => (this.#reading = undefined));
+    const unchanged = entries.filter(({ key }) => reading.keys.has(key));
+    this.#note(database, unchanged);
+    await this.#copy.again([{ database, entries: unchanged }]);
+    for (const key of reading.keys) keysIn(this.#stale, database).delete(key);
   }
 
   async #replayTo(facts: Facts): Promise<void> {
-    checkServer(this.#source, facts);
     const link = this.#link;
     const end = link.offsetIn(facts);
-    for (let isInTransaction = false; link.offset < end || isInTransaction; ) {
-      const words = await link.next();
-      const name = words[0]!.toLowerCase();
-      if (name === 'multi' || name === 'exec') isInTransaction = name === 'multi';
-      else if (!NO_WRITES.test(name)) await this.#take(name, words);
+    while (link.offset < end || this.#isInTransaction || this.#taking !== undefined) {
+      this.#taking ??= await link.next();
+      const name = this.#taking[0]!.toLowerCase();
+      if (name === 'multi' || name === 'exec') this.#isInTransaction = name === 'multi';
+      else if (!NO_WRITES.test(name)) await this.#take(name, this.#taking);
+      this.#taking = undefined;
       const isFull = this.#changes.length >= BATCH_KEYS || this.#bytes >= BATCH_BYTES;
-      if (isFull && !isInTransaction) await this.#send();
+      if (isFull && !this.#isInTransaction) await this.#send();
     }
     await this.#send();
-    link.applied = link.offset;
+  }
+
+  /** Returns the keys that were read without the command that is being taken. */
+  #readEarlier(): Set<string> | undefined {
+    return this.#reading && this.#link.offset > this.#reading.from ? this.#reading.keys : undefined;
   }
 
   async #take(name: string, words: Words): Promise<void> {
     if (name === 'select' || name === 'flushdb' || name === 'flushall') {
       await this.#send();
       if (name === 'select') this.#database = Number(words[1]);
-      else await this.#copy.clear(name === 'flushdb' ? this.#database : undefined);
+      else {
+        this.#readEarlier()?.clear();
+        await this.#copy.clear(name === 'flushdb' ? this.#database : undefined);
+      }
       return;
     }
-    if (name === 'swapdb' || name.startsWith('eval')) {
+    if (name === 'swapdb') {
+      this.#link.forget();
+      throw new SourceChanged(`${this.#source.name} has run SWAPDB`);
+    }
+    if (name.startsWith('eval')) {
       throw refusal(
         `${this.#source.name} has sent ${name.toUpperCase()}, which cannot be followed`,
       );
@@ -162,18 +210,26 @@ export class Replay {
       named?.map((key) => (key as Buffer).toString('latin1')) ?? (await this.#askKeys(words));
     const keys = all.filter((key) => matches(this.#scope, key));
     if (keys.length === 0) return;
+    for (const key of keys) this.#readEarlier()?.delete(key);
+    const streams = keysIn(this.#streams, this.#database);
+    if (name === 'xgroup' || (/^(?:rename|copy)/.test(name) && streams.has(keys[0]!))) {
+      streams.add(keys.at(-1)!);
+    }
+    const hasTimeOfDay = /^p?expireat$/.test(name) || (name === 'set' && has(/^[ep]xat$/i));
+    const skewMs = Math.abs(this.#clock.offsetMs - this.#copy.fence.clock.offsetMs);
     const deletes = name === 'del' || name === 'unlink';
     const isRepeatable =
       named !== undefined &&
       !leaves &&
       keys.length === all.length &&
       !NOT_REPEATABLE.test(name) &&
+      !(hasTimeOfDay && skewMs > SLACK_MS) &&
       !(name === 'set' && has(/^[ep]x$/i));
     const overwrites =
       deletes || name === 'mset' || (name === 'set' && !has(/^(?:keepttl|[nx]x|if.+)$/i));
     const expiring = overwrites ? [] : keys.filter((key) => this.#expiring.mayHave(key));
     const inherits = expiring.length > 0 && /^(?:rename|copy)/.test(name);
-    if (inherits || /expire|getex/.test(name) || (name === 'set' && has(/^[ep]xat$/i))) {
+    if (inherits || hasTimeOfDay) {
       for (const key of keys) this.#expiring.add(key);
     }
     this.#changes.push({ keys, words: isRepeatable ? words : undefined, overwrites, expiring });
@@ -184,27 +240,29 @@ export class Replay {
   }
 
   async #askKeys(words: Words): Promise<Words> {
-    const source = this.#source;
-    const [keys] = await source.retry(() => source.send([['COMMAND', 'GETKEYS', ...words]]));
+    const [keys] = await this.#source.send([['COMMAND', 'GETKEYS', ...words]]);
     return Array.isArray(keys) ? keys : words.slice(1, 2);
   }
 
-  /** Sends the changes as one transaction, so those of the source stay whole. */
   async #send(): Promise<void> {
-    const changes = this.#changes.splice(0);
     this.#bytes = 0;
+    await this.#apply(this.#database, this.#changes.splice(0));
+  }
+
+  /** Sends the changes as one transaction, so those of the source stay whole. */
+  async #apply(database: number, changes: readonly Change[]): Promise<void> {
     if (changes.length === 0) return;
     const commands = changes.flatMap(({ words, expiring }) => {
       if (words === undefined) return [];
       return expiring.length === 0 ? [words] : [['EXISTS', ...expiring], words];
     });
-    const { server } = this.#copy;
-    const replies = await server.retry(async (isRepeated): Promise<Reply | undefined> => {
-      await server.select(targetOf(this.#scope, this.#database)!);
-      if (isRepeated) return await server.require(['PING']);
-      return (await server.send([['MULTI'], ...commands, ['EXEC']], true)).at(-1);
+    const { server, fence } = this.#copy;
+    const replies = await server.retry(async (isRepeated) => {
+      if (isRepeated || commands.length === 0) return undefined;
+      await server.select(targetOf(this.#scope, database)!);
+      return await fence.run(server, commands, changes[0]!.keys[0]!);
     });
-    const stale = this.#staleIn(this.#database);
+    const stale = keysIn(this.#stale, database);
     let at = 0;
     for (const { keys, words, overwrites, expiring } of changes) {
       let isRight = false;
@@ -219,11 +277,24 @@ export class Replay {
 
   #markStale(database: number, keys: Words): void {
     if (targetOf(this.#scope, database) === undefined) return;
-    for (const key of keys) if (matches(this.#scope, key)) this.#staleIn(database).add(key);
+    for (const key of keys.filter((key) => matches(this.#scope, key))) {
+      keysIn(this.#stale, database).add(key);
+      this.#readEarlier()?.delete(key);
+    }
   }
+}
 
-  #staleIn(database: number): Set<string> {
-    if (!this.#stale.has(database)) this.#stale.set(database, new Set());
-    return this.#stale.get(database)!;
+function keysIn(all: KeysByDatabase, database: number): Set<string> {
+  if (!all.has(database)) all.set(database, new Set());
+  return all.get(database)!;
+}
+
+/** Leaves out keys that are added or removed meanwhile. */
+function* pagesOf(all: KeysByDatabase): Generator<[database: number, keys: Words]> {
+  for (const [database, keys] of [...all]) {
+    const list = [...keys];
+    for (let at = 0; at < list.length; at += BATCH_KEYS) {
+      yield [database, list.slice(at, at + BATCH_KEYS).filter((key) => keys.has(key))];
+    }
   }
 }

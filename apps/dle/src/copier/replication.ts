@@ -4,54 +4,94 @@ import type { Connection, Words } from './connection.js';
 import type { Batch } from './entry.js';
 import type { RdbReader } from './rdb-reader.js';
 import { ReplyReader } from './replies.js';
+import { isMaster, replicasIn } from './source-group.js';
 import { Spool } from './spool.js';
-import { type Facts, refusal } from './survey.js';
+import { type Facts, refusal, SourceChanged } from './survey.js';
 
 const ACK_MS = 500;
+/**
+ * Redis drops a replica that confirms nothing, and `WAIT` and `FAILOVER` trust one that confirms a
+ * write. No command ends at this offset.
+ */
+const ACK: Words = ['REPLCONF', 'ACK', '1'];
 const PIECE_BYTES = 64 * 1024;
 /** A transfer without a length has so many random bytes in front and behind. */
 const MARK_BYTES = 40;
+
+/** A source that gives one of these errors may replicate a moment later. */
+const NOT_YET = /^-(?:LOADING|NOMASTERLINK|BUSY|MASTERDOWN)/;
+const COUNTS_REPLICAS = 'would count the copier for min-replicas-to-write';
 
 /** The link of a replica: a snapshot, and then the writes. Places in them are offsets of Redis. */
 export class Replication {
   /** The end of the commands that `next` has returned. */
   offset = 0;
-  /** What the source hears as done, also for `WAIT`. */
-  applied = 0;
   readonly #link: Connection;
-  readonly #spool = new Spool();
-  readonly #reader = new ReplyReader();
-  #timer: NodeJS.Timeout | undefined;
+  #spool = new Spool();
+  #reader = new ReplyReader();
+  readonly #timer: NodeJS.Timeout;
+  /** `offered`: a snapshot is on its way. `following`: it has been read. */
+  #state: 'none' | 'offered' | 'reading' | 'following' = 'none';
   #loss: DleError | undefined;
   #id = '?';
   #start = 0;
   /** All bytes that went to the spool, and those of them that are the snapshot. */
   #received = 0;
-  #snapshotBytes: number | undefined;
+  #snapshotBytes = 0;
   #rest: Buffer = Buffer.alloc(0);
   #commands: Words[] = [];
   #at = 0;
+  #hasSentinels = false;
+  #hadReplicas = true;
 
   constructor(link: Connection) {
     this.#link = link;
+    this.#timer = setInterval(() => link.raw && link.write([ACK]), ACK_MS).unref();
   }
 
-  /** Returns the error of a source that refuses. */
-  async begin(): Promise<string | undefined> {
-    // A proxy may close the connection.
-    const reply = await this.#ask(-1).catch((error: Error) => `-${error.message}`);
-    const [kind, id, offset] = reply.split(' ');
-    if (kind !== '+FULLRESYNC') return reply.slice(1, 200);
-    this.#id = id!;
-    this.#start = Number(offset);
-    this.offset = this.#start;
-    this.#timer = setInterval(() => {
-      if (this.#link.raw) this.#link.write([['REPLCONF', 'ACK', `${this.applied}`]]);
-    }, ACK_MS);
-    return undefined;
+  /** Asks for a snapshot, unless one is on its way. Returns why there will be none. */
+  async begin(facts: Facts): Promise<string | undefined> {
+    if (countsReplicas(facts)) return COUNTS_REPLICAS;
+    if (this.#state === 'offered' && this.#link.raw) return undefined;
+    const reply = await this.#ask('?', -1);
+    return reply.startsWith('+FULLRESYNC') ? undefined : `refuses PSYNC (${reply.slice(1, 200)})`;
+  }
+
+  /** On a new connection, asks for what follows the bytes that it has. Returns whether that comes. */
+  async resume(facts: Facts): Promise<boolean> {
+    if (this.#state !== 'following' || countsReplicas(facts)) return false;
+    const next = this.#start + this.#received - this.#snapshotBytes + 1;
+    const [kind, id = this.#id] = (await this.#ask(this.#id, next)).split(' ');
+    if (kind === '+CONTINUE') this.#id = id;
+    // `begin` can tell a refusal only on a connection that reads replies.
+    else if (kind !== '+FULLRESYNC') await this.#link.open();
+    return kind === '+CONTINUE';
+  }
+
+  /** Gives up the writes that have come. Only a new snapshot leads on. */
+  forget(): void {
+    this.#state = 'none';
+    this.#spool.close(refusal('the copy has ended'));
+  }
+
+  /** Takes the newest facts of the source, and ends what the link would do to it. */
+  async spare(facts: Facts, source: Connection): Promise<void> {
+    const hasReplicas = replicasIn(facts).length > 0;
+    const isFailingOver = facts.get('master_failover_state') === 'waiting-for-sync';
+    if (!isFailingOver) this.#hadReplicas = hasReplicas;
+    if (!this.#link.raw) return;
+    // Without the copier, Redis would have refused. Now it holds back all writes, and waits for ever.
+    if (isFailingOver && !hasReplicas && !this.#hadReplicas)
+      await source.send([['FAILOVER', 'ABORT']]);
+    // Redis puts off its shutdown for ten seconds while a replica has not confirmed all writes.
+    const harm = facts.has('shutdown_in_milliseconds')
+      ? 'is shutting down'
+      : countsReplicas(facts) && COUNTS_REPLICAS;
+    if (harm) this.#link.drop(new SourceChanged(`${source.name} ${harm}`));
   }
 
   async *snapshot(reader: RdbReader): AsyncGenerator<Batch> {
+    this.#state = 'reading';
     let taken = 0;
     const read = async (most: number): Promise<Buffer> => {
       const bytes = await this.#spool.read(most);
@@ -61,18 +101,20 @@ export class Replication {
     // Line feeds keep the link alive while the source saves.
     let head = '';
     while (!head.endsWith('\r\n')) head += (await read(1)).toString('latin1');
+    if (!head.includes('$')) throw new SourceChanged(`${this.#link.name} refuses: ${head.trim()}`);
     const markBytes = head.includes('$EOF:') ? MARK_BYTES : 0;
     let rest = yield* reader.read(read);
     while (rest.length < markBytes) rest = Buffer.concat([rest, await read(PIECE_BYTES)]);
     this.#rest = rest.subarray(markBytes);
     this.#snapshotBytes = taken - this.#rest.length;
-    this.applied = this.#start;
+    this.#state = 'following';
   }
 
-  /** Returns the offset in an `INFO` of the source. It counts anew if the source has restarted. */
+  /** Returns the offset in an `INFO` of the source. @throws DleError if the link cannot lead there */
   offsetIn(facts: Facts): number {
-    if (![facts.get('master_replid'), facts.get('master_replid2')].includes(this.#id)) {
-      throw refusal(`${this.#link.name} has restarted, or another server has its address`);
+    if (this.#loss !== undefined) throw this.#loss;
+    if (facts.get('master_replid') !== this.#id) {
+      throw new SourceChanged(`${this.#link.name} has restarted or failed over`);
     }
     return Number(facts.get('master_repl_offset'));
   }
@@ -80,7 +122,7 @@ export class Replication {
   /** Waits for the next command. */
   async next(): Promise<Words> {
     while (this.#at === this.#commands.length) {
-      const bytes = this.#rest.length > 0 ? this.#rest : await this.#read();
+      const bytes = this.#rest.length > 0 ? this.#rest : await this.#spool.read(PIECE_BYTES);
       this.#rest = Buffer.alloc(0);
       const commands = this.#reader.read(bytes);
       if (!commands?.every(Array.isArray))
@@ -94,36 +136,33 @@ export class Replication {
 
   close(): void {
     clearInterval(this.#timer);
-    this.#spool.close(refusal('the copy has ended'));
+    this.forget();
   }
 
-  /** After a lost link, it asks for what follows the bytes that it has. */
-  async #read(): Promise<Buffer> {
-    for (;;) {
-      try {
-        return await this.#spool.read(PIECE_BYTES);
-      } catch (thrown) {
-        if (thrown !== this.#loss) throw thrown;
-      }
-      const reply = await this.#link.retry(async () => {
-        await this.#link.open();
-        return await this.#ask(this.#start + this.#received - this.#snapshotBytes! + 1);
-      });
-      const [kind, id = this.#id] = reply.split(' ');
-      if (kind !== '+CONTINUE') {
-        const advice = 'it has restarted, or its repl-backlog-size is too small';
-        throw refusal(
-          `${this.#link.name} was lost, and cannot send the writes since then: ${advice}`,
-        );
-      }
-      this.#id = id;
-    }
+  #restart(id: string, offset: number): void {
+    this.forget();
+    this.#state = 'offered';
+    this.#spool = new Spool();
+    this.#reader = new ReplyReader();
+    this.#id = id;
+    this.#start = offset;
+    this.offset = offset;
+    this.#received = 0;
+    this.#commands = [];
+    this.#at = 0;
   }
 
   /** Returns the first line of the answer to `PSYNC`. What follows it goes to the spool. */
-  async #ask(offset: number): Promise<string> {
-    await this.#link.send([['REPLCONF', 'capa', 'eof', 'capa', 'psync2']]);
+  async #ask(id: string, offset: number): Promise<string> {
+    const [, listeners] = await this.#link.send([
+      ['REPLCONF', 'capa', 'eof', 'capa', 'psync2'],
+      ['PUBSUB', 'NUMSUB', '__sentinel__:hello'],
+    ]);
+    this.#hasSentinels ||= Array.isArray(listeners) && listeners[1] > 0;
+    // Sentinel would list a replica at port 0 for ever. Other readers of `INFO` expect a valid port.
+    if (this.#hasSentinels) await this.#link.send([['REPLCONF', 'listening-port', '-1']]);
     this.#spool.resume();
+    this.#loss = undefined;
     const answered = withResolvers<string>();
     let line: string | undefined = '';
     this.#link.raw = {
@@ -132,6 +171,8 @@ export class Replication {
         while (line !== undefined && at < chunk.length) {
           line += String.fromCharCode(chunk[at++]!);
           if (!line.endsWith('\r\n')) continue;
+          const [kind, newId, start] = line.trim().split(' ');
+          if (kind === '+FULLRESYNC') this.#restart(newId!, Number(start));
           answered.resolve(line.trim());
           line = undefined;
         }
@@ -144,8 +185,17 @@ export class Replication {
         this.#spool.end(reason);
       },
     };
-    this.#link.write([['PSYNC', this.#id, `${offset}`]]);
+    this.#link.write([['PSYNC', id, `${offset}`]]);
     this.#link.expectBytes();
-    return await answered.promise;
+    const reply = await answered.promise;
+    if (NOT_YET.test(reply))
+      throw new SourceChanged(`${this.#link.name} refuses: ${reply.slice(1)}`);
+    if (reply.startsWith('+')) this.#link.write([ACK]);
+    return reply;
   }
+}
+
+/** A master counts each replica that is connected, whatever it has confirmed. */
+function countsReplicas(facts: Facts): boolean {
+  return isMaster(facts) && facts.has('min_slaves_good_slaves');
 }

@@ -7,6 +7,15 @@ import type { Scope } from './scope.js';
 const SHOWN_KEYS = 10;
 const SHOWN_BYTES = 100;
 export const KEPT_DIFFERS = 'of those with another value or expiry in the source';
+const OF_ONE_COPY = [
+  'total',
+  'done',
+  'bytes',
+  'copied',
+  'gone',
+  'otherKeys',
+  'expiringFields',
+] as const;
 
 /** `kept`: the target has the key already. `gone`: it has expired or was deleted since it was listed. */
 export type Outcome =
@@ -61,6 +70,15 @@ export class Report {
       return text !== ONLY_IN_TARGET && (text !== KEPT_DIFFERS || target !== 'dle');
     };
     return ![...this.#faults.keys()].some(fails) && this.problems.size + this.expiringFields === 0;
+  }
+
+  /** Forgets the outcomes of a copy that begins again. */
+  restart(): void {
+    for (const count of OF_ONE_COPY) this[count] = 0;
+    this.inStepAt = undefined;
+    this.missingCommands.length = 0;
+    this.problems.clear();
+    this.#faults.clear();
   }
 
   add(database: number, { key, value }: Entry, outcome: Outcome): void {

@@ -1,16 +1,15 @@
 import { Connection, type Server } from './connection.js';
 import { Copy, type CopyOptions } from './copy.js';
 import { NEVER } from './entry.js';
-import { follow, stepByTracking } from './follow.js';
+import { Follower } from './follow.js';
 import { KeySet } from './key-set.js';
-import { RdbReader, readRdbFile } from './rdb-reader.js';
+import { readRdbFile } from './rdb-reader.js';
 import { RdbWriter } from './rdb-writer.js';
-import { Replay } from './replay.js';
-import { Replication } from './replication.js';
 import type { Report } from './report.js';
 import { RunningSource } from './running-source.js';
 import { targetOf } from './scope.js';
 import { Source } from './source.js';
+import { PATIENCE_MS } from './source-group.js';
 import {
   carryEvents,
   checkServer,
@@ -26,8 +25,8 @@ export { Report } from './report.js';
 
 /** A node has at most 256 commands of one connection in progress. */
 const LANES = 4;
-/** How long `--follow` waits for a server that is lost. */
-const PATIENCE_MS = 120_000;
+/** A copy that has failed waits so long for the target to fence its last writes. */
+const LAST_FENCE_MS = 2_000;
 const WRITTEN = 'stop the writers and run again with --delete, or use --follow';
 
 export interface RunOptions extends CopyOptions {
@@ -55,6 +54,9 @@ export async function runCopy(options: RunOptions, report: Report): Promise<void
   options.abort.addEventListener('abort', close);
   try {
     await run.run();
+  } catch (thrown) {
+    await run.fenceLostWrites();
+    throw thrown;
   } finally {
     options.abort.removeEventListener('abort', close);
     close();
@@ -65,6 +67,7 @@ class Run {
   readonly #options: RunOptions;
   readonly #report: Report;
   readonly #servers: Connection[] = [];
+  #copy: Copy | undefined;
 
   constructor(options: RunOptions, report: Report) {
     this.#options = options;
@@ -73,6 +76,15 @@ class Run {
 
   close(): void {
     for (const server of this.#servers) server.close(this.#options.abort.reason);
+  }
+
+  /** If the target is out of reach, the next run does it. */
+  async fenceLostWrites(): Promise<void> {
+    if (!this.#copy?.fence.hasLostWrite) return;
+    const { fence } = this.#copy;
+    const server = new Connection('target', this.#options.target as Server, LAST_FENCE_MS);
+    await Promise.allSettled([server.open().then(() => fence.raise(server))]);
+    server.close();
   }
 
   async run(): Promise<void> {
@@ -106,9 +118,12 @@ class Run {
       isWhole: finish !== undefined || this.#options.dle === 'source',
       isForRedis6: isDle && isOld && !targetFacts.has('dle_version'),
     });
-    for (const one of this.#servers) one.patienceMs = finish === undefined ? 0 : PATIENCE_MS;
     if (finish === undefined) await this.#once(server, facts, reader, copy);
-    else await this.#follow(server, facts, reader, copy, finish);
+    else {
+      const second = await this.#open('source');
+      const parts = { address: source, source: server, second, reader, copy, report };
+      await new Follower({ ...this.#options, ...parts }).run(finish);
+    }
     const note = await carryEvents(server, copy.server, !verifies && scope.match === undefined);
     if (note !== undefined) report.notes.add(note);
     if (evictionOf(facts) !== undefined) {
@@ -128,56 +143,14 @@ class Run {
   async #once(server: Connection, facts: Facts, reader: Source, copy: Copy): Promise<void> {
     const report = this.#report;
     const source = await this.#running(server, facts, reader, await this.#open('source'));
-    await source.keepListening(copy.all(source.all()));
+    await copy.all(source.all());
     report.nativeKeys = reader.nativeKeys;
-    const changed = await source.takeChanged(true);
-    if (changed === 'all') report.problems.add(`The source was written meanwhile: ${WRITTEN}`);
+    const { written, read } = await source.takeChanged(true);
+    if (written === 'all') report.problems.add(`The source was written meanwhile: ${WRITTEN}`);
     else {
-      const batches = source.some(changed, await copy.databases());
+      const batches = source.some([...new Set([...written, ...read])], await copy.databases());
       await copy.check(batches, `changed in the source meanwhile: ${WRITTEN}`);
     }
-  }
-
-  async #follow(
-    server: Connection,
-    facts: Facts,
-    reader: Source,
-    copy: Copy,
-    finish: AbortSignal,
-  ): Promise<void> {
-    const { scope, say } = this.#options;
-    const report = this.#report;
-    const second = await this.#open('source');
-    second.patienceMs = PATIENCE_MS;
-    if (!facts.has('dle_version')) {
-      const link = new Replication(second);
-      try {
-        const refused = await link.begin();
-        if (refused === undefined) {
-          survey(facts, scope, report, false);
-          const replay = new Replay({ link, source: server, reader, copy, scope, report });
-          const file = new RdbReader(`the snapshot of ${server.name}`, scope, report);
-          await copy.all(replay.noting(link.snapshot(file)));
-          return await follow(() => replay.step(), { finish, say }, report);
-        }
-        say(
-          `${server.name} refuses replication (${refused.trim()}). Instead, each key that changes is ` +
-            'copied again as a whole, so large keys add to the lag, and all streams are copied at the end',
-        );
-      } finally {
-        link.close();
-      }
-      await second.open();
-    }
-    const source = await this.#running(server, facts, reader, second);
-    if (!source.isTracking) {
-      throw refusal(
-        `${server.name} refuses CLIENT TRACKING: stop its writers, and copy without --follow`,
-      );
-    }
-    await source.keepListening(copy.all(source.all()));
-    report.nativeKeys = reader.nativeKeys;
-    await follow(stepByTracking(source, [server, second], copy, report), { finish, say }, report);
   }
 
   async #toFile(server: Connection, facts: Facts, path: string): Promise<void> {
@@ -208,7 +181,7 @@ class Run {
     }
     report.nativeKeys = reader.nativeKeys;
     // A key that has expired is no write, and it expires in the file too.
-    const changed = await source.takeChanged(true);
+    const { written: changed } = await source.takeChanged(true);
     let isWritten = changed === 'all';
     for await (const { entries } of source.some(changed === 'all' ? [] : changed, [0])) {
       isWritten ||= entries.some(({ key, value }) => value !== undefined || !expiring.has(0, key));
@@ -235,7 +208,13 @@ class Run {
     const others = await Promise.all(Array.from({ length: LANES - 1 }, () => this.#open('target')));
     const deletes = this.#options.deletes || this.#options.finish !== undefined;
     const options = { ...this.#options, deletes, replaces: deletes || this.#options.replaces };
-    return [new Copy([first, ...others], facts, options, this.#report), facts];
+    const servers = [first, ...others];
+    for (const server of servers)
+      server.patienceMs = options.finish === undefined ? 0 : PATIENCE_MS;
+    this.#copy = new Copy(servers, facts, options, this.#report);
+    // An earlier run may have left a write at a node that hangs.
+    if (!options.verifies) await this.#copy.fence.raise(first);
+    return [this.#copy, facts];
   }
 
   async #openChecked(side: 'source' | 'target'): Promise<[Connection, Facts]> {

@@ -1,23 +1,20 @@
-import { setTimeout as sleep } from 'node:timers/promises';
-import { CODES } from '@dle/redis/internal';
-import type { Connection, Words } from './connection.js';
+import { type Connection, NOTHING, type Words } from './connection.js';
 import { BATCH_KEYS, type Batch } from './entry.js';
 import { Refused } from './replies.js';
 import { matches, type Scope, targetOf } from './scope.js';
 import type { Source } from './source.js';
+import { mayBeStream } from './stream-groups.js';
 import { checkServer, databasesOf, type Facts, factsOf } from './survey.js';
 
-const STREAM_CODES: readonly number[] = Object.entries(CODES)
-  .filter(([name]) => name.startsWith('stream'))
-  .map(([, code]) => code);
+/** These change consumer groups also if they deliver nothing, and Redis then counts no write. */
+const GROUP_READS = ['xreadgroup', 'xclaim', 'xautoclaim'];
 
-/** A Redis that cannot save refuses `PING`. */
-const NOTHING = ['ECHO', ''];
-/** The `timeout` of a Redis closes idle connections, after a second at the earliest. */
-const IDLE_MS = 500;
-
-/** The keys that have changed, in any database. `all`: the server cannot say which. */
-export type Changed = Words | 'all';
+interface Changed {
+  /** The keys that may have been written, in any database. `all`: the server cannot say which. */
+  readonly written: Words | 'all';
+  /** The streams whose groups may have changed without a write. */
+  readonly read: Words;
+}
 
 /** Lists the keys of a running server, and learns from `CLIENT TRACKING` which of them change. */
 export class RunningSource {
@@ -31,7 +28,9 @@ export class RunningSource {
   /** Redis does not invalidate a stream whose groups change. */
   readonly #streams = new Set<string>();
   #isDle = false;
-  #writes = '';
+  /** The facts at the last call of `takeChanged`, and at the last one with groups. */
+  #last: Facts = new Map();
+  #lastWithGroups: Facts = new Map();
 
   constructor(server: Connection, listener: Connection, reader: Source, scope: Scope) {
     this.#server = server;
@@ -47,29 +46,14 @@ export class RunningSource {
   }
 
   async listen(): Promise<void> {
-    const facts = await factsOf(this.#listener, 'default');
-    this.#isDle = facts.has('dle_version');
-    this.#writes = writesIn(facts);
+    this.#last = await this.#facts();
+    this.#lastWithGroups = this.#last;
+    this.#isDle = this.#last.has('dle_version');
     const replies = await this.#listener.send([
       ['HELLO', '3'],
       ['CLIENT', 'TRACKING', 'ON', 'BCAST'],
     ]);
     this.isTracking = !replies.some((reply) => reply instanceof Refused);
-  }
-
-  /** Keeps the connection for tracking open until `work` has ended. */
-  async keepListening(work: Promise<void>): Promise<void> {
-    const ended = new AbortController();
-    const keep = async (): Promise<void> => {
-      for (;;) {
-        await sleep(IDLE_MS, undefined, { signal: ended.signal });
-        await this.#listener.send([NOTHING]);
-      }
-    };
-    // The next call of `takeChanged` reports a lost connection.
-    const keeping = keep().catch(() => {});
-    await work.finally(() => ended.abort());
-    await keeping;
   }
 
   async *all(): AsyncGenerator<Batch> {
@@ -93,17 +77,28 @@ export class RunningSource {
   /** Returns what has changed from the last call until this one. `withGroups`: see `#streams`. */
   async takeChanged(withGroups: boolean): Promise<Changed> {
     // dle answers when it has told of all earlier writes. Redis tells at the end of each turn.
-    const facts = await factsOf(this.#listener, 'default');
+    const facts = await this.#facts();
     await this.#listener.require(NOTHING);
     checkServer(this.#listener, facts);
-    const changed = this.#changed;
+    const [changed, last, lastWithGroups] = [this.#changed, this.#last, this.#lastWithGroups];
     this.#changed = new Set();
-    if (!withGroups || writesIn(facts) === this.#writes)
-      return changed === 'all' ? changed : [...changed];
-    this.#writes = writesIn(facts);
-    return changed === 'all' || !this.isTracking
-      ? 'all'
-      : [...new Set([...changed, ...this.#streams])];
+    this.#last = facts;
+    if (withGroups) this.#lastWithGroups = facts;
+    const all = { written: 'all', read: [] } as const;
+    if (changed === 'all') return all;
+    if (this.#isDle) return { written: [...changed], read: [] };
+    // Redis invalidates no key for `SWAPDB`.
+    if (hasRun('swapdb', last, facts)) return all;
+    if (withGroups && writesIn(facts) !== writesIn(lastWithGroups)) {
+      if (!this.isTracking || !facts.has('cmdstat_info')) return all;
+      return { written: [...new Set([...changed, ...this.#streams])], read: [] };
+    }
+    const wasRead = withGroups && GROUP_READS.some((name) => hasRun(name, lastWithGroups, facts));
+    return { written: [...changed], read: wasRead ? [...this.#streams] : [] };
+  }
+
+  #facts(): Promise<Facts> {
+    return factsOf(this.#listener, 'default', 'commandstats');
   }
 
   async #databases(others: readonly number[]): Promise<number[]> {
@@ -113,20 +108,19 @@ export class RunningSource {
 
   async *#read(database: number, keys: Words): AsyncGenerator<Batch> {
     for await (const entries of this.#reader.read(keys)) {
-      for (const { key, value } of this.#isDle ? [] : entries) {
-        const isPayload = typeof value === 'string';
-        const mayBeStream = isPayload
-          ? STREAM_CODES.includes(value.charCodeAt(0))
-          : typeof value === 'function';
-        if (mayBeStream) this.#streams.add(key);
+      for (const entry of this.#isDle ? [] : entries) {
+        if (mayBeStream(entry)) this.#streams.add(entry.key);
       }
       yield { database, entries };
     }
   }
 }
 
+function hasRun(command: string, before: Facts, after: Facts): boolean {
+  return before.get(`cmdstat_${command}`) !== after.get(`cmdstat_${command}`);
+}
+
 /** Changes with each write to a Redis. A save sets the count back. */
 function writesIn(facts: Facts): string {
-  if (facts.has('dle_version')) return '';
   return `${facts.get('rdb_changes_since_last_save')} ${facts.get('rdb_last_save_time')}`;
 }

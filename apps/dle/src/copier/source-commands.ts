@@ -1,6 +1,7 @@
 import { MAX_VALUE_BYTES } from '@dle/common';
 import type { Connection, Words } from './connection.js';
 import { BATCH_BYTES, type Deadline, deadlineOf, type Entry, NEVER, without } from './entry.js';
+import { sendWithTtls } from './expiry.js';
 import { accepted, Refused, type Reply } from './replies.js';
 import { readStream } from './source-stream.js';
 import { longStringWrites, memberWrites, PART_BYTES, type Take, type Write } from './writes.js';
@@ -121,12 +122,14 @@ export class CommandReader {
   }
 
   async #readSmall(found: readonly Found[]): Promise<Entry[]> {
-    const replies = await this.#server.send(
-      found.flatMap(({ key, type }) => [type.whole!.toSpliced(1, 0, key), ['PTTL', key]]),
+    const [values, ttls] = await sendWithTtls(
+      this.#server,
+      found.map(({ key, type }) => type.whole!.toSpliced(1, 0, key)),
+      found.map(({ key }) => key),
     );
     return found.map(({ key, type }, at): Entry => {
-      const value = replies[2 * at] as string | Words | null | Refused;
-      const ttlMs = replies[2 * at + 1] as number | Refused;
+      const value = values[at] as string | Words | null | Refused;
+      const ttlMs = ttls[at]!;
       if (value instanceof Refused) return without(key, value);
       if (ttlMs instanceof Refused) return without(key, ttlMs);
       const writes = writesOf(type, typeof value === 'string' ? [value] : (value ?? []));
@@ -148,7 +151,7 @@ export class CommandReader {
       if (!(thrown instanceof Refused)) throw thrown;
       refused = thrown;
     }
-    const [ttlMs, , unchanged] = await this.#server.send([['PTTL', key], ['MULTI'], ['EXEC']]);
+    const [[, unchanged], [ttlMs]] = await sendWithTtls(this.#server, [['MULTI'], ['EXEC']], [key]);
     if (ttlMs !== -2 && refused !== undefined) throw refused;
     if (ttlMs !== -2 && accepted(unchanged) === null) throw CHANGED;
     return deadlineOf(accepted(ttlMs));

@@ -93,9 +93,9 @@ async function* pagesOf<Item extends [string, ...Reply[]]>(
   }
 }
 
-type Fields = Readonly<Record<string, Reply>>;
+export type Fields = Readonly<Record<string, Reply>>;
 
-function fieldsOf(reply: readonly Reply[]): Fields {
+export function fieldsOf(reply: readonly Reply[]): Fields {
   const fields: Record<string, Reply> = {};
   for (let at = 0; at < reply.length; at += 2) fields[`${reply[at]}`] = reply[at + 1]!;
   return fields;

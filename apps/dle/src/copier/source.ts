@@ -1,6 +1,7 @@
 import { isNativeKey } from '@dle/redis/internal';
 import type { Connection, Words } from './connection.js';
 import { BATCH_BYTES, BATCH_KEYS, deadlineOf, type Entry, without } from './entry.js';
+import { sendWithTtls } from './expiry.js';
 import { Refused, type Reply } from './replies.js';
 import { matches, type Scope } from './scope.js';
 import { CommandReader } from './source-commands.js';
@@ -65,11 +66,11 @@ export class Source {
   async *read(keys: Words): AsyncGenerator<Entry[]> {
     const [groups, others] = await this.groupsOf(keys);
     for (const group of groups) {
-      const replies = await this.#server.send(this.dumps(group));
+      const [values, ttls] = await sendWithTtls(this.#server, this.dumps(group), group);
       // A proxy, a user without the right, or an older dle.
-      const isRefused = (at: number): boolean => replies[2 * at] instanceof Refused;
+      const isRefused = (at: number): boolean => values[at] instanceof Refused;
       others.push(...group.filter((_, at) => isRefused(at)));
-      yield entriesOf(group, replies).filter((_, at) => !isRefused(at));
+      yield entriesOf(group, values, ttls).filter((_, at) => !isRefused(at));
     }
     if (others.length > 0) yield* new CommandReader(this.#server).read(others);
   }
@@ -99,18 +100,19 @@ export class Source {
 
   dumps(keys: Words): Words[] {
     const form = this.#options.isForRedis6 ? ['REDIS6'] : [];
-    return keys.flatMap((key) => [
-      ['DUMP', key, ...form],
-      ['PTTL', key],
-    ]);
+    return keys.map((key) => ['DUMP', key, ...form]);
   }
 }
 
-/** Reads the replies of `Source.dumps`. */
-export function entriesOf(keys: Words, replies: readonly Reply[]): Entry[] {
+/** Reads the replies of `Source.dumps`, and of `PTTL`. */
+export function entriesOf(
+  keys: Words,
+  values: readonly Reply[],
+  ttls: readonly (number | Refused)[],
+): Entry[] {
   return keys.map((key, at) => {
-    const value = replies[2 * at] as string | null | Refused;
-    const ttlMs = replies[2 * at + 1] as number | Refused;
+    const value = values[at] as string | null | Refused;
+    const ttlMs = ttls[at]!;
     if (value instanceof Refused) return without(key, value);
     if (ttlMs instanceof Refused) return without(key, ttlMs);
     return value === null || ttlMs === -2

@@ -12,8 +12,20 @@ const EVENTS = 'notify-keyspace-events';
 /** The fields of `INFO`. */
 export type Facts = ReadonlyMap<string, string>;
 
-export async function factsOf(server: Connection, section = 'all'): Promise<Facts> {
-  return factsIn(await server.require<string>(['INFO', section]));
+/** The source cannot be followed as it is. A restart or a failover brings that about, and ends it. */
+export class SourceChanged extends DleError {
+  constructor(message: string) {
+    super('DLE_INVALID_ARGUMENT', message);
+  }
+}
+
+/** Redis 6 takes one section at a time. */
+export async function factsOf(server: Connection, ...sections: string[]): Promise<Facts> {
+  const texts: string[] = [];
+  for (const section of sections.length > 0 ? sections : ['all']) {
+    texts.push(await server.require<string>(['INFO', section]));
+  }
+  return factsIn(texts.join('\n'));
 }
 
 export function factsIn(text: string): Facts {
@@ -34,13 +46,17 @@ export function checkServer({ name }: Connection, facts: Facts): void {
   }
   if (mode === 'sentinel') throw refusal(`${name} is a sentinel: name its master`);
   if (facts.get('master_sync_in_progress') === '1') {
-    throw refusal(`${name} is a replica that still loads its keys: wait, or name its master`);
+    throw new SourceChanged(
+      `${name} is a replica that still loads its keys: wait, or name its master`,
+    );
   }
   if (facts.get('master_link_status') === 'down') {
-    throw refusal(
+    throw new SourceChanged(
       `${name} is a replica that has lost its master, so its keys are old: name the master`,
     );
   }
+  if (facts.get('loading') === '1') throw new SourceChanged(`${name} still loads its keys: wait`);
+  if (facts.has('shutdown_in_milliseconds')) throw new SourceChanged(`${name} is shutting down`);
 }
 
 /** Whether two ports of dle belong to one cluster. `CLIENT LIST` covers all its nodes. */

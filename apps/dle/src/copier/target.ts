@@ -1,16 +1,19 @@
 import { randomBytes } from 'node:crypto';
 import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from '@dle/common';
 import type { Connection, Words } from './connection.js';
-import { type Entry, NEVER, type Parts, ttlOf } from './entry.js';
+import { type Deadline, type Entry, hasPassed, NEVER, type Parts } from './entry.js';
+import { SLACK_MS } from './expiry.js';
+import { clockProbe, type Fence, PREFIX_BYTES } from './fence.js';
 import { encodedIn, partsIn, shortStringIn } from './payload.js';
-import { accepted, Refused, type Reply } from './replies.js';
+import { Refused, type Reply } from './replies.js';
 import type { Outcome, Report } from './report.js';
+import { refusal } from './survey.js';
 import { PART_BYTES, partsOf, type Take, type Write } from './writes.js';
 
 /** A draft expires so long after its last part, so a copy that is killed leaves nothing. */
 const DRAFT_TTL_MS = 600_000;
-/** The name of a draft begins like its key, because a role may allow only some prefixes. */
-const DRAFT_PREFIX_BYTES = 3_900;
+/** A transaction ends at this size, so that it does not hold up the leader. */
+const TRANSACTION_WORDS = 2_500;
 
 const DRAFT_LOST = new Refused('its unfinished copy has expired or was deleted: run again');
 const LONG_KEY = new Refused(`the key has more than ${MAX_KEY_BYTES} bytes`);
@@ -19,8 +22,21 @@ const LARGE_MEMBER = new Refused('a member has more than 8 MiB');
 /** Commands for the pipeline, or a value that needs a draft, or why the key is left out. */
 type Plan = Words[] | Parts | Refused;
 
+/** Commands that run together. */
+interface Step {
+  /** One of the keys that they are for. */
+  readonly key: string;
+  readonly commands: readonly Words[];
+}
+
+/** The replies of a step, or its first error. */
+type Result = readonly Reply[] | Refused;
+
 interface TargetOptions {
   readonly isDle: boolean;
+  /** Redis has `SET … PXAT` since version 6.2. */
+  readonly hasPxat: boolean;
+  readonly fence: Fence;
   readonly replaces: boolean;
   /** Whether a key that is gone in the source is deleted. */
   readonly deletes: boolean;
@@ -33,7 +49,8 @@ export function isDraft(key: string): boolean {
 
 /**
  * Writes keys into the selected database of a server. A value that needs several writes is built as
- * a draft, under another name, and renamed when it is complete.
+ * a draft, under another name, and renamed when it is complete. An expiry is sent as a time of day,
+ * so it is the same however late the server runs the write.
  */
 export class Target {
   readonly #server: Connection;
@@ -48,72 +65,105 @@ export class Target {
     this.#report = report;
   }
 
-  /** Puts the small values in one pipeline, and then the others one by one. */
-  async put(entries: readonly Entry[]): Promise<Outcome[]> {
-    const plans = entries.map((entry) => this.#planOf(entry));
-    const done = await this.#setTogether(plans);
+  async put(
+    entries: readonly Entry[],
+    replaces: boolean = this.#options.replaces,
+  ): Promise<Outcome[]> {
+    const { clock } = this.#options.fence;
+    const { offsetMs } = clock;
+    const outcomes = await this.#putOnce(entries, replaces);
+    if (Math.abs(clock.offsetMs - offsetMs) < SLACK_MS) return outcomes;
+    // The clock of the server has jumped, so the expiries are wrong.
+    const copied = [...entries.keys()].filter((at) => outcomes[at] === 'copied');
+    const again = await this.put(
+      copied.map((at) => entries[at]!),
+      true,
+    );
+    for (const [turn, at] of copied.entries()) outcomes[at] = again[turn]!;
+    return outcomes;
+  }
+
+  /** Returns how many of the keys were there. @throws DleError */
+  async delete(keys: Words): Promise<number> {
+    if (keys.length === 0) return 0;
+    const [result] = await this.#run([{ key: keys[0]!, commands: [['DEL', ...keys]] }]);
+    if (!(result instanceof Refused)) return result![0] as number;
+    throw refusal(`${this.#server.name} refuses DEL: ${result.message}`);
+  }
+
+  /** Puts the small values together, and then the others one by one. */
+  async #putOnce(entries: readonly Entry[], replaces: boolean): Promise<Outcome[]> {
+    const plans = entries.map((entry) => this.#planOf(entry, replaces));
+    const done = await this.#setTogether(plans, replaces);
     const isLeft = (plan: Plan): plan is Words[] => Array.isArray(plan) && !done.has(plan[0]!);
-    const replies = await this.#run(plans.map((plan) => (isLeft(plan) ? plan : [])));
+    const results = await this.#run(
+      plans.map((plan, at) => ({ key: entries[at]!.key, commands: isLeft(plan) ? plan : [] })),
+      entries.find(({ deadline }, at) => expires(deadline) && isLeft(plans[at]!))?.key,
+    );
     const outcomes: Outcome[] = [];
     for (const [at, plan] of plans.entries()) {
       const entry = entries[at]!;
       if (!Array.isArray(plan)) {
-        outcomes.push(plan instanceof Refused ? plan : await this.#build(entry.key, plan));
+        outcomes.push(
+          plan instanceof Refused ? plan : await this.#build(entry.key, plan, replaces),
+        );
         continue;
       }
       if (done.has(plan[0]!)) {
         outcomes.push('copied');
         continue;
       }
-      const outcome = plan[0]?.[0] === 'DEL' ? 'gone' : outcomeOf(replies[at]);
+      const outcome =
+        plan[0]?.[0] === 'DEL'
+          ? deletionOf(results[at]!)
+          : await this.#outcomeOf(entry, results[at]!);
       // The server is older than the payload, or has no such command.
       const needsParts =
         outcome instanceof Refused &&
         plan[0]![0] === 'RESTORE' &&
         outcome.message.startsWith('ERR');
-      outcomes.push(needsParts ? await this.#build(entry.key, this.#partsOf(entry)) : outcome);
+      outcomes.push(
+        needsParts ? await this.#build(entry.key, this.#partsOf(entry), replaces) : outcome,
+      );
     }
     return outcomes;
   }
 
-  /** Returns how many of the keys were there. */
-  async delete(keys: Words): Promise<number> {
-    return keys.length === 0 ? 0 : await this.#server.require<number>(['DEL', ...keys]);
-  }
-
   /** Sets strings that do not expire with few commands. Returns each `SET` that this has done. */
-  async #setTogether(plans: readonly Plan[]): Promise<Set<Words>> {
+  async #setTogether(plans: readonly Plan[], replaces: boolean): Promise<Set<Words>> {
     const sets = plans
-      .map((plan) => (Array.isArray(plan) ? plan[0] : undefined))
-      .filter((words): words is Words => words?.[0] === 'SET' && words[3] !== 'PX');
+      .map((plan) => (Array.isArray(plan) && plan.length === 1 ? plan[0] : undefined))
+      .filter((words): words is Words => words?.[0] === 'SET' && words[3] !== 'PXAT');
     const parts = partsOf(sets, (words) => words);
-    const name = this.#options.replaces ? 'MSET' : 'MSETNX';
-    const replies = await this.#server.send(
-      parts.map((part) => [name, ...part.flatMap((words) => words.slice(1, 3))]),
+    const name = replaces ? 'MSET' : 'MSETNX';
+    const results = await this.#run(
+      parts.map((part) => ({
+        key: part[0]![1]!,
+        commands: [[name, ...part.flatMap((words) => words.slice(1, 3))]],
+      })),
     );
-    return new Set(parts.filter((_, at) => replies[at] === 'OK' || replies[at] === 1).flat());
+    const isDone = (result: Result): boolean => !(result instanceof Refused) && result[0] !== 0;
+    return new Set(parts.filter((_, at) => isDone(results[at]!)).flat());
   }
 
-  #planOf(entry: Entry): Plan {
-    const { key, value } = entry;
-    const { isDle, replaces, deletes } = this.#options;
+  #planOf(entry: Entry, replaces: boolean): Plan {
+    const { key, value, deadline } = entry;
+    const { isDle, hasPxat, deletes, fence } = this.#options;
     if (isDle && key.length > MAX_KEY_BYTES) return LONG_KEY;
     if (value instanceof Refused || typeof value === 'function') return value;
-    const ttlMs = ttlOf(entry.deadline);
-    if (value === undefined || ttlMs <= 0) return deletes ? [['DEL', key]] : [];
+    if (value === undefined || hasPassed(deadline)) return deletes ? [['DEL', key]] : [];
+    const time = deadline === NEVER ? undefined : `${fence.clock.timeOf(deadline)}`;
     const isPayload = typeof value === 'string';
     const text = isPayload ? shortStringIn(value) : value[0] === 'SET' ? value[1] : undefined;
-    if (text !== undefined) {
-      const expiry = ttlMs === NEVER ? [] : ['PX', `${ttlMs}`];
-      return [['SET', key, text, ...expiry, ...(replaces ? [] : ['NX'])]];
+    if (text !== undefined && (hasPxat || !time)) {
+      return [['SET', key, text, ...(time ? ['PXAT', time] : []), ...(replaces ? [] : ['NX'])]];
     }
     if (!isPayload)
-      return transaction(onKey(value, this.#draftOf(key)), ...this.#finish(key, ttlMs));
+      return [onKey(value, this.#draftOf(key)), ...this.#finish(key, deadline, replaces)];
     // Other clients of dle would wait for it.
     if (isDle && value.length > PART_BYTES) return this.#partsOf(entry);
-    return [
-      ['RESTORE', key, ttlMs === NEVER ? '0' : `${ttlMs}`, value, ...(replaces ? ['REPLACE'] : [])],
-    ];
+    const options = [...(time ? ['ABSTTL'] : []), ...(replaces ? ['REPLACE'] : [])];
+    return [['RESTORE', key, time ?? '0', value, ...options]];
   }
 
   #partsOf({ value, deadline }: Entry): Parts {
@@ -122,85 +172,129 @@ export class Target {
     });
   }
 
-  async #build(key: string, read: Parts): Promise<Outcome> {
-    const { isDle, replaces, deletes, stop } = this.#options;
+  async #build(key: string, read: Parts, replaces: boolean): Promise<Outcome> {
+    const { isDle, stop } = this.#options;
     const draft = this.#draftOf(key);
-    // An attempt on a lost connection may have left a draft.
-    const [exists] = await this.#server.send([
-      ['EXISTS', key],
-      ['DEL', draft],
-    ]);
-    if (exists === 1 && !replaces) return 'kept';
-    let parts = 0;
+    if (!replaces && (await this.#server.send([['EXISTS', key]]))[0] === 1) return 'kept';
+    let [sent, answered] = [0, 0];
     const take: Take = async (writes) => {
       stop.throwIfAborted();
       if (isDle && writes.some((write) => write.some(({ length }) => length > MAX_VALUE_BYTES))) {
         throw LARGE_MEMBER;
       }
-      const steps = partsOf(writes, (write) => write).map((part) => {
-        const commands = part.map((write) => onKey(write, draft));
-        return transaction(['EXISTS', draft], ...commands, ['PEXPIRE', draft, `${DRAFT_TTL_MS}`]);
-      });
-      for (const reply of await this.#run(steps)) {
-        const [exists] = accepted<Reply[]>(reply);
-        if (parts++ > 0 && exists === 0) throw DRAFT_LOST;
+      const steps = partsOf(writes, (write) => write).map((part) => ({
+        key,
+        commands: [
+          // An attempt on a lost connection may have left a draft.
+          [sent++ === 0 ? 'DEL' : 'EXISTS', draft],
+          ...part.map((write) => onKey(write, draft)),
+          ['PEXPIRE', draft, `${DRAFT_TTL_MS}`],
+        ],
+      }));
+      for (const result of await this.#run(steps)) {
+        if (result instanceof Refused) throw result;
+        if (answered++ > 0 && result[0] === 0) throw DRAFT_LOST;
       }
     };
+    const discard = (): Promise<unknown> => this.#run([{ key, commands: [['DEL', draft]] }]);
     let outcome: Outcome;
     try {
-      const ttlMs = ttlOf(await read(take));
-      const [reply] = await this.#run([ttlMs > 0 ? transaction(...this.#finish(key, ttlMs)) : []]);
-      if (ttlMs <= 0 && deletes) await this.delete([key]);
-      outcome = outcomeOf(reply);
+      const deadline = await read(take);
+      const commands = this.#finish(key, deadline, replaces);
+      const [result] = await this.#run([{ key, commands }], expires(deadline) ? key : undefined);
+      outcome = await this.#outcomeOf({ key, deadline }, result!);
     } catch (thrown) {
       if (!(thrown instanceof Refused)) {
         // If the target itself has failed, the draft expires.
-        await Promise.allSettled([this.#server.send([['DEL', draft]])]);
+        await Promise.allSettled([discard()]);
         throw thrown;
       }
       outcome = thrown;
     }
-    if (outcome !== 'copied') await this.#server.send([['DEL', draft]]);
+    if (outcome instanceof Refused) await discard();
     return outcome;
   }
 
+  /** The name of a draft begins like its key, because a role may allow only some prefixes. */
   #draftOf(key: string): string {
-    return key.slice(0, DRAFT_PREFIX_BYTES) + this.#suffix;
+    return key.slice(0, PREFIX_BYTES) + this.#suffix;
   }
 
   /** The last reply is 1 if the draft was not renamed. */
-  #finish(key: string, ttlMs: number): Words[] {
+  #finish(key: string, deadline: Deadline, replaces: boolean): Words[] {
     const draft = this.#draftOf(key);
+    const time = hasPassed(deadline) ? 1 : this.#options.fence.clock.timeOf(deadline);
     return [
-      ttlMs === NEVER ? ['PERSIST', draft] : ['PEXPIRE', draft, `${ttlMs}`],
-      [this.#options.replaces ? 'RENAME' : 'RENAMENX', draft, key],
+      deadline === NEVER ? ['PERSIST', draft] : ['PEXPIREAT', draft, `${time}`],
+      [replaces ? 'RENAME' : 'RENAMENX', draft, key],
       ['DEL', draft],
     ];
   }
 
-  /** Returns for each list of commands its first error, or its last reply. */
-  async #run(steps: readonly (readonly Words[])[]): Promise<(Reply | undefined)[]> {
-    const replies = await this.#server.send(steps.flat());
+  /** Reads the result of `SET`, `RESTORE` or of the end of a draft, if there was one. */
+  async #outcomeOf(
+    { key, deadline }: Pick<Entry, 'key' | 'deadline'>,
+    result: Result,
+  ): Promise<Outcome> {
+    if (!(result instanceof Refused)) {
+      if (result.length === 0) return 'gone';
+      return result[0] === null || result.at(-1) === 1 ? 'kept' : 'copied';
+    }
+    if (result.message.startsWith('BUSYKEY')) return 'kept';
+    // The draft has expired with the time of its key.
+    if (!result.message.includes('no such key') || !hasPassed(deadline - SLACK_MS)) return result;
+    if (this.#options.deletes) await this.delete([key]);
+    return 'gone';
+  }
+
+  /** With `expiring`, the key of a step that has a time of day, it also reads the server's clock. */
+  async #run(steps: readonly Step[], expiring?: string): Promise<Result[]> {
+    const all = steps.filter(({ commands }) => commands.length > 0);
+    if (expiring !== undefined)
+      all.push({ key: expiring, commands: clockProbe(this.#draftOf(expiring)) });
+    const results: Result[] = [];
+    let sentAt = 0;
+    for (const part of partsOf(all, wordsOf, TRANSACTION_WORDS)) {
+      sentAt = performance.now();
+      results.push(...(await this.#runTogether(part)));
+    }
+    const probed = expiring !== undefined && results.at(-1);
+    if (Array.isArray(probed)) this.#options.fence.readClock(probed, sentAt);
+    let next = 0;
+    return steps.map(({ commands }) => (commands.length > 0 ? results[next++]! : []));
+  }
+
+  async #runTogether(steps: readonly Step[]): Promise<Result[]> {
+    const commands = steps.flatMap(({ commands }) => commands);
+    const replies = await this.#options.fence.run(this.#server, commands, steps[0]!.key);
+    if (replies instanceof Refused) {
+      if (steps.length === 1) return [replies];
+      // One command can make the server refuse the whole transaction.
+      const half = steps.length >> 1;
+      const first = await this.#runTogether(steps.slice(0, half));
+      return [...first, ...(await this.#runTogether(steps.slice(half)))];
+    }
     let end = 0;
-    return steps.map(({ length }) => {
+    return steps.map(({ commands: { length } }) => {
       end += length;
       const own = replies.slice(end - length, end);
-      return own.find((reply) => reply instanceof Refused) ?? own.at(-1);
+      return own.find((reply) => reply instanceof Refused) ?? own;
     });
   }
 }
 
-function transaction(...commands: readonly Words[]): Words[] {
-  return [['MULTI'], ...commands, ['EXEC']];
+function wordsOf({ commands }: Step): Words {
+  return commands.length === 1 ? commands[0]! : commands.flat();
+}
+
+function expires(deadline: Deadline): boolean {
+  return deadline !== NEVER && !hasPassed(deadline);
+}
+
+function deletionOf(result: Result): Outcome {
+  return result instanceof Refused ? result : 'gone';
 }
 
 function onKey([name, ...words]: Write, key: string): Words {
   return [...name.split(' '), key, ...words];
-}
-
-/** Reads the reply of `SET`, `RESTORE` or of the transaction that ends a draft, if there was one. */
-function outcomeOf(reply: Reply | undefined): Outcome {
-  if (reply === undefined) return 'gone';
-  if (reply instanceof Refused) return reply.message.startsWith('BUSYKEY') ? 'kept' : reply;
-  return reply === null || (Array.isArray(reply) && reply.at(-1) === 1) ? 'kept' : 'copied';
 }

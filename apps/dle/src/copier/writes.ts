@@ -4,7 +4,7 @@ export type Write = readonly [name: string, ...words: string[]];
 /** Takes the next writes of a value. */
 export type Take = (writes: readonly Write[]) => Promise<void>;
 
-/** A command or transaction ends at one of these sizes, so that it does not hold up the leader. */
+/** A command ends at one of these sizes, so that it does not hold up the leader. */
 const PART_WORDS = 500;
 export const PART_BYTES: number = 1024 * 1024;
 
@@ -16,6 +16,7 @@ export function bytesOf(words: readonly string[]): number {
 export function partsOf<T>(
   items: readonly T[],
   wordsOf: (item: T) => readonly string[],
+  maxWords: number = PART_WORDS,
 ): readonly T[][] {
   const parts: T[][] = [];
   let count = 0;
@@ -25,7 +26,7 @@ export function partsOf<T>(
     const size = bytesOf(words);
     count += words.length;
     bytes += size;
-    if (parts.length === 0 || count > PART_WORDS || bytes > PART_BYTES) {
+    if (parts.length === 0 || count > maxWords || bytes > PART_BYTES) {
       parts.push([]);
       count = words.length;
       bytes = size;

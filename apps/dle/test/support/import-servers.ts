@@ -1,8 +1,9 @@
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
-import { type AddressInfo, connect, createServer } from 'node:net';
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { withResolvers } from '@dle/common/internal';
 import type { Endpoint } from '@dle/redis';
 import { RawClient, startRedis } from '@dle/redis/testing';
 import { createNode, type NodeOptions } from '@dle/server';
@@ -40,17 +41,20 @@ export async function startTarget(options: Partial<NodeOptions> = {}): Promise<T
   return serverAt(redisPort);
 }
 
-function serverAt(port: number): TestServer {
+export function serverAt(port: number, keepsConnection = true): TestServer {
   let client: Promise<RawClient> | undefined;
   onTestFinished(async () => (await client)?.close());
   const send = async (...lines: readonly Line[]): Promise<string[]> => {
-    client ??= RawClient.connect({ host: HOST, port });
+    const own = client ?? RawClient.connect({ host: HOST, port });
+    if (keepsConnection) client = own;
     const commands = lines.map((line) =>
       (typeof line === 'string' ? line.split(' ') : line).map((word) =>
         Buffer.from(word, 'latin1'),
       ),
     );
-    return (await (await client).send(commands)).map((reply) => reply.toString('latin1'));
+    const replies = await (await own).send(commands);
+    if (!keepsConnection) (await own).close();
+    return replies.map((reply) => reply.toString('latin1'));
   };
   return { host: HOST, port, url: `redis://${HOST}:${port}`, send };
 }
@@ -66,7 +70,7 @@ export async function interrupting(
   act: () => Promise<unknown>,
 ): Promise<string> {
   let seen = 0;
-  const proxy = createServer((client) => {
+  return await startProxy((client) => {
     const behind = connect(server);
     const close = (): void => {
       client.destroy();
@@ -83,6 +87,54 @@ export async function interrupting(
       behind.write(chunk);
     });
   });
+}
+
+/**
+ * Returns a proxy that acts like a node that hangs at the first request that contains `text`. The
+ * server gets that request only at `wake`, also if its client is long gone.
+ */
+export async function hanging(
+  server: Endpoint,
+  text: string,
+): Promise<{ url: string; hangs: Promise<void>; wake(): Promise<void> }> {
+  const hangs = withResolvers<void>();
+  let held: { behind: Socket; chunks: Buffer[] } | undefined;
+  const url = await startProxy((client) => {
+    const behind = connect(server).on('error', () => client.destroy());
+    behind.on('data', (chunk) => client.write(chunk));
+    client.on('error', () => {}).on('close', () => held?.behind === behind || behind.destroy());
+    client.on('data', (chunk: Buffer) => {
+      if (chunk.includes(text)) held ??= { behind, chunks: [] };
+      if (held?.behind !== behind) return void behind.write(chunk);
+      held.chunks.push(chunk);
+      hangs.resolve();
+    });
+  });
+  const wake = async (): Promise<void> => {
+    held!.behind.write(Buffer.concat([...held!.chunks, Buffer.from('QUIT\r\n')]));
+    await once(held!.behind, 'close');
+  };
+  return { url, hangs: hangs.promise, wake };
+}
+
+/** Returns the URL of a proxy that delays the reply of the first request that contains `text`. */
+export function delayingReply(server: Endpoint, text: string, ms: number): Promise<string> {
+  let hasDelayed = false;
+  return startProxy((client) => {
+    const behind = connect(server).on('error', () => client.destroy());
+    client.on('error', () => {}).on('close', () => behind.destroy());
+    client.pipe(behind).pipe(client);
+    client.on('data', (chunk: Buffer) => {
+      if (hasDelayed || !chunk.includes(text)) return;
+      hasDelayed = true;
+      behind.pause();
+      setTimeout(() => behind.resume(), ms);
+    });
+  });
+}
+
+async function startProxy(serve: (client: Socket) => void): Promise<string> {
+  const proxy = createServer(serve);
   await once(proxy.listen(0, HOST), 'listening');
   onTestFinished(() => void proxy.close());
   return `redis://${HOST}:${(proxy.address() as AddressInfo).port}`;

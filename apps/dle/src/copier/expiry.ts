@@ -1,0 +1,53 @@
+import type { Connection, Words } from './connection.js';
+import { type Deadline, MAX_TIME_MS } from './entry.js';
+import { Refused, type Reply } from './replies.js';
+
+/** Each side may add so much to the error of an expiry. */
+export const SLACK_MS = 1_000;
+const TTL_ATTEMPTS = 3;
+/** The last attempt may take so long: the promised five seconds, less the slack of the target. */
+const LAST_TTL_MS = 4_000;
+const SLOW_TTL = new Refused('the server answers too slowly for an exact expiry: run again');
+
+/** The time of day of a server. It is that of this machine, until a reading shows otherwise. */
+export class RemoteClock {
+  /** The time of day when the monotonic clock of this process was 0. */
+  offsetMs: number = Date.now() - performance.now();
+
+  /** The server has read `unixMs` between `sentAt` and now. So a slow reply changes little. */
+  observe(unixMs: number, sentAt: number): void {
+    const [least, most] = [unixMs - performance.now(), unixMs + 1 - sentAt];
+    this.offsetMs = Math.min(Math.max(this.offsetMs, least), most);
+  }
+
+  timeOf(deadline: Deadline): number {
+    return Math.min(Math.ceil(deadline + this.offsetMs), MAX_TIME_MS);
+  }
+}
+
+/**
+ * Sends `commands`, a `PTTL` for each key, and `behind`. A remaining time that has come late would
+ * prolong its key, so the last two parts are then sent again.
+ */
+export async function sendWithTtls(
+  server: Connection,
+  commands: readonly Words[],
+  keys: Words,
+  behind: readonly Words[] = [],
+): Promise<[replies: Reply[], ttls: (number | Refused)[], behind: Reply[]]> {
+  const tail = [...keys.map((key) => ['PTTL', key]), ...behind];
+  let replies: Reply[] | undefined;
+  for (let attempt = 1; ; attempt++) {
+    const sentAt = performance.now();
+    const all = await server.send(attempt === 1 ? [...commands, ...tail] : tail);
+    const tookMs = performance.now() - sentAt;
+    replies ??= all.splice(0, commands.length);
+    const ttls = all.splice(0, keys.length) as (number | Refused)[];
+    const expires = (ttl: number | Refused): boolean => typeof ttl === 'number' && ttl >= 0;
+    const isLast = attempt === TTL_ATTEMPTS;
+    if (tookMs < (isLast ? LAST_TTL_MS : SLACK_MS) || !ttls.some(expires)) {
+      return [replies, ttls, all];
+    }
+    if (isLast) return [replies, ttls.map((ttl) => (expires(ttl) ? SLOW_TTL : ttl)), all];
+  }
+}

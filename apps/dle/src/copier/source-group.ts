@@ -1,0 +1,197 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { DleError } from '@dle/common';
+import { Connection, type Server } from './connection.js';
+import { checkServer, type Facts, factsOf, refusal, SourceChanged } from './survey.js';
+
+/** How long `--follow` waits for a server that is lost. */
+export const PATIENCE_MS = 120_000;
+const LOOK_MS = 100;
+const SEARCH_MS = 250;
+/** A server that hangs must not hold up the search for the others. */
+const PROBE_MS = 3_000;
+const REPLICA = /^ip=([^,]+),port=(\d+),.*\blag=(\d+)/;
+
+export interface GroupOptions {
+  readonly timeoutMs: number;
+  readonly abort: AbortSignal;
+  readonly say: (text: string) => void;
+}
+
+interface Member {
+  readonly server: Server;
+  readonly facts: Facts;
+}
+
+/** The master and the replicas around a source. It knows where the writers are after a failover. */
+export class SourceGroup {
+  /** The server to follow. */
+  server: Server;
+  readonly #named: Server;
+  readonly #options: GroupOptions;
+  /** All addresses that members have named, also those of members that are gone. */
+  readonly #known = new Map<string, Server>();
+  /** The replication ids of the group. They tell a member from another server at its address. */
+  readonly #histories = new Set<string>();
+  #lastHistory: string | undefined;
+  /** A source that has always been a replica was chosen to spare its master. */
+  #wasMaster = false;
+  #isMasterOutOfReach = false;
+  readonly #closed = new AbortController();
+  #watcher: Connection | undefined;
+
+  constructor(server: Server, options: GroupOptions) {
+    this.server = server;
+    this.#named = server;
+    this.#options = options;
+    this.#known.set(addressOf(server), server);
+  }
+
+  /** Takes the facts of `server`. @throws SourceChanged if it should not be followed any further */
+  check(source: Connection, facts: Facts): void {
+    this.#learn(facts);
+    checkServer(source, facts);
+    this.#lastHistory = facts.get('master_replid');
+    if (isMaster(facts)) this.#isMasterOutOfReach = false;
+    else if (this.#wasMaster && !this.#isMasterOutOfReach) {
+      throw new SourceChanged(`${source.name} has become a replica`);
+    }
+  }
+
+  /** Gives `see` the facts of `server` ten times a second, also while the target holds up the copy. */
+  async watch(see: (facts: Facts, source: Connection) => Promise<void>): Promise<void> {
+    const { signal } = this.#closed;
+    while (!signal.aborted) {
+      const { server } = this;
+      const source = new Connection('source', server, this.#options.timeoutMs);
+      this.#watcher = source;
+      try {
+        for (await source.open(); ; await sleep(LOOK_MS, undefined, { signal })) {
+          const facts = await stateOf(source);
+          if (server !== this.server) break;
+          this.#learn(facts);
+          await see(facts, source);
+        }
+      } catch {
+        // The connections that copy notice the same, and report it.
+        await sleep(SEARCH_MS, undefined, { signal }).catch(() => {});
+      }
+      source.close();
+    }
+  }
+
+  close(): void {
+    this.#closed.abort();
+    this.#watcher?.close();
+  }
+
+  /** Sets `server` to one that has the current keys. @throws `loss` if none comes in time */
+  async find(loss: DleError): Promise<void> {
+    for (const giveUpAt = performance.now() + PATIENCE_MS; !(await this.#choose()); ) {
+      if (performance.now() > giveUpAt) throw loss;
+      await this.#pause();
+    }
+  }
+
+  /**
+   * For some seconds after a failover by Sentinel, the old master is still one, and only seems to be
+   * without writers. Waits until there is one master. Returns whether it has waited. @throws DleError
+   */
+  async waitForOneMaster(source: Connection): Promise<boolean> {
+    const giveUpAt = performance.now() + PATIENCE_MS;
+    for (let hasWaited = false; ; hasWaited = true) {
+      const facts = await stateOf(source);
+      this.check(source, facts);
+      if (!isMaster(facts)) return hasWaited;
+      const near = replicasIn(facts).filter(({ lagSeconds }) => lagSeconds <= 1);
+      const accounted = new Set([this.server, ...near].map(addressOf));
+      const others = [...this.#known.values()].filter((one) => !accounted.has(addressOf(one)));
+      const rival = (await this.#probe(others)).find(
+        (other) => isMaster(other.facts) && other.facts.get('run_id') !== facts.get('run_id'),
+      );
+      if (rival === undefined) return hasWaited;
+      const both = `${source.name} and ${addressOf(rival.server)} are both masters of the same keys`;
+      if (performance.now() > giveUpAt) throw refusal(`${both}: name the one that has the writers`);
+      if (!hasWaited) this.#options.say(`${both}; waiting for the end of the failover`);
+      await this.#pause();
+    }
+  }
+
+  async #choose(): Promise<boolean> {
+    const [own] = await this.#probe([this.server]);
+    const isAsBefore = own?.facts.get('master_replid') === this.#lastHistory;
+    if (own !== undefined && (!this.#wasMaster || (isAsBefore && isMaster(own.facts)))) return true;
+    const others = await this.#probe([...this.#known.values()].filter((s) => s !== this.server));
+    // A master that has restarted loses against a replica that has taken over meanwhile.
+    const members = own === undefined ? others : [...others, own];
+    const [master] = members
+      .filter(({ facts }) => isMaster(facts))
+      .sort((one, other) => replicasIn(other.facts).length - replicasIn(one.facts).length);
+    if (master === undefined && own === undefined) return false;
+    this.#isMasterOutOfReach = master === undefined;
+    this.server = (master ?? own!).server;
+    return true;
+  }
+
+  /** Returns those servers that answer, belong to the group, and have current keys. */
+  async #probe(servers: readonly Server[]): Promise<Member[]> {
+    const probes = servers.map(async (server): Promise<Member[]> => {
+      const source = new Connection('source', server, Math.min(this.#options.timeoutMs, PROBE_MS));
+      try {
+        await source.open();
+        const facts = await stateOf(source);
+        const ids = [facts.get('master_replid'), facts.get('master_replid2')];
+        const isTrusted = server === this.server || server === this.#named;
+        if (!isTrusted && !ids.some((id) => this.#histories.has(id!))) return [];
+        this.#learn(facts);
+        checkServer(source, facts);
+        return [{ server, facts }];
+      } catch (thrown) {
+        if (thrown instanceof DleError) return [];
+        throw thrown;
+      } finally {
+        source.close();
+      }
+    });
+    return (await Promise.all(probes)).flat();
+  }
+
+  #learn(facts: Facts): void {
+    const history = facts.get('master_replid');
+    if (history === undefined) return;
+    this.#histories.add(history);
+    this.#wasMaster ||= isMaster(facts);
+    if (!this.#wasMaster) return;
+    const named = isMaster(facts)
+      ? replicasIn(facts)
+      : [{ host: facts.get('master_host')!, port: Number(facts.get('master_port')) }];
+    for (const { host, port } of named) {
+      const server = { ...this.#named, host, port };
+      if (!this.#known.has(addressOf(server))) this.#known.set(addressOf(server), server);
+    }
+  }
+
+  async #pause(): Promise<void> {
+    await sleep(SEARCH_MS);
+    this.#options.abort.throwIfAborted();
+  }
+}
+
+export function stateOf(source: Connection): Promise<Facts> {
+  return factsOf(source, 'default');
+}
+
+export function isMaster(facts: Facts): boolean {
+  return facts.get('role') === 'master';
+}
+
+/** Leaves out copiers, which listen at no port. */
+export function replicasIn(facts: Facts): { host: string; port: number; lagSeconds: number }[] {
+  return [...facts].flatMap(([name, line]) => {
+    const [, host, port, lag] = (/^slave\d+$/.test(name) && REPLICA.exec(line)) || [];
+    return Number(port) > 0 ? [{ host: host!, port: Number(port), lagSeconds: Number(lag) }] : [];
+  });
+}
+
+function addressOf({ host, port }: Pick<Server, 'host' | 'port'>): string {
+  return `${host}:${port}`;
+}
