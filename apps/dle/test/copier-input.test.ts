@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { parseAddress } from '../src/copier/address.js';
+import { isAddress, parseAddress } from '../src/copier/address.js';
 import { Refused, ReplyReader, TOO_LARGE } from '../src/copier/replies.js';
 
 test.for([
@@ -48,4 +48,32 @@ test('drops a string that is too large, and goes on behind it', () => {
 
 test('notices another protocol', () => {
   expect(new ReplyReader().read(Buffer.from('HTTP/1.1 400'))).toBeUndefined();
+});
+
+test.for([
+  ['unix:///run/redis.sock', { path: '/run/redis.sock', password: undefined, database: undefined }],
+  ['unix:/run/redis@1.sock?db=3', { path: '/run/redis@1.sock', database: 3 }],
+  ['redis+unix://ann:a%2Fb@/a%20b', { path: '/a b', user: 'ann', password: 'a/b' }],
+] as const)('reads the URL of a socket %s', ([url, address]) => {
+  expect(parseAddress('source', url)).toMatchObject(address);
+});
+
+test.for(['unix://run/redis.sock', 'unix://:a/secret@/s', 'unix:///s?password=secret'])(
+  'refuses the URL of a socket %s',
+  (url) => {
+    expect(() => parseAddress('source', url)).toThrow(/^the source must be a URL(?!.*secret)/);
+  },
+);
+
+test('tells the name of a new file from an address without redis://', () => {
+  const addresses = [
+    'new:6379',
+    '10.0.0.12:6379',
+    '[::1]:6379',
+    'ann1:23x@new:6379/0',
+    'a/b@new:6379',
+  ];
+  expect(addresses.filter((text) => !isAddress(text))).toEqual([]);
+  const files = ['dump 03:00', 'dump.rdb.03:00:00+00:00', 'me@3:00.rdb', './new:6379', 'C:\\a'];
+  expect(files.filter(isAddress)).toEqual([]);
 });

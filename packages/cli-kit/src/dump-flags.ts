@@ -1,3 +1,4 @@
+import { GZIP_ENDING } from './gzip.js';
 import type { FlagOptions } from './load-flags.js';
 import { textOption } from './options.js';
 import { isFile, openOutput } from './output.js';
@@ -28,7 +29,7 @@ export async function dumpRecords(
   otherwise: FormatName,
 ): Promise<void> {
   const writer = writerFor(format, out, otherwise);
-  const output = await openOutput(out);
+  const output = await openOutput(out, GZIP_ENDING.test(out ?? ''));
   let count = 0;
   try {
     await output.write(Buffer.from(writer.begin));

@@ -16,7 +16,15 @@ export {
   UsageError,
 } from './failure.js';
 export { parseFlags, wholeNumber } from './flags.js';
-export { type Input, openInput, readValue, readWholeText, STANDARD_INPUT } from './input.js';
+export { GZIP_ENDING, unpacked, withGzip } from './gzip.js';
+export {
+  type Input,
+  isStandardInput,
+  openInput,
+  readValue,
+  readWholeText,
+  STANDARD_INPUT,
+} from './input.js';
 export {
   describeStored,
   LOAD_FLAGS,
@@ -25,7 +33,8 @@ export {
 } from './load-flags.js';
 export { describeProgress, showProgress } from './load-progress.js';
 export { listOption, operand, switchOption, textOption } from './options.js';
-export { openOutput, print } from './output.js';
+export { isFile, openOutput, print } from './output.js';
+export { linkedPath, type Target } from './output-file.js';
 export { runProgram } from './program.js';
 export { bytesToJson, jsonlWriter } from './records/json.js';
 export { type ReadOptions, readRecords } from './records/read-records.js';

@@ -8,6 +8,11 @@ import { readText } from './records/text.js';
 /** The path that stands for standard input. */
 export const STANDARD_INPUT = '-';
 
+/** `/dev/stdin` cannot be opened if it is a socket, as it is in a process that Node has started. */
+export function isStandardInput(path: string): boolean {
+  return path === STANDARD_INPUT || path === '/dev/stdin';
+}
+
 /** The limit for a text that is read completely, in bytes. */
 const MAX_TEXT_BYTES = 64 * 1024 * 1024;
 
@@ -25,7 +30,7 @@ export interface Input {
  * @throws DleError `DLE_IO`: there is no such file
  */
 export async function openInput(path: string, signal: AbortSignal): Promise<Input> {
-  if (path === STANDARD_INPUT) {
+  if (isStandardInput(path)) {
     return new CountedInput(addAbortSignal(signal, process.stdin as Readable), undefined);
   }
   const stats = await stat(path).catch((cause: NodeJS.ErrnoException) => {

@@ -18,7 +18,7 @@ export async function openFile(path: string): Promise<Target> {
     throw error;
   });
   if (existing === undefined) {
-    const target = await linkedPath(resolve(path));
+    const target = await linkedPath(path);
     const directory = dirname(target);
     // The mode that a shell would use.
     const temporary = await openTemporary(directory, target, 0o666).catch((cause) => {
@@ -40,10 +40,13 @@ export async function openFile(path: string): Promise<Target> {
   }
 }
 
-/** Resolves links, even if the target does not exist yet. */
-async function linkedPath(path: string): Promise<string> {
+/** Resolves links, even if the target does not exist yet. They must not form a loop. */
+export async function linkedPath(path: string): Promise<string> {
   const link = await readlink(path).catch(() => undefined);
-  return link === undefined ? path : linkedPath(resolve(dirname(path), link));
+  // A link that begins with `..` starts from the real directory.
+  return link === undefined
+    ? resolve(path)
+    : linkedPath(resolve(await realpath(dirname(path)), link));
 }
 
 interface Temporary {

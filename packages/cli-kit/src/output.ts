@@ -1,3 +1,4 @@
+import { withGzip } from './gzip.js';
 import { openFile, type Target } from './output-file.js';
 
 /** Paths that stand for standard output. It may not be possible to open it again as a file. */
@@ -18,10 +19,11 @@ export interface Output {
 
 /**
  * Opens standard output if `path` is undefined, otherwise a file. An existing file keeps its owner,
- * mode and links. Its content changes only after the new content is complete.
+ * mode and links. Its content changes only after the new content is complete. `isPacked`: with gzip.
  */
-export async function openOutput(path: string | undefined): Promise<Output> {
-  return new Batches(isFile(path) ? await openFile(path) : STDOUT);
+export async function openOutput(path: string | undefined, isPacked = false): Promise<Output> {
+  const target = isFile(path) ? await openFile(path) : STDOUT;
+  return new Batches(isPacked ? await withGzip(target) : target);
 }
 
 /** Whether the output is not standard output. */

@@ -1,9 +1,12 @@
 import { mkdir, stat } from 'node:fs/promises';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
   complain,
   failureLine,
+  GZIP_ENDING,
+  isFile,
+  linkedPath,
   showProgress,
   switchOption,
   textOption,
@@ -71,10 +74,25 @@ export const backupCommand: FurtherCommand = {
       if (keep !== undefined) {
         complain('dle', `--keep has no effect: ${flags.file} is not an existing directory`);
       }
-      return once(flags, flags.file, stop);
+      return once(flags, await fileOf(flags.file), stop);
     });
   },
 };
+
+/** Returns the file behind links. A backup is renamed when it is complete, which a pipe cannot be. */
+async function fileOf(path: string): Promise<string> {
+  const found = await stat(path).catch((error: NodeJS.ErrnoException) => {
+    if (error.code === 'ELOOP') throw error;
+  });
+  if (!isFile(path) || found?.isFile() === false) {
+    const message = `a backup needs a regular file, and ${path} is none: write a file, and pass it on`;
+    throw new DleError('DLE_INVALID_ARGUMENT', message);
+  }
+  // Each release must be able to restore it.
+  if (GZIP_ENDING.test(path)) complain('dle', `${path} is not compressed, despite its name`);
+  const linked = await linkedPath(path);
+  return linked === resolve(path) ? path : linked;
+}
 
 async function once(flags: BackupFlags, path: string, signal: AbortSignal): Promise<void> {
   const timeout = flags.timeout ?? DEFAULT_TIMEOUT_MS;

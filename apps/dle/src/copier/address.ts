@@ -1,6 +1,7 @@
 import { UsageError } from '@dle/cli-kit';
 
 const DEFAULT_PORT = 6379;
+const SOCKET_SCHEME = /^(?:redis\+)?unix:(?=\/)/;
 /** dle has so many. */
 export const DATABASES = 16;
 
@@ -8,6 +9,8 @@ export const DATABASES = 16;
 export interface Address {
   readonly host: string;
   readonly port: number;
+  /** The path of a Unix socket, which is used instead of the host and the port. */
+  readonly path?: string | undefined;
   readonly isTls: boolean;
   readonly user: string | undefined;
   readonly password: string | undefined;
@@ -16,6 +19,7 @@ export interface Address {
 
 /** `side` names the operand. The errors do not show the URL, which may have a password. */
 export function parseAddress(side: string, text: string): Address {
+  if (SOCKET_SCHEME.test(text)) return parseSocket(side, text);
   const url = URL.canParse(text) ? new URL(text) : undefined;
   const path = url && /^(?:\/(\d{1,9})?)?$/.exec(url.pathname);
   const [first, second] = [url?.username, url?.password].map(decoded);
@@ -37,6 +41,33 @@ export function parseAddress(side: string, text: string): Address {
     password: (isPair ? second.text : first.text) || undefined,
     database: path[1] === undefined ? undefined : Number(path[1]),
   };
+}
+
+/** Whether the text is meant as an address, also if it lacks `redis://`, and not as a new file. */
+export function isAddress(text: string): boolean {
+  if (text.includes('://') || SOCKET_SCHEME.test(text)) return true;
+  const hasFolder = /^(?:\.{0,2}|[A-Za-z]:)[\\/]/.test(text);
+  // A backup may be named by its time, as in `dump-2026-12-30T03:00:00+01:00`.
+  const hasTime = /\d:[0-5]\d(?!\d)[^@]*$/.test(text);
+  return !hasFolder && !hasTime && /^[^\\/]*@.*:|:\d+$/.test(text);
+}
+
+export function socketAt(path: string): Address {
+  return { ...parseAddress('', 'redis://localhost'), path };
+}
+
+/** Reads `unix://user:password@/run/redis.sock?db=3`. Only the path is required. */
+function parseSocket(side: string, text: string): Address {
+  const parts = /^(?:\/\/([^/]*@)?)?(\/[^?#]+)(?:\?db=(\d{1,9}))?$/;
+  const [, login = '', encoded, database = ''] = parts.exec(text.replace(SOCKET_SCHEME, '')) ?? [];
+  const path = decoded(encoded)?.text;
+  // `unix://a/b` names a host, or has a password with "/".
+  if (!path || path.startsWith('//')) {
+    throw new UsageError(
+      `the ${side} must be a URL such as unix://user:password@/run/redis.sock?db=0, with a whole path`,
+    );
+  }
+  return { ...parseAddress(side, `redis://${login}localhost/${database}`), path };
 }
 
 function decoded(part = ''): { readonly text: string } | undefined {

@@ -1,8 +1,11 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, type Stats, statSync } from 'node:fs';
+import { isatty } from 'node:tty';
 import {
   complain,
   EXIT_FAILED,
   failureLine,
+  isFile,
+  isStandardInput,
   listOption,
   showProgress,
   switchOption,
@@ -16,7 +19,7 @@ import {
   interruptible,
 } from '@dle/client/cli';
 import { DleError } from '@dle/common';
-import { DATABASES, parseAddress } from './address.js';
+import { type Address, DATABASES, isAddress, parseAddress, socketAt } from './address.js';
 import type { Server } from './connection.js';
 import type { Report } from './report.js';
 import type { RunOptions } from './run.js';
@@ -30,7 +33,7 @@ type Side = 'source' | 'target';
 
 type Flags = ClusterArguments & {
   readonly [name in Side]: string;
-} & { readonly [name in `${Side}-${'ca' | 'cert' | 'key'}`]?: string } & {
+} & { readonly [name in `${Side}-${'ca' | 'cert' | 'key' | 'name'}`]?: string } & {
   readonly [name in 'replace' | 'delete' | 'follow' | 'verify' | 'quiet']: boolean;
 } & {
   readonly database?: readonly string[];
@@ -53,11 +56,13 @@ const EPILOGUE =
 export const importRedisCommand: FurtherCommand = copyCommand('target', {
   command: 'import-redis <source> <target>',
   describe: 'Copy the keys of a Redis or an RDB file into dle',
-  source: 'URL of a Redis or a dle, or an RDB file; DLE_SOURCE_PASSWORD can hold the password',
+  source:
+    'URL or Unix socket of a Redis or a dle, an RDB file, or - for standard input; DLE_SOURCE_PASSWORD can hold the password',
   target: NODE,
   examples: [
     ['$0 import-redis redis://old redis://node-1', 'copy all databases'],
     ['$0 import-redis rediss://user:secret@old/20 redis://node-1/3', 'copy one database'],
+    ['$0 import-redis "unix:///run/redis.sock?db=3" redis://node-1', 'the same, by a socket'],
     ['$0 import-redis dump.rdb.gz redis://node-1 --match "bull:*"', 'copy some keys of a file'],
   ],
 });
@@ -66,10 +71,12 @@ export const exportRedisCommand: FurtherCommand = copyCommand('source', {
   command: 'export-redis <source> <target>',
   describe: 'Copy the keys of dle to a Redis or an RDB file',
   source: NODE,
-  target: 'URL of a Redis, or an RDB file; DLE_TARGET_PASSWORD can hold the password',
+  target:
+    'URL or Unix socket of a Redis, an RDB file, or - for standard output; DLE_TARGET_PASSWORD can hold the password',
   examples: [
     ['$0 export-redis redis://node-1 redis://new --follow', 'copy, and keep up with the writers'],
     ['$0 export-redis redis://node-1 dump.rdb', 'write a file for redis-server'],
+    ['$0 export-redis redis://node-1 dump.rdb.gz', 'the same, with gzip'],
   ],
 });
 
@@ -101,6 +108,14 @@ function copyCommand(
           [`${other}-ca`]: { ...FILE, describe: 'File with the CA certificates of the Redis' },
           [`${other}-cert`]: { ...FILE, describe: 'File with a client certificate for the Redis' },
           [`${other}-key`]: { ...FILE, describe: 'File with the key of that certificate' },
+          'source-name': {
+            ...FILE,
+            describe: 'Name in the certificate of the source, if not its host',
+          },
+          'target-name': {
+            ...FILE,
+            describe: 'Name in the certificate of the target, if not its host',
+          },
         })
         .describe('timeout', 'How long to wait for a reply [default: 20s]')
         .hide('endpoints')
@@ -134,20 +149,21 @@ async function copy(dle: Side, flags: Flags): Promise<void> {
     verifies: flags.verify,
     isStrict: flags.delete || flags.verify || flags.follow,
   });
+  const out = typeof target === 'string' && !isFile(target) ? process.stderr : process.stdout;
   const hide = flags.quiet ? () => {} : showProgress(() => progressOf(report));
   const withSignals = flags.follow ? untilFinished : interruptible;
   try {
     await withSignals((signals) => runCopy({ ...options, ...signals }, report)).finally(hide);
   } catch (error) {
     const hasBegun = report.total + report.done > 0;
-    if (hasBegun) process.stdout.write(report.summary());
+    if (hasBegun) out.write(report.summary());
     const name = flags.verify ? 'comparison' : dle === 'target' ? 'import' : 'export';
     const advice = hasBegun ? `; the ${name} is not complete: run it again` : '';
     complain('dle', failureLine('dle', error) + advice);
     process.exitCode = EXIT_FAILED;
     return;
   }
-  process.stdout.write(report.summary());
+  out.write(report.summary());
   if (!report.isComplete) process.exitCode = EXIT_FAILED;
 }
 
@@ -194,12 +210,21 @@ function checkFlags(flags: Flags, source: Server | string, target: Server | stri
       '--follow, --delete and --verify need a running target; import-redis --verify compares a file',
     );
   }
+  if (flags['for-redis-6'] && typeof target !== 'string') {
+    complain('dle', '--for-redis-6 has no effect: a running target gets what its version reads');
+  }
+  for (const [side, server] of [
+    ['source', source],
+    ['target', target],
+  ] as const) {
+    if (flags[`${side}-name`] === undefined || (typeof server !== 'string' && server.isTls))
+      continue;
+    throw new UsageError(`--${side}-name needs a ${side} that begins with rediss://`);
+  }
 }
 
 function otherOf(side: Side, flags: Flags): Server | string {
-  // `host:6379` and a password are no names of files.
-  const isFile = !/:\/\/|^[^\\/]*@.*:|:\d+$/.test(flags[side]);
-  const address = isFile ? undefined : parseAddress(side, flags[side]);
+  const address = addressOf(side, flags[side]);
   const [ca, cert, key] = (['ca', 'cert', 'key'] as const).map((kind) => {
     const flag = `${side}-${kind}` as const;
     const path = flags[flag];
@@ -212,22 +237,58 @@ function otherOf(side: Side, flags: Flags): Server | string {
       throw new UsageError(`--${flag}: ${(cause as Error).message}`);
     }
   });
-  if (address === undefined) {
-    if (side === 'target' || existsSync(flags[side])) return flags[side];
-    throw new UsageError(
-      'the source must be a URL such as redis://host:6379, or a file that exists',
-    );
-  }
+  if (address === undefined) return flags[side];
   const password =
     address.password ?? variableIn(process.env, `DLE_${side.toUpperCase()}_PASSWORD`);
-  return { ...address, password, tls: { ca, cert, key } };
+  return { ...address, password, tls: { ca, cert, key }, tlsName: flags[`${side}-name`] };
+}
+
+/** Returns undefined for a file or a standard stream. @throws UsageError */
+function addressOf(side: Side, text: string): Address | undefined {
+  const isSource = side === 'source';
+  if (isSource ? isStandardInput(text) : !isFile(text)) {
+    if (!isatty(isSource ? 0 : 1)) return undefined;
+    throw new UsageError(`the ${side} is a terminal: give it a pipe or a file`);
+  }
+  const found = statOf(text);
+  if (found?.isSocket()) return socketAt(text);
+  if (found?.isDirectory() && isSource) {
+    throw new DleError('DLE_INVALID_ARGUMENT', explainFolder(text));
+  }
+  if (found !== undefined) return undefined;
+  if (isAddress(text)) return parseAddress(side, text);
+  if (!isSource) return undefined;
+  throw new UsageError('the source must be a URL such as redis://host:6379, or a file that exists');
+}
+
+/** An error would show the text, which may be a URL with a password. */
+function statOf(text: string): Stats | undefined {
+  try {
+    return statSync(text);
+  } catch {
+    return undefined;
+  }
+}
+
+function explainFolder(path: string): string {
+  const names = readdirSync(path);
+  // Beside such files, an RDB file has only the keys of an earlier moment.
+  if (names.some((name) => /\.(?:aof|manifest)$|^appendonlydir$/.test(name))) {
+    return (
+      `${path} is a folder with append-only files, which only Redis can read: start redis-server ` +
+      'on them with --appendonly yes, and give its URL as the source'
+    );
+  }
+  const file = names.find((name) => /\.rdb(?:\.gz)?$/.test(name));
+  return `${path} is a folder: name an RDB file${file === undefined ? '' : `, such as ${file} in it`}`;
 }
 
 function nodeOf(side: Side, flags: Flags): Server {
   const address = parseAddress(side, flags[side]);
   const { token, tls } = credentialsOf(address.isTls ? { ...flags, tls: true } : flags);
   const password = address.password ?? (token as string | undefined);
-  return { ...address, password, isTls: Boolean(tls), tls: (tls || {}) as Server['tls'] };
+  const names = { tlsName: flags[`${side}-name`], caFlag: '--tls-ca' };
+  return { ...address, ...names, password, isTls: Boolean(tls), tls: (tls || {}) as Server['tls'] };
 }
 
 function scopeOf(flags: Flags, ...sides: (Server | string)[]): Scope {

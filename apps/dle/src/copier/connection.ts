@@ -1,9 +1,10 @@
-import { connect, isIP, type Socket } from 'node:net';
+import { connect, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect as connectTls, type SecureContextOptions } from 'node:tls';
 import { DleError, type DleErrorCode } from '@dle/common';
 import { type Resolvers, withResolvers } from '@dle/common/internal';
 import type { Address } from './address.js';
+import { explainCertificate, tlsOptionsOf } from './certificate.js';
 import { accepted, Refused, type Reply, ReplyReader } from './replies.js';
 
 /** The words of a command, with one character for each byte. */
@@ -33,6 +34,10 @@ const CODES: Readonly<Record<string, DleErrorCode>> = {
 
 export interface Server extends Address {
   readonly tls?: Pick<SecureContextOptions, 'ca' | 'cert' | 'key'> | undefined;
+  /** The name that its certificate must have. Default: the host. */
+  readonly tlsName?: string | undefined;
+  /** The option for its CA, if that is not the one of its side. */
+  readonly caFlag?: string;
 }
 
 /** A connection to a server of the Redis protocol. It has one pipeline in progress at a time. */
@@ -68,7 +73,8 @@ export class Connection {
 
   /** Such as `the source 127.0.0.1:6379`. */
   get name(): string {
-    return `the ${this.#side} ${this.#server.host}:${this.#server.port}`;
+    const { host, port, path = `${host}:${port}` } = this.#server;
+    return `the ${this.#side} ${path}`;
   }
 
   get database(): number {
@@ -90,15 +96,19 @@ export class Connection {
     this.#failure = undefined;
     this.#database = 0;
     this.#reader = new ReplyReader();
-    const { host, port, isTls, tls } = this.#server;
-    const named = isIP(host) === 0 ? { servername: host } : {};
-    const socket = isTls ? connectTls({ host, port, ...named, ...tls }) : connect({ host, port });
+    const { host, port, path, isTls } = this.#server;
+    const place = path === undefined ? { host, port } : { path };
+    const socket = isTls ? connectTls({ ...place, ...tlsOptionsOf(this.#server) }) : connect(place);
     this.#socket = socket.setNoDelay().setKeepAlive(true, 10_000);
     socket.on('data', (chunk: Buffer) =>
       this.raw ? this.raw.data(chunk) : this.#receive(this.#reader.read(chunk)),
     );
     socket.on('timeout', () => this.#lose('DLE_TIMEOUT', `no reply in ${this.#timeoutMs} ms`));
-    socket.on('error', (error) => this.#lose('DLE_CONNECTION_LOST', error.message));
+    socket.on('error', (error) => {
+      const why = explainCertificate(error, this.#side, this.#server);
+      if (why === undefined) this.#lose('DLE_CONNECTION_LOST', error.message);
+      else this.drop(new DleError('DLE_CONNECTION_LOST', `${this.name}: ${why}`));
+    });
     socket.on('close', () => this.#lose('DLE_CONNECTION_LOST', 'it has closed the connection'));
     await this.#logIn();
   }
@@ -244,7 +254,7 @@ export class Connection {
 
   #lose(code: DleErrorCode, reason: string): void {
     const tls = this.#server.isTls ? 'has TLS, with this CA' : 'needs rediss://';
-    const advice = this.#hasAnswered
+    const advice = this.#hasAnswered || this.#server.path !== undefined
       ? ''
       : `; check that this is its Redis port, and whether it ${tls}`;
     this.drop(new DleError(code, `${this.name}: ${reason}${advice}`));

@@ -1,13 +1,11 @@
-import { createReadStream, statSync } from 'node:fs';
-import { pipeline, Readable } from 'node:stream';
-import { createGunzip } from 'node:zlib';
+import { isStandardInput, openInput, unpacked } from '@dle/cli-kit';
 import { DleError } from '@dle/common';
-import { Checksum, encodingOf, Input, RdbError, type Reading } from '@dle/redis/internal';
+import { Checksum, encodingOf, Input, type Reading } from '@dle/redis/internal';
 import { BATCH_KEYS, type Batch, type Entry, NEVER, without } from './entry.js';
 import { RemoteClock } from './expiry.js';
 import { partsIn, payloadOf } from './payload.js';
 import { Refused } from './replies.js';
-import type { Report } from './report.js';
+import { quoted, type Report } from './report.js';
 import { matches, type Scope, targetOf } from './scope.js';
 import { TemporaryFile } from './spool.js';
 import { PART_BYTES } from './writes.js';
@@ -40,43 +38,36 @@ export async function* readRdbFile(
   path: string,
   scope: Scope,
   report: Report,
+  stop: AbortSignal,
 ): AsyncGenerator<Batch> {
-  const file = createReadStream(path, { highWaterMark: PIECE_BYTES });
-  report.totalBytes = statSync(path).size;
+  const name = isStandardInput(path) ? 'standard input' : path;
+  const input = await openInput(path, stop);
+  report.totalBytes = input.totalBytes;
+  const chunks = unpacked(name, input.chunks);
+  const pieces: Pieces = async (wanted) => {
+    const taken: Uint8Array[] = [];
+    for (let size = 0; size < wanted; size += taken.at(-1)!.length) {
+      const { done, value } = await chunks.next();
+      if (done) break;
+      taken.push(value);
+    }
+    report.readBytes = input.doneBytes;
+    return taken.length === 0 ? undefined : Buffer.concat(taken);
+  };
   try {
-    const raw = file[Symbol.asyncIterator]();
-    const first: Buffer = (await raw.next()).value ?? Buffer.alloc(0);
-    const all = (async function* () {
-      yield first;
-      yield* raw;
-    })();
-    const isZipped = first[0] === 0x1f && first[1] === 0x8b;
-    const chunks = isZipped
-      ? pipeline(Readable.from(all), createGunzip(), () => {})[Symbol.asyncIterator]()
-      : all;
-    const pieces: Pieces = async (wanted) => {
-      const taken: Buffer[] = [];
-      for (let size = 0; size < wanted; size += taken.at(-1)!.length) {
-        const { done, value } = await chunks.next().catch((cause: Error) => {
-          throw unreadable(path, `it is cut off or damaged (${cause.message})`);
-        });
-        if (done) break;
-        taken.push(value);
-      }
-      report.readBytes = file.bytesRead;
-      return taken.length === 0 ? undefined : Buffer.concat(taken);
-    };
-    const rest = yield* new RdbReader(path, scope, report).read(pieces);
+    const rest = yield* new RdbReader(name, scope, report).read(pieces);
     const behind = rest.length > 0 ? rest : await pieces(1);
     // `redis-cli --rdb -` leaves the mark of a transfer there.
-    if (behind?.includes('*')) throw unreadable(path, APPEND_ONLY);
+    if (behind?.includes('*')) throw unreadable(`cannot read ${name}: ${APPEND_ONLY}`);
+  } catch (thrown) {
+    throw stop.aborted ? stop.reason : thrown;
   } finally {
-    file.destroy();
+    await chunks.return();
   }
 }
 
-function unreadable(name: string, reason: string): DleError {
-  return new DleError('DLE_INVALID_ARGUMENT', `cannot read ${name}: ${reason}`);
+function unreadable(reason: string): DleError {
+  return new DleError('DLE_INVALID_ARGUMENT', reason);
 }
 
 /** Reads one file. A large value goes to disk, so the memory is that of its longest string. */
@@ -93,6 +84,8 @@ export class RdbReader extends Input {
   readonly #files: TemporaryFile[] = [];
   /** The bytes of the value that is being read. Those from `start` on are still in the buffer. */
   #value: { start: number; pieces: Buffer[]; length: number; file?: TemporaryFile } | undefined;
+  /** The key whose value is being read. */
+  #key: string | undefined;
   #version = 0;
   #database = 0;
   #deadline = NEVER;
@@ -111,19 +104,31 @@ export class RdbReader extends Input {
     try {
       for (;;) {
         const piece = await pieces(Math.max(PIECE_BYTES, 2 * this.left));
-        if (piece === undefined) throw unreadable(this.#name, 'it is cut off: its end is missing');
-        this.feed(piece, false);
-        const { done } = reading.next();
-        if (!this.#hasEnded) this.#checksum.add(this.buffer.subarray(0, this.at));
-        this.#keepValue();
+        const done = this.#readPiece(reading, piece);
         yield* this.#ready.splice(0);
         for (const file of this.#files.splice(0)) file.close();
         if (done) return this.bytes(this.left);
       }
-    } catch (thrown) {
-      throw thrown instanceof RdbError ? unreadable(this.#name, thrown.message) : thrown;
     } finally {
       for (const file of [...this.#files, this.#value?.file]) file?.close();
+    }
+  }
+
+  /** Returns whether the file has ended. @throws DleError, which names the key */
+  #readPiece(reading: Reading, piece: Buffer | undefined): boolean {
+    try {
+      if (piece === undefined) throw unreadable('it is cut off: its end is missing');
+      this.feed(piece, false);
+      const { done } = reading.next();
+      if (!this.#hasEnded) this.#checksum.add(this.buffer.subarray(0, this.at));
+      this.#keepValue();
+      return done === true;
+    } catch (cause) {
+      const { code, message } = DleError.from(cause, 'DLE_INVALID_ARGUMENT');
+      const key = this.#key;
+      const place =
+        key === undefined ? '' : ` at the key ${quoted(key)} in database ${this.#database}`;
+      throw new DleError(code, `cannot read ${this.#name}${place}: ${message}`, { cause });
     }
   }
 
@@ -132,7 +137,7 @@ export class RdbReader extends Input {
     const version = /^(?:REDIS|VALKEY)(\d+)$/.exec(head)?.[1];
     if (version === undefined) {
       const isLog = /^(?:\*\d|#TS|file )/.test(head);
-      throw unreadable(this.#name, isLog ? APPEND_ONLY : 'it is no RDB file');
+      throw unreadable(isLog ? APPEND_ONLY : 'it is no RDB file');
     }
     this.#version = Number(version);
     for (;;) {
@@ -141,6 +146,7 @@ export class RdbReader extends Input {
       if (code === OPCODES.moduleData) yield* this.#skipModule();
       else if (code >= OPCODES.slot) yield* this.take(() => this.#readOther(code));
       else yield* this.#readKey(code);
+      this.#key = undefined;
     }
     if (this.#version < FIRST_WITH_CHECKSUM) return;
     this.#hasEnded = true;
@@ -148,7 +154,7 @@ export class RdbReader extends Input {
     const stored = yield* this.take(() => this.bytes(8));
     // With `rdbchecksum no`, it is zero.
     if (stored.equals(expected) || stored.every((byte) => byte === 0)) return;
-    throw unreadable(this.#name, 'it is damaged: the checksum is wrong');
+    throw unreadable('it is damaged: the checksum is wrong');
   }
 
   #readOther(code: number): void {
@@ -171,14 +177,15 @@ export class RdbReader extends Input {
       const [name, value] = [this.string(), this.string()];
       if (name === 'repl-stream-db') this.streamDatabase = Number(value);
       if (/^aof-(?:base|preamble)$/.test(name) && value === '1') {
-        throw unreadable(this.#name, APPEND_ONLY);
+        throw unreadable(APPEND_ONLY);
       }
-    } else throw unreadable(this.#name, `dle does not know the code ${code}`);
+    } else throw unreadable(`dle does not know the code ${code}`);
   }
 
   *#readKey(code: number): Reading {
-    const read = code === MODULE_VALUE ? undefined : encodingOf(code, this.#version).read;
     const key = yield* this.take(() => this.string());
+    this.#key = key;
+    const read = code === MODULE_VALUE ? undefined : encodingOf(code, this.#version).read;
     const deadline = this.#deadline;
     this.#deadline = NEVER;
     const isInScope = targetOf(this.#scope, this.#database) !== undefined;
@@ -213,7 +220,7 @@ export class RdbReader extends Input {
       if (kind === 1 || kind === 2) this.length();
       else if (kind === 3 || kind === 4) this.skip(kind === 3 ? 4 : 8);
       else if (kind === 5) this.blob();
-      else if (kind !== 0) throw unreadable(this.#name, 'the data of a module is damaged');
+      else if (kind !== 0) throw unreadable('the data of a module is damaged');
       return kind !== 0;
     };
     while (yield* this.take(skipItem));

@@ -1,44 +1,27 @@
-import { randomUUID } from 'node:crypto';
-import {
-  closeSync,
-  existsSync,
-  fsyncSync,
-  openSync,
-  readSync,
-  renameSync,
-  rmSync,
-  writeFileSync,
-  writeSync,
-} from 'node:fs';
-import { dirname } from 'node:path';
-import { DleError } from '@dle/common';
+import { writeSync } from 'node:fs';
 import { Checksum, int64Text, lengthText, stringText } from '@dle/redis/internal';
 import { type Entry, NEVER, ttlOf } from './entry.js';
 import { encodedIn, FOOTER_BYTES } from './payload.js';
+import type { RdbOutput } from './rdb-output.js';
 import { OPCODES } from './rdb-reader.js';
 import { Refused } from './replies.js';
 import type { Outcome } from './report.js';
 
 /** That of Redis 5 to 6.2. A value may need a later one. */
 const FIRST_VERSION = 9;
-const PIECE_BYTES = 1024 * 1024;
+const FOR_OLDER = '; --for-redis-6 writes one for all from 6.2 on';
+/** The first Redis that loads each version. */
+const RELEASES: Readonly<Record<number, string>> = { 9: '6.2', 10: '7.0', 11: '7.2' };
 const NO_PAYLOAD = new Refused('the source refuses DUMP: finish its upgrade');
 const { fromCharCode } = String;
 
-/** Writes a file that `redis-server` loads. It gets its name when it is complete. */
+/** Writes a file that `redis-server` loads. */
 export class RdbWriter {
-  readonly #path: string;
-  readonly #draft: string;
-  readonly #descriptor: number;
+  readonly #output: RdbOutput;
   #version = FIRST_VERSION;
 
-  constructor(path: string, replaces: boolean) {
-    if (!replaces && existsSync(path)) {
-      throw new DleError('DLE_INVALID_ARGUMENT', `${path} exists: --replace overwrites it`);
-    }
-    this.#path = path;
-    this.#draft = `${path}.${randomUUID()}.part`;
-    this.#descriptor = openSync(this.#draft, 'wx+', 0o600);
+  constructor(output: RdbOutput) {
+    this.#output = output;
     this.#append(this.#head());
   }
 
@@ -58,29 +41,18 @@ export class RdbWriter {
     return outcomes;
   }
 
-  /** The version is known only now, and the checksum covers it. */
-  finish(): void {
+  /** Returns a sentence that says which Redis loads the file. */
+  async finish(): Promise<string> {
+    const { draft } = this.#output;
     this.#append(fromCharCode(OPCODES.end));
-    writeSync(this.#descriptor, this.#head(), 0);
+    // The version is known only now, and the checksum covers it.
+    writeSync(draft.descriptor, this.#head(), 0);
     const checksum = new Checksum();
-    const piece = Buffer.allocUnsafe(PIECE_BYTES);
-    let at = 0;
-    for (let size = 1; size > 0; at += size) {
-      size = readSync(this.#descriptor, piece, 0, piece.length, at);
-      checksum.add(piece.subarray(0, size));
-    }
-    writeSync(this.#descriptor, checksum.bytes, 0, 8, at);
-    fsyncSync(this.#descriptor);
-    renameSync(this.#draft, this.#path);
-    if (process.platform === 'win32') return;
-    const folder = openSync(dirname(this.#path), 'r');
-    fsyncSync(folder);
-    closeSync(folder);
-  }
-
-  close(): void {
-    closeSync(this.#descriptor);
-    rmSync(this.#draft, { force: true });
+    for (const piece of draft.pieces()) checksum.add(piece);
+    draft.append(checksum.bytes);
+    await this.#output.finish();
+    const advice = this.#version === FIRST_VERSION ? '' : FOR_OLDER;
+    return `The file loads in Redis ${RELEASES[this.#version]} or later, and in Valkey${advice}`;
   }
 
   #head(): string {
@@ -88,6 +60,6 @@ export class RdbWriter {
   }
 
   #append(text: string): void {
-    writeFileSync(this.#descriptor, text, 'latin1');
+    this.#output.draft.append(Buffer.from(text, 'latin1'));
   }
 }

@@ -157,7 +157,7 @@ function keys(count: number): string {
 }
 
 /** As `redis-cli` shows and reads a key. */
-function quoted(key: string): string {
+export function quoted(key: string): string {
   const text = key
     .slice(0, SHOWN_BYTES)
     .replace(/[^ -~]|["\\]/g, (byte) => `\\x${byte.charCodeAt(0).toString(16).padStart(2, '0')}`);

@@ -3,6 +3,7 @@ import { Copy, type CopyOptions } from './copy.js';
 import { NEVER } from './entry.js';
 import { Follower } from './follow.js';
 import { KeySet } from './key-set.js';
+import { openRdbOutput } from './rdb-output.js';
 import { readRdbFile } from './rdb-reader.js';
 import { RdbWriter } from './rdb-writer.js';
 import type { Report } from './report.js';
@@ -92,7 +93,7 @@ class Run {
     const report = this.#report;
     if (typeof source === 'string') {
       const [copy] = await this.#openTarget();
-      return await copy.all(readRdbFile(source, scope, report));
+      return await copy.all(readRdbFile(source, scope, report, this.#options.stop));
     }
     const [server, facts] = await this.#openChecked('source');
     if (typeof target === 'string') return await this.#toFile(server, facts, target);
@@ -164,8 +165,9 @@ class Run {
     });
     const source = await this.#running(server, facts, reader, await this.#open('source'));
     const expiring = new KeySet();
-    const file = new RdbWriter(path, replaces);
+    const output = await openRdbOutput(path, replaces, stop);
     try {
+      const file = new RdbWriter(output);
       for await (const { database, entries } of source.all()) {
         stop.throwIfAborted();
         const outcomes = file.put(targetOf(scope, database)!, entries);
@@ -175,9 +177,9 @@ class Run {
           if (entry.deadline !== NEVER) expiring.add(0, entry.key);
         }
       }
-      file.finish();
+      report.notes.add(await file.finish());
     } finally {
-      file.close();
+      output.close();
     }
     report.nativeKeys = reader.nativeKeys;
     // A key that has expired is no write, and it expires in the file too.

@@ -1,34 +1,70 @@
 import { randomUUID } from 'node:crypto';
 import { closeSync, openSync, readSync, unlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
+import { DleError } from '@dle/common';
 import { type Resolvers, withResolvers } from '@dle/common/internal';
 
 const SEGMENT_BYTES = 64 * 1024 * 1024;
+const PIECE_BYTES = 1024 * 1024;
+const FOLDER_VARIABLE = process.platform === 'win32' ? 'TEMP' : 'TMPDIR';
 
-/** Bytes on disk. The file has no name, so a copier that is killed leaves nothing. */
+/** Bytes on disk. */
 export class TemporaryFile {
   length = 0;
-  readonly #descriptor: number;
+  readonly descriptor: number;
+  readonly #path: string | undefined;
 
-  constructor() {
-    const path = join(tmpdir(), `dle-copy-${randomUUID()}`);
-    this.#descriptor = openSync(path, 'wx+', 0o600);
-    unlinkSync(path);
+  /**
+   * Without `path`, the file is in the temporary folder and has no name, so a copier that is killed
+   * leaves nothing.
+   *
+   * @throws DleError
+   */
+  constructor(path?: string) {
+    this.#path = path;
+    const name = path ?? join(tmpdir(), `dle-copy-${randomUUID()}`);
+    try {
+      this.descriptor = openSync(name, 'wx+', 0o600);
+    } catch (thrown) {
+      throw this.#errorOf(thrown);
+    }
+    if (path === undefined) unlinkSync(name);
   }
 
+  /** @throws DleError */
   append(bytes: Uint8Array): void {
-    writeFileSync(this.#descriptor, bytes);
+    try {
+      writeFileSync(this.descriptor, bytes);
+    } catch (thrown) {
+      throw this.#errorOf(thrown);
+    }
     this.length += bytes.length;
   }
 
   read(at: number, most: number): Buffer {
     const bytes = Buffer.allocUnsafe(Math.min(most, this.length - at));
-    return bytes.subarray(0, readSync(this.#descriptor, bytes, 0, bytes.length, at));
+    return bytes.subarray(0, readSync(this.descriptor, bytes, 0, bytes.length, at));
+  }
+
+  *pieces(): Generator<Buffer> {
+    for (let at = 0; at < this.length; at += PIECE_BYTES) yield this.read(at, PIECE_BYTES);
   }
 
   close(): void {
-    closeSync(this.#descriptor);
+    closeSync(this.descriptor);
+  }
+
+  #errorOf(cause: unknown): DleError {
+    const { code, message } = cause as NodeJS.ErrnoException;
+    // The rest of the message has the random name of the file.
+    const reason = code === 'ENOENT' ? 'it does not exist' : message.split(',', 1)[0];
+    const text =
+      this.#path === undefined
+        ? `the temporary folder ${tmpdir()} (${reason}): name another one with ${FOLDER_VARIABLE}`
+        : `the folder ${dirname(this.#path)} (${reason})`;
+    const kind = code === 'ENOSPC' || code === 'EDQUOT' ? 'DLE_DISK_FULL' : 'DLE_IO';
+    return new DleError(kind, `cannot write to ${text}`, { cause });
   }
 }
 

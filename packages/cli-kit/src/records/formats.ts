@@ -1,5 +1,6 @@
 import { extname } from 'node:path';
 import { UsageError } from '../failure.js';
+import { GZIP_ENDING } from '../gzip.js';
 import { CsvReader, csvWriter } from './csv.js';
 import { JsonReader, jsonContent, jsonlWriter, jsonWriter } from './json.js';
 import { badLine, type RecordReader, type RecordWriter } from './record-format.js';
@@ -51,7 +52,7 @@ export function writerFor(
 }
 
 function formatOfName(path = ''): FormatName | undefined {
-  return EXTENSIONS.get(extname(path).toLowerCase());
+  return EXTENSIONS.get(extname(path.replace(GZIP_ENDING, '')).toLowerCase());
 }
 
 /**

@@ -1,3 +1,4 @@
+import { GZIP_ENDING, unpacked } from '../gzip.js';
 import { type Input, STANDARD_INPUT } from '../input.js';
 import { type ReadFormat, readerFor } from './formats.js';
 import { atLine, type FileRecord, type RecordReader } from './record-format.js';
@@ -26,7 +27,9 @@ export async function* readRecords(
   input: Input,
   options: ReadOptions,
 ): AsyncGenerator<Iterable<FileRecord>, void, undefined> {
-  const text = readText(input.chunks, options.cells === 'raw');
+  const { path } = options;
+  const chunks = GZIP_ENDING.test(path) ? unpacked(path, input.chunks) : input.chunks;
+  const text = readText(chunks, options.cells === 'raw');
   // A pipe may deliver its next line much later.
   const head = await readHead(text, input.totalBytes === undefined ? 1 : HEAD_BYTES);
   // A dump writes an empty key with an empty value as a tab alone.

@@ -1,0 +1,145 @@
+import { randomUUID } from 'node:crypto';
+import * as fs from 'node:fs';
+import { Socket } from 'node:net';
+import { dirname } from 'node:path';
+import { addAbortSignal, type Writable } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { GZIP_ENDING, isFile, linkedPath, type Target, withGzip } from '@dle/cli-kit';
+import { DleError } from '@dle/common';
+import { TemporaryFile } from './spool.js';
+
+const READER_POLL_MS = 50;
+
+/** Where an RDB file goes. It is built in a draft, because its first bytes are known last. */
+export interface RdbOutput {
+  readonly draft: TemporaryFile;
+  /** Passes on the complete draft. */
+  finish(): Promise<void>;
+  /** Removes what is left. */
+  close(): void;
+}
+
+/** Opens a file, a pipe, a device or standard output. @throws DleError */
+export async function openRdbOutput(
+  path: string,
+  replaces: boolean,
+  stop: AbortSignal,
+): Promise<RdbOutput> {
+  const existing = isFile(path) ? fs.statSync(path, { throwIfNoEntry: false }) : undefined;
+  if (existing?.isDirectory() || /[\\/]$/.test(path)) {
+    throw new DleError('DLE_INVALID_ARGUMENT', `${path} is a folder: name a file in it`);
+  }
+  if (!replaces && (existing?.isFile() || existing?.isBlockDevice())) {
+    throw new DleError('DLE_INVALID_ARGUMENT', `${path} exists: --replace overwrites it`);
+  }
+  if (isFile(path) && existing?.isFile() !== false) {
+    return fileOutput(await linkedPath(path), GZIP_ENDING.test(path), existing, stop);
+  }
+  const draft = new TemporaryFile();
+  try {
+    return streamOutput(path, await openStream(path, existing, stop), draft, stop);
+  } catch (thrown) {
+    draft.close();
+    throw stop.aborted ? stop.reason : thrown;
+  }
+}
+
+/** The file gets its name when it is complete, and the owner and mode of the one that it replaces. */
+function fileOutput(
+  path: string,
+  isPacked: boolean,
+  existing: fs.Stats | undefined,
+  stop: AbortSignal,
+): RdbOutput {
+  const name = `${path}.${randomUUID()}.part`;
+  const file = new TemporaryFile(name);
+  const draft = isPacked ? new TemporaryFile(`${name}.rdb`) : file;
+  if (isPacked) fs.unlinkSync(`${name}.rdb`);
+  return {
+    draft,
+    async finish() {
+      if (isPacked) await pass(draft, true, async (bytes) => file.append(bytes), stop);
+      if (existing !== undefined) takeOver(file.descriptor, existing);
+      fs.fsyncSync(file.descriptor);
+      fs.renameSync(name, path);
+      if (process.platform === 'win32') return;
+      const folder = fs.openSync(dirname(path), 'r');
+      fs.fsyncSync(folder);
+      fs.closeSync(folder);
+    },
+    close() {
+      for (const one of new Set([file, draft])) one.close();
+      fs.rmSync(name, { force: true });
+    },
+  };
+}
+
+function takeOver(descriptor: number, { uid, gid, mode }: fs.Stats): void {
+  try {
+    fs.fchownSync(descriptor, uid, gid);
+    fs.fchmodSync(descriptor, mode & 0o777);
+  } catch {
+    // Only root may give a file away. It stays private then.
+  }
+}
+
+async function openStream(
+  path: string,
+  existing: fs.Stats | undefined,
+  stop: AbortSignal,
+): Promise<Writable> {
+  // Other commands end with code 0 if their reader stops early. An export has failed then.
+  if (existing === undefined) return process.stdout.removeAllListeners('error');
+  if (!existing.isFIFO()) return fs.createWriteStream(path, { fd: fs.openSync(path, 'w') });
+  // Ctrl-C could not end a blocking call that waits for the reader.
+  for (; ; await sleep(READER_POLL_MS, undefined, { signal: stop })) {
+    try {
+      const fd = fs.openSync(path, fs.constants.O_WRONLY | fs.constants.O_NONBLOCK);
+      return addAbortSignal(stop, new Socket({ fd, readable: false }));
+    } catch (thrown) {
+      if ((thrown as NodeJS.ErrnoException).code !== 'ENXIO') throw thrown;
+    }
+  }
+}
+
+function streamOutput(
+  path: string,
+  stream: Writable,
+  draft: TemporaryFile,
+  stop: AbortSignal,
+): RdbOutput {
+  // The callback of the write gets the error too.
+  stream.on('error', () => {});
+  const write = async (bytes: Uint8Array): Promise<void> => {
+    const cause = await new Promise<Error | null | undefined>((done) => stream.write(bytes, done));
+    stop.throwIfAborted();
+    if (!cause) return;
+    const isClosed = (cause as NodeJS.ErrnoException).code === 'EPIPE';
+    const reason = isClosed ? 'its reader has ended' : cause.message;
+    const name = isFile(path) ? path : 'standard output';
+    throw new DleError('DLE_IO', `cannot write to ${name}: ${reason}`, { cause });
+  };
+  return {
+    draft,
+    finish: () => pass(draft, GZIP_ENDING.test(path), write, stop),
+    close() {
+      draft.close();
+      if (isFile(path)) stream.destroy();
+    },
+  };
+}
+
+async function pass(
+  draft: TemporaryFile,
+  isPacked: boolean,
+  write: Target['write'],
+  stop: AbortSignal,
+): Promise<void> {
+  const plain: Target = { write, finish: async () => {}, abandon: async () => {} };
+  const target = isPacked ? await withGzip(plain) : plain;
+  for (const piece of draft.pieces()) {
+    stop.throwIfAborted();
+    await target.write(piece);
+  }
+  await target.finish();
+}
