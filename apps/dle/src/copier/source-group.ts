@@ -165,7 +165,7 @@ export class SourceGroup {
       ? replicasIn(facts)
       : [{ host: facts.get('master_host')!, port: Number(facts.get('master_port')) }];
     for (const { host, port } of named) {
-      const server = { ...this.#named, host, port };
+      const server = { ...this.#named, host, port, path: undefined };
       if (!this.#known.has(addressOf(server))) this.#known.set(addressOf(server), server);
     }
   }
@@ -192,6 +192,6 @@ export function replicasIn(facts: Facts): { host: string; port: number; lagSecon
   });
 }
 
-function addressOf({ host, port }: Pick<Server, 'host' | 'port'>): string {
-  return `${host}:${port}`;
+function addressOf({ host, port, path }: Pick<Server, 'host' | 'port' | 'path'>): string {
+  return path ?? `${host}:${port}`;
 }

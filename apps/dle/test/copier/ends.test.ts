@@ -10,15 +10,15 @@ import { gunzipSync } from 'node:zlib';
 import { hasRedis } from '@dle/redis/testing';
 import { Certificates, freePorts } from '@dle/server/testing';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { copy, DLE, following, until } from '../support/copying.js';
 import {
   startSource,
   startTarget,
   type TestServer,
   temporaryFolder,
 } from '../support/import-servers.js';
-import { copy } from '../support/copying.js';
-import { VERSIONS } from '../support/redis-processes.js';
-import { DLE, shell } from '../support/shell.js';
+import { startProcess, startReplica, VERSIONS } from '../support/redis-processes.js';
+import { shell } from '../support/shell.js';
 
 /** More than a pipe holds, and than the copier keeps in memory. */
 const LARGE = randomBytes(3 * 2 ** 20).toString('latin1');
@@ -173,6 +173,26 @@ describe.skipIf(!hasRedis())('with Redis (needs redis-server)', () => {
     expect(await shell(folder, `dle import-redis unix://${folder}/none ${node.url}`)).toMatchObject(
       failure(`the source ${folder}/none: connect ENOENT`),
     );
+  });
+
+  test('--follow goes from a Unix socket to the next master', async () => {
+    const [source, node] = [await startProcess(['unixsocket socket']), await startTarget()];
+    const replica = await startReplica(source);
+    const report = await following(`unix://${source.folder}/socket`, node.url, async () => {
+      await source.send('SET before 1', 'FAILOVER');
+      await until(replica, 'ROLE', /master/);
+      await until(source, 'INFO replication', /master_link_status:up/);
+      await source.stop('SIGKILL');
+      await replica.send('SET after 1');
+    });
+    expect(report.isComplete, report.summary()).toBe(true);
+    expect(await node.send('EXISTS before after')).toEqual([':2\r\n']);
+  });
+
+  test('--follow names a temporary folder that is missing', async () => {
+    const [source, node] = [await startProcess(), await startTarget()];
+    const line = `TMPDIR=/no/where dle import-redis ${source.url} ${node.url} --follow`;
+    expect(await shell(source.folder, line)).toMatchObject(failure('temporary folder /no/where'));
   });
 
   test('a folder of append-only files is refused with advice', async () => {

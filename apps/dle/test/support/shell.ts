@@ -1,9 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { fileURLToPath } from 'node:url';
 import { onTestFinished } from 'vitest';
-
-export const DLE: string = fileURLToPath(new URL('../../bin/dle.js', import.meta.url));
+import { DLE } from './copying.js';
 
 export interface Ended {
   readonly code: number | null;
