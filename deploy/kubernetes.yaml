@@ -1,7 +1,8 @@
-# Three nodes with TLS. It needs two secrets, which docs/operate.md shows how to make:
+# Three nodes with TLS. It needs three secrets, which docs/operate.md shows how to make:
 #   dle-tls    tls.crt, tls.key, ca.crt: valid for dle.NAMESPACE.svc, *.dle.NAMESPACE.svc and
 #              dle-redis.NAMESPACE.svc
 #   dle-admin  token: the secret of an administrator
+#   dle-backup token: one of a role that may only back up; only the CronJob needs it
 apiVersion: v1
 kind: Service
 metadata:
@@ -54,6 +55,7 @@ spec:
     spec:
       # Else Kubernetes sets variables that look like settings.
       enableServiceLinks: false
+      automountServiceAccountToken: false
       terminationGracePeriodSeconds: 30
       # With the settings of the container below, this meets the pod security standard "restricted".
       securityContext:
@@ -117,9 +119,13 @@ spec:
             capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: data, mountPath: /data }
+            # For the commands that "kubectl exec" runs here, such as "dle import-redis".
+            - { name: tmp, mountPath: /tmp }
             - { name: tls, mountPath: /tls, readOnly: true }
             - { name: admin, mountPath: /admin, readOnly: true }
       volumes:
+        - name: tmp
+          emptyDir: {}
         - name: tls
           secret: { secretName: dle-tls }
         - name: admin
@@ -149,9 +155,12 @@ spec:
   concurrencyPolicy: Forbid
   jobTemplate:
     spec:
+      # Six hours. A job that hangs would keep all later ones from starting.
+      activeDeadlineSeconds: 21600
       template:
         spec:
           enableServiceLinks: false
+          automountServiceAccountToken: false
           restartPolicy: OnFailure
           securityContext:
             runAsNonRoot: true
@@ -169,19 +178,22 @@ spec:
                   valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
                 - { name: DLE_ENDPOINTS, value: "dle.$(POD_NAMESPACE).svc:9001" }
                 - { name: DLE_TLS_CA, value: /tls/ca.crt }
-                - { name: DLE_TOKEN_FILE, value: /admin/token }
+                - { name: DLE_TOKEN_FILE, value: /token/token }
               securityContext:
                 allowPrivilegeEscalation: false
                 readOnlyRootFilesystem: true
                 capabilities: { drop: [ALL] }
               volumeMounts:
                 - { name: backups, mountPath: /backups }
+                - { name: tmp, mountPath: /tmp }
                 - { name: tls, mountPath: /tls, readOnly: true }
-                - { name: admin, mountPath: /admin, readOnly: true }
+                - { name: token, mountPath: /token, readOnly: true }
           volumes:
             - name: backups
               persistentVolumeClaim: { claimName: dle-backups }
+            - name: tmp
+              emptyDir: {}
             - name: tls
               secret: { secretName: dle-tls, items: [{ key: ca.crt, path: ca.crt }] }
-            - name: admin
-              secret: { secretName: dle-admin }
+            - name: token
+              secret: { secretName: dle-backup }

@@ -2,15 +2,17 @@
 
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { createNode } from '@dle/server';
-import { createClusterOfLevel, freePorts } from '@dle/server/testing';
+import { Certificates, createClusterOfLevel, freePorts } from '@dle/server/testing';
 import { expect, it, onTestFinished } from 'vitest';
 import { nameOfBackup } from '../src/backup/kept-backups.js';
+import { startTarget, temporaryFolder } from './support/import-servers.js';
+import { shell } from './support/shell.js';
 
 const DLE = fileURLToPath(new URL('../bin/dle.js', import.meta.url));
 
@@ -82,4 +84,29 @@ it('a backup can be made and verified before the upgrade of the cluster is finis
   const { stdout, stderr } = await promisify(execFile)(process.execPath, [DLE, ...words]);
   expect(stdout).toMatch(/; verified\n$/);
   expect(stderr).toContain('the metrics do not show this backup');
+});
+
+it('the backup job of Kubernetes works with the token of the manual (needs openssl)', async () => {
+  const read = (path: string) => readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8');
+  const [[port], folder] = [await freePorts(1), temporaryFolder()];
+  const files = new Certificates(folder);
+  files.authority();
+  files.make('node');
+  const [tlsCa, tlsCert, tlsKey] = ['ca.crt', 'node.crt', 'node.key'].map((name) =>
+    files.path(name),
+  );
+  const adminToken = 't'.repeat(40);
+  await startTarget({ port: port!, tls: 'required', tlsCa, tlsCert, tlsKey, adminToken });
+  const run = (script: string) => shell(folder, `set -e; export DLE_TLS_CA=ca.crt; ${script}`);
+  const steps = read('docs/operate.md')
+    .match(/(?<=^kubectl exec dle-0 -- ).*/gm)!
+    .join('\n');
+  const local = steps.replaceAll('dle.default.svc:9001', `127.0.0.1:${port}`);
+  expect(await run(`export DLE_ADMIN_TOKEN=${adminToken}; ${local}`)).toMatchObject({ code: 0 });
+  const [, words] = /command: \[(.*)\]/.exec(read('deploy/kubernetes.yaml'))!;
+  const command = words!.replaceAll(',', '').replace('/backups', '.');
+  const asJob = `export DLE_TOKEN_FILE=backup.token DLE_ENDPOINTS=127.0.0.1:${port}`;
+  const out = expect.stringContaining('verified');
+  expect(await run(`${asJob}; ${command}`)).toEqual({ code: 0, out, err: '' });
+  expect((await run(`${asJob}; dle put a b`)).err).toContain('DLE_FORBIDDEN');
 });

@@ -78,9 +78,15 @@ it('the Kubernetes files have only known fields, and dle knows all settings in t
   ]);
 });
 
-it('the pods meet the security standard "restricted", and use an image that was loaded', () => {
+/** Returns the part of the Kubernetes file that has the template of the pods of `kind`. */
+function workloadOf(kind: string) {
   const documents = parseAllDocuments(read('kubernetes.yaml')).map((each) => each.toJS());
-  const { spec } = documents.find(({ kind }) => kind === 'StatefulSet').spec.template;
+  const { spec } = documents.find((document) => document.kind === kind);
+  return spec.jobTemplate?.spec ?? spec;
+}
+
+it.each(['StatefulSet', 'CronJob'])('the pods of the %s meet the standard "restricted"', (kind) => {
+  const { spec } = workloadOf(kind).template;
   // https://kubernetes.io/docs/concepts/security/pod-security-standards/#restricted
   const [, user] = /^USER (\d+)/m.exec(read('Dockerfile'))!;
   expect(spec.securityContext).toMatchObject({
@@ -91,8 +97,13 @@ it('the pods meet the security standard "restricted", and use an image that was 
     seccompProfile: { type: 'RuntimeDefault' },
   });
   expect(spec).not.toHaveProperty('hostNetwork');
-  for (const volume of spec.volumes) expect(Object.keys(volume)).toEqual(['name', 'secret']);
+  expect(spec.automountServiceAccountToken).toBe(false);
+  for (const volume of spec.volumes) {
+    expect(`${Object.keys(volume)}`).toMatch(/^name,(?:secret|emptyDir|persistentVolumeClaim)$/);
+  }
+  expect(spec.volumes).toContainEqual({ name: 'tmp', emptyDir: {} });
   for (const container of spec.containers) {
+    expect(container.volumeMounts).toContainEqual({ name: 'tmp', mountPath: '/tmp' });
     expect(container.imagePullPolicy).toBe('IfNotPresent');
     expect(container.securityContext).toEqual({
       allowPrivilegeEscalation: false,
@@ -100,6 +111,15 @@ it('the pods meet the security standard "restricted", and use an image that was 
       capabilities: { drop: ['ALL'] },
     });
   }
+});
+
+it('the backup job ends before the next one, and has no secret of the nodes', () => {
+  const { activeDeadlineSeconds, template } = workloadOf('CronJob');
+  expect(activeDeadlineSeconds).toBeLessThan(86_400);
+  expect(template.spec.volumes.flatMap(({ secret }: { secret?: object }) => secret ?? [])).toEqual([
+    { secretName: 'dle-tls', items: [{ key: 'ca.crt', path: 'ca.crt' }] },
+    { secretName: 'dle-backup' },
+  ]);
 });
 
 it.each(['dle.service', 'Dockerfile'])(

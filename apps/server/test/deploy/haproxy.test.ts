@@ -1,0 +1,136 @@
+// @module-tag long
+
+/** Runs deploy/haproxy.cfg in front of three nodes, with a name server of the test. */
+import { spawn, spawnSync } from 'node:child_process';
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Redis } from 'ioredis';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { freePorts, ProcessCluster } from '../../src/testing/index.js';
+import { eventually, PATIENCE_MS, STEADY_ELECTION_MS } from '../support/eventually.js';
+
+const HOST = '127.0.0.1';
+/** Debian has it in a folder that only root searches. */
+const env = { PATH: `${process.env.PATH}:/usr/sbin` };
+const hasHaproxy = spawnSync('haproxy', ['-v'], { env }).error === undefined;
+const [NO_ERROR, NO_SUCH_NAME] = [0x8180, 0x8183];
+/** A record of type A for the name of the question, with the address of `HOST`. */
+const ANSWER = Buffer.from('c00c000100010000000100047f000001', 'hex');
+
+/** While `knows` is true, each name has the address of this machine. */
+async function startNameServer(): Promise<{ port: number; knows: boolean }> {
+  const socket = createSocket('udp4');
+  onTestFinished(() => void socket.close());
+  await once(socket.bind(0, HOST), 'listening');
+  const server = { port: socket.address().port, knows: false };
+  socket.on('message', (query, from) => {
+    const reply = Buffer.from(query.subarray(0, query.indexOf(0, 12) + 5));
+    const answers = server.knows && reply.readUInt16BE(reply.length - 4) === 1 ? [ANSWER] : [];
+    reply.writeUInt16BE(server.knows ? NO_ERROR : NO_SUCH_NAME, 2);
+    reply.writeUInt16BE(answers.length, 6);
+    reply.writeUInt16BE(0, 10);
+    socket.send(Buffer.concat([reply, ...answers]), from.port, from.address);
+  });
+  return server;
+}
+
+/** `host` is the name of all nodes. */
+async function start(host: string, edit = (text: string): string => text) {
+  const cluster = await ProcessCluster.create({ redis: true, http: true });
+  onTestFinished(() => cluster.destroy());
+  cluster.startAll();
+  const leader = await cluster.leader(PATIENCE_MS);
+  const [dns, [port]] = [await startNameServer(), await freePorts(1)];
+  // The period replaces the default of 30 seconds, unless the file has one behind it.
+  let text = readFileSync(new URL('../../../../deploy/haproxy.cfg', import.meta.url), 'utf8')
+    .replace(':6380', `:${port}`)
+    .replace('parse-resolv-conf', `nameserver own ${HOST}:${dns.port}\n  hold nx 100ms`);
+  for (const [at, redisPort] of cluster.redisPorts.entries()) {
+    const id = at + 1;
+    const check = await eventually(`node ${id}`, async () => {
+      const response = await cluster.http(id, '/servez').catch(() => undefined);
+      return response?.ok ? new URL(response.url) : undefined;
+    });
+    text = text.replace(`node${id}:6379 port 9101`, `${host}:${redisPort} port ${check.port}`);
+  }
+  const path = join(cluster.dataDir, 'haproxy.cfg');
+  writeFileSync(path, edit(text));
+  const proxy = spawn('haproxy', ['-db', '-f', path], { env });
+  onTestFinished(() => void proxy.kill('SIGKILL'));
+  let log = '';
+  proxy.stderr.on('data', (chunk) => (log += chunk));
+  const connect = (): Redis => {
+    const redis = new Redis({ host: HOST, port: port!, retryStrategy: () => null });
+    onTestFinished(() => redis.disconnect());
+    return redis.on('error', () => {});
+  };
+  /** Each goes to the node with the fewest connections. */
+  const connectToAll = async (): Promise<Redis[]> => {
+    const clients = [connect(), connect(), connect()];
+    const infos = await Promise.all(clients.map((client) => client.info('server')));
+    const ports = infos.map((info) => Number(/tcp_port:(\d+)/.exec(info)![1]));
+    expect(ports.toSorted(), log).toEqual(cluster.redisPorts.toSorted());
+    return cluster.redisPorts.map((one) => clients[ports.indexOf(one)]!);
+  };
+  const isServing = async (): Promise<boolean> => {
+    const probe = connect();
+    const answers = await probe.ping().then(Boolean, () => false);
+    if (answers) await Promise.all([once(probe, 'end'), probe.quit()]);
+    return answers;
+  };
+  return { cluster, leader, dns, connect, connectToAll, isServing, log: () => log };
+}
+
+describe.skipIf(!hasHaproxy)('deploy/haproxy.cfg (needs haproxy)', { timeout: 120_000 }, () => {
+  it('serves names from /etc/hosts, also after all periods of DNS have ended', async () => {
+    const { isServing, connectToAll } = await start('localhost', (text) =>
+      text.replaceAll(/(hold \w+) \w+/g, '$1 100ms'),
+    );
+    await eventually('the proxy', isServing);
+    await sleep(3_000);
+    await connectToAll();
+  });
+
+  it('finds nodes whose names come into DNS later, and keeps them if DNS fails', async () => {
+    // The name server of the system is not asked.
+    const { dns, isServing, connectToAll, log } = await start('node.test', (text) =>
+      text.replaceAll('init-addr libc,none', 'init-addr none'),
+    );
+    expect(await isServing()).toBe(false);
+    dns.knows = true;
+    await eventually('three nodes', () => log().match(/is UP\/READY/g)?.length === 3);
+    const clients = await connectToAll();
+    dns.knows = false;
+    await sleep(2_000);
+    for (const client of clients) expect(await client.ping()).toBe('PONG');
+  });
+
+  it('keeps the sessions of a node in a long script, and closes those of one that hangs', async () => {
+    vi.stubEnv('DLE_ELECTION_TIMEOUT_MS', `${STEADY_ELECTION_MS}`);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const { cluster, leader, connect, connectToAll, isServing } = await start(HOST);
+    await eventually('the proxy', isServing);
+    const workers = await connectToAll();
+    await expect(workers[leader - 1]!.eval('while true do end', 0)).rejects.toMatchObject({
+      name: 'ReplyError',
+    });
+    const jobs = workers.map((worker, at) => worker.brpop(`jobs:${at}`, 0).catch(String));
+    const hanging = leader % 3;
+    process.kill(cluster.server(hanging + 1).pid!, 'SIGSTOP');
+    onTestFinished(() =>
+      cluster
+        .server(hanging + 1)
+        .stop('SIGKILL')
+        .then(() => {}),
+    );
+    expect(await jobs[hanging]).toContain('Connection is closed');
+    for (const [at, job] of jobs.entries()) {
+      if (at === hanging) continue;
+      await connect().lpush(`jobs:${at}`, 'job');
+      expect(await job).toEqual([`jobs:${at}`, 'job']);
+    }
+  });
+});
