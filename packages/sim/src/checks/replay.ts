@@ -136,15 +136,25 @@ class Replay {
     // A call that finds the key deleted returns the same revision as the call that deleted it.
     const isDue = [...written.keys()].every((key) => this.#isDue(key, writtenAt));
     const exact = told.find((one) => isAnswer(one.call, one.evaluation));
+    // A call that an equal one of unknown outcome has beaten returns the revision of that one.
+    const unknown = exact ? undefined : this.#openCallOf(entry, written, session, isDue);
     const cause = exact ?? (isDue ? undefined : told[0]);
-    if (cause !== undefined) {
-      const { call, evaluation } = cause;
-      this.#done.splice(this.#done.indexOf(call), 1);
-      this.#compareAnswer(call, evaluation);
-      if (index <= call.least) this.#complain(call, `its entry is before revision ${call.least}`);
-      if (session !== undefined && exact !== undefined) this.#clients.set(session, call.client);
-      return evaluation;
-    }
+    if (unknown !== undefined || cause === undefined) return unknown;
+    const { call, evaluation } = cause;
+    this.#done.splice(this.#done.indexOf(call), 1);
+    this.#compareAnswer(call, evaluation);
+    if (index <= call.least) this.#complain(call, `its entry is before revision ${call.least}`);
+    if (session !== undefined && exact !== undefined) this.#clients.set(session, call.client);
+    return evaluation;
+  }
+
+  /** `isDue`: whether an expiry could have written the entry too. */
+  #openCallOf(
+    { index, writtenAt }: LedgerEntry,
+    written: Writes,
+    session: string | undefined,
+    isDue: boolean,
+  ): Evaluation | undefined {
     // Calls with conditions first, because they are less likely to match by chance.
     const open = [...this.#open].sort((a, b) => b.conditions.length - a.conditions.length);
     const client = session && this.#clients.get(session);
