@@ -72,6 +72,13 @@ groups:
         annotations:
           summary: A node is about to run out of memory
           action: "Raise --max-old-space-size in NODE_OPTIONS, and restart the node."
+      - alert: DleNodeDegraded
+        expr: dle_degraded > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "The node {{ $labels.instance }} is much slower than the others: {{ $labels.cause }}"
+          action: "Run dle status. Give a node that is far away on purpose a lower --priority."
       - alert: DleManyConnections
         expr: sum without (port) (dle_connections) > 0.8 * dle_connections_limit
         for: 10m

@@ -104,6 +104,10 @@ export interface NodeStatus {
   readonly reason?: string | undefined;
   /** Why the node cannot keep a leader, as words for users that follow its name. */
   readonly instability?: string | undefined;
+  /** Why the node is much slower than the others, as a clause for users. */
+  readonly degraded?: string | undefined;
+  /** The setting `priority`. Undefined until the node is in a cluster. */
+  readonly priority?: number | undefined;
   /** Undefined until the node is in a cluster. */
   readonly electionTimeoutMs?: number | undefined;
   readonly term: number;
@@ -167,6 +171,8 @@ export function parseStatus(control: unknown): NodeStatus {
     role: fields.oneOf('role', ROLES),
     reason: fields.optionalText('reason', MAX_SENTENCE_LENGTH),
     instability: fields.optionalText('instability', MAX_SENTENCE_LENGTH),
+    degraded: fields.optionalText('degraded', MAX_SENTENCE_LENGTH),
+    priority: fields.optionalInteger('priority'),
     electionTimeoutMs: fields.optionalInteger('electionTimeoutMs'),
     term: fields.integer('term'),
     leader: fields.optionalInteger('leader'),

@@ -81,6 +81,8 @@ export interface Endpoint {
   /** Its `Backend.node`. Without it, the node is never named as the master. */
   readonly node?: number;
   readonly isLeader?: boolean;
+  /** A node with a higher one is preferred as the master. */
+  readonly priority?: number | undefined;
   /** Whether its release names itself as the master. */
   readonly isOutdated?: boolean;
 }
@@ -211,6 +213,8 @@ export interface Backend {
   setEventFlags(flags: string, caller: Caller): Promise<void>;
   /** Whether this node can serve nothing, so that clients have to go to another one. */
   readonly isCutOff: boolean;
+  /** Whether this node serves, but so much worse than another one that it must not be the master. */
+  readonly isDegraded?: boolean;
   /** Says why this node cannot serve, for `PING` and `INFO`. An election is no reason. */
   problem?(): string | undefined | Promise<string | undefined>;
   /** False during an election, and before the node is cut off. */

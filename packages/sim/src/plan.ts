@@ -43,6 +43,8 @@ export interface Plan {
   readonly workload: WorkloadPlan;
   readonly operator: OperatorPlan;
   readonly coordination: CoordinationPlan;
+  /** The priorities of the first nodes. Most runs have none. */
+  readonly priorities?: readonly number[];
   /** Only in runs with Redis clients. */
   readonly redis?: RedisPlan;
 }
@@ -488,4 +490,9 @@ function drawTuning(
       maxInflightBytes: maxAppendBytes * dice.pick([1, 3, 20]),
     },
   };
+}
+
+export function drawPriorities(dice: Dice): Pick<Plan, 'priorities'> {
+  if (!dice.chance(0.15)) return {};
+  return { priorities: Array.from({ length: 4 }, () => dice.pick([0, 50, 100])) };
 }

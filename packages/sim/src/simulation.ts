@@ -26,7 +26,7 @@ import { type Machine, REDIS_PORT } from './cluster/machine.js';
 import { SimCluster } from './cluster/sim-cluster.js';
 import { Nemesis } from './faults/nemesis.js';
 import { OneFault } from './faults/one-fault.js';
-import { drawPlan, type Plan } from './plan.js';
+import { drawPlan, drawPriorities, type Plan } from './plan.js';
 import { pageProblems } from './redis/page-problems.js';
 import { hasRedisClients, withRedisClients } from './redis/redis-plan.js';
 import { drawThresholds, type ThresholdPlan, withThresholds } from './thresholds.js';
@@ -46,6 +46,8 @@ const TIMEOUTS_TO_SETTLE = 100;
 const TIMEOUTS_TO_TAKE_OVER = 30;
 /** Time until a client gives up a hanging node and tries another one. */
 const MS_TO_FIND_ANOTHER = 10_000;
+/** Earlier faults count for ten seconds, and may have made another node degraded for longer. */
+const MS_TO_STEP_AROUND = 30_000;
 /** Longest time until every client operation has ended. */
 const CLIENTS_END_MS = 30_000;
 /** Redis clients empty their queues and read all their keys at the end. */
@@ -177,7 +179,7 @@ class Simulation {
     this.#seed = seed;
     this.#runHistory = runHistory;
     const dice = new Dice(seed, 0);
-    const plan = drawPlan(dice, new Dice(seed, 1));
+    const plan = { ...drawPlan(dice, new Dice(seed, 1)), ...drawPriorities(new Dice(seed, 4)) };
     const hasRedis = options.redis === true || hasRedisClients(seed);
     this.thresholds = drawThresholds(new Dice(seed, 3));
     const hasParcels = hasRedis && this.thresholds.server.parcelPartBytes !== undefined;
@@ -321,6 +323,13 @@ class Simulation {
     await this.#within(ms, `continue to serve after: ${fault.what}`, () =>
       workload.isServedSince(since),
     );
+    if (fault.isSlowness) {
+      const what = `step around a slow node after: ${fault.what}`;
+      await this.#within(MS_TO_STEP_AROUND, what, () => fault.isSteppedAround);
+      const at = cluster.time.now;
+      await this.#within(ms, `serve after it did ${what}`, () => workload.isServedSince(at));
+      cluster.coverage.count('slow node stepped around');
+    }
     cluster.coverage.count('single fault survived');
     fault.end();
     await this.#eventually('repair its data', () => isServing(cluster, cluster.invariants.commit));

@@ -438,9 +438,11 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
    * Moves the leadership. If the leader stops meanwhile, the outcome is unknown. The client must
    * not retry the request, because that could move the leadership twice.
    */
-  async #transfer({ raft, changes }: Consensus, target: number | undefined): Promise<Answer> {
+  async #transfer(consensus: Consensus, target: number | undefined): Promise<Answer> {
+    const { raft, changes, leaderChoice } = consensus;
     try {
-      const { id, address } = await changes.transfer(target);
+      leaderChoice.announceChoice(raft.core.term, target);
+      const { id, address } = await changes.transfer(target ?? leaderChoice.successor());
       return transferResult({ node: id, leader: address });
     } catch (thrown) {
       if (raft.stopped === undefined) throw thrown;

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 import { type Clock, systemClock } from '@dle/common';
 import { nativeBinding } from '@dle/storage/internal';
+import { processCpuMs } from '../shared/process-cpu.js';
 
 export type Load = 'busy' | 'long step' | 'calm' | 'resting';
 
@@ -174,11 +175,6 @@ export function workMeter(
     before = now;
     return workedMs;
   };
-}
-
-function processCpuMs(): number {
-  const { user, system } = process.cpuUsage();
-  return (user + system) / 1_000;
 }
 
 /** Returns the processor time of this thread. NaN without /proc, or without a free descriptor. */

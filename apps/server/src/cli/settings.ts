@@ -58,6 +58,7 @@ const DESCRIBED: Readonly<Record<SettingName, Described>> = {
   replaceLost: {
     describe: 'with --id auto: replace the member that had this address and lost its data',
   },
+  priority: { describe: 'a healthy node with the highest priority leads: 0 to 100' },
   dataDir: { describe: 'the node keeps its data in <data-dir>/node-<id>' },
   http: { describe: 'port for health and metrics, or host:port (default: none)' },
   httpNames: { describe: 'additional host names of the console, separated by commas' },

@@ -1,4 +1,5 @@
 import { type Clock, DleError } from '@dle/common';
+import type { Degradation } from '../health/node-health.js';
 import type { Waits } from '../shared/waits.js';
 import type { Consensus } from './raft-runner.js';
 import { waitForReadIndex } from './read-index.js';
@@ -42,13 +43,20 @@ export class Availability {
 
   /** Whether its clients have to go to another node. */
   get isCutOff(): boolean {
-    return this.#leaderlessMs() > this.#components.waits.cutOffMs;
+    const { consensus, waits } = this.#components;
+    return this.#leaderlessMs() > waits.cutOffMs || consensus()?.health.isStuck === true;
+  }
+
+  /** Why clients are better off at another node, if they are. */
+  get degradation(): Degradation | undefined {
+    return this.#components.consensus()?.health.degradation;
   }
 
   /** Waits only while the node has not caught up, and for `answerMs` at most. */
   problem(): Problem | Promise<Problem> {
     const { consensus, waits } = this.#components;
     if (this.#leaderlessMs() > waits.leaderMs) return 'it has no contact with a leader';
+    if (consensus()?.health.isStuck) return 'its data is behind that of the other members';
     if (this.#caughtUpOn !== undefined && this.#caughtUpOn === consensus()) return undefined;
     this.#check ??= this.#catchUp().finally(() => {
       this.#check = undefined;

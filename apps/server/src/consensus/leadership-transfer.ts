@@ -34,7 +34,7 @@ export async function transferBeforeStop(clock: Clock, consensus: Consensus): Pr
   while (isLeading() && clock.now() < deadline) {
     const voters = otherVoters(consensus);
     if (!voters.mayFormQuorumSoon) break;
-    const isDone = voters.canFormQuorum && (await transfer(clock, raft, deadline));
+    const isDone = voters.canFormQuorum && (await transfer(clock, consensus, deadline));
     await sleep(clock, isDone ? REDIRECT_MS : RETRY_MS);
   }
   if (!isLeading() || !otherVoters(consensus).formQuorumWithLeader) return;
@@ -46,10 +46,14 @@ export async function transferBeforeStop(clock: Clock, consensus: Consensus): Pr
 }
 
 /** Resolves to whether another node leads. */
-function transfer(clock: Clock, raft: Consensus['raft'], deadline: number): Promise<boolean> {
+function transfer(
+  clock: Clock,
+  { raft, leaderChoice }: Consensus,
+  deadline: number,
+): Promise<boolean> {
   return new Promise((resolve) => {
     const cancel = clock.setTimer(() => resolve(false), deadline - clock.now());
-    raft.transfer(undefined, (error) => {
+    raft.transfer(leaderChoice.successor(), (error) => {
       cancel();
       resolve(error === undefined);
     });

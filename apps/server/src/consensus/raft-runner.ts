@@ -7,6 +7,7 @@ import type { SlowLog } from '@dle/redis';
 import { Coordinator } from '../coordination/coordinator.js';
 import type { ChangeFeed } from '../feed/change-feed.js';
 import type { ObservedKeys } from '../feed/observed-keys.js';
+import type { NodeHealth } from '../health/node-health.js';
 import type { IdentifyComponents } from '../peers/identify.js';
 import type { PeerTransport } from '../peers/peer-transport.js';
 import type { Replica } from '../replica/replica.js';
@@ -20,6 +21,7 @@ import type { Waits } from '../shared/waits.js';
 import type { SnapshotSender } from '../snapshots/snapshot-sender.js';
 import { LongPolls } from '../waiting/long-polls.js';
 import { Watches } from '../watches/watches.js';
+import type { LeaderChoice } from './leader-choice.js';
 import { MemberChanges } from './member-changes.js';
 
 const MAX_PROPOSAL_BYTES = 64 * 1024 ** 2;
@@ -38,6 +40,8 @@ export interface Consensus {
   readonly raft: RaftNode<LogProposal>;
   readonly transport: PeerTransport;
   readonly changes: MemberChanges;
+  readonly health: NodeHealth;
+  readonly leaderChoice: LeaderChoice;
   readonly coordinator: Coordinator;
   readonly polls: LongPolls;
   readonly watches: Watches;
@@ -69,6 +73,8 @@ const REPLACEMENTS = {
 
 export interface RaftRunnerComponents extends IdentifyComponents {
   readonly transport: PeerTransport;
+  readonly health: NodeHealth;
+  readonly leaderChoice: LeaderChoice;
   readonly snapshots: SnapshotSender;
   readonly turns: FairTurns;
   readonly busy: Busy;
@@ -157,8 +163,10 @@ export class RaftRunner {
     const { failedToRead, stepLimits } = this.#options;
     const drift = core?.maxClockDriftPercent ?? DEFAULT_RAFT_CONFIG.maxClockDriftPercent;
     const { store, counts } = replica;
-    const { feed, observed, slowLog } = this.#components;
-    const polls = new LongPolls({ clock, turns, hasLeader: () => raft.core.leader !== 0 });
+    const { feed, observed, slowLog, health, leaderChoice } = this.#components;
+    // A node that applies no entries learns of no change, as one without a leader.
+    const hasLeader = (): boolean => raft.core.leader !== 0 && !health.isStuck;
+    const polls = new LongPolls({ clock, turns, hasLeader });
     const parts = { clock, turns, busy, store, polls, stepLimits };
     const watches = new Watches({
       ...parts,
@@ -196,6 +204,8 @@ export class RaftRunner {
       raft,
       transport,
       changes,
+      health,
+      leaderChoice,
       coordinator,
       polls,
       watches,

@@ -97,12 +97,14 @@ function viewMember(
   const member = leading?.members.find((one) => one.id === id);
   const isLearner = member?.kind === 'learner' && status?.role === 'follower';
   const silence = refusalIn(error) ? 'refuses to answer' : 'no answer';
+  const role = status === undefined ? silence : isLearner ? 'learner' : ROLES[status.role];
+  const complaint = status?.reason ?? status?.degraded;
   return {
     id,
     address,
-    state: status === undefined ? silence : isLearner ? 'learner' : ROLES[status.role],
+    state: status?.degraded === undefined ? role : `${role}, degraded`,
     isLeader: id !== undefined && id === leader && status !== undefined,
-    hasProblem: status === undefined || !HEALTHY.has(status.role) || status.reason !== undefined,
+    hasProblem: status === undefined || !HEALTHY.has(status.role) || complaint !== undefined,
     // A new leader believes that a silent member lacks the whole log.
     lag: id === leader || status === undefined ? undefined : member?.lag,
   };

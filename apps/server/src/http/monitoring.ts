@@ -39,7 +39,7 @@ export interface MonitoredNode {
   readonly node: HealthView & { readonly openReplica: Replica | undefined };
   readonly status: () => NodeStatus;
   readonly usage: Usage;
-  readonly availability: Pick<Availability, 'problem'>;
+  readonly availability: Pick<Availability, 'problem' | 'degradation'>;
   readonly commands: Pick<Backend, 'run'>;
   readonly slowCalls: ConsoleNode['slowCalls'];
   readonly certificateExpiresAt: () => number | undefined;
@@ -124,12 +124,18 @@ export class Monitoring {
         return verdict(this.#health ? await this.#health.ready() : 'it is opening its data');
       case '/servez':
         if (this.#health === undefined) return verdict('it is opening its data');
-        return verdict(this.#health.localProblem() ?? (await this.#node!.availability.problem()));
+        return verdict(this.#health.localProblem() ?? (await this.#servingProblem()));
       case '/writez':
         return verdict(this.#health ? await this.#health.writable() : 'it is opening its data');
       default:
         return this.#refusal(request) ?? this.#report(path);
     }
+  }
+
+  #servingProblem(): ReturnType<Availability['problem']> {
+    const { availability } = this.#node!;
+    const reason = availability.degradation?.reason;
+    return reason === undefined ? availability.problem() : `it is degraded: ${reason}`;
   }
 
   #lost({ path, method }: HttpRequest): HttpAnswer {
@@ -184,6 +190,7 @@ export class Monitoring {
       queues: counts?.isComplete === true ? counts.queues.report() : undefined,
       startedAt,
       status,
+      degradedBy: node.availability.degradation?.cause,
       ...votersIn(status),
       diskFreeBytes: node.usage.diskFreeBytes(),
       certificateExpiresAt: node.certificateExpiresAt(),

@@ -1,6 +1,7 @@
 import type { Clock } from '@dle/common';
 import type { Admission } from '@dle/net';
 import { JOB_STATES, type NodeStatus, type QueueCounts } from '@dle/protocol';
+import { DELAY_CAUSES } from '../shared/health-report.js';
 import { Histogram, MetricsText } from './instruments.js';
 import { LatencyHistory } from './latency-history.js';
 import { RequestMetrics } from './request-metrics.js';
@@ -13,6 +14,8 @@ const MAX_QUEUES = 1_000;
 
 /** Values that are read when the metrics are requested. */
 export interface MetricsView {
+  /** The cause, if the node is degraded. */
+  readonly degradedBy?: string | undefined;
   /** When the request for the metrics arrived. */
   readonly startedAt: number;
   readonly status: NodeStatus;
@@ -201,6 +204,10 @@ function writeGauges(text: MetricsText, view: MetricsView): void {
     ],
   ] as const;
   for (const [name, help, value] of gauges) text.metric('gauge', name, help, value);
+  text.describe('degraded', 'gauge', 'Whether the node is much slower than the others, by cause.');
+  for (const cause of [...DELAY_CAUSES, 'lag']) {
+    text.sample('degraded', view.degradedBy === cause, `cause="${cause}"`);
+  }
   text.describe('build_info', 'gauge', 'The version of dle.');
   text.sample('build_info', 1, `version="${version}"`);
   const others = members.filter(({ id }) => id !== node);

@@ -1,8 +1,9 @@
-import { DleError } from '@dle/common';
+import { DleError, systemClock } from '@dle/common';
 import type { FairTurns } from '@dle/net';
 import { DEFAULT_RAFT_CONFIG } from '@dle/raft';
 import type { SlowLog } from '@dle/redis';
 import type { Vfs } from '@dle/storage/internal';
+import { LeaderChoice } from '../consensus/leader-choice.js';
 import {
   type Consensus,
   failedBecause,
@@ -14,6 +15,7 @@ import { IdentityKeeper } from '../data/identity.js';
 import type { LostData, OpenedReplica } from '../data/open-replica.js';
 import type { ChangeFeed } from '../feed/change-feed.js';
 import type { ObservedKeys } from '../feed/observed-keys.js';
+import { NodeHealth, type RaftProgress } from '../health/node-health.js';
 import { membershipOf } from '../membership/membership.js';
 import type { Roster } from '../membership/roster.js';
 import type { NodeMetrics } from '../metrics/node-metrics.js';
@@ -31,6 +33,7 @@ import type { BusySections } from '../shared/busy.js';
 import { unavailable } from '../shared/errors.js';
 import type { Member } from '../shared/member.js';
 import type { PatientClock } from '../shared/patient-clock.js';
+import { processCpuMs } from '../shared/process-cpu.js';
 import type { Waits } from '../shared/waits.js';
 import { type DiskShortage, SnapshotReceiver } from '../snapshots/snapshot-receiver.js';
 import { SnapshotSender } from '../snapshots/snapshot-sender.js';
@@ -81,6 +84,8 @@ export interface ClusterMemberOptions {
 export class ClusterMember {
   readonly cluster: string;
   readonly transport: PeerTransport;
+  readonly health: NodeHealth;
+  readonly leaderChoice: LeaderChoice;
   readonly sender: SnapshotSender;
   readonly receiver: SnapshotReceiver;
   readonly repairs: Repairs;
@@ -129,6 +134,17 @@ export class ClusterMember {
       },
     );
     this.transport.onProbed((peer) => this.#setClockBy(peer));
+    const peers = (): Iterable<Peer> => this.transport.peers;
+    // Work takes none of the time of another clock.
+    const cpuMs = components.clock === systemClock ? processCpuMs : () => 0;
+    const progress = (): RaftProgress | undefined => this.#progress();
+    const health = new NodeHealth({ ...components, cpuMs, peers, progress }, node);
+    this.transport.onProbed((peer) => health.probed(peer));
+    this.transport.leaderWatch.onTick((tick) => health.tick(tick));
+    const consensus = (): Consensus | undefined => this.consensus;
+    const leaderChoice = new LeaderChoice({ ...components, health, peers, consensus });
+    this.health = health;
+    this.leaderChoice = leaderChoice;
     this.sender = new SnapshotSender(
       {
         ...components,
@@ -138,7 +154,7 @@ export class ClusterMember {
       { bytesPerSecond: node.snapshotBytesPerSecond, chunkBytes: tuning?.snapshotChunkBytes },
     );
     this.raftRunner = new RaftRunner(
-      { ...components, transport: this.transport, snapshots: this.sender },
+      { ...components, transport: this.transport, health, leaderChoice, snapshots: this.sender },
       opened.replica,
       {
         self,
@@ -162,7 +178,7 @@ export class ClusterMember {
     this.repairPermits = new RepairPermits(
       {
         clock: components.clock,
-        consensus: () => this.consensus,
+        consensus,
         member: (id) => roster.member(id),
         isDamaged: () => this.repairs.isMissingData,
       },
@@ -263,6 +279,20 @@ export class ClusterMember {
     this.#reopener.close();
     await this.repairs.close();
     await this.raftRunner.close();
+  }
+
+  #progress(): RaftProgress | undefined {
+    const { raft, replica } = this.consensus ?? {};
+    if (raft === undefined || raft.stopped !== undefined) return undefined;
+    const { lastIndex, durableIndex, configuration, leader } = raft.core;
+    return {
+      lastIndex,
+      durableIndex,
+      appliedIndex: replica!.machine.appliedIndex,
+      voters: configuration?.configuration.voters ?? [],
+      hasLeader: leader !== 0,
+      receivesSnapshot: this.receiver.underWay !== undefined,
+    };
   }
 
   #setClockBy({ member, isAnswering, report }: Peer): void {

@@ -14,6 +14,7 @@ import { commonProtocol, parseAddress } from '@dle/net';
 import { NEWEST_LEVEL } from '@dle/protocol';
 import type { Access } from '../access/access.js';
 import type { ClientApi } from '../api/client-api.js';
+import { CHOSEN } from '../consensus/leader-choice.js';
 import { waitForReadIndex } from '../consensus/read-index.js';
 import { identityConflict } from '../membership/identity-conflicts.js';
 import { replacement } from '../membership/membership.js';
@@ -131,8 +132,11 @@ export class NodeAcceptor implements Acceptor {
         control.op === undefined
           ? toRaft?.message?.(control, raw, rpc)
           : api.handleMessage(control, rpc),
-      request: (control, raw, rpc) =>
-        control.op === CLOCK ? answerClock(node.clockInfo) : api.handleForwarded(control, raw, rpc),
+      request: (control, raw, rpc) => {
+        if (control.op === CLOCK) return answerClock(node.clockInfo);
+        if (control.op === CHOSEN && member) return member.leaderChoice.hearChoice(control);
+        return api.handleForwarded(control, raw, rpc);
+      },
       closed: left,
     };
   }

@@ -177,7 +177,8 @@ export class NodeState {
     const { time, monotonic, timing } = this.parts.member?.transport.ownReport ?? {};
     const reading = this.consensus?.coordinator.clock.reading;
     const freeBytes = this.freeBytes();
-    return { redisPort, redisAddress, http, time, monotonic, timing, freeBytes, reading };
+    const health = this.isStopping ? undefined : this.parts.member?.health.report;
+    return { redisPort, redisAddress, http, time, monotonic, timing, health, freeBytes, reading };
   }
 
   /** For simulations and tests, which call this only while the node has a store. */

@@ -76,6 +76,11 @@ export interface NodeOptions {
    * process and disk, and short enough to replace a leader within a second.
    */
   readonly electionTimeoutMs?: number;
+  /**
+   * From 0 to 100. The leadership goes to a healthy voter with the highest priority, so give a far
+   * or small node a lower one. Default 50.
+   */
+  readonly priority?: number;
   /** Time between two heartbeats of an idle leader, 5 to 10,000 ms. Default 50. */
   readonly heartbeatIntervalMs?: number;
   /**
@@ -222,6 +227,7 @@ const schema = z.object({
     64 * 1024 ** 2,
   ),
   electionTimeoutMs: integerBetween(50, 60_000, MS).default(500),
+  priority: integerBetween(0, 100).default(50),
   heartbeatIntervalMs: integerBetween(5, 10_000, MS).default(50),
   stepTimeoutMs: integerBetween(10, 600_000, MS).default(DEFAULT_STEP_LIMITS.stepTimeoutMs),
   maxStepKeys: integerBetween(10_000, 2 ** 23, '').default(DEFAULT_STEP_LIMITS.maxStepKeys),

@@ -58,6 +58,8 @@ export function nodeStatus(node: NodeState, uptimeMs: number): NodeStatus {
     role: ROLES[last.name] ?? consensus!.raft.core.role,
     reason: diskShortage(parts) ?? diskFullReason(node) ?? node.reason,
     instability: node.running && watch?.instability,
+    degraded: consensus?.health.degradation?.reason,
+    priority: parts.member?.health.priority,
     electionTimeoutMs: watch?.timing.electionTimeoutMs,
     term: core?.term ?? 0,
     leader: last.name === 'removed' || core?.leader === 0 ? undefined : core?.leader,

@@ -13,6 +13,7 @@ import {
 import { NEWEST_LEVEL } from '@dle/protocol';
 import { isIdList, isTextList } from '../membership/membership.js';
 import type { ClockReading } from '../shared/clock-reading.js';
+import type { HealthReport } from '../shared/health-report.js';
 import { isMemberList, type Member } from '../shared/member.js';
 import type { Timing } from './delays.js';
 
@@ -58,6 +59,8 @@ export interface NodeInfo extends Member {
   /** Free space on its disk. Only from a member. */
   readonly freeBytes?: number | undefined;
   readonly timing?: Timing | undefined;
+  /** Only from a member that runs Raft and is not stopping. */
+  readonly health?: HealthReport | undefined;
   /** The time by which keys expire. Only from a member. */
   readonly reading?: ClockReading | undefined;
 }
@@ -136,13 +139,21 @@ export function answerIdentify(control: Control, info: NodeInfo): Answer {
 /** The part of `NodeInfo` that the other members ask for several times a second. */
 export type ClockInfo = Pick<
   NodeInfo,
-  'time' | 'monotonic' | 'reading' | 'timing' | 'freeBytes' | 'redisPort' | 'redisAddress' | 'http'
+  | 'time'
+  | 'monotonic'
+  | 'reading'
+  | 'timing'
+  | 'health'
+  | 'freeBytes'
+  | 'redisPort'
+  | 'redisAddress'
+  | 'http'
 >;
 
 export function answerClock(info: ClockInfo): Answer {
   const { time = timeOfDay(), monotonic, reading, redisPort, redisAddress, http, freeBytes } = info;
   const version = BUILD_VERSION;
-  const { timing } = info;
+  const { timing, health } = info;
   return {
     control: {
       time,
@@ -153,6 +164,7 @@ export function answerClock(info: ClockInfo): Answer {
       redisAddress,
       http,
       freeBytes,
+      health,
       ...timing,
     },
   };

@@ -1,5 +1,5 @@
 import { type Clock, DleError, type Logger } from '@dle/common';
-import { FaultLog } from '@dle/common/internal';
+import { FaultLog, Listeners } from '@dle/common/internal';
 import type { Message } from '@dle/raft';
 import type { NodeMetrics } from '../metrics/node-metrics.js';
 import type { BusySections } from '../shared/busy.js';
@@ -25,6 +25,16 @@ function periodsOf(timeoutMs: number) {
   } as const;
 }
 
+/** What a regular timer has measured. Times are in milliseconds. */
+export interface Tick {
+  readonly now: number;
+  readonly intervalMs: number;
+  /** How late the timer was, without the time of steps. */
+  readonly lateMs: number;
+  /** The longest flush of the log that has ended since the last tick. */
+  readonly flushMs: number;
+}
+
 export interface LeaderWatchComponents {
   readonly clock: Clock;
   readonly logger: Logger;
@@ -47,6 +57,7 @@ export class LeaderWatch {
   readonly #flushes: Delays;
   readonly #pauses: Delays;
   readonly #longestFlushMs: () => number;
+  readonly #ticked = new Listeners<Tick>();
   /** The newest term that had a leader. */
   #term = 0;
   /** Since when this node has had its leader. Undefined without one. */
@@ -88,6 +99,11 @@ export class LeaderWatch {
   get timing(): Timing {
     const electionTimeoutMs = this.#timeoutMs;
     return { electionTimeoutMs, flushMs: this.#flushes.longestMs, pauseMs: this.#pauses.longestMs };
+  }
+
+  /** Calls `listener` four times in each election timeout. */
+  onTick(listener: (tick: Tick) => void): void {
+    this.#ticked.add(listener);
   }
 
   /** To be called with each message that this node sends or receives. */
@@ -137,17 +153,18 @@ export class LeaderWatch {
     const dueAt = lateFrom - busy.blockedMs;
     this.#cancelTimer = clock.setTimer(() => {
       const now = clock.now();
-      this.#pauses.note(now, now - busy.blockedMs - dueAt);
-      this.#noteFlushes(now, now - lateFrom);
+      const [lateMs, flushMs] = [now - busy.blockedMs - dueAt, this.#longestFlushMs()];
+      this.#pauses.note(now, lateMs);
+      this.#noteFlush(now, flushMs, now - lateFrom);
       this.#forget(now);
       this.#review(now);
       this.#tickLater();
+      this.#ticked.notify({ now, intervalMs: this.#periods.tickMs, lateMs, flushMs });
     }, this.#periods.tickMs);
   }
 
   /** A flush seems to last until the event loop sees its end, before or after a late tick. */
-  #noteFlushes(now: number, lateMs: number): void {
-    const ms = this.#longestFlushMs();
+  #noteFlush(now: number, ms: number, lateMs: number): void {
     const isExplained = lateMs + this.#lastLateMs >= BLOCKED_PART * ms;
     this.#flushes.note(now, isExplained ? 0 : ms);
     this.#lastLateMs = lateMs;

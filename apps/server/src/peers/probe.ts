@@ -2,6 +2,7 @@ import type { Clock, DleError } from '@dle/common';
 import { timeOfDayOn } from '@dle/common/internal';
 import type { Control, Rpc } from '@dle/net';
 import { type ClockReading, parseClockReading } from '../shared/clock-reading.js';
+import { type HealthReport, parseHealthReport } from '../shared/health-report.js';
 import type { Timing } from './delays.js';
 import { CLOCK } from './identify.js';
 
@@ -9,6 +10,9 @@ import { CLOCK } from './identify.js';
 export const PROBE_EVERY_MS = 400;
 /** A member does not answer if it is later than its usual round trip by this many milliseconds. */
 export const PATIENCE_MS = 600;
+/** Recent round trips that differ by this much show lost packets, which more probes measure sooner. */
+const UNEVEN_MS = 150;
+const UNEVEN_EVERY_MS = 100;
 /** The usual round trip is the shortest of so many. */
 const RECENT_ROUND_TRIPS = 5;
 
@@ -25,6 +29,7 @@ export interface PeerReport extends Timing {
   readonly receivedAt: number;
   /** The time by which keys expire, as it has read it. */
   readonly reading: ClockReading | undefined;
+  readonly health: HealthReport | undefined;
   readonly version: string | undefined;
   /** Free space on its disk. */
   readonly freeBytes: number | undefined;
@@ -135,8 +140,10 @@ export class Probe {
 
   #finish(isAnswering: boolean): void {
     this.#isAnswering = isAnswering;
+    const spreadMs = Math.max(...this.#roundTrips) - Math.min(...this.#roundTrips);
+    const everyMs = isAnswering && spreadMs > UNEVEN_MS ? UNEVEN_EVERY_MS : PROBE_EVERY_MS;
     // The clock readings in an answer that has waited for a step may be old.
-    this.#askLater(isAnswering && this.#excusedMs > 0 ? 0 : PROBE_EVERY_MS);
+    this.#askLater(isAnswering && this.#excusedMs > 0 ? 0 : everyMs);
     this.#components.probed();
   }
 
@@ -158,6 +165,7 @@ export class Probe {
       askedAt,
       receivedAt: this.#components.clock.now(),
       reading: parseClockReading(answer.reading),
+      health: parseHealthReport(answer.health),
       version: textOf(version),
       freeBytes: numberOf(answer.freeBytes),
       http: textOf(http),

@@ -61,6 +61,7 @@ export class NodeBackend implements Backend {
   /** The metrics go on counting after `resetStats`. */
   #rejectedBefore = 0;
   #hasClock = false;
+  #isDegraded = false;
   #caughtUpOn: Consensus | undefined;
 
   constructor(components: NodeBackendComponents, options: NodeBackendOptions) {
@@ -87,7 +88,23 @@ export class NodeBackend implements Backend {
   }
 
   problem(): ReturnType<Availability['problem']> {
-    return this.#components.availability.problem();
+    const { availability } = this.#components;
+    const { cause, reason } = availability.degradation ?? {};
+    // A node may be far away on purpose, for clients there that know no other.
+    const fails = cause !== 'network' && this.isDegraded;
+    return fails ? `it is degraded: ${reason}` : availability.problem();
+  }
+
+  get isDegraded(): boolean {
+    const { availability, consensus } = this.#components;
+    if (availability.degradation === undefined) this.#isDegraded = false;
+    else {
+      const { raft, transport } = consensus()!;
+      // The next master should be the next leader, so this waits for the end of a transfer.
+      const isSettled = raft.core.leader !== 0 && raft.core.transferTarget === 0;
+      this.#isDegraded = (this.#isDegraded || isSettled) && [...transport.peers].some(isBetterPort);
+    }
+    return this.#isDegraded;
   }
 
   get isLeaderBusy(): boolean {
@@ -309,10 +326,11 @@ export class NodeBackend implements Backend {
   }
 
   endpoints(): { readonly own: Endpoint; readonly others: readonly Endpoint[] } {
-    const { raft, transport } = this.#components.consensus() ?? {};
+    const { raft, transport, health } = this.#components.consensus() ?? {};
     const leader = raft?.core.leader;
     const others = [...(transport?.peers ?? [])].flatMap((peer) => endpointOf(peer, leader) ?? []);
-    return { own: { ...this.#options.own, isLeader: leader === this.node }, others };
+    const facts = { isLeader: leader === this.node, priority: health?.priority };
+    return { own: { ...this.#options.own, ...facts }, others };
   }
 
   isDown(node: number): boolean {
@@ -353,6 +371,10 @@ export class NodeBackend implements Backend {
   }
 }
 
+function isBetterPort({ reachable, report }: Peer): boolean {
+  return reachable && report?.redisPort !== undefined && report.health?.isDegraded === false;
+}
+
 /** Undefined if the member has no Redis port, or does not answer: no client should be sent there. */
 function endpointOf(peer: Peer, leader: number | undefined): Endpoint | undefined {
   const { member, report, level = LARGE_STEPS_LEVEL } = peer;
@@ -362,6 +384,7 @@ function endpointOf(peer: Peer, leader: number | undefined): Endpoint | undefine
   if (!answers || report?.redisPort === undefined) return undefined;
   const { redisAddress, redisPort } = report;
   const { host, port } = parseAddress(redisAddress ?? member.address);
-  const facts = { node: member.id, isLeader, isOutdated: level < LARGE_STEPS_LEVEL };
+  const isOutdated = level < LARGE_STEPS_LEVEL;
+  const facts = { node: member.id, isLeader, isOutdated, priority: report.health?.priority };
   return { host, port: redisAddress === undefined ? redisPort : port, ...facts };
 }

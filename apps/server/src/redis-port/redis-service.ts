@@ -6,6 +6,12 @@ import { keySpaceEvents } from './key-space-events.js';
 import { NodeBackend, type NodeBackendComponents } from './node-backend.js';
 import { listenForRedis, type RedisListenerComponents } from './redis-listener.js';
 
+/**
+ * A degraded node closes its connections at this review, when sentinels and load balancers have
+ * stopped sending clients to it. It serves the clients that come back, which know no other node.
+ */
+const HANG_UP_REVIEW = 3;
+
 export interface RedisServiceOptions {
   readonly electionTimeoutMs: number;
   readonly id: number;
@@ -69,9 +75,13 @@ export class RedisService {
     this.#backend = backend;
     this.#port = port;
     commands.port = port;
+    let degradedReviews = 0;
     const review = (): void => {
       this.#cancelTimer = clock.setTimer(review, electionTimeoutMs);
       if (backend.isCutOff) port.hangUp();
+      degradedReviews = backend.isDegraded ? degradedReviews + 1 : 0;
+      if (degradedReviews === 1) void port.giveUpMaster();
+      if (degradedReviews === HANG_UP_REVIEW) port.hangUp();
       // A refusal that needs no wait, such as that of `SELECT`, needs the cluster version.
       if (backend.isStarting) backend.catchUp().catch(() => {});
       port.reviewWaits();

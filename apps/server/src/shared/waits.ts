@@ -39,6 +39,8 @@ export interface Waits {
   readonly oldLeaderMs: number;
   /** A write waits for a leader that cannot commit anything. */
   readonly commitMs: number;
+  /** A node judges its health at this interval. Four bad periods of ten make it degraded. */
+  readonly healthPeriodMs: number;
 }
 
 export function waitsOf({ electionTimeoutMs, stepTimeoutMs }: WaitSettings): Waits {
@@ -55,5 +57,6 @@ export function waitsOf({ electionTimeoutMs, stepTimeoutMs }: WaitSettings): Wai
     leaseMs: Math.max(1_000, 2 * electionTimeoutMs),
     oldLeaderMs: 18 * electionTimeoutMs,
     commitMs: 5_000,
+    healthPeriodMs: Math.max(1_000, electionTimeoutMs),
   };
 }

@@ -37,7 +37,7 @@ export interface PollKind<Poll extends LongPoll> {
 }
 
 export interface LongPollsComponents extends NodeTurns {
-  /** Whether this node leads, or hears from a leader. */
+  /** Whether this node leads, or gets the entries of a leader. */
   readonly hasLeader: () => boolean;
 }
 
@@ -154,6 +154,6 @@ export class LongPolls {
 
 function noLeader(): DleError {
   return unavailable(
-    'this node has no contact with a leader and may miss changes; try again, or ask another node',
+    'this node gets no entries from a leader and may miss changes; try again, or ask another node',
   );
 }

@@ -204,6 +204,7 @@ function problemOf(
   if (view !== undefined && member !== undefined && !isEarly && isCutOff(member, view)) {
     return `has no connection with the leader, node ${view.node}. Its log says why.`;
   }
+  if (status.degraded !== undefined) return `is degraded: ${status.degraded}.`;
   if (view !== undefined && hasMoved(status, view)) {
     return `has left its old address. So that clients find it: dle member add ${node} ${status.address}`;
   }

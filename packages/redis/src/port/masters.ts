@@ -39,7 +39,7 @@ export class Masters {
   readonly #components: MastersComponents;
   readonly #backend: Backend;
   readonly #names = new Set<string>();
-  /** The other nodes that have said that they are cut off or stop. */
+  /** The other nodes that have said that they are cut off, are degraded or stop. */
   readonly #absent = new Set<number>();
   #master: Master | undefined;
   /** False if the others may have chosen while this node did not listen. */
@@ -57,7 +57,7 @@ export class Masters {
 
   /** Returns the master for a client that calls it `name`. A node that is cut off knows none. */
   async find(name: string): Promise<Master | undefined> {
-    if (!this.#serves(this.#backend.node)) return undefined;
+    if (!this.#isPresent) return undefined;
     const isNew = this.#addName(name);
     if (this.#isInDoubt) return (await this.#agree()) ? this.#master : undefined;
     if (isNew) tell(this.#backend, this.#request);
@@ -71,13 +71,18 @@ export class Masters {
     tell(this.#backend, this.#request);
     this.#missed = this.#master && !this.#serves(this.#master.node) ? this.#missed + 1 : 0;
     const isDue = isInDoubt || this.#missed >= MISSED_REVIEWS;
-    if (isDue && this.#serves(this.#backend.node)) await this.#agree();
+    if (isDue && this.#isPresent) await this.#agree();
   }
 
   /** Tells the others that this node stops, and names a successor if it is the master. */
-  async handOver(): Promise<void> {
-    const isMaster = this.#master?.node === this.#backend.node && !this.#backend.isCutOff;
+  handOver(): Promise<void> {
     this.#isStopping = true;
+    return this.giveUp();
+  }
+
+  /** Tells the others that this node must not be the master, and names a successor if it is. */
+  async giveUp(): Promise<void> {
+    const isMaster = this.#master?.node === this.#backend.node && !this.#backend.isCutOff;
     if (isMaster) await Promise.all([this.#choose(), this.#exchange()]);
     else tell(this.#backend, this.#request);
   }
@@ -153,16 +158,15 @@ export class Masters {
   }
 
   /**
-   * A node of 0.2.0 comes first: it names itself in any case. Then the leader, where a write costs
-   * least. Nodes that choose at the same time thus choose the same.
+   * A node of 0.2.0 comes first: it names itself in any case. Then the highest priority decides,
+   * and then the leader, where a write costs least. Nodes that choose at the same time thus choose
+   * the same.
    */
   #choose(): unknown {
     const { own, others } = this.#backend.endpoints();
-    const rankOf = ({ isOutdated, isLeader }: Endpoint): number =>
-      isOutdated ? 0 : isLeader ? 1 : 2;
     const [first] = [{ ...own, node: this.#backend.node }, ...others]
       .filter(({ node }) => node !== undefined && this.#serves(node))
-      .sort((a, b) => rankOf(a) - rankOf(b) || a.node! - b.node!);
+      .sort((a, b) => byPreference(a, b) || a.node! - b.node!);
     if (first === undefined) return undefined;
     const { node, host, port } = first;
     const chosenAt = Math.floor(timeOfDayOn(this.#components.clock));
@@ -191,7 +195,7 @@ export class Masters {
 
   /** Whether there is no reason to wait for the master. */
   #isGone(node: number): boolean {
-    if (node === this.#backend.node) return this.#hasMoved;
+    if (node === this.#backend.node) return this.#hasMoved || this.#backend.isDegraded === true;
     return this.#absent.has(node) || this.#backend.isDown?.(node) === true;
   }
 
@@ -203,9 +207,15 @@ export class Masters {
     return own.host !== host || own.port !== port;
   }
 
+  /** Whether this node answers as a sentinel. */
+  get #isPresent(): boolean {
+    return !this.#isStopping && !this.#backend.isCutOff;
+  }
+
+  /** Whether a node may be the master. */
   #serves(node: number): boolean {
     const backend = this.#backend;
-    if (node === backend.node) return !this.#isStopping && !backend.isCutOff;
+    if (node === backend.node) return this.#isPresent && backend.isDegraded !== true;
     return !this.#absent.has(node) && backend.endpoints().others.some((one) => one.node === node);
   }
 
@@ -224,6 +234,12 @@ export class Masters {
     if (this.#names.size > MAX_NAMES) this.#names.delete(this.#names.values().next().value!);
     return !isKnown;
   }
+}
+
+function byPreference(one: Endpoint, other: Endpoint): number {
+  const first = (flag: 'isOutdated' | 'isLeader'): number =>
+    Number(other[flag] === true) - Number(one[flag] === true);
+  return first('isOutdated') || (other.priority ?? 0) - (one.priority ?? 0) || first('isLeader');
 }
 
 function isNewer(one: Master, other: Master | undefined): boolean {

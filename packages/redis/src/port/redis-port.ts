@@ -217,6 +217,11 @@ export class RedisPort {
     return this.#state.masters.handOver();
   }
 
+  /** Does the same for a node that goes on serving. Call it when `Backend.isDegraded` is set. */
+  giveUpMaster(): Promise<void> {
+    return this.#state.masters.giveUp();
+  }
+
   /** Resolves when the elements are back whose pops have reached no client. */
   whenReturned(): Promise<void> {
     return this.#state.returns.whenEmpty();

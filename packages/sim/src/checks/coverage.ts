@@ -69,6 +69,7 @@ const EVENTS = [
   'replaced file held',
   'replaced file removed',
   'single fault survived',
+  'slow node stepped around',
   'leader elected',
   'leader replaced',
   'entries applied',

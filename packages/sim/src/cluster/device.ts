@@ -22,6 +22,8 @@ export interface DevicePlan {
  */
 export class Device {
   readonly clock: Clock;
+  /** Each operation takes so much longer, in milliseconds. */
+  addedMs = 0;
   readonly #time: VirtualTime;
   readonly #dice: Dice;
   readonly #plan: DevicePlan;
@@ -40,7 +42,7 @@ export class Device {
     this.clock = {
       now: () => time.now,
       setTimer: (callback, delayMs) => time.schedule(delayMs, life(), callback),
-      defer: (callback) => this.#complete(this.#takes(), life(), callback),
+      defer: (callback) => this.#complete(this.addedMs + this.#takes(), life(), callback),
     };
   }
 
@@ -48,6 +50,7 @@ export class Device {
   calmDown(): void {
     this.#isCalm = true;
     this.#hangsUntil = 0;
+    this.addedMs = 0;
   }
 
   /** Makes all operations `times` slower for a while. */

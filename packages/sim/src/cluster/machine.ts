@@ -43,6 +43,7 @@ export class Machine {
   readonly address: string;
   /** Whether it is not one of the first members. */
   readonly isSpare: boolean;
+  readonly priority: number;
   readonly device: Device;
   readonly removal: FileRemoval;
   readonly #components: MachineComponents;
@@ -62,6 +63,7 @@ export class Machine {
     this.name = `node ${id}`;
     this.address = endpointOf(id);
     this.isSpare = id > plan.nodes;
+    this.priority = plan.priorities?.[id - 1] ?? 50;
     const others = Array.from({ length: plan.nodes }, (_, at) => at + 1).filter((n) => n !== id);
     this.#peers = others.map((other) => `${other}@${endpointOf(other)}`);
     const streams = { time, dice: new Dice(dice.random.nextUint32(), 0), life: () => this.#life };
@@ -128,6 +130,7 @@ export class Machine {
         id: this.id,
         host: addressOf(this.id),
         insecure: true,
+        priority: this.priority,
         port: PORT,
         ...(redis && { redisPort: REDIS_PORT, stepTimeoutMs: 2 * options.electionTimeoutMs }),
         peers: this.#peers,

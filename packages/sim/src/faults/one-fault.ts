@@ -1,7 +1,13 @@
 import type { Machine } from '../cluster/machine.js';
 import type { SimCluster } from '../cluster/sim-cluster.js';
 
+/** With these, the node goes on answering. */
+const SLOW_KINDS = ['slowDisk', 'starve', 'farAway'] as const;
 const KINDS = ['crash', 'kill', 'pause', 'isolate', 'hangDisk'] as const;
+/** A cluster needs seconds to step around a slow node, which makes such a run longer. */
+const SLOW_CHANCE = 0.2;
+/** How long a slow disk, process or network takes, in milliseconds. */
+const SLOW_MS = 60;
 /** Longer than any timeout. */
 const FOR_EVER_MS = 1_000_000;
 
@@ -9,8 +15,10 @@ const FOR_EVER_MS = 1_000_000;
 export class OneFault {
   /** Description of the fault. */
   readonly what: string;
+  readonly isSlowness: boolean;
   readonly #cluster: SimCluster;
   readonly #machine: Machine;
+  #isOver = false;
 
   constructor(cluster: SimCluster, voters: readonly number[], clientHosts: readonly number[]) {
     const { dice, machines, network } = cluster;
@@ -19,7 +27,8 @@ export class OneFault {
     const among = machines.filter(({ id }) => voters.includes(id));
     const leading = among.filter(({ node }) => node?.internals.consensus?.raft.isLeader);
     const machine = dice.pick(leading.length > 0 && dice.chance(0.6) ? leading : among);
-    const kind = dice.pick(KINDS);
+    this.isSlowness = dice.chance(SLOW_CHANCE);
+    const kind = this.isSlowness ? dice.pick(SLOW_KINDS) : dice.pick(KINDS);
     this.#machine = machine;
     this.what = `${machine.name} gets fault ${kind}`;
     cluster.say(machine.name, `gets the single fault ${kind}`);
@@ -41,14 +50,39 @@ export class OneFault {
       case 'hangDisk':
         machine.device.hang(FOR_EVER_MS);
         break;
+      case 'slowDisk':
+        machine.device.addedMs = SLOW_MS;
+        break;
+      case 'starve':
+        this.#starve();
+        break;
+      case 'farAway':
+        network.addedDelays.set(machine.id, () => SLOW_MS / 2);
+        break;
     }
+  }
+
+  /** Whether the slow node does not lead, and knows its state unless its priority explains that. */
+  get isSteppedAround(): boolean {
+    const { raft, health } = this.#machine.node?.internals.consensus ?? {};
+    const isOutranked = this.#cluster.machines.some((one) => one.priority > this.#machine.priority);
+    return raft?.isLeader === false && (health?.degradation !== undefined || isOutranked);
+  }
+
+  #starve(): void {
+    if (this.#isOver) return;
+    const { life } = this.#machine;
+    life.pausedUntil = this.#cluster.time.now + 2 * SLOW_MS;
+    life.clock.setTimer(() => life.clock.setTimer(() => this.#starve(), 5), 1);
   }
 
   end(): void {
     const machine = this.#machine;
     const { network } = this.#cluster;
     this.#cluster.say(machine.name, 'has recovered from the fault');
+    this.#isOver = true;
     network.links.heal();
+    network.addedDelays.clear();
     machine.goOn();
     machine.device.calmDown();
     if (!machine.isRunning) this.#cluster.start(machine);

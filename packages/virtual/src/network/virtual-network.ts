@@ -47,6 +47,8 @@ export class VirtualNetwork implements SocketWire {
   readonly #sockets = new Set<VirtualSocket>();
   readonly #unpowered = new Set<number>();
   /** Slowdown factor of each host. */
+  /** By host: returns how much longer its next packet takes, in milliseconds, in either direction. */
+  readonly addedDelays: Map<number, () => number> = new Map();
   readonly #slow = new Map<number, number>();
   /** Number of next packets that will be damaged, by the host that sends them. */
   readonly #damagedPackets = new Map<number, number>();
@@ -132,10 +134,12 @@ export class VirtualNetwork implements SocketWire {
   }
 
   latency(from: number, to: number): number {
+    const addedMs = (this.addedDelays.get(from) ?? this.addedDelays.get(to))?.() ?? 0;
+    const { maxLatencyMs } = this.plan;
     if (this.#isCalm)
-      return this.#dice.within(0, Math.min(CALM_LATENCY_MS, this.plan.maxLatencyMs));
+      return addedMs + this.#dice.within(0, Math.min(CALM_LATENCY_MS, maxLatencyMs));
     const times = Math.max(this.#slow.get(from) ?? 1, this.#slow.get(to) ?? 1);
-    return this.#dice.within(0, this.plan.maxLatencyMs * times);
+    return addedMs + this.#dice.within(0, maxLatencyMs * times);
   }
 
   holdOf({ buffer, byteOffset, length }: Uint8Array, from: VirtualSocket): number {

@@ -1,0 +1,157 @@
+import type { Clock, Logger } from '@dle/common';
+import type { Answer, Control } from '@dle/net';
+import type { NodeHealth } from '../health/node-health.js';
+import type { Peer } from '../peers/peer.js';
+import type { HealthReport } from '../shared/health-report.js';
+import type { Waits } from '../shared/waits.js';
+import type { Consensus } from './raft-runner.js';
+
+/** The request in which a leader says that an operator chooses its successor. */
+export const CHOSEN = 'chosen';
+
+/** A member gets the leadership for its priority when it has been healthy for so many periods. */
+const STEADY_PERIODS = 5;
+/** A degraded leader resigns after so many transfers have failed. */
+const MAX_TRANSFERS = 2;
+/** Writes wait during a transfer, so one for a priority is tried again after so many periods. */
+const RETRY_PERIODS = 30;
+
+export interface LeaderChoiceComponents {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly waits: Waits;
+  readonly health: NodeHealth;
+  readonly peers: () => Iterable<Peer>;
+  readonly consensus: () => Consensus | undefined;
+}
+
+interface Candidate extends HealthReport {
+  readonly id: number;
+}
+
+/** What this node has done in the term in which it leads. */
+interface Leadership {
+  readonly term: number;
+  /** Whether an operator has chosen this node. That ends when the node becomes degraded. */
+  isChosen: boolean;
+  wasDegraded: boolean;
+  failures: number;
+  /** So many periods pass before a transfer for a priority. */
+  waitPeriods: number;
+}
+
+/** Moves the leadership from a degraded node, and to a healthy voter with a higher priority. */
+export class LeaderChoice {
+  readonly #components: LeaderChoiceComponents;
+  /** For how many periods each member has been healthy. */
+  readonly #steady = new WeakMap<Peer, number>();
+  #leadership: Leadership | undefined;
+  /** The term for which an operator has chosen the leader, and whether this node was degraded. */
+  #choice: { readonly term: number; readonly at: number; readonly isDegraded: boolean } | undefined;
+
+  constructor(components: LeaderChoiceComponents) {
+    this.#components = components;
+    components.health.onJudged(() => this.#review());
+  }
+
+  /**
+   * Returns the voter that should lead next. It returns undefined if all are equal, and Raft then
+   * takes them in turn.
+   */
+  successor(): number | undefined {
+    const candidates = this.#candidates();
+    const [best, worst] = [candidates[0], candidates.at(-1)];
+    return best !== undefined && byPreference(best, worst!) < 0 ? best.id : undefined;
+  }
+
+  /** To be called before a transfer that an operator has asked for, so that it is not undone. */
+  announceChoice(term: number, target: number | undefined): void {
+    if (target === this.#components.consensus()?.raft.core.id) {
+      const isDegraded = this.#components.health.degradation !== undefined;
+      Object.assign(this.#leadershipOf(term), { isChosen: true, wasDegraded: isDegraded });
+      return;
+    }
+    const options = { timeoutMs: this.#components.waits.answerMs };
+    for (const peer of this.#components.peers()) {
+      if (peer.report?.health === undefined) continue;
+      // The request is on the same connection as the transfer, and arrives before it.
+      const request = peer.rpc('control')?.request({ op: CHOSEN, term }, undefined, options);
+      request?.catch(() => {});
+    }
+  }
+
+  hearChoice({ term }: Control): Answer {
+    const { clock, health } = this.#components;
+    const isDegraded = health.degradation !== undefined;
+    this.#choice = { term: Number(term) + 1, at: clock.now(), isDegraded };
+    return { control: {} };
+  }
+
+  #review(): void {
+    const { consensus, health, peers } = this.#components;
+    for (const peer of peers()) {
+      const isHealthy = peer.isAnswering && peer.report?.health?.isDegraded === false;
+      this.#steady.set(peer, isHealthy ? (this.#steady.get(peer) ?? 0) + 1 : 0);
+    }
+    const raft = consensus()?.raft;
+    if (raft?.isLeader !== true || raft.stopped !== undefined) return;
+    const leadership = this.#leadershipOf(raft.core.term);
+    const { degradation } = health;
+    if (degradation !== undefined && !leadership.wasDegraded) leadership.isChosen = false;
+    leadership.wasDegraded = degradation !== undefined;
+    if (leadership.isChosen || raft.core.transferTarget !== 0) return;
+    const healthy = this.#candidates().filter(({ isDegraded }) => !isDegraded);
+    if (degradation !== undefined && healthy.length > 0) {
+      const target = healthy[leadership.failures % healthy.length]!;
+      if (leadership.failures >= MAX_TRANSFERS) raft.resign();
+      else this.#transfer(leadership, target, 'this node is degraded');
+    } else if (leadership.waitPeriods-- <= 0) {
+      const target = healthy.find((one) => one.priority > health.priority && this.#isSteady(one));
+      if (target !== undefined) this.#transfer(leadership, target, 'it has a higher priority');
+    }
+  }
+
+  #leadershipOf(term: number): Leadership {
+    if (this.#leadership?.term === term) return this.#leadership;
+    const { clock, waits } = this.#components;
+    const choice = this.#choice;
+    // If the transfer has failed, a later election can have the same term.
+    const latestAt = (choice?.at ?? 0) + waits.answerMs + 2 * waits.healthPeriodMs;
+    const isChosen = choice?.term === term && clock.now() < latestAt;
+    const wasDegraded = isChosen && choice.isDegraded;
+    // The last leader may be stopping. Within a period, its report says so.
+    this.#leadership = { term, isChosen, wasDegraded, failures: 0, waitPeriods: 1 };
+    return this.#leadership;
+  }
+
+  #isSteady({ id }: Candidate): boolean {
+    const peer = this.#components.consensus()!.transport.peer(id)!;
+    return (this.#steady.get(peer) ?? 0) >= STEADY_PERIODS;
+  }
+
+  #transfer(leadership: Leadership, { id }: Candidate, reason: string): void {
+    const { consensus, logger } = this.#components;
+    logger.info({ peer: id }, `transferring the leadership to node ${id}, because ${reason}`);
+    consensus()!.raft.transfer(id, (error) => {
+      if (error === undefined) return;
+      leadership.failures++;
+      leadership.waitPeriods = RETRY_PERIODS;
+    });
+  }
+
+  /** Returns the other voters that could lead now, the best one first. */
+  #candidates(): Candidate[] {
+    const { raft, transport } = this.#components.consensus() ?? {};
+    const { voters = [], peers = [] } = raft?.core.status() ?? {};
+    const candidates = peers.flatMap(({ id, isCaughtUp }) => {
+      const peer = transport?.peer(id);
+      const report = peer?.isAnswering ? peer.report?.health : undefined;
+      return report !== undefined && isCaughtUp && voters.includes(id) ? { ...report, id } : [];
+    });
+    return candidates.sort((a, b) => byPreference(a, b) || a.network - b.network || a.id - b.id);
+  }
+}
+
+function byPreference(one: Candidate, other: Candidate): number {
+  return Number(one.isDegraded) - Number(other.isDegraded) || other.priority - one.priority;
+}

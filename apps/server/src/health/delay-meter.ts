@@ -1,0 +1,89 @@
+import type { Tick } from '../peers/leader-watch.js';
+import type { Delays } from '../shared/health-report.js';
+import type { PatientClock } from '../shared/patient-clock.js';
+import { DelayHistory } from './delay-history.js';
+
+/** A process that uses this share of a core is late because of its work. */
+const WORKING_SHARE = 0.2;
+
+export interface DelayMeterComponents {
+  readonly patientClock: Pick<PatientClock, 'heldUpMs'>;
+  /** Returns the CPU time of this process so far, in milliseconds. */
+  readonly cpuMs: () => number;
+}
+
+/** How far the log of this node is written, and how far it is flushed. */
+export interface LogProgress {
+  readonly lastIndex: number;
+  readonly durableIndex: number;
+}
+
+/**
+ * Measures how long the event loop, the disk and the links to other members delay this node. Delays
+ * that its own work or a long step explain do not count against it, so that load degrades no node.
+ */
+export class DelayMeter {
+  readonly #components: DelayMeterComponents;
+  readonly #periodMs: number;
+  readonly #cpu = new DelayHistory();
+  readonly #disk = new DelayHistory();
+  readonly #links = new Map<number, DelayHistory>();
+  /** The oldest entry that was not flushed at a tick, and the time of that tick. */
+  #unflushed: { readonly index: number; readonly at: number } | undefined;
+  #period: { readonly at: number; readonly cpuMs: number; readonly heldUpMs: number } | undefined;
+
+  constructor(components: DelayMeterComponents, periodMs: number) {
+    this.#components = components;
+    this.#periodMs = periodMs;
+  }
+
+  /** Returns the delays of one kind. The network has that to the farthest of the `nearest` voters. */
+  delays(kind: 'ownMs' | 'referenceMs', voters: readonly number[], nearest: number): Delays {
+    const links = voters.flatMap((id) => this.#links.get(id)?.[kind] ?? []).sort((a, b) => a - b);
+    return { cpu: this.#cpu[kind], disk: this.#disk[kind], network: links[nearest - 1] ?? 0 };
+  }
+
+  noteRoundTrip(member: number, ms: number): void {
+    const link = this.#links.get(member) ?? new DelayHistory();
+    this.#links.set(member, link);
+    link.note(ms);
+  }
+
+  /** A member that cannot be reached must not count as near. */
+  forgetLink(member: number): void {
+    this.#links.delete(member);
+  }
+
+  /** Returns whether a period has ended. */
+  tick({ now, intervalMs, lateMs, flushMs }: Tick, log: LogProgress | undefined): boolean {
+    this.#cpu.note(lateMs);
+    this.#disk.note(Math.max(flushMs, this.#unflushedMs(now, log)));
+    const last = this.#period;
+    if (last !== undefined && now - last.at < this.#periodMs) return false;
+    const { cpuMs, patientClock } = this.#components;
+    const next = { at: now, cpuMs: cpuMs(), heldUpMs: patientClock.heldUpMs };
+    this.#period = next;
+    if (last === undefined) return false;
+    const hadStep = next.heldUpMs !== last.heldUpMs;
+    const isWorking = next.cpuMs - last.cpuMs >= WORKING_SHARE * (now - last.at);
+    const pauseMs = this.#cpu.longestMs;
+    // A flush or a round trip lasts until the event loop sees its end. Work can block that between
+    // two ticks without making one late.
+    const blockedMs = hadStep ? Number.POSITIVE_INFINITY : pauseMs + (isWorking ? intervalMs : 0);
+    // A long pause takes the time of the next period too.
+    const weight = pauseMs >= this.#periodMs / 2 ? 2 : 1;
+    this.#cpu.endPeriod(hadStep || isWorking ? pauseMs : 0, weight);
+    for (const history of [this.#disk, ...this.#links.values()])
+      history.endPeriod(blockedMs, weight);
+    return true;
+  }
+
+  /** A flush that hangs has no duration yet. */
+  #unflushedMs(now: number, log: LogProgress | undefined): number {
+    if (log === undefined || log.durableIndex >= log.lastIndex) this.#unflushed = undefined;
+    else if (this.#unflushed === undefined || log.durableIndex >= this.#unflushed.index) {
+      this.#unflushed = { index: log.durableIndex + 1, at: now };
+    }
+    return now - (this.#unflushed?.at ?? now);
+  }
+}

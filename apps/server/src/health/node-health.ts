@@ -1,0 +1,226 @@
+import type { Logger } from '@dle/common';
+import { Listeners } from '@dle/common/internal';
+import type { Tick } from '../peers/leader-watch.js';
+import type { Peer } from '../peers/peer.js';
+import { PATIENCE_MS } from '../peers/probe.js';
+import {
+  DELAY_CAUSES,
+  type DelayCause,
+  type Delays,
+  type HealthReport,
+} from '../shared/health-report.js';
+import type { PatientClock } from '../shared/patient-clock.js';
+import type { Waits } from '../shared/waits.js';
+import { DelayMeter, type DelayMeterComponents, type LogProgress } from './delay-meter.js';
+
+/** A delay is much worse than another one from this multiple of it, plus `LEAST_MS`. */
+const FACTOR = 3;
+const LEAST_MS = 25;
+/** The report of a member that does not answer holds for so many periods. */
+const REPORT_PERIODS = 3;
+/** A node stays degraded for so many good periods. Each relapse doubles them, up to the most. */
+const GOOD_PERIODS = 5;
+const MOST_GOOD_PERIODS = 640;
+/** After so many good periods, the next degradation is no relapse. */
+const FORGOTTEN_PERIODS = 3_600;
+
+/** Why a node is degraded. With `lag`, it applies no entries while other members do. */
+export interface Degradation {
+  readonly cause: DelayCause | 'lag';
+  /** A clause for users, such as "its disk takes …". */
+  readonly reason: string;
+}
+
+const LAG: Degradation = { cause: 'lag', reason: 'it applies no entries, while other members do' };
+
+export interface RaftProgress extends LogProgress {
+  readonly appliedIndex: number;
+  readonly voters: readonly number[];
+  readonly hasLeader: boolean;
+  readonly receivesSnapshot: boolean;
+}
+
+export interface NodeHealthComponents extends DelayMeterComponents {
+  readonly logger: Logger;
+  readonly patientClock: Pick<PatientClock, 'now' | 'heldUpMs'>;
+  readonly waits: Pick<Waits, 'healthPeriodMs' | 'cutOffMs'>;
+  readonly peers: () => Iterable<Peer>;
+  /** Undefined while Raft does not run. */
+  readonly progress: () => RaftProgress | undefined;
+}
+
+type Reports = ReadonlyMap<number, HealthReport>;
+
+/**
+ * Judges whether this node is degraded: much slower than a healthy majority of the voters, for some
+ * seconds. Equally slow nodes are not degraded, and at most a minority is. A node that is blocked
+ * for good cannot judge, and the others notice that it does not answer.
+ */
+export class NodeHealth {
+  readonly priority: number;
+  readonly #components: NodeHealthComponents;
+  readonly #id: number;
+  readonly #meter: DelayMeter;
+  readonly #judged = new Listeners<void>();
+  /** The last finding against this node, until it has had enough good periods. */
+  #slowness: Degradation | undefined;
+  #hasHealthyMajority = false;
+  #goodPeriods = 0;
+  /** How many good periods end the slowness. It is 0 if there was none for a long time. */
+  #neededPeriods = 0;
+  /** Set while another member has applied more, and this node makes no progress. */
+  #standstill: { readonly progress: number; readonly since: number } | undefined;
+  #isStuck = false;
+  /** Whether it is stuck, and no snapshot is on its way. */
+  #isLagging = false;
+  #logged: Degradation | undefined;
+
+  constructor(
+    components: NodeHealthComponents,
+    options: { readonly id: number; readonly priority: number },
+  ) {
+    this.#components = components;
+    this.#id = options.id;
+    this.priority = options.priority;
+    this.#meter = new DelayMeter(components, components.waits.healthPeriodMs);
+  }
+
+  get degradation(): Degradation | undefined {
+    return (this.#hasHealthyMajority && this.#slowness) || (this.#isLagging ? LAG : undefined);
+  }
+
+  /** Whether the data of this node has stopped following that of the cluster. */
+  get isStuck(): boolean {
+    return this.#isStuck;
+  }
+
+  /** Undefined while Raft does not run. */
+  get report(): HealthReport | undefined {
+    const progress = this.#components.progress();
+    if (progress === undefined) return undefined;
+    const { cpu, disk, network } = this.#delays('referenceMs', progress);
+    return {
+      cpu: Math.round(cpu),
+      disk: Math.round(disk),
+      network: Math.round(network),
+      priority: this.priority,
+      applied: progress.appliedIndex,
+      isDegraded: this.degradation !== undefined,
+    };
+  }
+
+  /** Calls `listener` at the end of each period. */
+  onJudged(listener: () => void): void {
+    this.#judged.add(listener);
+  }
+
+  /** To be called with each result of a probe. */
+  probed({ member, report, reachable, isAnswering }: Peer): void {
+    if (!reachable || report === undefined) this.#meter.forgetLink(member.id);
+    else this.#meter.noteRoundTrip(member.id, isAnswering ? report.roundTripMs : PATIENCE_MS);
+  }
+
+  tick(tick: Tick): void {
+    const progress = this.#components.progress();
+    const reports = this.#reports(tick.now);
+    this.#watchProgress(progress, reports);
+    const hasEnded = this.#meter.tick(tick, progress);
+    if (hasEnded) this.#judge(progress, reports);
+    this.#logChange();
+    if (hasEnded) this.#judged.notify();
+  }
+
+  /** A late answer may be the fault of this node, so the last one holds for a while. */
+  #reports(now: number): Reports {
+    const { peers, waits } = this.#components;
+    const since = now - REPORT_PERIODS * waits.healthPeriodMs;
+    const reports = new Map<number, HealthReport>();
+    for (const { member, report, reachable, isAnswering } of peers()) {
+      if (!reachable || report?.health === undefined) continue;
+      if (isAnswering || report.receivedAt > since) reports.set(member.id, report.health);
+    }
+    return reports;
+  }
+
+  #watchProgress(raft: RaftProgress | undefined, reports: Reports): void {
+    const { patientClock, waits } = this.#components;
+    const now = patientClock.now();
+    const applied = Math.max(0, ...[...reports.values()].map((report) => report.applied));
+    if (raft?.hasLeader !== true || applied <= raft.appliedIndex) {
+      this.#standstill = undefined;
+    } else {
+      // The entries of a large step are flushed one by one, and applied together.
+      const progress = raft.appliedIndex + raft.durableIndex;
+      if (progress !== this.#standstill?.progress) this.#standstill = { progress, since: now };
+    }
+    this.#isStuck = now - (this.#standstill?.since ?? now) > waits.cutOffMs;
+    this.#isLagging = this.#isStuck && !raft?.receivesSnapshot;
+  }
+
+  #judge(progress: RaftProgress | undefined, reports: Reports): void {
+    const majority = progress && this.#healthyMajority(progress.voters, reports);
+    this.#hasHealthyMajority = majority !== undefined;
+    if (progress === undefined || majority === undefined) return;
+    const own = this.#delays('ownMs', progress);
+    // The operator has said that a node with a lower priority may be far away.
+    const mayBeFar = [...reports.values()].some(({ priority }) => priority > this.priority);
+    const cause = DELAY_CAUSES.find(
+      (one) => own[one] > FACTOR * majority[one] + LEAST_MS && !(one === 'network' && mayBeFar),
+    );
+    if (cause === undefined) {
+      if (++this.#goodPeriods >= this.#neededPeriods) this.#slowness = undefined;
+      if (this.#goodPeriods >= FORGOTTEN_PERIODS) this.#neededPeriods = 0;
+      return;
+    }
+    if (this.#slowness === undefined) {
+      this.#neededPeriods = Math.min(2 * this.#neededPeriods || GOOD_PERIODS, MOST_GOOD_PERIODS);
+    }
+    this.#goodPeriods = 0;
+    this.#slowness = { cause, reason: reasonOf(cause, own[cause], majority[cause]) };
+  }
+
+  /** Returns the delays within which a majority without this node stays, if there is one. */
+  #healthyMajority(voters: readonly number[], reports: Reports): Delays | undefined {
+    // Of two nodes that have become degraded at the same time, that with the lower id stays so.
+    const staysAbove = this.#hasHealthyMajority && this.#slowness ? this.#id : Infinity;
+    const healthy = voters.flatMap((id) => {
+      const report = reports.get(id);
+      return report === undefined || (report.isDegraded && id < staysAbove) ? [] : report;
+    });
+    const needed = Math.floor(voters.length / 2) + 1;
+    if (healthy.length < needed) return undefined;
+    const within = (cause: DelayCause): number =>
+      healthy.map((report) => report[cause]).sort((a, b) => a - b)[needed - 1]!;
+    return { cpu: within('cpu'), disk: within('disk'), network: within('network') };
+  }
+
+  #delays(kind: 'ownMs' | 'referenceMs', { voters }: RaftProgress): Delays {
+    // A voter is a part of its own majority.
+    const nearest = Math.floor(voters.length / 2) + (voters.includes(this.#id) ? 0 : 1);
+    return this.#meter.delays(kind, voters, nearest);
+  }
+
+  #logChange(): void {
+    const { degradation } = this;
+    const { logger } = this.#components;
+    if (degradation?.cause === this.#logged?.cause) return;
+    this.#logged = degradation;
+    if (degradation === undefined) logger.info({}, `node ${this.#id} is not degraded any more`);
+    else {
+      const { cause, reason } = degradation;
+      logger.warn({ cause }, `node ${this.#id} is degraded: ${reason}`);
+    }
+  }
+}
+
+function reasonOf(cause: DelayCause, ownMs: number, othersMs: number): string {
+  const [own, others] = [`${Math.round(ownMs)} ms`, `${othersMs} ms`];
+  switch (cause) {
+    case 'disk':
+      return `its disk takes ${own} for an fsync, and those of the others take ${others}`;
+    case 'network':
+      return `its round trip to a majority takes ${own}, and that of the others takes ${others}`;
+    case 'cpu':
+      return `its process waits ${own} for the CPU or a system call, and the others wait ${others}`;
+  }
+}

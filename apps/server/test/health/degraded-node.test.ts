@@ -1,0 +1,260 @@
+import { onVirtualTime, world } from '@dle/virtual/testing';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { RawConnection } from '../redis/raw-connection.js';
+import type { VirtualCluster } from '../support/virtual-cluster.js';
+import { HARMS, type Harm, startHarmedCluster } from './harms.js';
+
+onVirtualTime();
+
+const CAUSES: Record<Harm, RegExp> = {
+  'a disk that hangs': /its disk takes \d+ ms for an fsync/,
+  'a slow disk': /its disk takes 3\d\d ms for an fsync, and those of the others take \d ms/,
+  'a disk that hangs now and then': /its disk takes/,
+  'too little CPU': /its process waits \d+ ms for the CPU/,
+  'a slow network': /its round trip to a majority takes 16\d ms/,
+  'a lossy network': /its round trip to a majority/,
+};
+
+async function masterAt(id: number): Promise<number> {
+  const sentinel = await RawConnection.open(id);
+  const address = await sentinel.send('SENTINEL GET-MASTER-ADDR-BY-NAME dle');
+  sentinel.close();
+  return Number(`${(address as string[])?.[0]}`.split('.').at(-1));
+}
+
+/** A native client and one of the sentinel at node `sentinel` count, and note their latencies. */
+function startLoad(cluster: VirtualCluster, sentinel: number) {
+  const latencies = { native: [] as number[], redis: [] as number[] };
+  const counted = { native: { done: 0, tried: 0 }, redis: { done: 0, tried: 0 } };
+  let connection: RawConnection | undefined;
+  let isOver = false;
+  const calls = {
+    native: () => cluster.client.increment('native', 1, { timeoutMs: 3_000 }),
+    redis: async () => {
+      if (connection?.isClosed !== false)
+        connection = await RawConnection.open(await masterAt(sentinel));
+      const reply = await Promise.race([connection.send('INCR redis'), world.sleep(3_000)]);
+      if (typeof reply === 'number') return;
+      connection.close();
+      connection = undefined;
+      throw new Error(`${reply}`);
+    },
+  };
+  const loops = (['native', 'redis'] as const).map(async (way) => {
+    for (; !isOver; await world.sleep(100)) {
+      const began = world.clock.now();
+      const isDone = await calls[way]().then(
+        () => true,
+        () => false,
+      );
+      counted[way].tried++;
+      if (isDone) counted[way].done++;
+      latencies[way].push(isDone ? world.clock.now() - began : Number.POSITIVE_INFINITY);
+    }
+  });
+  const stop = async (): Promise<void> => {
+    isOver = true;
+    await Promise.all(loops);
+  };
+  onTestFinished(stop);
+  /** Returns the latencies of each client in the next two seconds. */
+  const measure = async () => {
+    for (const all of Object.values(latencies)) all.length = 0;
+    await world.sleep(2_000);
+    return Object.values(latencies).map((all) => {
+      const sorted = all.toSorted((one, other) => one - other);
+      return { median: sorted[sorted.length >> 1]!, longest: sorted.at(-1)! };
+    });
+  };
+  return { measure, stop, counted };
+}
+
+const termsOf = (cluster: VirtualCluster) => cluster.nodes.map((node) => node?.status().term);
+const degradedIn = (cluster: VirtualCluster) =>
+  cluster.nodes.flatMap((node) => (node?.status().degraded ? node.status().node : []));
+
+describe.each(HARMS)('a node with %s', (harm) => {
+  const expectRecovery = async (size: number, leader: number): Promise<void> => {
+    const { cluster, harm: begin } = await startHarmedCluster(size);
+    expect(await masterAt(2)).toBe(1);
+    await cluster.client.transferLeadership(leader);
+    const load = startLoad(cluster, 2);
+    await world.sleep(500);
+    const usual = await load.measure();
+    const heal = begin(1, harm);
+    await world.sleep(10_000);
+    for (const [at, { median, longest }] of (await load.measure()).entries()) {
+      expect(median).toBeLessThan(2 * usual[at]!.median);
+      // A call can meet the flush of the other client.
+      expect(longest).toBeLessThan(4 * usual[at]!.median);
+    }
+    expect(degradedIn(cluster)).toEqual([1]);
+    expect(cluster.node(1).status().degraded).toMatch(CAUSES[harm]);
+    expect([await cluster.leader(), await masterAt(2)]).not.toContain(1);
+    heal();
+    await load.stop();
+    for (const [key, { done, tried }] of Object.entries(load.counted)) {
+      const count = Number(await (await RawConnection.open(2)).send(`GET ${key}`));
+      expect(count, key).toBeGreaterThanOrEqual(done);
+      expect(count, key).toBeLessThanOrEqual(tried);
+    }
+  };
+
+  it('gives up the leadership and the role of master within ten seconds', () =>
+    expectRecovery(3, 1));
+  it('does so as a follower, and as one of five', { tags: 'long' }, () => expectRecovery(5, 3));
+});
+
+it('equally slow nodes move nothing', { tags: 'long' }, async () => {
+  const { cluster, harm } = await startHarmedCluster(3);
+  startLoad(cluster, 2);
+  const terms = termsOf(cluster);
+  for (const name of ['a slow disk', 'a disk that hangs now and then', 'too little CPU'] as const) {
+    const heals = [1, 2, 3].map((id) => harm(id, name));
+    await world.sleep(12_000);
+    for (const heal of heals) heal();
+    await world.sleep(3_000);
+  }
+  expect(termsOf(cluster)).toEqual(terms);
+  for (const id of [1, 2, 3]) expect(JSON.stringify(cluster.logOf(id))).not.toContain('degraded');
+});
+
+it('long steps and a single hiccup move nothing', async () => {
+  const { cluster, harm } = await startHarmedCluster(3);
+  startLoad(cluster, 2);
+  const terms = termsOf(cluster);
+  for (let count = 0; count < 8; count++) {
+    await cluster.step(1, 900);
+    await world.sleep(300);
+  }
+  const heal = harm(1, 'a disk that hangs');
+  await world.sleep(1_500);
+  heal();
+  await world.sleep(6_000);
+  expect(termsOf(cluster)).toEqual(terms);
+  expect(JSON.stringify(cluster.logOf(1))).not.toContain('degraded');
+});
+
+it('at most one node of three is degraded, and none while another one is down', async () => {
+  const { cluster, harm } = await startHarmedCluster(3);
+  startLoad(cluster, 3);
+  harm(1, 'a slow disk');
+  harm(2, 'a slow network');
+  await world.sleep(8_000);
+  const terms = termsOf(cluster);
+  for (let second = 0; second < 10; second++) {
+    await world.sleep(1_000);
+    expect(degradedIn(cluster).length).toBeLessThan(2);
+  }
+  expect(termsOf(cluster)).toEqual(terms);
+  cluster.killNode(3);
+  await world.sleep(2_000);
+  expect(degradedIn(cluster)).toEqual([]);
+});
+
+it('a node stays degraded for longer after each relapse', { tags: 'long' }, async () => {
+  const { cluster, harm } = await startHarmedCluster(3);
+  const durations: number[] = [];
+  for (let count = 0; count < 3; count++) {
+    const heal = harm(3, 'a slow network');
+    await world.until(
+      'the degradation',
+      () => cluster.node(3).internals.consensus?.health.degradation,
+    );
+    heal();
+    const healedAt = world.clock.now();
+    while (degradedIn(cluster).length > 0) await world.sleep(500);
+    durations.push(Math.round((world.clock.now() - healedAt) / 1_000));
+  }
+  // The end of the harm falls anywhere in a period of one second.
+  expect(durations[1]! - durations[0]!).toBeGreaterThanOrEqual(5 - 1);
+  expect(durations[2]! - durations[1]!).toBeGreaterThanOrEqual(10 - 1);
+});
+
+it('a degraded node closes its Redis connections once, and serves those that come back', async () => {
+  const { cluster, harm } = await startHarmedCluster(3);
+  startLoad(cluster, 1);
+  const [slow, far] = [await RawConnection.open(2), await RawConnection.open(3)];
+  const heal = harm(2, 'a slow disk');
+  await world.sleep(8_000);
+  const again = await RawConnection.open(2);
+  expect([slow.isClosed, await again.send('SET key value')]).toEqual([true, 'OK']);
+  expect(await again.send('PING')).toMatch(/^-LOADING .* it is degraded: its disk takes/);
+  heal();
+  harm(3, 'a slow network');
+  await world.sleep(20_000);
+  expect([again.isClosed, await again.send('PING')]).toEqual([false, 'PONG']);
+  expect([far.isClosed, await (await RawConnection.open(3)).send('PING')]).toEqual([true, 'PONG']);
+});
+
+it.each(['hangs', 'is full'])(
+  'a follower whose disk %s ends its waits, and lets no cache keep an old value',
+  async (fault) => {
+    const { cluster, harm, redis } = await startHarmedCluster(3);
+    await redis.set('price', 'old');
+    const cache = await RawConnection.open(3, 'HELLO 3', 'CLIENT TRACKING ON', 'GET price');
+    const blocked = (await RawConnection.open(3)).send('BLPOP list 0');
+    await world.sleep(100);
+    const { vfs } = cluster.disks[2]!;
+    if (fault === 'hangs') harm(3, 'a disk that hangs');
+    else {
+      vfs.capacityBytes = vfs.usedBytes;
+      const { core } = cluster.node(3).internals.consensus!.raft;
+      while (!core.isFull) await redis.set('filler', Buffer.alloc(1_000_000));
+    }
+    await redis.multi().set('price', 'new').rpush('list', 'job').exec();
+    await world.sleep(5_000);
+    expect([cache.isClosed, await blocked]).toEqual([true, '-closed']);
+    expect(await redis.lrange('list', 0, -1)).toEqual(['job']);
+    expect(cluster.node(3).status().degraded).toBeDefined();
+  },
+);
+
+describe('a priority', () => {
+  const farThird = (id: number) => ({ priority: id === 3 ? 0 : 50 });
+
+  it('keeps the leadership off a node while a better one is healthy', async () => {
+    const { cluster } = await startHarmedCluster(3, farThird);
+    await world.sleep(6_000);
+    // Only the far node has the last entry, and so only that one can win.
+    await cluster.stopNode(2);
+    await cluster.client.put('key', 'value');
+    cluster.killNode(1);
+    await cluster.startNode(2);
+    await world.until('the far leader', () => cluster.node(3).internals.consensus?.raft.isLeader);
+    await world.sleep(7_000);
+    expect(await cluster.leader()).toBe(2);
+  });
+
+  it('decides the successor of a leader that stops, and the master', async () => {
+    const { cluster } = await startHarmedCluster(3, (id) => ({ priority: [90, 10, 50][id - 1]! }));
+    await world.sleep(6_000);
+    expect(await masterAt(2)).toBe(1);
+    const { term } = cluster.node(1).status();
+    await cluster.stopNode(1);
+    await world.sleep(3_000);
+    expect(cluster.node(3).status()).toMatchObject({ role: 'leader', term: term + 1 });
+    expect(await masterAt(2)).toBe(3);
+    await cluster.startNode(1, { priority: 90 });
+    await world.sleep(8_000);
+    expect(await cluster.leader()).toBe(1);
+  });
+
+  it('lets a node be far away without being degraded', async () => {
+    const { cluster, harm } = await startHarmedCluster(3, farThird);
+    harm(3, 'a slow network');
+    await world.sleep(8_000);
+    expect(degradedIn(cluster)).toEqual([]);
+  });
+
+  it('does not undo the transfer of an operator, until that node becomes degraded', async () => {
+    const { cluster, harm } = await startHarmedCluster(3, farThird);
+    startLoad(cluster, 2);
+    await cluster.client.transferLeadership(3);
+    await world.sleep(10_000);
+    expect(await cluster.leader()).toBe(3);
+    harm(3, 'a slow disk');
+    await world.sleep(8_000);
+    expect(await cluster.leader()).not.toBe(3);
+  });
+});
