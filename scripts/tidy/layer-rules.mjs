@@ -85,7 +85,7 @@ const ROWS = {
     ['shared', 'metrics', 'security'],
     ['membership', 'state'],
     ['access', 'peers', 'feed'],
-    ['waiting'],
+    ['waiting', 'health'],
     ['redis-values'],
     ['time'],
     ['keyspace'],

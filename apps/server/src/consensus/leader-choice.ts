@@ -1,10 +1,11 @@
 import type { Clock, Logger } from '@dle/common';
 import type { Answer, Control } from '@dle/net';
+import type { LogProposal, RaftNode } from '@dle/raft';
 import type { NodeHealth } from '../health/node-health.js';
 import type { Peer } from '../peers/peer.js';
+import type { PeerTransport } from '../peers/peer-transport.js';
 import type { HealthReport } from '../shared/health-report.js';
 import type { Waits } from '../shared/waits.js';
-import type { Consensus } from './raft-runner.js';
 
 /** The request in which a leader says that an operator chooses its successor. */
 export const CHOSEN = 'chosen';
@@ -21,8 +22,9 @@ export interface LeaderChoiceComponents {
   readonly logger: Logger;
   readonly waits: Waits;
   readonly health: NodeHealth;
-  readonly peers: () => Iterable<Peer>;
-  readonly consensus: () => Consensus | undefined;
+  readonly transport: Pick<PeerTransport, 'peer' | 'peers'>;
+  /** Undefined while the replica is being replaced. */
+  readonly raft: () => RaftNode<LogProposal> | undefined;
 }
 
 interface Candidate extends HealthReport {
@@ -66,13 +68,13 @@ export class LeaderChoice {
 
   /** To be called before a transfer that an operator has asked for, so that it is not undone. */
   announceChoice(term: number, target: number | undefined): void {
-    if (target === this.#components.consensus()?.raft.core.id) {
+    if (target === this.#components.raft()?.core.id) {
       const isDegraded = this.#components.health.degradation !== undefined;
       Object.assign(this.#leadershipOf(term), { isChosen: true, wasDegraded: isDegraded });
       return;
     }
     const options = { timeoutMs: this.#components.waits.answerMs };
-    for (const peer of this.#components.peers()) {
+    for (const peer of this.#components.transport.peers) {
       if (peer.report?.health === undefined) continue;
       // The request is on the same connection as the transfer, and arrives before it.
       const request = peer.rpc('control')?.request({ op: CHOSEN, term }, undefined, options);
@@ -88,12 +90,12 @@ export class LeaderChoice {
   }
 
   #review(): void {
-    const { consensus, health, peers } = this.#components;
-    for (const peer of peers()) {
+    const { health, transport } = this.#components;
+    for (const peer of transport.peers) {
       const isHealthy = peer.isAnswering && peer.report?.health?.isDegraded === false;
       this.#steady.set(peer, isHealthy ? (this.#steady.get(peer) ?? 0) + 1 : 0);
     }
-    const raft = consensus()?.raft;
+    const raft = this.#components.raft();
     if (raft?.isLeader !== true || raft.stopped !== undefined) return;
     const leadership = this.#leadershipOf(raft.core.term);
     const { degradation } = health;
@@ -125,14 +127,14 @@ export class LeaderChoice {
   }
 
   #isSteady({ id }: Candidate): boolean {
-    const peer = this.#components.consensus()!.transport.peer(id)!;
+    const peer = this.#components.transport.peer(id)!;
     return (this.#steady.get(peer) ?? 0) >= STEADY_PERIODS;
   }
 
   #transfer(leadership: Leadership, { id }: Candidate, reason: string): void {
-    const { consensus, logger } = this.#components;
+    const { raft, logger } = this.#components;
     logger.info({ peer: id }, `transferring the leadership to node ${id}, because ${reason}`);
-    consensus()!.raft.transfer(id, (error) => {
+    raft()!.transfer(id, (error) => {
       if (error === undefined) return;
       leadership.failures++;
       leadership.waitPeriods = RETRY_PERIODS;
@@ -141,10 +143,10 @@ export class LeaderChoice {
 
   /** Returns the other voters that could lead now, the best one first. */
   #candidates(): Candidate[] {
-    const { raft, transport } = this.#components.consensus() ?? {};
-    const { voters = [], peers = [] } = raft?.core.status() ?? {};
+    const { raft, transport } = this.#components;
+    const { voters = [], peers = [] } = raft()?.core.status() ?? {};
     const candidates = peers.flatMap(({ id, isCaughtUp }) => {
-      const peer = transport?.peer(id);
+      const peer = transport.peer(id);
       const report = peer?.isAnswering ? peer.report?.health : undefined;
       return report !== undefined && isCaughtUp && voters.includes(id) ? { ...report, id } : [];
     });

@@ -1,7 +1,6 @@
 import type { Clock } from '@dle/common';
 import type { Admission } from '@dle/net';
 import { JOB_STATES, type NodeStatus, type QueueCounts } from '@dle/protocol';
-import { DELAY_CAUSES } from '../shared/health-report.js';
 import { Histogram, MetricsText } from './instruments.js';
 import { LatencyHistory } from './latency-history.js';
 import { RequestMetrics } from './request-metrics.js';
@@ -12,10 +11,13 @@ const DELAY_EVERY_MS = 100;
 /** Maximum number of queues in the metrics. */
 const MAX_QUEUES = 1_000;
 
+/** Why a node can be degraded. */
+const CAUSES = ['cpu', 'disk', 'network', 'lag'] as const;
+
 /** Values that are read when the metrics are requested. */
 export interface MetricsView {
   /** The cause, if the node is degraded. */
-  readonly degradedBy?: string | undefined;
+  readonly degradedBy?: (typeof CAUSES)[number] | undefined;
   /** When the request for the metrics arrived. */
   readonly startedAt: number;
   readonly status: NodeStatus;
@@ -205,7 +207,7 @@ function writeGauges(text: MetricsText, view: MetricsView): void {
   ] as const;
   for (const [name, help, value] of gauges) text.metric('gauge', name, help, value);
   text.describe('degraded', 'gauge', 'Whether the node is much slower than the others, by cause.');
-  for (const cause of [...DELAY_CAUSES, 'lag']) {
+  for (const cause of CAUSES) {
     text.sample('degraded', view.degradedBy === cause, `cause="${cause}"`);
   }
   text.describe('build_info', 'gauge', 'The version of dle.');

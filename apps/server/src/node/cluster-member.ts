@@ -141,8 +141,13 @@ export class ClusterMember {
     const health = new NodeHealth({ ...components, cpuMs, peers, progress }, node);
     this.transport.onProbed((peer) => health.probed(peer));
     this.transport.leaderWatch.onTick((tick) => health.tick(tick));
-    const consensus = (): Consensus | undefined => this.consensus;
-    const leaderChoice = new LeaderChoice({ ...components, health, peers, consensus });
+    const raft = (): Consensus['raft'] | undefined => this.consensus?.raft;
+    const leaderChoice = new LeaderChoice({
+      ...components,
+      health,
+      transport: this.transport,
+      raft,
+    });
     this.health = health;
     this.leaderChoice = leaderChoice;
     this.sender = new SnapshotSender(
@@ -178,7 +183,7 @@ export class ClusterMember {
     this.repairPermits = new RepairPermits(
       {
         clock: components.clock,
-        consensus,
+        consensus: () => this.consensus,
         member: (id) => roster.member(id),
         isDamaged: () => this.repairs.isMissingData,
       },

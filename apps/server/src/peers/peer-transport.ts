@@ -242,8 +242,8 @@ export class PeerTransport implements Transport {
   }
 
   /**
-   * Returns the newest open connection of a member on a lane. After a partition, one that the member
-   * has given up can arrive last. When that closes, the one before it serves again.
+   * Returns the newest open connection of a member on a lane. After a partition, one that the
+   * member has given up can arrive last. When that closes, the one before it serves again.
    */
   #inboundOf(id: number, lane: Lane): Rpc | undefined {
     let newest: Rpc | undefined;

@@ -101,6 +101,8 @@ tests:
       - { series: 'dle_open_file_descriptors{job="dle",instance="1"}', values: "1000x60" }
       - { series: 'dle_file_descriptors_limit{job="dle",instance="1"}', values: "1024x60" }
       - { series: 'dle_heap_bytes{job="dle",instance="1"}', values: "1.9e9x60" }
+      - { series: 'dle_degraded{job="dle",instance="1",cause="disk"}', values: "1x60" }
+      - { series: 'dle_degraded{job="dle",instance="2",cause="disk"}', values: "0x38 1 1 0x20" }
       - { series: 'dle_heap_limit_bytes{job="dle",instance="1"}', values: "2e9x60" }
       - { series: 'dle_client_memory_bytes{job="dle",instance="1"}', values: "1e6x60" }
       - { series: 'dle_client_memory_limit_bytes{job="dle",instance="1"}', values: "2.6e8x60" }
@@ -129,6 +131,7 @@ tests:
         exp_samples:
           - { labels: '{alertname="DleClientsRefused", instance="1"}', value: 1 }
           - { labels: '{alertname="DleFileDescriptors", instance="1"}', value: 1 }
+          - { labels: '{alertname="DleNodeDegraded", instance="1"}', value: 1 }
           - { labels: '{alertname="DleHeap", instance="1"}', value: 1 }
           - { labels: '{alertname="DleManyConnections", instance="1"}', value: 1 }
           - { labels: '{alertname="DleClientMemory", instance="1"}', value: 1 }

@@ -5,30 +5,37 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { Client, utf8 } from '@dle/client';
 import { systemClock } from '@dle/common';
+import { NodeVfs, type Vfs } from '@dle/storage/internal';
+import { overrideVfs, withFlush } from '@dle/storage/testing';
 import { expect, it, onTestFinished } from 'vitest';
+import { viewCluster } from '../../src/http/cluster-view.js';
 import { Health, type HealthView } from '../../src/http/health.js';
 import { createNode, type DleNode, type NodeOptions } from '../../src/index.js';
 import { Certificates, freePorts } from '../../src/testing/index.js';
 import { put } from '../support/content.js';
 import { eventually, PATIENCE_MS } from '../support/eventually.js';
 
-async function start(size: number, more: NodeOptions = {}) {
+async function start(size: number, more: NodeOptions = {}, vfsOf?: (at: number) => Vfs) {
   const ports = await freePorts(2 * size);
   const dataDir = mkdtempSync(join(tmpdir(), 'dle-http-'));
   const endpoints = ports.slice(0, size).map((port) => `127.0.0.1:${port}`);
   const http = ports.slice(size);
   const startNode = (at: number): Promise<DleNode> =>
-    createNode({
-      id: at + 1,
-      port: ports[at]!,
-      peers: endpoints,
-      dataDir,
-      http: http[at]!,
-      ...more,
-    });
+    createNode(
+      {
+        id: at + 1,
+        port: ports[at]!,
+        peers: endpoints,
+        dataDir,
+        http: http[at]!,
+        ...more,
+      },
+      vfsOf && { vfs: vfsOf(at) },
+    );
   const nodes = await Promise.all(endpoints.map((_, at) => startNode(at)));
   onTestFinished(async () => {
     await Promise.all(nodes.map((node) => node.close()));
@@ -60,6 +67,28 @@ it('a node is ready after it has caught up, and stays ready without a leader', a
   await eventually('the end of service', async () => (await ask(0, '/servez'))[0] === 503);
   expect(await ask(0, '/readyz')).toEqual([200, 'ok\n']);
   expect(await ask(0, '/livez')).toEqual([200, 'ok\n']);
+});
+
+it('a node with a slow disk fails its check, and is named with the cause', async () => {
+  let slowMs = 0;
+  const { client, ask, nodes } = await start(3, {}, (at) =>
+    overrideVfs(new NodeVfs(), {}, (file) =>
+      withFlush(file, () => sleep(at === 2 ? slowMs : 0).then(() => file.datasync())),
+    ),
+  );
+  await put(client, 'key', 'value');
+  slowMs = 1_500;
+  await eventually('the degradation', async () => {
+    await put(client, 'key', 'value');
+    return (await ask(2, '/metrics'))[1].includes('dle_degraded{cause="disk"} 1');
+  });
+  expect(await ask(2, '/servez')).toEqual([503, expect.stringContaining('degraded: its disk')]);
+  const { health, members } = await viewCluster(client, nodes[0]!.status(), false);
+  expect(health).toContainEqual(
+    expect.stringMatching(/^Node 3 at \S+ is degraded: its disk takes/),
+  );
+  expect(members[2]).toMatchObject({ state: expect.stringMatching(/degraded$/), hasProblem: true });
+  slowMs = 0;
 });
 
 it('the leader reports how many voters can fail', async () => {

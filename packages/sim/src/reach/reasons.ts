@@ -36,6 +36,7 @@ export const REASONS: Readonly<Record<string, string>> = {
   'peers/beats/message-port.ts': REAL_THREAD,
   'peers/beats/start-worker.ts': REAL_THREAD,
   'security/': 'TLS needs real sockets.',
+  'shared/process-cpu.ts': REAL_PROCESS,
   'shared/size.ts': 'It parses and prints sizes for flags and messages.',
   'shared/step-limits.ts':
     'It has the errors for steps above a limit. Computing takes no virtual time, and the least ' +
