@@ -1,5 +1,7 @@
+import type { PeerCertificate } from 'node:tls';
 import { expect, test } from 'vitest';
 import { isAddress, parseAddress } from '../src/copier/address.js';
+import { tlsOptionsOf } from '../src/copier/certificate.js';
 import { Refused, ReplyReader, TOO_LARGE } from '../src/copier/replies.js';
 
 test.for([
@@ -76,4 +78,17 @@ test('tells the name of a new file from an address without redis://', () => {
   expect(addresses.filter((text) => !isAddress(text))).toEqual([]);
   const files = ['dump 03:00', 'dump.rdb.03:00:00+00:00', 'me@3:00.rdb', './new:6379', 'C:\\a'];
   expect(files.filter(isAddress)).toEqual([]);
+});
+
+test('asks for the given name, and accepts it as a common name that DNS would not', () => {
+  const optionsFor = (tlsName: string) =>
+    tlsOptionsOf({ ...parseAddress('source', 'rediss://127.0.0.1'), tlsName });
+  expect(optionsFor('cache.test').servername).toBe('cache.test');
+  expect(optionsFor('10.0.0.1')).not.toHaveProperty('servername');
+  const certificate = { raw: Buffer.from('bytes'), subject: { CN: 'Redis server' } };
+  const check = (name: string, more = {}) =>
+    optionsFor(name).checkServerIdentity!('', { ...certificate, ...more } as PeerCertificate);
+  expect(check('Redis server')).toBeUndefined();
+  expect(check('Redis')).toBeInstanceOf(Error);
+  expect(check('Redis server', { subjectaltname: 'DNS:other' })).toBeInstanceOf(Error);
 });

@@ -18,7 +18,7 @@ import {
   type FurtherCommand,
   interruptible,
 } from '@dle/client/cli';
-import { DleError } from '@dle/common';
+import { DleError, isDleError } from '@dle/common';
 import { type Address, DATABASES, isAddress, parseAddress, socketAt } from './address.js';
 import type { Server } from './connection.js';
 import type { Report } from './report.js';
@@ -158,7 +158,8 @@ async function copy(dle: Side, flags: Flags): Promise<void> {
     const hasBegun = report.total + report.done > 0;
     if (hasBegun) out.write(report.summary());
     const name = flags.verify ? 'comparison' : dle === 'target' ? 'import' : 'export';
-    const advice = hasBegun ? `; the ${name} is not complete: run it again` : '';
+    const again = isDleError(error, 'DLE_INVALID_ARGUMENT') ? '' : ': run it again';
+    const advice = hasBegun ? `; the ${name} is not complete${again}` : '';
     complain('dle', failureLine('dle', error) + advice);
     process.exitCode = EXIT_FAILED;
     return;

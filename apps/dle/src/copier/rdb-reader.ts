@@ -1,5 +1,5 @@
 import { isStandardInput, openInput, unpacked } from '@dle/cli-kit';
-import { DleError } from '@dle/common';
+import { DleError, isDleError } from '@dle/common';
 import { Checksum, encodingOf, Input, type Reading } from '@dle/redis/internal';
 import { BATCH_KEYS, type Batch, type Entry, NEVER, without } from './entry.js';
 import { RemoteClock } from './expiry.js';
@@ -185,7 +185,7 @@ export class RdbReader extends Input {
   *#readKey(code: number): Reading {
     const key = yield* this.take(() => this.string());
     this.#key = key;
-    const read = code === MODULE_VALUE ? undefined : encodingOf(code, this.#version).read;
+    const read = code === MODULE_VALUE ? undefined : this.#readerOf(code);
     const deadline = this.#deadline;
     this.#deadline = NEVER;
     const isInScope = targetOf(this.#scope, this.#database) !== undefined;
@@ -210,6 +210,19 @@ export class RdbReader extends Input {
     this.#files.push(file);
     const value = partsIn({ code, version, length, read: file.read.bind(file) }, deadline);
     this.#add({ key, deadline, value });
+  }
+
+  /** Only its type says where a value ends, so the keys behind an unknown one are out of reach. */
+  #readerOf(code: number): ReturnType<typeof encodingOf>['read'] {
+    try {
+      return encodingOf(code, this.#version).read;
+    } catch (thrown) {
+      if (isDleError(thrown, 'DLE_UNSUPPORTED')) throw thrown;
+      throw unreadable(
+        `dle has no type ${code} of RDB ${this.#version}, and cannot skip its value: delete the key, ` +
+          'or import from the running server without --follow, which leaves it out',
+      );
+    }
   }
 
   /** Behind the id of the module, each item has its kind in front. */

@@ -130,7 +130,7 @@ test('a message names the folder or the key that stops a copy', async () => {
   );
   // A type that dle lacks, and a hash that is no listpack.
   for (const [value, reason] of [
-    ['c\x04cart', 'dle has no type 99'],
+    ['c\x04cart', 'dle has no type 99 .* cannot skip its value: delete the key'],
     ['\x10\x04cart\x03abc\xff', 'Bad data format'],
   ]) {
     fs.writeFileSync(join(folder, 'bad'), `REDIS0011\xfe\x03${value}`, 'latin1');
