@@ -1,6 +1,5 @@
 /** Tests a simulation with mutants: it must find each deliberate mistake. */
 import { resolve } from 'node:path';
-import { parseFlags } from '../../packages/cli-kit/dist/index.js';
 import { readMutants } from './mutant.mjs';
 import { Workbench } from './workbench.mjs';
 
@@ -18,6 +17,7 @@ const OPTIONS = `  --only NAME    this one; may be given more than once
  * @property {string} about a description for the help
  * @property {string} patches the folder of the patches
  * @property {Subject} subject the sources that the patches change
+ * @property {typeof import('node:util').parseArgs} parseFlags that of @dle/cli-kit
  */
 
 /**
@@ -35,7 +35,7 @@ export async function runMutants(task) {
 }
 
 /** @param {Task} task */
-async function run({ about, patches, subject }) {
+async function run({ about, patches, subject, parseFlags }) {
   const { values } = parseFlags({
     args: process.argv.slice(2).filter((argument) => argument !== '--'),
     options: {

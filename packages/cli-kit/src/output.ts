@@ -19,7 +19,8 @@ export interface Output {
 
 /**
  * Opens standard output if `path` is undefined, otherwise a file. An existing file keeps its owner,
- * mode and links. Its content changes only after the new content is complete. `isPacked`: with gzip.
+ * mode and links. Its content changes only after the new content is complete.
+ * `isPacked` compresses it with gzip.
  */
 export async function openOutput(path: string | undefined, isPacked = false): Promise<Output> {
   const target = isFile(path) ? await openFile(path) : STDOUT;

@@ -1,10 +1,12 @@
 /** Checks that the simulation of the core finds deliberate mistakes. */
 import { fileURLToPath } from 'node:url';
+import { parseFlags } from '@dle/cli-kit';
 import { runMutants } from '../../../scripts/mutants/run.mjs';
 
 await runMutants({
   about: 'Adds one mistake at a time to @dle/raft, and simulates until an invariant is violated.',
   patches: fileURLToPath(new URL('.', import.meta.url)),
+  parseFlags,
   subject: {
     folder: 'packages/raft',
     patched: 'packages/raft',

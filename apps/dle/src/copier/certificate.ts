@@ -1,13 +1,22 @@
 import { isIP } from 'node:net';
 import { type ConnectionOptions, checkServerIdentity, type PeerCertificate } from 'node:tls';
-import type { Server } from './connection.js';
 
 /** Node gives this code to a certificate for another name. */
 const OTHER_NAME = 'ERR_TLS_CERT_ALTNAME_INVALID';
 const NO_AUTHORITY = /^(?:DEPTH_ZERO_SELF_SIGNED|SELF_SIGNED_CERT|UNABLE_TO_(?:GET_ISSUER|VERIFY))/;
 
+/** How the certificate of a server is checked. */
+export interface Trust {
+  readonly host: string;
+  readonly tls?: Pick<ConnectionOptions, 'ca' | 'cert' | 'key'> | undefined;
+  /** The name that its certificate must have. Default: the host. */
+  readonly tlsName?: string | undefined;
+  /** The option for its CA, if that is not the one of its side. */
+  readonly caFlag?: string;
+}
+
 /** Returns the options of TLS. A tunnel has another address than the name in the certificate. */
-export function tlsOptionsOf({ host, tls, tlsName = host }: Server): ConnectionOptions {
+export function tlsOptionsOf({ host, tls, tlsName = host }: Trust): ConnectionOptions {
   const check = (_host: string, certificate: PeerCertificate): Error | undefined => {
     // A certificate that the user has given identifies its server, whatever names it has.
     const isGiven = `${tls?.ca}`.replaceAll(/\s/g, '').includes(certificate.raw.toString('base64'));
@@ -26,7 +35,7 @@ export function tlsOptionsOf({ host, tls, tlsName = host }: Server): ConnectionO
 export function explainCertificate(
   error: NodeJS.ErrnoException & { readonly cert?: PeerCertificate },
   side: string,
-  { host, tlsName = host, caFlag = `--${side}-ca` }: Server,
+  { host, tlsName = host, caFlag = `--${side}-ca` }: Trust,
 ): string | undefined {
   if (NO_AUTHORITY.test(`${error.code}`)) {
     return `its certificate is not trusted (${error.message}): give its CA certificates with ${caFlag}`;

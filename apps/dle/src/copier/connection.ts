@@ -1,10 +1,10 @@
 import { connect, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connect as connectTls, type SecureContextOptions } from 'node:tls';
+import { connect as connectTls } from 'node:tls';
 import { DleError, type DleErrorCode } from '@dle/common';
 import { type Resolvers, withResolvers } from '@dle/common/internal';
 import type { Address } from './address.js';
-import { explainCertificate, tlsOptionsOf } from './certificate.js';
+import { explainCertificate, type Trust, tlsOptionsOf } from './certificate.js';
 import { accepted, Refused, type Reply, ReplyReader } from './replies.js';
 
 /** The words of a command, with one character for each byte. */
@@ -32,13 +32,7 @@ const CODES: Readonly<Record<string, DleErrorCode>> = {
   OOM: 'DLE_DISK_FULL',
 };
 
-export interface Server extends Address {
-  readonly tls?: Pick<SecureContextOptions, 'ca' | 'cert' | 'key'> | undefined;
-  /** The name that its certificate must have. Default: the host. */
-  readonly tlsName?: string | undefined;
-  /** The option for its CA, if that is not the one of its side. */
-  readonly caFlag?: string;
-}
+export interface Server extends Address, Trust {}
 
 /** A connection to a server of the Redis protocol. It has one pipeline in progress at a time. */
 export class Connection {
@@ -254,9 +248,10 @@ export class Connection {
 
   #lose(code: DleErrorCode, reason: string): void {
     const tls = this.#server.isTls ? 'has TLS, with this CA' : 'needs rediss://';
-    const advice = this.#hasAnswered || this.#server.path !== undefined
-      ? ''
-      : `; check that this is its Redis port, and whether it ${tls}`;
+    const advice =
+      this.#hasAnswered || this.#server.path !== undefined
+        ? ''
+        : `; check that this is its Redis port, and whether it ${tls}`;
     this.drop(new DleError(code, `${this.name}: ${reason}${advice}`));
   }
 }

@@ -12,6 +12,7 @@ import { Certificates, freePorts } from '@dle/server/testing';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { copy, DLE, following, until } from '../support/copying.js';
 import {
+  type Line,
   startSource,
   startTarget,
   type TestServer,
@@ -24,7 +25,7 @@ import { shell } from '../support/shell.js';
 const LARGE = randomBytes(3 * 2 ** 20).toString('latin1');
 const FOR_ALL = 'The file loads in Redis 6.2 or later, and in Valkey\n';
 
-async function nodeWith(...lines: Parameters<TestServer['send']>): Promise<TestServer> {
+async function nodeWith(...lines: readonly Line[]): Promise<TestServer> {
   const node = await startTarget();
   await node.send(...lines);
   return node;
