@@ -10,6 +10,7 @@ export { FaultLog } from './fault-log.js';
 export { KeepAlive } from './keep-alive.js';
 export { isLatin1Of, latin1, latin1Between } from './latin1.js';
 export { Listeners } from './listeners.js';
+export { MemoryScale, memoryBytes, memoryScale } from './memory.js';
 export { msgpackCodec } from './msgpack.js';
 export {
   type PackableEntry,

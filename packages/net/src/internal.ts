@@ -8,4 +8,5 @@ export { isAddress } from './sockets/address.js';
 export { certificatesIn, chainOf, textIn } from './tls/pem.js';
 export { FrameKind } from './wire/frame.js';
 export { FrameParser } from './wire/frame-parser.js';
+export { DEFAULT_MAX_SHARED_BYTES } from './wire/limits.js';
 export { ALWAYS_HELD_BYTES } from './wire/shared-memory.js';

@@ -28,6 +28,7 @@ export { failureOf, isPassing } from './protocol/errors.js';
 export { VERSION as REDIS_VERSION } from './protocol/redis-version.js';
 export { isError, isNull, MAX_REPLY_BYTES } from './protocol/replies.js';
 export { withRest } from './protocol/reply-rest.js';
+export { MAX_COMMAND_BYTES } from './protocol/request-parser.js';
 export { contentOf, splitArray } from './protocol/split-array.js';
 export { Checksum } from './rdb/checksum.js';
 export { CODES, RdbError } from './rdb/format.js';

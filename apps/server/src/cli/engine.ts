@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 import { type Clock, systemClock } from '@dle/common';
+import { memoryScale } from '@dle/common/internal';
 import { nativeBinding } from '@dle/storage/internal';
 import { processCpuMs } from '../shared/process-cpu.js';
 
@@ -31,6 +32,8 @@ const LIGHT_CPU_SHARE = 0.25;
 const LIGHT_RATE = 1_000;
 /** On a crowded machine, the event loop also counts as working while it waits for a processor. */
 const MOST_WORK_PER_CPU = 1.5;
+/** A process with less than a gigabyte cannot spend memory on speed. */
+const IS_SMALL = memoryScale.share < 0.4;
 /** Times in /proc are in hundredths of a second. */
 const MS_PER_TICK = 10;
 
@@ -71,6 +74,7 @@ export function tuneEngine(
   let present = '';
   // V8 sets the growth factor back to 2 when it creates the heap of a thread.
   process.on('worker', (worker) => worker.once('online', () => setFlagsFromString(present)));
+  if (IS_SMALL) nativeBinding()?.keepFreeMemory(false);
   const rest = followRest(systemClock, processCpuMs, handled);
   // An optimizer that the user has turned off must stay off.
   const mayPause =
@@ -99,7 +103,7 @@ export function followRest(
   let [checks, before, isLight] = [0, look(), false];
   return (isResting) => {
     if (!isResting) {
-      if (checks > 0) nativeBinding()?.keepFreeMemory(true);
+      if (checks > 0) nativeBinding()?.keepFreeMemory(!IS_SMALL);
       [checks, isLight] = [0, false];
     } else if (checks++ % REST_LOOK_CHECKS === 0) {
       nativeBinding()?.keepFreeMemory(false);
@@ -123,7 +127,7 @@ export function heapFlags(load: Load, youngBytes: () => number): string {
   const isResting = load === 'resting';
   const mayGrow = load === 'busy' || load === 'long step' || youngBytes() < QUIET_YOUNG_BYTES;
   return [
-    `--heap-growing-percent=${load === 'busy' ? 300 : 30}`,
+    `--heap-growing-percent=${load === 'busy' && !IS_SMALL ? 300 : 30}`,
     `--semi-space-growth-factor=${mayGrow ? 2 : 1}`,
     `--incremental-marking-hard-trigger=${isResting ? RESTING_TRIGGER_PERCENT : 0}`,
     isResting ? '--optimize-for-size' : '--no-optimize-for-size',

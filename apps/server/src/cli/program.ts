@@ -20,6 +20,7 @@ import {
 import { tuneEngine } from './engine.js';
 import { serverCommandLine, withFlags, withRecoveryFlags } from './flags.js';
 import { LineOutput } from './line-output.js';
+import { describeLimits } from './memory-limits.js';
 import { withOwner } from './owner.js';
 import { recoverNode } from './recover-node.js';
 import { SETTING_NAMES, SETTINGS } from './settings.js';
@@ -76,7 +77,7 @@ async function check(configuration: Configuration): Promise<void> {
   } catch (thrown) {
     throw withNames(thrown, configuration);
   }
-  process.stdout.write(describeConfiguration(configuration));
+  process.stdout.write(`${describeConfiguration(configuration)}\n${describeLimits(options)}\n`);
   for (const warning of warnings) complain(PROGRAM, warning);
 }
 
@@ -94,8 +95,12 @@ async function runNode(
     { level: settings.logLevel, base: null, mixin: () => ({ node }) },
     isTerminal('stdout') ? formatLog(logOutput) : logOutput,
   );
-  const { dataDir } = resolveOptions(optionsIn(configuration));
-  logger.info({ version: BUILD_VERSION }, `the data is in ${join(dataDir, `node-${settings.id}`)}`);
+  const options = resolveOptions(optionsIn(configuration));
+  const directory = join(options.dataDir, `node-${settings.id}`);
+  logger.info(
+    { version: BUILD_VERSION },
+    `the data is in ${directory}; ${describeLimits(options)}`,
+  );
   for (const warning of warnings) logger.warn({}, warning);
 
   // Opening the store may take long. Ending the process meanwhile is as safe as a crash.

@@ -1,4 +1,5 @@
 import { type Clock, DleError, type Random } from '@dle/common';
+import { memoryScale } from '@dle/common/internal';
 import type { Answer, Control, Rpc } from '@dle/net';
 import { unavailable } from '../shared/errors.js';
 import { thresholds } from '../shared/thresholds.js';
@@ -98,6 +99,11 @@ export class Parcels {
   }
 
   #expect(rpc: Rpc, size: number): number {
+    const most = memoryScale.ofBuffers(MAX_PARCEL_BYTES);
+    if (size > most) {
+      const message = `the call has ${size} bytes, and the leader takes ${most}`;
+      throw new DleError('DLE_LIMIT', message + memoryScale.advice(most, MAX_PARCEL_BYTES));
+    }
     const [term, bytes] = [this.#components.term(), Buffer.allocUnsafeSlow(size)];
     return this.#add(this.#incoming, { rpc, term, bytes, received: 0, idleMs: 0 });
   }

@@ -1,5 +1,5 @@
 import { EMPTY_BYTES, equalBytes, MAX_VALUE_BYTES } from '@dle/common';
-import { latin1 } from '@dle/common/internal';
+import { latin1, memoryScale } from '@dle/common/internal';
 import { PagedString, type StringHost } from '@dle/redis/internal';
 import type { StoredValue } from '@dle/storage';
 import { thresholds } from '../shared/thresholds.js';
@@ -9,7 +9,7 @@ import { KEPT_BASE, STRING_LABEL, valueOfString } from '../state/string-records.
 import { endedStringKey, isSystemKey, stringId, stringPageKey } from '../state/system-keys.js';
 
 /** Every member has so much of the log, unless it was told otherwise: see `LogRetention`. */
-const RECENT_BYTES: number = 32 * 1024 * 1024;
+const RECENT_BYTES: number = memoryScale.ofBuffers(32 * 1024 * 1024);
 /** An entry of this size keeps no further base. */
 const MAX_KEEPING_BYTES: number = 12 * 1024 * 1024;
 

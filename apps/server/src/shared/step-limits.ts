@@ -1,4 +1,5 @@
 import { DleError } from '@dle/common';
+import { memoryScale } from '@dle/common/internal';
 
 /**
  * The limits of a step: one Redis command, transaction or script. They are the same for each, and
@@ -13,10 +14,13 @@ export interface StepLimits {
   readonly pieceBytes?: number | undefined;
 }
 
+/** The defaults of a node with enough memory. */
+const FULL = { maxStepKeys: 2 ** 20, maxStepBytes: 256 * 1024 * 1024 };
+
 export const DEFAULT_STEP_LIMITS: StepLimits = {
   stepTimeoutMs: 10_000,
-  maxStepKeys: 2 ** 20,
-  maxStepBytes: 256 * 1024 * 1024,
+  maxStepKeys: memoryScale.ofHeap(FULL.maxStepKeys),
+  maxStepBytes: memoryScale.ofBuffers(FULL.maxStepBytes),
 };
 
 export function tooSlow(ms: number): DleError {
@@ -24,14 +28,20 @@ export function tooSlow(ms: number): DleError {
 }
 
 export function tooManyKeys(keys: number): DleError {
-  return stopped(`changes more than ${keys} keys`, 'maxStepKeys');
+  return stopped(`changes more than ${keys} keys`, 'maxStepKeys', adviceFor('maxStepKeys', keys));
 }
 
 export function tooManyBytes(bytes: number): DleError {
-  return stopped(`writes more than ${bytes} bytes`, 'maxStepBytes');
+  const advice = adviceFor('maxStepBytes', bytes);
+  return stopped(`writes more than ${bytes} bytes`, 'maxStepBytes', advice);
 }
 
-function stopped(what: string, setting: keyof StepLimits): DleError {
+/** More memory raises only a default. */
+function adviceFor(setting: keyof typeof FULL, limit: number): string {
+  return limit === DEFAULT_STEP_LIMITS[setting] ? memoryScale.advice(limit, FULL[setting]) : '';
+}
+
+function stopped(what: string, setting: keyof StepLimits, advice: string = ''): DleError {
   const message = `the call ${what}, and has changed nothing: split it, or raise the setting ${setting}`;
-  return new DleError('DLE_LIMIT', message);
+  return new DleError('DLE_LIMIT', message + advice);
 }

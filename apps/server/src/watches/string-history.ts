@@ -1,5 +1,5 @@
 import { equalBytes, MAX_VALUE_BYTES } from '@dle/common';
-import { latin1, type Sliced } from '@dle/common/internal';
+import { latin1, memoryScale, type Sliced } from '@dle/common/internal';
 import { recordOfPage, StringPage } from '@dle/redis/internal';
 import type { LogStore } from '@dle/storage';
 import { RecordKind, type RecordView } from '@dle/storage/internal';
@@ -9,7 +9,7 @@ import { KEPT_BASE, readString, STRING_LABEL } from '../state/string-records.js'
 import { stringPageIn, stringPageKey } from '../state/system-keys.js';
 
 /** The newest values that were rebuilt stay in memory, up to this size in all. */
-const KEPT_BYTES: number = 32 * 1024 * 1024;
+const KEPT_BYTES: number = memoryScale.ofBuffers(32 * 1024 * 1024);
 /** The work can pause after so many pages, or so many bytes of the log. */
 const STEP_PAGES = 256;
 const STEP_BYTES = 256 * 1024;

@@ -140,7 +140,7 @@ it('at a terminal, a node prints its address and the next step, and logs readabl
   );
   const times = lines.flatMap((line) => /^(?:\^C)?\d\d:\d\d:\d\d (.*)/.exec(line)?.[1] ?? []);
   expect(times).toEqual([
-    `the data is in ${root}/data/node-1`,
+    expect.stringContaining(`the data is in ${root}/data/node-1; with `),
     `listening on 127.0.0.1:${port}`,
     expect.stringMatching(/^in cluster /),
     expect.stringMatching(/^leader in term /),

@@ -1,6 +1,7 @@
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { DleError } from '@dle/common';
+import { memoryScale } from '@dle/common/internal';
 
 /*
  * Only V8 knows what a script keeps alive: a string may share its bytes with others, or hold on to
@@ -11,7 +12,8 @@ import { DleError } from '@dle/common';
 const MIB = 1024 * 1024;
 /** The heap is looked at whenever so much may have been allocated. Most scripts end before. */
 export const CHECKED_BYTES: number = 16 * MIB;
-export const DEFAULT_MAX_BYTES: number = 640 * MIB;
+const FULL_MAX_BYTES = 640 * MIB;
+export const DEFAULT_MAX_BYTES: number = memoryScale.ofBuffers(FULL_MAX_BYTES);
 /** The part of it that may be on the heap, for which V8 needs more memory than it counts. */
 const HEAP_SHARE = 0.7;
 /** So much garbage is not worth a collection. */
@@ -101,6 +103,9 @@ export class MemoryLimit {
 
   #refuse(what: string): never {
     const message = `the script needs ${what}, and has changed nothing: give each call less to do`;
-    throw new DleError('DLE_LIMIT', message);
+    throw new DleError(
+      'DLE_LIMIT',
+      message + memoryScale.advice(DEFAULT_MAX_BYTES, FULL_MAX_BYTES),
+    );
   }
 }

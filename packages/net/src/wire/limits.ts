@@ -1,3 +1,5 @@
+import { memoryScale } from '@dle/common/internal';
+
 /**
  * The lowest and the highest protocol version of this package, for the hello. The welcome selects
  * one version.
@@ -34,7 +36,7 @@ export const DEFAULT_MAX_QUEUED_BYTES: number = 32 * 1024 * 1024;
  * Default limit for the memory of all client connections of a server, in bytes: 32 of the largest
  * values. The first answer of a connection may use the same amount again.
  */
-export const DEFAULT_MAX_SHARED_BYTES: number = 256 * 1024 * 1024;
+export const DEFAULT_MAX_SHARED_BYTES: number = memoryScale.ofBuffers(256 * 1024 * 1024);
 
 /**
  * Default limit for the bytes of unanswered requests on one connection. Above it, no more requests

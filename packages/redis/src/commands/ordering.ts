@@ -1,4 +1,5 @@
 import { DleError } from '@dle/common';
+import { memoryScale } from '@dle/common/internal';
 import { compareKeys } from '../collections/page.js';
 import type { Change, Tree } from '../collections/tree.js';
 import type { Keyspace } from '../keyspace.js';
@@ -14,7 +15,8 @@ const CHUNK_BYTES = 6;
 /** The work of sorting an item by one number. See `Keyspace.spend`. */
 const ITEM_WORK = 100;
 /** The memory for the members that one command holds, and what each takes beside its bytes. */
-const MAX_HELD_BYTES = 512 * 1024 * 1024;
+const FULL_HELD_BYTES = 512 * 1024 * 1024;
+const MAX_HELD_BYTES = memoryScale.ofHeap(FULL_HELD_BYTES);
 const HELD_MEMBER_BYTES = 96;
 
 /** From so many members on, a command is faster with `updateAll` than with one change for each. */
@@ -33,7 +35,7 @@ export class HeldTexts {
     this.#bytes += text.length + more + HELD_MEMBER_BYTES;
     if (this.#bytes <= MAX_HELD_BYTES) return;
     const message = `a command can sort or shuffle at most ${MAX_HELD_BYTES} bytes, where each member counts ${HELD_MEMBER_BYTES} more: work on parts`;
-    throw new DleError('DLE_LIMIT', message);
+    throw new DleError('DLE_LIMIT', message + memoryScale.advice(MAX_HELD_BYTES, FULL_HELD_BYTES));
   }
 }
 

@@ -11,6 +11,7 @@ import {
   integerReply,
   MAX_REPLY_BYTES,
   OK,
+  REPLY_ADVICE,
 } from '../protocol/replies.js';
 import { isWord } from '../protocol/words.js';
 import type { Content } from '../strings/content.js';
@@ -42,7 +43,7 @@ import {
 
 const OUT_OF_RANGE = errorMessage('ERR offset is out of range');
 const TOO_LARGE_REPLY = errorMessage(
-  `ERR a reply can have at most ${MAX_REPLY_BYTES} bytes: ask for fewer keys`,
+  `ERR a reply can have at most ${MAX_REPLY_BYTES} bytes: ask for fewer keys${REPLY_ADVICE}`,
 );
 const EMPTY = bulkReply(EMPTY_BYTES);
 

@@ -12,7 +12,7 @@ import {
 } from '../protocol/errors.js';
 import { parseInteger } from '../protocol/integers.js';
 import { errorMessage, QUEUED } from '../protocol/replies.js';
-import { Dropped } from '../protocol/request-parser.js';
+import { COMMAND_ADVICE, Dropped, MAX_COMMAND_BYTES } from '../protocol/request-parser.js';
 import { isWord } from '../protocol/words.js';
 import { type Answer, isStep, type PortWork, workOf } from './answers.js';
 import { block } from './blocking.js';
@@ -32,6 +32,14 @@ import {
 } from './port-command.js';
 import { answerAtPort } from './port-subcommands.js';
 import { withCursor, withPosition } from './scan-positions.js';
+
+/** A node with little memory takes less than Redis does, and says so. */
+const TOO_LARGE =
+  COMMAND_ADVICE === ''
+    ? TOO_LONG
+    : errorMessage(
+        `${latin1(TOO_LONG.subarray(1, -2))}: a command can have ${MAX_COMMAND_BYTES} bytes${COMMAND_ADVICE}`,
+      );
 
 const NO_PASSWORD = errorMessage('NOAUTH Authentication required.');
 const NOT_ALLOWED = errorMessage('ERR Command not allowed inside a transaction');
@@ -188,7 +196,7 @@ function refuse(client: PortClient, error: Uint8Array): Uint8Array {
 
 function refuseDropped({ name, isOversized }: Dropped, client: PortClient): Uint8Array {
   if (isWord(name, 'watch')) client.hasLostWatch = true;
-  return refuse(client, isOversized ? TOO_LONG : errorReply(client.link.memory.shortage()));
+  return refuse(client, isOversized ? TOO_LARGE : errorReply(client.link.memory.shortage()));
 }
 
 /** After a wrong `EXEC`, the transaction is over. */

@@ -1,5 +1,5 @@
 import { DleError, EMPTY_BYTES } from '@dle/common';
-import { pooledBytes, sleep } from '@dle/common/internal';
+import { memoryScale, pooledBytes, sleep } from '@dle/common/internal';
 import type { Command, ReplyRest, Step } from '../backend.js';
 import { isPop } from '../commands/give-back.js';
 import { isReadOnly } from '../commands/run-step.js';
@@ -49,7 +49,7 @@ const MAX_UNSENT_MESSAGES = 32 * 1024 * 1024;
 /** The clock is read after so many bytes of commands, and of replies of the port. */
 const BYTES_BETWEEN_CHECKS = 4_096;
 /** A step that has so much memory may use the second half of the limit, as a first reply may. */
-const LARGE_STEP_BYTES = 128 * 1024 * 1024;
+const LARGE_STEP_BYTES = memoryScale.ofBuffers(128 * 1024 * 1024);
 /** Closing an idle connection with less memory is not worth it, in bytes. */
 const NEGLIGIBLE_BYTES = 4_096;
 /** A loop copies so many bytes in the time that it takes to make a view of them. */

@@ -1,5 +1,6 @@
 import { DleError, systemClock } from '@dle/common';
 import type { TimeBudget } from '@dle/common/internal';
+import { memoryScale } from '@dle/common/internal';
 import type { Caller } from '../backend.js';
 
 /** Commands that read keys, those that change them, and all others. `EXEC` counts as a write. */
@@ -54,7 +55,7 @@ export interface ConnectionMemory {
 export const ALWAYS_ALLOWED_BYTES: number = 64 * 1024;
 
 /** The limit for one connection of a port without a host, in bytes. */
-const MAX_OWN_BYTES = 256 * 1024 * 1024;
+const MAX_OWN_BYTES = memoryScale.ofBuffers(256 * 1024 * 1024);
 
 /** For a port whose owner names no host: each connection has its own limit for memory. */
 export const NO_HOST: PortHost = {

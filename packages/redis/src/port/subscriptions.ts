@@ -1,4 +1,4 @@
-import { latin1, type Sliced, type TurnComponents } from '@dle/common/internal';
+import { latin1, memoryScale, type Sliced, type TurnComponents } from '@dle/common/internal';
 import { DATABASES, type KeyChange, type Protocol, type TopicKind } from '../backend.js';
 import { GlobMatch, globPrefix, matchInSlices, STEPS_PER_SLICE } from '../commands/glob.js';
 import { bulkReply, errorMessage, pushReply, textReply } from '../protocol/replies.js';
@@ -15,7 +15,7 @@ export const MAX_BYTES: Readonly<Record<Kind, number>> = {
   shardChannels: 65_536,
 };
 /** How many bytes of messages of other nodes may wait, and what each counts beyond its content. */
-const MAX_BACKLOG_BYTES = 64 * 1024 * 1024;
+const MAX_BACKLOG_BYTES = memoryScale.ofBuffers(64 * 1024 * 1024);
 const MESSAGE_OVERHEAD = 1024;
 /** A write to a socket takes as long as so many comparisons of bytes. */
 const SEND_STEPS = 4_000;

@@ -1,9 +1,15 @@
-import { inTurns, latin1, type Sliced, type TurnComponents } from '@dle/common/internal';
+import {
+  inTurns,
+  latin1,
+  memoryScale,
+  type Sliced,
+  type TurnComponents,
+} from '@dle/common/internal';
 import type { Backend, ChangedKey, Following } from '../backend.js';
 import { OrderedMap } from './ordered-map.js';
 
 /** The memory of the table, and what each key of a client takes beside its bytes. */
-const MAX_BYTES = 64 * 1024 * 1024;
+const MAX_BYTES = memoryScale.ofHeap(64 * 1024 * 1024);
 const KEY_OVERHEAD = 128;
 /** A message for a prefix names at most so many keys. */
 const KEYS_AT_ONCE = 1_000;

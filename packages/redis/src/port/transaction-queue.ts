@@ -1,13 +1,18 @@
 import type { Command } from '../backend.js';
 import { errorMessage, QUEUED } from '../protocol/replies.js';
-import { MAX_COMMAND_BYTES, WORD_MEMORY, WORD_OVERHEAD } from '../protocol/request-parser.js';
+import {
+  COMMAND_ADVICE,
+  MAX_COMMAND_BYTES,
+  WORD_MEMORY,
+  WORD_OVERHEAD,
+} from '../protocol/request-parser.js';
 import type { Answer } from './answers.js';
 
 /** What a command takes in memory in addition to its words. */
 const OVERHEAD = 96;
 
 const TOO_LARGE = errorMessage(
-  `ERR the transaction is too large: it can have ${MAX_COMMAND_BYTES} bytes, where each argument counts ${WORD_OVERHEAD} more`,
+  `ERR the transaction is too large: it can have ${MAX_COMMAND_BYTES} bytes, where each argument counts ${WORD_OVERHEAD} more${COMMAND_ADVICE}`,
 );
 
 export interface Queued {

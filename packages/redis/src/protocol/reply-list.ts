@@ -1,7 +1,7 @@
 import { DleError } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
 import type { Protocol } from '../backend.js';
-import { MAX_REPLY_BYTES } from './replies.js';
+import { MAX_REPLY_BYTES, REPLY_ADVICE } from './replies.js';
 
 /* Members of collections are strings with one character for each byte. So are replies here. */
 
@@ -20,7 +20,7 @@ export function replyOf(encoded: string): Uint8Array {
 /** @throws DleError `DLE_LIMIT` */
 export function checkReplyLength(length: number): void {
   if (length <= MAX_REPLY_BYTES) return;
-  const message = `a reply can have at most ${MAX_REPLY_BYTES} bytes: ask for less, or scan`;
+  const message = `a reply can have at most ${MAX_REPLY_BYTES} bytes: ask for less, or scan${REPLY_ADVICE}`;
   throw new DleError('DLE_LIMIT', message);
 }
 

@@ -1,3 +1,4 @@
+import { memoryBytes } from '@dle/common/internal';
 import type { HashSeed } from '../key-index/half-sip-hash.js';
 import { type IndexMemory, plainMemory } from '../key-index/index-page.js';
 import {
@@ -9,7 +10,6 @@ import {
 } from '../key-index/position.js';
 import type { SegmentFiles } from '../log/segment-files.js';
 import type { Lookup, LookupBinding } from '../native/lookup.js';
-import { memoryBytes } from '../shared/limits.js';
 import type { VfsFile } from '../vfs/vfs.js';
 import type { SealedFile } from './catalog.js';
 import type { LiveBytes } from './live-bytes.js';

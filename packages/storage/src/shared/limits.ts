@@ -1,5 +1,5 @@
-import { totalmem } from 'node:os';
 import { DleError } from '@dle/common';
+import { memoryBytes } from '@dle/common/internal';
 
 /** Throws `DLE_INVALID_ARGUMENT` unless the option `name` is a valid number of bytes. */
 export function checkBytes(name: string, bytes: number): void {
@@ -45,12 +45,6 @@ export const DEFAULT_TAIL_CACHE_BYTES: number = 2 * 1024 * 1024;
 
 const MAX_KEY_CACHE_BYTES: number = 512 * 1024 * 1024;
 const KEY_CACHE_PART = 1 / 16;
-
-/** Returns the memory of the machine, or of the container, in bytes. */
-export function memoryBytes(): number {
-  // `constrainedMemory` returns 0 if there is no limit.
-  return Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
-}
 
 /**
  * Memory for sorted keys: enough for 14 million keys of 16 bytes if the process may use 8 GiB.

@@ -1,0 +1,77 @@
+import { totalmem } from 'node:os';
+import { getHeapStatistics } from 'node:v8';
+
+const MIB = 1024 * 1024;
+/** With so much memory, a process has all limits in full. A machine of 2 GiB reports a bit more. */
+const FULL_BYTES = 1_920 * MIB;
+/** What a busy node needs beside the memory that its limits allow. */
+const BASE_BYTES = 256 * MIB;
+/** A smaller part of the limits would refuse the largest value or call. */
+const LEAST_SHARE = 1 / 8;
+/** The same for the heap, with its young generation. */
+const BASE_HEAP_BYTES = 96 * MIB;
+const FULL_HEAP_BYTES = 960 * MIB;
+
+/** Returns the memory of the machine, or of the container (cgroup), in bytes. */
+export function memoryBytes(): number {
+  // `constrainedMemory` returns 0 if there is no limit.
+  return Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
+}
+
+/** The memory that a process may use, and the limit of its heap, in bytes. */
+export interface Memory {
+  readonly bytes: number;
+  readonly heapBytes: number;
+}
+
+/** Scales limits down for a process with less than 2 GiB of memory or 1 GiB of heap. */
+export class MemoryScale {
+  readonly memory: Memory;
+  /** The part of each limit that fits into the memory, and the part that also fits the heap. */
+  readonly share: number;
+  readonly heapShare: number;
+
+  constructor(memory: Memory) {
+    this.memory = memory;
+    this.share = shareOf(memory.bytes, BASE_BYTES, FULL_BYTES);
+    const ofHeap = shareOf(memory.heapBytes, BASE_HEAP_BYTES, FULL_HEAP_BYTES);
+    this.heapShare = Math.min(this.share, ofHeap);
+  }
+
+  /** Returns a limit for buffers. `full` is its value with enough memory. */
+  ofBuffers(full: number): number {
+    return scaled(full, this.share);
+  }
+
+  /** Returns a limit for strings and objects, which live on the heap. */
+  ofHeap(full: number): number {
+    return scaled(full, this.heapShare);
+  }
+
+  /** Returns the end of an error message, which says what lifts a limit that was scaled down. */
+  advice(limit: number, full: number): string {
+    if (limit >= full) return '';
+    const mib = (bytes: number): string => `${Math.round(bytes / MIB)} MiB`;
+    const { bytes, heapBytes } = this.memory;
+    const [has, needs] =
+      this.share < 1
+        ? [`${mib(bytes)} of memory`, mib(FULL_BYTES)]
+        : [`a heap of ${mib(heapBytes)} (--max-old-space-size)`, mib(FULL_HEAP_BYTES)];
+    return `. This node has ${has}; the limit grows up to ${full} with ${needs}`;
+  }
+}
+
+/** The scale of this process. */
+export const memoryScale: MemoryScale = new MemoryScale({
+  bytes: memoryBytes(),
+  heapBytes: getHeapStatistics().heap_size_limit,
+});
+
+function shareOf(bytes: number, base: number, full: number): number {
+  return Math.min(1, Math.max(LEAST_SHARE, (bytes - base) / (full - base)));
+}
+
+/** Rounds down to a sixty-fourth of `full`, so that limits are round numbers. */
+function scaled(full: number, share: number): number {
+  return Math.floor((full * Math.floor(share * 64)) / 64);
+}
