@@ -1,5 +1,4 @@
 import { totalmem } from 'node:os';
-import { getHeapStatistics } from 'node:v8';
 
 const MIB = 1024 * 1024;
 /** With so much memory, a process has all limits in full. A machine of 2 GiB reports a bit more. */
@@ -27,15 +26,12 @@ export interface Memory {
 /** Scales limits down for a process with less than 2 GiB of memory or 1 GiB of heap. */
 export class MemoryScale {
   readonly memory: Memory;
-  /** The part of each limit that fits into the memory, and the part that also fits the heap. */
+  /** The part of each limit that fits into the memory. */
   readonly share: number;
-  readonly heapShare: number;
 
   constructor(memory: Memory) {
     this.memory = memory;
     this.share = shareOf(memory.bytes, BASE_BYTES, FULL_BYTES);
-    const ofHeap = shareOf(memory.heapBytes, BASE_HEAP_BYTES, FULL_HEAP_BYTES);
-    this.heapShare = Math.min(this.share, ofHeap);
   }
 
   /** Returns a limit for buffers. `full` is its value with enough memory. */
@@ -45,7 +41,8 @@ export class MemoryScale {
 
   /** Returns a limit for strings and objects, which live on the heap. */
   ofHeap(full: number): number {
-    return scaled(full, this.heapShare);
+    const share = shareOf(this.memory.heapBytes, BASE_HEAP_BYTES, FULL_HEAP_BYTES);
+    return scaled(full, Math.min(this.share, share));
   }
 
   /** Returns the end of an error message, which says what lifts a limit that was scaled down. */
@@ -64,7 +61,10 @@ export class MemoryScale {
 /** The scale of this process. */
 export const memoryScale: MemoryScale = new MemoryScale({
   bytes: memoryBytes(),
-  heapBytes: getHeapStatistics().heap_size_limit,
+  // Loading `node:v8` takes 4 ms, which a store or a client would spend in vain.
+  get heapBytes() {
+    return process.getBuiltinModule('node:v8').getHeapStatistics().heap_size_limit;
+  },
 });
 
 function shareOf(bytes: number, base: number, full: number): number {
