@@ -7,7 +7,7 @@ import { Refused } from './replies.js';
 import { KEPT_DIFFERS, type Report } from './report.js';
 import { type Scope, targetOf } from './scope.js';
 import { Source } from './source.js';
-import { databasesOf, type Facts, factsOf } from './survey.js';
+import { databasesOf, type Facts, factsOf, hasKeys } from './survey.js';
 import { isDraft, Target } from './target.js';
 
 export interface CopyOptions {
@@ -69,8 +69,7 @@ export class Copy {
     const isOther = facts.get('run_id') !== this.#runId;
     this.#runId = facts.get('run_id');
     // Each node of dle has all writes, unless the whole cluster is a new one.
-    const isEmpty = ![...facts.keys()].some((name) => /^db\d+$/.test(name));
-    this.hasLostKeys ||= isOther && (isEmpty || !facts.has('dle_version'));
+    this.hasLostKeys ||= isOther && (!hasKeys(facts) || !facts.has('dle_version'));
   }
 
   /** Takes all keys of a source, and then looks for keys that only the target has. */

@@ -53,10 +53,10 @@ export class Follower {
   }
 
   /** Follows until `finish`, and then waits for the writers to be quiet. @throws DleError */
-  async run(finish: AbortSignal): Promise<void> {
+  async run(): Promise<void> {
     const watching = this.#group.watch((facts, source) => this.#link.spare(facts, source));
     try {
-      await this.#follow(finish);
+      await this.#follow();
     } finally {
       this.#group.close();
       this.#link.close();
@@ -64,11 +64,12 @@ export class Follower {
     }
   }
 
-  async #follow(finish: AbortSignal): Promise<void> {
-    const { report, say } = this.#parts;
+  async #follow(): Promise<void> {
+    const { finish, report, say } = this.#parts;
     for (; !finish.aborted; await sleep(PAUSE_MS)) {
       await this.#step(false);
-      if (this.#hasSaidInStep || performance.now() - report.inStepAt! > 1_000) continue;
+      if (this.#hasSaidInStep || finish.aborted || performance.now() - report.inStepAt! > 1_000)
+        continue;
       say('in step with the source: stop its writers, and then end this with Ctrl-C or SIGTERM');
       this.#hasSaidInStep = true;
     }

@@ -16,7 +16,7 @@ import { bytesOf } from './writes.js';
 
 const NO_WRITES = /^(?:ping|replconf|publish|spublish|script|function)$/;
 /** Redis 6 sends times that count from now. `PFCOUNT` writes only in Redis. */
-const NOT_REPEATABLE = /^(?:p?expire|p?setex|pfcount|sort|restore)$/;
+const NOT_REPEATABLE = /^(?:p?expire|p?setex|getex|pfcount|sort|restore)$/;
 const OFFSET: Words = ['INFO', 'replication'];
 
 /** A command of the source. Without `words`, its keys are copied again instead. */

@@ -123,7 +123,7 @@ class Run {
     else {
       const second = await this.#open('source');
       const parts = { address: source, source: server, second, reader, copy, report };
-      await new Follower({ ...this.#options, ...parts }).run(finish);
+      await new Follower({ ...this.#options, ...parts, finish }).run();
     }
     const note = await carryEvents(server, copy.server, !verifies && scope.match === undefined);
     if (note !== undefined) report.notes.add(note);

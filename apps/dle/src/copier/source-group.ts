@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { DleError } from '@dle/common';
 import { Connection, type Server } from './connection.js';
-import { checkServer, type Facts, factsOf, refusal, SourceChanged } from './survey.js';
+import { checkServer, type Facts, factsOf, hasKeys, refusal, SourceChanged } from './survey.js';
 
 /** How long `--follow` waits for a server that is lost. */
 export const PATIENCE_MS = 120_000;
@@ -13,6 +13,7 @@ const REPLICA = /^ip=([^,]+),port=(\d+),.*\blag=(\d+)/;
 
 export interface GroupOptions {
   readonly timeoutMs: number;
+  readonly finish: AbortSignal;
   readonly abort: AbortSignal;
   readonly say: (text: string) => void;
 }
@@ -32,7 +33,8 @@ export class SourceGroup {
   readonly #known = new Map<string, Server>();
   /** The replication ids of the group. They tell a member from another server at its address. */
   readonly #histories = new Set<string>();
-  #lastHistory: string | undefined;
+  /** The facts of the last `check` that has passed. */
+  #last: Facts = new Map();
   /** A source that has always been a replica was chosen to spare its master. */
   #wasMaster = false;
   #isMasterOutOfReach = false;
@@ -50,7 +52,7 @@ export class SourceGroup {
   check(source: Connection, facts: Facts): void {
     this.#learn(facts);
     checkServer(source, facts);
-    this.#lastHistory = facts.get('master_replid');
+    this.#last = facts;
     if (isMaster(facts)) this.#isMasterOutOfReach = false;
     else if (this.#wasMaster && !this.#isMasterOutOfReach) {
       throw new SourceChanged(`${source.name} has become a replica`);
@@ -86,9 +88,26 @@ export class SourceGroup {
 
   /** Sets `server` to one that has the current keys. @throws `loss` if none comes in time */
   async find(loss: DleError): Promise<void> {
-    for (const giveUpAt = performance.now() + PATIENCE_MS; !(await this.#choose()); ) {
-      if (performance.now() > giveUpAt) throw loss;
-      await this.#pause();
+    const giveUpAt = performance.now() + PATIENCE_MS;
+    for (let hasSaid = false; ; await this.#pause()) {
+      const found = await this.#choose();
+      const isLate = performance.now() > giveUpAt;
+      if (found === undefined) {
+        if (isLate) throw loss;
+        continue;
+      }
+      const { server, facts } = found;
+      const isSame = facts.get('run_id') === this.#last.get('run_id');
+      if (isSame || hasKeys(facts) || !hasKeys(this.#last)) {
+        this.server = server;
+        this.#isMasterOutOfReach = !isMaster(facts);
+        return;
+      }
+      // The target may now have the only copy.
+      const text = `the source ${addressOf(server)} has come back empty, so the target keeps its keys`;
+      if (isLate || this.#options.finish.aborted) throw refusal(text);
+      if (!hasSaid) this.#options.say(`${text} until the source has some again`);
+      hasSaid = true;
     }
   }
 
@@ -116,20 +135,17 @@ export class SourceGroup {
     }
   }
 
-  async #choose(): Promise<boolean> {
+  async #choose(): Promise<Member | undefined> {
     const [own] = await this.#probe([this.server]);
-    const isAsBefore = own?.facts.get('master_replid') === this.#lastHistory;
-    if (own !== undefined && (!this.#wasMaster || (isAsBefore && isMaster(own.facts)))) return true;
+    const isAsBefore = own?.facts.get('master_replid') === this.#last.get('master_replid');
+    if (own !== undefined && (!this.#wasMaster || (isAsBefore && isMaster(own.facts)))) return own;
     const others = await this.#probe([...this.#known.values()].filter((s) => s !== this.server));
     // A master that has restarted loses against a replica that has taken over meanwhile.
     const members = own === undefined ? others : [...others, own];
     const [master] = members
       .filter(({ facts }) => isMaster(facts))
       .sort((one, other) => replicasIn(other.facts).length - replicasIn(one.facts).length);
-    if (master === undefined && own === undefined) return false;
-    this.#isMasterOutOfReach = master === undefined;
-    this.server = (master ?? own!).server;
-    return true;
+    return master ?? own;
   }
 
   /** Returns those servers that answer, belong to the group, and have current keys. */

@@ -38,6 +38,10 @@ export async function databasesOf(server: Connection): Promise<number[]> {
   return names.filter((name) => /^db\d+$/.test(name)).map((name) => Number(name.slice(2)));
 }
 
+export function hasKeys(facts: Facts): boolean {
+  return [...facts.keys()].some((name) => /^db\d+$/.test(name));
+}
+
 /** Refuses a server that does not have all current keys. @throws DleError */
 export function checkServer({ name }: Connection, facts: Facts): void {
   const mode = facts.get('redis_mode') ?? facts.get('server_mode');

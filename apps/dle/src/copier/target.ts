@@ -95,36 +95,28 @@ export class Target {
   async #putOnce(entries: readonly Entry[], replaces: boolean): Promise<Outcome[]> {
     const plans = entries.map((entry) => this.#planOf(entry, replaces));
     const done = await this.#setTogether(plans, replaces);
-    const isLeft = (plan: Plan): plan is Words[] => Array.isArray(plan) && !done.has(plan[0]!);
+    const outcomes = plans.map((): Outcome => 'copied');
+    const left = [...plans.keys()].filter((at) => {
+      const plan = plans[at];
+      return Array.isArray(plan) && !done.has(plan[0]!);
+    });
     const results = await this.#run(
-      plans.map((plan, at) => ({ key: entries[at]!.key, commands: isLeft(plan) ? plan : [] })),
-      entries.find(({ deadline }, at) => expires(deadline) && isLeft(plans[at]!))?.key,
+      left.map((at) => ({ key: entries[at]!.key, commands: plans[at] as Words[] })),
+      entries.find(({ deadline }) => expires(deadline))?.key,
     );
-    const outcomes: Outcome[] = [];
-    for (const [at, plan] of plans.entries()) {
-      const entry = entries[at]!;
-      if (!Array.isArray(plan)) {
-        outcomes.push(
-          plan instanceof Refused ? plan : await this.#build(entry.key, plan, replaces),
-        );
-        continue;
-      }
-      if (done.has(plan[0]!)) {
-        outcomes.push('copied');
-        continue;
-      }
-      const outcome =
-        plan[0]?.[0] === 'DEL'
-          ? deletionOf(results[at]!)
-          : await this.#outcomeOf(entry, results[at]!);
+    for (const [turn, at] of left.entries()) {
+      const [entry, result] = [entries[at]!, results[turn]!];
+      const name = (plans[at] as Words[])[0]?.[0];
+      if (!(result instanceof Refused)) outcomes[at] = name === 'DEL' ? 'gone' : outcomeOf(result);
       // The server is older than the payload, or has no such command.
-      const needsParts =
-        outcome instanceof Refused &&
-        plan[0]![0] === 'RESTORE' &&
-        outcome.message.startsWith('ERR');
-      outcomes.push(
-        needsParts ? await this.#build(entry.key, this.#partsOf(entry), replaces) : outcome,
-      );
+      else if (name === 'RESTORE' && result.message.startsWith('ERR'))
+        plans[at] = this.#partsOf(entry);
+      else outcomes[at] = await this.#outcomeOfError(entry, result);
+    }
+    for (const [at, plan] of plans.entries()) {
+      if (plan instanceof Refused) outcomes[at] = plan;
+      else if (!Array.isArray(plan))
+        outcomes[at] = await this.#build(entries[at]!.key, plan, replaces);
     }
     return outcomes;
   }
@@ -202,7 +194,10 @@ export class Target {
       const deadline = await read(take);
       const commands = this.#finish(key, deadline, replaces);
       const [result] = await this.#run([{ key, commands }], expires(deadline) ? key : undefined);
-      outcome = await this.#outcomeOf({ key, deadline }, result!);
+      outcome =
+        result instanceof Refused
+          ? await this.#outcomeOfError({ key, deadline }, result)
+          : outcomeOf(result!);
     } catch (thrown) {
       if (!(thrown instanceof Refused)) {
         // If the target itself has failed, the draft expires.
@@ -231,18 +226,13 @@ export class Target {
     ];
   }
 
-  /** Reads the result of `SET`, `RESTORE` or of the end of a draft, if there was one. */
-  async #outcomeOf(
+  async #outcomeOfError(
     { key, deadline }: Pick<Entry, 'key' | 'deadline'>,
-    result: Result,
+    error: Refused,
   ): Promise<Outcome> {
-    if (!(result instanceof Refused)) {
-      if (result.length === 0) return 'gone';
-      return result[0] === null || result.at(-1) === 1 ? 'kept' : 'copied';
-    }
-    if (result.message.startsWith('BUSYKEY')) return 'kept';
+    if (error.message.startsWith('BUSYKEY')) return 'kept';
     // The draft has expired with the time of its key.
-    if (!result.message.includes('no such key') || !hasPassed(deadline - SLACK_MS)) return result;
+    if (!error.message.includes('no such key') || !hasPassed(deadline - SLACK_MS)) return error;
     if (this.#options.deletes) await this.delete([key]);
     return 'gone';
   }
@@ -291,8 +281,10 @@ function expires(deadline: Deadline): boolean {
   return deadline !== NEVER && !hasPassed(deadline);
 }
 
-function deletionOf(result: Result): Outcome {
-  return result instanceof Refused ? result : 'gone';
+/** Reads the replies of `SET`, `RESTORE` or of the end of a draft, if there was one. */
+function outcomeOf(replies: readonly Reply[]): Outcome {
+  if (replies.length === 0) return 'gone';
+  return replies[0] === null || replies.at(-1) === 1 ? 'kept' : 'copied';
 }
 
 function onKey([name, ...words]: Write, key: string): Words {

@@ -135,6 +135,31 @@ describe.skipIf(!hasRedis())('a source that --follow reads (needs redis-server)'
     await expectJobs(target, signal === 'SIGKILL' ? 8 : 13);
   });
 
+  test('comes back empty, and the target keeps the only copy', async () => {
+    const [source, target] = [await startProcess(['repl-diskless-sync yes']), await startTarget()];
+    await source.send(...jobs(0, 5));
+    const restart = (): Promise<void> => source.stop('SIGKILL').then(source.start);
+    await expect(following(source.url, target.url, restart)).rejects.toThrow(/has come back empty/);
+    await expectJobs(target, 5);
+  });
+
+  test('hangs while a replica takes over, with a password and few rights', async () => {
+    const rights = '+@read +@connection +@transaction +info +psync +replconf';
+    const user = `user copier on >sesame ~* ${rights}`;
+    const [source, target] = [await startProcess([user]), await startTarget()];
+    const replica = await startProcess([user, `replicaof ${source.host} ${source.port}`]);
+    await until(replica, 'INFO replication', /master_link_status:up/);
+    const act = async (): Promise<void> => {
+      await source.send(...jobs(0, 5), 'WAIT 1 0');
+      void source.stop('SIGSTOP');
+      await replica.send('REPLICAOF NO ONE', ...jobs(5, 5));
+    };
+    const url = source.url.replace('//', '//copier:sesame@');
+    const report = await following(url, target.url, act, { timeoutMs: 1_500 });
+    expect(report.isComplete, report.summary()).toBe(true);
+    await expectJobs(target, 10);
+  });
+
   test('restarts during the snapshot, and the summary counts each key once', async () => {
     const [source, target] = [await startProcess(['rdb-key-save-delay 20']), await startTarget()];
     const keys = repeated(10_000, (at) => [`key:${at}`, `${at}`.padEnd(100, `${Math.random()}`)]);
