@@ -113,15 +113,14 @@ describe.skipIf(!hasRedis())('the summary and the exit code of a copy (needs red
     expect(verified).toMatch(/1 key only in the target.*\n {2}"extra"/);
   });
 
-  test.for(['SWAPDB 0 1', 'XREADGROUP GROUP g ann STREAMS s 0'])(
+  test.for([
+    ['SWAPDB 0 1', 'RPUSH a 1'],
+    ['XAUTOCLAIM s g ann 0 0', 'XGROUP CREATE s g 0 MKSTREAM'],
+  ] as const)(
     'fails an import if %s runs meanwhile, of which Redis tells no cache',
-    async (line) => {
+    async ([line, first]) => {
       const [source, target] = [await startSource(), await startTarget()];
-      await source.send(
-        'XADD s 1 f v',
-        'XGROUP CREATE s g 0',
-        'XREADGROUP GROUP g ann STREAMS s >',
-      );
+      await source.send(first);
       const slow = await interrupting(target, 'RESTORE', 1, () => source.send(line));
       const report = await copy(source.url, slow, { deletes: true });
       expect([report.isComplete, report.summary()]).toEqual([

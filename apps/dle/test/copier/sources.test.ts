@@ -105,6 +105,21 @@ describe.skipIf(!hasRedis())('the servers that the copier meets (needs redis-ser
     await expectEqual(source.url, target.url, { dle: way === 'import' ? 'target' : 'source' });
   });
 
+  test('exports with the rights that the manual names', async () => {
+    const [source, target] = [await startTarget(), await startSource()];
+    await source.send('SET a 1 EX 999', 'XGROUP CREATE s g 0 MKSTREAM');
+    await target.send(
+      'ACL SETUSER ann on >sesame ~* +@read +@write +@connection +@transaction +info',
+    );
+    const lossy = await interrupting(target, 'MSET', 1, async () => 'cut');
+    const url = lossy.replace('//', '//ann:sesame@');
+    const report = await following(source.url, url, () => source.send('SET b 1'), {
+      dle: 'source',
+    });
+    expect(report.isComplete, report.summary()).toBe(true);
+    await expectEqual(source.url, target.url, { dle: 'source' });
+  });
+
   test('follows a Redis that is at its maxmemory', async () => {
     const [source, target] = [await startSource(...AT_ONCE), await startTarget()];
     await source.send(LONG_LIST, 'SET a 1', 'CONFIG SET maxmemory 1');

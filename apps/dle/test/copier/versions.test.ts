@@ -33,11 +33,20 @@ const DATA = [
   ...['XREADGROUP GROUP g ann COUNT 1 STREAMS log >', 'SELECT 7', 'SET far away'],
 ];
 
-/** Each version keeps some of these from its replicas and caches. */
-const GROUP_READS = [
-  ...['XADD jobs 1 f v', 'XGROUP CREATE jobs g 0', 'XREADGROUP GROUP g ann STREAMS jobs >'],
-  ...['XREADGROUP GROUP g polls STREAMS jobs >', 'XREADGROUP GROUP g recovers STREAMS jobs 0'],
-  ...['XAUTOCLAIM jobs g sweeps 999999 0', 'XCLAIM jobs g claims 999999 1'],
+const DELIVERY = [
+  'XADD jobs 1 f v',
+  'XGROUP CREATE jobs g 0',
+  'XREADGROUP GROUP g ann STREAMS jobs >',
+];
+/** These get no entry. Each version keeps some of their consumers from its replicas and caches. */
+const IDLE_READS = [
+  'XREADGROUP GROUP g polls STREAMS jobs >',
+  'XAUTOCLAIM jobs g sweeps 999999 0',
+  'XCLAIM jobs g claims 999999 1',
+];
+const READS_AGAIN = [
+  'XREADGROUP GROUP g recovers STREAMS jobs 0',
+  'XREADGROUP GROUP g ann STREAMS log 0',
 ];
 
 for (const { name, program, isMissing } of VERSIONS) {
@@ -67,10 +76,12 @@ for (const { name, program, isMissing } of VERSIONS) {
     test.for(['replication', 'tracking'])('follows its consumer groups by %s', async (way) => {
       const noPsync = way === 'tracking' ? ['rename-command PSYNC ""'] : [];
       const [source, target] = [await startProcess(noPsync, program), await startTarget()];
-      await source.send(...DATA);
-      const report = await following(source.url, target.url, async () => {
-        await source.send(...GROUP_READS, 'XREADGROUP GROUP g ann STREAMS log 0');
-      });
+      // After any write, tracking copies all streams again.
+      const writes = [...DELIVERY, ...READS_AGAIN];
+      await source.send(...(way === 'tracking' ? writes : []), ...DATA);
+      const report = await following(source.url, target.url, () =>
+        source.send(...(way === 'tracking' ? [] : writes), ...IDLE_READS),
+      );
       expect(report.isComplete, report.summary()).toBe(true);
       await expectEqual(source.url, target.url);
       if (name === 'Redis 6.2') return;
