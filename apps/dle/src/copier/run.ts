@@ -10,7 +10,6 @@ import type { Report } from './report.js';
 import { RunningSource } from './running-source.js';
 import { targetOf } from './scope.js';
 import { Source } from './source.js';
-import { PATIENCE_MS } from './source-group.js';
 import {
   carryEvents,
   checkServer,
@@ -26,6 +25,7 @@ export { Report } from './report.js';
 
 /** A node has at most 256 commands of one connection in progress. */
 const LANES = 4;
+const PATIENCE_MS = 120_000;
 /** A copy that has failed waits so long for the target to fence its last writes. */
 const LAST_FENCE_MS = 2_000;
 const WRITTEN = 'stop the writers and run again with --delete, or use --follow';
@@ -42,6 +42,8 @@ export interface RunOptions extends CopyOptions {
   readonly isForRedis6?: boolean;
   /** How long a server may be silent. */
   readonly timeoutMs: number;
+  /** How long `--follow` waits for a server that is lost. */
+  readonly patienceMs?: number;
   /** Ends the copy at once. */
   readonly abort: AbortSignal;
   /** Tells the user of something while the copy runs. */
@@ -67,12 +69,14 @@ export async function runCopy(options: RunOptions, report: Report): Promise<void
 class Run {
   readonly #options: RunOptions;
   readonly #report: Report;
+  readonly #patienceMs: number;
   readonly #servers: Connection[] = [];
   #copy: Copy | undefined;
 
   constructor(options: RunOptions, report: Report) {
     this.#options = options;
     this.#report = report;
+    this.#patienceMs = options.finish === undefined ? 0 : (options.patienceMs ?? PATIENCE_MS);
   }
 
   close(): void {
@@ -123,7 +127,12 @@ class Run {
     else {
       const second = await this.#open('source');
       const parts = { address: source, source: server, second, reader, copy, report };
-      await new Follower({ ...this.#options, ...parts, finish }).run();
+      await new Follower({
+        ...this.#options,
+        ...parts,
+        finish,
+        patienceMs: this.#patienceMs,
+      }).run();
     }
     const note = await carryEvents(server, copy.server, !verifies && scope.match === undefined);
     if (note !== undefined) report.notes.add(note);
@@ -211,8 +220,7 @@ class Run {
     const deletes = this.#options.deletes || this.#options.finish !== undefined;
     const options = { ...this.#options, deletes, replaces: deletes || this.#options.replaces };
     const servers = [first, ...others];
-    for (const server of servers)
-      server.patienceMs = options.finish === undefined ? 0 : PATIENCE_MS;
+    for (const server of servers) server.patienceMs = this.#patienceMs;
     this.#copy = new Copy(servers, facts, options, this.#report);
     // An earlier run may have left a write at a node that hangs.
     if (!options.verifies) await this.#copy.fence.raise(first);

@@ -1,10 +1,9 @@
+import { isIP } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { DleError } from '@dle/common';
 import { Connection, type Server } from './connection.js';
 import { checkServer, type Facts, factsOf, hasKeys, refusal, SourceChanged } from './survey.js';
 
-/** How long `--follow` waits for a server that is lost. */
-export const PATIENCE_MS = 120_000;
 const LOOK_MS = 100;
 const SEARCH_MS = 250;
 /** A server that hangs must not hold up the search for the others. */
@@ -13,6 +12,7 @@ const REPLICA = /^ip=([^,]+),port=(\d+),.*\blag=(\d+)/;
 
 export interface GroupOptions {
   readonly timeoutMs: number;
+  readonly patienceMs: number;
   readonly finish: AbortSignal;
   readonly abort: AbortSignal;
   readonly say: (text: string) => void;
@@ -86,14 +86,14 @@ export class SourceGroup {
     this.#watcher?.close();
   }
 
-  /** Sets `server` to one that has the current keys. @throws `loss` if none comes in time */
+  /** Sets `server` to one that has the current keys. @throws DleError if none comes in time */
   async find(loss: DleError): Promise<void> {
-    const giveUpAt = performance.now() + PATIENCE_MS;
+    const giveUpAt = performance.now() + this.#options.patienceMs;
     for (let hasSaid = false; ; await this.#pause()) {
       const found = await this.#choose();
       const isLate = performance.now() > giveUpAt;
       if (found === undefined) {
-        if (isLate) throw loss;
+        if (isLate) throw new DleError(loss.code, `${loss.message}; no server has taken its place`);
         continue;
       }
       const { server, facts } = found;
@@ -116,7 +116,7 @@ export class SourceGroup {
    * without writers. Waits until there is one master. Returns whether it has waited. @throws DleError
    */
   async waitForOneMaster(source: Connection): Promise<boolean> {
-    const giveUpAt = performance.now() + PATIENCE_MS;
+    const giveUpAt = performance.now() + this.#options.patienceMs;
     for (let hasWaited = false; ; hasWaited = true) {
       const facts = await stateOf(source);
       this.check(source, facts);
@@ -181,7 +181,9 @@ export class SourceGroup {
       ? replicasIn(facts)
       : [{ host: facts.get('master_host')!, port: Number(facts.get('master_port')) }];
     for (const { host, port } of named) {
-      const server = { ...this.#named, host, port, path: undefined };
+      // A master names its replicas by their addresses, which certificates seldom have.
+      const { host: name, tlsName = isIP(host) && !isIP(name) ? name : undefined } = this.#named;
+      const server = { ...this.#named, host, port, path: undefined, tlsName };
       if (!this.#known.has(addressOf(server))) this.#known.set(addressOf(server), server);
     }
   }

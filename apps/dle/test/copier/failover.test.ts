@@ -135,6 +135,21 @@ describe.skipIf(!hasRedis())('a source that --follow reads (needs redis-server)'
     await expectJobs(target, signal === 'SIGKILL' ? 8 : 13);
   });
 
+  test('stays away, or has a second master that stays one, and the copy fails in time', async () => {
+    const [source, target] = [await startProcess(), await startTarget()];
+    const replica = await startReplica(source);
+    const more = { patienceMs: 500, deletes: true };
+    const detach = (): Promise<unknown> => replica.send('REPLICAOF NO ONE');
+    await expect(following(source.url, target.url, detach, more)).rejects.toThrow(/both masters/);
+    let messages: readonly string[] = [];
+    const kill = (said: readonly string[]): Promise<void> => {
+      messages = said;
+      return source.stop('SIGKILL');
+    };
+    await expect(following(source.url, target.url, kill, more)).rejects.toThrow(/no server has/);
+    expect(messages.filter((text) => text.includes('connecting again'))).toHaveLength(1);
+  });
+
   test('comes back empty, and the target keeps the only copy', async () => {
     const [source, target] = [await startProcess(['repl-diskless-sync yes']), await startTarget()];
     await source.send(...jobs(0, 5));
