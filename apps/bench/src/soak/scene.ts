@@ -27,6 +27,8 @@ export interface SceneRow {
 
 /** Longer than the timeouts of the clients, so this ends only a wait for a message or a job. */
 const CALL_MS = 30_000;
+/** The second one is the word of ioredis for a command whose connection has closed. */
+const UNKNOWN = /DLE_OUTCOME_UNKNOWN|Command aborted due to connection close/;
 const UNANSWERED =
   /^(DLE_(TIMEOUT|UNAVAILABLE|TRANSFER_FAILED|CURSOR_LOST|SESSION_ENDED|LOCK_LOST)|LOADING)|timed out|Connection is closed/;
 
@@ -76,7 +78,7 @@ export class Take {
       this.#row.right++;
     } catch (thrown) {
       const text = `${(thrown as { code?: string }).code ?? ''} ${messageOf(thrown)}`.trim();
-      if (text.includes('DLE_OUTCOME_UNKNOWN')) this.#row.unknown++;
+      if (UNKNOWN.test(text)) this.#row.unknown++;
       else if (UNANSWERED.test(text)) this.#row.unanswered++;
       else {
         this.#row.wrong++;

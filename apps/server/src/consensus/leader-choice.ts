@@ -150,7 +150,9 @@ export class LeaderChoice {
       const report = peer?.isAnswering ? peer.report?.health : undefined;
       return report !== undefined && isCaughtUp && voters.includes(id) ? { ...report, id } : [];
     });
-    return candidates.sort((a, b) => byPreference(a, b) || a.network - b.network || a.id - b.id);
+    return candidates.sort(
+      (a, b) => byPreference(a, b) || a.recent.network - b.recent.network || a.id - b.id,
+    );
   }
 }
 

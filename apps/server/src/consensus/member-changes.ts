@@ -38,8 +38,8 @@ export interface MemberChangesComponents extends IdentifyComponents {
 export interface MemberChangesOptions {
   readonly self: Member;
   /**
-   * How long a change is retried before it is refused, in milliseconds. A new leader has not heard
-   * from all members yet and may think that they are down.
+   * How long a change or a transfer is retried before it is refused, in milliseconds. A new leader
+   * has not heard from all members yet and may think that they are down.
    */
   readonly retryMs: number;
   /**
@@ -153,14 +153,20 @@ export class MemberChanges {
    * @throws DleError `DLE_TRANSFER_FAILED`, `DLE_NOT_LEADER`, `DLE_UNAVAILABLE`
    */
   transfer(target: number | undefined): Promise<Member> {
-    const { raft } = this.#components;
-    const { self } = this.#options;
+    const { raft, clock } = this.#components;
+    const { self, retryMs } = this.#options;
     if (target === self.id) return Promise.resolve(self);
+    const deadline = clock.now() + retryMs;
     return new Promise((resolve, reject) => {
-      raft.transfer(target, (error, leader) => {
-        if (error !== undefined) reject(withoutRetry(error, 'DLE_TRANSFER_FAILED'));
-        else resolve(this.#present().membership.members.find(({ id }) => id === leader)!);
-      });
+      const attempt = (): void =>
+        raft.transfer(target, (error, leader) => {
+          if (error === undefined) {
+            resolve(this.#present().membership.members.find(({ id }) => id === leader)!);
+          } else if (error.details?.reason === 'notCaughtUp' && clock.now() < deadline) {
+            clock.setTimer(attempt, RETRY_DELAY_MS);
+          } else reject(withoutRetry(error, 'DLE_TRANSFER_FAILED'));
+        });
+      attempt();
     });
   }
 

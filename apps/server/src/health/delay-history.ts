@@ -1,27 +1,28 @@
-/** So many periods are remembered. */
-const PERIODS = 10;
-/** A delay counts against this node when so many periods have had it. One hiccup spoils fewer. */
-const OWN_RANK = 4;
+/** How many periods count as recent, and how many are remembered. */
+const RECENT = 10;
+const REMEMBERED = 120;
+
 /**
- * It counts as a measure for the other nodes when so many have had it. That is earlier, so a delay
- * that all nodes share has reached the others before it counts against any.
+ * The measures by which a node is judged. Each is compared with a measure of the other nodes, which
+ * rises earlier: a delay that all nodes share has reached the others before it counts against any.
+ *
+ * - `steady`, the least delay of the last five periods, is compared with `recent`, the second longest
+ *   of ten.
+ * - `frequent`, the fourth longest of ten, is compared with `rare`, which also looks at the third
+ *   longest of all. Network disks have hiccups, and by chance one node has four while the others have
+ *   none.
  */
-const REFERENCE_RANK = 2;
+export type Measure = 'steady' | 'frequent' | 'recent' | 'rare';
 
 /** The longest delay of one kind in each of the last periods, in milliseconds. */
 export class DelayHistory {
-  readonly #measured: number[] = [];
-  readonly #unexplained: number[] = [];
+  #measured: readonly number[] = [];
+  #unexplained: readonly number[] = [];
   #longestMs = 0;
+  #measures: Readonly<Record<Measure, number>> = { steady: 0, frequent: 0, recent: 0, rare: 0 };
 
-  /** The delay by which this node is judged. */
-  get ownMs(): number {
-    return ranked(this.#unexplained, OWN_RANK);
-  }
-
-  /** The delay with which other nodes compare theirs. */
-  get referenceMs(): number {
-    return ranked(this.#measured, REFERENCE_RANK);
+  get measures(): Readonly<Record<Measure, number>> {
+    return this.#measures;
   }
 
   /** The longest delay of the present period. */
@@ -35,16 +36,27 @@ export class DelayHistory {
 
   /** Ends a period that counts `weight` times. Another cause explains `explainedMs` of its delay. */
   endPeriod(explainedMs: number, weight: number): void {
-    for (let count = 0; count < weight; count++) {
-      if (this.#measured.push(this.#longestMs) > PERIODS) this.#measured.shift();
-      const unexplainedMs = Math.max(0, this.#longestMs - explainedMs);
-      if (this.#unexplained.push(unexplainedMs) > PERIODS) this.#unexplained.shift();
-    }
+    const times = (ms: number): number[] => Array.from({ length: weight }, () => ms);
+    const unexplainedMs = Math.max(0, this.#longestMs - explainedMs);
+    this.#measured = [...this.#measured, ...times(this.#longestMs)].slice(-REMEMBERED);
+    this.#unexplained = [...this.#unexplained, ...times(unexplainedMs)].slice(-RECENT);
     this.#longestMs = 0;
+    const recent = ranked(this.#measured.slice(-RECENT), 2);
+    this.#measures = {
+      steady: ranked(this.#unexplained.slice(-5), 5),
+      frequent: ranked(this.#unexplained, 4),
+      recent,
+      rare: Math.max(recent, ranked(this.#measured, 3)),
+    };
+  }
+
+  /** Keeps only the recent periods. */
+  forget(): void {
+    this.#measured = this.#measured.slice(-RECENT);
   }
 }
 
 /** Returns the value at `rank`, where the highest one has rank 1, or 0 if there are too few. */
 function ranked(values: readonly number[], rank: number): number {
-  return values.toSorted((one, other) => other - one)[rank - 1] ?? 0;
+  return Float64Array.from(values).sort().at(-rank) ?? 0;
 }

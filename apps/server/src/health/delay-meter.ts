@@ -1,7 +1,7 @@
 import type { Tick } from '../peers/leader-watch.js';
 import type { Delays } from '../shared/health-report.js';
 import type { PatientClock } from '../shared/patient-clock.js';
-import { DelayHistory } from './delay-history.js';
+import { DelayHistory, type Measure } from './delay-history.js';
 
 /** A process that uses this share of a core is late because of its work. */
 const WORKING_SHARE = 0.2;
@@ -37,10 +37,17 @@ export class DelayMeter {
     this.#periodMs = periodMs;
   }
 
-  /** Returns the delays of one kind. The network has that to the farthest of the `nearest` voters. */
-  delays(kind: 'ownMs' | 'referenceMs', voters: readonly number[], nearest: number): Delays {
-    const links = voters.flatMap((id) => this.#links.get(id)?.[kind] ?? []).sort((a, b) => a - b);
-    return { cpu: this.#cpu[kind], disk: this.#disk[kind], network: links[nearest - 1] ?? 0 };
+  /** The delay of the network is that to the farthest of the `nearest` voters. */
+  delays(measure: Measure, voters: readonly number[], nearest: number): Delays {
+    const of = (history: DelayHistory): number => Math.round(history.measures[measure]);
+    const links = voters.flatMap((id) => this.#links.get(id) ?? []).map(of);
+    const network = links.sort((a, b) => a - b)[nearest - 1] ?? 0;
+    return { cpu: of(this.#cpu), disk: of(this.#disk), network };
+  }
+
+  /** The delays of a fault that has ended must not excuse the next fault of another node. */
+  forgetFault(): void {
+    for (const history of [this.#cpu, this.#disk, ...this.#links.values()]) history.forget();
   }
 
   noteRoundTrip(member: number, ms: number): void {

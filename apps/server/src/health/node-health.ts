@@ -11,11 +11,17 @@ import {
 } from '../shared/health-report.js';
 import type { PatientClock } from '../shared/patient-clock.js';
 import type { Waits } from '../shared/waits.js';
+import type { Measure } from './delay-history.js';
 import { DelayMeter, type DelayMeterComponents, type LogProgress } from './delay-meter.js';
 
 /** A delay is much worse than another one from this multiple of it, plus `LEAST_MS`. */
 const FACTOR = 3;
 const LEAST_MS = 25;
+/** Each measure of this node, with that of the others. */
+const COMPARED = [
+  ['steady', 'recent'],
+  ['frequent', 'rare'],
+] as const;
 /** The report of a member that does not answer holds for so many periods. */
 const REPORT_PERIODS = 3;
 /** A node stays degraded for so many good periods. Each relapse doubles them, up to the most. */
@@ -98,11 +104,9 @@ export class NodeHealth {
   get report(): HealthReport | undefined {
     const progress = this.#components.progress();
     if (progress === undefined) return undefined;
-    const { cpu, disk, network } = this.#delays('referenceMs', progress);
     return {
-      cpu: Math.round(cpu),
-      disk: Math.round(disk),
-      network: Math.round(network),
+      recent: this.#delays('recent', progress),
+      rare: this.#delays('rare', progress),
       priority: this.priority,
       applied: progress.appliedIndex,
       isDegraded: this.degradation !== undefined,
@@ -158,17 +162,15 @@ export class NodeHealth {
   }
 
   #judge(progress: RaftProgress | undefined, reports: Reports): void {
-    const majority = progress && this.#healthyMajority(progress.voters, reports);
-    this.#hasHealthyMajority = majority !== undefined;
-    if (progress === undefined || majority === undefined) return;
-    const own = this.#delays('ownMs', progress);
-    // The operator has said that a node with a lower priority may be far away.
-    const mayBeFar = [...reports.values()].some(({ priority }) => priority > this.priority);
-    const cause = DELAY_CAUSES.find(
-      (one) => own[one] > FACTOR * majority[one] + LEAST_MS && !(one === 'network' && mayBeFar),
-    );
-    if (cause === undefined) {
-      if (++this.#goodPeriods >= this.#neededPeriods) this.#slowness = undefined;
+    const healthy = this.#healthyAmong(progress?.voters ?? [], reports);
+    this.#hasHealthyMajority = progress !== undefined && healthy.length >= majorityOf(progress);
+    if (progress === undefined || !this.#hasHealthyMajority) return;
+    const found = this.#compare(progress, healthy);
+    if (found === undefined) {
+      if (++this.#goodPeriods >= this.#neededPeriods && this.#slowness !== undefined) {
+        this.#slowness = undefined;
+        this.#meter.forgetFault();
+      }
       if (this.#goodPeriods >= FORGOTTEN_PERIODS) this.#neededPeriods = 0;
       return;
     }
@@ -176,28 +178,39 @@ export class NodeHealth {
       this.#neededPeriods = Math.min(2 * this.#neededPeriods || GOOD_PERIODS, MOST_GOOD_PERIODS);
     }
     this.#goodPeriods = 0;
-    this.#slowness = { cause, reason: reasonOf(cause, own[cause], majority[cause]) };
+    this.#slowness = found;
   }
 
-  /** Returns the delays within which a majority without this node stays, if there is one. */
-  #healthyMajority(voters: readonly number[], reports: Reports): Delays | undefined {
+  #healthyAmong(voters: readonly number[], reports: Reports): HealthReport[] {
     // Of two nodes that have become degraded at the same time, that with the lower id stays so.
     const staysAbove = this.#hasHealthyMajority && this.#slowness ? this.#id : Infinity;
-    const healthy = voters.flatMap((id) => {
+    return voters.flatMap((id) => {
       const report = reports.get(id);
       return report === undefined || (report.isDegraded && id < staysAbove) ? [] : report;
     });
-    const needed = Math.floor(voters.length / 2) + 1;
-    if (healthy.length < needed) return undefined;
-    const within = (cause: DelayCause): number =>
-      healthy.map((report) => report[cause]).sort((a, b) => a - b)[needed - 1]!;
-    return { cpu: within('cpu'), disk: within('disk'), network: within('network') };
   }
 
-  #delays(kind: 'ownMs' | 'referenceMs', { voters }: RaftProgress): Delays {
+  /** Compares the delays of this node with those within which a majority of the others stays. */
+  #compare(progress: RaftProgress, healthy: readonly HealthReport[]): Degradation | undefined {
+    // The operator has said that a node with a lower priority may be far away.
+    const mayBeFar = healthy.some(({ priority }) => priority > this.priority);
+    for (const cause of DELAY_CAUSES.filter((one) => one !== 'network' || !mayBeFar)) {
+      for (const [own, others] of COMPARED) {
+        const ownMs = this.#delays(own, progress)[cause];
+        const sorted = healthy.map((report) => report[others][cause]).sort((a, b) => a - b);
+        const othersMs = sorted[majorityOf(progress) - 1]!;
+        if (ownMs <= FACTOR * othersMs + LEAST_MS) continue;
+        return { cause, reason: reasonOf(cause, ownMs, othersMs) };
+      }
+    }
+    return undefined;
+  }
+
+  #delays(measure: Measure, progress: RaftProgress): Delays {
+    const { voters } = progress;
     // A voter is a part of its own majority.
-    const nearest = Math.floor(voters.length / 2) + (voters.includes(this.#id) ? 0 : 1);
-    return this.#meter.delays(kind, voters, nearest);
+    const nearest = majorityOf(progress) - (voters.includes(this.#id) ? 1 : 0);
+    return this.#meter.delays(measure, voters, nearest);
   }
 
   #logChange(): void {
@@ -213,8 +226,12 @@ export class NodeHealth {
   }
 }
 
+function majorityOf({ voters }: RaftProgress): number {
+  return Math.floor(voters.length / 2) + 1;
+}
+
 function reasonOf(cause: DelayCause, ownMs: number, othersMs: number): string {
-  const [own, others] = [`${Math.round(ownMs)} ms`, `${othersMs} ms`];
+  const [own, others] = [`${ownMs} ms`, `${othersMs} ms`];
   switch (cause) {
     case 'disk':
       return `its disk takes ${own} for an fsync, and those of the others take ${others}`;

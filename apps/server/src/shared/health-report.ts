@@ -6,7 +6,10 @@ export type DelayCause = (typeof DELAY_CAUSES)[number];
 export type Delays = Readonly<Record<DelayCause, number>>;
 
 /** What a member tells the others about its health, with each answer to their probes. */
-export interface HealthReport extends Delays {
+export interface HealthReport {
+  /** Its delays of the last seconds, and of the last minutes. See `Measure`. */
+  readonly recent: Delays;
+  readonly rare: Delays;
   readonly priority: number;
   readonly applied: number;
   readonly isDegraded: boolean;
@@ -14,8 +17,8 @@ export interface HealthReport extends Delays {
 
 /** Returns undefined for a member that stops, or whose release sends no such report. */
 export function parseHealthReport(value: unknown): HealthReport | undefined {
-  const fields = Object(value) as Record<string, unknown>;
-  const numbers = [...DELAY_CAUSES, 'priority', 'applied'];
-  const isValid = numbers.every((name) => Number.isFinite(fields[name]));
-  return isValid && typeof fields.isDegraded === 'boolean' ? (value as HealthReport) : undefined;
+  const { recent, rare, priority, applied, isDegraded } = Object(value) as HealthReport;
+  const delays = DELAY_CAUSES.flatMap((cause) => [recent?.[cause], rare?.[cause]]);
+  const isValid = [...delays, priority, applied].every(Number.isFinite);
+  return isValid && typeof isDegraded === 'boolean' ? (value as HealthReport) : undefined;
 }

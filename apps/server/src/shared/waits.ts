@@ -39,7 +39,7 @@ export interface Waits {
   readonly oldLeaderMs: number;
   /** A write waits for a leader that cannot commit anything. */
   readonly commitMs: number;
-  /** A node judges its health at this interval. Four bad periods of ten make it degraded. */
+  /** A node judges its health at this interval. */
   readonly healthPeriodMs: number;
 }
 

@@ -210,6 +210,25 @@ it.each(['hangs', 'is full'])(
   },
 );
 
+it('a transfer just after another one succeeds', async () => {
+  const { cluster } = await startHarmedCluster(3);
+  for (const node of [3, 2, 1, 3, 2, 1]) {
+    expect(await cluster.client.transferLeadership(node)).toEqual({ node });
+  }
+});
+
+it('steps around the faults of different nodes in turn', { tags: 'long' }, async () => {
+  const { cluster, harm } = await startHarmedCluster(3);
+  startLoad(cluster, 3);
+  for (const id of [1, 2]) {
+    const heal = harm(id, 'a disk that hangs now and then');
+    await world.sleep(10_000);
+    expect(degradedIn(cluster)).toEqual([id]);
+    heal();
+    await world.sleep(15_000);
+  }
+});
+
 describe('a priority', () => {
   const farThird = (id: number) => ({ priority: id === 3 ? 0 : 50 });
 
