@@ -6,9 +6,6 @@ import type { Source } from './source.js';
 import { mayBeStream } from './stream-groups.js';
 import { checkServer, databasesOf, type Facts, factsOf } from './survey.js';
 
-/** These change consumer groups also if they deliver nothing, and Redis then counts no write. */
-const GROUP_READS = ['xreadgroup', 'xclaim', 'xautoclaim'];
-
 interface Changed {
   /** The keys that may have been written, in any database. `all`: the server cannot say which. */
   readonly written: Words | 'all';
@@ -93,7 +90,8 @@ export class RunningSource {
       if (!this.isTracking || !facts.has('cmdstat_info')) return all;
       return { written: [...new Set([...changed, ...this.#streams])], read: [] };
     }
-    const wasRead = withGroups && GROUP_READS.some((name) => hasRun(name, lastWithGroups, facts));
+    // Redis 8 counts no write when a consumer reads its pending entries again.
+    const wasRead = withGroups && hasRun('xreadgroup', lastWithGroups, facts);
     return { written: [...changed], read: wasRead ? [...this.#streams] : [] };
   }
 

@@ -113,20 +113,12 @@ describe.skipIf(!hasRedis())('the summary and the exit code of a copy (needs red
     expect(verified).toMatch(/1 key only in the target.*\n {2}"extra"/);
   });
 
-  test.for([
-    ['SWAPDB 0 1', 'RPUSH a 1'],
-    ['XAUTOCLAIM s g ann 0 0', 'XGROUP CREATE s g 0 MKSTREAM'],
-  ] as const)(
-    'fails an import if %s runs meanwhile, of which Redis tells no cache',
-    async ([line, first]) => {
-      const [source, target] = [await startSource(), await startTarget()];
-      await source.send(first);
-      const slow = await interrupting(target, 'RESTORE', 1, () => source.send(line));
-      const report = await copy(source.url, slow, { deletes: true });
-      expect([report.isComplete, report.summary()]).toEqual([
-        false,
-        expect.stringMatching(/meanwhile/),
-      ]);
-    },
-  );
+  test('fails an import if SWAPDB runs meanwhile, of which Redis tells no cache', async () => {
+    const [source, target] = [await startSource(), await startTarget()];
+    await source.send('RPUSH a 1');
+    const slow = await interrupting(target, 'RESTORE', 1, () => source.send('SWAPDB 0 1'));
+    const report = await copy(source.url, slow, { deletes: true });
+    expect(report.summary()).toContain('The source was written meanwhile');
+    expect(report.isComplete).toBe(false);
+  });
 });

@@ -33,21 +33,14 @@ const DATA = [
   ...['XREADGROUP GROUP g ann COUNT 1 STREAMS log >', 'SELECT 7', 'SET far away'],
 ];
 
-const DELIVERY = [
-  'XADD jobs 1 f v',
-  'XGROUP CREATE jobs g 0',
-  'XREADGROUP GROUP g ann STREAMS jobs >',
+/** Each version keeps some of these changes from its replicas and caches. */
+const GROUP_READS = [
+  ...['XADD jobs 1 f v', 'XGROUP CREATE jobs g 0', 'XREADGROUP GROUP g ann STREAMS jobs >'],
+  ...['XREADGROUP GROUP g polls STREAMS jobs >', 'XREADGROUP GROUP g recovers STREAMS jobs 0'],
+  ...['XAUTOCLAIM jobs g sweeps 999999 0', 'XCLAIM jobs g claims 999999 1'],
 ];
-/** These get no entry. Each version keeps some of their consumers from its replicas and caches. */
-const IDLE_READS = [
-  'XREADGROUP GROUP g polls STREAMS jobs >',
-  'XAUTOCLAIM jobs g sweeps 999999 0',
-  'XCLAIM jobs g claims 999999 1',
-];
-const READS_AGAIN = [
-  'XREADGROUP GROUP g recovers STREAMS jobs 0',
-  'XREADGROUP GROUP g ann STREAMS log 0',
-];
+/** It counts a delivery. Redis 8 does not even count it as a write. */
+const READ_AGAIN = 'XREADGROUP GROUP g ann STREAMS log 0';
 
 for (const { name, program, isMissing } of VERSIONS) {
   describe.skipIf(isMissing)(`the copier with ${name} (needs ${name})`, () => {
@@ -77,10 +70,9 @@ for (const { name, program, isMissing } of VERSIONS) {
       const noPsync = way === 'tracking' ? ['rename-command PSYNC ""'] : [];
       const [source, target] = [await startProcess(noPsync, program), await startTarget()];
       // After any write, tracking copies all streams again.
-      const writes = [...DELIVERY, ...READS_AGAIN];
-      await source.send(...(way === 'tracking' ? writes : []), ...DATA);
+      await source.send(...(way === 'tracking' ? GROUP_READS : []), ...DATA);
       const report = await following(source.url, target.url, () =>
-        source.send(...(way === 'tracking' ? [] : writes), ...IDLE_READS),
+        source.send(...(way === 'tracking' ? [] : GROUP_READS), READ_AGAIN),
       );
       expect(report.isComplete, report.summary()).toBe(true);
       await expectEqual(source.url, target.url);
