@@ -17,8 +17,8 @@ interface Place {
 /**
  * Keeps a write whose reply was lost from taking effect later, as it would at a node that hangs.
  *
- * Each write is a transaction under a `WATCH` of the fence, and is sent only after the reply of that
- * `WATCH`. Raising the fence changes that key, and so aborts all transactions that are on their way.
+ * Each write is a transaction under a `WATCH` of the fence, and is sent only after the reply of
+ * that `WATCH`. Raising the fence changes that key, and so aborts all transactions on their way.
  * The key is deleted in the step that sets it, so no client sees it.
  */
 export class Fence {

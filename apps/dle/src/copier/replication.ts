@@ -80,7 +80,7 @@ export class Replication {
     const isFailingOver = facts.get('master_failover_state') === 'waiting-for-sync';
     if (!isFailingOver) this.#hadReplicas = hasReplicas;
     if (!this.#link.raw) return;
-    // Without the copier, Redis would have refused. Now it holds back all writes, and waits for ever.
+    // Without the copier, Redis would have refused. Now it holds back all writes for ever.
     if (isFailingOver && !hasReplicas && !this.#hadReplicas)
       await source.send([['FAILOVER', 'ABORT']]);
     // Redis puts off its shutdown for ten seconds while a replica has not confirmed all writes.

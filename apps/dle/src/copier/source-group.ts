@@ -112,8 +112,8 @@ export class SourceGroup {
   }
 
   /**
-   * For some seconds after a failover by Sentinel, the old master is still one, and only seems to be
-   * without writers. Waits until there is one master. Returns whether it has waited. @throws DleError
+   * For some seconds after a failover by Sentinel, the old master is still one, and seems to have
+   * no writers. Waits until there is one master. Returns whether it has waited. @throws DleError
    */
   async waitForOneMaster(source: Connection): Promise<boolean> {
     const giveUpAt = performance.now() + this.#options.patienceMs;

@@ -5,9 +5,9 @@ import type { Reply } from './replies.js';
 import { type Fields, fieldsOf, type Pending } from './source-stream.js';
 
 /*
- * Redis does not tell replicas or caches of all changes of consumer groups. Depending on its version,
- * it leaves out a consumer that has got no entry, the count of deliveries when a consumer reads its
- * pending entries again, and the count of entries that a group has read.
+ * Redis does not tell replicas or caches of all changes of consumer groups. Depending on its
+ * version, it leaves out a consumer that has got no entry, the count of deliveries when a consumer
+ * reads its pending entries again, and the count of entries that a group has read.
  */
 
 const STREAM_CODES: readonly number[] = Object.entries(CODES)
