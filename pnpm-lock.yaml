@@ -90,6 +90,9 @@ importers:
       '@dle/harness':
         specifier: workspace:*
         version: link:../../packages/harness
+      '@dle/net':
+        specifier: workspace:*
+        version: link:../../packages/net
       '@dle/redis':
         specifier: workspace:*
         version: link:../../packages/redis

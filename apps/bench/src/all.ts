@@ -44,7 +44,7 @@ const PLANS: Readonly<Record<BenchName, PartPlan>> = {
     seconds: 250,
     settings: { rounds: 3, roundMs: 350, redisWorkloads: ['commands', 'valkey'] },
   },
-  operations: { seconds: 70, settings: { operations: 20_000 } },
+  operations: { seconds: 160, settings: { operations: 20_000 } },
 };
 
 /** One benchmark of a run. */

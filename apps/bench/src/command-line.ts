@@ -131,7 +131,7 @@ function commandLine(words: readonly string[]) {
     )
     .command('fleet', 'separate clients, cold starts, large values, memory and disk: three nodes')
     .command('latency', 'latency at fixed rates, and leaders killed under load: three nodes')
-    .command('operations', 'TLS, restarts, and simultaneous reconnects of all clients: three nodes')
+    .command('operations', 'TLS, restarts, reconnects of all clients, and a slow node: three nodes')
     .command('redis', 'the port for Redis clients compared to redis-server, with redis-benchmark')
     .command('storage', 'the store compared to lmdb, classic-level, a Map and plain files')
     .command('growth', 'time, memory and stalls with up to 50 million keys: a store and a cluster')

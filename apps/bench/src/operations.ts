@@ -11,6 +11,14 @@ import { breathe } from './interruption.js';
 import { describeMachine } from './machine.js';
 import type { Report } from './report.js';
 import { ofLimit, type Row, rowBars, rowTable } from './rows.js';
+import { FAULTS } from './slow-node/faults.js';
+import {
+  measureSlowNode,
+  SLOW_NODE_NOTE,
+  type SlowNodeRow,
+  slowNodeTable,
+  slowNodeTarget,
+} from './slow-node/measure-slow-node.js';
 import { Steps } from './steps.js';
 import { median } from './summary.js';
 import { atLeast, below, type Target, target } from './targets.js';
@@ -41,10 +49,11 @@ const notes = (herd: number): string[] => [
   'Gap: the longest time without an acknowledged write, with 64 concurrent writers.',
   `Restart of all nodes: one after the other, each when the previous one is ready (/readyz).`,
   `Reconnecting clients: ${herd.toLocaleString('en-US')}, each with TLS and a token, at once.`,
+  SLOW_NODE_NOTE,
   'Clients and nodes share the processors of this one machine.',
 ];
 
-/** Measures TLS, restarts, simultaneous reconnects of all clients, and the cost of metrics. */
+/** Measures TLS, restarts, simultaneous reconnects of all clients, metrics, and a slow node. */
 export async function measureOperations(
   components: BenchComponents,
   { operations, directory }: { readonly operations: number; readonly directory: string },
@@ -74,11 +83,12 @@ export async function measureOperations(
     const bench = new OperationsBench(components, operations);
     const machine = describeMachine(directory);
     const rows: Row[] = [];
+    const slowRows: SlowNodeRow[] = [];
     const targets: Target[] = [];
     const steps = new Steps(components, () => ({
       title: `dle bench operations: ${NODES} processes on 127.0.0.1; ${recordsInWords(RECORDS)}`,
       machine,
-      tables: [rowTable(rows)],
+      tables: [rowTable(rows), slowNodeTable(slowRows)],
       plots: rows.map((row) => rowBars(row, 'limit: dle without them')),
       targets,
       notes: notes(bench.herdSize),
@@ -94,6 +104,13 @@ export async function measureOperations(
     await steps.run('reconnects', async () => {
       targets.push(...(await bench.herd(secured, credentials)));
     });
+    for (const fault of FAULTS) {
+      await steps.run(`slow node: ${fault.name}`, async () => {
+        const row = await measureSlowNode(directory, fault);
+        slowRows.push(row);
+        targets.push(slowNodeTarget(row));
+      });
+    }
     return steps.report();
   } finally {
     await Promise.all([plain.destroy(), secured.destroy()]);

@@ -6,8 +6,8 @@ const REMEMBERED = 120;
  * The measures by which a node is judged. Each is compared with a measure of the other nodes, which
  * rises earlier: a delay that all nodes share has reached the others before it counts against any.
  *
- * - `steady`, the least delay of the last five periods, is compared with `recent`, the second longest
- *   of ten.
+ * - `steady`, the least delay of the last five periods, is compared with `recent`, the second
+ *   longest of ten.
  * - `frequent`, the fourth longest of ten, is compared with `rare`, which also looks at the third
  *   longest of all. Network disks have hiccups, and by chance one node has four while the others have
  *   none.
