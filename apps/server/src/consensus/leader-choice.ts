@@ -16,6 +16,12 @@ const STEADY_PERIODS = 5;
 const MAX_TRANSFERS = 2;
 /** Writes wait during a transfer, so one for a priority is tried again after so many periods. */
 const RETRY_PERIODS = 30;
+/**
+ * A node that has led for fewer periods backs off for so many, and twice as long each further time.
+ * So the leadership does not go back and forth if it cannot keep it.
+ */
+const BRIEF_PERIODS = 30;
+const MAX_BACKOFF_PERIODS = 120;
 
 export interface LeaderChoiceComponents {
   readonly clock: Clock;
@@ -38,6 +44,7 @@ interface Leadership {
   isChosen: boolean;
   wasDegraded: boolean;
   failures: number;
+  periods: number;
   /** So many periods pass before a transfer for a priority. */
   waitPeriods: number;
 }
@@ -50,10 +57,28 @@ export class LeaderChoice {
   #leadership: Leadership | undefined;
   /** The term for which an operator has chosen the leader, and whether this node was degraded. */
   #choice: { readonly term: number; readonly at: number; readonly isDegraded: boolean } | undefined;
+  #backoff = { periods: 0, left: 0 };
 
   constructor(components: LeaderChoiceComponents) {
     this.#components = components;
     components.health.onJudged(() => this.#review());
+  }
+
+  /** Whether this node has recently lost the leadership soon after it got it. */
+  get isBackingOff(): boolean {
+    return this.#backoff.left > 0;
+  }
+
+  /** To be called when this node has begun to lead, or leads no more. */
+  roleChanged(leadsIn: number | undefined): void {
+    const last = this.#leadership;
+    if (last !== undefined && last.term !== leadsIn) {
+      const longer = Math.min(2 * this.#backoff.periods || BRIEF_PERIODS, MAX_BACKOFF_PERIODS);
+      const periods = last.periods < BRIEF_PERIODS ? longer : 0;
+      this.#backoff = { periods, left: periods };
+      this.#leadership = undefined;
+    }
+    if (leadsIn !== undefined) this.#leadershipOf(leadsIn);
   }
 
   /**
@@ -92,12 +117,15 @@ export class LeaderChoice {
   #review(): void {
     const { health, transport } = this.#components;
     for (const peer of transport.peers) {
-      const isHealthy = peer.isAnswering && peer.report?.health?.isDegraded === false;
+      const report = peer.isAnswering ? peer.report?.health : undefined;
+      const isHealthy = report?.isDegraded === false && report.canLead;
       this.#steady.set(peer, isHealthy ? (this.#steady.get(peer) ?? 0) + 1 : 0);
     }
+    this.#backoff.left--;
     const raft = this.#components.raft();
     if (raft?.isLeader !== true || raft.stopped !== undefined) return;
     const leadership = this.#leadershipOf(raft.core.term);
+    leadership.periods++;
     const { degradation } = health;
     if (degradation !== undefined && !leadership.wasDegraded) leadership.isChosen = false;
     leadership.wasDegraded = degradation !== undefined;
@@ -118,11 +146,11 @@ export class LeaderChoice {
     const { clock, waits } = this.#components;
     const choice = this.#choice;
     // If the transfer has failed, a later election can have the same term.
-    const latestAt = (choice?.at ?? 0) + waits.answerMs + 2 * waits.healthPeriodMs;
+    const latestAt = (choice?.at ?? 0) + waits.answerMs;
     const isChosen = choice?.term === term && clock.now() < latestAt;
     const wasDegraded = isChosen && choice.isDegraded;
     // The last leader may be stopping. Within a period, its report says so.
-    this.#leadership = { term, isChosen, wasDegraded, failures: 0, waitPeriods: 1 };
+    this.#leadership = { term, isChosen, wasDegraded, failures: 0, periods: 0, waitPeriods: 1 };
     return this.#leadership;
   }
 
@@ -151,7 +179,11 @@ export class LeaderChoice {
       return report !== undefined && isCaughtUp && voters.includes(id) ? { ...report, id } : [];
     });
     return candidates.sort(
-      (a, b) => byPreference(a, b) || a.recent.network - b.recent.network || a.id - b.id,
+      (a, b) =>
+        byPreference(a, b) ||
+        Number(b.canLead) - Number(a.canLead) ||
+        a.recent.network - b.recent.network ||
+        a.id - b.id,
     );
   }
 }

@@ -44,6 +44,7 @@ export interface RaftProgress extends LogProgress {
   readonly voters: readonly number[];
   readonly hasLeader: boolean;
   readonly receivesSnapshot: boolean;
+  readonly canLead: boolean;
 }
 
 export interface NodeHealthComponents extends DelayMeterComponents {
@@ -110,6 +111,7 @@ export class NodeHealth {
       priority: this.priority,
       applied: progress.appliedIndex,
       isDegraded: this.degradation !== undefined,
+      canLead: progress.canLead,
     };
   }
 

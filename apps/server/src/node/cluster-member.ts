@@ -289,13 +289,15 @@ export class ClusterMember {
   #progress(): RaftProgress | undefined {
     const { raft, replica } = this.consensus ?? {};
     if (raft === undefined || raft.stopped !== undefined) return undefined;
-    const { lastIndex, durableIndex, configuration, leader } = raft.core;
+    const { lastIndex, durableIndex, configuration, leader, isFull, lostData } = raft.core;
+    const isWhole = !isFull && !lostData && this.repairs.damage === undefined;
     return {
       lastIndex,
       durableIndex,
       appliedIndex: replica!.machine.appliedIndex,
       voters: configuration?.configuration.voters ?? [],
       hasLeader: leader !== 0,
+      canLead: isWhole && !this.leaderChoice.isBackingOff,
       receivesSnapshot: this.receiver.underWay !== undefined,
     };
   }
@@ -313,6 +315,7 @@ export class ClusterMember {
     const core = this.consensus?.raft.core;
     if (core !== undefined) roster.update(core.configuration, core.commit);
     this.transport.beats.review();
+    this.leaderChoice.roleChanged(state.name === 'leading' ? core?.term : undefined);
     this.#options.entered(state);
     switch (state.name) {
       case 'following':

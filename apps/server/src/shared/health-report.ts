@@ -13,12 +13,15 @@ export interface HealthReport {
   readonly priority: number;
   readonly applied: number;
   readonly isDegraded: boolean;
+  /** False if it would soon give the leadership up again. */
+  readonly canLead: boolean;
 }
 
 /** Returns undefined for a member that stops, or whose release sends no such report. */
 export function parseHealthReport(value: unknown): HealthReport | undefined {
-  const { recent, rare, priority, applied, isDegraded } = Object(value) as HealthReport;
+  const { recent, rare, priority, applied, isDegraded, canLead } = Object(value) as HealthReport;
   const delays = DELAY_CAUSES.flatMap((cause) => [recent?.[cause], rare?.[cause]]);
   const isValid = [...delays, priority, applied].every(Number.isFinite);
-  return isValid && typeof isDegraded === 'boolean' ? (value as HealthReport) : undefined;
+  const hasFlags = [isDegraded, canLead].every((flag) => typeof flag === 'boolean');
+  return isValid && hasFlags ? (value as HealthReport) : undefined;
 }

@@ -259,6 +259,20 @@ describe('a priority', () => {
     expect(await cluster.leader()).toBe(1);
   });
 
+  it('brings the leadership back ever more slowly to a node that keeps losing it', {
+    tags: 'long',
+  }, async () => {
+    const { cluster } = await startHarmedCluster(3, (id) => ({ priority: id === 1 ? 90 : 50 }));
+    const { raft } = cluster.node(1).internals.consensus!;
+    let resigned = 0;
+    for (let second = 0; second < 80; second++) {
+      if (raft.isLeader) resigned++;
+      raft.resign();
+      await world.sleep(1_000);
+    }
+    expect(resigned).toBe(2);
+  });
+
   it('lets a node be far away without being degraded', async () => {
     const { cluster, harm } = await startHarmedCluster(3, farThird);
     harm(3, 'a slow network');

@@ -29,7 +29,7 @@ function degradations(seconds: number, secondOf: (id: number) => Second): number
       waits: { healthPeriodMs: 1_000, cutOffMs: 3_000 },
       cpuMs: () => cpu[id]!,
       peers: () => progress.voters.filter((other) => other !== id).map(peerOf),
-      progress: () => ({ ...progress, hasLeader: true, receivesSnapshot: false }),
+      progress: () => ({ ...progress, hasLeader: true, receivesSnapshot: false, canLead: true }),
     };
     return new NodeHealth(components, { id, priority: 50 });
   });

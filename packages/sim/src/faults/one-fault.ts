@@ -65,8 +65,11 @@ export class OneFault {
   /** Whether the slow node does not lead, and knows its state unless its priority explains that. */
   get isSteppedAround(): boolean {
     const { raft, health } = this.#machine.node?.internals.consensus ?? {};
-    const isOutranked = this.#cluster.machines.some((one) => one.priority > this.#machine.priority);
-    return raft?.isLeader === false && (health?.degradation !== undefined || isOutranked);
+    const better = this.#cluster.machines.filter((one) => one.priority > this.#machine.priority);
+    // Earlier faults can make a node with a higher priority back off for minutes.
+    if (better.some(({ node }) => node?.internals.consensus?.leaderChoice.isBackingOff))
+      return true;
+    return raft?.isLeader === false && (health?.degradation !== undefined || better.length > 0);
   }
 
   #starve(): void {
