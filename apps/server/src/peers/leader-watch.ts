@@ -12,6 +12,12 @@ const MANY_LOSSES = 3;
 /** A flush does not count if the event loop was blocked for this part of it. Its time is rounded up. */
 const BLOCKED_PART = 0.5;
 
+/**
+ * One tick of so many comes after a short time. A process that gets the CPU about once in each
+ * interval would otherwise never seem late.
+ */
+const SHORT_TICK = { every: 6, ms: 12 };
+
 /** Returns the periods that depend on the election timeout, in milliseconds. */
 function periodsOf(timeoutMs: number) {
   return {
@@ -73,6 +79,7 @@ export class LeaderWatch {
   readonly #reported = new Set<string>();
   #instability: string | undefined;
   #lastLateMs = 0;
+  #ticks = 0;
   #cancelTimer: () => void = () => {};
 
   constructor(
@@ -101,7 +108,7 @@ export class LeaderWatch {
     return { electionTimeoutMs, flushMs: this.#flushes.longestMs, pauseMs: this.#pauses.longestMs };
   }
 
-  /** Calls `listener` four times in each election timeout. */
+  /** Calls `listener` about four times in each election timeout. */
   onTick(listener: (tick: Tick) => void): void {
     this.#ticked.add(listener);
   }
@@ -149,7 +156,9 @@ export class LeaderWatch {
 
   #tickLater(): void {
     const { clock, busy } = this.#components;
-    const lateFrom = clock.now() + this.#periods.tickMs;
+    const { tickMs } = this.#periods;
+    const delayMs = ++this.#ticks % SHORT_TICK.every === 0 ? SHORT_TICK.ms : tickMs;
+    const lateFrom = clock.now() + delayMs;
     const dueAt = lateFrom - busy.blockedMs;
     this.#cancelTimer = clock.setTimer(() => {
       const now = clock.now();
@@ -159,8 +168,8 @@ export class LeaderWatch {
       this.#forget(now);
       this.#review(now);
       this.#tickLater();
-      this.#ticked.notify({ now, intervalMs: this.#periods.tickMs, lateMs, flushMs });
-    }, this.#periods.tickMs);
+      this.#ticked.notify({ now, intervalMs: tickMs, lateMs, flushMs });
+    }, delayMs);
   }
 
   /** A flush seems to last until the event loop sees its end, before or after a late tick. */

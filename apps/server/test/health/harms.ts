@@ -51,8 +51,9 @@ export async function startHarmedCluster(
   const started = await startRedisCluster(size, {}, startNode);
   const starved = new Set<number>();
   const starve = async (id: number): Promise<void> => {
-    for (starved.add(id); starved.has(id); await world.sleep(100)) {
-      started.cluster.processOf(id).pause(95);
+    for (starved.add(id); starved.has(id); await world.sleep(130)) {
+      // The process runs just after each tick of its own measurement is due.
+      started.cluster.processOf(id).pause(124);
     }
   };
   const heal = (id: number): void => {
