@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ServerProcess } from '@dle/server/testing';
 
 /** The node that a fault hits. */
-export interface Victim {
+interface Victim {
   readonly server: ServerProcess;
   /** Delays what it and the other members send each other, in each direction. */
   readonly delayLinks: (ms: number) => void;

@@ -14,7 +14,7 @@ interface Second {
 function degradations(seconds: number, secondOf: (id: number) => Second): number {
   let [now, count] = [0, 0];
   const cpu = [0, 0, 0];
-  const peerOf = (id: number) =>
+  const peerOf = (id: number): Peer =>
     ({
       member: { id },
       reachable: true,

@@ -75,7 +75,7 @@ it('a node in 512 MiB refuses what does not fit, and goes on', {
   }
   const calls = {
     request: () => redis.set('key', Buffer.alloc(250 * MIB)),
-    sort: () => redis.sort('list', 'ALPHA', 'LIMIT', 0, 1),
+    sort: () => redis.sort('list', 'LIMIT', 0, 1, 'ALPHA'),
     reply: () => redis.lpop('list', 30_000),
     bytes: () => redis.copy('list', 'other'),
     keys: () => redis.eval("for i = 1, 1e6 do redis.call('SET', i, '', 'EX', 999) end", 0),

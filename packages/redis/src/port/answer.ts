@@ -3,6 +3,7 @@ import { latin1 } from '@dle/common/internal';
 import type { Command } from '../backend.js';
 import { hasArity } from '../commands/command.js';
 import { TIME_COMMAND, timeReply } from '../commands/time.js';
+import { COMMAND_ADVICE, MAX_COMMAND_BYTES } from '../protocol/command-limit.js';
 import {
   errorReply,
   TOO_LONG,
@@ -12,7 +13,7 @@ import {
 } from '../protocol/errors.js';
 import { parseInteger } from '../protocol/integers.js';
 import { errorMessage, QUEUED } from '../protocol/replies.js';
-import { COMMAND_ADVICE, Dropped, MAX_COMMAND_BYTES } from '../protocol/request-parser.js';
+import { Dropped } from '../protocol/request-parser.js';
 import { isWord } from '../protocol/words.js';
 import { type Answer, isStep, type PortWork, workOf } from './answers.js';
 import { block } from './blocking.js';

@@ -1,11 +1,7 @@
 import type { Command } from '../backend.js';
+import { COMMAND_ADVICE, MAX_COMMAND_BYTES } from '../protocol/command-limit.js';
 import { errorMessage, QUEUED } from '../protocol/replies.js';
-import {
-  COMMAND_ADVICE,
-  MAX_COMMAND_BYTES,
-  WORD_MEMORY,
-  WORD_OVERHEAD,
-} from '../protocol/request-parser.js';
+import { WORD_MEMORY, WORD_OVERHEAD } from '../protocol/request-parser.js';
 import type { Answer } from './answers.js';
 
 /** What a command takes in memory in addition to its words. */

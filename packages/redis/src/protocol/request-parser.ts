@@ -1,8 +1,8 @@
 import { EMPTY_BYTES, MAX_VALUE_BYTES } from '@dle/common';
-import { memoryScale } from '@dle/common/internal';
 import type { Command } from '../backend.js';
 import { thresholds } from '../thresholds.js';
 import { ByteQueue } from './byte-queue.js';
+import { MAX_COMMAND_BYTES } from './command-limit.js';
 import { parseInteger } from './integers.js';
 import { splitLine } from './split-line.js';
 import { isWord } from './words.js';
@@ -17,11 +17,6 @@ const ZERO = 48;
 const MAX_LINE = 64 * 1024;
 const MAX_WORDS = 2 ** 31 - 1;
 const MAX_WORD_BYTES = 512 * 1024 * 1024;
-const FULL_COMMAND_BYTES = 320 * 1024 * 1024;
-/** The words of a command or transaction: 256 MiB, or a million keys with their values. */
-export const MAX_COMMAND_BYTES: number = memoryScale.ofBuffers(FULL_COMMAND_BYTES);
-/** Ends the message for a larger one. */
-export const COMMAND_ADVICE: string = memoryScale.advice(MAX_COMMAND_BYTES, FULL_COMMAND_BYTES);
 /** What a word adds to the size of its command, in addition to its bytes. */
 export const WORD_OVERHEAD = 64;
 /** What a word takes in memory in addition to its bytes. */
