@@ -11,7 +11,7 @@ import {
   type PortSocket,
   RedisPort,
 } from '../src/index.js';
-import { MAX_COMMAND_BYTES } from '../src/protocol/request-parser.js';
+import { MAX_COMMAND_BYTES } from '../src/protocol/command-limit.js';
 import { MemoryBackend, type MemoryBackendOptions } from '../src/testing/memory-backend.js';
 import { encodeCommand } from '../src/testing/raw-client.js';
 

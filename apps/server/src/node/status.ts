@@ -58,7 +58,7 @@ export function nodeStatus(node: NodeState, uptimeMs: number): NodeStatus {
     role: ROLES[last.name] ?? consensus!.raft.core.role,
     reason: diskShortage(parts) ?? diskFullReason(node) ?? node.reason,
     instability: node.running && watch?.instability,
-    degraded: consensus?.health.degradation?.reason,
+    degraded: node.running && parts.member?.health.degradation?.reason,
     priority: parts.member?.health.priority,
     electionTimeoutMs: watch?.timing.electionTimeoutMs,
     term: core?.term ?? 0,
