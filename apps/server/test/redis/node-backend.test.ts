@@ -23,7 +23,7 @@ function startBackend(electionTimeoutMs: number) {
     clock,
     patientClock: clock,
     waits: waitsOf({ electionTimeoutMs, stepTimeoutMs: 10_000 }),
-    consensus: () => ({ raft }),
+    consensus: () => ({ raft, health: { isStuck: false } }),
   } as unknown as NodeBackendComponents;
   const components = { ...parts, availability: new Availability(parts) };
   const own = { host: '127.0.0.1', port: 1 };
