@@ -136,10 +136,14 @@ export class Churn {
 
   async #replaceLost(): Promise<string> {
     const { id, by } = this.#lost!;
-    this.#cluster.joins(by);
-    await this.#withRetries((options) =>
-      this.#client.replaceMember(id, by, this.#cluster.addressOf(by), options),
-    );
+    const voters = await this.#cluster.voters();
+    // An attempt of unknown outcome may have succeeded, and a later change may have removed `by`.
+    if (voters.length === 0 || voters.includes(id)) {
+      this.#cluster.joins(by);
+      await this.#withRetries((options) =>
+        this.#client.replaceMember(id, by, this.#cluster.addressOf(by), options),
+      );
+    }
     this.#lost = undefined;
     return 'ok';
   }

@@ -36,7 +36,7 @@ const QUESTIONS = allOf<PeerRequestName>()(
 /** These have no common type. A test compares the list with the sources of the server. */
 const OF_MEMBERS: readonly string[] = [
   ...['identify', 'spare', 'clock', 'lease', 'snapshotBegin', 'snapshotChunk', 'snapshotFinish'],
-  ...['putPart', 'getPart', 'running', 'subscribers', 'term', 'renew', 'kill'],
+  ...['putPart', 'getPart', 'running', 'subscribers', 'term', 'renew', 'kill', 'chosen'],
 ];
 
 /** All kinds of messages and requests that a node understands. */
