@@ -9,8 +9,8 @@ const REMEMBERED = 120;
  * - `steady`, the least delay of the last five periods, is compared with `recent`, the second
  *   longest of ten.
  * - `frequent`, the fourth longest of ten, is compared with `rare`, which also looks at the third
- *   longest of all. Network disks have hiccups, and by chance one node has four while the others
- *   have none.
+ *   longest of all. Network disks have latency spikes, and by chance one node has four while the
+ *   others have none.
  */
 export type Measure = 'steady' | 'frequent' | 'recent' | 'rare';
 

@@ -119,7 +119,7 @@ it('equally slow nodes move nothing', { tags: 'long' }, async () => {
   for (const id of [1, 2, 3]) expect(JSON.stringify(cluster.logOf(id))).not.toContain('degraded');
 });
 
-it('long steps and a single hiccup move nothing', async () => {
+it('long steps and a single latency spike move nothing', async () => {
   const { cluster, harm } = await startHarmedCluster(3);
   startLoad(cluster, 2);
   const terms = termsOf(cluster);

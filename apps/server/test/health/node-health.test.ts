@@ -58,9 +58,9 @@ it('finds a slow disk under full load', () => {
   );
 });
 
-// Of the fsyncs of a network disk, about one in a thousand takes from 50 ms to a second.
+// A model: a spike of an fsync takes from 50 ms to a second.
 it.each([0.03, 0.14, 0.5])(
-  'is not misled in an hour by hiccups that all disks have in a part of %f of their seconds',
+  'is not misled in an hour by spikes that all disks have in a part of %f of their seconds',
   { tags: 'long' },
   (share) => {
     const random = new SeededRandom(1);
