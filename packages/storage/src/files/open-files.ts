@@ -91,6 +91,21 @@ export async function reachedSegment(
   return lastGone === 0 ? 0 : lastGone + 1;
 }
 
+/**
+ * Returns the lowest id for new segments that the manifest and the key files allow. An unfinished
+ * compaction can leave a key file with an id that the manifest does not know. A log segment with the
+ * same id would stand beside a key file that is not its own.
+ */
+export async function firstUnusedId(
+  vfs: Vfs,
+  directory: string,
+  manifest: Manifest,
+): Promise<number> {
+  const names = await vfs.list(directory);
+  const after = (least: number, name: string) => Math.max(least, (parseKeyFileName(name) ?? 0) + 1);
+  return names.reduce(after, manifest.nextId);
+}
+
 /** Whether the key file `id` belongs to a log segment of this store. */
 async function isOfLog(
   vfs: Vfs,

@@ -1,7 +1,7 @@
 import { DleError } from '@dle/common';
 import type { Catalog } from '../files/catalog.js';
 import { isGone, type Manifest } from '../files/manifest.js';
-import { openFiles, reachedSegment } from '../files/open-files.js';
+import { firstUnusedId, openFiles, reachedSegment } from '../files/open-files.js';
 import type { KeyFileHeader } from '../key-files/key-file-format.js';
 import type { KeyFiles } from '../key-files/key-files.js';
 import type { SegmentInfo } from '../key-files/read-log-segment.js';
@@ -92,7 +92,8 @@ export class Start {
     this.manifest = manifest;
     const reachesSegment = await reachedSegment(vfs, directory, manifest);
     if (manifest === undefined) return { gaps: [], nextId: 1, reachesSegment };
-    const { gaps, nextId, floor } = manifest;
+    const { gaps, floor } = manifest;
+    const nextId = await firstUnusedId(vfs, directory, manifest);
     if ((floor !== undefined) !== replicated) throw wrongKind(directory, replicated);
     if (floor === undefined) return { gaps, nextId, reachesSegment };
     const dead = floor.dead.filter(({ segment }) => !isGone(gaps, segment));

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { LogStore } from '../../src/index.js';
+import { keyFileName } from '../../src/key-files/key-file-format.js';
 import { DIRECTORY, Machine } from '../support/logs.js';
 import { crashStore, openStore, textOf } from '../support/stores.js';
 
@@ -109,6 +110,25 @@ describe('key files', () => {
     const store = await openStore(machine);
     const names = await machine.vfs.list(DIRECTORY);
     expect(names.filter((name) => stale.includes(name))).toEqual([]);
+    await store.close();
+  });
+
+  it('of an unfinished compaction do not share their id with a new log segment', async () => {
+    const machine = new Machine();
+    const model = await filled(machine);
+    const before = await openStore(machine);
+    await before.compact();
+    await before.put('key 0', 'last');
+    model.set('key 0', 'last');
+    const idsOf = (names: readonly string[]): number[] =>
+      names.flatMap((name) => (/^[0-9a-f]{16}\./.test(name) ? Number.parseInt(name, 16) : []));
+    machine.vfs.restart();
+    const id = Math.max(...idsOf(await machine.vfs.list(DIRECTORY))) + 1;
+    await machine.vfs.createSync(`${DIRECTORY}/${keyFileName(id)}`).close();
+    const store = await openStore(machine);
+    await fill(store, model, 150, 50);
+    expect(idsOf(await machine.vfs.list(DIRECTORY))).not.toContain(id);
+    expectModel(store, model);
     await store.close();
   });
 
