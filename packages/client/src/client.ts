@@ -25,18 +25,16 @@ import {
   newPut,
   type Put,
   parseDelResult,
-  parseStatus,
   parseUsage,
   promoteMemberRequest,
   type QueueCounts,
   removeMemberRequest,
   replaceMemberRequest,
-  statusRequest,
   usageRequest,
 } from '@dle/protocol';
 import { Access } from './admin/access.js';
 import { type BackupOptions, noteBackup, type ReadPart, readBackup } from './admin/backups.js';
-import { askNode, changeMembers, transferLeadership } from './admin/membership.js';
+import { askNode, askStatus, changeMembers, transferLeadership } from './admin/membership.js';
 import { Batcher } from './base/batcher.js';
 import { type Bytes, keyOf, transientKeyOf } from './base/bytes.js';
 import {
@@ -574,7 +572,7 @@ export class Client implements AsyncDisposable {
    * node by default.
    */
   async status(endpoint?: string, options?: CallOptions): Promise<NodeStatus> {
-    return askNode(this.#calls, statusRequest(), parseStatus, endpoint, options);
+    return askStatus(this.#calls, endpoint, options);
   }
 
   /** Returns the load of one node, its memory and its free disk space. Default: any node. */

@@ -3,12 +3,16 @@ import { checkOptions } from '@dle/common';
 import type { Reply } from '@dle/net';
 import {
   type Envelope,
+  type NodeStatus,
   parseChangeResult,
+  parseStatus,
   parseTransferResult,
+  statusRequest,
   transferRequest,
 } from '@dle/protocol';
 import { CALL_OPTIONS, type CallOptions } from '../base/client-options.js';
 import type { Calls } from '../transport/calls.js';
+import type { NodeConnection } from '../transport/node-connection.js';
 import { routeToAny } from '../transport/route.js';
 
 export async function changeMembers(
@@ -32,17 +36,32 @@ export async function transferLeadership(
   return { node: (await calls.askLeader(request, parseTransferResult, options)).node };
 }
 
+/** Asks a node for its status. If it leads, later calls go to it directly. */
+export function askStatus(
+  calls: Calls,
+  endpoint: string | undefined,
+  options: CallOptions | undefined,
+): Promise<NodeStatus> {
+  const read = (control: unknown, connection: NodeConnection): NodeStatus => {
+    const status = parseStatus(control);
+    if (status.role === 'leader') calls.components.pool.suggestLeader(connection);
+    return status;
+  };
+  return askNode(calls, statusRequest(), read, endpoint, options);
+}
+
 /** Asks the node at `endpoint` about itself, or any node. */
 export async function askNode<Result>(
   calls: Calls,
   envelope: Envelope,
-  read: (control: unknown) => Result,
+  read: (control: unknown, connection: NodeConnection) => Result,
   endpoint: string | undefined,
   options: CallOptions | undefined,
 ): Promise<Result> {
   const name = String(envelope.control.op);
   checkOptions(options, CALL_OPTIONS, name);
-  const parse = ({ control }: Reply): Result => read(control);
+  const parse = ({ control }: Reply, connection: NodeConnection): Result =>
+    read(control, connection);
   const request = { name, envelope, idempotent: true, anyNode: true, parse };
   if (endpoint === undefined) return calls.perform(request, options);
   const { connection, release } = calls.components.pool.acquire(endpoint, true);

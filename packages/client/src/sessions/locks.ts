@@ -286,8 +286,8 @@ export class Locks {
       }
     }
     // The leader answers a waiting request at once when it gets another copy of it.
-    const ask = () =>
-      calls.askLeader(request, parseLockResult, { timeoutMs: call.answerMs, signal });
+    const copy = { ...request, waitMs: 0 };
+    const ask = () => calls.askLeader(copy, parseLockResult, { timeoutMs: call.answerMs, signal });
     return (await Promise.race([ask(), ask()])).token;
   }
 

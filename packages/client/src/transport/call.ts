@@ -109,6 +109,9 @@ const FIRST_ATTEMPT_MS = 2_000;
  */
 const MIN_WRITE_ATTEMPT_MS = 50;
 
+/** A timer of Node may fire this much too early, in milliseconds. */
+const TIMER_SLACK_MS = 2;
+
 /**
  * Retries until the call succeeds, fails with an error that a further attempt cannot avoid, or runs
  * out of time. A write of unknown outcome is not retried: the caller decides whether to retry it.
@@ -145,6 +148,8 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
   /** Number of watches that had begun before this call. */
   readonly #watches: number;
   #deadline = 0;
+  /** Until this time, the node may hold back its answer to the current attempt. */
+  #waitsUntil = 0;
   #failedAttempts = 0;
   #connection: NodeConnection | undefined;
   /** Whether an attempt without an answer may have taken effect. */
@@ -229,8 +234,15 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
 
   fail(error: DleError): void {
     const connection = this.#connection!;
-    connection.ended(this.#waits, error);
+    if (this.#endsWait(error)) connection.withdrawn(this.#waits);
+    else connection.ended(this.#waits, error);
     this.#failed(connection, isUnknownRequest(error) ? unsupportedError(connection, error) : error);
+  }
+
+  /** Whether the caller's time ended during the wait for an event. The node is not at fault then. */
+  #endsWait(error: DleError): boolean {
+    if (!hasCode(error, 'DLE_TIMEOUT') || this.#deadline >= this.#waitsUntil) return false;
+    return this.#remainingMs(this.#components.clock.now()) <= TIMER_SLACK_MS;
   }
 
   #attempt(now: number): void {
@@ -290,6 +302,7 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
       ? waitMs + Math.min(firstAttemptMs, FIRST_ATTEMPT_MS) * 2 ** this.#failedAttempts
       : remainingMs;
     this.#connection = connection;
+    this.#waitsUntil = now + waitMs;
     const options = {
       timeoutMs: remainingMs,
       patienceMs,
@@ -352,11 +365,14 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
       return;
     }
     this.#failures ??= new Map();
+    const isRepeated = this.#failures.has(connection);
+    const isTimeout = hasCode(error, 'DLE_TIMEOUT');
     // Keep an earlier error of the node: it says more than a timeout.
-    const isBetter = !hasCode(error, 'DLE_TIMEOUT') || !this.#failures.has(connection);
-    if (isBetter) this.#failures.set(connection, error);
+    if (!isTimeout || !isRepeated) this.#failures.set(connection, error);
+    // The pool takes the nodes in turn, so each node that it does not avoid has failed.
+    if (isRepeated && !isTimeout) pool.recheckAvoided();
     if (this.#call.place !== undefined) this.#components.line.failures = this.#failures;
-    avoidNode(pool, connection, error);
+    if (!this.#endsWait(error)) avoidNode(pool, connection, error);
     const { signal } = this.#call;
     const leftMs = this.#deadline - clock.now();
     this.#attemptWhen(

@@ -184,6 +184,15 @@ export class ConnectionPool {
   }
 
   /**
+   * Records that the node of `connection` says that it leads. A leader that has answered a call
+   * stays: a node that is cut off takes a while to notice that it was replaced.
+   */
+  suggestLeader(connection: NodeConnection): void {
+    const isUsable = connection.isOpen && this.#find(connection.address) === connection;
+    if (this.#leader === undefined && isUsable) this.followLeader(connection, undefined);
+  }
+
+  /**
    * Turns to other nodes after `connection` could not serve a request. The endpoints after it are
    * asked first. Connects to all endpoints, because a node may answer and still be useless, for
    * example after its removal from the cluster.
@@ -193,6 +202,11 @@ export class ConnectionPool {
     this.#connectAll();
     if (this.#bestEndpoint(this.#components.clock.now()) !== connection) return;
     this.#first = (this.#endpoints.indexOf(connection) + 1) % this.#endpoints.length;
+  }
+
+  /** Rechecks the nodes that are avoided after a timeout. Call it when all others have refused. */
+  recheckAvoided(): void {
+    for (const connection of this.leaderRoute.connections()) void connection.recheck(ASK_LEADER_MS);
   }
 
   async close(): Promise<void> {

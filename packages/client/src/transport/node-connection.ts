@@ -103,6 +103,7 @@ export class NodeConnection {
    * answered.
    */
   #avoidUntil = Number.NEGATIVE_INFINITY;
+  #isRechecking = false;
 
   constructor(components: ConnectionComponents, address: string, events: ConnectionEvents) {
     this.address = address;
@@ -203,8 +204,7 @@ export class NodeConnection {
    * `ask`.
    */
   ended(waits: boolean, error?: DleError): void {
-    if (waits) this.#waiting--;
-    else this.#pending--;
+    this.withdrawn(waits);
     if (isDleError(error, 'DLE_ABORTED')) return;
     const now = this.#clock.now();
     if (isDleError(error, 'DLE_TIMEOUT')) {
@@ -213,6 +213,29 @@ export class NodeConnection {
       this.#answeredAt = now;
       this.markResponsive();
     }
+  }
+
+  /** Records the end of a request that says nothing about the node. Replaces `ended`. */
+  withdrawn(waits: boolean): void {
+    if (waits) this.#waiting--;
+    else this.#pending--;
+  }
+
+  /**
+   * Asks an avoided node for its status, and uses it again if it answers. A write is no such test:
+   * its outcome would be unknown if the node hangs.
+   */
+  async recheck(timeoutMs: number): Promise<void> {
+    const { rpc } = this;
+    if (rpc === undefined || this.#isRechecking || this.#clock.now() >= this.#avoidUntil) return;
+    this.#isRechecking = true;
+    try {
+      await askForStatus(rpc, timeoutMs);
+      this.markResponsive();
+    } catch {
+      // The node stays avoided.
+    }
+    this.#isRechecking = false;
   }
 
   /** Asks the node for the id and the address of the leader, and for the ids of busy members. */

@@ -1,6 +1,6 @@
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { describe, expect, it } from 'vitest';
-import { createClient, startNode } from '../support/cluster.js';
+import { connectTo, createClient, startNode } from '../support/cluster.js';
 import { eventually, startCoordinating } from '../support/coordinating-node.js';
 import { silence } from '../support/test-node.js';
 
@@ -22,6 +22,18 @@ describe('a lock', () => {
     await first.release();
     expect(await second).toBeGreaterThan(first.token);
     expect(order).toEqual(['first', 'second']);
+  });
+
+  it('that was not granted in time does not turn the client away from the leader', async () => {
+    const { client, node, usual } = await startCoordinating();
+    await client.lock('a');
+    const follower = await startNode({ node: 2 });
+    follower.behaviour = usual;
+    const other = createClient([node, follower]);
+    await connectTo(other, [node, follower]);
+    await expect(other.lock('a', { timeoutMs: 50 })).rejects.toMatchObject({ code: 'DLE_TIMEOUT' });
+    await other.lock('b');
+    expect(follower.asked).toEqual([]);
   });
 
   it('has the same token after a retry', async () => {

@@ -47,9 +47,15 @@ export function createClient(
   return client;
 }
 
-/** Connects the client to every node. */
+/** Connects the client to every node. No node says that it leads meanwhile. */
 export async function connectTo(client: Client, nodes: readonly TestNode[]): Promise<void> {
-  await Promise.all(nodes.map(({ address }) => client.status(address)));
+  const connect = async (node: TestNode): Promise<void> => {
+    const before = node.statusOverrides;
+    node.statusOverrides = { ...before, role: 'follower' };
+    await client.status(node.address);
+    node.statusOverrides = before;
+  };
+  await Promise.all(nodes.map(connect));
 }
 
 export function put(client: Client, key: string, options?: CallOptions): Promise<unknown> {

@@ -33,7 +33,8 @@ export class TestNode {
   leader: string | undefined;
   /** Fields that replace those of the default status. */
   statusOverrides: Partial<NodeStatus> = {};
-  /** Called forevery request except `status`. */
+  answersStatus = true;
+  /** Called for every request except `status`. */
   behaviour: Behaviour = () => undefined;
   readonly #machine = newMachine();
   #server: TcpServer;
@@ -127,7 +128,9 @@ export class TestNode {
 
   #answer(control: unknown, raw: Uint8Array, rpc: Rpc): Answer | Promise<Answer> {
     const request = parseRequest(control, raw);
-    if (request.op === 'status') return { control: { ...this.status() } };
+    if (request.op === 'status') {
+      return this.answersStatus ? { control: { ...this.status() } } : new Promise(() => {});
+    }
     this.requests.push(request);
     const answer = this.behaviour(request, rpc);
     if (answer !== undefined) return answer;

@@ -92,7 +92,7 @@ describe('failing over', () => {
       throw new DleError('DLE_MEMBER_REMOVED', 'this node is none', { retryable: true });
     };
     const client = createClient([await deadAddress(), removed!, leader!]);
-    await Promise.all([removed!, leader!].map(({ address }) => client.status(address)));
+    await connectTo(client, [removed!, leader!]);
     await put(client, 'a');
     expect(removed!.asked).toEqual(['put a']);
     expect(leader!.asked).toEqual(['put a']);
@@ -150,6 +150,37 @@ describe('failing over', () => {
     await failureOf(client.get('a', { timeoutMs: 4_000 }));
     leader!.behaviour = () => undefined;
     expect(await client.get('a', { timeoutMs: 60_000 })).toBeUndefined();
+  });
+
+  it('does not avoid the only working node after one timeout', async () => {
+    const [removed, leader] = [await startNode(), await startNode()];
+    removed.behaviour = () => {
+      throw new DleError('DLE_MEMBER_REMOVED', 'this node is none', { retryable: true });
+    };
+    const client = createClient([removed, leader]);
+    await put(client, 'a');
+    leader.once(silence);
+    await failureOf(client.get('a', { timeoutMs: 10 }));
+    await put(client, 'b', { timeoutMs: 200 });
+    expect(leader.asked).toEqual(['put a', 'get a', 'put b']);
+  });
+
+  it('sends no write to a node that hangs while the others refuse', async () => {
+    const [leader, follower] = await startCluster(2);
+    const client = createClient([leader!, follower!]);
+    await connectTo(client, [leader!, follower!]);
+    leader!.behaviour = silence;
+    leader!.answersStatus = false;
+    follower!.behaviour = () => {
+      throw new DleError('DLE_UNAVAILABLE', 'no leader now', { retryable: true });
+    };
+    await failureOf(client.get('a', { timeoutMs: 10 }));
+    const write = put(client, 'b');
+    await world.sleep(1_500);
+    follower!.leader = undefined;
+    follower!.behaviour = () => undefined;
+    await write;
+    expect(leader!.asked).toEqual(['get a']);
   });
 
   it('sends new calls to another node while a node leaves all requests unanswered', async () => {

@@ -27,6 +27,27 @@ describe('following the leader', () => {
     expect(second!.asked).toEqual([]);
   });
 
+  it('sends its first call to the node whose status says that it leads', async () => {
+    const [leader, follower] = await startCluster(2);
+    follower!.statusOverrides = { role: 'follower', leader: leader!.node };
+    const client = createClient([follower!, leader!]);
+    for (const { address } of [follower!, leader!]) await client.status(address);
+    await put(client, 'a');
+    expect([follower!.asked, leader!.asked]).toEqual([[], ['put a']]);
+  });
+
+  it('stays with its leader if a replaced one or one of another cluster says that it leads', async () => {
+    const [leader, replaced] = await startCluster(2);
+    const foreign = await startNode({ cluster: 'c2' });
+    const client = createClient([leader!, replaced!]);
+    await client.status(foreign.address);
+    await put(client, 'a');
+    await client.status(replaced!.address);
+    await put(client, 'b');
+    expect(leader!.asked).toEqual(['put a', 'put b']);
+    expect([foreign.asked, replaced!.asked]).toEqual([[], []]);
+  });
+
   it('connects to a leader that is not an endpoint', async () => {
     const [leader, follower] = await startCluster(2);
     const client = createClient([follower!]);
