@@ -1,7 +1,7 @@
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { describe, expect, it } from 'vitest';
 import { RawConnection, type Value } from './raw-connection.js';
-import { startRedisCluster } from './redis-cluster.js';
+import { interceptSteps, startRedisCluster } from './redis-cluster.js';
 
 onVirtualTime();
 
@@ -83,6 +83,86 @@ describe.each([
     await second.send('ECHO later');
     expect(await heard()).toEqual(['OK', expect.stringContaining('"ECHO" "later"')]);
   });
+});
+
+describe.each([
+  ['the leader', 1],
+  ['a follower', 3],
+])('at %s, a subscription behind other commands', { tags: 'long' }, (_name, node) => {
+  const MESSAGE = ['message', 'a', 'hello'];
+  const MANY = Array.from({ length: 5_000 }, (_, at) => `c${at}`).join(' ');
+
+  describe.each([
+    ['in one packet', true],
+    ['in several packets', false],
+  ])('%s', (_, isOnePacket) => {
+    async function startWith(...commands: string[]) {
+      const started = await start(node, 3);
+      if (isOnePacket) started.first.pipeline(commands);
+      else await started.sendFirst(...commands);
+      await world.sleep(ARRIVAL_MS);
+      return started;
+    }
+
+    it.each([
+      ['a write', ['SET k 1'], ['OK']],
+      ['a read', ['GET k'], [null]],
+      ['several writes', ['INCR n', 'INCR n', 'INCR n'], [1, 2, 3]],
+      ['a transaction', ['MULTI', 'INCR n', 'EXEC'], ['OK', 'QUEUED', [1]]],
+      ['its own message', ['SET k 1', 'PUBLISH a own'], ['OK', 0]],
+      ['a subscription', ['SET k 1', 'SSUBSCRIBE b'], ['OK', ['ssubscribe', 'b', 1]]],
+    ])('gets the messages that arrive later: %s', async (_, commands, replies) => {
+      const { second, heard } = await startWith(...commands, 'subscribe a');
+      expect(await second.send('PUBLISH a hello')).toBe(1);
+      expect(await heard()).toEqual([...replies, ['subscribe', 'a', 1], MESSAGE]);
+    });
+
+    it.each([
+      [[['EVAL', PUBLISH, '0', 'a']], 1],
+      [['MULTI', 'PUBLISH a hello', 'EXEC'], [1]],
+      [['PUBSUB NUMSUB a'], ['a', 1]],
+    ])('counts for %j', async (commands, count) => {
+      const { second } = await startWith('INCR n', 'INCR n', `SUBSCRIBE ${MANY} a`);
+      expect((await Promise.all(commands.map((one) => second.send(one)))).at(-1)).toEqual(count);
+    });
+
+    it('ends before a later message', async () => {
+      const { second, heard } = await startWith('SUBSCRIBE a', 'SET k 1', 'UNSUBSCRIBE a');
+      expect(await second.send('PUBLISH a hello')).toBe(0);
+      expect(await heard()).toEqual([['subscribe', 'a', 1], 'OK', ['unsubscribe', 'a', 0]]);
+    });
+
+    it('does not count, and holds up no message, while a pop in front of it blocks', async () => {
+      const { second } = await startWith('BLPOP list 0', 'SUBSCRIBE a');
+      const beganAt = world.clock.now();
+      expect(await second.send('PUBLISH a hello')).toBe(0);
+      expect(world.clock.now() - beganAt).toBeLessThan(1_000);
+    });
+  });
+
+  it('gets the events of later writes, and none of its own', async () => {
+    const { second, sendFirst, heard } = await start(node);
+    await second.send('CONFIG SET notify-keyspace-events KEA');
+    await sendFirst('SET own 1', 'SUBSCRIBE __keyevent@0__:set');
+    await second.send('SET later 1');
+    expect((await heard()).slice(2)).toEqual([['message', '__keyevent@0__:set', 'later']]);
+  });
+
+  it('does not make two connections wait for each other', async () => {
+    const { first, second } = await start(node);
+    for (const one of [first, second]) one.pipeline(['INCR n', 'PUBLISH a x', 'SUBSCRIBE a']);
+    await world.sleep(1_000);
+    for (const { heard } of [first, second]) expect(heard[2]).toEqual(['subscribe', 'a', 1]);
+  });
+});
+
+it('a subscription behind a write that hangs holds up messages once, for two seconds', async () => {
+  const { second, sendFirst } = await start(3);
+  const spy = interceptSteps(() => spy.mockRestore());
+  await sendFirst('SET k 1', 'SUBSCRIBE a');
+  const beganAt = world.clock.now();
+  for (const text of ['one', 'two']) expect(await second.send(`PUBLISH a ${text}`)).toBe(0);
+  expect(world.clock.now() - beganAt).toBeLessThan(2_500);
 });
 
 it('tracking reports a write that arrives while a slow node checks the REDIRECT', async () => {

@@ -46,15 +46,19 @@ export class RawConnection {
   /** A text is split at its spaces. `onReply` runs before any later push is seen. */
   send(command: string | readonly string[], onReply?: (reply: Value) => void): Promise<Value> {
     if (this.isClosed) return Promise.resolve('-closed');
-    const words = typeof command === 'string' ? command.split(' ') : command;
-    const encoded = words.map((word) => `$${word.length}\r\n${word}\r\n`).join('');
-    this.#socket.write(Buffer.from(`*${words.length}\r\n${encoded}`, 'latin1'));
+    this.#socket.write(Buffer.from(encode(command), 'latin1'));
     return new Promise((resolve) =>
       this.#waiting.push((reply) => {
         onReply?.(reply);
         resolve(reply);
       }),
     );
+  }
+
+  /** Sends commands in one packet. Their replies are in `heard`. */
+  pipeline(commands: readonly string[]): void {
+    this.#socket.write(Buffer.from(commands.map(encode).join(''), 'latin1'));
+    this.#waiting.push(...commands.map(() => () => {}));
   }
 
   close(): void {
@@ -92,4 +96,9 @@ export class RawConnection {
     const items = Array.from({ length: Number(line) * (sign === '%' ? 2 : 1) }, () => this.#read());
     return items.includes(undefined) ? undefined : (items as Value[]);
   }
+}
+
+function encode(command: string | readonly string[]): string {
+  const words = typeof command === 'string' ? command.split(' ') : command;
+  return `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join('')}`;
 }

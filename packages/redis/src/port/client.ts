@@ -26,6 +26,7 @@ import type { Monitors } from './monitors.js';
 import { Names } from './names.js';
 import type { Pause } from './pause.js';
 import { publishAttached } from './publishing.js';
+import type { QueuedSubscriptions } from './queued-subscriptions.js';
 import type { Returns } from './returns.js';
 import type { ScanCursors } from './scan-cursors.js';
 import type { SlicedQueue } from './sliced-queue.js';
@@ -46,6 +47,8 @@ export interface PortState {
   readonly waiters: Waiters;
   readonly clients: Map<number, PortClient>;
   readonly subscriptions: Subscriptions;
+  /** The connections that may have changes of subscriptions behind commands that run. */
+  readonly queued: Set<QueuedSubscriptions>;
   readonly masters: Masters;
   readonly returns: Returns;
   readonly cursors: ScanCursors;

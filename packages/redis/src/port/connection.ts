@@ -2,7 +2,7 @@ import { DleError, EMPTY_BYTES } from '@dle/common';
 import { memoryScale, pooledBytes, sleep } from '@dle/common/internal';
 import type { Command, ReplyRest, Step } from '../backend.js';
 import { isPop } from '../commands/give-back.js';
-import { isReadOnly } from '../commands/run-step.js';
+import { hasScript, isReadOnly } from '../commands/run-step.js';
 import { errorReply } from '../protocol/errors.js';
 import { errorMessage } from '../protocol/replies.js';
 import {
@@ -23,6 +23,7 @@ import {
 } from './host.js';
 import { Output } from './output.js';
 import type { PortSocket } from './port-socket.js';
+import { QueuedSubscriptions } from './queued-subscriptions.js';
 import { Tally } from './tally.js';
 import type { TransactionQueue } from './transaction-queue.js';
 
@@ -61,6 +62,9 @@ const MAX_LINGER_MS = 5_000;
 /** A client that has closed its socket answers data with a reset within this time, in milliseconds. */
 const RESET_MS = 50;
 
+/** The commands of the port that send messages or count subscribers, and can be `PortWork`. */
+const PUBLISHING_WORK = /^(s?publish|pubsub|exec)/;
+
 /** Takes the place of a reply that the backend will give. */
 const PENDING = new Uint8Array(0);
 const NOWHERE = Number.POSITIVE_INFINITY;
@@ -78,6 +82,7 @@ export class Connection implements HostedConnection, Link {
   readonly #output: Output;
   readonly #tally: Tally;
   readonly #parser = new RequestParser();
+  readonly #queued: QueuedSubscriptions;
   /** The replies of the present run, with `PENDING` for those of its steps. */
   #replies: Uint8Array[] = [];
   #steps: Step[] = [];
@@ -127,6 +132,8 @@ export class Connection implements HostedConnection, Link {
     this.client = clientOf(this);
     this.memory = host.open(this);
     this.#tally = new Tally(host, this.client);
+    const { queued, clock } = this.client.port;
+    this.#queued = new QueuedSubscriptions(queued, this.#parser, clock);
     const taken = (): void => {
       this.memory.hasMoved = true;
       if (this.#hasUnsent) this.#advance();
@@ -187,6 +194,7 @@ export class Connection implements HostedConnection, Link {
   beginWait(): void {
     // No reply is on its way that messages would have to follow.
     if (this.#held !== undefined) this.#sendHeld();
+    this.#noteQueued();
     this.#regulate();
   }
 
@@ -331,6 +339,7 @@ export class Connection implements HostedConnection, Link {
       else this.#postpone();
     }
     this.#isAdvancing = false;
+    this.#noteQueued();
     if (this.#isClosed) this.#release();
     else this.#regulate();
   }
@@ -340,7 +349,10 @@ export class Connection implements HostedConnection, Link {
       this.#sendSlice(this.#rest, now);
       return;
     }
-    if (this.#replies.length === 0 && this.#work === undefined) this.#collect(now);
+    if (this.#replies.length === 0 && this.#work === undefined) {
+      this.#collect(now);
+      if (this.client.port.queued.size > 0 && this.#waitForSubscriptions()) return;
+    }
     if (this.#output.delay !== undefined && !this.#passesDelay() && this.#waitForOutput()) return;
     if (this.#messages.length > 0) {
       this.#wait(this.#sendMessages());
@@ -353,6 +365,28 @@ export class Connection implements HostedConnection, Link {
     } else if (this.#work !== undefined) {
       this.#continue(this.#work, this.host.now());
     }
+  }
+
+  #noteQueued(): void {
+    const { caller, waiter, lastCommand } = this.client;
+    const goesOn = (this.#isBusy || this.#isPostponed) && waiter?.isBlocked !== true;
+    this.#queued.update(
+      goesOn && caller !== undefined && !this.#isClosed,
+      this.#work !== undefined && lastCommand.endsWith('subscribe'),
+    );
+  }
+
+  /** Lets a run that can publish wait for the subscriptions that have arrived before it. */
+  #waitForSubscriptions(): boolean {
+    const { lastCommand, port } = this.client;
+    const mayPublish =
+      this.#messages.length > 0 ||
+      (this.#work !== undefined && PUBLISHING_WORK.test(lastCommand)) ||
+      this.#steps.some(hasScript) ||
+      (port.backend.eventFlags !== '' && !this.#steps.every(isReadOnly));
+    const done = mayPublish ? this.#queued.ofOthers() : undefined;
+    if (done !== undefined) this.#wait(done);
+    return done !== undefined;
   }
 
   /** Changes of subscriptions take effect while earlier ones wait for their confirmations. */
@@ -377,7 +411,7 @@ export class Connection implements HostedConnection, Link {
     });
   }
 
-  #wait(done: Promise<void>): void {
+  #wait(done: Promise<unknown>): void {
     this.#isBusy = true;
     void done.then(() => {
       this.#isBusy = false;

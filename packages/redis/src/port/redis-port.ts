@@ -78,6 +78,7 @@ export class RedisPort {
       waiters: new Waiters(backend),
       clients: new Map(),
       subscriptions,
+      queued: new Set(),
       masters: new Masters({ backend, clock, reviewMs, publish }),
       returns: new Returns(backend, clock),
       cursors: new ScanCursors(backend.node, random),

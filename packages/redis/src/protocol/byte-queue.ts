@@ -1,4 +1,5 @@
 import { StoredBytes } from '@dle/common';
+import { latin1 } from '@dle/common/internal';
 
 /** What a chunk that waits takes in memory in addition to its bytes. */
 const CHUNK_OVERHEAD = 256;
@@ -83,6 +84,17 @@ export class ByteQueue {
       this.#later -= next.length;
       this.#use(next);
     }
+  }
+
+  /** Returns the unused bytes from the position `from` on, one character a byte. They stay. */
+  peek(from: number): string {
+    let skipped = Math.max(this.at, from - this.bufferFrom);
+    let text = '';
+    for (const chunk of [this.buffer, ...this.#chunks]) {
+      if (skipped < chunk.length) text += latin1(chunk.subarray(Math.max(0, skipped)));
+      skipped -= chunk.length;
+    }
+    return text;
   }
 
   /** Returns a view of the next `count` bytes, which have arrived. */

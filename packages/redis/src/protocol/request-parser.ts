@@ -1,4 +1,5 @@
 import { EMPTY_BYTES, MAX_VALUE_BYTES } from '@dle/common';
+import { latin1 } from '@dle/common/internal';
 import type { Command } from '../backend.js';
 import { thresholds } from '../thresholds.js';
 import { ByteQueue } from './byte-queue.js';
@@ -99,6 +100,15 @@ export class RequestParser {
     if (this.#wordLength >= 0) this.#unwanted = this.#input.drop(this.#wordLength + 2);
     this.#input.trim();
     return true;
+  }
+
+  /**
+   * Returns the waiting bytes from the position `from` on, one character a byte. The name of a
+   * command that was read in part is in front of them, as in an inline command.
+   */
+  peek(from: number): string {
+    const name = this.#words[0]?.subarray(0, MAX_NAME_BYTES);
+    return (name === undefined ? '' : `${latin1(name)} `) + this.#input.peek(from);
   }
 
   push(chunk: Buffer): void {
