@@ -141,6 +141,11 @@ export interface Backend {
    * Resolves with what `RedisPort.answer` returns there. Nodes that do not answer are left out.
    */
   ask(request: Command, node?: number): Promise<readonly Command[]>;
+  /**
+   * For a node whose ids of clients begin at 1 again after each restart: stands for the present
+   * connection to it. Its ids are valid only as long as this stays the same.
+   */
+  scopeOfIds?(node: number): object | undefined;
   /** Sends a request to all other nodes now, and does not wait for answers. Default: `ask`. */
   tell?(request: Command): void;
   /**
@@ -175,6 +180,8 @@ export interface Backend {
   killScripts?(): Promise<boolean>;
   /** The caller of a connection without a password. Undefined if a password is needed. */
   readonly anonymous: Caller | undefined;
+  /** The caller that puts back a pop whose own caller has lost the right to it. */
+  readonly ownCaller?: Caller;
   /**
    * The number of this node in its cluster. Cursors of `SCAN` contain it. If it is 2^21 or more,
    * other nodes do not know the cursors of this one.

@@ -13,6 +13,10 @@ export type { ReadableState };
 const MAX_CACHED = 10_000;
 const EMPTY_STATE: ReadableState = { read: () => undefined };
 const ADMIN = new Permissions({ admin: true });
+/** Takes the place of a token's hash when a member acts for itself. No token has this SHA-256. */
+const MEMBER_HASH = new Uint8Array(32);
+const MEMBER_TEXT = latin1(MEMBER_HASH);
+const MEMBER = new Permissions({ read: [''], write: [''] });
 
 interface CachedPermissions {
   /** Value of `ACCESS_KEY` when the permissions were read. */
@@ -32,6 +36,8 @@ export interface AccessComponents {
  * that it reads or builds on. A change therefore applies to every later entry of the log.
  */
 export class Access {
+  /** The caller with which this node finishes what a client has begun and may not do any more. */
+  readonly member: Caller = new Caller(this, MEMBER_HASH);
   /** Changes of roles and tokens that this node is making as the leader. */
   readonly pendingActions: AccessChange['action'][] = [];
   /** Called for each check of a stored token, with `latin1` of its hash. */
@@ -106,6 +112,7 @@ export class Access {
     }
     const text = latin1(hash);
     if (this.#adminTokens.has(text)) return ADMIN;
+    if (text === MEMBER_TEXT) return MEMBER;
     const permissions = this.#readCached(text, state, hash);
     if (permissions !== undefined) {
       this.onUse?.(text, hash);

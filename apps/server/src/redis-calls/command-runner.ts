@@ -3,7 +3,7 @@ import { sleep } from '@dle/common/internal';
 import type { SessionCall } from '@dle/protocol';
 import { errorReply, type RunOptions, type Step } from '@dle/redis';
 import { isBasic, isPop, isUnbounded } from '@dle/redis/internal';
-import type { Caller } from '../access/access.js';
+import type { Access, Caller } from '../access/access.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import type { StepsCall, StepsResult } from '../redis-steps/steps-write.js';
 import { unavailable, upgradeNotFinished } from '../shared/errors.js';
@@ -32,6 +32,7 @@ export interface CommandRunnerComponents {
   readonly patientClock: Clock;
   readonly waits: Waits;
   readonly random: Random;
+  readonly access: Pick<Access, 'member'>;
   readonly commands: Commands;
   readonly consensus: () => Consensus | undefined;
 }
@@ -254,7 +255,7 @@ export class CommandRunner {
     waitMs: number,
     backoffMs: number,
   ): Promise<readonly Uint8Array[] | undefined> {
-    const { clock, commands } = this.#components;
+    const { clock, access, commands } = this.#components;
     const deadline = clock.now() + waitMs;
     const fence = { ...run, steps: [FENCE], isRetry: true, from: undefined };
     const ask = (): Promise<StepsResult> =>
@@ -267,8 +268,10 @@ export class CommandRunner {
         await ask();
         return (await ask()).replies;
       } catch (thrown) {
-        if (!isPassing(DleError.from(thrown))) break;
-        await sleep(clock, backoffMs);
+        const isRevoked = isDleError(thrown, 'DLE_UNAUTHENTICATED');
+        if (isRevoked && fence.caller !== access.member) fence.caller = access.member;
+        else if (isPassing(DleError.from(thrown))) await sleep(clock, backoffMs);
+        else break;
       }
     }
     return undefined;

@@ -79,6 +79,10 @@ export class NodeBackend implements Backend {
     return access.isOn ? undefined : access.callerWith(undefined);
   }
 
+  get ownCaller(): Caller {
+    return this.#components.access.member;
+  }
+
   get isCutOff(): boolean {
     return this.#components.availability.isCutOff;
   }
@@ -218,6 +222,12 @@ export class NodeBackend implements Backend {
 
   ask(question: Command, node?: number): Promise<readonly Command[]> {
     return this.#questions.ask(question, node);
+  }
+
+  scopeOfIds(node: number): object | undefined {
+    const peer = this.#components.consensus()?.transport.peer(node);
+    // The releases that count their clients from 1 report no health.
+    return peer?.report?.health === undefined ? peer?.rpc('forward') : undefined;
   }
 
   tell(question: Command): void {

@@ -1,7 +1,8 @@
 // @module-tag long
+import type { Client } from '@dle/client';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import type { Redis } from 'ioredis';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import type { VirtualCluster } from '../support/virtual-cluster.js';
 import { interceptSteps, startRedisCluster } from './redis-cluster.js';
 
@@ -75,6 +76,75 @@ describe('a pop that has run and failed goes back, and its key keeps the expiry'
     await heal(cluster);
     expect(await redis.lrange('jobs/l', 0, -1)).toEqual(['a']);
     expect(await redis.pttl('jobs/l')).toBeGreaterThan(0);
+  });
+
+  describe.each([
+    ['its token is revoked', (admin: Client, id: string) => admin.access.revokeToken(id)],
+    ['its role may only read', (admin: Client) => admin.access.setRole('worker', { read: [''] })],
+    ['its role has other keys', (admin: Client) => admin.access.setRole('worker', { read: ['x'] })],
+  ])('if %s meanwhile', (_, withdraw) => {
+    async function start() {
+      const adminToken = 'a-token-of-the-administrator-for-this-test';
+      const started = await startRedisCluster(3, { adminToken });
+      const admin = started.cluster.newClient({ token: adminToken });
+      onTestFinished(() => admin.close());
+      await admin.access.setRole('worker', { read: ['l'], write: ['l'] });
+      const { token, id } = await admin.access.createToken({ role: 'worker' });
+      return { ...started, token, withdraw: () => withdraw(admin, id) };
+    }
+
+    it.each([
+      ['with an expiry', true, 0],
+      ['without an expiry', false, 0],
+      ['when the node needs a new session', true, 40_000],
+    ])('%s', async (_, expires, pauseMs) => {
+      const { cluster, connect, redis, token, withdraw } = await start();
+      const worker = connect(2, token);
+      await worker.rpush('l', 'a', 'b');
+      if (expires) await redis.pexpire('l', HOUR_MS);
+      const expiresAt = await redis.pexpiretime('l');
+      await world.sleep(pauseMs);
+      await failPop(cluster, worker, 'LPOP l 2');
+      await withdraw();
+      await world.sleep(pauseMs);
+      expect(await redis.exists('l')).toBe(0);
+      await heal(cluster);
+      expect(await redis.lrange('l', 0, -1)).toEqual(['a', 'b']);
+      expect(await redis.pexpiretime('l')).toBe(expiresAt);
+      await send(
+        connect(2, token).on('error', () => {}),
+        'LPOP l',
+      );
+      expect(await redis.llen('l')).toBe(2);
+    });
+
+    it('and a pop that has not run is not logged as lost', async () => {
+      const { cluster, connect, token, withdraw } = await start();
+      const worker = connect(2, token);
+      await worker.rpush('l', 'a');
+      const spy = interceptSteps(() => {
+        spy.mockRestore();
+        cluster.partition(2);
+      });
+      expect(await send(worker, 'LPOP l')).toContain('DLE_OUTCOME_UNKNOWN');
+      await withdraw();
+      await heal(cluster);
+      expect(JSON.stringify(cluster.logOf(2))).not.toContain('could not be put back');
+    });
+
+    it('at the leader, if the client has left', async () => {
+      const { connect, redis, token, withdraw } = await start();
+      const worker = connect(1, token);
+      await worker.rpush('l', 'a');
+      const spy = interceptSteps((call, settle, run) => {
+        spy.mockRestore();
+        worker.disconnect();
+        run(call, (...outcome) => void withdraw().then(() => settle(...outcome)));
+      });
+      await send(worker, 'BLPOP l 0');
+      await world.sleep(1_000);
+      expect(await redis.lrange('l', 0, -1)).toEqual(['a']);
+    });
   });
 
   it('if it was blocked, and its client has left', async () => {

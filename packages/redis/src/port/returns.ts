@@ -56,7 +56,10 @@ export class Returns {
         database,
         isReturn: true,
       };
-      const reply = await this.#run(step, caller);
+      let reply = await this.#run(step, caller);
+      // The client's own caller comes first, because an older leader knows no other.
+      const { ownCaller } = this.#backend;
+      if (ownCaller !== undefined && isDenial(reply)) reply = await this.#run(step, ownCaller);
       if (isError(reply)) lost(latin1(reply.subarray(1, -2)));
     }
   }
@@ -76,4 +79,9 @@ export class Returns {
       await sleep(this.#clock, reply === undefined ? 1 : BACKOFF_MS);
     }
   }
+}
+
+/** Whether the step was refused for its token or role. */
+function isDenial(reply: Uint8Array): boolean {
+  return /^-(NOAUTH|NOPERM) /.test(latin1(reply.subarray(0, 8)));
 }
