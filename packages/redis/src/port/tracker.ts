@@ -56,6 +56,8 @@ export class Tracker implements Cache {
   noLoop = false;
   /** The id of the client that gets the messages, or 0. */
   redirect = 0;
+  /** What `Backend.scopeOfIds` has given for the node of `redirect`. */
+  redirectScope: object | undefined;
   isBroken = false;
   addedKeys = 0;
   readonly prefixes: Set<string> = new Set();
@@ -195,10 +197,13 @@ export class Tracker implements Cache {
     // The role has lost the right to a key that the client has cached.
     if (keys?.length !== changed?.length && this.mode !== 'bcast') keys = undefined;
     if (keys?.length === 0) return;
-    const { redirect } = this;
+    const { redirect, redirectScope } = this;
     const { backend, clients } = client.port;
     if (redirect === 0) {
       if (client.protocol === 3) pushInvalidation(client, keys);
+    } else if (redirectScope && redirectScope !== backend.scopeOfIds?.(nodeOf(redirect))) {
+      // The id may name another client by now.
+      client.link.close();
     } else if (nodeOf(redirect) !== nodeOf(client.id)) {
       const count = keys?.length ?? 1;
       if (this.#unsentKeys > MAX_UNSENT_KEYS) client.link.close();

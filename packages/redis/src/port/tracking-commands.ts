@@ -109,6 +109,7 @@ function turnOn(options: Options, client: PortClient): Uint8Array {
     (['bcast', 'optin', 'optout'] as const).find((one) => switches.has(one)) ?? 'default';
   tracker.noLoop = switches.has('noloop');
   tracker.redirect = redirect;
+  tracker.redirectScope = client.port.backend.scopeOfIds?.(nodeOf(redirect));
   tracker.isBroken = false;
   tracker.tracksReads = tracker.mode === 'default' || tracker.mode === 'optout';
   for (const prefix of tracker.mode === 'bcast' && prefixes.length === 0 ? [''] : prefixes) {
