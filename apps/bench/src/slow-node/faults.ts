@@ -23,6 +23,8 @@ function ofDisk(name: string, disk: string): Fault {
 
 export const FAULTS: readonly Fault[] = [
   ofDisk('its disk hangs', 'delayMs=3600000'),
+  // The main thread writes the log, so a write that hangs stops the whole process.
+  { name: 'it hangs in a write', begin: ({ server }) => server.pause() },
   ofDisk('an fsync takes 300 ms', 'delayMs=300'),
   ofDisk('its disk hangs for 0.8 s in 2', 'delayMs=800&everyMs=2000'),
   {

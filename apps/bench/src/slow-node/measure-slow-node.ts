@@ -10,6 +10,7 @@ import { median } from '../summary.js';
 import { type Column, type Table, tableOf } from '../table.js';
 import { atMost, type Target, target } from '../targets.js';
 import type { Fault } from './faults.js';
+import { type Haproxy, startHaproxy } from './haproxy.js';
 
 const BEFORE_MS = 3_000;
 /** The latency is usual again when no call was slow for this time. */
@@ -26,25 +27,28 @@ export interface SlowNodeRow {
   /** Seconds from the fault to the end of the last slow or failed call. */
   readonly native: number;
   readonly redis: number;
+  /** The worst of one client at each node. Undefined without HAProxy. */
+  readonly haproxy: number | undefined;
 }
 
 const COLUMNS: readonly Column<SlowNodeRow>[] = [
   { heading: 'the leader and master', cell: ({ fault }) => fault, isText: true },
   { heading: 'put is usual after s', cell: ({ native }) => native.toFixed(1) },
   { heading: 'SET with sentinels after s', cell: ({ redis }) => redis.toFixed(1) },
+  { heading: 'SET behind HAProxy after s', cell: ({ haproxy }) => haproxy?.toFixed(1) ?? '' },
 ];
 
 export const SLOW_NODE_NOTE: string =
   `Usual: for ${QUIET_MS / 1_000} s, each call takes at most twice the median before the fault, ` +
-  `plus ${NOISE_MS} ms. The run gives up after ${LONGEST_MS / 1_000} s.`;
+  `plus ${NOISE_MS} ms. The run gives up after ${LONGEST_MS / 1_000} s. The last column needs haproxy.`;
 
 export function slowNodeTable(rows: readonly SlowNodeRow[]): Table {
   return tableOf('slowNode', COLUMNS, rows);
 }
 
-export function slowNodeTarget({ fault, native, redis }: SlowNodeRow): Target {
+export function slowNodeTarget({ fault, native, redis, haproxy = 0 }: SlowNodeRow): Target {
   const what = `time until clients have their usual latency, if ${fault}`;
-  return target(what, undefined, atMost(TARGET_SECONDS, 's'), Math.max(native, redis));
+  return target(what, undefined, atMost(TARGET_SECONDS, 's'), Math.max(native, redis, haproxy));
 }
 
 /** Starts a cluster, and lets `fault` hit the node that is its leader and master. */
@@ -56,7 +60,13 @@ export async function measureSlowNode(directory: string, fault: Fault): Promise<
     return proxies[id - 1]!.listen();
   };
   const dataDir = mkdtempSync(join(directory, 'slow-node-'));
-  const cluster = await ProcessCluster.create({ nodes: NODES, dataDir, redis: true, front });
+  const cluster = await ProcessCluster.create({
+    nodes: NODES,
+    dataDir,
+    redis: true,
+    http: true,
+    front,
+  });
   const [server, ...others] = cluster.servers;
   const client = cluster.client();
   const sentinels = cluster.redisPorts.slice(1).map((port) => ({ host: '127.0.0.1', port }));
@@ -67,6 +77,8 @@ export async function measureSlowNode(directory: string, fault: Fault): Promise<
     commandTimeout: TIMEOUT_MS,
   });
   redis.on('error', () => {});
+  const balanced: Redis[] = [];
+  let haproxy: Haproxy | undefined;
   let isOver = false;
   try {
     const slowDisk = new URL(`./slow-disk.js?${fault.disk}`, import.meta.url).href;
@@ -76,10 +88,18 @@ export async function measureSlowNode(directory: string, fault: Fault): Promise<
     await client.transferLeadership(1);
     // The sentinels choose the leader when a client first asks.
     await redis.set('key', 'value');
+    haproxy = await startHaproxy(cluster);
+    // Each connection goes to the node with the fewest.
+    while (haproxy !== undefined && balanced.length < NODES) {
+      const one = new Redis(haproxy.port, '127.0.0.1', { commandTimeout: TIMEOUT_MS });
+      balanced.push(one.on('error', () => {}));
+      await one.ping();
+    }
     const faultAt = performance.now() + BEFORE_MS;
     const measured = Promise.all([
       secondsUntilUsual(() => client.put('key', 'value', { timeoutMs: TIMEOUT_MS }), faultAt),
       secondsUntilUsual(() => redis.set('key', 'value'), faultAt),
+      ...balanced.map((one) => secondsUntilUsual(() => one.set('key', 'value'), faultAt)),
     ]);
     await sleep(BEFORE_MS);
     const delayLinks = (delayMs: number): void => {
@@ -89,13 +109,19 @@ export async function measureSlowNode(directory: string, fault: Fault): Promise<
       }
     };
     const lasting = fault.begin({ server: server!, delayLinks, isOver: () => isOver });
-    const [native, ofRedis] = await measured;
+    const [native, ofRedis, ...ofHaproxy] = await measured;
     isOver = true;
     await lasting;
-    return { fault: fault.name, native, redis: ofRedis };
+    return {
+      fault: fault.name,
+      native,
+      redis: ofRedis,
+      haproxy: haproxy && Math.max(...ofHaproxy),
+    };
   } finally {
     isOver = true;
-    redis.disconnect();
+    for (const one of [redis, ...balanced]) one.disconnect();
+    await haproxy?.stop();
     await client.close();
     await server!.stop('SIGKILL');
     await Promise.all([cluster.destroy(), ...proxies.map((proxy) => proxy.close())]);

@@ -124,7 +124,9 @@ export class Monitoring {
         return verdict(this.#health ? await this.#health.ready() : 'it is opening its data');
       case '/servez':
         if (this.#health === undefined) return verdict('it is opening its data');
-        return verdict(this.#health.localProblem() ?? (await this.#servingProblem()));
+        return this.#withBusy(
+          verdict(this.#health.localProblem() ?? (await this.#servingProblem())),
+        );
       case '/writez':
         return verdict(this.#health ? await this.#health.writable() : 'it is opening its data');
       default:
@@ -136,6 +138,13 @@ export class Monitoring {
     const { availability } = this.#node!;
     const reason = availability.degradation?.reason;
     return reason === undefined ? availability.problem() : `it is degraded: ${reason}`;
+  }
+
+  /** A busy member answers no check. This tells a load balancer that it does not hang. */
+  #withBusy(answer: HttpAnswer): HttpAnswer {
+    const peers = [...(this.#node!.node.running?.transport.peers ?? [])];
+    const busy = peers.flatMap(({ member, isBusy }) => (isBusy ? member.id : []));
+    return busy.length === 0 ? answer : { ...answer, headers: { 'dle-busy': busy.join() } };
   }
 
   #lost({ path, method }: HttpRequest): HttpAnswer {

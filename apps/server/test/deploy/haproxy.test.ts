@@ -37,11 +37,21 @@ async function startNameServer(): Promise<{ port: number; knows: boolean }> {
   return server;
 }
 
+/** After SIGUSR2, each fsync of a node that has imported this takes 300 ms longer. */
+const SLOW_DISK = `data:text/javascript,${encodeURIComponent(`
+  import fs from 'node:fs';
+  import { syncBuiltinESMExports } from 'node:module';
+  const { fdatasync } = fs;
+  process.once('SIGUSR2', () => {
+    fs.fdatasync = (...all) => setTimeout(fdatasync, 300, ...all);
+    syncBuiltinESMExports();
+  });`)}`;
+
 /** `host` is the name of all nodes. */
 async function start(host: string, edit = (text: string): string => text) {
   const cluster = await ProcessCluster.create({ redis: true, http: true });
   onTestFinished(() => cluster.destroy());
-  cluster.startAll();
+  for (const server of cluster.servers) server.start(undefined, ['--import', SLOW_DISK]);
   const leader = await cluster.leader(PATIENCE_MS);
   const [dns, [port]] = [await startNameServer(), await freePorts(1)];
   // The period replaces the default of 30 seconds, unless the file has one behind it.
@@ -120,6 +130,7 @@ describe.skipIf(!hasHaproxy)('deploy/haproxy.cfg (needs haproxy)', { timeout: 12
     const jobs = workers.map((worker, at) => worker.brpop(`jobs:${at}`, 0).catch(String));
     const hanging = leader % 3;
     process.kill(cluster.server(hanging + 1).pid!, 'SIGSTOP');
+    const stoppedAt = performance.now();
     onTestFinished(() =>
       cluster
         .server(hanging + 1)
@@ -127,10 +138,41 @@ describe.skipIf(!hasHaproxy)('deploy/haproxy.cfg (needs haproxy)', { timeout: 12
         .then(() => {}),
     );
     expect(await jobs[hanging]).toContain('Connection is closed');
+    expect(performance.now() - stoppedAt).toBeLessThan(10_000);
     for (const [at, job] of jobs.entries()) {
       if (at === hanging) continue;
       await connect().lpush(`jobs:${at}`, 'job');
       expect(await job).toEqual([`jobs:${at}`, 'job']);
     }
+  });
+
+  it('keeps the sessions while all nodes are silent', async () => {
+    const { cluster, connectToAll, isServing, log } = await start(HOST);
+    await eventually('the proxy', isServing);
+    await sleep(1_000);
+    await connectToAll();
+    for (const server of cluster.servers) server.pause();
+    await sleep(7_500);
+    expect(log()).not.toMatch(/node\d is DOWN/);
+  });
+
+  it('sends the clients of a degraded node to the others', async () => {
+    const { cluster, leader, connect, connectToAll, isServing } = await start(HOST);
+    await eventually('the proxy', isServing);
+    const worker = (await connectToAll())[leader - 1]!;
+    process.kill(cluster.server(leader).pid!, 'SIGUSR2');
+    await eventually('the end of the session', () =>
+      worker.set('key', 'value').then(
+        () => false,
+        () => true,
+      ),
+    );
+    await eventually('connections to the others only', async () => {
+      const infos = await Promise.all([1, 2, 3].map(() => connect().info('server').catch(String)));
+      const ports = infos.map((info) => Number(/tcp_port:(\d+)/.exec(info)?.[1]));
+      const others = cluster.redisPorts.filter((_, at) => at + 1 !== leader);
+      return ports.every((port) => others.includes(port));
+    });
+    expect((await cluster.status(leader))?.degraded).toContain('its disk takes');
   });
 });
