@@ -10,6 +10,7 @@ export { writeUint32 } from './integers.js';
 export * from './limits.js';
 export * from './members.js';
 export {
+  DEGRADED_NOTICE,
   type Envelope,
   LEADER_HINT,
   type LeaderHint,

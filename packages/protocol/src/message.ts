@@ -28,6 +28,9 @@ export interface Forwardable {
  */
 export const LEADER_HINT = 'leader';
 
+/** The `op` of the message in which a degraded or cut-off node asks a client to prefer other nodes. */
+export const DEGRADED_NOTICE = 'degraded';
+
 export interface LeaderHint {
   /** `host:port` of the leader. Undefined if the leader itself has answered. */
   readonly leader?: string | undefined;

@@ -222,8 +222,11 @@ export interface Backend {
   readonly isCutOff: boolean;
   /** Whether this node serves, but so much worse than another one that it must not be the master. */
   readonly isDegraded?: boolean;
-  /** Says why this node cannot serve, for `PING` and `INFO`. An election is no reason. */
-  problem?(): string | undefined | Promise<string | undefined>;
+  /**
+   * Says why this node cannot serve, for `PING` and `INFO`. An election is no reason. `isCheck`: the
+   * command is inline, as load balancers send it. These can choose a better node, and clients may not.
+   */
+  problem?(isCheck?: boolean): string | undefined | Promise<string | undefined>;
   /** False during an election, and before the node is cut off. */
   readonly hasLeader?: boolean;
   /** Whether a long step blocks the leader, which is another node. */

@@ -441,8 +441,8 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
   async #transfer(consensus: Consensus, target: number | undefined): Promise<Answer> {
     const { raft, changes, leaderChoice } = consensus;
     try {
-      leaderChoice.announceChoice(raft.core.term, target);
-      const { id, address } = await changes.transfer(target ?? leaderChoice.successor());
+      const transfer = (to: number | undefined) => changes.transfer(to);
+      const { id, address } = await leaderChoice.choose(raft.core.term, target, transfer);
       return transferResult({ node: id, leader: address });
     } catch (thrown) {
       if (raft.stopped === undefined) throw thrown;

@@ -1,4 +1,6 @@
 import { type Clock, DleError } from '@dle/common';
+import type { Rpc } from '@dle/net';
+import { DEGRADED_NOTICE } from '@dle/protocol';
 import type { Degradation } from '../health/node-health.js';
 import type { Waits } from '../shared/waits.js';
 import type { Consensus } from './raft-runner.js';
@@ -28,6 +30,8 @@ export class Availability {
   /** Whether it has applied a read index since it started, was cut off or replaced its data. */
   #caughtUpOn: Consensus | undefined;
   #check: Promise<Problem> | undefined;
+  /** The clients that have had a notice since the last review. Undefined while none needs one. */
+  #notified: WeakSet<Rpc> | undefined;
   #cancelTimer: () => void = () => {};
 
   constructor(components: AvailabilityComponents) {
@@ -64,13 +68,27 @@ export class Availability {
     return this.#check;
   }
 
+  /**
+   * To be called with each request of a native client. A node that is degraded or cut off asks it to
+   * prefer other nodes. The request is still served, because the client may know no other node.
+   */
+  notifyIfUnfit(rpc: Rpc): void {
+    if (this.#notified === undefined || this.#notified.has(rpc)) return;
+    this.#notified.add(rpc);
+    try {
+      rpc.send({ op: DEGRADED_NOTICE });
+    } catch {
+      // The connection is closed or full. That must not fail the request.
+    }
+  }
+
   close(): void {
     this.#cancelTimer();
   }
 
   #review(): void {
     const { patientClock, waits } = this.#components;
-    this.#leaderlessMs();
+    this.#notified = this.isCutOff || this.degradation ? new WeakSet() : undefined;
     this.#cancelTimer = patientClock.setTimer(() => this.#review(), waits.leaderMs / 10);
   }
 

@@ -1,14 +1,17 @@
-import type { Clock, Logger } from '@dle/common';
+import { type Clock, isDleError, type Logger } from '@dle/common';
+import { sleep } from '@dle/common/internal';
 import type { Answer, Control } from '@dle/net';
 import type { LogProposal, RaftNode } from '@dle/raft';
 import type { NodeHealth } from '../health/node-health.js';
 import type { Peer } from '../peers/peer.js';
 import type { PeerTransport } from '../peers/peer-transport.js';
 import type { HealthReport } from '../shared/health-report.js';
+import type { Member } from '../shared/member.js';
 import type { Waits } from '../shared/waits.js';
 
 /** The request in which a leader says that an operator chooses its successor. */
 export const CHOSEN = 'chosen';
+const ANNOUNCE_RETRY_MS = 50;
 
 /** A member gets the leadership for its priority when it has been healthy for so many periods. */
 const STEADY_PERIODS = 5;
@@ -91,27 +94,51 @@ export class LeaderChoice {
     return best !== undefined && byPreference(best, worst!) < 0 ? best.id : undefined;
   }
 
-  /** To be called before a transfer that an operator has asked for, so that it is not undone. */
-  announceChoice(term: number, target: number | undefined): void {
-    if (target === this.#components.raft()?.core.id) {
-      const isDegraded = this.#components.health.degradation !== undefined;
-      Object.assign(this.#leadershipOf(term), { isChosen: true, wasDegraded: isDegraded });
-      return;
+  /** Runs a transfer that an operator has asked for, so that it is not undone. */
+  async choose(
+    term: number,
+    target: number | undefined,
+    transfer: (to: number | undefined) => Promise<Member>,
+  ): Promise<Member> {
+    const { clock, health, raft, transport, waits } = this.#components;
+    // This arrives before the transfer, so a degraded successor does not hand on at once.
+    for (const peer of transport.peers) {
+      if (target === undefined || target === peer.member.id) void this.#announce(term, peer);
     }
-    const options = { timeoutMs: this.#components.waits.answerMs };
-    for (const peer of this.#components.transport.peers) {
-      if (peer.report?.health === undefined) continue;
-      // The request is on the same connection as the transfer, and arrives before it.
-      const request = peer.rpc('control')?.request({ op: CHOSEN, term }, undefined, options);
-      request?.catch(() => {});
+    const leader = await transfer(target ?? this.successor());
+    if (leader.id === raft()?.core.id) {
+      const wasDegraded = health.degradation !== undefined;
+      Object.assign(this.#leadershipOf(term), { isChosen: true, wasDegraded });
+      return leader;
     }
+    // The first request may have been lost with its connection.
+    const peer = transport.peer(leader.id);
+    const deadline = clock.now() + waits.answerMs;
+    while (peer && !(await this.#announce(term, peer)) && clock.now() < deadline) {
+      await sleep(clock, ANNOUNCE_RETRY_MS);
+    }
+    return leader;
   }
 
   hearChoice({ term }: Control): Answer {
     const { clock, health } = this.#components;
-    const isDegraded = health.degradation !== undefined;
-    this.#choice = { term: Number(term) + 1, at: clock.now(), isDegraded };
+    const wasDegraded = health.degradation !== undefined;
+    this.#choice = { term: Number(term) + 1, at: clock.now(), isDegraded: wasDegraded };
+    if (this.#leadership?.term === this.#choice.term) {
+      Object.assign(this.#leadership, { isChosen: true, wasDegraded });
+    }
     return { control: {} };
+  }
+
+  /** Resolves with whether the member has answered. An earlier release refuses the request. */
+  async #announce(term: number, peer: Peer): Promise<boolean> {
+    const options = { timeoutMs: this.#components.waits.answerMs };
+    try {
+      const request = peer.rpc('control')?.request({ op: CHOSEN, term }, undefined, options);
+      return (await request) !== undefined;
+    } catch (thrown) {
+      return isDleError(thrown, 'DLE_INVALID_ARGUMENT');
+    }
   }
 
   #review(): void {

@@ -14,6 +14,7 @@ import { commonProtocol, parseAddress } from '@dle/net';
 import { NEWEST_LEVEL } from '@dle/protocol';
 import type { Access } from '../access/access.js';
 import type { ClientApi } from '../api/client-api.js';
+import type { Availability } from '../consensus/availability.js';
 import { CHOSEN } from '../consensus/leader-choice.js';
 import { waitForReadIndex } from '../consensus/read-index.js';
 import { identityConflict } from '../membership/identity-conflicts.js';
@@ -40,6 +41,7 @@ export interface NodeAcceptorComponents {
   readonly api: ClientApi;
   readonly credentials: Pick<Credentials, 'checkPeer'>;
   readonly access: Access;
+  readonly availability: Pick<Availability, 'notifyIfUnfit'>;
   /** Called with what a node says about itself when it asks this one at `address`. */
   readonly asked: (caller: NodeInfo, address: string) => void;
 }
@@ -94,13 +96,18 @@ export class NodeAcceptor implements Acceptor {
   }
 
   accepted(rpc: Rpc): RpcHandler {
-    const { api, access, node } = this.#components;
+    const { api, access, availability, node } = this.#components;
     const { formation, member } = node.parts;
     const { role, lane } = rpc.hello;
     if (role === 'client') {
       const caller = access.callerWith(rpc.hello.token);
       caller.address = rpc.remote;
-      return { request: (control, raw, rpc) => api.handle(control, raw, rpc, caller) };
+      return {
+        request: (control, raw, rpc) => {
+          availability.notifyIfUnfit(rpc);
+          return api.handle(control, raw, rpc, caller);
+        },
+      };
     }
     if (lane === FORMING_LANE) {
       return { request: (control) => this.#answerForming(control) };

@@ -192,7 +192,14 @@ export class DleNode {
     this.#openRedisPort = () =>
       openRedisPort(components, options, state, { ...services, availability }, api.commands);
     const asked = (caller: NodeInfo, at: string): void => this.#handleCaller(caller, at);
-    this.#acceptor = new NodeAcceptor({ node: state, api, credentials, access, asked });
+    this.#acceptor = new NodeAcceptor({
+      node: state,
+      api,
+      credentials,
+      access,
+      availability,
+      asked,
+    });
     const { host, port } = options;
     const server = new TcpServer(
       { ...components, admission, acceptor: this.#acceptor },

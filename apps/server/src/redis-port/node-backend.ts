@@ -91,11 +91,11 @@ export class NodeBackend implements Backend {
     return this.#components.availability.hasLeader;
   }
 
-  problem(): ReturnType<Availability['problem']> {
+  problem(isCheck?: boolean): ReturnType<Availability['problem']> {
     const { availability } = this.#components;
     const { cause, reason } = availability.degradation ?? {};
     // A node may be far away on purpose, for clients there that know no other.
-    const fails = cause !== 'network' && this.isDegraded;
+    const fails = isCheck && cause !== 'network' && this.isDegraded;
     return fails ? `it is degraded: ${reason}` : availability.problem();
   }
 

@@ -1,5 +1,6 @@
+import { DleError } from '@dle/common';
 import { onVirtualTime, world } from '@dle/virtual/testing';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { RawConnection } from '../redis/raw-connection.js';
 import type { VirtualCluster } from '../support/virtual-cluster.js';
 import { HARMS, type Harm, startHarmedCluster } from './harms.js';
@@ -152,6 +153,23 @@ it('at most one node of three is degraded, and none while another one is down', 
   expect(degradedIn(cluster)).toEqual([]);
 });
 
+it('at most two nodes of five are degraded', { tags: 'long' }, async () => {
+  const { cluster, harm } = await startHarmedCluster(5);
+  startLoad(cluster, 5);
+  harm(1, 'a slow disk');
+  harm(2, 'too little CPU');
+  await world.sleep(10_000);
+  expect(degradedIn(cluster)).toEqual([1, 2]);
+  expect(await cluster.leader()).toBeGreaterThan(2);
+  const terms = termsOf(cluster);
+  harm(3, 'a slow network');
+  for (let count = 0; count < 60; count++) {
+    await world.sleep(250);
+    expect(degradedIn(cluster).length).toBeLessThan(3);
+  }
+  expect(termsOf(cluster)).toEqual(terms);
+});
+
 it('a node stays degraded for longer after each relapse', { tags: 'long' }, async () => {
   const { cluster, harm } = await startHarmedCluster(3);
   const durations: number[] = [];
@@ -179,12 +197,20 @@ it('a degraded node closes its Redis connections once, and serves those that com
   await world.sleep(8_000);
   const again = await RawConnection.open(2);
   expect([slow.isClosed, await again.send('SET key value')]).toEqual([true, 'OK']);
-  expect(await again.send('PING')).toMatch(/^-LOADING .* it is degraded: its disk takes/);
+  // Pools and ioredis ask these before they use a connection.
+  expect(await again.send('PING')).toBe('PONG');
+  expect(await again.send('INFO')).toMatch(/loading:0.*role:master/s);
+  const balancer = await RawConnection.open(2);
+  expect(await balancer.sendText('PING\r\n')).toMatch(
+    /^-LOADING .* it is degraded: its disk takes/,
+  );
+  expect(await balancer.sendText('info replication\r\n')).toContain('role:slave');
   heal();
   harm(3, 'a slow network');
   await world.sleep(20_000);
-  expect([again.isClosed, await again.send('PING')]).toEqual([false, 'PONG']);
-  expect([far.isClosed, await (await RawConnection.open(3)).send('PING')]).toEqual([true, 'PONG']);
+  expect([again.isClosed, await balancer.sendText('PING\r\n')]).toEqual([false, 'PONG']);
+  const pong = await (await RawConnection.open(3)).sendText('PING\r\n');
+  expect([far.isClosed, pong]).toEqual([true, 'PONG']);
 });
 
 it.each(['hangs', 'is full'])(
@@ -278,6 +304,18 @@ describe('a priority', () => {
     harm(3, 'a slow network');
     await world.sleep(8_000);
     expect(degradedIn(cluster)).toEqual([]);
+  });
+
+  it('does not undo a transfer whose announcement was lost', async () => {
+    const { cluster } = await startHarmedCluster(3, farThird);
+    await world.sleep(6_000);
+    const control = cluster.node(1).internals.consensus!.transport.peer(3)!.rpc('control')!;
+    const lost = new DleError('DLE_CONNECTION_LOST', 'the connection was lost');
+    vi.spyOn(control, 'request').mockRejectedValueOnce(lost).mockRejectedValueOnce(lost);
+    await cluster.client.transferLeadership(3);
+    await cluster.stopNode(1);
+    await world.sleep(10_000);
+    expect(await cluster.leader()).toBe(3);
   });
 
   it('does not undo the transfer of an operator, until that node becomes degraded', async () => {

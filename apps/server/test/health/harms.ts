@@ -14,6 +14,8 @@ type FlushTime = () => number;
 export interface HarmedCluster extends RedisCluster {
   /** Lets node `id` suffer until the result is called. */
   readonly harm: (id: number, harm: Harm) => () => void;
+  /** Starts a node again, with the same disk and options. */
+  readonly restart: (id: number) => Promise<unknown>;
 }
 
 export type Harm = (typeof HARMS)[number];
@@ -78,5 +80,5 @@ export async function startHarmedCluster(
   onTestFinished(() => {
     for (let id = 1; id <= size; id++) heal(id);
   });
-  return { ...started, harm };
+  return { ...started, harm, restart: (id) => startNode(started.cluster, id) };
 }

@@ -11,7 +11,10 @@ interface Second {
 }
 
 /** Lets three nodes live through `seconds`, and returns how often one has become degraded. */
-function degradations(seconds: number, secondOf: (id: number) => Second): number {
+function degradations(
+  seconds: number,
+  secondOf: (id: number, isDegraded: boolean) => Second,
+): number {
   let [now, count] = [0, 0];
   const cpu = [0, 0, 0];
   const peerOf = (id: number): Peer =>
@@ -36,7 +39,7 @@ function degradations(seconds: number, secondOf: (id: number) => Second): number
   let reports = nodes.map((node) => node.report);
   for (; now <= seconds * 1_000; now += 1_000) {
     for (const [id, node] of nodes.entries()) {
-      const { flushMs = 1, lateMs = 1, cpuMs = 0 } = secondOf(id);
+      const { flushMs = 1, lateMs = 1, cpuMs = 0 } = secondOf(id, node.degradation !== undefined);
       cpu[id]! += cpuMs;
       node.tick({ now, intervalMs: 125, lateMs, flushMs });
     }
@@ -56,6 +59,24 @@ it('finds a slow disk under full load', () => {
   expect(degradations(20, (id) => (id === 0 ? { lateMs: 30, flushMs: 300, cpuMs: 900 } : {}))).toBe(
     1,
   );
+});
+
+it('stays degraded for twelve seconds, for at most eleven minutes after relapses, and forgets them after an hour', {
+  tags: 'long',
+}, () => {
+  /** For each fault, the seconds from its end to the end of the state. */
+  const durations: number[] = [];
+  let [faultLeft, restLeft] = [10, 0];
+  degradations(6_500, (id, isDegraded) => {
+    if (id !== 0 || durations.length > 10) return {};
+    if (restLeft-- > 0) return {};
+    if (faultLeft-- > 0) return { flushMs: 300 };
+    if (isDegraded) return {};
+    durations.push(-faultLeft);
+    [faultLeft, restLeft] = [10, durations.length === 9 ? 3_000 : 0];
+    return {};
+  });
+  expect(durations.slice(0, 10)).toEqual([12, 17, 27, 47, 87, 167, 327, 647, 647, 12]);
 });
 
 // A model: a spike of an fsync takes from 50 ms to a second.

@@ -45,8 +45,13 @@ export class RawConnection {
 
   /** A text is split at its spaces. `onReply` runs before any later push is seen. */
   send(command: string | readonly string[], onReply?: (reply: Value) => void): Promise<Value> {
+    return this.sendText(encode(command), onReply);
+  }
+
+  /** Sends one command as it is. */
+  sendText(text: string, onReply?: (reply: Value) => void): Promise<Value> {
     if (this.isClosed) return Promise.resolve('-closed');
-    this.#socket.write(Buffer.from(encode(command), 'latin1'));
+    this.#socket.write(Buffer.from(text, 'latin1'));
     return new Promise((resolve) =>
       this.#waiting.push((reply) => {
         onReply?.(reply);

@@ -199,6 +199,10 @@ export class ConnectionPool {
    */
   avoid(connection: NodeConnection): void {
     if (this.#leader === connection) this.#leader = undefined;
+    this.#preferOthers(connection);
+  }
+
+  #preferOthers(connection: NodeConnection): void {
     this.#connectAll();
     if (this.#bestEndpoint(this.#components.clock.now()) !== connection) return;
     this.#first = (this.#endpoints.indexOf(connection) + 1) % this.#endpoints.length;
@@ -310,6 +314,7 @@ export class ConnectionPool {
           this.#report(undefined);
       },
       refused: (reason, isFirst) => this.#refused(address, reason, isFirst),
+      degraded: (connection) => this.#preferOthers(connection),
       silent: (connection, rpc) => {
         this.#connectAll();
         this.#callWitnesses();

@@ -9,6 +9,7 @@ import {
   type Waiter,
 } from '@dle/net';
 import {
+  DEGRADED_NOTICE,
   type Envelope,
   NEWEST_LEVEL,
   type NodeStatus,
@@ -64,6 +65,8 @@ export interface ConnectionEvents {
   readonly refused?: (reason: DleError, isFirst: boolean) => void;
   /** The node has unanswered requests and sends nothing, not even a keep-alive. */
   readonly silent?: (connection: NodeConnection, rpc: Rpc) => void;
+  /** The node has said that it is degraded. */
+  readonly degraded?: (connection: NodeConnection) => void;
 }
 
 /**
@@ -104,6 +107,7 @@ export class NodeConnection {
    */
   #avoidUntil = Number.NEGATIVE_INFINITY;
   #isRechecking = false;
+  #degradedUntil = Number.NEGATIVE_INFINITY;
 
   constructor(components: ConnectionComponents, address: string, events: ConnectionEvents) {
     this.address = address;
@@ -143,6 +147,11 @@ export class NodeConnection {
     if (!this.isOpen || now < this.#avoidUntil) return false;
     if (this.rpc!.silentMs >= NO_KEEP_ALIVE_MS) return false;
     return this.#pending === 0 || now - this.#answeredAt < SILENT_AFTER_MS;
+  }
+
+  /** Whether the node has recently said that it is degraded. */
+  isDegraded(now: number): boolean {
+    return now < this.#degradedUntil;
   }
 
   /** Whether it has started to connect, and was not used for `ms` milliseconds. */
@@ -263,7 +272,14 @@ export class NodeConnection {
   }
 
   #newClient(): TcpClient {
-    const handler: RpcHandler = { silent: (rpc) => this.#events.silent?.(this, rpc) };
+    const handler: RpcHandler = {
+      silent: (rpc) => this.#events.silent?.(this, rpc),
+      message: ({ op }) => {
+        if (op !== DEGRADED_NOTICE) return;
+        this.#degradedUntil = this.#clock.now() + AVOID_MS;
+        this.#events.degraded?.(this);
+      },
+    };
     const client = new TcpClient(
       { ...this.#components, handler },
       {

@@ -115,7 +115,8 @@ export class WatchPolls {
 
   #pick(now: number): NodeConnection | undefined {
     const { leaderRoute } = this.#calls.components.pool;
-    this.#asked = this.#preferred?.isOpen === true ? this.#preferred : leaderRoute.pick(now);
+    const stays = this.#preferred?.isOpen === true && !this.#preferred.isDegraded(now);
+    this.#asked = stays ? this.#preferred : leaderRoute.pick(now);
     this.#preferred = undefined;
     if (this.#asked !== this.#spare?.connection) this.#setSpare(undefined);
     return this.#asked;

@@ -87,6 +87,8 @@ export interface Link {
   readonly isOpen: boolean;
   /** Whether the client has closed the connection, or its own side of it. */
   readonly isGone: boolean;
+  /** Whether the client has sent a command as a line of text. */
+  readonly hasSentInline: boolean;
   /** Called whenever a blocking command begins to wait. */
   beginWait(): void;
   /** Called whenever it goes on. The time before does not count in the metrics. */

@@ -174,6 +174,10 @@ export class Connection implements HostedConnection, Link {
     return !this.#isBusy && !this.#isPostponed && this.memory.bytes > NEGLIGIBLE_BYTES;
   }
 
+  get hasSentInline(): boolean {
+    return this.#parser.hasSentInline;
+  }
+
   get isOpen(): boolean {
     return this.#socket.writable;
   }

@@ -20,7 +20,7 @@ export function info(words: Command, client: PortClient): Later {
     if (backend.isLeaderBusy && client.tracker === undefined) {
       return infoReply(sections, client.protocol, sectionsOf(client));
     }
-    const serves = (await backend.problem?.()) === undefined;
+    const serves = (await backend.problem?.(client.link.hasSentInline)) === undefined;
     // Clients ask whenever they connect. Without a leader, they get the keys that this node has.
     if (sections.includes('Keyspace') && serves && !backend.isCutOff) {
       await backend.catchUp?.().catch(() => {});

@@ -66,7 +66,7 @@ function ping(words: Command, client: PortClient): Answer {
     if (problem !== undefined) return errorMessage(`LOADING this node cannot serve: ${problem}`);
     return text === undefined ? PONG : bulkReply(text);
   };
-  const problem = client.port.backend.problem?.();
+  const problem = client.port.backend.problem?.(client.link.hasSentInline);
   return problem instanceof Promise ? () => problem.then(replyFor) : replyFor(problem);
 }
 

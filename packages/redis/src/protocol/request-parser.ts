@@ -51,6 +51,8 @@ export class ProtocolError extends Error {}
 export class RequestParser {
   /** Whether the client has given its password, or needs none. */
   isTrusted = false;
+  /** Whether the client has sent a command as a line of text, which no client library does. */
+  hasSentInline = false;
 
   readonly #input = new ByteQueue();
   #words: Uint8Array[] = [];
@@ -248,6 +250,7 @@ export class RequestParser {
     const words = splitLine(input.buffer.subarray(input.at, input.at + length));
     if (words === undefined) throw new ProtocolError('unbalanced quotes in request');
     input.at += length + 1;
+    this.hasSentInline ||= words.length > 0;
     return words;
   }
 
