@@ -1,4 +1,5 @@
 import { totalmem } from 'node:os';
+import { cgroupLimitBytes } from './cgroup.js';
 
 const MIB = 1024 * 1024;
 /** With so much memory, a process has all limits in full. A machine of 2 GiB reports a bit more. */
@@ -7,14 +8,17 @@ const FULL_BYTES = 1_920 * MIB;
 const BASE_BYTES = 256 * MIB;
 /** A smaller part of the limits would refuse the largest value or call. */
 const LEAST_SHARE = 1 / 8;
-/** The same for the heap, with its young generation. */
+/** A limit grows in so many steps, so that it is a round number. */
+const STEPS = 64;
+/** `BASE_BYTES` and `FULL_BYTES` for the heap, with its young generation. */
 const BASE_HEAP_BYTES = 96 * MIB;
 const FULL_HEAP_BYTES = 960 * MIB;
 
 /** Returns the memory of the machine, or of the container (cgroup), in bytes. */
 export function memoryBytes(): number {
   // `constrainedMemory` returns 0 if there is no limit.
-  return Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
+  const constrained = process.constrainedMemory() || Number.POSITIVE_INFINITY;
+  return Math.min(totalmem(), constrained, cgroupLimitBytes());
 }
 
 /** The memory that a process may use, and the limit of its heap, in bytes. */
@@ -45,16 +49,22 @@ export class MemoryScale {
     return scaled(full, Math.min(this.share, share));
   }
 
-  /** Returns the end of an error message, which says what lifts a limit that was scaled down. */
-  advice(limit: number, full: number): string {
+  /**
+   * Returns the end of the message for a call that has passed a limit, if that was scaled down: the
+   * memory that the call needs. `needed` is what it has used of the limit when it was stopped.
+   */
+  advice(limit: number, full: number, needed: number, node: string = 'This node'): string {
     if (limit >= full) return '';
-    const mib = (bytes: number): string => `${Math.round(bytes / MIB)} MiB`;
+    const mib = (bytes: number): string => `${Math.ceil(bytes / MIB)} MiB`;
     const { bytes, heapBytes } = this.memory;
-    const [has, needs] =
-      this.share < 1
-        ? [`${mib(bytes)} of memory`, mib(FULL_BYTES)]
-        : [`a heap of ${mib(heapBytes)} (--max-old-space-size)`, mib(FULL_HEAP_BYTES)];
-    return `. This node has ${has}; the limit grows up to ${full} with ${needs}`;
+    const [has, base, most] =
+      limit < this.ofBuffers(full)
+        ? [`a heap of ${mib(heapBytes)} (--max-old-space-size)`, BASE_HEAP_BYTES, FULL_HEAP_BYTES]
+        : [`${mib(bytes)} of memory`, BASE_BYTES, FULL_BYTES];
+    const share = Math.ceil((Math.max(needed, limit + 1) / full) * STEPS) / STEPS;
+    const needs =
+      share > 1 ? '' : `, and the call needs at least ${mib(base + share * (most - base))}`;
+    return `. ${node} has ${has}${needs}; the limit grows up to ${full} with ${mib(most)}`;
   }
 }
 
@@ -71,7 +81,6 @@ function shareOf(bytes: number, base: number, full: number): number {
   return Math.min(1, Math.max(LEAST_SHARE, (bytes - base) / (full - base)));
 }
 
-/** Rounds down to a sixty-fourth of `full`, so that limits are round numbers. */
 function scaled(full: number, share: number): number {
-  return Math.floor((full * Math.floor(share * 64)) / 64);
+  return Math.floor((full * Math.floor(share * STEPS)) / STEPS);
 }

@@ -19,8 +19,25 @@ it.each([
   expect([scale.ofBuffers(FULL) / MIB, scale.ofHeap(FULL) / MIB]).toEqual([ofBuffers, ofHeap]);
 });
 
-it('says what lifts a limit only if that was lowered', () => {
-  expect(scaleOf(4_096, 2_048).advice(FULL, FULL)).toBe('');
-  expect(scaleOf(512, 259).advice(1, FULL)).toMatch(/has 512 MiB of memory.* with 1920 MiB/);
-  expect(scaleOf(4_096, 259).advice(1, FULL)).toMatch(/--max-old-space-size.* with 960 MiB/);
+it('gives no advice if the limit was not lowered', () => {
+  expect(scaleOf(4_096, 2_048).advice(FULL, FULL, 2 * FULL)).toBe('');
+});
+
+it.each([37, 100, 256])('names the least memory or heap with which %i MiB fit', (mib) => {
+  const needs = (scale: MemoryScale, has: string): number => {
+    const advice = scale.advice(scale.ofHeap(FULL), FULL, mib * MIB);
+    expect(advice).toContain(has);
+    return Number(/needs at least (\d+) MiB/.exec(advice)![1]);
+  };
+  const fits = (scale: MemoryScale): boolean => scale.ofHeap(FULL) >= mib * MIB;
+  const memory = needs(scaleOf(512, 259), 'has 512 MiB of memory');
+  expect([scaleOf(memory - 1, 4_096), scaleOf(memory, 4_096)].map(fits)).toEqual([false, true]);
+  const heap = needs(scaleOf(4_096, 200), 'has a heap of 200 MiB (--max-old-space-size)');
+  expect([scaleOf(4_096, heap - 1), scaleOf(4_096, heap)].map(fits)).toEqual([false, true]);
+});
+
+it('names no memory for a call that passes the full limit', () => {
+  expect(scaleOf(512, 259).advice(36 * MIB, FULL, FULL + 1)).toBe(
+    `. This node has 512 MiB of memory; the limit grows up to ${FULL} with 1920 MiB`,
+  );
 });

@@ -653,8 +653,9 @@ export class RequestKeys {
   #grow(bytes: number): void {
     this.bytes += bytes;
     this.version++;
-    if (this.#valueBytes + this.#otherBytes / 2 <= this.#maxBytes) return;
-    throw tooManyBytes(this.stepLimits.maxStepBytes);
+    const excess = this.#valueBytes + this.#otherBytes / 2 - this.#maxBytes;
+    if (excess <= 0) return;
+    throw tooManyBytes(this.stepLimits.maxStepBytes, this.stepLimits.maxStepBytes + excess);
   }
 
   #noteCreated({ key, value }: Change): void {

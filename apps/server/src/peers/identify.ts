@@ -1,5 +1,5 @@
 import { type Clock, DleError, type Logger, type Random, timeOfDay } from '@dle/common';
-import { BUILD_VERSION } from '@dle/common/internal';
+import { BUILD_VERSION, memoryScale } from '@dle/common/internal';
 import {
   type Answer,
   type Control,
@@ -16,6 +16,9 @@ import type { ClockReading } from '../shared/clock-reading.js';
 import type { HealthReport } from '../shared/health-report.js';
 import { isMemberList, type Member } from '../shared/member.js';
 import type { Timing } from './delays.js';
+
+/** The memory of this process, if it lowers any limit. */
+const SMALL_MEMORY = memoryScale.ofHeap(1) < 1 ? { ...memoryScale.memory } : undefined;
 
 /** Lane for requests between nodes that may not be in the same cluster yet. */
 export const FORMING_LANE = 'forming';
@@ -165,6 +168,7 @@ export function answerClock(info: ClockInfo): Answer {
       http,
       freeBytes,
       health,
+      memory: SMALL_MEMORY,
       ...timing,
     },
   };

@@ -1,5 +1,5 @@
 import type { Clock, DleError } from '@dle/common';
-import { timeOfDayOn } from '@dle/common/internal';
+import { MemoryScale, timeOfDayOn } from '@dle/common/internal';
 import type { Control, Rpc } from '@dle/net';
 import { type ClockReading, parseClockReading } from '../shared/clock-reading.js';
 import { type HealthReport, parseHealthReport } from '../shared/health-report.js';
@@ -33,6 +33,8 @@ export interface PeerReport extends Timing {
   readonly version: string | undefined;
   /** Free space on its disk. */
   readonly freeBytes: number | undefined;
+  /** Undefined if it has enough memory for all limits. */
+  readonly memoryScale: MemoryScale | undefined;
   /** `host:port` of its console, metrics and health checks, if it serves them. */
   readonly http: string | undefined;
   /** Its port for Redis clients, if it has one. */
@@ -168,6 +170,7 @@ export class Probe {
       health: parseHealthReport(answer.health),
       version: textOf(version),
       freeBytes: numberOf(answer.freeBytes),
+      memoryScale: scaleOf(answer.memory),
       http: textOf(http),
       redisPort: numberOf(redisPort),
       redisAddress: textOf(redisAddress),
@@ -176,6 +179,12 @@ export class Probe {
       pauseMs: numberOf(answer.pauseMs),
     };
   }
+}
+
+function scaleOf(value: unknown): MemoryScale | undefined {
+  const { bytes, heapBytes } = Object(value);
+  const isValid = typeof bytes === 'number' && typeof heapBytes === 'number';
+  return isValid ? new MemoryScale({ bytes, heapBytes }) : undefined;
 }
 
 function textOf(value: unknown): string | undefined {

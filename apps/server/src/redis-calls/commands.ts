@@ -138,6 +138,7 @@ export class Commands implements MemberCommands {
       isRetry,
       from,
       readsWhole: request.readsWhole || isOutdated,
+      memberScale: consensus.transport.peer(node ?? 0)?.report?.memoryScale,
       countSubscribers: this.countSubscribers,
     };
     this.running.write(consensus, whole, settle, node);

@@ -102,7 +102,10 @@ export class Parcels {
     const most = memoryScale.ofBuffers(MAX_PARCEL_BYTES);
     if (size > most) {
       const message = `the call has ${size} bytes, and the leader takes ${most}`;
-      throw new DleError('DLE_LIMIT', message + memoryScale.advice(most, MAX_PARCEL_BYTES));
+      throw new DleError(
+        'DLE_LIMIT',
+        message + memoryScale.advice(most, MAX_PARCEL_BYTES, size, 'The leader'),
+      );
     }
     const [term, bytes] = [this.#components.term(), Buffer.allocUnsafeSlow(size)];
     return this.#add(this.#incoming, { rpc, term, bytes, received: 0, idleMs: 0 });

@@ -1,4 +1,5 @@
 import { DleError, equalBytes, MAX_VALUE_BYTES } from '@dle/common';
+import type { MemoryScale } from '@dle/common/internal';
 import type { SessionCall } from '@dle/protocol';
 import {
   abortedReply,
@@ -9,7 +10,7 @@ import {
   type ReplyRest,
   type Step,
 } from '@dle/redis';
-import { hasScript, isFlush, readInSlices } from '@dle/redis/internal';
+import { checkReplyFits, hasScript, isFlush, readInSlices } from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';
 import type { Permissions } from '../access/permissions.js';
 import type { WriteParts } from '../coordination/coordinator.js';
@@ -46,6 +47,8 @@ export interface StepsCall {
   readonly from: Uint8Array | undefined;
   /** Whether a large read has to run here and at once, because its own node cannot slice it. */
   readonly readsWhole?: boolean | undefined;
+  /** The memory of the member that has forwarded the call. Each reply has to fit there. */
+  readonly memberScale?: MemoryScale | undefined;
   readonly countSubscribers: LeaderParts['countSubscribers'];
   /** Called at the leader when the steps have run, before their entry is committed. */
   readonly evaluated?: (() => void) | undefined;
@@ -81,7 +84,7 @@ export interface Run extends StepsResult {
  * @throws DleError if the first step should be tried again, or at another node
  */
 export function runSteps(
-  call: Pick<StepsCall, 'steps' | 'protocol' | 'call' | 'from' | 'readsWhole'>,
+  call: Pick<StepsCall, 'steps' | 'protocol' | 'call' | 'from' | 'readsWhole' | 'memberScale'>,
   begin: () => RedisKeyspace,
   state?: LatestState,
   haveFitted = false,
@@ -109,6 +112,9 @@ export function runSteps(
     try {
       const isAborted = state !== undefined && hasChanged(step, state, keys);
       reply = isAborted ? abortedReply(protocol) : keyspace.run(step, protocol);
+      if (reply.length > MAX_RUN_BYTES && call.memberScale !== undefined) {
+        checkReplyFits(reply.length, call.memberScale);
+      }
       if (keyspace.clearsFrom !== undefined) {
         // The next part runs the step again, so it must do nothing else.
         if (at > 0 || step.isTransaction || !isFlush(step.commands[0]![0]!)) throw tooManyToClear();

@@ -28,17 +28,23 @@ export function tooSlow(ms: number): DleError {
 }
 
 export function tooManyKeys(keys: number): DleError {
-  return stopped(`changes more than ${keys} keys`, 'maxStepKeys', adviceFor('maxStepKeys', keys));
+  return stopped(
+    `changes more than ${keys} keys`,
+    'maxStepKeys',
+    adviceFor('maxStepKeys', keys, keys + 1),
+  );
 }
 
-export function tooManyBytes(bytes: number): DleError {
-  const advice = adviceFor('maxStepBytes', bytes);
+/** `needed` is what the step has written when it is stopped. */
+export function tooManyBytes(bytes: number, needed: number): DleError {
+  const advice = adviceFor('maxStepBytes', bytes, needed);
   return stopped(`writes more than ${bytes} bytes`, 'maxStepBytes', advice);
 }
 
 /** More memory raises only a default. */
-function adviceFor(setting: keyof typeof FULL, limit: number): string {
-  return limit === DEFAULT_STEP_LIMITS[setting] ? memoryScale.advice(limit, FULL[setting]) : '';
+function adviceFor(setting: keyof typeof FULL, limit: number, needed: number): string {
+  if (limit !== DEFAULT_STEP_LIMITS[setting]) return '';
+  return memoryScale.advice(limit, FULL[setting], needed, 'The leader');
 }
 
 function stopped(what: string, setting: keyof StepLimits, advice: string = ''): DleError {

@@ -64,11 +64,9 @@ export class LargeDraft extends EntryDraft {
     if (!isLifetime && !(isSystemKey(key) && isDeadlineKey(key))) {
       this.#payloadBytes += key.length + (value?.length ?? 0);
     }
-    const isTooLarge =
-      this.#payloadBytes > maxStepBytes * PAYLOAD_FACTOR ||
-      this.bytes > maxStepBytes * RECORD_FACTOR;
-    if (isTooLarge && this.bytes > MIN_RECORD_BYTES && this.isCounting) {
-      throw tooManyBytes(maxStepBytes);
+    const needed = Math.max(this.#payloadBytes / PAYLOAD_FACTOR, this.bytes / RECORD_FACTOR);
+    if (needed > maxStepBytes && this.bytes > MIN_RECORD_BYTES && this.isCounting) {
+      throw tooManyBytes(maxStepBytes, needed);
     }
     const most = pieceBytes ?? (this.#group === undefined ? MAX_CALL_BYTES : PIECE_BYTES);
     const isFull =

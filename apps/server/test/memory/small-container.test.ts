@@ -15,13 +15,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Redis } from 'ioredis';
-import { expect, it, onTestFinished } from 'vitest';
-import { freePorts } from '../../src/testing/index.js';
-import { eventually } from '../support/eventually.js';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { freePorts, ProcessCluster } from '../../src/testing/index.js';
+import { eventually, STEADY_ELECTION_MS } from '../support/eventually.js';
 
 const PROGRAM = fileURLToPath(new URL('../../bin/dle-server.js', import.meta.url));
 const MIB = 1024 * 1024;
-const ADVICE = /This node has 512 MiB of memory; the limit grows up to \d+ with 1920 MiB$/;
+const ADVICE =
+  / has 512 MiB of memory, and the call needs at least \d+ MiB; the limit grows up to \d+ with 1920 MiB$/;
 
 /** Creates a cgroup of 512 MiB below that of this process. Undefined without the right to. */
 function createCgroup(): string | undefined {
@@ -83,5 +84,40 @@ it('a node in 512 MiB refuses what does not fit, and goes on', {
   };
   for (const [name, call] of Object.entries(calls))
     await expect(call(), name).rejects.toThrow(ADVICE);
+  await expect(redis.set('key', Buffer.alloc(99 * MIB))).rejects.toThrow('at least 776 MiB');
   expect([await redis.llen('list'), await redis.dbsize()]).toEqual([30_000, 2]);
+});
+
+it('a follower below a group of 512 MiB refuses a write whose reply only its leader could hold', {
+  timeout: 120_000,
+}, async (test) => {
+  const cgroup = createCgroup();
+  if (cgroup === undefined) return test.skip('needs the right to create a memory cgroup');
+  const inner = join(cgroup, 'inner');
+  mkdirSync(inner);
+  vi.stubEnv('DLE_ELECTION_TIMEOUT_MS', `${STEADY_ELECTION_MS}`);
+  const cluster = await ProcessCluster.create({ nodes: 2, redis: true });
+  onTestFinished(async () => {
+    vi.unstubAllEnvs();
+    await cluster.destroy();
+    for (const folder of [inner, cgroup]) rmdirSync(folder);
+  });
+  const enter = `import fs from 'node:fs'; fs.writeFileSync('${inner}/cgroup.procs', String(process.pid))`;
+  cluster.server(1).start();
+  cluster.server(2).start(undefined, ['--import', `data:text/javascript,${enter}`]);
+  await cluster.converged();
+  await using client = cluster.client();
+  await client.transferLeadership(1);
+  const [large, small] = cluster.redisPorts.map((port) => {
+    const redis = new Redis(port, '127.0.0.1', { retryStrategy: () => null });
+    onTestFinished(() => redis.disconnect());
+    return redis;
+  }) as [Redis, Redis];
+
+  await large.set('key', Buffer.alloc(80 * MIB));
+  await expect(small.getdel('key')).rejects.toThrow(
+    /DLE_LIMIT .* changed nothing.* connection has 512 MiB of memory, and the call needs at least 802 MiB/,
+  );
+  expect((await small.getBuffer('key'))?.length).toBe(80 * MIB);
+  expect((await large.getdelBuffer('key'))?.length).toBe(80 * MIB);
 });

@@ -76,7 +76,7 @@ export class MemoryLimit {
 
   /** @throws DleError `DLE_LIMIT` unless there is room for so many more bytes */
   check(bytes: number): void {
-    if (bytes > MAX_BLOCK) this.#refuse('a string or table of more than 256 MiB');
+    if (bytes > MAX_BLOCK) this.#refuse('a string or table of more than 256 MiB', Infinity);
     if (this.#fits(usage(), bytes, this.#slack)) return;
     // The buffers that a collection frees are counted until the next one.
     if (
@@ -86,10 +86,13 @@ export class MemoryLimit {
       this.#slack = Math.min(SLACK, this.#maxBytes / 8);
       return;
     }
+    const { heap, total, room } = usage();
+    const onHeap = (heap + bytes - this.#start.heap) / HEAP_SHARE;
     this.#refuse(
-      bytes > usage().room
+      bytes > room
         ? "more memory than is left in Node's heap (--max-old-space-size)"
         : `more memory than ${this.#maxBytes} bytes, or than ${HEAP_SHARE * 100} % of them on the heap`,
+      Math.max(onHeap, total + bytes - this.#start.total),
     );
   }
 
@@ -101,11 +104,11 @@ export class MemoryLimit {
     );
   }
 
-  #refuse(what: string): never {
+  #refuse(what: string, needed: number): never {
     const message = `the script needs ${what}, and has changed nothing: give each call less to do`;
     throw new DleError(
       'DLE_LIMIT',
-      message + memoryScale.advice(DEFAULT_MAX_BYTES, FULL_MAX_BYTES),
+      message + memoryScale.advice(DEFAULT_MAX_BYTES, FULL_MAX_BYTES, needed),
     );
   }
 }

@@ -1,6 +1,6 @@
 import { DleError } from '@dle/common';
 import type { Step } from '../backend.js';
-import { bulkReply, joinReplies, MAX_REPLY_BYTES, REPLY_ADVICE } from '../protocol/replies.js';
+import { bulkReply, joinReplies, MAX_REPLY_BYTES, replyAdvice } from '../protocol/replies.js';
 import { isWord } from '../protocol/words.js';
 import { globPrefix, matchesGlob } from './glob.js';
 
@@ -44,7 +44,7 @@ export class KeyListing {
   /** @throws DleError `DLE_LIMIT` if the reply has become too large */
   checkSize(): void {
     if (this.bytes <= MAX_REPLY_BYTES) return;
-    const message = `the reply of KEYS can have at most ${MAX_REPLY_BYTES} bytes: use SCAN${REPLY_ADVICE}`;
+    const message = `the reply of KEYS can have at most ${MAX_REPLY_BYTES} bytes: use SCAN${replyAdvice(this.bytes)}`;
     throw new DleError('DLE_LIMIT', message);
   }
 

@@ -35,7 +35,10 @@ export class HeldTexts {
     this.#bytes += text.length + more + HELD_MEMBER_BYTES;
     if (this.#bytes <= MAX_HELD_BYTES) return;
     const message = `a command can sort or shuffle at most ${MAX_HELD_BYTES} bytes, where each member counts ${HELD_MEMBER_BYTES} more: work on parts`;
-    throw new DleError('DLE_LIMIT', message + memoryScale.advice(MAX_HELD_BYTES, FULL_HELD_BYTES));
+    throw new DleError(
+      'DLE_LIMIT',
+      message + memoryScale.advice(MAX_HELD_BYTES, FULL_HELD_BYTES, this.#bytes),
+    );
   }
 }
 

@@ -1,7 +1,7 @@
 import { DleError, EMPTY_BYTES, equalBytes, MAX_VALUE_BYTES } from '@dle/common';
 import type { Keyspace, StoredString } from '../keyspace.js';
 import { TOO_LONG } from '../protocol/errors.js';
-import { MAX_REPLY_BYTES, REPLY_ADVICE } from '../protocol/replies.js';
+import { MAX_REPLY_BYTES, replyAdvice } from '../protocol/replies.js';
 import { type Content, MAX_STRING_BYTES, PlainString } from '../strings/content.js';
 import type { PagedString } from '../strings/paged-string.js';
 import { Refusal } from './access.js';
@@ -23,7 +23,7 @@ export function contentOf(stored: StoredString | undefined): Content {
 /** Returns a range of a string for a reply. @throws DleError `DLE_LIMIT` */
 export function readForReply(content: Content, start: number, end: number): Uint8Array {
   if (end - start <= MAX_REPLY_BYTES) return content.read(start, end);
-  const message = `a script or a write can read at most ${MAX_REPLY_BYTES} bytes of a string: use GETRANGE${REPLY_ADVICE}`;
+  const message = `a script or a write can read at most ${MAX_REPLY_BYTES} bytes of a string: use GETRANGE${replyAdvice(end - start)}`;
   throw new DleError('DLE_LIMIT', message);
 }
 

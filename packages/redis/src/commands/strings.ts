@@ -11,7 +11,7 @@ import {
   integerReply,
   MAX_REPLY_BYTES,
   OK,
-  REPLY_ADVICE,
+  replyAdvice,
 } from '../protocol/replies.js';
 import { isWord } from '../protocol/words.js';
 import type { Content } from '../strings/content.js';
@@ -42,9 +42,6 @@ import {
 } from './string-content.js';
 
 const OUT_OF_RANGE = errorMessage('ERR offset is out of range');
-const TOO_LARGE_REPLY = errorMessage(
-  `ERR a reply can have at most ${MAX_REPLY_BYTES} bytes: ask for fewer keys${REPLY_ADVICE}`,
-);
 const EMPTY = bulkReply(EMPTY_BYTES);
 
 export const STRING_COMMANDS: readonly KeyCommand[] = [
@@ -87,7 +84,10 @@ function getAll(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Ar
     const stored = keyspace.get(words[at]!);
     const reply = valueReply(stored?.collection === undefined ? stored : undefined, protocol);
     size += reply.length;
-    if (size > MAX_REPLY_BYTES) return TOO_LARGE_REPLY;
+    if (size > MAX_REPLY_BYTES) {
+      const limit = `a reply can have at most ${MAX_REPLY_BYTES} bytes`;
+      return errorMessage(`ERR ${limit}: ask for fewer keys${replyAdvice(size)}`);
+    }
     replies.push(reply);
   }
   return arrayReply(replies);

@@ -3,7 +3,7 @@ import { latin1 } from '@dle/common/internal';
 import type { Command } from '../backend.js';
 import { hasArity } from '../commands/command.js';
 import { TIME_COMMAND, timeReply } from '../commands/time.js';
-import { COMMAND_ADVICE, MAX_COMMAND_BYTES } from '../protocol/command-limit.js';
+import { commandAdvice, MAX_COMMAND_BYTES } from '../protocol/command-limit.js';
 import {
   errorReply,
   TOO_LONG,
@@ -33,14 +33,6 @@ import {
 } from './port-command.js';
 import { answerAtPort } from './port-subcommands.js';
 import { withCursor, withPosition } from './scan-positions.js';
-
-/** A node with little memory takes less than Redis does, and says so. */
-const TOO_LARGE =
-  COMMAND_ADVICE === ''
-    ? TOO_LONG
-    : errorMessage(
-        `${latin1(TOO_LONG.subarray(1, -2))}: a command can have ${MAX_COMMAND_BYTES} bytes${COMMAND_ADVICE}`,
-      );
 
 const NO_PASSWORD = errorMessage('NOAUTH Authentication required.');
 const NOT_ALLOWED = errorMessage('ERR Command not allowed inside a transaction');
@@ -195,9 +187,17 @@ function refuse(client: PortClient, error: Uint8Array): Uint8Array {
   return error;
 }
 
-function refuseDropped({ name, isOversized }: Dropped, client: PortClient): Uint8Array {
+function refuseDropped({ name, isOversized, size }: Dropped, client: PortClient): Uint8Array {
   if (isWord(name, 'watch')) client.hasLostWatch = true;
-  return refuse(client, isOversized ? TOO_LARGE : errorReply(client.link.memory.shortage()));
+  return refuse(client, isOversized ? tooLarge(size) : errorReply(client.link.memory.shortage()));
+}
+
+/** A node with little memory takes less than Redis does, and says so. */
+function tooLarge(size: number): Uint8Array {
+  const advice = commandAdvice(size);
+  if (advice === '') return TOO_LONG;
+  const text = latin1(TOO_LONG.subarray(1, -2));
+  return errorMessage(`${text}: a command can have ${MAX_COMMAND_BYTES} bytes${advice}`);
 }
 
 /** After a wrong `EXEC`, the transaction is over. */

@@ -1,15 +1,11 @@
 import type { Command } from '../backend.js';
-import { COMMAND_ADVICE, MAX_COMMAND_BYTES } from '../protocol/command-limit.js';
+import { commandAdvice, MAX_COMMAND_BYTES } from '../protocol/command-limit.js';
 import { errorMessage, QUEUED } from '../protocol/replies.js';
 import { WORD_MEMORY, WORD_OVERHEAD } from '../protocol/request-parser.js';
 import type { Answer } from './answers.js';
 
 /** What a command takes in memory in addition to its words. */
 const OVERHEAD = 96;
-
-const TOO_LARGE = errorMessage(
-  `ERR the transaction is too large: it can have ${MAX_COMMAND_BYTES} bytes, where each argument counts ${WORD_OVERHEAD} more${COMMAND_ADVICE}`,
-);
 
 export interface Queued {
   readonly words: Command;
@@ -56,8 +52,10 @@ export class TransactionQueue {
     this.#words += queued.words.length;
     for (const word of queued.words) this.#size += word.length + WORD_OVERHEAD;
     if (this.#size > MAX_COMMAND_BYTES) {
+      const limit = `${MAX_COMMAND_BYTES} bytes, where each argument counts ${WORD_OVERHEAD} more`;
+      const advice = commandAdvice(this.#size);
       this.break();
-      return TOO_LARGE;
+      return errorMessage(`ERR the transaction is too large: it can have ${limit}${advice}`);
     }
     if (!this.#isBroken) this.commands.push(queued);
     return QUEUED;

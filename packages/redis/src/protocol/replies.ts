@@ -5,11 +5,14 @@ import { copyBytes } from './copy-bytes.js';
 
 /** A run of steps ends when its replies have this size, in bytes. */
 export const MAX_RUN_BYTES: number = 4 * 1024 * 1024;
-const FULL_REPLY_BYTES = 256 * 1024 * 1024;
+export const FULL_REPLY_BYTES: number = 256 * 1024 * 1024;
 /** The longest reply that is made at once. One in slices can have any size. */
 export const MAX_REPLY_BYTES: number = memoryScale.ofHeap(FULL_REPLY_BYTES);
-/** Ends the message for a larger one. */
-export const REPLY_ADVICE: string = memoryScale.advice(MAX_REPLY_BYTES, FULL_REPLY_BYTES);
+
+/** Ends the message for a larger reply, which has at least so many bytes. */
+export function replyAdvice(bytes: number): string {
+  return memoryScale.advice(MAX_REPLY_BYTES, FULL_REPLY_BYTES, bytes);
+}
 
 export const OK: Uint8Array = Buffer.from('+OK\r\n');
 export const QUEUED: Uint8Array = Buffer.from('+QUEUED\r\n');

@@ -1,7 +1,7 @@
 import { DleError } from '@dle/common';
-import { latin1 } from '@dle/common/internal';
+import { latin1, type MemoryScale } from '@dle/common/internal';
 import type { Protocol } from '../backend.js';
-import { MAX_REPLY_BYTES, REPLY_ADVICE } from './replies.js';
+import { FULL_REPLY_BYTES, MAX_REPLY_BYTES, replyAdvice } from './replies.js';
 
 /* Members of collections are strings with one character for each byte. So are replies here. */
 
@@ -20,8 +20,21 @@ export function replyOf(encoded: string): Uint8Array {
 /** @throws DleError `DLE_LIMIT` */
 export function checkReplyLength(length: number): void {
   if (length <= MAX_REPLY_BYTES) return;
-  const message = `a reply can have at most ${MAX_REPLY_BYTES} bytes: ask for less, or scan${REPLY_ADVICE}`;
+  const message = `a reply can have at most ${MAX_REPLY_BYTES} bytes: ask for less, or scan${replyAdvice(length)}`;
   throw new DleError('DLE_LIMIT', message);
+}
+
+/**
+ * Does the same at the leader, for the node with `scale` that has forwarded the command.
+ *
+ * @throws DleError `DLE_LIMIT`
+ */
+export function checkReplyFits(length: number, scale: MemoryScale): void {
+  const most = scale.ofHeap(FULL_REPLY_BYTES);
+  if (length <= most || most === FULL_REPLY_BYTES) return;
+  const advice = scale.advice(most, FULL_REPLY_BYTES, length, 'The node of this connection');
+  const message = `a reply can have at most ${most} bytes, and the call has changed nothing: ask for less`;
+  throw new DleError('DLE_LIMIT', message + advice);
 }
 
 /** Collects the items of a reply of any length. Its methods throw `DLE_LIMIT` if it is too long. */

@@ -26,6 +26,8 @@ export const WORD_MEMORY = 112;
 const MAX_NAME_BYTES = 32;
 /** Only strings and payloads can be longer than a value of the store. */
 const LONG_WRITES = 'set setex psetex setnx mset msetnx getset append setrange restore'.split(' ');
+/** A word that is too long counts so much that no memory would be enough. */
+const TOO_LONG_SIZE = 2 ** 29;
 /** What a client may send before it has given its password. */
 const STRANGER_WORDS = 10;
 const STRANGER_WORD_BYTES = 16_384;
@@ -39,6 +41,8 @@ export class Dropped extends Array<Uint8Array> {
   name: Uint8Array = EMPTY_BYTES;
   /** Whether the command is too large. Otherwise there was no memory for it. */
   isOversized = false;
+  /** What it counts against the limit. */
+  size = 0;
 }
 
 /** The bytes of a client are no commands. It gets this message, and the connection ends. */
@@ -146,6 +150,7 @@ export class RequestParser {
       if (--left < 0) return UNFINISHED;
       if (!this.#readWord()) return undefined;
     } while (--this.#missing > 0);
+    if (this.#dropped !== undefined) this.#dropped.size = this.#size;
     const words = this.#dropped ?? this.#words;
     this.#words = [];
     this.#dropped = undefined;
@@ -204,7 +209,7 @@ export class RequestParser {
     }
     this.#wordLength = length;
     const isTooLong = length > MAX_VALUE_BYTES && !takesLongWords(this.#words[0]);
-    this.#size += isTooLong ? MAX_COMMAND_BYTES + 1 : length + WORD_OVERHEAD;
+    this.#size += isTooLong ? TOO_LONG_SIZE : length + WORD_OVERHEAD;
     this.#unwanted = length + 2;
     if (this.#size <= MAX_COMMAND_BYTES) return true;
     if (this.#dropped === undefined) this.#drop(true);

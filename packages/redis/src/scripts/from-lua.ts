@@ -3,7 +3,7 @@ import { pooledBytes } from '@dle/common/internal';
 import type { LuaTable, TextBuilder, Value, Values } from '@dle/lua';
 import type { Command, Protocol } from '../backend.js';
 import { printDouble } from '../protocol/doubles.js';
-import { errorMessage, integerReply, MAX_REPLY_BYTES, REPLY_ADVICE } from '../protocol/replies.js';
+import { errorMessage, integerReply, MAX_REPLY_BYTES, replyAdvice } from '../protocol/replies.js';
 import { engine } from './engine.js';
 import { trimLineBreaks } from './to-lua.js';
 
@@ -90,7 +90,7 @@ class ReplyWriter {
 
   #needs(length: number): void {
     if (this.text.length + length <= MAX_REPLY_BYTES) return;
-    const message = `a reply can have at most ${MAX_REPLY_BYTES} bytes, and the script has changed nothing: return less${REPLY_ADVICE}`;
+    const message = `a reply can have at most ${MAX_REPLY_BYTES} bytes, and the script has changed nothing: return less${replyAdvice(this.text.length + length)}`;
     throw new DleError('DLE_LIMIT', message);
   }
 
