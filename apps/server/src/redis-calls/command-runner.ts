@@ -194,7 +194,9 @@ export class CommandRunner {
   #retry(run: Run, error: DleError): void {
     const { clock, patientClock, waits, consensus } = this.#components;
     const now = patientClock.now();
-    const hasLeader = (consensus()?.raft.core.leader ?? 0) !== 0;
+    // A removed node keeps the last leader that it knew, and never reaches it again.
+    const isRemoved = error.code === 'DLE_MEMBER_REMOVED';
+    const hasLeader = !isRemoved && (consensus()?.raft.core.leader ?? 0) !== 0;
     if (run.failedAt === undefined || (hasLeader && run.doubt !== undefined)) run.ledAt = now;
     run.failedAt ??= now;
     const isInTime =

@@ -1,13 +1,13 @@
 // @module-tag long
 import { crc32 } from 'node:zlib';
-import type { DleError } from '@dle/common';
+import { DleError } from '@dle/common';
 import { putRequest } from '@dle/protocol';
 import { addressOf } from '@dle/virtual';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import type { Redis } from 'ioredis';
 import { expect, it, onTestFinished } from 'vitest';
 import { VirtualCluster } from '../support/virtual-cluster.js';
-import { type RedisCluster, startRedisCluster } from './redis-cluster.js';
+import { interceptSteps, type RedisCluster, startRedisCluster } from './redis-cluster.js';
 
 onVirtualTime();
 
@@ -81,6 +81,21 @@ it.each([1, 2])('the same holds when node %d is removed', async (id) => {
     await started.cluster.client.removeMember(id);
     await world.sleep(1_000);
   });
+});
+
+it('a removed node does not retry a command of unknown outcome for long', async () => {
+  const { cluster, connect } = await startRedisCluster(3);
+  const client = connect(2).on('error', () => {});
+  await client.incr('n');
+  const spy = interceptSteps((_call, settle) =>
+    settle(new DleError('DLE_OUTCOME_UNKNOWN', 'the leader changed', { effect: 'unknown' })),
+  );
+  const reply = client.incr('n').catch((error: Error) => error.message);
+  await world.until('an attempt', () => spy.mock.calls.length > 0);
+  await cluster.client.removeMember(2);
+  const removedAt = world.clock.now();
+  expect(await reply).toContain('DLE_OUTCOME_UNKNOWN');
+  expect(world.clock.now() - removedAt).toBeLessThan(4_000);
 });
 
 it('a client that goes on sending gets all replies, however late it reads them', async () => {
