@@ -23,8 +23,8 @@ interface Wait {
 
 /**
  * The changes of subscriptions that one connection has received behind commands that still run.
- * Redis would have made them already. They cannot pass these commands, whose own messages and events
- * they must not get. So the later messages of other connections wait for them.
+ * Redis would have made them already. They cannot pass these commands, whose own messages and
+ * events they must not get. So the later messages of other connections wait for them.
  *
  * A connection looks at its bytes only when another one is about to publish, and at each byte once.
  */
@@ -46,8 +46,8 @@ export class QueuedSubscriptions {
 
   /**
    * Call it whenever the connection has stopped. `isWorking`: it goes on by itself, and waits
-   * neither for its client nor for a key. `isChangeTaken`: a change has left the parser, and has not
-   * run yet.
+   * neither for its client nor for a key. `isChangeTaken`: a change has left the parser, and has
+   * not run yet.
    */
   update(isWorking: boolean, isChangeTaken: boolean): void {
     const { position, waitingBytes } = this.#parser;

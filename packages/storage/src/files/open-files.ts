@@ -93,8 +93,8 @@ export async function reachedSegment(
 
 /**
  * Returns the lowest id for new segments that the manifest and the key files allow. An unfinished
- * compaction can leave a key file with an id that the manifest does not know. A log segment with the
- * same id would stand beside a key file that is not its own.
+ * compaction can leave a key file with an id that the manifest does not know. A log segment with
+ * the same id would stand beside a key file that is not its own.
  */
 export async function firstUnusedId(
   vfs: Vfs,
