@@ -1,4 +1,5 @@
-/** How many periods count as recent, and how many are remembered. */
+/** How many periods count as the latest, as recent, and how many are remembered. */
+const LATEST = 3;
 const RECENT = 10;
 const REMEMBERED = 120;
 
@@ -11,15 +12,22 @@ const REMEMBERED = 120;
  * - `frequent`, the fourth longest of ten, is compared with `rare`, which also looks at the third
  *   longest of all. Network disks have latency spikes, and by chance one node has four while the
  *   others have none.
+ * - `latest`, the longest of three, shows that a fault has ended.
  */
-export type Measure = 'steady' | 'frequent' | 'recent' | 'rare';
+export type Measure = 'steady' | 'frequent' | 'recent' | 'rare' | 'latest';
 
 /** The longest delay of one kind in each of the last periods, in milliseconds. */
 export class DelayHistory {
   #measured: readonly number[] = [];
   #unexplained: readonly number[] = [];
   #longestMs = 0;
-  #measures: Readonly<Record<Measure, number>> = { steady: 0, frequent: 0, recent: 0, rare: 0 };
+  #measures: Readonly<Record<Measure, number>> = {
+    steady: 0,
+    frequent: 0,
+    recent: 0,
+    rare: 0,
+    latest: 0,
+  };
 
   get measures(): Readonly<Record<Measure, number>> {
     return this.#measures;
@@ -47,12 +55,14 @@ export class DelayHistory {
       frequent: ranked(this.#unexplained, 4),
       recent,
       rare: Math.max(recent, ranked(this.#measured, 3)),
+      latest: ranked(this.#measured.slice(-LATEST), 1),
     };
   }
 
-  /** Keeps only the recent periods. */
+  /** Keeps only the latest periods. The measures follow at the end of the next one. */
   forget(): void {
-    this.#measured = this.#measured.slice(-RECENT);
+    this.#measured = this.#measured.slice(-LATEST);
+    this.#unexplained = this.#unexplained.slice(-LATEST);
   }
 }
 

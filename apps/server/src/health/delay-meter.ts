@@ -50,6 +50,11 @@ export class DelayMeter {
     for (const history of [this.#cpu, this.#disk, ...this.#links.values()]) history.forget();
   }
 
+  /** Does the same for the fault of another member, which has delayed its answers. */
+  forgetFaultOf(member: number): void {
+    this.#links.get(member)?.forget();
+  }
+
   noteRoundTrip(member: number, ms: number): void {
     const link = this.#links.get(member) ?? new DelayHistory();
     this.#links.set(member, link);

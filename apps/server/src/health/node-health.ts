@@ -37,6 +37,12 @@ export interface Degradation {
   readonly reason: string;
 }
 
+/** A finding against this node. Its fault has ended when the delay is at most `limitMs` again. */
+interface Slowness extends Degradation {
+  readonly cause: DelayCause;
+  readonly limitMs: number;
+}
+
 const LAG: Degradation = { cause: 'lag', reason: 'it applies no entries, while other members do' };
 
 export interface RaftProgress extends LogProgress {
@@ -70,7 +76,10 @@ export class NodeHealth {
   readonly #meter: DelayMeter;
   readonly #judged = new Listeners<void>();
   /** The last finding against this node, until it has had enough good periods. */
-  #slowness: Degradation | undefined;
+  #slowness: Slowness | undefined;
+  #isRecovering = false;
+  /** The members whose last report has said that they recover. */
+  readonly #recovering = new WeakSet<Peer>();
   #hasHealthyMajority = false;
   #goodPeriods = 0;
   /** How many good periods end the slowness. It is 0 if there was none for a long time. */
@@ -105,12 +114,14 @@ export class NodeHealth {
   get report(): HealthReport | undefined {
     const progress = this.#components.progress();
     if (progress === undefined) return undefined;
+    const isRecovering = this.#isRecovering && !this.#isLagging;
     return {
-      recent: this.#delays('recent', progress),
-      rare: this.#delays('rare', progress),
+      recent: this.#delays(isRecovering ? 'latest' : 'recent', progress),
+      rare: this.#delays(isRecovering ? 'latest' : 'rare', progress),
       priority: this.priority,
       applied: progress.appliedIndex,
       isDegraded: this.degradation !== undefined,
+      isRecovering,
       canLead: progress.canLead,
     };
   }
@@ -121,7 +132,13 @@ export class NodeHealth {
   }
 
   /** To be called with each result of a probe. */
-  probed({ member, report, reachable, isAnswering }: Peer): void {
+  probed(peer: Peer): void {
+    const { member, report, reachable, isAnswering } = peer;
+    if (report?.health?.isRecovering !== true) this.#recovering.delete(peer);
+    else if (!this.#recovering.has(peer)) {
+      this.#recovering.add(peer);
+      this.#meter.forgetFaultOf(member.id);
+    }
     if (!reachable || report === undefined) this.#meter.forgetLink(member.id);
     else this.#meter.noteRoundTrip(member.id, isAnswering ? report.roundTripMs : PATIENCE_MS);
   }
@@ -164,15 +181,17 @@ export class NodeHealth {
   }
 
   #judge(progress: RaftProgress | undefined, reports: Reports): void {
+    this.#isRecovering = progress !== undefined && this.#hasFaultEnded(progress);
     const healthy = this.#healthyAmong(progress?.voters ?? [], reports);
     this.#hasHealthyMajority = progress !== undefined && healthy.length >= majorityOf(progress);
-    if (progress === undefined || !this.#hasHealthyMajority) return;
+    if (progress === undefined || !this.#hasHealthyMajority) {
+      // The cluster needs this node, for example because the next one has become slow.
+      if (this.#isRecovering) this.#endSlowness();
+      return;
+    }
     const found = this.#compare(progress, healthy);
     if (found === undefined) {
-      if (++this.#goodPeriods >= this.#neededPeriods && this.#slowness !== undefined) {
-        this.#slowness = undefined;
-        this.#meter.forgetFault();
-      }
+      if (++this.#goodPeriods >= this.#neededPeriods && this.#slowness) this.#endSlowness();
       if (this.#goodPeriods >= FORGOTTEN_PERIODS) this.#neededPeriods = 0;
       return;
     }
@@ -183,17 +202,34 @@ export class NodeHealth {
     this.#slowness = found;
   }
 
+  #hasFaultEnded(progress: RaftProgress): boolean {
+    const slowness = this.#slowness;
+    if (slowness === undefined) return false;
+    return this.#delays('latest', progress)[slowness.cause] <= slowness.limitMs;
+  }
+
+  #endSlowness(): void {
+    this.#slowness = undefined;
+    this.#isRecovering = false;
+    this.#meter.forgetFault();
+  }
+
+  /**
+   * If too many nodes are degraded, one whose fault lasts stays so before one that recovers, and
+   * then the one with the lower id.
+   */
   #healthyAmong(voters: readonly number[], reports: Reports): HealthReport[] {
-    // Of two nodes that have become degraded at the same time, that with the lower id stays so.
     const staysAbove = this.#hasHealthyMajority && this.#slowness ? this.#id : Infinity;
+    const comesFirst = (id: number, { isRecovering }: HealthReport): boolean =>
+      isRecovering === this.#isRecovering ? id < staysAbove : this.#isRecovering;
     return voters.flatMap((id) => {
       const report = reports.get(id);
-      return report === undefined || (report.isDegraded && id < staysAbove) ? [] : report;
+      return report === undefined || (report.isDegraded && comesFirst(id, report)) ? [] : report;
     });
   }
 
   /** Compares the delays of this node with those within which a majority of the others stays. */
-  #compare(progress: RaftProgress, healthy: readonly HealthReport[]): Degradation | undefined {
+  #compare(progress: RaftProgress, healthy: readonly HealthReport[]): Slowness | undefined {
     // The operator has said that a node with a lower priority may be far away.
     const mayBeFar = healthy.some(({ priority }) => priority > this.priority);
     for (const cause of DELAY_CAUSES.filter((one) => one !== 'network' || !mayBeFar)) {
@@ -201,8 +237,8 @@ export class NodeHealth {
         const ownMs = this.#delays(own, progress)[cause];
         const sorted = healthy.map((report) => report[others][cause]).sort((a, b) => a - b);
         const othersMs = sorted[majorityOf(progress) - 1]!;
-        if (ownMs <= FACTOR * othersMs + LEAST_MS) continue;
-        return { cause, reason: reasonOf(cause, ownMs, othersMs) };
+        const limitMs = FACTOR * othersMs + LEAST_MS;
+        if (ownMs > limitMs) return { cause, limitMs, reason: reasonOf(cause, ownMs, othersMs) };
       }
     }
     return undefined;

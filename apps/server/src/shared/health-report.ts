@@ -13,15 +13,19 @@ export interface HealthReport {
   readonly priority: number;
   readonly applied: number;
   readonly isDegraded: boolean;
+  /** Whether its fault has ended, so that it is degraded only for fear of a relapse. */
+  readonly isRecovering: boolean;
   /** False if it would soon give the leadership up again. */
   readonly canLead: boolean;
 }
 
 /** Returns undefined for a member that stops, or whose release sends no such report. */
 export function parseHealthReport(value: unknown): HealthReport | undefined {
-  const { recent, rare, priority, applied, isDegraded, canLead } = Object(value) as HealthReport;
+  const { recent, rare, priority, applied, isDegraded, isRecovering, canLead } = Object(
+    value,
+  ) as HealthReport;
   const delays = DELAY_CAUSES.flatMap((cause) => [recent?.[cause], rare?.[cause]]);
   const isValid = [...delays, priority, applied].every(Number.isFinite);
-  const hasFlags = [isDegraded, canLead].every((flag) => typeof flag === 'boolean');
+  const hasFlags = [isDegraded, isRecovering, canLead].every((flag) => typeof flag === 'boolean');
   return isValid && hasFlags ? (value as HealthReport) : undefined;
 }

@@ -243,15 +243,23 @@ it('a transfer just after another one succeeds', async () => {
   }
 });
 
-it('steps around the faults of different nodes in turn', { tags: 'long' }, async () => {
+it('steps around a fault that begins when that of another node ends', {
+  tags: 'long',
+}, async () => {
   const { cluster, harm } = await startHarmedCluster(3);
-  startLoad(cluster, 3);
-  for (const id of [1, 2]) {
-    const heal = harm(id, 'a disk that hangs now and then');
+  const load = startLoad(cluster, 3);
+  await world.sleep(500);
+  const usual = await load.measure();
+  const harms = [...HARMS.slice(0, 3), 'a slow network', ...HARMS.slice(3)] as const;
+  for (const name of harms) {
+    const leader = await cluster.leader();
+    const heal = harm(leader, name);
     await world.sleep(10_000);
-    expect(degradedIn(cluster)).toEqual([id]);
+    expect(degradedIn(cluster), name).toEqual([leader]);
+    for (const [at, { median }] of (await load.measure()).entries()) {
+      expect(median, name).toBeLessThan(2 * usual[at]!.median);
+    }
     heal();
-    await world.sleep(15_000);
   }
 });
 
