@@ -75,6 +75,8 @@ export async function measureSlowNode(directory: string, fault: Fault): Promise<
     name: 'dle',
     lazyConnect: true,
     commandTimeout: TIMEOUT_MS,
+    // As docs/redis.md advises: a process that hangs cannot close its connections.
+    socketTimeout: TIMEOUT_MS,
   });
   redis.on('error', () => {});
   const balanced: Redis[] = [];

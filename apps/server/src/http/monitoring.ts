@@ -124,7 +124,7 @@ export class Monitoring {
         return verdict(this.#health ? await this.#health.ready() : 'it is opening its data');
       case '/servez':
         if (this.#health === undefined) return verdict('it is opening its data');
-        return this.#withBusy(
+        return this.#withOthers(
           verdict(this.#health.localProblem() ?? (await this.#servingProblem())),
         );
       case '/writez':
@@ -140,11 +140,15 @@ export class Monitoring {
     return reason === undefined ? availability.problem() : `it is degraded: ${reason}`;
   }
 
-  /** A busy member answers no check. This tells a load balancer that it does not hang. */
-  #withBusy(answer: HttpAnswer): HttpAnswer {
+  /** Neither a busy member nor one that hangs answers checks. This tells a load balancer which is which. */
+  #withOthers(answer: HttpAnswer): HttpAnswer {
     const peers = [...(this.#node!.node.running?.transport.peers ?? [])];
-    const busy = peers.flatMap(({ member, isBusy }) => (isBusy ? member.id : []));
-    return busy.length === 0 ? answer : { ...answer, headers: { 'dle-busy': busy.join() } };
+    const header = (name: string, state: 'isBusy' | 'isSilent') => {
+      const ids = peers.flatMap((peer) => (peer[state] ? peer.member.id : []));
+      return ids.length > 0 && { [name]: ids.join() };
+    };
+    const headers = { ...header('dle-busy', 'isBusy'), ...header('dle-silent', 'isSilent') };
+    return { ...answer, headers };
   }
 
   #lost({ path, method }: HttpRequest): HttpAnswer {

@@ -124,9 +124,11 @@ describe.skipIf(!hasHaproxy)('deploy/haproxy.cfg (needs haproxy)', { timeout: 12
     const { cluster, leader, connect, connectToAll, isServing } = await start(HOST);
     await eventually('the proxy', isServing);
     const workers = await connectToAll();
-    await expect(workers[leader - 1]!.eval('while true do end', 0)).rejects.toMatchObject({
-      name: 'ReplyError',
-    });
+    // Each runs for ten seconds, and the node answers no check between them.
+    const scripts = [1, 2].map(() =>
+      workers[leader - 1]!.eval('while true do end', 0).catch(String),
+    );
+    for (const script of scripts) expect(await script).toContain('DLE_LIMIT');
     const jobs = workers.map((worker, at) => worker.brpop(`jobs:${at}`, 0).catch(String));
     const hanging = leader % 3;
     process.kill(cluster.server(hanging + 1).pid!, 'SIGSTOP');
