@@ -21,6 +21,8 @@ export interface CommandsRequest extends Forwardable {
   readonly parcel?: number | undefined;
   /** Whether the leader has to run large reads too, because the member cannot read its data. */
   readonly readsWhole?: boolean | undefined;
+  /** Whether the commands are those of several clients, which must not wait for each other. */
+  readonly isGroup?: boolean | undefined;
 }
 
 /** What the ports for Redis clients ask each other. `@dle/redis` encodes it. */
@@ -42,11 +44,13 @@ export function eventFlagsRequest(flags: string): Envelope {
 export function commandsRequest(
   raw: readonly Uint8Array[],
   resp3: boolean,
-  { call, repeated, from, parcel, readsWhole }: Omit<Partial<CommandsRequest>, 'raw'> = {},
+  fields: Omit<Partial<CommandsRequest>, 'raw'> = {},
 ): Envelope {
+  const { call, repeated, from, parcel, readsWhole, isGroup } = fields;
   // Leaders below level 4 refuse the further fields, so they are absent unless they are needed.
   const more = { call: call && callBytes(call), repeated: repeated || undefined, from };
   const control = { op: 'commands', resp3, ...more };
+  if (isGroup) return { control: { ...control, parcel, readsWhole, isGroup }, raw };
   return { control: parcel || readsWhole ? { ...control, parcel, readsWhole } : control, raw };
 }
 

@@ -52,6 +52,7 @@ const FIELDS: Readonly<Record<MappedOp, ReadonlySet<string>>> = {
     'from',
     'parcel',
     'readsWhole',
+    'isGroup',
     'forwarded',
     'caller',
   ]),
@@ -215,6 +216,7 @@ function parseCommands(fields: FieldReader, raw: Uint8Array): CommandsRequest {
     from: fields.optionalBytes('from'),
     parcel: fields.optionalInteger('parcel'),
     readsWhole: fields.optionalFlag('readsWhole'),
+    isGroup: fields.optionalFlag('isGroup'),
     ...readForwarding(fields),
   };
 }

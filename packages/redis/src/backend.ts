@@ -105,6 +105,8 @@ export interface ReplyRest {
    * @throws DleError if the reply cannot be finished
    */
   next(): Uint8Array | undefined;
+  /** Returns a promise if `next` would wait for a disk. Ask again when it has resolved. */
+  ready?(): Promise<void> | undefined;
   /** To be called once, at the end or before it. */
   close(): void;
 }

@@ -1,6 +1,6 @@
 /** Tools for the other packages of this repository. They may change in any release. */
 export type { TopicKind } from './backend.js';
-export type { Subtree } from './collections/pages.js';
+export type { ReadAhead, Subtree } from './collections/pages.js';
 export { type InnerPages, MAX_INNER_PAGES } from './collections/pages.js';
 export { keysOf } from './commands/command-keys.js';
 export { isPop } from './commands/give-back.js';
@@ -16,6 +16,7 @@ export {
   isShort,
   isUnbounded,
   KEY_COMMANDS,
+  keysToRead,
   visitKeys,
 } from './commands/run-step.js';
 export { isNativeKey } from './native-keys.js';

@@ -45,6 +45,8 @@ export interface Plan {
   readonly coordination: CoordinationPlan;
   /** The priorities of the first nodes. Most runs have none. */
   readonly priorities?: readonly number[];
+  /** During the faults, each page cache is emptied about so often, in election timeouts. */
+  readonly coldTimeouts?: number;
   /** Only in runs with Redis clients. */
   readonly redis?: RedisPlan;
 }
@@ -495,4 +497,8 @@ function drawTuning(
 export function drawPriorities(dice: Dice): Pick<Plan, 'priorities'> {
   if (!dice.chance(0.15)) return {};
   return { priorities: Array.from({ length: 4 }, () => dice.pick([0, 50, 100])) };
+}
+
+export function drawColdness(dice: Dice): Pick<Plan, 'coldTimeouts'> {
+  return dice.chance(0.3) ? { coldTimeouts: dice.pick([0.05, 0.2, 1]) } : {};
 }

@@ -26,7 +26,7 @@ import { type Machine, REDIS_PORT } from './cluster/machine.js';
 import { SimCluster } from './cluster/sim-cluster.js';
 import { Nemesis } from './faults/nemesis.js';
 import { OneFault } from './faults/one-fault.js';
-import { drawPlan, drawPriorities, type Plan } from './plan.js';
+import { drawColdness, drawPlan, drawPriorities, type Plan } from './plan.js';
 import { pageProblems } from './redis/page-problems.js';
 import { hasRedisClients, withRedisClients } from './redis/redis-plan.js';
 import { drawThresholds, type ThresholdPlan, withThresholds } from './thresholds.js';
@@ -179,7 +179,11 @@ class Simulation {
     this.#seed = seed;
     this.#runHistory = runHistory;
     const dice = new Dice(seed, 0);
-    const plan = { ...drawPlan(dice, new Dice(seed, 1)), ...drawPriorities(new Dice(seed, 4)) };
+    const plan = {
+      ...drawPlan(dice, new Dice(seed, 1)),
+      ...drawPriorities(new Dice(seed, 4)),
+      ...drawColdness(new Dice(seed, 5)),
+    };
     const hasRedis = options.redis === true || hasRedisClients(seed);
     this.thresholds = drawThresholds(new Dice(seed, 3));
     const hasParcels = hasRedis && this.thresholds.server.parcelPartBytes !== undefined;

@@ -44,6 +44,8 @@ const OF_SERVER: TinyValues<server.Thresholds> = {
   listedKeys: [1, 2],
   expiredKeys: [1, 2],
   movedJobs: [1, 2],
+  diskRounds: [1, 3],
+  rehearsalWork: [1, 5_000],
   feedReadBytes: [1, 500],
   watchAnswerBytes: [1, 200],
 };

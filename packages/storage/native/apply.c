@@ -36,12 +36,17 @@ static int read_group(const uint8_t *bytes, uint32_t from, uint32_t to, change *
   return count;
 }
 
-/* Hashes the keys of a group, and loads their buckets and the records found there. */
-static void touch_group(const dle_index *index, change *changes, int count) {
+/* Hashes the keys of a group, and requests their buckets. */
+static void hash_group(const dle_index *index, change *changes, int count) {
   for (change *one = changes; one < changes + count; one++) {
     one->hash = dle_hash(index, one->key, one->key_length);
     dle_prefetch_buckets(index, one->hash);
   }
+}
+
+/* Hashes the keys of a group, and loads their buckets and the records found there. */
+static void touch_group(const dle_index *index, change *changes, int count) {
+  hash_group(index, changes, count);
   const uint8_t *records[2 * GROUP];
   int found = 0;
   for (change *one = changes; one < changes + count; one++) {
@@ -76,6 +81,30 @@ napi_value dle_touch_records(napi_env env, napi_callback_info info) {
     touch_group(&self->index, changes, count);
     if (count < GROUP) return NULL;
   }
+}
+
+/* findColdChange(bytes, from, to), see src/native/lookup.ts. */
+napi_value dle_find_cold_change(napi_env env, napi_callback_info info) {
+  napi_value arguments[3];
+  dle_lookup *self = dle_begin(env, info, 3, arguments);
+  uint8_t *bytes;
+  size_t length;
+  uint32_t from, to;
+  if (self == NULL || !dle_bytes_of(env, arguments[0], &bytes, &length)) return NULL;
+  if (!dle_number_of(env, arguments[1], &from)) return NULL;
+  if (!dle_number_of(env, arguments[2], &to)) return NULL;
+  const dle_index *index = &self->index;
+  if (to > length || from > to || index->page_table == NULL) to = from;
+  dle_look look = dle_look_now(index);
+  for (int done = GROUP; done == GROUP;) {
+    change changes[GROUP];
+    int count = read_group(bytes, from, to, changes);
+    hash_group(index, changes, count);
+    for (done = 0; done < count; from += changes[done++].bytes) {
+      if (!dle_has_heads(index, changes[done].hash, changes[done].key_length, look)) break;
+    }
+  }
+  return dle_integer(env, (int32_t)from);
 }
 
 /* The arguments and the results of applyRecords. */
@@ -117,6 +146,7 @@ napi_value dle_apply_records(napi_env env, napi_callback_info info) {
   }
   if (!dle_column_of(env, arguments[5], &run.counted, &room)) return NULL;
   if (to > length || from > to || self->index.page_table == NULL) to = from;
+  dle_note_written(dle_map_at(&self->index, run.slot), from + run.shift, to + run.shift);
   for (int done = GROUP; done == GROUP && run.count + GROUP <= room;) {
     change changes[GROUP];
     int count = read_group(bytes, from, to, changes);

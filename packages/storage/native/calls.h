@@ -27,6 +27,11 @@ napi_value dle_prefault(napi_env env, napi_callback_info info);
 napi_value dle_are_live(napi_env env, napi_callback_info info);
 napi_value dle_move(napi_env env, napi_callback_info info);
 napi_value dle_read_cached(napi_env env, napi_callback_info info);
+napi_value dle_check_page_cache(napi_env env, napi_callback_info info);
+napi_value dle_is_cached(napi_env env, napi_callback_info info);
+napi_value dle_is_key_cached(napi_env env, napi_callback_info info);
+napi_value dle_find_cold_change(napi_env env, napi_callback_info info);
+napi_value dle_load(napi_env env, napi_callback_info info);
 
 /* Functions of the addon. */
 napi_value dle_create_lookup(napi_env env, napi_callback_info info);

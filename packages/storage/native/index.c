@@ -1,11 +1,8 @@
 #define _GNU_SOURCE
 #include "index.h"
 
-#include <errno.h>
 #include <fcntl.h>
-#include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <unistd.h>
 
 static inline uint32_t rotate(uint32_t word, int by) { return word << by | word >> (32 - by); }
@@ -97,7 +94,12 @@ int64_t dle_find(const dle_index *index, uint32_t hash, const uint8_t *key, size
     __builtin_prefetch(at + 64);
     __builtin_prefetch(at + 128);
     __builtin_prefetch(at + 192);
-    if (!dle_read_mapped(index->maps[dle_entry_slot(entry)], at, record)) return DLE_ASK;
+    dle_map *map = index->maps[dle_entry_slot(entry)];
+    if (index->checks_page_cache &&
+        !dle_has_record(map, dle_entry_offset(entry), 1, dle_look_now(index))) {
+      return DLE_ASK;
+    }
+    if (!dle_read_mapped(map, at, record)) return DLE_ASK;
     if (record->key_length != length || memcmp(record->key, key, length) != 0) {
       /*
        * The record has another key. That is possible if both keys have the same tag and home
@@ -108,7 +110,7 @@ int64_t dle_find(const dle_index *index, uint32_t hash, const uint8_t *key, size
       continue;
     }
     *slot = dle_entry_slot(entry);
-    *offset = (size_t)(record->value - index->maps[*slot]->base);
+    *offset = (size_t)(record->value - map->base);
     return record->value_length;
   }
   return DLE_ABSENT;
@@ -200,76 +202,4 @@ int dle_delete(dle_index *index, uint32_t hash, const uint8_t *key, size_t lengt
   if (existed) remove_entry(dle_page_of(index, hash), entry);
   index->live[MAX_SLOTS + slot] += bytes;
   return existed;
-}
-
-static dle_map *map_file(int fd, size_t size) {
-  dle_map *map = malloc(sizeof *map);
-  if (map == NULL) return NULL;
-  /*
-   * The map becomes writable only when JavaScript gets a buffer of it. With vm.overcommit_memory=2,
-   * Linux counts writable private maps as used memory.
-   */
-  int flags = MAP_PRIVATE;
-#ifdef MAP_NORESERVE
-  flags |= MAP_NORESERVE;
-#endif
-  map->base = mmap(NULL, size, PROT_READ, flags, fd, 0);
-  if (map->base == MAP_FAILED) {
-    free(map);
-    return NULL;
-  }
-  map->size = size;
-  map->holders = 1;
-  map->shown = 0;
-  map->is_random = 0;
-  return map;
-}
-
-int dle_map_slot(dle_map ***maps, uint32_t *count, uint32_t slot, int fd, size_t size) {
-  if (slot >= MAX_SLOTS) return EINVAL;
-  if (slot >= *count) {
-    uint32_t larger = slot < 16 ? 32 : slot * 2;
-    dle_map **all = realloc(*maps, larger * sizeof *all);
-    if (all == NULL) return ENOMEM;
-    memset(all + *count, 0, (larger - *count) * sizeof *all);
-    *maps = all;
-    *count = larger;
-  }
-  errno = 0;
-  dle_map *map = map_file(fd, size);
-  if (map == NULL) return errno == 0 ? ENOMEM : errno;
-  if ((*maps)[slot] != NULL) dle_map_release((*maps)[slot]);
-  (*maps)[slot] = map;
-  return 0;
-}
-
-void dle_map_set_random(dle_map *map, int is_random) {
-  map->is_random = is_random;
-  madvise(map->base, map->size, is_random ? MADV_RANDOM : MADV_NORMAL);
-}
-
-void dle_map_request(const dle_map *map, size_t from, size_t to) {
-  if (to > map->size) to = map->size;
-  /* Linux shortens a larger request. */
-  for (from -= from % (size_t)sysconf(_SC_PAGESIZE); from < to; from += REQUEST_BYTES) {
-    madvise(map->base + from, to - from < REQUEST_BYTES ? to - from : REQUEST_BYTES, MADV_WILLNEED);
-  }
-}
-
-int dle_map_unseal(dle_map *map) {
-  return mprotect(map->base, map->size, PROT_READ | PROT_WRITE) == 0;
-}
-
-int dle_map_shrink(dle_map *map) {
-  if (map->holders > 1 || map->size <= UNMAPPED_BYTES) return 0;
-  size_t kept = (map->size - 1) / UNMAPPED_BYTES * UNMAPPED_BYTES;
-  munmap(map->base + kept, map->size - kept);
-  map->size = kept;
-  return 1;
-}
-
-void dle_map_release(dle_map *map) {
-  if (--map->holders > 0) return;
-  munmap(map->base, map->size);
-  free(map);
 }

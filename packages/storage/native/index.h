@@ -3,6 +3,8 @@
 
 #include <node_api.h>
 
+#include "map.h"
+#include "page-cache.h"
 #include "record.h"
 
 /*
@@ -22,58 +24,10 @@ enum {
   PAGE_WORDS = (HOME_BUCKETS + DISTANCES - 1) * BUCKET_WORDS,
   SLAB_BYTES = 4 * 1024 * 1024,
   SLAB_PAGES = SLAB_BYTES / (PAGE_WORDS * 4),
-  MAX_SLOTS = 65536,
-  /* Largest part of a map that is unmapped at once. */
-  UNMAPPED_BYTES = 4 * 1024 * 1024,
-  /* In a map for random access: the size of a read ahead, and of a value that is worth one. */
-  REQUEST_BYTES = 128 * 1024,
-  REQUESTED_VALUE = 16 * 1024,
 };
 
 /* The bits of a hash that an entry determines: its tag, and its home bucket. */
 #define TAG_AND_HOME (~((1u << (32 - TAG_BITS)) - 1) | (HOME_BUCKETS - 1))
-
-/* A mapped file. It is unmapped when neither a slot nor a JavaScript buffer refers to it. */
-typedef struct dle_map {
-  uint8_t *base;
-  size_t size;
-  int holders;
-  /* Size of the buffer that JavaScript has; 0 if there is none. */
-  size_t shown;
-  /* Whether the system reads only the page that is missing, and nothing around it. */
-  _Atomic int is_random;
-  /* The next map in the list of maps to unmap. */
-  struct dle_map *next;
-} dle_map;
-
-/*
- * Maps a file at `slot` of `maps`, an array of `count` elements that grows if necessary. Returns an
- * errno.
- */
-int dle_map_slot(dle_map ***maps, uint32_t *count, uint32_t slot, int fd, size_t size);
-void dle_map_release(dle_map *map);
-void dle_map_set_random(dle_map *map, int is_random);
-/* Lets the system begin to read a part of the file. */
-void dle_map_request(const dle_map *map, size_t from, size_t to);
-
-/* Reads and verifies the put at `at` in a map. Returns 0 if TypeScript has to read it. */
-static inline int dle_read_mapped(const dle_map *map, const uint8_t *at, dle_record *record) {
-  size_t offset = (size_t)(at - map->base);
-  if (!dle_read_header(at, map->size - offset, record)) return 0;
-  if (record->value_length > REQUESTED_VALUE && map->is_random) {
-    dle_map_request(map, offset, offset + record_bytes(record->key_length, record->value_length));
-  }
-  return dle_payload_is_intact(at, record);
-}
-
-/* Makes the map writable. Changes stay in this process. Returns 0 if there is not enough memory. */
-int dle_map_unseal(dle_map *map);
-
-/*
- * Unmaps the end of a map that has no other user. Returns 0 if only a small part is left, or if the
- * map has another user.
- */
-int dle_map_shrink(dle_map *map);
 
 typedef struct {
   uint32_t seed_low;
@@ -95,6 +49,8 @@ typedef struct {
   uint8_t head[RECORD_HEADER + MAX_KEY];
   /* Live bytes of each segment by slot, followed by the bytes of deletes by slot (LiveBytes). */
   double *live;
+  /* Whether a lookup leaves a record to TypeScript unless the page cache has it. */
+  int checks_page_cache;
 } dle_index;
 
 uint32_t dle_hash_key(uint32_t seed_low, uint32_t seed_high, const uint8_t *key, size_t length);
@@ -188,6 +144,26 @@ static inline const uint8_t *dle_entry_record(const dle_index *index, const uint
   if (map == NULL || offset >= map->size) return NULL;
   *available = map->size - offset;
   return map->base + offset;
+}
+
+/* Begins to look at the page cache. */
+static inline dle_look dle_look_now(const dle_index *index) {
+  return (dle_look){dle_coarse_ms(), index->map_count};
+}
+
+/*
+ * Whether the page cache has what a change of a key reads: the beginning of each candidate. Reads
+ * no record. Returns 0 if a candidate is not mapped.
+ */
+static inline int dle_has_heads(const dle_index *index, uint32_t hash, size_t key_length,
+                                dle_look look) {
+  dle_search search = dle_search_begin(index, hash);
+  for (const uint32_t *entry; (entry = dle_search_next(&search)) != NULL;) {
+    dle_map *map = dle_map_at(index, dle_entry_slot(entry));
+    size_t offset = dle_entry_offset(entry);
+    if (map == NULL || !dle_has_bytes(map, offset, RECORD_HEADER + key_length, look)) return 0;
+  }
+  return 1;
 }
 
 /*

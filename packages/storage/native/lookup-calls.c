@@ -288,7 +288,9 @@ napi_value dle_create_lookup(napi_env env, napi_callback_info info) {
       {"touchRecords", dle_touch_records},    {"findCandidates", dle_find_candidates},
       {"verifyCandidates", dle_verify_candidates},
       {"verifyCandidatesInPool", dle_verify_candidates_in_pool},
-      {"setRandom", set_random},
+      {"setRandom", set_random},              {"checkPageCache", dle_check_page_cache},
+      {"isCached", dle_is_cached},            {"isKeyCached", dle_is_key_cached},
+      {"load", dle_load},                     {"findColdChange", dle_find_cold_change},
 #ifdef __linux__
       {"releasePages", release_pages},
 #endif

@@ -103,6 +103,7 @@ static void find_candidates(const dle_index *index, const key_table *table) {
 typedef struct {
   uint32_t count;
   uint32_t prefetched;
+  dle_look look;
   const uint8_t *starts[2 * GROUP];
 } records;
 
@@ -111,14 +112,22 @@ static void note_record(records *group, const dle_map *map, size_t offset) {
   group->starts[group->count++] = map->base + offset;
 }
 
+/* As note_record, for the main thread: it must not touch what only the disk has. */
+static void note_cached(records *group, const dle_index *index, uint32_t slot, size_t offset) {
+  dle_map *map = dle_map_at(index, slot);
+  if (map == NULL) return;
+  if (index->checks_page_cache && !dle_has_bytes(map, offset, 1, group->look)) return;
+  note_record(group, map, offset);
+}
+
 /* Notes the records of all candidates of a key. */
 static void note_row(records *group, const dle_index *index, const key_table *table, uint32_t at) {
   const row *row = &table->rows[at];
-  if (row->length == CANDIDATE) note_record(group, dle_map_at(index, row->slot), row->offset);
+  if (row->length == CANDIDATE) note_cached(group, index, row->slot, row->offset);
   if (row->length != DLE_ASK) return;
   dle_search search = dle_search_begin(index, hash_of(index, table, at));
   for (const uint32_t *entry; (entry = dle_search_next(&search)) != NULL;) {
-    note_record(group, dle_map_at(index, dle_entry_slot(entry)), dle_entry_offset(entry));
+    note_cached(group, index, dle_entry_slot(entry), dle_entry_offset(entry));
   }
 }
 
@@ -162,9 +171,14 @@ static void verify_record(const dle_map *map, const key_table *table, uint32_t a
 }
 
 /* Also handles candidates of other keys. Among ten million keys, one in twenty has one. */
-static void verify_row(const dle_index *index, const key_table *table, uint32_t at) {
+static void verify_row(const dle_index *index, const key_table *table, uint32_t at,
+                       dle_look look) {
   row *row = &table->rows[at];
-  verify_record(dle_map_at(index, row->slot), table, at);
+  dle_map *map = row->length == CANDIDATE ? dle_map_at(index, row->slot) : NULL;
+  if (map != NULL && index->checks_page_cache) {
+    if (!dle_has_record(map, row->offset, 1, look)) return;
+  }
+  verify_record(map, table, at);
   if (row->length >= DLE_ABSENT) return;
   size_t length, offset;
   const uint8_t *key = key_of(table, at, &length);
@@ -194,6 +208,7 @@ napi_value dle_verify_candidates(napi_env env, napi_callback_info info) {
   if (self->index.page_table == NULL) return dle_integer(env, (int32_t)table.count);
   int32_t left = 0;
   records group;
+  group.look = dle_look_now(&self->index);
   for (uint32_t from = 0; from < table.count; from += GROUP) {
     uint32_t end = group_end(&table, from);
     group.count = group.prefetched = 0;
@@ -201,7 +216,7 @@ napi_value dle_verify_candidates(napi_env env, napi_callback_info info) {
     touch_records(&group);
     for (uint32_t at = from; at < end; at++) {
       prefetch_next(&group);
-      verify_row(&self->index, &table, at);
+      verify_row(&self->index, &table, at, group.look);
       left += table.rows[at].length < DLE_ABSENT;
     }
   }

@@ -87,7 +87,7 @@ napi_value dle_fill_scan(napi_env env, napi_callback_info info) {
 }
 
 /* Positions in the page of runScan (SCAN_PAGE). */
-enum { PAGE_ENTRIES, PAGE_STOP, PAGE_SLOT, PAGE_OFFSET, PAGE_INDEX, PAGE_LENGTHS = 6 };
+enum { PAGE_ENTRIES, PAGE_STOP, PAGE_SLOT, PAGE_OFFSET, PAGE_INDEX, PAGE_COLD = 6, PAGE_LENGTHS };
 
 /* Reports a record that TypeScript has to read, and returns its key. */
 static napi_value ask(napi_env env, const dle_scan_entry *entry, uint32_t *page) {
@@ -104,34 +104,43 @@ static napi_value ask(napi_env env, const dle_scan_entry *entry, uint32_t *page)
   return buffer;
 }
 
-/* runScan(memory, most, page, skip) */
+/* What TypeScript has done since the last call of runScan (SCAN_RESUME). */
+enum { RESUME_SKIP = 1, RESUME_LOADED = 2 };
+
+/* runScan(memory, most, page, resume) */
 napi_value dle_run_scan(napi_env env, napi_callback_info info) {
   napi_value arguments[4], buffer;
   dle_lookup *self = dle_begin(env, info, 4, arguments);
   size_t memory, page_words;
-  uint32_t most;
+  uint32_t most, resume;
   uint8_t *page_start;
-  bool skip;
   void *target;
   if (self == NULL) return NULL;
   dle_scan *scan = scan_of(env, arguments[0], &memory);
   if (scan == NULL || !dle_number_of(env, arguments[1], &most)) return NULL;
   if (!dle_bytes_of(env, arguments[2], &page_start, &page_words)) return NULL;
-  if (napi_get_value_bool(env, arguments[3], &skip) != napi_ok) return NULL;
+  if (!dle_number_of(env, arguments[3], &resume)) return NULL;
   uint32_t *page = (uint32_t *)page_start;
   if (page_words < PAGE_LENGTHS + 2 * DLE_SCAN_ENTRIES) {
     napi_throw_range_error(env, NULL, "the page is too short");
     return NULL;
   }
   const dle_index *index = &self->index;
-  if (skip && scan->pending_count > 0) dle_scan_drop(scan, 1);
-  dle_scan_page next = dle_scan_next(scan, most);
+  if (resume == RESUME_SKIP && scan->pending_count > 0) dle_scan_drop(scan, 1);
+  dle_scan_page next = dle_scan_next(scan, most, DLE_SCAN_BYTES);
   page[PAGE_ENTRIES] = 0;
   page[PAGE_STOP] = (uint32_t)DLE_SCAN_MORE;
   if (next.entries == 0) {
     if (scan->pending_count > 0) return NULL;
     page[PAGE_STOP] = (uint32_t)scan->stop;
     if (scan->stop >= 0) scan->stop = DLE_SCAN_MORE;
+    return NULL;
+  }
+  uint32_t *cold = page + PAGE_LENGTHS;
+  if (resume != RESUME_LOADED && dle_scan_find_cold(scan, index, next.entries, cold) > 0) {
+    dle_scan_next(scan, most, DLE_SCAN_COLD_BYTES);
+    page[PAGE_STOP] = (uint32_t)DLE_SCAN_COLD;
+    page[PAGE_COLD] = dle_scan_find_cold(scan, index, scan->pending_count, cold);
     return NULL;
   }
   if (napi_create_arraybuffer(env, next.bytes, &target, &buffer) != napi_ok) return NULL;

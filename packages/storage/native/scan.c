@@ -167,7 +167,7 @@ static int take(dle_scan *scan) {
   return 1;
 }
 
-dle_scan_page dle_scan_next(dle_scan *scan, uint32_t most) {
+dle_scan_page dle_scan_next(dle_scan *scan, uint32_t most, size_t most_bytes) {
   dle_scan_page page = {0, 0};
   if (scan->seeking_count > 0) seek(scan);
   if (scan->unfilled_count > 0 && scan->stop == DLE_SCAN_MORE) {
@@ -179,7 +179,7 @@ dle_scan_page dle_scan_next(dle_scan *scan, uint32_t most) {
     bytes += shown_bytes(scan, scan->pending[at].entry);
   }
   for (int steps = 0; steps < MAX_STEPS && scan->stop == DLE_SCAN_MORE; steps++) {
-    if (scan->pending_count >= most || bytes > DLE_SCAN_BYTES) break;
+    if (scan->pending_count >= most || bytes > most_bytes) break;
     if (scan->taken && !advance(scan)) break;
     uint32_t before = scan->pending_count;
     if (scan->merge.heap_size == 0 || !take(scan)) scan->stop = DLE_SCAN_DONE;
@@ -193,6 +193,22 @@ dle_scan_page dle_scan_next(dle_scan *scan, uint32_t most) {
     page.bytes += more;
   }
   return page;
+}
+
+uint32_t dle_scan_find_cold(const dle_scan *scan, const dle_index *index, uint32_t count,
+                            uint32_t *positions) {
+  if (scan->flags & DLE_SCAN_KEYS) return 0;
+  dle_look look = dle_look_now(index);
+  uint32_t found = 0;
+  for (const dle_scan_entry *one = scan->pending; one < scan->pending + count; one++) {
+    dle_map *map = dle_map_at(index, one->slot);
+    size_t offset = (size_t)read32(one->entry) * OFFSET_STEP;
+    size_t bytes = RECORD_HEADER + key_length(one->entry) + value_length(one->entry);
+    if (map == NULL || dle_has_bytes(map, offset, bytes, look)) continue;
+    positions[2 * found] = one->slot;
+    positions[2 * found++ + 1] = read32(one->entry);
+  }
+  return found;
 }
 
 /* Reads and verifies the record of an entry. Returns 0 if TypeScript has to read it. */

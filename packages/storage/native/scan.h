@@ -11,10 +11,14 @@ enum {
   DLE_SCAN_MORE = -2,
   /* TypeScript has to read the next record, because it is damaged or not mapped. */
   DLE_SCAN_ASK = -3,
+  /* The page cache lacks a record of the next page. */
+  DLE_SCAN_COLD = -4,
 
   /* Limits of a page. A single entry may be larger. */
   DLE_SCAN_ENTRIES = 256,
   DLE_SCAN_BYTES = 32 * 1024,
+  /* A scan that has to wait for the disk looks this far ahead, so that the reads overlap. */
+  DLE_SCAN_COLD_BYTES = 1024 * 1024,
 };
 
 /* Options of a scan, see SCAN_FLAGS in src/native/lookup.ts. */
@@ -75,8 +79,18 @@ typedef struct {
 size_t dle_scan_size(uint32_t sources);
 void dle_scan_begin(dle_scan *scan, uint32_t sources, uint32_t flags);
 
-/* Continues until `most` entries are pending. Returns how many of them fit into a page. */
-dle_scan_page dle_scan_next(dle_scan *scan, uint32_t most);
+/*
+ * Continues until `most` entries or `most_bytes` are pending. Returns how many of them fit into a
+ * page.
+ */
+dle_scan_page dle_scan_next(dle_scan *scan, uint32_t most, size_t most_bytes);
+
+/*
+ * Looks for the records of the first `count` pending entries in the page cache. Writes the slot and
+ * the offset, divided by 8, of each missing one to `positions`, and returns their number.
+ */
+uint32_t dle_scan_find_cold(const dle_scan *scan, const dle_index *index, uint32_t count,
+                            uint32_t *positions);
 
 /*
  * Copies the entries of a page to `target` and the length of each key and value to `lengths`. For

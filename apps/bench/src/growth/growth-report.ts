@@ -2,6 +2,7 @@ import { groupsOf, type Plot, type Point } from '../plots.js';
 import type { Report } from '../report.js';
 import { type Figure, figureTable, type Unit } from '../storage/figures.js';
 import { atMost, below, type Target, target } from '../targets.js';
+import { COLD_NOTE, type ColdRow, coldTable, coldTargets } from './measure-cold.js';
 
 export type FigureName =
   | 'write'
@@ -77,17 +78,24 @@ const NOTES = [
   'Each size has its own store and process, and is measured once; reads have three rounds.',
   'Memory: anonymous memory of the whole process, without mapped files. Stall: the longest delay of',
   'the event loop. Cluster: three nodes; the time of the first write counts from their start.',
+  COLD_NOTE,
 ];
 
-export function growthResults(measured: readonly Figure[]): Omit<Report, 'title' | 'machine'> {
+export function growthResults(
+  measured: readonly Figure[],
+  cold: readonly ColdRow[],
+): Omit<Report, 'title' | 'machine'> {
   const figures = Object.values(FIGURES).flatMap(({ subject }) =>
     measured.filter((one) => one.subject === subject),
   );
   const known = figures.filter(({ workload, value }) => workload in PLOTS && value !== undefined);
   return {
-    tables: [figureTable(figures)],
+    tables: [figureTable(figures), ...(cold.length > 0 ? [coldTable(cold)] : [])],
     plots: groupsOf(known, ({ workload }) => workload).map(plotOf),
-    targets: groupsOf(known, ({ keys }) => `${keys}`).flatMap(targetsOf),
+    targets: [
+      ...groupsOf(known, ({ keys }) => `${keys}`).flatMap(targetsOf),
+      ...(cold.length > 0 ? coldTargets(cold) : []),
+    ],
     notes: NOTES,
   };
 }

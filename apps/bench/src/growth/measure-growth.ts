@@ -16,8 +16,10 @@ import type { RoundResult } from '../storage/subject.js';
 import { count } from '../table.js';
 import { untilKnown } from '../until-known.js';
 import { KEY_BYTES } from '../workload.js';
+import { VALUE_BYTES } from './cold-work.js';
 import { FIGURES, type FigureName, growthResults } from './growth-report.js';
 import type { Memory, Phase } from './large-subject.js';
+import { COLD_BYTES, type ColdRow, measureCold } from './measure-cold.js';
 import { recordOf, Scattered, SMALL_VALUE_BYTES } from './scattered.js';
 
 /** Most keys in the cluster. */
@@ -57,8 +59,9 @@ export async function measureGrowth(
   const machine = describeMachine(directory);
   const title = `dle bench growth: ${KEY_BYTES}-byte keys, ${SMALL_VALUE_BYTES}-byte values`;
   const figures: Figure[] = [];
+  const cold: ColdRow[] = [];
   const steps = new Steps(components, () => {
-    return { title, machine, addon: nativeStatus(), ...growthResults(figures) };
+    return { title, machine, addon: nativeStatus(), ...growthResults(figures, cold) };
   });
   const measure = async (what: string, keys: number, work: (size: Size) => Promise<void>) => {
     const name = `${what} of ${count(keys)} keys`;
@@ -74,6 +77,10 @@ export async function measureGrowth(
     rmSync(place, { recursive: true, force: true });
   };
   await measure('cluster', Math.min(CLUSTER_KEYS, sizes.at(-1)!), measureLargeCluster);
+  const bytes = COLD_BYTES * Math.min(1, sizes.at(-1)! / CLUSTER_KEYS);
+  await measure('cold cluster', Math.ceil(bytes / VALUE_BYTES), (size) =>
+    measureCold(size, { directory: size.directory, bytes }, (row) => cold.push(row)),
+  );
   for (const keys of sizes) await measure('store', keys, measureLargeStore);
   return steps.report();
 }

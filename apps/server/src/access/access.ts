@@ -142,6 +142,7 @@ export class Access {
 export interface Turn {
   /** See `OrderMark`. */
   readonly keepsOutcomes: boolean;
+  readonly writer: number;
   /** @throws DleError `DLE_UNAVAILABLE` if the request is out of order */
   begin(): void;
   /** Call it as soon as a write of the request has failed, before the next write begins. */

@@ -88,26 +88,12 @@ export class Reads {
     level: ReadLevel,
     caller: Caller,
   ): Answer | DeferredAnswer | Promise<Answer> {
-    const { consensus, replica, atLeader } = this.#components;
+    const { consensus, atLeader } = this.#components;
     if (level === 'stale') {
-      const { store, state } = replica();
-      if (request.op === 'read') {
-        const { coordinator } = consensus();
-        return readAnswer(
-          consensus(),
-          coordinator.appliedKeys(coordinator.ownTime()),
-          request,
-          caller,
-        );
-      }
-      caller.authorize(state, request);
       // The node may not have found its cluster yet.
       const coordinator = this.#components.coordinator();
-      const keys = coordinator?.isEnabled
-        ? coordinator.appliedKeys(coordinator.ownTime())
-        : undefined;
-      const isHidden = isReserved(request.key, consensus) || keys?.isExpired(request.key);
-      return getResult({ value: isHidden ? undefined : valueOfKey(store, request.key) });
+      const read = (): Answer => this.#readStale(request, caller);
+      return coordinator?.read(rehearsalOf(request), (disk) => disk.attempt(read)) ?? read();
     }
     // A leader of the first release does not know `read` requests. It can still confirm a read
     // index, so this node reads the keys itself.
@@ -115,7 +101,10 @@ export class Reads {
     const servedLevel = isUnknown ? 'follower' : level;
     const serve = (serving: Consensus): DeferredAnswer =>
       this.#read(serving, request, servedLevel, caller);
-    if (!isLeadersRead(servedLevel)) return serve(consensus());
+    // This node would wait for the old records of keys that others have written.
+    const isDelayed =
+      !isUnknown && !request.forwarded && consensus().replica.store.cold.delaysEntries;
+    if (!isLeadersRead(servedLevel) && !isDelayed) return serve(consensus());
     const answer = atLeader(request, caller, serve);
     if (!(answer instanceof Promise)) return answer;
     return answer.catch((thrown: unknown) => this.#readHere(request, thrown, caller));
@@ -195,6 +184,23 @@ export class Reads {
     return { control: status() };
   }
 
+  #readStale(request: GetRequest | ReadRequest, caller: Caller): Answer {
+    const { consensus, replica } = this.#components;
+    const { store, state } = replica();
+    if (request.op === 'read') {
+      const { coordinator } = consensus();
+      const keys = coordinator.appliedKeys(coordinator.ownTime());
+      return readAnswer(consensus(), keys, request, caller);
+    }
+    caller.authorize(state, request);
+    const coordinator = this.#components.coordinator();
+    const keys = coordinator?.isEnabled
+      ? coordinator.appliedKeys(coordinator.ownTime())
+      : undefined;
+    const isHidden = isReserved(request.key, consensus) || keys?.isExpired(request.key);
+    return getResult({ value: isHidden ? undefined : valueOfKey(store, request.key) });
+  }
+
   /**
    * Reads from this node if the leader cannot read its own data. The leader still confirms the read
    * index, so the result is the same.
@@ -217,12 +223,13 @@ export class Reads {
     caller: Caller,
     index?: number,
   ): Answer | Promise<Answer> {
-    if (!consensus.replica.counts.mayHaveDeadlines || !consensus.coordinator.isEnabled) {
-      return readAnswer(consensus, undefined, request, caller, index);
-    }
-    return this.#components.leaderTime.read(consensus, caller, (keys) =>
-      readAnswer(consensus, keys, request, caller, index),
-    );
+    const { coordinator, replica } = consensus;
+    return coordinator.read(rehearsalOf(request), (disk) => {
+      const read = (keys: RequestKeys | undefined): Answer =>
+        disk.attempt(() => readAnswer(consensus, keys, request, caller, index));
+      if (!replica.counts.mayHaveDeadlines || !coordinator.isEnabled) return read(undefined);
+      return this.#components.leaderTime.read(consensus, caller, read);
+    });
   }
 
   #read(
@@ -259,6 +266,15 @@ function refusalOf(
   } catch (thrown) {
     return DleError.from(thrown);
   }
+}
+
+function rehearsalOf(request: GetRequest | ReadRequest): (keys: RequestKeys) => void {
+  return (keys) => {
+    const asked = request.op === 'get' ? [request.key] : readKeys(request.raw);
+    for (const key of asked) keys.expect(key, true);
+    // The value of a paged string is in further records.
+    for (const key of asked) keys.describe(keys.stored(key));
+  };
 }
 
 /** Whether `key` belongs to the cluster itself and is hidden from clients. */

@@ -101,6 +101,10 @@ class MarkedTurn implements Turn {
     return this.#mark.keepsOutcomes;
   }
 
+  get writer(): number {
+    return this.#mark.writer;
+  }
+
   begin(): void {
     this.#run ??= this.#orders.admit(this.#mark);
     if (this.#run.isBroken) throw this.#orders.refusal(this.#run);

@@ -17,7 +17,9 @@ import {
   type Transaction,
   transactionsResult,
 } from '@dle/protocol';
+import type { ColdReads } from '@dle/storage/internal';
 import type { Caller } from '../access/access.js';
+import type { RehearseOnKeys } from '../keyspace/rehearsal.js';
 import type { RequestKeysOf } from '../keyspace/request-keys.js';
 import { unavailable } from '../shared/errors.js';
 import { type Batch, EntryDraft, type Settle, type Write } from '../state/batch.js';
@@ -26,6 +28,19 @@ import { PutEntries } from '../state/put-entries.js';
 import { BACKUP_KEY, EVENT_FLAGS_KEY, NOOP_KEY } from '../state/system-keys.js';
 import { lifetimeRecord } from '../time/lifetimes.js';
 import type { Evaluator } from './evaluator.js';
+
+/** The lane of all writes without an order mark. Their connections may keep them in order. */
+const UNMARKED = 'unmarked';
+
+export interface PlainWriteParts {
+  /** Undefined below `COORDINATION_LEVEL`. */
+  readonly requestKeysOf: RequestKeysOf | undefined;
+  readonly rehearse: RehearseOnKeys;
+}
+
+function laneOf({ turn }: Caller): Write['lane'] {
+  return turn?.writer ?? UNMARKED;
+}
 
 /**
  * The transactions of one request. Each one is a separate write: on a full disk, deletes succeed
@@ -97,6 +112,7 @@ export class TransactionsRequest {
 }
 
 class TransactionWrite implements Write {
+  readonly lane: Write['lane'];
   readonly #request: TransactionsRequest;
   readonly #place: number;
   readonly #transaction: Transaction;
@@ -108,6 +124,7 @@ class TransactionWrite implements Write {
     transaction: Transaction,
     evaluator: Evaluator,
   ) {
+    this.lane = laneOf(request.caller);
     this.#request = request;
     this.#place = place;
     this.#transaction = transaction;
@@ -121,6 +138,10 @@ class TransactionWrite implements Write {
     const options = { isRetry, caller, maxReadBytes };
     const outcome = this.#evaluator.evaluate(this.#transaction, batch, options);
     this.#request.evaluated(this.#place, outcome);
+  }
+
+  rehearse(round: number): void {
+    this.#evaluator.rehearse(this.#transaction, round);
   }
 
   settle(error: DleError | undefined): void {
@@ -138,17 +159,18 @@ function refusedOutcome(refusal: DleError): EncodedOutcome {
 }
 
 /**
- * Plain puts that have to be authorized, that arrived while other writes were waiting, or that end
- * a lifetime. `requestKeysOf` is undefined below `COORDINATION_LEVEL`.
+ * Plain puts that have to be authorized, that arrived while other writes were waiting, that end a
+ * lifetime, or that replace cold records.
  */
 export function putsWrite(
   request: PutRequest,
   caller: Caller,
-  requestKeysOf: RequestKeysOf | undefined,
+  { requestKeysOf, rehearse }: PlainWriteParts,
   settle: Settle,
 ): Write {
   const { puts } = request;
   const add = (batch: Batch): number => {
+    if (batch.state.looksAhead) batch.state.requireOldRecords(puts);
     const isPlain = requestKeysOf === undefined || !endsLifetime(batch.state, puts);
     const drafts = isPlain ? undefined : draftsOf(puts, batch, requestKeysOf);
     if (drafts === undefined) return batch.addPrepared(new PutEntries(puts));
@@ -156,7 +178,27 @@ export function putsWrite(
     for (const draft of drafts) batch.add(draft);
     return first;
   };
-  return indexedWrite(request, caller, settle, add, putResult);
+  return {
+    ...indexedWrite(request, caller, settle, add, putResult),
+    lane: laneOf(caller),
+    rehearse: (round) =>
+      rehearse(round, (keys) => {
+        for (const { key } of puts) {
+          keys.expect(key, false);
+          keys.isExpired(key);
+        }
+      }),
+  };
+}
+
+/** Whether one of the puts replaces a cold record. */
+export function isAnyCold(cold: ColdReads, puts: Puts): boolean {
+  for (let place = 0; place < puts.count; place++) {
+    const start = puts.payloadAt(place);
+    const key = puts.bytes.subarray(start, start + puts.keyLengthAt(place));
+    if (cold.isCold(key, false)) return true;
+  }
+  return false;
 }
 
 /** Whether one of the keys has a lifetime. */
@@ -252,24 +294,20 @@ function indexedWrite(
 
 /** A plain delete. It creates an entry even without such a key, to get a revision. */
 export class DeleteWrite implements Write {
+  readonly lane: Write['lane'];
   readonly #request: DelRequest;
   readonly #caller: Caller;
-  readonly #requestKeysOf: RequestKeysOf | undefined;
+  readonly #parts: PlainWriteParts;
   readonly #settle: Settle;
   #index = 0;
   /** Undefined if the record of the key may be damaged. */
   #existed: boolean | undefined;
 
-  /** `requestKeysOf` is undefined below `COORDINATION_LEVEL`. */
-  constructor(
-    request: DelRequest,
-    caller: Caller,
-    requestKeysOf: RequestKeysOf | undefined,
-    settle: Settle,
-  ) {
+  constructor(request: DelRequest, caller: Caller, parts: PlainWriteParts, settle: Settle) {
+    this.lane = laneOf(caller);
     this.#request = request;
     this.#caller = caller;
-    this.#requestKeysOf = requestKeysOf;
+    this.#parts = parts;
     this.#settle = settle;
   }
 
@@ -279,7 +317,7 @@ export class DeleteWrite implements Write {
     this.#caller.authorize(batch.state, this.#request);
     let draft = new EntryDraft();
     try {
-      const keys = this.#requestKeysOf?.(batch.state);
+      const keys = this.#parts.requestKeysOf?.(batch.state);
       this.#existed = keys?.delete(key) ?? batch.state.has(key);
       keys?.deleteExpired(batch);
       keys?.write(batch, draft);
@@ -291,6 +329,10 @@ export class DeleteWrite implements Write {
       this.#existed = undefined;
     }
     this.#index = batch.add(draft);
+  }
+
+  rehearse(round: number): void {
+    this.#parts.rehearse(round, (keys) => keys.expect(this.#request.key, true));
   }
 
   settle(error: DleError | undefined): void {

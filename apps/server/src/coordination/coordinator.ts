@@ -1,4 +1,5 @@
 import { type Clock, DleError, type Logger, type Random } from '@dle/common';
+import type { TimeBudget } from '@dle/common/internal';
 import {
   type DelRequest,
   type EventFlagsRequest,
@@ -14,11 +15,13 @@ import {
 import type { LogProposal, RaftNode, Role } from '@dle/raft';
 import type { SlowLog } from '@dle/redis';
 import type { LogStore } from '@dle/storage';
+import { NOT_IN_MEMORY } from '@dle/storage/internal';
 import type { Caller } from '../access/access.js';
 import { AccessWrite, type AccessWriteOptions } from '../access/access-write.js';
 import type { ObservedKeys } from '../feed/observed-keys.js';
 import { JobScheduler } from '../jobs/job-scheduler.js';
 import { Jobs } from '../jobs/jobs.js';
+import { type RehearseOnKeys, rehearse } from '../keyspace/rehearsal.js';
 import {
   type KeyState,
   type KnownTime,
@@ -31,6 +34,7 @@ import { Locks } from '../sessions/locks.js';
 import { endSession } from '../sessions/session-end.js';
 import { Sessions } from '../sessions/sessions.js';
 import { sessionEnded } from '../sessions/slots.js';
+import { type DiskRead, DiskWaits } from '../shared/disk-waits.js';
 import { unavailable, upgradeNotFinished } from '../shared/errors.js';
 import {
   ACCESS_LEVEL,
@@ -65,6 +69,8 @@ import type { LongPolls } from '../waiting/long-polls.js';
 import {
   DeleteWrite,
   endsLifetime,
+  isAnyCold,
+  type PlainWriteParts,
   putsWrite,
   settingWrite,
   TransactionsRequest,
@@ -81,6 +87,7 @@ export interface CoordinatorComponents extends WorkComponents {
   readonly logger?: Logger | undefined;
   readonly redisVersion?: string | undefined;
   readonly counts: KeyCounts;
+  readonly turns: TimeBudget;
   /** See `PatientClock`. */
   readonly patientClock: Clock;
   readonly waits: Pick<Waits, 'commitMs'>;
@@ -104,6 +111,7 @@ export interface WriteParts {
   readonly logger?: Logger | undefined;
   readonly redisVersion?: string | undefined;
   readonly requestKeysOf: RequestKeysOf;
+  readonly rehearse: RehearseOnKeys;
   readonly dayClock: DayClock;
   readonly keyStats: KeyStats;
   /** Evaluates the write, after those that wait already. */
@@ -117,6 +125,7 @@ export interface WriteParts {
 export class Coordinator {
   readonly clock: ClusterClock;
   readonly writeParts: WriteParts;
+  readonly disk: DiskWaits;
   readonly keyStats: KeyStats = new KeyStats();
   readonly #components: CoordinatorComponents;
   readonly #state: LatestState;
@@ -145,7 +154,9 @@ export class Coordinator {
     this.#state = new LatestState(store, counts);
     this.#applied = new AppliedState(store, counts);
     const isReady = (): boolean => this.#isReady();
-    this.#writes = new WriteQueue({ ...components, state: this.#state, isReady });
+    const disk = new DiskWaits(components, store.cold);
+    this.disk = disk;
+    this.#writes = new WriteQueue({ ...components, state: this.#state, disk, isReady });
     const push = this.#writes.push.bind(this.#writes);
     this.clock = new ClusterClock(components, maxDriftPercent);
     const sessions = new Sessions(components, maxDriftPercent);
@@ -157,12 +168,14 @@ export class Coordinator {
       hasRealHand: () => this.#level >= REDIS_LEVEL,
       deadlineSet: (deadline) => this.#expiry.deadlineSet(deadline),
     });
-    this.#expiry = new Expiry({ store, clock: this.clock, lifetimes, push });
+    this.#expiry = new Expiry({ store, disk, clock: this.clock, lifetimes, push });
     this.#requestKeysParts = { ...components, lifetimes, level: () => this.#level };
     const time = (): KnownTime => this.#timeNow(false);
     const requestKeysOf: RequestKeysOf = (state) =>
       new RequestKeys(this.#requestKeysParts, state, time);
-    const parts = { clock, sessions, lifetimes, requestKeysOf, push, failed };
+    const rehearse: RehearseOnKeys = (round, request) =>
+      this.#rehearse(this.#state, round, request);
+    const parts = { clock, sessions, lifetimes, requestKeysOf, rehearse, push, failed };
     const { keyStats } = this;
     this.writeParts = {
       ...parts,
@@ -172,10 +185,10 @@ export class Coordinator {
       dayClock: this.clock.day,
       keyStats,
     };
-    this.#sweeper = new PageSweeper({ clock, raft: components.raft, store, counts, push });
+    this.#sweeper = new PageSweeper({ clock, raft: components.raft, store, disk, counts, push });
     this.#locks = new Locks({ ...parts, polls });
     const appliedKeys = (): RequestKeys => this.appliedKeys(this.#timeNow(true));
-    this.#scheduler = new JobScheduler({ clock, store, counts, requestKeysOf, appliedKeys, push });
+    this.#scheduler = new JobScheduler({ ...parts, store, counts, appliedKeys });
     const jobs = new Jobs({ clock, counts, appliedKeys });
     this.#evaluator = new Evaluator({ ...parts, locks: this.#locks, jobs, slowLog });
     const { observed } = components;
@@ -225,19 +238,31 @@ export class Coordinator {
     return this.#state.keysIn(SYSTEM_KEYS, 1)[0];
   }
 
-  /** Whether the puts can go directly to the log: they overtake no write, and end no lifetime. */
+  /**
+   * Whether the puts can go directly to the log: they overtake no write, end no lifetime, and
+   * replace no cold record.
+   */
   arePlain(puts: Puts): boolean {
-    return this.#writes.isIdle && !endsLifetime(this.#state, puts);
+    if (!this.#writes.isIdle) return false;
+    const { cold } = this.disk;
+    if (cold.isLikely && isAnyCold(cold, puts)) return false;
+    try {
+      return !this.#state.mayHaveLifetimes || !this.#endsLifetime(puts);
+    } catch (thrown) {
+      if (thrown !== NOT_IN_MEMORY) throw thrown;
+      cold.loadMissing();
+      return false;
+    }
   }
 
   put(request: PutRequest, caller: Caller, settle: Settle): void {
-    this.#writes.push(putsWrite(request, caller, this.#requestKeysOf, settle));
+    this.#writes.push(putsWrite(request, caller, this.#plainParts(), settle));
   }
 
   /** @throws DleError `DLE_INVALID_ARGUMENT` if the key belongs to the cluster itself */
   delete(request: DelRequest, caller: Caller, settle: Settle): void {
     if (this.isEnabled) refuseSystemKey(request.key);
-    this.#writes.push(new DeleteWrite(request, caller, this.#requestKeysOf, settle));
+    this.#writes.push(new DeleteWrite(request, caller, this.#plainParts(), settle));
   }
 
   /** `isRetry`: the client may have sent the request before. */
@@ -267,6 +292,14 @@ export class Coordinator {
   /** Returns the applied keys for a request that only reads. */
   appliedKeys(time: KnownTime, state: KeyState = this.#applied): RequestKeys {
     return new RequestKeys(this.#requestKeysParts, state, time);
+  }
+
+  /** See `DiskWaits.read`. `request` is the rehearsal of the read, on the applied keys. */
+  read<T>(
+    request: (keys: RequestKeys) => void,
+    run: (read: DiskRead) => T | Promise<T>,
+  ): T | Promise<T> {
+    return this.disk.read(run, (round) => this.#rehearse(this.#applied, round, request));
   }
 
   /** Whether this node leads, and has taken over the sessions and deadlines. */
@@ -465,8 +498,18 @@ export class Coordinator {
     return levelOf(this.#components.raft.core.configuration?.configuration);
   }
 
-  get #requestKeysOf(): RequestKeysOf | undefined {
-    return this.isEnabled ? this.writeParts.requestKeysOf : undefined;
+  #plainParts(): PlainWriteParts {
+    const { requestKeysOf, rehearse } = this.writeParts;
+    return { requestKeysOf: this.isEnabled ? requestKeysOf : undefined, rehearse };
+  }
+
+  #endsLifetime(puts: Puts): boolean {
+    return this.disk.attempt(() => endsLifetime(this.#state, puts), undefined);
+  }
+
+  #rehearse(state: KeyState, round: number, request: (keys: RequestKeys) => void): void {
+    const components = { ...this.#requestKeysParts, cold: this.disk.cold };
+    rehearse(components, { state, time: this.ownTime() }, round, request);
   }
 
   /** Notes a new stamp of the leader at once, so that this node's clock is not late. */

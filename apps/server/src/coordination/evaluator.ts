@@ -27,10 +27,12 @@ import {
   type Transaction,
 } from '@dle/protocol';
 import type { SlowLog } from '@dle/redis';
+import { NOT_IN_MEMORY } from '@dle/storage/internal';
 import type { Caller } from '../access/access.js';
 import { authorizeTransaction } from '../access/permissions.js';
 import { noteIfSlow } from '../access/slow-calls.js';
 import type { Jobs, JobsEvaluation } from '../jobs/jobs.js';
+import type { RehearseOnKeys } from '../keyspace/rehearsal.js';
 import type { RequestKeys, RequestKeysOf } from '../keyspace/request-keys.js';
 import type { Locks } from '../sessions/locks.js';
 import { endSession } from '../sessions/session-end.js';
@@ -44,6 +46,7 @@ import type { StoredLifetime } from '../state/lifetime-records.js';
 import { clientKeysIn, encodeNumber, refuseSystemKey, sessionKey } from '../state/system-keys.js';
 import type { Lifetimes } from '../time/lifetimes.js';
 import { canStillBeMet, findFailedCondition, firstKeyIn } from './conditions.js';
+import { expectKeysOf } from './expected-keys.js';
 
 /**
  * Refusals that answer the call. If an earlier copy of the request may still arrive, they are
@@ -67,6 +70,7 @@ export interface EvaluatorComponents {
   readonly locks: Locks;
   readonly jobs: Jobs;
   readonly requestKeysOf: RequestKeysOf;
+  readonly rehearse: RehearseOnKeys;
   /** Called when the store could not be read. */
   readonly failed: (error: DleError) => void;
 }
@@ -113,6 +117,11 @@ export class Evaluator {
     return outcome;
   }
 
+  /** See `Write.rehearse`. */
+  rehearse(transaction: Transaction, round: number): void {
+    this.#components.rehearse(round, (keys) => expectKeysOf(transaction, keys));
+  }
+
   #outcomeOf(
     transaction: Transaction,
     batch: Batch,
@@ -138,6 +147,7 @@ export class Evaluator {
       caller.check(batch.state, (permissions) => authorizeTransaction(permissions, transaction));
       if (slot?.isNew === true && first?.type !== 'release') sessions.checkSlotLimit();
       outcome = this.#execute(transaction, { batch, draft, call, maxReadBytes });
+      draft.requireOldRecords(batch.state);
     } catch (thrown) {
       if (!isDleError(thrown, ...REFUSALS)) return this.#refuse(batch, caller, thrown);
       draft = new EntryDraft();
@@ -185,6 +195,7 @@ export class Evaluator {
    * repaired.
    */
   #refusalFor(thrown: unknown): DleError {
+    if (thrown === NOT_IN_MEMORY) throw thrown;
     const error = DleError.from(thrown);
     if (!isUnreadable(error)) return error;
     this.#components.failed(error);

@@ -9,6 +9,7 @@ import {
   type Transaction,
   transactionsResult,
 } from '@dle/protocol';
+import { NOT_IN_MEMORY } from '@dle/storage/internal';
 import type { Caller } from '../access/access.js';
 import { type ObservedKeys, onlyKey } from '../feed/observed-keys.js';
 import { slotReused } from '../sessions/slots.js';
@@ -111,7 +112,8 @@ export class WaitingTransactions {
   }
 
   /**
-   * Returns the write of the transaction if it need not wait any longer. Used by `Attempt`.
+   * Returns the write of the transaction if it need not wait any longer. `Attempt` evaluates it,
+   * and then calls `leave`.
    */
   attempt(waiter: Waiter, batch: Batch): Write | undefined {
     const { clock, evaluator, polls } = this.#components;
@@ -122,6 +124,7 @@ export class WaitingTransactions {
     try {
       if (!isOver) condition = evaluator.awaited(transaction, caller, batch.state);
     } catch (thrown) {
+      if (thrown === NOT_IN_MEMORY) throw thrown;
       this.#askAgain(waiter, DleError.from(thrown));
       return undefined;
     }
@@ -129,9 +132,16 @@ export class WaitingTransactions {
       this.#park(waiter, condition);
       return undefined;
     }
-    this.#remove(waiter);
     const request = { transactions: [transaction], isRetry, caller };
     return new TransactionsRequest(request, evaluator, settle).writes[0];
+  }
+
+  leave(waiter: Waiter): void {
+    this.#remove(waiter);
+  }
+
+  rehearse({ transaction }: Waiter, round: number): void {
+    this.#components.evaluator.rehearse(transaction, round);
   }
 
   #evaluate(waiter: Waiter): void {
@@ -167,9 +177,32 @@ class Attempt implements Write {
     this.#waiter = waiter;
   }
 
+  /** The transactions that wait for the same condition keep their order. */
+  get lane(): string | undefined {
+    const [first] = this.#waiter.transaction.conditions;
+    return first && nameOf(first);
+  }
+
   evaluate(batch: Batch): void {
-    this.#write ??= this.#waiting.attempt(this.#waiter, batch);
-    this.#write?.evaluate(batch);
+    const write = this.#write ?? this.#waiting.attempt(this.#waiter, batch);
+    if (write === undefined) return;
+    let isCold = false;
+    try {
+      write.evaluate(batch);
+    } catch (thrown) {
+      isCold = thrown === NOT_IN_MEMORY;
+      throw thrown;
+    } finally {
+      // After a wait for the disk, its conditions may no longer be met.
+      if (!isCold) {
+        this.#write = write;
+        this.#waiting.leave(this.#waiter);
+      }
+    }
+  }
+
+  rehearse(round: number): void {
+    this.#waiting.rehearse(this.#waiter, round);
   }
 
   settle(error: DleError | undefined): void {

@@ -9,6 +9,7 @@ import {
   WORKER,
 } from '@dle/protocol';
 import type { LogStore } from '@dle/storage';
+import type { RehearseOnKeys } from '../keyspace/rehearsal.js';
 import type { RequestKeys, RequestKeysOf } from '../keyspace/request-keys.js';
 import { thresholds } from '../shared/thresholds.js';
 import { type Batch, EntryDraft, type Write } from '../state/batch.js';
@@ -27,6 +28,7 @@ export interface JobSchedulerComponents {
   readonly store: LogStore;
   readonly counts: KeyCounts;
   readonly requestKeysOf: RequestKeysOf;
+  readonly rehearse: RehearseOnKeys;
   readonly appliedKeys: () => RequestKeys;
   readonly push: (write: Write) => void;
 }
@@ -140,10 +142,14 @@ export class JobScheduler {
   /** Writes one entry with moves from `first` on. Resolves with the next move when it is applied. */
   #write(moves: readonly Move[], first: number): Promise<number> {
     let at = first;
-    const evaluate = (batch: Batch): void => {
-      const keys = this.#components.requestKeysOf(batch.state);
+    const run = (keys: RequestKeys): void => {
       const end = Math.min(moves.length, first + thresholds.movedJobs);
       for (at = first; at < end && keys.bytes < MAX_ENTRY_BYTES; at++) moves[at]!.run(keys);
+    };
+    const rehearse = (round: number): void => this.#components.rehearse(round, run);
+    const evaluate = (batch: Batch): void => {
+      const keys = this.#components.requestKeysOf(batch.state);
+      run(keys);
       keys.deleteExpired(batch);
       const draft = new EntryDraft();
       keys.write(batch, draft);
@@ -151,7 +157,7 @@ export class JobScheduler {
     };
     return new Promise((resolve, reject) => {
       const settle = (error: unknown): void => (error === undefined ? resolve(at) : reject(error));
-      this.#components.push({ evaluate, settle });
+      this.#components.push({ evaluate, rehearse, settle });
     });
   }
 }

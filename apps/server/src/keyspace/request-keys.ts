@@ -40,6 +40,7 @@ import {
   type Deadline,
   databaseOf,
   isSystemKey,
+  lifetimeLookupKey,
   type Moment,
   refuseSystemKey,
 } from '../state/system-keys.js';
@@ -64,6 +65,10 @@ export interface KeyState {
   keyCount(database: number): number;
   /** Only the state of the leader's writes has them. */
   readonly innerPages?: InnerPageCache;
+  /** Set for a rehearsal or a read in slices. See `ColdReads.expect`. */
+  expect?(key: Uint8Array, isWhole: boolean): boolean;
+  /** Set for a read in slices. See `ReadAhead`. */
+  walking?(walk: object, lookAhead: () => void): void;
   readonly scriptCount: number;
   /** False if no key has a time to live, an owner or members. */
   readonly mayHaveLifetimes: boolean;
@@ -257,6 +262,17 @@ export class RequestKeys {
 
   hasChanged(key: Uint8Array): boolean {
     return this.#changeOf(key) !== undefined;
+  }
+
+  /** In a rehearsal: says that the request will read `key`, or without `isWhole` replace it. */
+  expect(key: Uint8Array, isWhole: boolean): void {
+    this.#state.expect?.(key, isWhole);
+    if (key.length <= MAX_OWNED_KEY_BYTES) this.#state.expect?.(lifetimeLookupKey(key), true);
+  }
+
+  /** Does the same for the keys that the request has changed. */
+  expectChanged(): void {
+    for (const { key } of this.#changes?.values() ?? []) this.expect(key, false);
   }
 
   /** Reads a key as it was before the changes of this request. */
@@ -564,6 +580,7 @@ export class RequestKeys {
   #pagesHost(): CollectionsHost {
     return {
       view: (key) => this.#state.view(key),
+      state: this.#state,
       spend: (work) => this.work.spend(work),
       changing: (bytes) => this.noteChange(bytes),
       keepsOldFormats: this.keepsOldFormats,

@@ -314,6 +314,8 @@ export class CommandRunner {
       isGone,
       late,
       parts,
+      // Blocked clients that were woken together keep their order.
+      isGroup: parts !== undefined && !isWoken({ steps }),
     };
   }
 }

@@ -33,6 +33,7 @@ import { waitForReadIndex } from '../consensus/read-index.js';
 import type { KeyState, RequestKeys } from '../keyspace/request-keys.js';
 import { readReplies, readSteps, writeReplies, writeSteps } from '../redis-steps/encoding.js';
 import { NEEDS_LEADER, RedisKeyspace } from '../redis-steps/redis-keyspace.js';
+import { StepsRehearsal } from '../redis-steps/rehearse-steps.js';
 import {
   type Run,
   runSteps,
@@ -139,6 +140,7 @@ export class Commands implements MemberCommands {
       from,
       readsWhole: request.readsWhole || isOutdated,
       memberScale: consensus.transport.peer(node ?? 0)?.report?.memoryScale,
+      isGroup: request.isGroup,
       countSubscribers: this.countSubscribers,
     };
     this.running.write(consensus, whole, settle, node);
@@ -180,7 +182,10 @@ export class Commands implements MemberCommands {
     const { raft, replica } = consensus;
     await waitForReadIndex(raft, raft.isLeader ? 'linearizable' : 'follower');
     await new Promise<void>((resolve) => whenTime(this.#components, resolve));
-    return this.#readKeys(consensus, caller, (keyspace, permissions) => {
+    const rehearse = (keyspace: RequestKeys): void => {
+      for (const key of keys) keyspace.expect(databaseKey(database, key), true);
+    };
+    return this.#readKeys(consensus, caller, rehearse, (keyspace, permissions) => {
       const seenAt = replica.store.appliedIndex;
       keyspace.hasDatabases = true;
       const watched = keys.map((key) => {
@@ -249,7 +254,12 @@ export class Commands implements MemberCommands {
   }
 
   #read(consensus: Consensus, call: StepsCall, settle: SettleSteps): void {
-    const { raft } = consensus;
+    const { raft, replica } = consensus;
+    // The read would wait for the old records of keys that others have written.
+    if (!raft.isLeader && replica.store.cold.delaysEntries) {
+      this.#write(consensus, call, settle);
+      return;
+    }
     const fail = (thrown: unknown): void => {
       const error = DleError.from(thrown);
       if (error === NEEDS_LEADER) {
@@ -264,23 +274,23 @@ export class Commands implements MemberCommands {
       this.#components.toClientError(error);
       this.#write(consensus, { ...call, readsWhole: true }, settle);
     };
-    const { busy } = this.#components;
     const succeed = (run: Run): void => {
       consensus.coordinator.keyStats.addLookups(run.keyspace);
       settle(undefined, run);
+    };
+    let rehearsal: StepsRehearsal | undefined;
+    const rehearse = (keys: RequestKeys): void => {
+      rehearsal ??= new StepsRehearsal(this.#components);
+      rehearsal.run(keys, call);
     };
     const attempt = (): void => {
       let result: Run | Promise<Run>;
       try {
         // Steps that only read change nothing, so the same keyspace serves a second beginning.
-        result = this.#readKeys(consensus, call.caller, (keys, permissions) => {
-          const begin = () => new RedisKeyspace(keys, permissions, this.#components);
-          busy.begin();
-          try {
-            return runSteps(call, begin);
-          } finally {
-            busy.end();
-          }
+        result = this.#readKeys(consensus, call.caller, rehearse, (keys, permissions) => {
+          const begin = () =>
+            new RedisKeyspace(keys, permissions, rehearsal?.components() ?? this.#components);
+          return runSteps(call, begin);
         });
       } catch (thrown) {
         fail(thrown);
@@ -314,9 +324,12 @@ export class Commands implements MemberCommands {
       };
       const open = (keys: RequestKeys, permissions: Permissions | undefined): SlicedRead => {
         const keyspace = new RedisKeyspace(keys, permissions, this.#components);
-        return new SlicedRead(this.#components, state!, keyspace, { step: steps[0]!, protocol });
+        const components = { ...this.#components, disk: consensus.coordinator.disk };
+        return new SlicedRead(components, state!, keyspace, { step: steps[0]!, protocol });
       };
-      return (await this.#readKeys(consensus, caller, open, pin)).begin();
+      const rehearse = (keys: RequestKeys): void =>
+        new StepsRehearsal(this.#components).run(keys, { steps: steps.slice(0, 1), protocol });
+      return (await this.#readKeys(consensus, caller, rehearse, open, pin)).begin();
     };
     begin().then(
       (result) => settle(undefined, result),
@@ -341,6 +354,7 @@ export class Commands implements MemberCommands {
   #readKeys<T>(
     consensus: Consensus,
     caller: Caller,
+    rehearse: (keys: RequestKeys) => void,
     read: (keys: RequestKeys, permissions: Permissions | undefined) => T,
     stateOf?: () => KeyState,
   ): T | Promise<T> {
@@ -352,7 +366,11 @@ export class Commands implements MemberCommands {
       });
       return result!;
     };
-    return this.#components.leaderTime.read(consensus, caller, checked, stateOf);
+    const { coordinator } = consensus;
+    const { leaderTime } = this.#components;
+    return coordinator.read(rehearse, (disk) =>
+      leaderTime.read(consensus, caller, (keys) => disk.attempt(() => checked(keys)), stateOf),
+    );
   }
 
   /** A connection has one call at a time, so there is no order to keep. */
@@ -412,6 +430,7 @@ export class Commands implements MemberCommands {
       from: isOutdated ? undefined : stepsCall.from,
       parcel: sent,
       readsWhole: hasParcels ? stepsCall.readsWhole : undefined,
+      isGroup: stepsCall.isGroup && knowsGroups(consensus),
       forwarded: false,
     };
     const waitMs = hasParcels ? 0 : this.#oldLeaderMs;
@@ -430,6 +449,11 @@ export class Commands implements MemberCommands {
     requireCoordination(consensus);
     return consensus;
   }
+}
+
+/** Releases whose nodes report no health refuse the field `isGroup`. */
+function knowsGroups({ raft, transport }: Consensus): boolean {
+  return transport.peer(raft.core.leader)?.report?.health !== undefined;
 }
 
 function leaderChanged(): DleError {

@@ -3,7 +3,7 @@ import type { Step } from '@dle/redis';
 import { isOnPart } from '@dle/redis/internal';
 import type { Replica } from '../replica/replica.js';
 import { stringIn } from '../state/lifetime-records.js';
-import { databaseKey } from '../state/system-keys.js';
+import { databaseKey, lifetimeLookupKey } from '../state/system-keys.js';
 import { lifetimeRecord } from '../time/lifetimes.js';
 
 /** Knows from the applied state which strings are too long for watches, which see only a label. */
@@ -26,6 +26,7 @@ export class LongStrings {
     try {
       const index = replica.store.appliedIndex;
       if (this.#last?.index !== index || !equalBytes(this.#last.key, key)) {
+        if (replica.store.cold.isCold(lifetimeLookupKey(key), true)) return false;
         const record = lifetimeRecord(replica.state, key);
         const length = (record && stringIn(record.value))?.head.length ?? 0;
         this.#last = { key: Uint8Array.from(key), index, isLong: length > MAX_VALUE_BYTES };

@@ -1,10 +1,11 @@
 import { DleError, EMPTY_BYTES } from '@dle/common';
-import { inTurns, type Sliced } from '@dle/common/internal';
+import { nextTurn } from '@dle/common/internal';
 import type { Protocol, ReplyRest, Step } from '@dle/redis';
 import { readInSlices } from '@dle/redis/internal';
 import type { ApiParts } from '../api/client-api.js';
 import type { RedisKeyspace } from '../redis-steps/redis-keyspace.js';
 import type { StepsResult } from '../redis-steps/steps-write.js';
+import { type DiskWaits, Rounds } from '../shared/disk-waits.js';
 import type { PinnedState } from '../state/pinned-state.js';
 
 /**
@@ -13,7 +14,12 @@ import type { PinnedState } from '../state/pinned-state.js';
  */
 const IDLE_MS = 300_000;
 
-type Components = Pick<ApiParts, 'busy' | 'clock' | 'toClientError' | 'turns'>;
+/** Each wait in front of a slice loads one more level of a tree. */
+const MAX_WAITS = 8;
+
+interface Components extends Pick<ApiParts, 'busy' | 'clock' | 'toClientError' | 'turns'> {
+  readonly disk: DiskWaits;
+}
 
 /** A read of many members. It sees one moment, and goes on only as fast as its client reads. */
 export class SlicedRead implements ReplyRest {
@@ -22,6 +28,11 @@ export class SlicedRead implements ReplyRest {
   readonly #keyspace: RedisKeyspace;
   readonly #slices: Iterator<Uint8Array>;
   readonly #first: Uint8Array | undefined;
+  /** Each expects the next pages of a walk through a collection. */
+  #walks: readonly (() => void)[] = [];
+  /** The waits for the disk since the last slice. */
+  #waits = 0;
+  #failure: unknown;
   #hasMoved = true;
   #isClosed = false;
   #cancelTimer: () => void = () => {};
@@ -43,7 +54,13 @@ export class SlicedRead implements ReplyRest {
   /** Resolves with the first bytes of the reply. Until then, an error can take its place. */
   async begin(): Promise<StepsResult> {
     await this.#state.prepare();
-    const first = await inTurns(this.#components, this.#findFirst());
+    const { clock, turns } = this.#components;
+    let first = this.#first;
+    while (first?.length === 0) {
+      const wait = this.ready() ?? (turns.hasTime(clock.now()) ? undefined : nextTurn(turns));
+      await wait;
+      if (this.#waits === 0) first = this.#read();
+    }
     this.#review();
     return { replies: [first ?? EMPTY_BYTES], slices: this };
   }
@@ -60,25 +77,36 @@ export class SlicedRead implements ReplyRest {
     }
   }
 
+  ready(): Promise<void> | undefined {
+    const { disk } = this.#components;
+    if (this.#isClosed || this.#failure !== undefined || !disk.cold.isLikely) return undefined;
+    const wanted = disk.missing(new Rounds(), () => {
+      this.#keyspace.keys.beginStep();
+      if (this.#waits < MAX_WAITS) for (const lookAhead of this.#walks) lookAhead();
+    });
+    this.#waits = wanted.size === 0 ? 0 : this.#waits + 1;
+    if (wanted.size === 0) return undefined;
+    return disk.load(wanted).catch((thrown: unknown) => {
+      this.#failure = thrown;
+      this.#waits = 0;
+    });
+  }
+
   close(): void {
     this.#isClosed = true;
     this.#cancelTimer();
     this.#state.close();
   }
 
-  *#findFirst(): Sliced<Uint8Array | undefined> {
-    let first = this.#first;
-    for (; first?.length === 0; first = this.#read()) yield;
-    return first;
-  }
-
   #read(): Uint8Array | undefined {
+    if (this.#failure !== undefined) throw this.#failure;
     this.#keyspace.keys.beginStep();
     // The first slice looks up all keys, which can be many.
     const { busy } = this.#components;
     busy.begin();
     try {
       const { done, value } = this.#slices.next();
+      this.#walks = this.#state.takeWalks();
       return done ? undefined : value;
     } finally {
       busy.end();

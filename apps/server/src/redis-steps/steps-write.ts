@@ -11,11 +11,13 @@ import {
   type Step,
 } from '@dle/redis';
 import { checkReplyFits, hasScript, isFlush, readInSlices } from '@dle/redis/internal';
+import { NOT_IN_MEMORY } from '@dle/storage/internal';
 import type { Caller } from '../access/access.js';
 import type { Permissions } from '../access/permissions.js';
 import type { WriteParts } from '../coordination/coordinator.js';
 import type { RequestKeys } from '../keyspace/request-keys.js';
 import { keepBytes, keepOverflow, overflowOf, type Slot, slotOf } from '../sessions/slots.js';
+import { unavailable } from '../shared/errors.js';
 import { thresholds } from '../shared/thresholds.js';
 import { type Batch, EntryDraft, type Write } from '../state/batch.js';
 import { LargeDraft, needsUpgrade } from '../state/large-draft.js';
@@ -23,6 +25,7 @@ import { isUnreadable, type LatestState } from '../state/latest-state.js';
 import { FLUSH_KEY } from '../state/system-keys.js';
 import { joinReplies, readReplies } from './encoding.js';
 import { type LeaderParts, RedisKeyspace } from './redis-keyspace.js';
+import { StepsRehearsal } from './rehearse-steps.js';
 import { watchedBy } from './watched-keys.js';
 
 /** The replies in a slot are the value of a record. */
@@ -49,6 +52,8 @@ export interface StepsCall {
   readonly readsWhole?: boolean | undefined;
   /** The memory of the member that has forwarded the call. Each reply has to fit there. */
   readonly memberScale?: MemoryScale | undefined;
+  /** Whether the steps are those of several clients. None of them waits for the disk here. */
+  readonly isGroup?: boolean | undefined;
   readonly countSubscribers: LeaderParts['countSubscribers'];
   /** Called at the leader when the steps have run, before their entry is committed. */
   readonly evaluated?: (() => void) | undefined;
@@ -176,6 +181,7 @@ class StepsWrite implements Write {
   readonly #settle: SettleSteps;
   #call: StepsCall;
   #result: StepsResult | undefined;
+  #rehearsal: StepsRehearsal | undefined;
   #hasCleared = false;
   #clearsLittle = false;
 
@@ -186,6 +192,31 @@ class StepsWrite implements Write {
   }
 
   evaluate(batch: Batch): void {
+    try {
+      this.#evaluate(batch);
+    } catch (thrown) {
+      // The node of a group then sends the steps of each client alone.
+      const isRefused = thrown !== NOT_IN_MEMORY || (this.#call.isGroup && !this.#call.isRetry);
+      if (!isRefused) throw thrown;
+      this.#call.evaluated?.();
+      throw thrown === NOT_IN_MEMORY ? unavailable(NOT_IN_MEMORY.message) : thrown;
+    }
+    this.#call.evaluated?.();
+  }
+
+  rehearse(round: number): void {
+    const { dayClock, rehearse } = this.#components;
+    this.#rehearsal ??= new StepsRehearsal(this.#components);
+    const leader = { dayClock, countSubscribers: this.#call.countSubscribers };
+    rehearse(round, (keys) => {
+      for (const step of this.#call.steps) {
+        for (const watched of watchedBy(step)) keys.expect(watched.key, true);
+      }
+      this.#rehearsal!.run(keys, this.#call, leader);
+    });
+  }
+
+  #evaluate(batch: Batch): void {
     const { caller, call, from } = this.#call;
     const slot = call && slotOf(batch.state, call);
     // Before the caller is checked: the steps have run, even if its token was revoked meanwhile.
@@ -199,12 +230,8 @@ class StepsWrite implements Write {
     }
     if (slot?.isNew === true) this.#components.sessions.checkSlotLimit();
     caller.requireWaiting();
-    try {
-      if (!caller.isChecked) this.#run(batch, slot, undefined);
-      else caller.check(batch.state, (permissions) => this.#run(batch, slot, permissions));
-    } finally {
-      this.#call.evaluated?.();
-    }
+    if (!caller.isChecked) this.#run(batch, slot, undefined);
+    else caller.check(batch.state, (permissions) => this.#run(batch, slot, permissions));
   }
 
   settle(error: DleError | undefined): void {
@@ -231,7 +258,8 @@ class StepsWrite implements Write {
       const keys = requestKeysOf(state);
       if (batch.isDiskFull) keys.scripts.isDiskFull = true;
       keys.weighs = batch.isDiskFull;
-      const keyspace = new RedisKeyspace(keys, permissions, this.#components, leader);
+      const components = this.#rehearsal?.components() ?? this.#components;
+      const keyspace = new RedisKeyspace(keys, permissions, components, leader);
       keyspace.clearsLittle = this.#clearsLittle || batch.isDiskFull;
       return keyspace;
     };
@@ -244,6 +272,7 @@ class StepsWrite implements Write {
       keys?.deleteExpired(batch);
       if (hasCleared && !keys!.keepsOldFormats) draft.delete(FLUSH_KEY);
       keys?.write(batch, draft, events);
+      draft.requireOldRecords(state);
     } catch (thrown) {
       const error = DleError.from(thrown);
       if (error.code !== 'DLE_LIMIT') throw error;

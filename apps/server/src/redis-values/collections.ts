@@ -1,7 +1,7 @@
 import { EMPTY_BYTES, equalBytes } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
 import { Collection, type CollectionHost, type CollectionType } from '@dle/redis';
-import type { InnerPages } from '@dle/redis/internal';
+import type { InnerPages, ReadAhead } from '@dle/redis/internal';
 import { thresholds } from '../shared/thresholds.js';
 import type { Batch, EntryDraft } from '../state/batch.js';
 import type { InnerPageCache } from '../state/inner-page-cache.js';
@@ -11,9 +11,15 @@ import { abandonedKey, encodeSubtrees } from './abandoned-pages.js';
 
 const NO_ID = new Uint8Array(ID_BYTES);
 
+/** A state whose pages may be cold. See `KeyState`. */
+export interface ExpectingState extends Pick<ReadAhead, 'walking'> {
+  expect?(key: Uint8Array, isWhole: boolean): boolean;
+}
+
 /** What collections need of the keys of a request. */
 export interface CollectionsHost extends Pick<CollectionHost, 'spend' | 'changing'> {
   view(key: Uint8Array): Uint8Array | undefined;
+  readonly state: ExpectingState;
   /** A leader of release 0.2.0 would misread the record of abandoned pages, and patches. */
   readonly keepsOldFormats: boolean;
   /** A patch frees nothing, so a full disk gets whole pages. */
@@ -117,6 +123,7 @@ class PagesHost implements CollectionHost {
   readonly changing: CollectionHost['changing'];
   /** Undefined until the collection is stored. */
   readonly id: Uint8Array | undefined;
+  readonly readAhead: ReadAhead | undefined;
   innerPages: InnerPages | undefined;
   readonly #view: CollectionsHost['view'];
 
@@ -127,11 +134,17 @@ class PagesHost implements CollectionHost {
     this.changing = host.changing;
     this.id = id;
     this.#view = host.view;
+    this.readAhead = id && host.state.expect && readAheadOf(host.state, id);
   }
 
   page(number: number): Uint8Array | undefined {
     return this.id && this.#view(pageKey(this.id, number, lookupKey));
   }
+}
+
+function readAheadOf(state: ExpectingState, id: Uint8Array): ReadAhead {
+  const expect = (number: number): boolean => state.expect!(pageKey(id, number, lookupKey), true);
+  return state.walking ? { expect, walking: state.walking.bind(state) } : { expect };
 }
 
 function idOf({ host }: Collection): Uint8Array | undefined {
@@ -152,13 +165,22 @@ export function isSameCollection(one: Collection, other: Collection): boolean {
 export function dropPages(batch: Batch, draft: EntryDraft, { id, head }: StoredCollection): number {
   const { lastPage, pageCount, mayHavePatches } = Collection.summaryOf(head);
   if (pageCount === 0) return 0;
-  if (lastPage > thresholds.fewPages || draft.records > thresholds.manyRecords) {
+  const first = mayHavePatches ? -lastPage : 1;
+  const isMany = lastPage > thresholds.fewPages || draft.records > thresholds.manyRecords;
+  if (isMany || hasColdPage(batch, id, first, lastPage)) {
     draft.putFreeing(droppedKey(id), EMPTY_BYTES);
     return (pageCount * thresholds.collectionPageBytes) / 2;
   }
-  for (let number = mayHavePatches ? -lastPage : 1; number <= lastPage; number++) {
+  for (let number = first; number <= lastPage; number++) {
     const key = pageKey(id, number);
     if (batch.state.has(key)) draft.delete(key);
   }
   return 0;
+}
+
+function hasColdPage({ state }: Batch, id: Uint8Array, first: number, last: number): boolean {
+  for (let number = first; number <= last; number++) {
+    if (state.isCold(pageKey(id, number, lookupKey))) return true;
+  }
+  return false;
 }

@@ -1,7 +1,9 @@
 import type { Clock } from '@dle/common';
 import type { LogProposal, RaftNode } from '@dle/raft';
 import { Collection } from '@dle/redis';
+import type { Subtree } from '@dle/redis/internal';
 import type { LogStore } from '@dle/storage';
+import type { DiskWaits } from '../shared/disk-waits.js';
 import { thresholds } from '../shared/thresholds.js';
 import { type Batch, EntryDraft, evaluated, type Write } from '../state/batch.js';
 import type { KeyCounts } from '../state/key-counts.js';
@@ -24,6 +26,8 @@ import {
 const STRINGS_MS = 5_000;
 /** Watches get the last revisions of a deleted string for this time or twice that, in milliseconds. */
 const HISTORY_MS = 300_000;
+/** So many of the next pages of a trim are loaded from the disk at once. */
+const LOADED_PAGES = 256;
 
 type Range = { gte: Uint8Array; lt: Uint8Array };
 
@@ -31,6 +35,7 @@ export interface PageSweeperComponents {
   readonly clock: Clock;
   readonly raft: Pick<RaftNode<LogProposal>, 'refusal' | 'core'>;
   readonly store: LogStore;
+  readonly disk: DiskWaits;
   readonly counts: Pick<KeyCounts, 'dropped' | 'endedStrings'>;
   readonly push: (write: Write) => void;
 }
@@ -120,17 +125,30 @@ export class PageSweeper {
   }
 
   async #sweepSubtrees(record: Uint8Array, signal: AbortSignal): Promise<void> {
-    for (let isDone = false; !isDone; ) {
+    const id = idInAbandoned(record);
+    let left: readonly Subtree[] = [];
+    do {
+      const next = left.slice(-LOADED_PAGES);
+      const keys = next.flatMap(({ number }) => [pageKey(id, number), pageKey(id, -number)]);
+      await this.#load(keys, true);
       signal.throwIfAborted();
       await evaluated(this.#components.push, (batch: Batch) => {
-        isDone = deleteSomeSubtrees(batch, record);
+        left = deleteSomeSubtrees(batch, record);
       });
-    }
+    } while (left.length > 0);
   }
 
-  #delete(keys: readonly Uint8Array[], signal: AbortSignal): Promise<void> {
+  /** Applying a delete reads the old record, and every read waits for that. */
+  #load(keys: readonly Uint8Array[], isWhole: boolean): Promise<void> | undefined {
+    const { disk } = this.#components;
+    for (const key of keys) disk.cold.expect(key, isWhole);
+    return disk.loadMissing();
+  }
+
+  async #delete(keys: readonly Uint8Array[], signal: AbortSignal): Promise<void> {
+    await this.#load(keys, false);
     signal.throwIfAborted();
-    return evaluated(this.#components.push, (batch: Batch) => {
+    await evaluated(this.#components.push, (batch: Batch) => {
       const draft = new EntryDraft();
       for (const key of keys) draft.delete(key);
       batch.add(draft);
@@ -138,19 +156,20 @@ export class PageSweeper {
   }
 }
 
-/** Adds an entry that deletes pages and notes which subtrees are left. Returns whether none is. */
-function deleteSomeSubtrees(batch: Batch, record: Uint8Array): boolean {
+/** Adds an entry that deletes pages, up to a cold one. Returns the subtrees that are left. */
+function deleteSomeSubtrees(batch: Batch, record: Uint8Array): Subtree[] {
   const value = batch.state.view(record);
-  if (value === undefined) return true;
+  if (value === undefined) return [];
   const id = idInAbandoned(record);
   const left = decodeSubtrees(value);
   const draft = new EntryDraft();
   for (let pages = 1; pages + 1 < thresholds.sweptRecords && left.length > 0; pages++) {
-    const { number, height } = left.pop()!;
-    const key = pageKey(id, number);
+    const { number, height } = left.at(-1)!;
+    const [key, patchKey] = [pageKey(id, number), pageKey(id, -number)];
+    if (pages > 1 && (batch.state.isCold(key) || batch.state.isCold(patchKey))) break;
+    left.pop();
     // The whole collection may have been deleted meanwhile.
     if (!batch.state.has(key)) continue;
-    const patchKey = pageKey(id, -number);
     const patch = batch.state.view(patchKey);
     if (height > 0) left.push(...Collection.subtreesOf(batch.state.view(key)!, height, patch));
     draft.delete(key);
@@ -161,5 +180,5 @@ function deleteSomeSubtrees(batch: Batch, record: Uint8Array): boolean {
   if (left.length === 0) draft.delete(record);
   else draft.putFreeing(record, encodeSubtrees(left));
   batch.add(draft);
-  return left.length === 0;
+  return left;
 }

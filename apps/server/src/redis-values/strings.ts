@@ -7,6 +7,7 @@ import type { Batch, EntryDraft } from '../state/batch.js';
 import { type StoredLifetime, type StoredPages, stringIn } from '../state/lifetime-records.js';
 import { KEPT_BASE, STRING_LABEL, valueOfString } from '../state/string-records.js';
 import { endedStringKey, isSystemKey, stringId, stringPageKey } from '../state/system-keys.js';
+import type { ExpectingState } from './collections.js';
 
 /** Every member has so much of the log, unless it was told otherwise: see `LogRetention`. */
 const RECENT_BYTES: number = memoryScale.ofBuffers(32 * 1024 * 1024);
@@ -16,6 +17,7 @@ const MAX_KEEPING_BYTES: number = 12 * 1024 * 1024;
 /** What strings need of the keys of a request. */
 export interface StringsHost extends Pick<StringHost, 'spend' | 'changing'> {
   view(key: Uint8Array): Uint8Array | undefined;
+  readonly state: ExpectingState;
 }
 
 interface Place {
@@ -120,10 +122,13 @@ export class Strings {
   }
 
   #hostOf(id: Uint8Array | undefined, base: Uint8Array): StringHost {
-    const { view, spend, changing } = this.#host;
+    const { view, state, spend, changing } = this.#host;
     const record = (number: number): Uint8Array | undefined =>
       id && view(stringPageKey(id, number));
-    return { record, base, spend, changing };
+    if (id === undefined || !state.expect || state.walking)
+      return { record, base, spend, changing };
+    const expect = (number: number): void => void state.expect!(stringPageKey(id, number), true);
+    return { record, expect, base, spend, changing };
   }
 }
 

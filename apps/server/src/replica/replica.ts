@@ -77,6 +77,7 @@ export interface StoreMachineComponents {
   readonly feed: Pick<ChangeFeed, 'apply'> & { readonly isAwaited?: boolean };
   readonly retention?: LogRetention | undefined;
   readonly busy?: Busy;
+  readonly clock: Pick<Clock, 'defer'>;
 }
 
 /** The state machine of Raft: applies entries to the store. */
@@ -100,6 +101,15 @@ export class StoreMachine implements StateMachine {
 
   get isAwaited(): boolean | undefined {
     return this.#components.feed.isAwaited;
+  }
+
+  /** Applying an entry reads the old records of its keys. */
+  readyUpTo(index: number, retry: () => void): number {
+    const { store, clock } = this.#components;
+    const ready = store.cold.readyUpTo(store.log.entries, store.appliedIndex, index);
+    if (ready.loaded !== undefined) void ready.loaded.then(retry);
+    else if (ready.index < index) clock.defer(retry);
+    return ready.index;
   }
 
   apply(index: number): void {
@@ -192,6 +202,8 @@ export class Replica {
     this.#feed.source = this;
     this.ranges = new RangeCursors({ ...components, store });
     this.backups = new BackupExports({ ...components, store });
+    // What still waits for the disk on this thread counts as a long step.
+    store.cold.onWait = () => components.busy.renew();
     store.log.onSubmitted(() => options.appended?.(store.log.lastIndex));
     store.log.onFlushed(() => options.flushed?.(store.log.flushMs));
   }

@@ -82,6 +82,13 @@ export class Thresholds {
   /** One entry moves at most so many jobs. */
   movedJobs = 500;
 
+  // Cold records
+
+  /** After so many waits for the disk, a request reads on the thread of the node. */
+  diskRounds = 200;
+  /** The first rehearsal of a request ends after this much work. */
+  rehearsalWork: number = 4 * 1024 * 1024;
+
   // Changes
 
   /** The feed reads about so many bytes of entries at once. This takes a few milliseconds. */

@@ -74,6 +74,14 @@ export class WorkMeter {
     this.#beganAt = undefined;
   }
 
+  /** Lets `spend` throw `error` after so much further work. */
+  endAfter(work: number, error: DleError): void {
+    this.#looksAt = this.#done + work;
+    this.whenLong = () => {
+      throw error;
+    };
+  }
+
   beginScript(): void {
     this.#script = 'short';
   }

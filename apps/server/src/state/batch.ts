@@ -30,6 +30,13 @@ export interface Write {
    * committed and applied. `error.effect` says whether the write may have taken effect.
    */
   settle(error: DleError | undefined): void;
+  /**
+   * Set for a write that waits for cold records while others go on: see `DiskWaits`. `evaluate` may
+   * then throw `NOT_IN_MEMORY`, before it has added an entry that must not come twice.
+   */
+  rehearse?(round: number): void;
+  /** Later writes with the same lane do not pass it meanwhile. They must have `rehearse` too. */
+  readonly lane?: number | string | undefined;
 }
 
 /** Resolves when a write of the leader itself is applied. */
@@ -171,6 +178,15 @@ export class EntryDraft {
       if (value !== undefined) gain -= recordBytes(key.length, value.length);
     }
     this.#givesBack = gain > 0;
+  }
+
+  /**
+   * Applying the entry reads the old records of its keys, and every read waits for that.
+   *
+   * @throws DleError `NOT_IN_MEMORY`
+   */
+  requireOldRecords(state: LatestState): void {
+    if (state.looksAhead) state.requireOldRecords(this.open);
   }
 
   /** Adds the records to `state`, with the index of the entry. */

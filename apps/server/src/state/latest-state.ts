@@ -1,7 +1,7 @@
 import { compareBytes, type DleError, isDleError } from '@dle/common';
 import type { KeyBounds } from '@dle/protocol';
 import type { LogStore, StoredValue } from '@dle/storage';
-import { RecordKind } from '@dle/storage/internal';
+import { NOT_IN_MEMORY, RecordKind } from '@dle/storage/internal';
 import { unavailable } from '../shared/errors.js';
 import { thresholds } from '../shared/thresholds.js';
 import { FirstKeys } from './first-keys.js';
@@ -169,6 +169,24 @@ export class LatestState {
   has(key: Uint8Array): boolean {
     const pending = this.#pending.get(key);
     return pending === undefined ? this.#store.has(key) : pending.value !== undefined;
+  }
+
+  /** Whether a write should look for cold records that only applying it will read. */
+  get looksAhead(): boolean {
+    const { cold } = this.#store;
+    return cold.refuses && cold.isLikely;
+  }
+
+  /** @throws DleError `NOT_IN_MEMORY` if a change of one of the keys has to read a cold record */
+  requireOldRecords(changes: Iterable<{ readonly key: Uint8Array }>): void {
+    let isCold = false;
+    for (const { key } of changes) isCold = this.#store.cold.expect(key, false) || isCold;
+    if (isCold) throw NOT_IN_MEMORY;
+  }
+
+  /** Whether a read of `key` would wait for the disk. */
+  isCold(key: Uint8Array): boolean {
+    return this.#store.cold.isCold(key, true);
   }
 
   /** Does the same as `read`, faster and without the index. */

@@ -7,6 +7,8 @@ export class PinnedState extends AppliedState {
   readonly #store: LogStore;
   readonly #snapshot: Snapshot;
   readonly #mayHaveLifetimes: boolean;
+  /** The walks through collections that have moved since the last `takeWalks`. */
+  #walks = new Map<object, () => void>();
 
   /** @throws DleError `DLE_CLOSED` */
   constructor(store: LogStore, counts: AppliedCounts) {
@@ -38,6 +40,21 @@ export class PinnedState extends AppliedState {
 
   override view(key: Uint8Array): Uint8Array | undefined {
     return this.read(key)?.value;
+  }
+
+  expect(key: Uint8Array, isWhole: boolean): boolean {
+    return this.#store.cold.expect(key, isWhole);
+  }
+
+  walking(walk: object, lookAhead: () => void): void {
+    this.#walks.set(walk, lookAhead);
+  }
+
+  /** Returns for each walk a function that expects its next pages. */
+  takeWalks(): (() => void)[] {
+    const walks = [...this.#walks.values()];
+    this.#walks = new Map();
+    return walks;
   }
 
   /** Lets the store sort its newest keys in slices. The first read would do it in one piece. */

@@ -223,6 +223,12 @@ export function stringPageKey(id: Uint8Array, number: number): Uint8Array {
   return key;
 }
 
+/** Whether `key` is that of a page of a collection or of a string. */
+export function isPageKey(key: Uint8Array): boolean {
+  const last = key[TAG_BYTES - 1];
+  return (last === PAGE[TAG_BYTES - 1] || last === STRING_PAGE[TAG_BYTES - 1]) && isSystemKey(key);
+}
+
 /** Returns the number in a key from `stringPageKey` with `id`, or -1 for any other key. */
 export function stringPageIn(
   bytes: Uint8Array,

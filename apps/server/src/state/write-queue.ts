@@ -2,9 +2,11 @@ import { type Clock, DleError, isDleError } from '@dle/common';
 import type { FairTurns } from '@dle/net';
 import type { LogProposal, RaftNode } from '@dle/raft';
 import type { Busy } from '../shared/busy.js';
+import type { DiskWaits } from '../shared/disk-waits.js';
 import { unavailable } from '../shared/errors.js';
 import { thresholds } from '../shared/thresholds.js';
 import { Batch, type Write } from './batch.js';
+import { ColdWrites } from './cold-writes.js';
 import type { LatestState } from './latest-state.js';
 
 /**
@@ -26,6 +28,7 @@ export interface WriteQueueComponents {
   readonly busy: Busy;
   readonly raft: RaftNode<LogProposal>;
   readonly state: LatestState;
+  readonly disk: DiskWaits;
   /** Returns the free space on the disk of another member, as far as it is known. */
   readonly freeBytesAt?: (node: number) => number | undefined;
   /** Whether this leader has applied an entry of its own term. Writes wait until then. */
@@ -48,11 +51,12 @@ interface Evaluated {
 }
 
 /**
- * Evaluates writes at the leader, once, in order of arrival. Each write sees the state after all
- * earlier writes. The log gets plain puts and deletes.
+ * Evaluates writes at the leader, once, in order of arrival, unless they wait for the disk. Each
+ * write sees the state after all earlier writes. The log gets plain puts and deletes.
  */
 export class WriteQueue {
   readonly #components: WriteQueueComponents;
+  readonly #cold: ColdWrites;
   #queue: Write[] = [];
   /** When the queue got its first write, or last made progress. */
   #queuedSince = 0;
@@ -70,6 +74,11 @@ export class WriteQueue {
 
   constructor(components: WriteQueueComponents) {
     this.#components = components;
+    this.#cold = new ColdWrites(components.disk, (writes) => {
+      if (this.isEmpty) this.#queuedSince = components.patientClock.now();
+      this.#queue = writes.concat(this.#queue);
+      this.schedule();
+    });
   }
 
   get isEmpty(): boolean {
@@ -78,7 +87,7 @@ export class WriteQueue {
 
   /** Whether the latest state is complete, and no write waits. */
   get isIdle(): boolean {
-    return this.#heldUntil === 0 && this.isEmpty;
+    return this.#heldUntil === 0 && this.isEmpty && this.#cold.isEmpty;
   }
 
   push(write: Write): void {
@@ -126,7 +135,8 @@ export class WriteQueue {
 
   /** Fails all waiting writes. They have changed nothing. */
   fail(error: DleError): void {
-    const waiting = [...this.#readOnly.flatMap(({ writes }) => writes), ...this.#queue];
+    const answered = this.#readOnly.flatMap(({ writes }) => writes);
+    const waiting = [...answered, ...this.#cold.takeAll(), ...this.#queue];
     this.#readOnly = [];
     this.#queue = [];
     this.#heldUntil = 0;
@@ -196,9 +206,10 @@ export class WriteQueue {
       const write = this.#queue[taken++]!;
       const { index } = batch;
       try {
-        write.evaluate(batch);
-        writes.push(write);
-        changing.push(batch.index > index);
+        if (this.#cold.evaluate(write, batch)) {
+          writes.push(write);
+          changing.push(batch.index > index);
+        }
       } catch (thrown) {
         write.settle(DleError.from(thrown));
       }
@@ -209,6 +220,7 @@ export class WriteQueue {
       if (isAlone || isFull || batch.group !== undefined || this.#isTurnOver()) break;
     }
     this.#queue.splice(0, taken);
+    this.#cold.load();
     return { batch, writes, changing };
   }
 
@@ -229,7 +241,8 @@ export class WriteQueue {
       if (refusal !== undefined) {
         state.reset();
         const goesAlone = isDleError(refusal, 'DLE_DISK_FULL') && writes.length > 1;
-        if (goesAlone) this.#queue.unshift(...writes);
+        // A write that waits for the disk may belong behind one of these.
+        if (goesAlone) this.#queue = writes.concat(this.#cold.takeAll(), this.#queue);
         else for (const write of writes) write.settle(refusal);
         return;
       }

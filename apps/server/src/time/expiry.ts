@@ -2,6 +2,7 @@ import { isDleError } from '@dle/common';
 import type { LogStore } from '@dle/storage';
 import { dropPages } from '../redis-values/collections.js';
 import { endString } from '../redis-values/strings.js';
+import type { DiskWaits } from '../shared/disk-waits.js';
 import { thresholds } from '../shared/thresholds.js';
 import { type Batch, EntryDraft, evaluated, type Write } from '../state/batch.js';
 import { addEvents, type KeyEvent } from '../state/key-events.js';
@@ -12,6 +13,7 @@ import {
   type Deadline,
   deadlineIn,
   deadlinesFrom,
+  lifetimeKey,
   type Moment,
 } from '../state/system-keys.js';
 import type { ClusterClock } from './cluster-clock.js';
@@ -19,9 +21,12 @@ import { type Lifetimes, lifetimeRecord } from './lifetimes.js';
 
 /** Each value is read to see that it is the one that expires. One entry reads about so many bytes. */
 const MAX_READ_BYTES: number = 16 * 1024 * 1024;
+/** One entry waits for about so many cold records, because reads of expired keys wait for it. */
+const MAX_COLD_RECORDS = 32;
 
 export interface ExpiryComponents {
   readonly store: LogStore;
+  readonly disk: DiskWaits;
   readonly clock: ClusterClock;
   readonly lifetimes: Lifetimes;
   readonly push: (write: Write) => void;
@@ -124,6 +129,7 @@ export class Expiry {
       const limit = thresholds.expiredKeys + 1;
       const listed = await this.#components.store.keys({ gte, lt: lt!, limit, signal }).all();
       const due = listed.slice(0, limit - 1).filter((key) => isDue(deadlineIn(key), now));
+      await this.#load(due);
       let done = 0;
       if (due.length > 0) {
         await this.#write((batch) => {
@@ -138,6 +144,20 @@ export class Expiry {
       this.deadlineSet({ clock, due: before });
       throw thrown;
     }
+  }
+
+  /** Loads the cold records of the first deadlines, and removes the other deadlines. */
+  #load(deadlines: Uint8Array[]): Promise<void> | undefined {
+    const { disk } = this.#components;
+    const { cold } = disk;
+    let count = 0;
+    while (count < deadlines.length && cold.missing.size < MAX_COLD_RECORDS) {
+      const deadline = deadlines[count++]!;
+      const { key } = deadlineIn(deadline);
+      for (const one of [deadline, lifetimeKey(key), key]) cold.expect(one, true);
+    }
+    deadlines.length = count;
+    return disk.loadMissing();
   }
 
   /** Resolves when the write is applied. */

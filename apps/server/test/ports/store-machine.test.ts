@@ -46,7 +46,7 @@ async function underTest(): Promise<StateMachineUnderTest> {
   let store = await open();
   const written = await write(new RaftLog(store));
   await store.flush();
-  let stateMachine = new StoreMachine({ store, feed: store }, () => {});
+  let stateMachine = new StoreMachine({ store, feed: store, clock: systemClock }, () => {});
   return {
     ...written,
     get stateMachine() {
@@ -62,7 +62,7 @@ async function underTest(): Promise<StateMachineUnderTest> {
       store.log.setCommit(store.appliedIndex);
       await store.close();
       store = await open();
-      stateMachine = new StoreMachine({ store, feed: store }, () => {});
+      stateMachine = new StoreMachine({ store, feed: store, clock: systemClock }, () => {});
     },
     dispose: () => store.close(),
   };

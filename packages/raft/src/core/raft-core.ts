@@ -175,7 +175,7 @@ export class RaftCore {
   }
 
   /** The groups of entries in the log. See `Proposal.isGroup`. */
-  get groups(): Pick<EntryGroups, 'endAtOrAfter' | 'between'> {
+  get groups(): Pick<EntryGroups, 'endAtOrAfter' | 'endAtOrBefore' | 'between'> {
     return this.#state.log.groups;
   }
 

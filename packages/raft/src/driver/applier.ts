@@ -57,17 +57,22 @@ export class Applier {
     const { stateMachine, core } = this.#components;
     if (stateMachine.appliedIndex >= this.#commit) return;
     const last = Math.min(this.#commit, stateMachine.appliedIndex + MAX_ENTRIES_PER_TURN);
-    stateMachine.apply(core.groups.endAtOrAfter(last));
+    const wanted = core.groups.endAtOrAfter(last);
+    const ready = stateMachine.readyUpTo?.(wanted, this.#applyDeferred) ?? wanted;
+    this.#isDeferred = ready < wanted;
+    const index = this.#isDeferred ? core.groups.endAtOrBefore(ready) : wanted;
+    if (index <= stateMachine.appliedIndex) return;
+    stateMachine.apply(index);
     this.#applied(stateMachine.appliedIndex);
-    if (stateMachine.appliedIndex < this.#commit) this.#defer();
+    if (ready === wanted && stateMachine.appliedIndex < this.#commit) this.#defer();
   }
 
   #defer(): void {
     this.#isDeferred = true;
-    this.#components.clock.defer(() => this.#applyDeferred());
+    this.#components.clock.defer(this.#applyDeferred);
   }
 
-  #applyDeferred(): void {
+  readonly #applyDeferred = (): void => {
     this.#isDeferred = false;
     if (this.#isStopped) return;
     try {
@@ -75,5 +80,5 @@ export class Applier {
     } catch (thrown) {
       this.#failed(DleError.from(thrown));
     }
-  }
+  };
 }

@@ -219,6 +219,13 @@ export interface StateMachine {
   readonly isAwaited?: boolean | undefined;
 
   /**
+   * For a state that `apply` would have to read from a disk: returns up to which entry, at most
+   * `index`, it can apply without waiting. If that is less than `index`, it calls `retry` once, in
+   * a later turn of the event loop, when it can get further. Default: `index`.
+   */
+  readyUpTo?(index: number, retry: () => void): number;
+
+  /**
    * Applies the committed entries from `appliedIndex + 1` to `index`, in order and synchronously.
    * It must be deterministic: all nodes that have applied the same index have the same state,
    * however the entries were divided into calls. An entry that cannot take effect must have no

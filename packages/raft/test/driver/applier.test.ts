@@ -33,6 +33,25 @@ it('ends no turn within a group', async () => {
   expect(calls).toEqual([5_000]);
 });
 
+it('applies what the state machine has in memory, up to a group, and the rest at its retry', () => {
+  const { applier, calls, groups, stateMachine } = setUp();
+  let ready = 25;
+  const retries: (() => void)[] = [];
+  Object.assign(stateMachine, {
+    readyUpTo: (index: number, retry: () => void): number => {
+      if (ready < index) retries.push(retry);
+      return Math.min(ready, index);
+    },
+  });
+  for (let index = 20; index < 30; index++) groups.continueAfter(index);
+  applier.applyUpTo(40);
+  applier.applyUpTo(50);
+  expect([calls, retries.length]).toEqual([[19], 1]);
+  ready = 100;
+  retries[0]!();
+  expect([calls, retries.length]).toEqual([[19, 50], 1]);
+});
+
 it('applies many entries over several event-loop turns', async () => {
   const { applier, calls, clock, failures } = setUp();
   applier.applyUpTo(9_000);

@@ -7,6 +7,8 @@ const ITEM_WORK = 150;
 export interface Branches {
   childOf(parent: Page, at: number, keeps: boolean): Page;
   spend(work: number): void;
+  /** Called before a cursor goes on to the next leaf on a side. */
+  leaving(cursor: Cursor, by: 1 | -1): void;
 }
 
 /**
@@ -18,6 +20,8 @@ export class Cursor {
   /** The path from the root to a leaf, and the slot in each of its pages. */
   readonly pages: Page[] = [];
   readonly slots: number[] = [];
+  /** How many leaves it has left. */
+  leaves = 0;
   readonly #branches: Branches;
 
   constructor(branches: Branches) {
@@ -90,6 +94,7 @@ export class Cursor {
     const next = slots[last]! + 1;
     slots[last] = present.hasKeyAt(next, key) ? next : present.slotOf(key);
     if (last > 0 && slots[last] === present.length) {
+      this.#branches.leaving(this, 1);
       for (let depth = 0, hasMoved = false; depth < last; depth++) {
         const slot = pages[depth]!.slotOf(key);
         hasMoved ||= slot !== slots[depth];
@@ -128,6 +133,7 @@ export class Cursor {
     let depth = pages.length - 2;
     while (depth >= 0 && pages[depth]!.children[slots[depth]! + by] === undefined) depth--;
     if (depth < 0) return;
+    this.#branches.leaving(this, by);
     slots[depth]! += by;
     for (; depth < pages.length - 1; depth++) {
       const child = this.#branches.childOf(pages[depth]!, slots[depth]!, false);

@@ -7,12 +7,25 @@ import { Patch } from './patch.js';
 
 /** The work of reading or writing a page, without its bytes. See `Keyspace.spend`. */
 const PAGE_WORK = 3_000;
+const EXPECT_WORK = 500;
 
 /** The limit for `InnerPages`. A page takes about two kilobytes. */
 export const MAX_INNER_PAGES = 4_096;
 
 /** Decoded inner pages of one collection, by their numbers. Each path to a member has several. */
 export type InnerPages = Map<number, Page>;
+
+/** Lets a store whose pages may be on a disk read several of them at once. */
+export interface ReadAhead {
+  /** Says that a page or patch will be needed. Returns whether it is only on the disk. */
+  expect(number: number): boolean;
+  /**
+   * For a read in slices: gets a function that expects the next pages of `walk`. Without this
+   * method, the command is a rehearsal. It leaves out what needs a missing page, and its results
+   * and changes mean nothing.
+   */
+  walking?(walk: object, lookAhead: () => void): void;
+}
 
 /** What a collection needs of its store. */
 export interface CollectionHost {
@@ -27,6 +40,7 @@ export interface CollectionHost {
    * them, so they are of no use unless its own changes are stored too. Needs `takesPatches`.
    */
   readonly innerPages?: InnerPages | undefined;
+  readonly readAhead?: ReadAhead | undefined;
   /** Returns a stored page or patch. The bytes are not kept. @throws DleError */
   page(number: number): Uint8Array | undefined;
   /** See `Keyspace.spend`. */
@@ -100,7 +114,24 @@ export class Pages {
     return page;
   }
 
+  get isRehearsal(): boolean {
+    const { readAhead } = this.host;
+    return readAhead !== undefined && readAhead.walking === undefined;
+  }
+
+  /** Says that a page will be needed. Returns whether it or its patch is only on the disk. */
+  expect(number: number): boolean {
+    const { readAhead } = this.host;
+    if (readAhead === undefined || this.#decoded?.has(number) || number > this.#lastStored) {
+      return false;
+    }
+    this.host.spend(EXPECT_WORK);
+    const isPatchCold = this.mayHavePatches && readAhead.expect(-number);
+    return readAhead.expect(number) || isPatchCold;
+  }
+
   #read(number: number, hasRanks: boolean): Page | undefined {
+    if (this.host.readAhead !== undefined && this.isRehearsal) this.expect(number);
     const record = this.#record(number);
     if (record === undefined) return undefined;
     const isPatchable = hasRanks || record[0]! % 2 === 0;

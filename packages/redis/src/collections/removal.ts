@@ -49,6 +49,7 @@ export class Removal {
         removed += count;
         continue;
       }
+      if (this.#pages.expect(page.children[at]!)) continue;
       const child = this.#tree.childOf(page, at, false);
       const fewer = this.run(child, height - 1, first, end);
       if (fewer === 0 && child.length > 0) continue;

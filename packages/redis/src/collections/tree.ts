@@ -3,6 +3,7 @@ import { Cursor } from './cursor.js';
 import type { Reader, Writer } from './encoding.js';
 import { checkedBytes, type ItemTest, itemBytes, Page, separator } from './page.js';
 import type { Pages } from './pages.js';
+import { expectLeaves, reaches } from './read-ahead.js';
 import { Removal } from './removal.js';
 
 /** The work of finding a place, without reading pages. See `Keyspace.spend`. */
@@ -66,6 +67,7 @@ export class Tree {
   get(key: string): string | undefined {
     this.#pages.makeRoom();
     this.spend(SEEK_WORK + key.length);
+    if (this.#skips(key)) return undefined;
     let page = this.#root;
     while (!page.isLeaf) page = this.childOf(page, page.slotOf(key));
     const value = page.valueOfKey(page.slotOf(key), key);
@@ -75,12 +77,17 @@ export class Tree {
 
   /** Returns the place of `key` for `insert` or `replace`. It may be behind the end of a leaf. */
   find(key: string): Cursor {
-    return this.#descend((page) => page.slotOf(key));
+    if (!this.#skips(key)) return this.#find(key);
+    // The rehearsal goes on to its next member, and this one goes into a leaf outside of the tree.
+    const cursor = new Cursor(this);
+    cursor.pages.push(new Page(true));
+    cursor.slots.push(0);
+    return cursor;
   }
 
   /** Returns the first item whose key is not less than `key`. */
   seek(key: string): Cursor {
-    return this.find(key).settle();
+    return this.#find(key).settle();
   }
 
   first(): Cursor {
@@ -104,7 +111,7 @@ export class Tree {
 
   /** Returns the number of items whose keys are less than `key`. */
   rankOf(key: string): number {
-    return this.find(key).rank;
+    return this.#find(key).rank;
   }
 
   /**
@@ -130,7 +137,7 @@ export class Tree {
   resume(number: number, isKey: (key: string) => boolean): Cursor | undefined {
     const leaf = this.hasPages && number > 0 ? this.#pages.find(number, false) : undefined;
     if (leaf?.isLeaf !== true) return undefined;
-    const { pages, slots } = this.find(leaf.keyAt(0)!);
+    const { pages, slots } = this.#find(leaf.keyAt(0)!);
     const slot = slots.at(-2)!;
     // A new leaf in front takes over the key.
     const key = [slot, Math.max(slot - 1, 0)].map((at) => pages.at(-2)!.keyAt(at)!).find(isKey);
@@ -159,8 +166,9 @@ export class Tree {
    * has the positions of the keys, so that they rise. @throws DleError `DLE_VALUE_TOO_LARGE`
    */
   update(keys: readonly string[], order: Uint32Array, change: Change): void {
+    if (this.#pages.isRehearsal) for (const key of keys) this.#skips(key);
     for (let next = 0; next < order.length; ) {
-      const at = this.find(keys[order[next]!]!);
+      const at = this.#find(keys[order[next]!]!);
       const { leaf, nextLeafKey } = at;
       const { length } = leaf;
       let hasChanged = false;
@@ -235,6 +243,7 @@ export class Tree {
   /** Fills an empty tree of a new collection with the pages of a tree of another one. */
   copy(source: Tree): void {
     const copyBelow = ({ children }: Page, height: number): void => {
+      for (const number of children) source.#pages.expect(number);
       for (const number of children) {
         this.#pages.addCopy(source.#pages, number);
         if (height > 1) copyBelow(source.#pages.get(number, false), height - 1);
@@ -300,8 +309,23 @@ export class Tree {
     this.#pages.host.spend(work);
   }
 
+  leaving(cursor: Cursor, by: 1 | -1): void {
+    if (this.#pages.host.readAhead !== undefined) expectLeaves(this, this.#pages, cursor, by);
+  }
+
+  /** Whether a rehearsal leaves out `key`, because a page on the way to it is only on the disk. */
+  #skips(key: string): boolean {
+    const pages = this.#pages;
+    if (pages.host.readAhead === undefined || !pages.isRehearsal) return false;
+    return !reaches(this, pages, this.#root, key);
+  }
+
   #height(): number {
     return this.first().pages.length - 1;
+  }
+
+  #find(key: string): Cursor {
+    return this.#descend((page) => page.slotOf(key));
   }
 
   #descend(slotIn: (page: Page) => number): Cursor {

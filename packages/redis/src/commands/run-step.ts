@@ -7,6 +7,7 @@ import { isWord } from '../protocol/words.js';
 import { Refusal } from './access.js';
 import { BIT_COMMANDS } from './bits/commands.js';
 import { hasArity, type KeyCommand, NO_KEYS, ONE_KEY } from './command.js';
+import { keysOf } from './command-keys.js';
 import { SELECT_COMMAND, useDatabase } from './databases.js';
 import { GEO_COMMANDS } from './geo/commands.js';
 import { FIELD_COMMANDS } from './hashes/fields.js';
@@ -181,6 +182,15 @@ export function isOnPart({ commands, isTransaction }: Step): boolean {
 export function isReadOnly(step: Step): boolean {
   for (const command of step.commands) if (KEY_COMMANDS.find(command[0]!)?.isWrite) return false;
   return true;
+}
+
+/** Yields the keys that the scripts and the reading commands of a step name. */
+export function* keysToRead({ commands }: Step): Generator<Uint8Array> {
+  for (const words of commands) {
+    const found = KEY_COMMANDS.find(words[0]!);
+    if (found === undefined || !hasArity(found, words)) continue;
+    if (!found.isWrite || found.name.startsWith('eval')) yield* keysOf(found, words) ?? [];
+  }
 }
 
 /**

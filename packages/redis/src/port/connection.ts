@@ -636,6 +636,11 @@ export class Connection implements HostedConnection, Link {
 
   /** After the first byte of a reply, only the end of the connection can report an error. */
   #sendSlice(slices: ReplyRest, now: number): void {
+    const loaded = slices.ready?.();
+    if (loaded !== undefined) {
+      this.#wait(loaded);
+      return;
+    }
     let slice: Uint8Array | undefined;
     try {
       slice = slices.next();

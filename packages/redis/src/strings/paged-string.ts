@@ -8,6 +8,7 @@ const DIRECTORY_PAGES = 4_096;
 const DIRECTORY_BYTES = DIRECTORY_PAGES / 8;
 /** The work of reading or writing a page, without its bytes. See `Keyspace.spend`. */
 const PAGE_WORK = 1_500;
+const EXPECT_WORK = 500;
 /** What a record has beside the content of its page. */
 const RECORD_BYTES = 64;
 
@@ -15,6 +16,8 @@ const RECORD_BYTES = 64;
 export interface StringHost {
   /** Returns a stored record of the string. It must stay valid. @throws DleError */
   record(number: number): Uint8Array | undefined;
+  /** Set for a rehearsal: says that a record will be needed. See `ReadAhead`. */
+  readonly expect?: ((number: number) => void) | undefined;
   /** The value that lies under the pages, if the head says that there is one. */
   readonly base: Uint8Array;
   /** See `Keyspace.spend`. */
@@ -91,6 +94,7 @@ export class PagedString implements Content {
   *parts(start: number, end: number): Generator<Part> {
     const size = this.#pageBytes;
     const last = Math.ceil(end / size);
+    if (this.#host.expect !== undefined) this.#expect(Math.floor(start / size), last);
     for (let at = start; at < end; ) {
       const number = this.nextPage(Math.floor(at / size), last);
       const baseEnd = Math.min(number * size, end, this.baseBytes);
@@ -176,6 +180,16 @@ export class PagedString implements Content {
       version: (version + 1) >>> 0,
       hasHistory: hasHistory || this.length <= MAX_VALUE_BYTES,
     };
+  }
+
+  #expect(first: number, last: number): void {
+    for (let at = first; at < last; at += DIRECTORY_PAGES) {
+      this.#host.expect!(2 * Math.floor(at / DIRECTORY_PAGES));
+    }
+    for (let at = this.nextPage(first, last); at < last; at = this.nextPage(at + 1, last)) {
+      this.#host.spend(EXPECT_WORK);
+      this.#host.expect!(recordOfPage(at));
+    }
   }
 
   #baseOf(number: number): Uint8Array {

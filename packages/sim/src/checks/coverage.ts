@@ -65,6 +65,7 @@ const EVENTS = [
   'data repaired',
   'snapshot installed',
   'log purged',
+  'cold record loaded',
   'files compacted',
   'replaced file held',
   'replaced file removed',

@@ -46,6 +46,10 @@ export class Device {
     };
   }
 
+  get isCalm(): boolean {
+    return this.#isCalm;
+  }
+
   /** Makes all operations fast. */
   calmDown(): void {
     this.#isCalm = true;

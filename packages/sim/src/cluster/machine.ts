@@ -120,6 +120,7 @@ export class Machine {
     this.#closing = false;
     born(life, this);
     this.#say('starts');
+    this.#dropCachesSoon(life);
     const random = new SeededRandom(dice.random.nextUint32());
     const sockets = network.socketsOf(life, this.id);
     const startBeatThread = this.#beatThreadOf(life, random);
@@ -224,6 +225,18 @@ export class Machine {
 
   goOn(): void {
     this.#life.pausedUntil = Math.min(this.#life.pausedUntil, this.#components.time.now);
+  }
+
+  #dropCachesSoon(life: Life): void {
+    const { time, dice, timeouts, coverage } = this.#components;
+    const { coldTimeouts } = this.#plan;
+    if (coldTimeouts === undefined) return;
+    time.schedule(dice.within(0, timeouts(2 * coldTimeouts)), life, () => {
+      if (this.device.isCalm) return;
+      if ((this.store?.cold.loadedRecords ?? 0) > 0) coverage.count('cold record loaded');
+      this.vfs.dropCaches();
+      this.#dropCachesSoon(life);
+    });
   }
 
   #beatThreadOf(life: Life, random: Random): StartBeatThread {

@@ -6,7 +6,7 @@ import { Coverage } from '../checks/coverage.js';
 import { RunHistory } from '../checks/run-history.js';
 import { isServing } from '../cluster/at-rest.js';
 import { SimCluster } from '../cluster/sim-cluster.js';
-import { drawPlan } from '../plan.js';
+import { drawColdness, drawPlan } from '../plan.js';
 import { drawThresholds, withThresholds } from '../thresholds.js';
 
 const ADDED = 40;
@@ -40,7 +40,7 @@ class QueueRun {
 
   constructor(seed: number) {
     const dice = new Dice(seed, 0);
-    const drawn = drawPlan(dice, new Dice(seed, 1));
+    const drawn = { ...drawPlan(dice, new Dice(seed, 1)), ...drawColdness(new Dice(seed, 5)) };
     // Sessions last seconds, which would be very many events with the usual heartbeats.
     const options = { ...drawn.options, electionTimeoutMs: 1_000, heartbeatIntervalMs: 200 };
     const parts = { dice, runHistory: new RunHistory(undefined), coverage: new Coverage() };

@@ -59,7 +59,6 @@ export class SegmentMaps {
   readonly #live: LiveBytes;
   readonly #segmentSize: number;
   #memoryBytes: number | undefined;
-  /** Whether the store is too large for the page cache. */
   #isRandom = false;
   /** Mapped bytes of each slot; 0 if the segment cannot be mapped. */
   readonly #sizes: (number | undefined)[] = [];
@@ -102,6 +101,16 @@ export class SegmentMaps {
     if (size <= (mapped ?? 0)) return false;
     if (mapped === undefined) this.#count++;
     return this.#map(slot, file, size);
+  }
+
+  /** Whether the store is too large for the page cache. */
+  get isRandom(): boolean {
+    return this.#isRandom;
+  }
+
+  /** Whether the segment at `slot` is mapped. */
+  has(slot: number): boolean {
+    return (this.#sizes[slot] ?? 0) > 0;
   }
 
   /** Ends recovery. From now on, segments are mapped. */

@@ -1,6 +1,7 @@
 import { DleError, isBytes, isDleError, readUint64, StoredBytes } from '@dle/common';
 import { isEmpty } from '@dle/common/internal';
 import { type ClearList, unlessCleared } from '../files/clear-list.js';
+import type { RecordLoader } from '../files/record-loader.js';
 import type { NativeIndex } from '../files/segment-maps.js';
 import type { SegmentReader } from '../files/segment-reader.js';
 import type { KeyIndex } from '../key-index/key-index.js';
@@ -10,6 +11,7 @@ import { ABSENT, ASK } from '../native/lookup.js';
 import { copyOf } from '../shared/bytes.js';
 import { corrupt } from '../shared/errors.js';
 import type { StoredValue } from '../shared/types.js';
+import type { ColdReads } from './cold-reads.js';
 import { ValuePool } from './value-pool.js';
 
 /** Offset of the log index in a record header. */
@@ -20,6 +22,8 @@ interface KeyReaderComponents {
   readonly segments: SegmentReader;
   readonly native: NativeIndex | undefined;
   readonly clears: ClearList;
+  readonly loader: RecordLoader;
+  readonly cold: ColdReads;
 }
 
 /**
@@ -31,11 +35,15 @@ export class KeyReader {
   readonly #reader: SegmentReader;
   readonly #native: NativeIndex | undefined;
   readonly #clears: ClearList;
+  readonly #loader: RecordLoader;
+  readonly #cold: ColdReads;
   readonly #pool = new ValuePool();
   /** The error that all reads throw, after `close` or `fail`. */
   #ended: DleError | undefined;
 
-  constructor({ index, segments, native, clears }: KeyReaderComponents) {
+  constructor({ index, segments, native, clears, loader, cold }: KeyReaderComponents) {
+    this.#loader = loader;
+    this.#cold = cold;
     this.#index = index;
     this.#reader = segments;
     this.#native = native;
@@ -147,6 +155,11 @@ export class KeyReader {
     }
     let damage: unknown;
     for (const candidate of candidates) {
+      // A thread of the pool that waits for the disk would hold up flushes and other reads.
+      if (!this.#loader.isCached(candidate, true)) {
+        await this.#loader.load(new Map([[candidate, true]]));
+        this.checkOpen();
+      }
       try {
         const record = await this.#reader.read(candidate);
         if (this.isOf(key, record, candidate)) return unlessCleared(record, pending);
@@ -181,6 +194,7 @@ export class KeyReader {
     for (; position !== NO_POSITION; position = this.#index.nextCandidate()) {
       // Map the segment, so that C can read there next time.
       this.#native?.maps.cover(position);
+      this.#cold.beforeRead(position);
       try {
         const record = this.#reader.readSync(position);
         if (this.isOf(key, record, position)) return unlessCleared(record, pending);

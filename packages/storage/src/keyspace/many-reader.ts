@@ -2,6 +2,7 @@ import { types } from 'node:util';
 import { DleError, isBytes, StoredBytes } from '@dle/common';
 import { isEmpty } from '@dle/common/internal';
 import { type ClearList, unlessCleared } from '../files/clear-list.js';
+import type { RecordLoader, Wanted } from '../files/record-loader.js';
 import type { NativeIndex } from '../files/segment-maps.js';
 import type { SegmentReader } from '../files/segment-reader.js';
 import type { KeyIndex } from '../key-index/key-index.js';
@@ -11,12 +12,16 @@ import { ABSENT, ASK } from '../native/lookup.js';
 import { allEnded } from '../shared/all-ended.js';
 import { copyOf } from '../shared/bytes.js';
 import type { BytesLike, StoredValue } from '../shared/types.js';
+import type { ColdReads } from './cold-reads.js';
 import type { KeyReader } from './key-reader.js';
 import { CANDIDATE, KeyTable, MAX_KEYS, READ } from './key-table.js';
 import { MAX_POOLED_BYTES, ValuePool } from './value-pool.js';
 
 /** A larger table is not kept for the next call. */
 const MAX_KEPT_BYTES = 1024 * 1024;
+
+/** `getMany` asks the page cache for one record in so many. */
+const SAMPLE_STEP = 32;
 
 type Entries = (StoredValue<StoredBytes> | undefined)[];
 type Values = (StoredBytes | undefined)[];
@@ -27,6 +32,8 @@ interface ManyReaderComponents {
   readonly native: NativeIndex | undefined;
   readonly clears: ClearList;
   readonly reader: KeyReader;
+  readonly loader: RecordLoader;
+  readonly cold: ColdReads;
 }
 
 /**
@@ -44,12 +51,16 @@ export class ManyReader {
   readonly #native: NativeIndex | undefined;
   readonly #clears: ClearList;
   readonly #reader: KeyReader;
+  readonly #loader: RecordLoader;
+  readonly #cold: ColdReads;
   readonly #pool = new ValuePool();
   /** The table of synchronous reads. */
   #table = new KeyTable();
   readonly #pending = new Set<Promise<unknown>>();
 
-  constructor({ index, segments, native, clears, reader }: ManyReaderComponents) {
+  constructor({ index, segments, native, clears, reader, loader, cold }: ManyReaderComponents) {
+    this.#loader = loader;
+    this.#cold = cold;
     this.#index = index;
     this.#segments = segments;
     this.#native = native;
@@ -160,8 +171,14 @@ export class ManyReader {
     values: Values,
   ): Promise<void> {
     const { pending } = this.#clears;
+    const candidates = table.where(CANDIDATE);
+    const cold = this.#coldOf(table, candidates);
+    if (cold !== undefined) {
+      await this.#loader.load(cold);
+      this.#reader.checkOpen();
+    }
     if (native !== undefined) {
-      for (const at of table.where(CANDIDATE)) native.maps.cover(table.positionAt(at));
+      for (const at of candidates) native.maps.cover(table.positionAt(at));
       await native.lookup.verifyCandidatesInPool(table.bytes, table.rows, table.count);
       this.#reader.checkOpen();
       for (let at = 0; at < table.count; at++) {
@@ -174,6 +191,16 @@ export class ManyReader {
       const isOfKey = this.#reader.isOf(table.keyAt(at), record, positions[place]!);
       if (isOfKey && unlessCleared(record, pending)) values[at] = copyOf(record.value);
     });
+  }
+
+  /** Looks at some candidates first: for data in memory, a look at each would double the time. */
+  #coldOf(table: KeyTable, candidates: readonly number[]): Wanted | undefined {
+    const isCold = (at: number): boolean => !this.#loader.isCached(table.positionAt(at), true);
+    for (let place = 0; place < candidates.length; place += SAMPLE_STEP) {
+      if (!isCold(candidates[place]!)) continue;
+      return new Map(candidates.filter(isCold).map((at) => [table.positionAt(at), true]));
+    }
+    return undefined;
   }
 
   #tableOf(keys: readonly BytesLike[]): KeyTable {
@@ -215,7 +242,10 @@ export class ManyReader {
     for (const at of table.where(ASK)) settle(at, this.#reader.find(table.keyAt(at)));
     const { rest, positions } = candidatesOf(table);
     // Map the segments, so that C can read there next time.
-    for (const position of positions) native?.maps.cover(position);
+    for (const position of positions) {
+      native?.maps.cover(position);
+      this.#cold.beforeRead(position);
+    }
     this.#segments.readAllSync(positions, (place, record) => {
       const at = rest[place]!;
       const isOfKey = this.#reader.isOf(table.keyAt(at), record, positions[place]!);

@@ -30,7 +30,8 @@ export const SCAN_FLAGS: {
 /**
  * Positions in the page that `runScan` fills. `slot`, `offset` (divided by 8) and `index` describe
  * a record that TypeScript has to read. The length of each key and value begins at `lengths`. For
- * packed entries, there is only their total length.
+ * packed entries, there is only their total length. After `SCAN_COLD`, `cold` is the number of
+ * missing records, and the slot and the offset of each begin at `lengths`.
  */
 export const SCAN_PAGE: {
   readonly entries: number;
@@ -38,12 +39,22 @@ export const SCAN_PAGE: {
   readonly slot: number;
   readonly offset: number;
   readonly index: number;
+  readonly cold: number;
   readonly lengths: number;
   readonly words: number;
-} = { entries: 0, stop: 1, slot: 2, offset: 3, index: 4, lengths: 6, words: 6 + 2 * 256 };
+} = { entries: 0, stop: 1, slot: 2, offset: 3, index: 4, cold: 6, lengths: 7, words: 7 + 2 * 256 };
 
 /** The scan has stopped at a record that TypeScript has to read. */
 export const SCAN_ASK = -3;
+/** The scan has stopped in front of records that the page cache lacks. */
+export const SCAN_COLD = -4;
+
+/** What has happened since the last `runScan`: nothing, a record was read, or records were loaded. */
+export const SCAN_RESUME: {
+  readonly plain: number;
+  readonly skip: number;
+  readonly loaded: number;
+} = { plain: 0, skip: 1, loaded: 2 };
 
 /**
  * Reads and updates the key index of one store in C (`native/lookup-calls.c`). They handle the
@@ -181,6 +192,26 @@ export interface Lookup extends PageListener {
    * if the system does not support such reads.
    */
   readCached(descriptor: number, target: Uint8Array, position: number): number;
+  /** From now on, the lookups of keys return `ASK` for a record that the page cache lacks. */
+  checkPageCache(): void;
+  /**
+   * Returns 1 if the page cache has the header and the key of a record, and with `isWhole` its
+   * value. Returns 0 if not, and `ASK` without a map.
+   */
+  isCached(slot: number, offset: number, isWhole: boolean): number;
+  /** Returns 1 if the same holds for all candidates of `key`, and 0 if not or without a map. */
+  isKeyCached(key: Uint8Array, isWhole: boolean): number;
+  /**
+   * Returns `to` if the page cache has all that `applyRecords` reads for the records between `from`
+   * and `to`. Otherwise returns the offset of the first record that TypeScript has to look at.
+   */
+  findColdChange(bytes: Uint8Array, from: number, to: number): number;
+  /**
+   * Loads mapped records into the page cache, in the thread pool. Each has four numbers: slot,
+   * offset, 1 if its value is needed, and the size of the aligned blocks that are read for it. The
+   * first read of each takes `usualBytes`. A record that cannot be read is left out.
+   */
+  load(records: Uint32Array, usualBytes: number): Promise<void> | undefined;
   /** Begins a merge of this number of key files; 0 ends it. */
   beginMerge(sources: number): void;
   /**
@@ -228,14 +259,13 @@ export interface Lookup extends PageListener {
   /**
    * Returns a buffer with up to `most` keys and values, one after the other. `page` describes the
    * content and the reason for stopping (`SCAN_PAGE`). After `SCAN_ASK`, the buffer holds the key
-   * of the record that TypeScript has to read. If TypeScript has read it, the next call needs
-   * `skip`.
+   * of the record that TypeScript has to read. `resume` is a value of `SCAN_RESUME`.
    */
   runScan(
     memory: Uint8Array,
     most: number,
     page: Uint32Array,
-    skip: boolean,
+    resume: number,
   ): ArrayBuffer | undefined;
   /** Releases all memory. All later lookups return `ASK`. */
   release(): void;

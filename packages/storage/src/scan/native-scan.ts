@@ -1,12 +1,13 @@
 import { EMPTY_BYTES, StoredBytes, untransferable } from '@dle/common';
 import { PackedEntries, PackedReader } from '@dle/common/internal';
+import type { Wanted } from '../files/record-loader.js';
 import type { NativeIndex } from '../files/segment-maps.js';
 import type { SegmentReader } from '../files/segment-reader.js';
 import type { KeyBlock } from '../key-files/key-block.js';
 import { type Position, positionOf } from '../key-index/position.js';
-import { SCAN_ASK, SCAN_FLAGS, SCAN_PAGE } from '../native/lookup.js';
+import { SCAN_ASK, SCAN_COLD, SCAN_FLAGS, SCAN_PAGE, SCAN_RESUME } from '../native/lookup.js';
 import { allocate, copyOf } from '../shared/bytes.js';
-import type { Scan, ScanOptions, ScanOutput } from './scan.js';
+import { COLD, type Scan, type ScanOptions, type ScanOutput } from './scan.js';
 import { readEntry } from './typescript-scan.js';
 
 const { entries: ENTRIES, stop: STOP, slot: SLOT, offset: OFFSET, index: INDEX } = SCAN_PAGE;
@@ -40,6 +41,7 @@ export class NativeScan implements Scan {
   /** `MAX_STEPS` in `native/scan.c`. */
   readonly stride: number = 1_024;
   bytes = 0;
+  cold: Wanted | undefined;
 
   constructor(segments: SegmentReader, native: NativeIndex, options: ScanOptions) {
     const { sources, start, end } = options;
@@ -59,16 +61,21 @@ export class NativeScan implements Scan {
 
   run(into: ScanOutput, count: number): number {
     const { lookup, maps } = this.#native;
-    let skip = false;
+    let resume = this.cold === undefined ? SCAN_RESUME.plain : SCAN_RESUME.loaded;
+    this.cold = undefined;
     for (;;) {
       const most = Math.min(count - into.length, MAX_PAGE_ENTRIES);
-      const page = lookup.runScan(this.#memory, most, PAGE, skip);
+      const page = lookup.runScan(this.#memory, most, PAGE, resume);
       if (PAGE[ENTRIES]! > 0) this.#show(into, untransferable(page!));
       const stop = PAGE[STOP]! | 0;
+      if (stop === SCAN_COLD) {
+        this.cold = coldRecords();
+        return COLD;
+      }
       if (stop !== SCAN_ASK) return stop;
       const position = positionOf(PAGE[SLOT]!, PAGE[OFFSET]! * 8);
-      skip = !maps.cover(position);
-      if (skip) this.#showOne(into, new StoredBytes(page!), position);
+      resume = maps.cover(position) ? SCAN_RESUME.plain : SCAN_RESUME.skip;
+      if (resume === SCAN_RESUME.skip) this.#showOne(into, new StoredBytes(page!), position);
     }
   }
 
@@ -95,6 +102,14 @@ export class NativeScan implements Scan {
     else into.push(shape === 'values' ? value : [key, value]);
     this.bytes += key.length + value.length;
   }
+}
+
+function coldRecords(): Wanted {
+  const wanted = new Map<Position, boolean>();
+  const end = LENGTHS + 2 * PAGE[SCAN_PAGE.cold]!;
+  for (let at = LENGTHS; at < end; at += 2)
+    wanted.set(positionOf(PAGE[at]!, PAGE[at + 1]! * 8), true);
+  return wanted;
 }
 
 function showPairs(into: ScanOutput, page: ArrayBuffer): void {

@@ -4,10 +4,12 @@ import type { Catalog, SealedFile } from '../files/catalog.js';
 import type { ClearList } from '../files/clear-list.js';
 import type { DamageList } from '../files/damage.js';
 import type { LiveBytes } from '../files/live-bytes.js';
+import type { RecordLoader } from '../files/record-loader.js';
 import type { NativeIndex } from '../files/segment-maps.js';
 import type { SegmentReader } from '../files/segment-reader.js';
 import type { KeyIndex } from '../key-index/key-index.js';
-import { NO_POSITION, type SegmentSlots } from '../key-index/position.js';
+import { NO_POSITION, type Position, type SegmentSlots, slotOf } from '../key-index/position.js';
+import type { ColdReads } from '../keyspace/cold-reads.js';
 import type { KeyReader } from '../keyspace/key-reader.js';
 import type { Clear } from '../log/clears.js';
 import type { DeadExtents } from '../log/dead-extents.js';
@@ -28,7 +30,7 @@ import { type ClearedKeys, removeCleared } from './remove-cleared.js';
 import type { Scan, ScanOptions, Shape } from './scan.js';
 import { SealedSources } from './sealed-sources.js';
 import { type IteratorHost, StoreIterator } from './store-iterator.js';
-import { run, runSync, type ScanTask, TimeSlices } from './task.js';
+import { run, runSync, type ScanTask, type ScanWait, TimeSlices } from './task.js';
 import type { IteratorOptions, Snapshot, SnapshotStats } from './types.js';
 import { checkEntry, readEntry, TypescriptScan } from './typescript-scan.js';
 import { type AppliedLog, UnindexedFiles, type UnindexedSegment } from './unindexed-files.js';
@@ -36,6 +38,8 @@ import { StoreSnapshot, View, ViewSources } from './view.js';
 
 /** Number of keys that `keysSync` and `count` read at a time. */
 const KEYS_AT_ONCE = 1_024;
+/** Cold records count as consecutive if their positions differ by less. That is 2 MiB. */
+const NEAR_POSITIONS = 256 * 1024;
 
 export interface OrderedComponents {
   readonly vfs: Vfs;
@@ -46,6 +50,8 @@ export interface OrderedComponents {
   readonly segments: SegmentReader;
   readonly native: NativeIndex | undefined;
   readonly reader: KeyReader;
+  readonly loader: RecordLoader;
+  readonly cold: ColdReads;
   readonly index: KeyIndex;
   readonly live: LiveBytes;
   /** Positions of replaced entries. */
@@ -106,6 +112,8 @@ export class OrderedReads implements IteratorHost {
     if (snapshot !== undefined) this.#snapshots.delete(snapshot);
     view.release();
   });
+  /** The last record for which a scan has waited. */
+  #lastCold: Position = NO_POSITION;
   #closed = false;
 
   constructor(components: OrderedComponents, options: OrderedOptions) {
@@ -129,10 +137,13 @@ export class OrderedReads implements IteratorHost {
         unindexed,
         hasLiveRecords: ({ id }) => live.liveOf(slots.slotOf(id)) !== 0,
         // A read in the thread pool would take longer than the rest of a short range.
-        readCached: (file, length, position) =>
-          native === undefined || file.descriptor === undefined
-            ? undefined
-            : gatherer.readCached(file, length, position),
+        readCached: (file, length, position) => {
+          if (native === undefined || file.descriptor === undefined) return undefined;
+          const bytes = gatherer.readCached(file, length, position);
+          // A synchronous read waits for the disk next.
+          if (bytes === undefined) components.cold.onWait?.();
+          return bytes;
+        },
       },
       options.directory,
       options.keyCacheBytes,
@@ -171,7 +182,7 @@ export class OrderedReads implements IteratorHost {
   /** As `getSync`, in the thread pool. */
   async get(key: Uint8Array, snapshot: Snapshot): Promise<StoredBytes | undefined> {
     const view = this.#viewOf(snapshot).retain();
-    const { catalog, reader, segments } = this.#components;
+    const { catalog, reader, segments, loader } = this.#components;
     // Compaction may move the newest record and delete its file during the read.
     const hold = catalog.hold();
     try {
@@ -180,7 +191,9 @@ export class OrderedReads implements IteratorHost {
         if (newest !== undefined && newest.index <= view.index) return copyOf(newest.value);
         const entry = await run(this.#lookUp(view, key));
         if (entry === undefined) return undefined;
-        const record = await segments.read(entry.position);
+        const { position } = entry;
+        if (!loader.isCached(position, true)) await loader.load(new Map([[position, true]]));
+        const record = await segments.read(position);
         checkEntry(segments, entry, record);
         return copyOf(record.value);
       });
@@ -319,11 +332,22 @@ export class OrderedReads implements IteratorHost {
   }
 
   scan(options: ScanOptions): Scan {
-    const { segments, native } = this.#components;
+    const { segments, native, loader } = this.#components;
     // The addon cannot return whole records. Only snapshot transfers need them.
     const isNative = native !== undefined && options.shape !== 'records';
     if (isNative) return new NativeScan(segments, native, options);
-    return new TypescriptScan(segments, options);
+    return new TypescriptScan(segments, loader, options);
+  }
+
+  loadFor(scan: Scan): ScanWait {
+    const { loader, cold } = this.#components;
+    const wanted = scan.cold!;
+    const [first, last] = [Math.min(...wanted.keys()), Math.max(...wanted.keys())];
+    const isNear = (position: Position): boolean =>
+      slotOf(position) === slotOf(first) && Math.abs(position - first) < NEAR_POSITIONS;
+    const isSequential = isNear(last) && isNear(this.#lastCold);
+    this.#lastCold = last;
+    return { runSync: () => cold.onWait?.(), run: () => loader.load(wanted, { isSequential }) };
   }
 
   run<T>(task: ScanTask<T>): T | Promise<T> {

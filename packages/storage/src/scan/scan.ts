@@ -1,3 +1,4 @@
+import type { Wanted } from '../files/record-loader.js';
 import { firstFrom, type KeyBlock } from '../key-files/key-block.js';
 import type { Bound } from './range.js';
 
@@ -5,6 +6,8 @@ import type { Bound } from './range.js';
 export const DONE = -1;
 /** The scan has enough keys, or has worked long enough for one call. */
 export const MORE = -2;
+/** The page cache lacks the next records. */
+export const COLD = -4;
 
 /** What a scan returns for each key. `records` returns the encoded records. */
 export type Shape = 'pairs' | 'keys' | 'values' | 'entries' | 'keyEntries' | 'records';
@@ -36,6 +39,8 @@ export interface Scan {
   readonly bytes: number;
   /** Number of records that `run` has passed, at least, if it returns `MORE` without a result. */
   readonly stride: number;
+  /** The records that are missing after `COLD`. The next `run` reads them, loaded or not. */
+  readonly cold: Wanted | undefined;
   /**
    * Continues `source` at the entry number `place` of `block`, or at the start of the range for
    * `AT_START`.
@@ -43,7 +48,8 @@ export interface Scan {
   fill(source: number, block: KeyBlock, place: number): void;
   /**
    * Adds results to `into` until it holds `count`. Returns the number of a source that needs its
-   * next block or is at its end, `DONE` or `MORE`. Throws `DLE_CORRUPT`, `DLE_FORMAT`, `DLE_IO`.
+   * next block or is at its end, `DONE`, `MORE` or `COLD`. Throws `DLE_CORRUPT`, `DLE_FORMAT`,
+   * `DLE_IO`.
    */
   run(into: ScanOutput, count: number): number;
   /** Releases the memory of the scan. */

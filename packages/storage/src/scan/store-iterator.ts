@@ -5,10 +5,10 @@ import type { BytesLike, StoredKey } from '../shared/types.js';
 import { partFrom } from './cleared-parts.js';
 import { Gap, type GapHost } from './gap.js';
 import { type Bound, inner, isWithin, type Range } from './range.js';
-import { DONE, MORE, type Scan, type ScanOutput, type Shape } from './scan.js';
+import { COLD, DONE, MORE, type Scan, type ScanOutput, type Shape } from './scan.js';
 import type { SourceCursor } from './source-cursor.js';
 import { startScan } from './start-scan.js';
-import { runSync, type ScanTask } from './task.js';
+import { runSync, type ScanTask, type ScanWait } from './task.js';
 import type { View } from './view.js';
 
 /**
@@ -30,6 +30,8 @@ export interface IteratorHost extends GapHost {
    * task.
    */
   run<T>(work: ScanTask<T>): T | Promise<T>;
+  /** Returns the wait for the records that have stopped `scan`. */
+  loadFor(scan: Scan): ScanWait;
   /** Counts an ordered read. Compaction merges files that are often read in order. */
   countRead(view: View): void;
   readonly isClosed: boolean;
@@ -304,7 +306,11 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
       if (into.length > lengthBefore) this.#gap.close();
       for (; scan.bytes >= this.#nextCount; this.#nextCount += BYTES_PER_READ)
         this.#host.countRead(this.#parts.view);
-      if (stop === DONE && this.#next !== undefined) this.#restartAt(this.#next);
+      if (stop === COLD) {
+        yield this.#host.loadFor(scan);
+        this.#check();
+        since = slices.now();
+      } else if (stop === DONE && this.#next !== undefined) this.#restartAt(this.#next);
       else if (stop === DONE) this.#ended = true;
       else if (stop !== MORE) {
         const cursor = this.#cursors[stop]!;

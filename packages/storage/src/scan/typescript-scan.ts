@@ -1,4 +1,5 @@
 import { equalBytes } from '@dle/common';
+import type { RecordLoader, Wanted } from '../files/record-loader.js';
 import type { SegmentReader } from '../files/segment-reader.js';
 import { compareRanges, type KeyBlock } from '../key-files/key-block.js';
 import { FOUND, KeyMerge, DONE as MERGE_DONE } from '../key-files/key-merge.js';
@@ -8,6 +9,7 @@ import { RecordKind, type RecordView } from '../log/record.js';
 import { corrupt } from '../shared/errors.js';
 import {
   AT_START,
+  COLD,
   DONE,
   MORE,
   placeOf,
@@ -23,6 +25,7 @@ const BYTES_AT_ONCE = 256 * 1024;
 /** A scan without the addon. It reads each record separately. */
 export class TypescriptScan implements Scan {
   readonly #segments: SegmentReader;
+  readonly #loader: RecordLoader;
   readonly #options: ScanOptions;
   readonly #merge: KeyMerge;
   readonly #pool = new ValuePool();
@@ -30,8 +33,10 @@ export class TypescriptScan implements Scan {
   readonly #unfilled: number[] = [];
   readonly stride: number = KEYS_AT_ONCE;
   bytes = 0;
+  cold: Wanted | undefined;
 
-  constructor(segments: SegmentReader, options: ScanOptions) {
+  constructor(segments: SegmentReader, loader: RecordLoader, options: ScanOptions) {
+    this.#loader = loader;
     this.#segments = segments;
     this.#options = options;
     this.#merge = new KeyMerge(options.reverse);
@@ -49,12 +54,15 @@ export class TypescriptScan implements Scan {
     const merge = this.#merge;
     const mostBytes = this.bytes + BYTES_AT_ONCE;
     for (let keys = 0; keys < KEYS_AT_ONCE && into.length < count; keys++) {
-      const found = merge.next();
+      const isLoaded = this.cold !== undefined;
+      this.cold = undefined;
+      const found = isLoaded ? FOUND : merge.next();
       if (found === MERGE_DONE) return DONE;
       if (found !== FOUND) return found;
       if (this.#isBeyondEnd()) return DONE;
       const { kind, keyStart, keyEnd, valueLength } = merge.entry;
       if (kind !== RecordKind.put) continue;
+      if (!isLoaded && this.#isCold()) return COLD;
       into.push(this.#show());
       this.bytes += keyEnd - keyStart + valueLength;
       if (this.bytes > mostBytes) break;
@@ -71,6 +79,16 @@ export class TypescriptScan implements Scan {
     const order = compareRanges(bytes, keyStart, keyEnd - keyStart, end.key, 0, end.key.length);
     if (order === 0) return !end.inclusive;
     return order > 0 !== reverse;
+  }
+
+  #isCold(): boolean {
+    const { shape } = this.#options;
+    if (shape === 'keys' || shape === 'keyEntries') return false;
+    const { block, entry } = this.#merge;
+    const position = positionOf(block.slot, entry.recordOffset);
+    if (this.#loader.isCached(position, true)) return false;
+    this.cold = new Map([[position, true]]);
+    return true;
   }
 
   #show(): unknown {

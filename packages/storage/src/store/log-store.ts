@@ -6,6 +6,7 @@ import type { CompactOptions } from '../compaction/compactor.js';
 import type { FoundDamage } from '../files/damage.js';
 import { takeSpace, withReserve } from '../files/disk-reserve.js';
 import type { Floor } from '../files/log-floor.js';
+import type { ColdReads } from '../keyspace/cold-reads.js';
 import type { OnCounted, OnFound } from '../keyspace/key-applier.js';
 import type { Log } from '../log/log.js';
 import { repair } from '../repair/repair.js';
@@ -176,6 +177,11 @@ export class LogStore {
   /** The log of the store. In a replicated store, Raft appends to it. */
   get log(): Log {
     return this.#parts.log;
+  }
+
+  /** @internal For a node, whose thread must not wait for the disk. */
+  get cold(): ColdReads {
+    return this.#parts.keys.cold;
   }
 
   /** Index of the last entry that is visible to reads. */

@@ -115,7 +115,7 @@ async function connectParts(
   const { keyCacheBytes = DEFAULT_KEY_CACHE_BYTES } = options;
   checkBytes('keyCacheBytes', keyCacheBytes);
   const files = new SegmentFiles(vfs, directory);
-  const keys = createKeyState({ files, random }, segmentSize);
+  const keys = createKeyState({ files, random, clock }, segmentSize);
   /** Least size of a segment at the speed at which the last one was filled. Only in a node. */
   let forSpeed = 0;
   const segmentBytes = (): number => {
@@ -179,6 +179,7 @@ async function connectParts(
         ordered.forget(file);
       },
     });
+    keys.loader.catalog = catalog;
     const onDamage = (thrown: unknown): void => {
       const damage = damageNamedIn(thrown, catalog);
       if (damage !== undefined) damages.add(damage);
@@ -251,6 +252,7 @@ async function connectParts(
       log.onSealed((segment) => keyFiles.build(segment));
     } else {
       keyFiles.build();
+      keys.cold.turnOn();
       replicated = { floor, sealed: new SealedQueue({ log, keyFiles, applied }) };
       const written = () =>
         log.counters.bytes + compactor.counters.bytesFreed - compactor.counters.bytesWritten;
@@ -287,6 +289,7 @@ export function closeParts({ standalone, log, keys, ...parts }: StoreParts): Pro
   const { fileRemover, files, scrubber } = parts;
   standalone?.writer.append();
   return closeAll(
+    () => keys.loader.close(),
     () => scrubber.close(),
     () => standalone?.backups.close(),
     () => ordered.close(),

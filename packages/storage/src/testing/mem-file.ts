@@ -94,6 +94,10 @@ export class MemFile implements VfsFile {
     return this.#inode.read(target, position);
   }
 
+  isCached(position: number): boolean {
+    return this.#inode.isCached(position);
+  }
+
   async datasync(): Promise<void> {
     this.#enter('flush');
     const covered = this.#inode.mark();

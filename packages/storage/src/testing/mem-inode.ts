@@ -63,6 +63,8 @@ export class MemInode {
   readonly #unflushed = new Unflushed<Write>();
   /** Whether a flush has failed since the last crash. Then the disk may miss data for good. */
   #forgotten = false;
+  /** The sectors in the page cache. Undefined if it has all. */
+  #cached: Set<number> | undefined;
 
   get size(): number {
     return this.#seen.size;
@@ -74,12 +76,33 @@ export class MemInode {
   }
 
   write(bytes: Uint8Array, position: number): void {
+    this.#cache(position, bytes.length);
     this.#seen.write(bytes, position);
     this.#unflushed.push({ position, bytes: copyOf(bytes) });
   }
 
   read(target: Uint8Array, position: number): number {
+    this.#cache(position, target.length);
     return this.#seen.read(target, position);
+  }
+
+  isCached(position: number): boolean {
+    return this.#cached?.has(Math.floor(position / SECTOR_BYTES)) ?? true;
+  }
+
+  dropCache(): void {
+    this.#cached = new Set();
+  }
+
+  #cache(position: number, length: number): void {
+    if (this.#cached === undefined) return;
+    for (
+      let at = position - (position % SECTOR_BYTES);
+      at < position + length;
+      at += SECTOR_BYTES
+    ) {
+      this.#cached.add(at / SECTOR_BYTES);
+    }
   }
 
   /** Returns the content that is on the disk. */

@@ -173,6 +173,11 @@ export class MemVfs implements Vfs {
     this.#life++;
   }
 
+  /** Empties the page cache. It has a part of a file again when that was read or written. */
+  dropCaches(): void {
+    for (const inode of this.#names.inodes()) inode.dropCache();
+  }
+
   /** Flips one bit of a file, also on the disk. */
   flipBit(path: string, position: number, bit: number): void {
     this.#inode(path).flip(position, bit);

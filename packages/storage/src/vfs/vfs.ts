@@ -114,6 +114,11 @@ export interface VfsFile {
   /** Does the same in the thread pool. */
   read(target: Uint8Array, position: number): Promise<number>;
   /**
+   * For a file without a descriptor: whether `readSync` gets the byte at `position` without waiting
+   * for the disk. Default: true.
+   */
+  isCached?(position: number): boolean;
+  /**
    * Flushes all bytes that were written before the call. After a failure, the content of the disk
    * is unknown, so never retry a failed flush.
    */

@@ -1,0 +1,25 @@
+import { prefixEnd } from '@dle/common';
+import { MAX_CALL_KEYS, type Transaction } from '@dle/protocol';
+import type { RequestKeys } from '../keyspace/request-keys.js';
+import { clientKeysIn } from '../state/system-keys.js';
+
+/** The calls behind a `move` usually take the next keys of its queue. */
+const MOVED_AHEAD = 16;
+
+/** The rehearsal of a transaction: expects the keys that it names, in both of its branches. */
+export function expectKeysOf(transaction: Transaction, keys: RequestKeys): void {
+  const { conditions, whenMet, otherwise } = transaction;
+  for (const condition of conditions) if ('key' in condition) keys.expect(condition.key, true);
+  for (const operation of [...whenMet, ...otherwise]) {
+    if (operation.type === 'deleteRange') {
+      const listed = keys.list(clientKeysIn(operation.range), MAX_CALL_KEYS);
+      for (const key of listed) keys.expect(key, false);
+    } else if (operation.type === 'move') {
+      const range = { gte: operation.from, lt: prefixEnd(operation.from) };
+      for (const key of keys.list(clientKeysIn(range), MOVED_AHEAD)) keys.expect(key, true);
+    } else if (operation.type === 'get') {
+      // The value of a paged string is in further records.
+      keys.describe(keys.stored(operation.key));
+    } else if ('key' in operation) keys.expect(operation.key, operation.type !== 'put');
+  }
+}

@@ -1,0 +1,88 @@
+import { DleError } from '@dle/common';
+import type { KeyBounds } from '@dle/protocol';
+import type { StoredValue } from '@dle/storage';
+import type { ColdReads } from '@dle/storage/internal';
+import { thresholds } from '../shared/thresholds.js';
+import { isPageKey } from '../state/system-keys.js';
+import {
+  type KeyState,
+  type KnownTime,
+  RequestKeys,
+  type RequestKeysComponents,
+} from './request-keys.js';
+
+/** Each rehearsal of a request may do twice the work of the one before, up to this power of two. */
+const MAX_DOUBLINGS = 4;
+
+/** Ends a rehearsal that has done its work. */
+export const REHEARSED: DleError = new DleError('DLE_LIMIT', 'the rehearsal has ended');
+
+/** Runs a request on keys whose changes are thrown away. See `Rehearse` for `round`. */
+export type RehearseOnKeys = (round: number, request: (keys: RequestKeys) => void) => void;
+
+/**
+ * Runs a request only to learn which cold records it needs. A cold key counts as absent, so that
+ * the request goes on to its other keys. That can lead it astray, so its work is limited.
+ */
+export function rehearse(
+  components: RequestKeysComponents & { readonly cold: ColdReads },
+  { state, time }: { readonly state: KeyState; readonly time: KnownTime },
+  round: number,
+  request: (keys: RequestKeys) => void,
+): void {
+  const keys = new RequestKeys(components, new RehearsedState(state, components.cold), time);
+  keys.beginStep();
+  keys.work.endAfter(thresholds.rehearsalWork * 2 ** Math.min(round, MAX_DOUBLINGS), REHEARSED);
+  try {
+    request(keys);
+  } finally {
+    keys.expectChanged();
+  }
+}
+
+/** A state without its cold keys. A cold page is an error: its collection would make no sense. */
+class RehearsedState implements KeyState {
+  readonly #state: KeyState;
+  readonly #cold: ColdReads;
+
+  constructor(state: KeyState, cold: ColdReads) {
+    this.#state = state;
+    this.#cold = cold;
+  }
+
+  get scriptCount(): number {
+    return this.#state.scriptCount;
+  }
+
+  get mayHaveLifetimes(): boolean {
+    return this.#state.mayHaveLifetimes;
+  }
+
+  read(key: Uint8Array): StoredValue | undefined {
+    return this.#isAbsent(key) ? undefined : this.#state.read(key);
+  }
+
+  view(key: Uint8Array): Uint8Array | undefined {
+    return this.#isAbsent(key) ? undefined : this.#state.view(key);
+  }
+
+  keysInOrder(range: KeyBounds, limit: number): Uint8Array[] {
+    return this.#state.keysInOrder(range, limit);
+  }
+
+  isDeleted(key: Uint8Array): boolean {
+    return this.#state.isDeleted(key);
+  }
+
+  keyCount(database: number): number {
+    return this.#state.keyCount(database);
+  }
+
+  expect(key: Uint8Array, isWhole: boolean): boolean {
+    return this.#cold.expect(key, isWhole);
+  }
+
+  #isAbsent(key: Uint8Array): boolean {
+    return this.#cold.expect(key, true) && !isPageKey(key);
+  }
+}

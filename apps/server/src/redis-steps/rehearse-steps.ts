@@ -1,0 +1,43 @@
+import { SeededRandom } from '@dle/common';
+import type { Protocol, Step } from '@dle/redis';
+import { keysToRead } from '@dle/redis/internal';
+import { REHEARSED } from '../keyspace/rehearsal.js';
+import type { RequestKeys } from '../keyspace/request-keys.js';
+import { databaseKey } from '../state/system-keys.js';
+import { type LeaderParts, RedisKeyspace, type RedisKeyspaceComponents } from './redis-keyspace.js';
+
+/** The rehearsals of one Redis call that has met a cold record. */
+export class StepsRehearsal {
+  readonly #components: RedisKeyspaceComponents;
+  readonly #seed: number;
+
+  constructor(components: RedisKeyspaceComponents) {
+    this.#components = components;
+    this.#seed = components.random.nextUint32();
+  }
+
+  /** For each later run of the call. `SPOP` then picks the members whose pages were loaded. */
+  components(): RedisKeyspaceComponents {
+    const { logger, redisVersion } = this.#components;
+    return { random: new SeededRandom(this.#seed), logger, redisVersion };
+  }
+
+  run(
+    keys: RequestKeys,
+    { steps, protocol }: { readonly steps: readonly Step[]; readonly protocol: Protocol },
+    leader?: LeaderParts,
+  ): void {
+    for (const step of steps) {
+      for (const key of keysToRead(step)) keys.expect(databaseKey(step.database ?? 0, key), true);
+    }
+    const components = { ...this.components(), logger: undefined };
+    const keyspace = new RedisKeyspace(keys, undefined, components, leader);
+    for (const step of steps) {
+      try {
+        keyspace.run(step, protocol);
+      } catch (thrown) {
+        if (thrown === REHEARSED) return;
+      }
+    }
+  }
+}

@@ -1,0 +1,185 @@
+import type { Clock } from '@dle/common';
+import { nextTurn, type TimeBudget } from '@dle/common/internal';
+import { type ColdReads, NOT_IN_MEMORY, type Wanted } from '@dle/storage/internal';
+import type { Busy } from './busy.js';
+import { unavailable } from './errors.js';
+import { thresholds } from './thresholds.js';
+import type { Waits } from './waits.js';
+
+/** Attempts and rehearsals of one request may take this much time in all, in milliseconds. */
+const MAX_REPEATED_MS = 500;
+
+/**
+ * Lets the store expect the further records that a request needs. `round` is the number of its
+ * earlier rehearsals.
+ */
+export type Rehearse = (round: number) => void;
+
+export interface DiskWaitsComponents {
+  readonly clock: Clock;
+  /** See `PatientClock`. */
+  readonly patientClock: Clock;
+  readonly turns: TimeBudget;
+  readonly busy: Busy;
+  readonly waits: Pick<Waits, 'commitMs'>;
+}
+
+/** The attempts of one request that have met cold records. */
+export class Rounds {
+  count = 0;
+  ms = 0;
+  /** The positions of the records at which they have stopped. */
+  readonly stops: Set<number> = new Set();
+  /** Whether the next attempt waits for the disk on this thread, as a long step. */
+  isOver = false;
+}
+
+/**
+ * Lets a request wait for the disk while the node serves others. An attempt stops at the first cold
+ * record, and has changed nothing. A rehearsal then finds the further records that the request will
+ * need, the disk reads them all at once, and the request runs again.
+ */
+export class DiskWaits {
+  readonly cold: ColdReads;
+  readonly #components: DiskWaitsComponents;
+
+  constructor(components: DiskWaitsComponents, cold: ColdReads) {
+    this.#components = components;
+    this.cold = cold;
+  }
+
+  /**
+   * Returns the result of `work`. `rounds`: of the earlier attempts of the request.
+   *
+   * @throws DleError `NOT_IN_MEMORY`; `missing` must follow at once
+   */
+  attempt<T>(work: () => T, rounds: Rounds | undefined): T {
+    const { cold } = this;
+    const { busy, clock } = this.#components;
+    const beganAt = rounds === undefined ? 0 : clock.now();
+    let isCold = false;
+    cold.refuses = rounds?.isOver !== true;
+    busy.begin();
+    try {
+      return work();
+    } catch (thrown) {
+      isCold = thrown === NOT_IN_MEMORY;
+      throw thrown;
+    } finally {
+      busy.end();
+      cold.refuses = false;
+      if (rounds !== undefined) rounds.ms += clock.now() - beganAt;
+      // A call may end in front of a cold step, which its client sends again.
+      if (!isCold) cold.loadMissing();
+    }
+  }
+
+  /** Returns the records at which the attempt has stopped, and those that `rehearse` expects. */
+  missing(rounds: Rounds, rehearse: Rehearse): Wanted {
+    const { cold } = this;
+    const { clock } = this.#components;
+    // The memory may be too small for all records of the request.
+    const isRepeat = [...cold.missing.keys()].some((position) => rounds.stops.has(position));
+    for (const position of cold.missing.keys()) rounds.stops.add(position);
+    const beganAt = clock.now();
+    cold.refuses = true;
+    try {
+      rehearse(rounds.count++);
+    } catch {
+      // The next attempt reports an error that lasts.
+    } finally {
+      cold.refuses = false;
+    }
+    rounds.ms += clock.now() - beganAt;
+    rounds.isOver =
+      isRepeat || rounds.count >= thresholds.diskRounds || rounds.ms > MAX_REPEATED_MS;
+    return cold.takeMissing();
+  }
+
+  /** Resolves when the records are in memory. Rejects with `DLE_UNAVAILABLE` if the disk hangs. */
+  load(wanted: Wanted): Promise<void> {
+    const { cold } = this;
+    const { patientClock, waits } = this.#components;
+    return new Promise((resolve, reject) => {
+      let cancel: () => void;
+      const watch = (loaded: number): void => {
+        cancel = patientClock.setTimer(() => {
+          if (cold.loadedRecords > loaded) watch(cold.loadedRecords);
+          else
+            reject(unavailable(`the disk of this node has read nothing for ${waits.commitMs} ms`));
+        }, waits.commitMs);
+      };
+      watch(cold.loadedRecords);
+      void cold.load(wanted).then(() => {
+        cancel();
+        resolve();
+      });
+    });
+  }
+
+  /** Does the same for the records that were expected in this turn, if there are any. */
+  loadMissing(): Promise<void> | undefined {
+    const wanted = this.cold.takeMissing();
+    return wanted.size === 0 ? undefined : this.load(wanted);
+  }
+
+  /**
+   * Calls `run` until its attempt has met no cold record. `run` reads within `DiskRead.attempt`.
+   * Returns a promise only if `run` does, or if it has to wait.
+   */
+  read<T>(run: (read: DiskRead) => T | Promise<T>, rehearse: Rehearse): T | Promise<T> {
+    return this.#read(run, new DiskRead(this, rehearse));
+  }
+
+  #read<T>(run: (read: DiskRead) => T | Promise<T>, read: DiskRead): T | Promise<T> {
+    try {
+      const result = run(read);
+      if (!(result instanceof Promise)) return result;
+      return result.catch((thrown: unknown) => this.#readAgain(run, read, thrown));
+    } catch (thrown) {
+      if (thrown !== NOT_IN_MEMORY) throw thrown;
+      return this.#readAgain(run, read, thrown);
+    }
+  }
+
+  async #readAgain<T>(
+    run: (read: DiskRead) => T | Promise<T>,
+    read: DiskRead,
+    thrown: unknown,
+  ): Promise<T> {
+    if (thrown !== NOT_IN_MEMORY) throw thrown;
+    await read.loaded;
+    const { clock, turns } = this.#components;
+    if (!turns.hasTime(clock.now())) await nextTurn(turns);
+    return this.#read(run, read);
+  }
+}
+
+/** The attempts of a request that only reads. */
+export class DiskRead {
+  /** Settles as `DiskWaits.load` for the last attempt that has stopped. */
+  loaded: Promise<void> | undefined;
+  readonly #disk: DiskWaits;
+  readonly #rehearse: Rehearse;
+  #rounds: Rounds | undefined;
+
+  constructor(disk: DiskWaits, rehearse: Rehearse) {
+    this.#disk = disk;
+    this.#rehearse = rehearse;
+  }
+
+  /** @throws DleError `NOT_IN_MEMORY` */
+  attempt<T>(work: () => T): T {
+    const disk = this.#disk;
+    try {
+      return disk.attempt(work, this.#rounds);
+    } catch (thrown) {
+      if (thrown !== NOT_IN_MEMORY) throw thrown;
+      this.#rounds ??= new Rounds();
+      this.loaded = disk.load(disk.missing(this.#rounds, this.#rehearse));
+      // The caller may make another attempt in place of the wait.
+      this.loaded.catch(() => {});
+      throw thrown;
+    }
+  }
+}

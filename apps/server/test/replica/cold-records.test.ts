@@ -1,0 +1,291 @@
+// @module-tag long
+import type { VfsFile } from '@dle/storage/internal';
+import { overrideVfs } from '@dle/storage/testing';
+import { onVirtualTime, world } from '@dle/virtual/testing';
+import type { Redis } from 'ioredis';
+import { describe, expect, it } from 'vitest';
+import { startRedisCluster } from '../redis/redis-cluster.js';
+
+onVirtualTime();
+
+/** A read of the disk takes far longer than a write of the cluster. */
+const READ_MS = 200;
+const KEYS = 64;
+const MEMBERS = 400;
+const VALUE = 'v'.repeat(600);
+
+const numbers = (count: number): number[] => Array.from({ length: count }, (_, at) => at);
+const KEY_NAMES = numbers(KEYS).map((at) => `key${at}`);
+const MEMBER_NAMES = numbers(MEMBERS).map((at) => `member ${at}`.padEnd(40, '.'));
+const SOME_MEMBERS = MEMBER_NAMES.filter((_, at) => at % 13 === 0);
+
+/** Starts three nodes whose disks take `READ_MS` for a record that is not in the page cache. */
+async function startColdCluster() {
+  /** `blocked`: the reads for which the thread of a node has waited. */
+  const disk = { blocked: 0, readMs: [READ_MS, READ_MS, READ_MS] };
+  const started = await startRedisCluster(3, {}, (cluster, id) => {
+    const slow = (file: VfsFile): VfsFile => {
+      if (!file.path.endsWith('.segment')) return file;
+      const { read, readSync } = file;
+      file.read = async (target, position) => {
+        if (!file.isCached!(position)) await world.sleep(disk.readMs[id - 1]!);
+        return read.call(file, target, position);
+      };
+      file.readSync = (target, position) => {
+        if (!file.isCached!(position)) disk.blocked++;
+        return readSync.call(file, target, position);
+      };
+      return file;
+    };
+    return cluster.startNode(id, {}, { vfs: overrideVfs(cluster.disks[id - 1]!.vfs, {}, slow) });
+  });
+  const { cluster, connect } = started;
+  const [reader, writer] = [connect(1), connect(1)];
+  /** Empties the page caches, except for what calls on the key `warm` need. */
+  const cool = async (...others: Redis[]): Promise<void> => {
+    await cluster.converged();
+    // An ordered read sorts the new keys of the active segment, which it reads for that.
+    for (const node of cluster.nodes) await node!.internals.store.keys({ limit: 1 }).all();
+    for (const { vfs } of cluster.disks) vfs.dropCaches();
+    // Concurrent writes of one key take a slot each.
+    await Promise.all([reader, writer, ...others].map((one) => one.set('warm', 'value')));
+    await Promise.all([reader.get('warm'), cluster.client.put('warm', 'value')]);
+    await world.sleep(5 * READ_MS);
+    disk.blocked = 0;
+  };
+  /** Returns the result of `call`, its time, and the longest call on a warm key meanwhile. */
+  const beside = async <T>(call: () => Promise<T>) => {
+    const began = world.now;
+    let ms: number | undefined;
+    let warmMs = 0;
+    const result = call().finally(() => {
+      ms = world.now - began;
+    });
+    while (ms === undefined) {
+      const start = world.now;
+      await Promise.all([reader.get('warm'), writer.set('warm', 'value')]);
+      warmMs = Math.max(warmMs, world.now - start);
+      await world.sleep(10);
+    }
+    return { result: await result, ms, warmMs };
+  };
+  return { ...started, disk, cool, beside };
+}
+
+async function fill(redis: Redis): Promise<void> {
+  // It keeps the other records out of the sectors of those in front of them.
+  const pipeline = redis.pipeline().set('filler', VALUE);
+  for (const key of KEY_NAMES) pipeline.set(key, VALUE, 'EX', 100_000);
+  pipeline.hset('hash', ...MEMBER_NAMES.flatMap((member) => [member, member]));
+  pipeline.sadd('set', ...MEMBER_NAMES).rpush('list', ...MEMBER_NAMES);
+  pipeline.zadd('zset', ...MEMBER_NAMES.flatMap((member, at) => [at, member]));
+  pipeline.set('bits', 'b'.repeat(20_000));
+  for (const at of numbers(30)) pipeline.setrange('bits', at * 600, 'changed');
+  await pipeline.exec();
+}
+
+const READ_ALL =
+  "local n = 0 for _, key in ipairs(ARGV) do n = n + #(redis.call('GET', key) or '') end";
+const FOLLOW =
+  "local key = 'key0' for i = 1, 3 do key = 'key' .. #redis.call('GET', key) % 7 + i end";
+
+/** Each with the most times for which it may wait for the disk, one after the other. */
+const COMMANDS: readonly (readonly [rounds: number, ...words: (string | number)[]])[] = [
+  [2, 'GET', 'key5'],
+  [4, 'MGET', ...KEY_NAMES],
+  [4, 'EXISTS', ...KEY_NAMES],
+  [4, 'GET', 'bits'],
+  [4, 'HMGET', 'hash', ...SOME_MEMBERS],
+  [8, 'HGETALL', 'hash'],
+  [8, 'LRANGE', 'list', 0, -1],
+  [8, 'ZREVRANGE', 'zset', 0, -1],
+  [6, 'EVAL', `${READ_ALL} redis.call('SET', 'sum', n) return n`, 0, ...KEY_NAMES],
+  [6, 'EVAL', `${FOLLOW} return key`, 0],
+  [2, 'SET', 'key6', 'new'],
+  [2, 'APPEND', 'key7', 'more'],
+  [4, 'MSET', ...KEY_NAMES.flatMap((key) => [key, `${VALUE}!`])],
+  [4, 'DEL', ...KEY_NAMES],
+  [2, 'DEL', 'list'],
+  [4, 'HSET', 'hash', ...SOME_MEMBERS.flatMap((member) => [member, 'new'])],
+  [6, 'ZINCRBY', 'zset', 1_000, MEMBER_NAMES[200]!],
+  [6, 'ZREMRANGEBYRANK', 'zset', 100, 200],
+  [8, 'COPY', 'hash', 'copy'],
+];
+
+describe.each([
+  ['the leader', 1],
+  ['a follower', 2],
+])('at %s', (_, id) => {
+  it('a command on cold records holds up no other client', { timeout: 120_000 }, async () => {
+    const { cluster, connect, redis, disk, cool, beside } = await startColdCluster();
+    const [client, warm] = [connect(id), connect(1)];
+    await warm.select(1);
+    await Promise.all([fill(redis), fill(warm)]);
+    for (const [rounds, name, ...words] of COMMANDS) {
+      const what = `${name} ${words[0]}`;
+      const expected = await warm.call(`${name}`, ...words);
+      await cool(client);
+      const { result, ms, warmMs } = await beside(() => client.call(`${name}`, ...words));
+      expect(result, what).toEqual(expected);
+      expect(ms, what).toBeGreaterThanOrEqual(READ_MS);
+      expect(ms, what).toBeLessThan((rounds + 0.5) * READ_MS);
+      expect(warmMs, what).toBeLessThan(READ_MS / 2);
+      await cluster.converged();
+      expect(disk.blocked, what).toBe(0);
+    }
+  });
+
+  it('calls of a Client on cold records hold up no other client', async () => {
+    const { cluster, redis, disk, cool, beside } = await startColdCluster();
+    const client = cluster.clientOf(id);
+    const level = id === 1 ? 'linearizable' : 'follower';
+    const calls = {
+      get: () => client.get('key0', { level }),
+      stale: () => client.get('key0', { level: 'stale' }),
+      gets: () => Promise.all(KEY_NAMES.map((key) => client.get(key, { level }))),
+      puts: () => Promise.all(KEY_NAMES.map((key) => client.put(key, 'new'))),
+      once: () => Promise.all(KEY_NAMES.map((key) => client.put(key, '1', { exactlyOnce: true }))),
+      del: () => client.del('key0'),
+      deleteRange: () => client.deleteRange({ prefix: 'key' }),
+    };
+    for (const [name, call] of Object.entries<() => Promise<unknown>>(calls)) {
+      await fill(redis);
+      await client.deleteRange({ prefix: 'none' });
+      await cool();
+      const { ms, warmMs } = await beside(call);
+      expect(ms, name).toBeGreaterThanOrEqual(READ_MS);
+      expect(ms, name).toBeLessThan(8.5 * READ_MS);
+      expect(warmMs, name).toBeLessThan(READ_MS / 2);
+      await cluster.converged();
+      expect(disk.blocked, name).toBe(0);
+    }
+  });
+
+  it('a cold write does not hold up the writes that share its turn', async () => {
+    const { connect, redis, cool } = await startColdCluster();
+    const clients = numbers(8).map(() => connect(id));
+    await fill(redis);
+    await cool(...clients);
+    await Promise.all(clients.map((client, at) => client.incr(`counter${at}`)));
+    const began = world.now;
+    const times = await Promise.all(
+      clients.map(async (client, at) => {
+        await (at === 0 ? client.append('key0', '!') : client.incr(`counter${at}`));
+        return world.now - began;
+      }),
+    );
+    expect(times[0]).toBeGreaterThanOrEqual(READ_MS);
+    expect(Math.max(...times.slice(1))).toBeLessThan(READ_MS / 2);
+    expect(await redis.mget('key0', 'counter1', 'counter7')).toEqual([`${VALUE}!`, '2', '2']);
+  });
+});
+
+it('a large read in slices waits for the pages of its next slices', async () => {
+  const { redis, disk, cool, beside } = await startColdCluster();
+  const members = numbers(12_000).map((at) => `${at}`.padEnd(100));
+  await redis.rpush('long', ...members);
+  await cool(redis);
+  const { result, warmMs } = await beside(() => redis.lrange('long', 0, -1));
+  expect(result).toEqual(members);
+  expect([disk.blocked, warmMs < READ_MS / 2]).toEqual([0, true]);
+});
+
+it('SPOP takes the members whose pages it has waited for', async () => {
+  const { redis, disk, cool, beside } = await startColdCluster();
+  await fill(redis);
+  await cool(redis);
+  const { result, ms } = await beside(() => redis.spop('set'));
+  expect([MEMBER_NAMES.includes(result!), await redis.scard('set')]).toEqual([true, MEMBERS - 1]);
+  expect([disk.blocked, ms < 8 * READ_MS]).toEqual([0, true]);
+});
+
+it('the writes of a client keep their order behind a cold one', async () => {
+  const { cluster, redis, cool } = await startColdCluster();
+  await fill(redis);
+  await cool();
+  const { client } = cluster;
+  const writes = [client.put('key5', 'first')];
+  await world.sleep(READ_MS / 4);
+  writes.push(client.put('warm', 'second'));
+  const other = await cluster.newClient().put('other', 'third');
+  const [first, second] = await Promise.all(writes);
+  expect([other.revision < first!.revision, first!.revision < second!.revision]).toEqual([
+    true,
+    true,
+  ]);
+});
+
+it('a write that waits for the disk takes effect once at the next leader', async () => {
+  const { cluster, connect, redis, disk, cool } = await startColdCluster();
+  const follower = connect(2);
+  await fill(redis);
+  await cool(follower);
+  disk.readMs[0] = 2_000;
+  const writes = [follower.append('key0', '!'), cluster.client.update('key1', () => 'new')];
+  await world.sleep(READ_MS);
+  await cluster.newClient().transferLeadership(3);
+  await Promise.all(writes);
+  await world.sleep(3_000);
+  expect(await redis.mget('key0', 'key1')).toEqual([`${VALUE}!`, 'new']);
+});
+
+it('a follower that applies writes to cold keys lets the leader answer its reads', async () => {
+  const { cluster, connect, redis, disk, cool } = await startColdCluster();
+  const [follower, native] = [connect(2), cluster.clientOf(2)];
+  await fill(redis);
+  await native.get('warm', { level: 'follower' });
+  await cool(follower);
+  disk.readMs[0] = 0;
+  await redis.mset(...KEY_NAMES.flatMap((key) => [key, 'new']));
+  await redis.set('warm', 'new');
+  await world.sleep(READ_MS / 2);
+  const began = world.now;
+  expect(await follower.mget('warm', 'key9')).toEqual(['new', 'new']);
+  expect(String(await native.get('key9', { level: 'follower' }))).toBe('new');
+  expect(world.now - began).toBeLessThan(READ_MS / 4);
+  expect(String(await native.get('warm', { level: 'stale' }))).toBe('value');
+  await cluster.converged();
+  expect(disk.blocked).toBe(0);
+});
+
+it('cold keys expire, and their pages are freed, while the node serves others', async () => {
+  const { cluster, redis, disk, cool, beside } = await startColdCluster();
+  await fill(redis);
+  for (const key of [...KEY_NAMES, 'hash', 'list']) await redis.pexpire(key, 10_000);
+  await cool();
+  const { store } = cluster.node(1).internals;
+  const before = store.stats().keys;
+  const { warmMs } = await beside(() => world.sleep(25_000));
+  expect(await redis.exists(...KEY_NAMES, 'hash', 'list')).toBe(0);
+  expect(before - store.stats().keys).toBeGreaterThan(3 * KEYS + 100);
+  expect([disk.blocked, warmMs < READ_MS / 2]).toEqual([0, true]);
+});
+
+it('calls end at a disk that reads nothing', async () => {
+  const { connect, redis, disk, cool, beside } = await startColdCluster();
+  const other = connect(1);
+  await fill(redis);
+  await cool(other);
+  disk.readMs[0] = 60_000;
+  const calls = () => Promise.allSettled([redis.get('key5'), other.append('key9', '!')]);
+  const { result, ms, warmMs } = await beside(calls);
+  const failure = { reason: { message: expect.stringContaining('has read nothing for 5000 ms') } };
+  expect(result).toMatchObject([failure, failure]);
+  expect([ms < 20_000, warmMs < READ_MS / 2]).toEqual([true, true]);
+});
+
+it('a step whose records do not stay in memory ends, as a long step', async () => {
+  const { cluster, redis, disk, cool } = await startColdCluster();
+  await fill(redis);
+  await cool(redis);
+  const { vfs } = cluster.disks[0]!;
+  const { cold } = cluster.node(1).internals.store;
+  const load = cold.load.bind(cold);
+  cold.load = (wanted) => load(wanted).then(() => vfs.dropCaches());
+  let isLong = false;
+  cluster.node(1).internals.busy.onLong(() => {
+    isLong = true;
+  });
+  expect(await redis.mget(...KEY_NAMES)).toEqual(KEY_NAMES.map(() => VALUE));
+  expect([disk.blocked > 0, isLong]).toEqual([true, true]);
+});

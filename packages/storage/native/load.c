@@ -1,0 +1,115 @@
+/* Loads records into the page cache, in the thread pool. */
+#define _GNU_SOURCE
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/mman.h>
+
+#include "calls.h"
+#include "lookup.h"
+
+#if defined(__linux__) && !defined(MADV_POPULATE_READ)
+#define MADV_POPULATE_READ 22
+#endif
+
+/* The fields of a record in the argument `records` of `load`. */
+enum { LOAD_SLOT, LOAD_OFFSET, LOAD_IS_WHOLE, LOAD_BLOCK, LOAD_WORDS };
+
+typedef struct {
+  dle_map *map;
+  size_t offset;
+  /* The end of what is requested so far. */
+  size_t end;
+  int is_whole;
+  size_t block;
+} wanted;
+
+typedef struct {
+  napi_deferred promise;
+  napi_async_work work;
+  size_t count;
+  wanted records[];
+} load_job;
+
+/* Lets the disk begin to read the aligned blocks that contain a part of a map. */
+static void request_blocks(const wanted *one, size_t from, size_t to) {
+  size_t block = one->block;
+  dle_map_request(one->map, from / block * block, (to + block - 1) / block * block);
+}
+
+/* Waits until the page cache has a part of a map. Returns 0 if the disk cannot read it. */
+static int wait_for(const dle_map *map, size_t from, size_t to) {
+  size_t page = (size_t)1 << map->page_shift;
+  if (to > map->size) return 0;
+  from -= from % page;
+#ifdef __linux__
+  /* Unlike a read of the map, this reports a disk error. Linux has it since 5.14. */
+  if (madvise(map->base + from, to - from, MADV_POPULATE_READ) == 0) return 1;
+  if (errno != EINVAL) return 0;
+#endif
+  for (; from < to; from += page) dle_touch(map->base + from);
+  return 1;
+}
+
+/*
+ * Runs in the thread pool. All reads are requested before the first is awaited, so one thread keeps
+ * the disk busy. Only the header tells where a record ends, so a long one needs a second read.
+ */
+static void load_records(napi_env env, void *data) {
+  (void)env;
+  load_job *job = data;
+  wanted *first = job->records, *end = first + job->count;
+  for (wanted *one = first; one < end; one++) request_blocks(one, one->offset, one->end);
+  for (wanted *one = first; one < end; one++) {
+    const dle_map *map = one->map;
+    size_t requested = one->end;
+    dle_record record;
+    one->end = 0;
+    if (!wait_for(map, one->offset, one->offset + RECORD_HEADER)) continue;
+    if (!dle_read_header(map->base + one->offset, map->size - one->offset, &record)) continue;
+    one->end = (size_t)(record.value - map->base) + (one->is_whole ? record.value_length : 0);
+    if (one->end > requested) request_blocks(one, requested, one->end);
+  }
+  for (wanted *one = first; one < end; one++) {
+    if (one->end > 0) wait_for(one->map, one->offset, one->end);
+  }
+}
+
+static void end_load(napi_env env, napi_status status, void *data) {
+  (void)status;
+  load_job *job = data;
+  for (size_t at = 0; at < job->count; at++) dle_map_release(job->records[at].map);
+  napi_value nothing;
+  napi_get_undefined(env, &nothing);
+  napi_resolve_deferred(env, job->promise, nothing);
+  napi_delete_async_work(env, job->work);
+  free(job);
+}
+
+/* load(records, usualBytes), see src/native/lookup.ts. */
+napi_value dle_load(napi_env env, napi_callback_info info) {
+  napi_value arguments[2], name, promise;
+  dle_lookup *self = dle_begin(env, info, 2, arguments);
+  uint32_t *words, usual_bytes;
+  size_t length;
+  if (self == NULL || !dle_column_of(env, arguments[0], &words, &length)) return NULL;
+  if (!dle_number_of(env, arguments[1], &usual_bytes)) return NULL;
+  load_job *job = malloc(sizeof *job + length / LOAD_WORDS * sizeof *job->records);
+  if (job == NULL) return NULL;
+  napi_create_string_utf8(env, "dle load", NAPI_AUTO_LENGTH, &name);
+  if (napi_create_async_work(env, NULL, name, load_records, end_load, job, &job->work) != napi_ok) {
+    free(job);
+    return NULL;
+  }
+  job->count = 0;
+  for (const uint32_t *one = words; one + LOAD_WORDS <= words + length; one += LOAD_WORDS) {
+    dle_map *map = dle_map_at(&self->index, one[LOAD_SLOT]);
+    size_t offset = one[LOAD_OFFSET];
+    if (map == NULL || offset >= map->size || one[LOAD_BLOCK] == 0) continue;
+    map->holders++;
+    job->records[job->count++] =
+        (wanted){map, offset, offset + usual_bytes, one[LOAD_IS_WHOLE] != 0, one[LOAD_BLOCK]};
+  }
+  napi_create_promise(env, &job->promise, &promise);
+  napi_queue_async_work(env, job->work);
+  return promise;
+}

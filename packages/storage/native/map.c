@@ -1,0 +1,84 @@
+#define _GNU_SOURCE
+#include "map.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+static dle_map *map_file(int fd, size_t size) {
+  dle_map *map = malloc(sizeof *map);
+  if (map == NULL) return NULL;
+  /*
+   * The map becomes writable only when JavaScript gets a buffer of it. With vm.overcommit_memory=2,
+   * Linux counts writable private maps as used memory.
+   */
+  int flags = MAP_PRIVATE;
+#ifdef MAP_NORESERVE
+  flags |= MAP_NORESERVE;
+#endif
+  map->base = mmap(NULL, size, PROT_READ, flags, fd, 0);
+  if (map->base == MAP_FAILED) {
+    free(map);
+    return NULL;
+  }
+  map->size = size;
+  map->holders = 1;
+  map->shown = 0;
+  map->is_random = 0;
+  map->cached = NULL;
+  map->cached_until_ms = 0;
+  map->page_shift = __builtin_ctzl((unsigned long)sysconf(_SC_PAGESIZE));
+  return map;
+}
+
+int dle_map_slot(dle_map ***maps, uint32_t *count, uint32_t slot, int fd, size_t size) {
+  if (slot >= MAX_SLOTS) return EINVAL;
+  if (slot >= *count) {
+    uint32_t larger = slot < 16 ? 32 : slot * 2;
+    dle_map **all = realloc(*maps, larger * sizeof *all);
+    if (all == NULL) return ENOMEM;
+    memset(all + *count, 0, (larger - *count) * sizeof *all);
+    *maps = all;
+    *count = larger;
+  }
+  errno = 0;
+  dle_map *map = map_file(fd, size);
+  if (map == NULL) return errno == 0 ? ENOMEM : errno;
+  if ((*maps)[slot] != NULL) dle_map_release((*maps)[slot]);
+  (*maps)[slot] = map;
+  return 0;
+}
+
+void dle_map_set_random(dle_map *map, int is_random) {
+  map->is_random = is_random;
+  madvise(map->base, map->size, is_random ? MADV_RANDOM : MADV_NORMAL);
+}
+
+void dle_map_request(const dle_map *map, size_t from, size_t to) {
+  if (to > map->size) to = map->size;
+  /* Linux shortens a larger request. */
+  for (from -= from % ((size_t)1 << map->page_shift); from < to; from += REQUEST_BYTES) {
+    madvise(map->base + from, to - from < REQUEST_BYTES ? to - from : REQUEST_BYTES, MADV_WILLNEED);
+  }
+}
+
+int dle_map_unseal(dle_map *map) {
+  return mprotect(map->base, map->size, PROT_READ | PROT_WRITE) == 0;
+}
+
+int dle_map_shrink(dle_map *map) {
+  if (map->holders > 1 || map->size <= UNMAPPED_BYTES) return 0;
+  size_t kept = (map->size - 1) / UNMAPPED_BYTES * UNMAPPED_BYTES;
+  munmap(map->base + kept, map->size - kept);
+  map->size = kept;
+  return 1;
+}
+
+void dle_map_release(dle_map *map) {
+  if (--map->holders > 0) return;
+  munmap(map->base, map->size);
+  free(map->cached);
+  free(map);
+}

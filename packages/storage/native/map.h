@@ -1,0 +1,63 @@
+#ifndef DLE_MAP_H
+#define DLE_MAP_H
+
+/* Memory maps of segments. */
+#include "record.h"
+
+enum {
+  MAX_SLOTS = 65536,
+  /* Largest part of a map that is unmapped at once. */
+  UNMAPPED_BYTES = 4 * 1024 * 1024,
+  /* In a map for random access: the size of a read ahead, and of a value that is worth one. */
+  REQUEST_BYTES = 128 * 1024,
+  REQUESTED_VALUE = 16 * 1024,
+};
+
+/* A mapped file. It is unmapped when neither a slot nor a JavaScript buffer refers to it. */
+typedef struct dle_map {
+  uint8_t *base;
+  size_t size;
+  int holders;
+  /* Size of the buffer that JavaScript has; 0 if there is none. */
+  size_t shown;
+  /* Whether the system reads only the page that is missing, and nothing around it. */
+  _Atomic int is_random;
+  /* A bit for each page that the page cache has (page-cache.h). NULL until the first look. */
+  uint64_t *cached;
+  int64_t cached_until_ms;
+  /* A page has two to the power of this many bytes. */
+  int page_shift;
+  /* The next map in the list of maps to unmap. */
+  struct dle_map *next;
+} dle_map;
+
+/*
+ * Maps a file at `slot` of `maps`, an array of `count` elements that grows if necessary. Returns an
+ * errno.
+ */
+int dle_map_slot(dle_map ***maps, uint32_t *count, uint32_t slot, int fd, size_t size);
+void dle_map_release(dle_map *map);
+void dle_map_set_random(dle_map *map, int is_random);
+/* Lets the system begin to read a part of the file. */
+void dle_map_request(const dle_map *map, size_t from, size_t to);
+
+/* Reads and verifies the put at `at` in a map. Returns 0 if TypeScript has to read it. */
+static inline int dle_read_mapped(const dle_map *map, const uint8_t *at, dle_record *record) {
+  size_t offset = (size_t)(at - map->base);
+  if (!dle_read_header(at, map->size - offset, record)) return 0;
+  if (record->value_length > REQUESTED_VALUE && map->is_random) {
+    dle_map_request(map, offset, offset + record_bytes(record->key_length, record->value_length));
+  }
+  return dle_payload_is_intact(at, record);
+}
+
+/* Makes the map writable. Changes stay in this process. Returns 0 if there is not enough memory. */
+int dle_map_unseal(dle_map *map);
+
+/*
+ * Unmaps the end of a map that has no other user. Returns 0 if only a small part is left, or if the
+ * map has another user.
+ */
+int dle_map_shrink(dle_map *map);
+
+#endif

@@ -1,0 +1,49 @@
+#define _GNU_SOURCE
+#include "page-cache.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+
+/*
+ * How long the bits of a map count. In a store that fits into memory, pages seldom go, and the time
+ * grows with the number of maps: asking again then takes about a hundredth of the time at any size.
+ */
+enum { CACHED_MS = 250, CACHED_MS_PER_SLOT = 16 };
+
+static size_t words_of(const dle_map *map) { return (map->size >> map->page_shift) / 64 + 1; }
+
+void dle_forget_pages(dle_map *map, dle_look look) {
+  int64_t more = map->is_random ? 0 : (int64_t)look.slots * CACHED_MS_PER_SLOT;
+  map->cached_until_ms = look.now_ms + CACHED_MS + more;
+  if (map->cached == NULL) map->cached = calloc(words_of(map), sizeof *map->cached);
+  else memset(map->cached, 0, words_of(map) * sizeof *map->cached);
+}
+
+int dle_ask_page_cache(dle_map *map, size_t first, size_t last) {
+  size_t pages = ((map->size - 1) >> map->page_shift) + 1;
+  for (size_t word = first / 64; word <= last / 64; word++) {
+    size_t from = word * 64, to = from + 64 < pages ? from + 64 : pages;
+    size_t needed_from = from > first ? from : first, needed_to = to <= last ? to : last + 1;
+    /* Without random access, the neighbours will be read too. */
+    if (map->is_random) from = needed_from, to = needed_to;
+    unsigned char states[64];
+    uint8_t *start = map->base + (from << map->page_shift);
+    /* If the system does not tell, the read may wait. */
+    if (mincore(start, (to - from) << map->page_shift, (void *)states) != 0) memset(states, 1, 64);
+    for (size_t page = from; page < to; page++) {
+      map->cached[word] |= (uint64_t)(states[page - from] & 1) << page % 64;
+    }
+    for (size_t page = needed_from; page < needed_to; page++) {
+      if (!(states[page - from] & 1)) return 0;
+    }
+  }
+  return 1;
+}
+
+void dle_note_written(dle_map *map, size_t from, size_t to) {
+  if (map == NULL || map->cached == NULL || from >= to || to > map->size) return;
+  for (size_t page = from >> map->page_shift; page <= (to - 1) >> map->page_shift; page++) {
+    map->cached[page / 64] |= 1ull << page % 64;
+  }
+}

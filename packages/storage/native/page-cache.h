@@ -1,0 +1,64 @@
+#ifndef DLE_PAGE_CACHE_H
+#define DLE_PAGE_CACHE_H
+
+/*
+ * Tells whether the page cache has a record, so that a read of it does not wait for the disk. Each
+ * map has a bit for each of its pages, because asking the system takes far longer than the read.
+ * The system can drop a page at any time, so the bits count only for a short time.
+ */
+#include <time.h>
+
+#include "map.h"
+
+/* The time of a look at the page cache, and the number of slots of the store. */
+typedef struct {
+  int64_t now_ms;
+  uint32_t slots;
+} dle_look;
+
+/* Asks the system for the pages from `first` to `last`. Returns whether it has them all. */
+int dle_ask_page_cache(dle_map *map, size_t first, size_t last);
+
+/* Clears the bits of a map, and sets the time until which the next ones count. */
+void dle_forget_pages(dle_map *map, dle_look look);
+
+/* Notes that the bytes from `from` to `to` of the file have just been written. */
+void dle_note_written(dle_map *map, size_t from, size_t to);
+
+/* The resolution of a few milliseconds makes this clock as fast as a read of memory. */
+static inline int64_t dle_coarse_ms(void) {
+  struct timespec now;
+#ifdef CLOCK_MONOTONIC_COARSE
+  clock_gettime(CLOCK_MONOTONIC_COARSE, &now);
+#else
+  clock_gettime(CLOCK_MONOTONIC, &now);
+#endif
+  return (int64_t)now.tv_sec * 1000 + (now.tv_nsec >> 20);
+}
+
+/* Whether the page cache has `length` bytes, at least one, from `offset` on. */
+static inline int dle_has_bytes(dle_map *map, size_t offset, size_t length, dle_look look) {
+  if (offset >= map->size || length > map->size - offset) return 0;
+  if (look.now_ms >= map->cached_until_ms) dle_forget_pages(map, look);
+  if (map->cached == NULL) return 1;
+  size_t last = (offset + length - 1) >> map->page_shift;
+  for (size_t page = offset >> map->page_shift; page <= last; page++) {
+    if (!(map->cached[page / 64] >> page % 64 & 1)) return dle_ask_page_cache(map, page, last);
+  }
+  return 1;
+}
+
+/*
+ * Whether the page cache has the header and the key of a record, and with `is_whole` its value. A
+ * damaged record counts as cached, because its lengths mean nothing.
+ */
+static inline int dle_has_record(dle_map *map, size_t offset, int is_whole, dle_look look) {
+  if (!dle_has_bytes(map, offset, RECORD_HEADER, look)) return 0;
+  const uint8_t *at = map->base + offset;
+  size_t length = RECORD_HEADER + read16(at + 6) + (is_whole ? (size_t)read32(at + 8) : 0);
+  dle_record record;
+  return dle_has_bytes(map, offset, length, look) ||
+         !dle_read_header(at, map->size - offset, &record);
+}
+
+#endif

@@ -1,0 +1,162 @@
+import { withResolvers } from '@dle/common/internal';
+import { offsetOf, type Position, type SegmentSlots, slotOf } from '../key-index/position.js';
+import type { SegmentFiles } from '../log/segment-files.js';
+import { ASK } from '../native/lookup.js';
+import type { Catalog } from './catalog.js';
+import type { NativeIndex } from './segment-maps.js';
+import type { SegmentReader } from './segment-reader.js';
+
+/** Each batch takes a thread of the pool. Node has four, and a flush must not wait for one. */
+const BATCHES_AT_ONCE = 2;
+/** The disk gets the reads of a batch together. A larger batch would delay every other read. */
+const BATCH_RECORDS = 32;
+
+/** A store that is larger than memory reads only what it needs: more would push out other pages. */
+const SMALL_BLOCK_BYTES = 4 * 1024;
+/** A smaller store fills the page cache with blocks that cost a disk no more than one read. */
+const BLOCK_BYTES = 64 * 1024;
+const SEQUENTIAL_BLOCK_BYTES = 512 * 1024;
+/** The first read of a record takes a quarter more than the mean size, and at most this. */
+const MAX_FIRST_BYTES = 32 * 1024;
+
+/** Records by their positions. `true` if the value is needed, and not only the key. */
+export type Wanted = ReadonlyMap<Position, boolean>;
+
+export interface LoadOptions {
+  /** Whether the load goes ahead of all others. */
+  readonly isUrgent?: boolean;
+  /** Whether the records around the wanted ones will be read next. */
+  readonly isSequential?: boolean;
+}
+
+export interface RecordLoaderComponents {
+  readonly files: SegmentFiles;
+  readonly slots: SegmentSlots;
+  readonly segments: SegmentReader;
+  readonly native: NativeIndex | undefined;
+  readonly meanRecordBytes: () => number;
+}
+
+interface Load extends LoadOptions {
+  readonly wanted: Wanted;
+  /** The positions that no batch has taken yet, the next one last. */
+  readonly positions: Position[];
+  /** The number of records that are not loaded yet. */
+  left: number;
+  readonly end: () => void;
+}
+
+interface Taken {
+  readonly load: Load;
+  readonly position: Position;
+}
+
+/**
+ * Brings records into the page cache while the thread goes on. The loads take turns in each batch,
+ * so a small one does not wait for the end of a large one.
+ */
+export class RecordLoader {
+  /** Keeps the files of a load. Undefined during recovery, which loads nothing. */
+  catalog: Pick<Catalog, 'hold'> | undefined;
+  /** The number of records that all loads have read so far. */
+  loadedRecords = 0;
+  readonly #components: RecordLoaderComponents;
+  #loads: Load[] = [];
+  readonly #batches = new Set<Promise<void>>();
+  #isClosed = false;
+
+  constructor(components: RecordLoaderComponents) {
+    this.#components = components;
+  }
+
+  /** False if a read of the record would wait for the disk. Without the addon, that is unknown. */
+  isCached(position: Position, isWhole: boolean): boolean {
+    const { files, slots, native } = this.#components;
+    const [slot, offset] = [slotOf(position), offsetOf(position)];
+    native?.maps.cover(position);
+    const answer = native?.lookup.isCached(slot, offset, isWhole) ?? ASK;
+    if (answer !== ASK) return answer === 1;
+    return files.get(slots.segmentAt(slot)).isCached?.(offset) ?? true;
+  }
+
+  /**
+   * Resolves when the records are loaded, or the store is closed. It never rejects: the read of a
+   * record reports its errors. `isCached` must have looked at each position in this turn.
+   */
+  load(wanted: Wanted, options: LoadOptions = {}): Promise<void> {
+    if (wanted.size === 0 || this.#isClosed) return Promise.resolve();
+    const { promise, resolve } = withResolvers<void>();
+    const hold = this.catalog?.hold();
+    const end = (): void => {
+      hold?.release();
+      resolve();
+    };
+    const positions = [...wanted.keys()].sort((a, b) => b - a);
+    this.#loads.push({ ...options, wanted, positions, left: positions.length, end });
+    this.#beginBatches();
+    return promise;
+  }
+
+  /** Gives up the loads, and resolves when the disk has ended their reads. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    for (const load of this.#loads.splice(0)) this.#finish(load, load.positions.length);
+    await Promise.all(this.#batches);
+  }
+
+  #beginBatches(): void {
+    while (this.#batches.size < BATCHES_AT_ONCE && this.#loads.length > 0) {
+      const taken = this.#take();
+      const batch = this.#read(taken).then(() => {
+        this.#batches.delete(batch);
+        this.loadedRecords += taken.length;
+        for (const { load } of taken) this.#finish(load, 1);
+        this.#beginBatches();
+      });
+      this.#batches.add(batch);
+    }
+  }
+
+  #take(): Taken[] {
+    const taken: Taken[] = [];
+    const loads = this.#loads;
+    const urgent = loads.findIndex(({ isUrgent }) => isUrgent);
+    if (urgent >= 0) {
+      const load = loads[urgent]!;
+      for (const position of load.positions.splice(-BATCH_RECORDS)) taken.push({ load, position });
+      if (load.positions.length === 0) loads.splice(urgent, 1);
+      return taken;
+    }
+    while (taken.length < BATCH_RECORDS && loads.length > 0) {
+      const load = loads.shift()!;
+      taken.push({ load, position: load.positions.pop()! });
+      if (load.positions.length > 0) loads.push(load);
+    }
+    return taken;
+  }
+
+  async #read(taken: readonly Taken[]): Promise<void> {
+    const { native, segments, meanRecordBytes } = this.#components;
+    const block = native?.maps.isRandom ? SMALL_BLOCK_BYTES : BLOCK_BYTES;
+    const mapped: number[] = [];
+    const reads: (Promise<unknown> | undefined)[] = [];
+    for (const { load, position } of taken) {
+      const slot = slotOf(position);
+      if (native?.maps.has(slot)) {
+        const isWhole = Number(load.wanted.get(position));
+        const blockBytes = load.isSequential ? SEQUENTIAL_BLOCK_BYTES : block;
+        mapped.push(slot, offsetOf(position), isWhole, blockBytes);
+      } else reads.push(segments.read(position));
+    }
+    if (mapped.length > 0) {
+      const usualBytes = Math.min(Math.ceil(1.25 * meanRecordBytes()), MAX_FIRST_BYTES);
+      reads.push(native!.lookup.load(Uint32Array.from(mapped), usualBytes));
+    }
+    await Promise.allSettled(reads);
+  }
+
+  #finish(load: Load, records: number): void {
+    load.left -= records;
+    if (load.left === 0) load.end();
+  }
+}

@@ -1,0 +1,156 @@
+// @module-tag long
+import { execFileSync } from 'node:child_process';
+import { readdirSync, readFileSync, statfsSync, truncateSync } from 'node:fs';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { LogStore, nativeStatus } from '../../src/index.js';
+import { EntryBatchBuilder, NOT_IN_MEMORY } from '../../src/internal.js';
+
+const MIB = 1024 * 1024;
+const KEYS = 400;
+const TMPFS = 0x1021994;
+const DISK = process.env.DLE_TEST_DISK ?? tmpdir();
+const OPTIONS = {
+  segmentSize: MIB,
+  replicated: true,
+  compaction: { automatic: false },
+  scrub: { automatic: false },
+};
+
+const canDrop =
+  nativeStatus().loaded && process.platform === 'linux' && statfsSync(DISK).type !== TMPFS;
+
+const numbers = Array.from({ length: KEYS }, (_, at) => at);
+/** Neighbours in the order of keys are far apart in the log. */
+const keyOf = (n: number): Buffer => Buffer.from(`${(n * 37) % KEYS}`.padStart(4, '0'));
+const valueFor = (n: number): Buffer => Buffer.alloc(n % 100 === 50 ? 300_000 : 20_000, `${n} `);
+/** The keys of the active segment stay in the page cache, because the start reads it. */
+const COLD = numbers.slice(0, 300);
+
+let directory: string;
+let store: LogStore;
+
+function append(values: readonly (readonly [number, Buffer])[]): number {
+  for (const [n, value] of values) {
+    const builder = new EntryBatchBuilder(store.log.lastIndex + 1, 1);
+    builder.put(keyOf(n), value);
+    builder.endEntry();
+    store.log.append(builder.finish(), { durable: true });
+  }
+  return store.log.lastIndex;
+}
+
+function segments(): string[] {
+  const names = readdirSync(directory).filter((name) => name.endsWith('.segment'));
+  return names.sort().map((name) => join(directory, name));
+}
+
+/** Returns how often this thread has waited for the disk in a memory map. */
+function majorFaults(): number {
+  return Number(readFileSync('/proc/thread-self/stat', 'utf8').split(') ')[1]!.split(' ')[9]);
+}
+
+describe.runIf(canDrop).each([
+  ['fits into memory', 0],
+  ['is larger than memory', 4 * MIB],
+])('a store with an empty page cache that %s (needs a C compiler and Linux)', (_, memoryBytes) => {
+  let waits: number;
+
+  beforeEach(async () => {
+    vi.spyOn(process, 'constrainedMemory').mockReturnValue(memoryBytes);
+    directory = await mkdtemp(join(DISK, 'dle-cold-'));
+    store = await LogStore.open(directory, OPTIONS);
+    store.apply(append(numbers.map((n) => [n, valueFor(n)])));
+    await store.setFloor({ index: KEYS, term: 1, state: new Uint8Array(0) });
+    await store.close();
+    store = await LogStore.open(directory, OPTIONS);
+    store.apply(KEYS);
+    await store.keys().all();
+    for (const path of segments()) {
+      execFileSync('dd', [`if=${path}`, 'iflag=nocache', 'count=0', 'status=none']);
+    }
+    waits = 0;
+    store.cold.onWait = () => waits++;
+  });
+
+  afterEach(async () => {
+    vi.restoreAllMocks();
+    await store.close();
+    await rm(directory, { recursive: true });
+  });
+
+  it('refuses each kind of synchronous read until the whole record is loaded', async () => {
+    const { cold } = store;
+    const reads = [
+      (key: Buffer) => store.getSync(key),
+      (key: Buffer) => store.getView(key),
+      (key: Buffer) => store.getEntry(key)?.value,
+      (key: Buffer) => store.getManyEntries([key])[0]?.value,
+    ];
+    cold.refuses = true;
+    for (const [at, read] of reads.entries()) {
+      for (const n of [at * 20 + 5, at < 3 ? at * 100 + 50 : 270]) {
+        expect(() => read(keyOf(n))).toThrow(NOT_IN_MEMORY);
+        // The segment is mapped now.
+        expect(() => read(keyOf(n))).toThrow(NOT_IN_MEMORY);
+        await cold.load(cold.takeMissing());
+        expect(valueFor(n).equals(read(keyOf(n))!)).toBe(true);
+      }
+    }
+    cold.refuses = false;
+    expect([valueFor(190).equals(store.getSync(keyOf(190))!), waits]).toEqual([true, 1]);
+  });
+
+  it('loads only the beginning of a record that an entry replaces', async () => {
+    const { cold, log } = store;
+    const changed = [50, 10, 250];
+    const last = append([[KEYS, Buffer.alloc(0)], ...changed.map((n) => [n, keyOf(n)] as const)]);
+    store.getSync(keyOf(KEYS));
+    const ready = cold.readyUpTo(log.entries, KEYS, last);
+    expect(ready.index).toBe(KEYS + 1);
+    await ready.loaded;
+    expect(cold.readyUpTo(log.entries, KEYS, last)).toEqual({ index: last });
+    expect([cold.isCold(keyOf(50), false), cold.isCold(keyOf(50), true)]).toEqual([false, true]);
+  });
+
+  it.each<[string, () => Promise<(Uint8Array | undefined)[]>]>([
+    ['get', () => Promise.all(COLD.map((n) => store.get(keyOf(n))))],
+    ['getMany', () => store.getMany(COLD.map(keyOf))],
+    [
+      'an iterator',
+      async () => {
+        const all = new Map((await store.iterator().all()).map(([key, one]) => [`${key}`, one]));
+        return COLD.map((n) => all.get(`${keyOf(n)}`));
+      },
+    ],
+  ])('%s lets other threads wait for the disk', async (_name, read) => {
+    const before = majorFaults();
+    const values = await read();
+    // The system may also read some pages of the program.
+    expect(majorFaults() - before).toBeLessThan(20);
+    expect(store.cold.loadedRecords).toBeGreaterThan(COLD.length / 4);
+    expect(COLD.filter((n, at) => !valueFor(n).equals(values[at]!))).toEqual([]);
+  });
+
+  it('a small load does not wait for the end of a large one', async () => {
+    const large = store.getMany(COLD.slice(1).map(keyOf));
+    await store.get(keyOf(0));
+    expect(store.cold.loadedRecords).toBeLessThan(COLD.length - 32);
+    await large;
+  });
+
+  it('reports a file that was cut short, and the process goes on', async () => {
+    store.cold.isCold(keyOf(20), true);
+    truncateSync(segments()[0]!, 4_096);
+    await expect(store.get(keyOf(20))).rejects.toMatchObject({ code: 'DLE_CORRUPT' });
+  });
+
+  it('closes while records are being loaded', async () => {
+    const reads = Promise.allSettled(COLD.map((n) => store.get(keyOf(n))));
+    await store.close();
+    const errors = (await reads).flatMap((read) => ('reason' in read ? read.reason.code : []));
+    expect(errors.filter((code) => code !== 'DLE_CLOSED')).toEqual([]);
+  });
+});
