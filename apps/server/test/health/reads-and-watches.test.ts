@@ -54,6 +54,23 @@ describe.each(['follower', 'stale'] as const)('reads of level %s', { tags: 'long
   );
 });
 
+it('reads do not return to a frozen node', async () => {
+  const { cluster } = await startHarmedCluster(3);
+  const clients = clientsOf(cluster);
+  const slowReads = clients.map(async (client) => {
+    let slow = 0;
+    for (const end = world.clock.now() + 16_000; world.clock.now() < end; await world.sleep(500)) {
+      const began = world.clock.now();
+      await client.get('key', { level: 'stale' });
+      if (world.clock.now() - began > 1_000) slow++;
+    }
+    return slow;
+  });
+  await world.sleep(6_000);
+  cluster.processOf(3).pause(12_000);
+  expect(Math.max(...(await Promise.all(slowReads)))).toBe(1);
+});
+
 it('a client that knows only a degraded node goes on reading there', async () => {
   const { cluster, harm } = await startHarmedCluster(3);
   writeTimes(cluster);

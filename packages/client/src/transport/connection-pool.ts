@@ -204,8 +204,11 @@ export class ConnectionPool {
 
   #preferOthers(connection: NodeConnection): void {
     this.#connectAll();
-    if (this.#bestEndpoint(this.#components.clock.now()) !== connection) return;
-    this.#first = (this.#endpoints.indexOf(connection) + 1) % this.#endpoints.length;
+    const best = this.#bestEndpoint(this.#components.clock.now());
+    if (best === undefined) return;
+    // Calls that have left the node must not return after a few seconds, because it may hang.
+    const next = this.#endpoints.indexOf(best) + (best === connection ? 1 : 0);
+    this.#first = next % this.#endpoints.length;
   }
 
   /** Rechecks the nodes that are avoided after a timeout. Call it when all others have refused. */
