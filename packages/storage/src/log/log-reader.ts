@@ -34,10 +34,14 @@ export class LogReader {
    */
   async read(from: number, to: number): Promise<EntryBatch> {
     const parts: EntryBatch[] = [];
-    for (const extent of this.#extents(from, to)) {
-      const bytes = allocate(extent.bytes);
-      const count = await this.#files.get(extent.segment).read(bytes, extent.offset);
-      parts.push(this.#decode(extent, bytes.subarray(0, count)));
+    for (const extents of neighborsOf(this.#extents(from, to))) {
+      const [{ segment, offset }, last] = [extents[0]!, extents.at(-1)!];
+      const bytes = allocate(last.offset + last.bytes - offset);
+      const read = bytes.subarray(0, await this.#files.get(segment).read(bytes, offset));
+      for (const extent of extents) {
+        const at = extent.offset - offset;
+        parts.push(this.#decode(extent, read.subarray(at, at + extent.bytes)));
+      }
     }
     return EntryBatch.join(parts);
   }
@@ -99,4 +103,21 @@ export class LogReader {
     }
     return batch;
   }
+}
+
+/**
+ * Groups the extents that one read can cover. Other records separate the entries of each flush, and
+ * a read for each would take a turn of the event loop: minutes for a follower of a slow leader.
+ */
+function neighborsOf(extents: readonly Extent[]): Extent[][] {
+  const groups: Extent[][] = [];
+  for (const extent of extents) {
+    const first = groups.at(-1)?.[0];
+    const isNear =
+      first?.segment === extent.segment &&
+      extent.offset + extent.bytes - first.offset <= PIECE_BYTES;
+    if (isNear) groups.at(-1)!.push(extent);
+    else groups.push([extent]);
+  }
+  return groups;
 }

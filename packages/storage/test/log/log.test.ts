@@ -1,12 +1,13 @@
 import { MAX_VALUE_BYTES, toBytes } from '@dle/common';
 import { turns } from '@dle/common/testing';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import {
   EntryBatch,
   EntryBatchBuilder,
   Namespace,
   RECORD_HEADER_BYTES,
 } from '../../src/internal.js';
+import { SegmentFiles } from '../../src/log/segment-files.js';
 import { batchOf, DIRECTORY, Machine, valuesOf } from '../support/logs.js';
 
 const text = (bytes: Uint8Array | undefined) => bytes && Buffer.from(bytes).toString();
@@ -407,6 +408,23 @@ describe('read', () => {
     log.entries.appliedIndex = 12;
     await append(13);
     expect(await firstCached()).toBe(13);
+    await log.close();
+  });
+
+  it('reads the entries of many flushes with one read of the file', async () => {
+    const log = await new Machine().open({ tailCacheBytes: 0 });
+    const values = Array.from({ length: 12 }, (_, at) => `${at}`);
+    for (const [at, value] of values.entries()) {
+      log.append(batchOf(at + 1, 1, value));
+      log.setCommit(at + 1);
+      await log.whenFlushed(log.accepted);
+    }
+    const reads = vi.spyOn(SegmentFiles.prototype, 'get');
+    onTestFinished(() => reads.mockRestore());
+    const found: string[] = [];
+    (await log.read(1, 12)).forEachRecord((record) => found.push(text(record.value)!));
+    expect(found).toEqual(values);
+    expect(reads).toHaveBeenCalledTimes(1);
     await log.close();
   });
 
