@@ -26,13 +26,16 @@ import type { Access, Caller } from '../access/access.js';
 import { noteIfSlow } from '../access/slow-calls.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import type { WaitingCall } from '../coordination/waiting-transactions.js';
+import type { RequestKeys } from '../keyspace/request-keys.js';
 import type { RequestMetrics } from '../metrics/request-metrics.js';
 import type { ErrorMapper } from '../repair/error-mapper.js';
 import type { Replica } from '../replica/replica.js';
 import type { Busy } from '../shared/busy.js';
+import type { DiskRead } from '../shared/disk-waits.js';
 import { unavailable } from '../shared/errors.js';
 import { levelOf, ORDER_LEVEL } from '../shared/level.js';
 import { PutEntries } from '../state/put-entries.js';
+import { sessionKey } from '../state/system-keys.js';
 import { LargeWrites } from '../waiting/large-writes.js';
 import { renewAtBusyLeader, STATUS_DELAY_MS } from './busy-leader.js';
 import { changeAccess } from './change-access.js';
@@ -422,14 +425,16 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
     caller: Caller,
   ): DeferredAnswer {
     const later = new DeferredAnswer();
+    const rehearse = (keys: RequestKeys): void => keys.expect(sessionKey(request.session), true);
+    const attempt = (disk: DiskRead): Answer =>
+      disk.attempt(() => {
+        caller.authorize(replica.state, request);
+        coordinator.keepAlive(request.session);
+        return emptyResult();
+      });
     raft.read((error) => {
       if (error !== undefined) this.#responder.fail(later, error);
-      else
-        this.#responder.respond(later, () => {
-          caller.authorize(replica.state, request);
-          coordinator.keepAlive(request.session);
-          return emptyResult();
-        });
+      else this.#responder.respond(later, () => coordinator.read(rehearse, attempt));
     }, 'lease');
     return later;
   }

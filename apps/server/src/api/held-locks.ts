@@ -17,21 +17,17 @@ export async function listHeldLocks(
   const { gte, lt } = request.range;
   const range = { gte: boundOf(gte), lt: lt === undefined ? LOCKS.lt! : boundOf(lt) };
   const locks: Parameters<typeof locksResult>[0][number][] = [];
-  for await (const key of store.keys(range)) {
-    // The lock may have been released since the list of keys began.
-    const found = state.read(key);
-    if (found === undefined) continue;
+  for await (const { key, value, index } of store.entries({ ...range, limit: LOCKS_PER_PAGE })) {
     const name = Uint8Array.from(lockNameIn(key)!);
-    const { session, holder } = decodeLock(found.value);
+    const { session, holder } = decodeLock(value);
     locks.push({
       key: name,
-      token: found.index,
+      token: index,
       session: Buffer.from(session).toString('hex'),
       holder: holder && Buffer.from(holder.name).toString(),
       since: holder?.since,
       waiting: coordinator.countWaiting(name),
     });
-    if (locks.length === LOCKS_PER_PAGE) break;
   }
   return locksResult(locks);
 }

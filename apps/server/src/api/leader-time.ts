@@ -1,6 +1,7 @@
 import { type Clock, DleError } from '@dle/common';
 import type { Answer } from '@dle/net';
 import { parseTimeResult, timeResult } from '@dle/protocol';
+import { NOT_IN_MEMORY } from '@dle/storage/internal';
 import type { Caller } from '../access/access.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { waitForReadIndex } from '../consensus/read-index.js';
@@ -52,7 +53,7 @@ export class LeaderTime {
       const result = read(keys);
       if (!keys.hasExpired && !(keys.hasCounted && this.mayHaveExpired(consensus))) return result;
     } catch (thrown) {
-      if (!keys.hasExpired) throw thrown;
+      if (!keys.hasExpired || thrown === NOT_IN_MEMORY) throw thrown;
     }
     return this.settle(consensus, caller).then(({ time }) => {
       // Keys that were written meanwhile count from a later time.

@@ -1,5 +1,5 @@
 import { type Clock, DleError, type Logger, type Random } from '@dle/common';
-import type { TimeBudget } from '@dle/common/internal';
+import { latin1, type TimeBudget } from '@dle/common/internal';
 import {
   type DelRequest,
   type EventFlagsRequest,
@@ -31,7 +31,7 @@ import {
 } from '../keyspace/request-keys.js';
 import { PageSweeper } from '../redis-values/page-sweeper.js';
 import { Locks } from '../sessions/locks.js';
-import { endSession } from '../sessions/session-end.js';
+import { endSession, expectSessionEnd } from '../sessions/session-end.js';
 import { Sessions } from '../sessions/sessions.js';
 import { sessionEnded } from '../sessions/slots.js';
 import { type DiskRead, DiskWaits } from '../shared/disk-waits.js';
@@ -361,6 +361,8 @@ export class Coordinator {
    * @throws DleError `DLE_SESSION_ENDED`, `DLE_UNAVAILABLE`
    */
   keepAlive(session: Uint8Array): void {
+    // The call may have waited for the disk since then.
+    if (!this.#components.raft.isLeader) throw unavailable('the leader has changed; try again');
     const key = sessionKey(session);
     const found = this.#state.read(key);
     if (found !== undefined) {
@@ -465,6 +467,9 @@ export class Coordinator {
         if (signal.aborted) return;
         this.#writes.push({
           evaluate: (batch) => this.#endSession(batch, id),
+          rehearse: (round) =>
+            this.#rehearse(this.#state, round, (keys) => expectSessionEnd(keys, id)),
+          lane: `session ${latin1(id)}`,
           // If this fails, the session is still overdue in the next review.
           settle: () => {},
         });
@@ -482,6 +487,7 @@ export class Coordinator {
     }
     const draft = new EntryDraft(false);
     endSession({ sessions: this.#sessions, locks: this.#locks }, batch, draft, id);
+    draft.requireOldRecords(batch.state);
     batch.add(draft);
   }
 

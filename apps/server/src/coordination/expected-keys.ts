@@ -1,15 +1,21 @@
 import { prefixEnd } from '@dle/common';
-import { MAX_CALL_KEYS, type Transaction } from '@dle/protocol';
+import { MAX_CALL_KEYS, QueueKeys, type Transaction } from '@dle/protocol';
 import type { RequestKeys } from '../keyspace/request-keys.js';
-import { clientKeysIn } from '../state/system-keys.js';
+import { expectSessionEnd } from '../sessions/session-end.js';
+import { expectSlot } from '../sessions/slots.js';
+import { clientKeysIn, lockKey, ownedKey } from '../state/system-keys.js';
 
 /** The calls behind a `move` usually take the next keys of its queue. */
 const MOVED_AHEAD = 16;
 
 /** The rehearsal of a transaction: expects the keys that it names, in both of its branches. */
 export function expectKeysOf(transaction: Transaction, keys: RequestKeys): void {
-  const { conditions, whenMet, otherwise } = transaction;
-  for (const condition of conditions) if ('key' in condition) keys.expect(condition.key, true);
+  const { call, conditions, whenMet, otherwise } = transaction;
+  if (call !== undefined) expectSlot(keys, call);
+  for (const condition of conditions) {
+    if (condition.type === 'held') keys.expect(lockKey(condition.key), true);
+    else if ('key' in condition) keys.expect(condition.key, true);
+  }
   for (const operation of [...whenMet, ...otherwise]) {
     if (operation.type === 'deleteRange') {
       const listed = keys.list(clientKeysIn(operation.range), MAX_CALL_KEYS);
@@ -20,6 +26,14 @@ export function expectKeysOf(transaction: Transaction, keys: RequestKeys): void 
     } else if (operation.type === 'get') {
       // The value of a paged string is in further records.
       keys.describe(keys.stored(operation.key));
+    } else if (operation.type === 'putJob') {
+      const { queue, id } = operation;
+      if (id !== '') keys.expect(Buffer.from(new QueueKeys(queue).id(id)), true);
+    } else if (operation.type === 'closeSession' && call !== undefined) {
+      expectSessionEnd(keys, call.session);
+    } else if (operation.type === 'release' && call !== undefined) {
+      const key = lockKey(operation.key);
+      for (const one of [key, ownedKey(call.session, key), operation.key]) keys.expect(one, true);
     } else if ('key' in operation) keys.expect(operation.key, operation.type !== 'put');
   }
 }

@@ -3,6 +3,7 @@ import { sleep } from '@dle/common/internal';
 import type { SessionCall } from '@dle/protocol';
 import { errorReply, type RunOptions, type Step } from '@dle/redis';
 import { isBasic, isPop, isUnbounded } from '@dle/redis/internal';
+import { NOT_IN_MEMORY } from '@dle/storage/internal';
 import type { Access, Caller } from '../access/access.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import type { StepsCall, StepsResult } from '../redis-steps/steps-write.js';
@@ -178,8 +179,10 @@ export class CommandRunner {
       // The error may be that of one client, and must not fail the others.
       this.#release(run, hasEnded);
       const now = this.#components.clock.now();
+      // A cold record is no failure: the write of a client that has left runs, as on warm data.
+      const failedAt = error.message.includes(NOT_IN_MEMORY.message) ? undefined : now;
       for (const part of run.parts)
-        this.#attempt({ ...this.#runOf(part, true), failedAt: now, ledAt: now });
+        this.#attempt({ ...this.#runOf(part, true), failedAt, ledAt: now });
       return;
     }
     if (!hasSlot || run.isRetry || !(hasEnded || isWithoutSlot(error))) {

@@ -79,7 +79,8 @@ export class SlicedRead implements ReplyRest {
 
   ready(): Promise<void> | undefined {
     const { disk } = this.#components;
-    if (this.#isClosed || this.#failure !== undefined || !disk.cold.isLikely) return undefined;
+    const isNeeded = this.#waits > 0 || disk.cold.isLikely;
+    if (this.#isClosed || this.#failure !== undefined || !isNeeded) return undefined;
     const wanted = disk.missing(new Rounds(), () => {
       this.#keyspace.keys.beginStep();
       if (this.#waits < MAX_WAITS) for (const lookAhead of this.#walks) lookAhead();

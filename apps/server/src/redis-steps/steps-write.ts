@@ -122,7 +122,7 @@ export function runSteps(
       }
       if (keyspace.clearsFrom !== undefined) {
         // The next part runs the step again, so it must do nothing else.
-        if (at > 0 || step.isTransaction || !isFlush(step.commands[0]![0]!)) throw tooManyToClear();
+        if (at > 0 || !isLoneFlush(step)) throw tooManyToClear();
         keys.work.whenLong = undefined;
         return { replies, rest: keyspace.clearsFrom, keyspace, changing };
       }
@@ -154,6 +154,10 @@ export function runSteps(
   }
   keys.work.whenLong = undefined;
   return { replies, keyspace, changing };
+}
+
+function isLoneFlush({ isTransaction, commands }: Step): boolean {
+  return !isTransaction && isFlush(commands[0]![0]!);
 }
 
 function isFull(keys: RequestKeys, replyBytes: number): boolean {
@@ -260,7 +264,7 @@ class StepsWrite implements Write {
       keys.weighs = batch.isDiskFull;
       const components = this.#rehearsal?.components() ?? this.#components;
       const keyspace = new RedisKeyspace(keys, permissions, components, leader);
-      keyspace.clearsLittle = this.#clearsLittle || batch.isDiskFull;
+      keyspace.clearsLittle = this.#clearsLittle || batch.isDiskFull || this.#isColdFlush(state);
       return keyspace;
     };
     let run = runSteps(this.#call, begin, state);
@@ -302,6 +306,13 @@ class StepsWrite implements Write {
     if (!draft.isEmpty) batch.add(draft);
     this.#components.keyStats.addLookups(run.keyspace);
     this.#result = { replies: run.replies, rest: run.rest, isLargeRead: run.isLargeRead };
+  }
+
+  /** All reads would wait while the nodes load the old records for one large part. */
+  #isColdFlush(state: LatestState): boolean {
+    const { steps, from } = this.#call;
+    if (from !== undefined) return state.looksAhead;
+    return this.#rehearsal !== undefined && isLoneFlush(steps[0]!);
   }
 
   #keepFirstStep(): void {

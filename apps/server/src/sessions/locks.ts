@@ -3,13 +3,14 @@ import { latin1, timeOfDayOn, WaitingLines } from '@dle/common/internal';
 import { type LockCall, lockResult, MAX_OWNED_KEY_BYTES, type SessionCall } from '@dle/protocol';
 import type { Caller } from '../access/access.js';
 import { authorizeLock } from '../access/permissions.js';
+import type { RehearseOnKeys } from '../keyspace/rehearsal.js';
 import type { RequestKeys, RequestKeysOf } from '../keyspace/request-keys.js';
 import { type Batch, EntryDraft, type Settle, type Write } from '../state/batch.js';
 import { isUnreadable, type LatestState } from '../state/latest-state.js';
 import { decodeLock, encodeLock, isSystemKey, lockKey, ownedKey } from '../state/system-keys.js';
 import { type LongPoll, type LongPolls, MAX_POLLS, type PollKind } from '../waiting/long-polls.js';
 import type { Sessions } from './sessions.js';
-import { keepOutcome, type Slot, slotOf, slotReused } from './slots.js';
+import { expectSlot, keepOutcome, type Slot, slotOf, slotReused } from './slots.js';
 
 /** A call that waits this long, in milliseconds, is answered without the lock and retried. */
 export const LOCK_WAIT_MS = 10_000;
@@ -30,6 +31,7 @@ export interface LocksComponents {
   readonly polls: LongPolls;
   readonly sessions: Sessions;
   readonly requestKeysOf: RequestKeysOf;
+  readonly rehearse: RehearseOnKeys;
   readonly push: (write: Write) => void;
   /** Called when the store could not be read. */
   readonly failed: (error: DleError) => void;
@@ -77,6 +79,15 @@ export class Locks {
   /** Calls `settle` when the call gets the lock, or after `LOCK_WAIT_MS` without it. */
   acquire(call: LockCall, caller: Caller, settle: Settle): void {
     this.#components.push(new AcquireLock(this, { ...call, caller }, settle));
+  }
+
+  /** See `Write.rehearse`. */
+  rehearse({ call, key, value }: LockCall, round: number): void {
+    this.#components.rehearse(round, (keys) => {
+      expectSlot(keys, call);
+      keys.expect(lockKey(key), true);
+      if (value !== undefined) keys.expect(key, true);
+    });
   }
 
   countWaiting(name: Uint8Array): number {
@@ -244,8 +255,17 @@ class AcquireLock implements Write {
     this.#settle = settle;
   }
 
+  /** The calls for one lock join its line in the order of their arrival. */
+  get lane(): string {
+    return `lock ${latin1(this.#call.key)}`;
+  }
+
+  rehearse(round: number): void {
+    this.#locks.rehearse(this.#call, round);
+  }
+
   evaluate(batch: Batch): void {
-    const { call, key, caller } = this.#call;
+    const { call, key, value, caller } = this.#call;
     // A retried call that has got the lock is told so, even if its token was revoked meanwhile.
     this.#token = slotOf(batch.state, call).kept?.revision;
     if (this.#token !== undefined) return;
@@ -254,6 +274,8 @@ class AcquireLock implements Write {
       const message = `the name of a lock must be a key of at most ${MAX_OWNED_KEY_BYTES} bytes`;
       throw new DleError('DLE_INVALID_ARGUMENT', message);
     }
+    // The grant follows at once, and cannot wait for the disk.
+    if (value !== undefined && batch.state.looksAhead) batch.state.requireOldRecords([{ key }]);
     this.#locks.enqueue(batch.state, this.#call, this.#settle);
     batch.evaluateNext(new GrantLock(this.#locks, key));
   }

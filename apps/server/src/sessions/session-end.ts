@@ -1,4 +1,6 @@
 import { equalBytes } from '@dle/common';
+import { MAX_CALL_KEYS } from '@dle/protocol';
+import type { RequestKeys } from '../keyspace/request-keys.js';
 import { endString } from '../redis-values/strings.js';
 import type { Batch, EntryDraft } from '../state/batch.js';
 import { decodeLifetime, keyIndexOf, kindOfLifetime } from '../state/lifetime-records.js';
@@ -14,6 +16,16 @@ import {
 } from '../state/system-keys.js';
 import type { Locks } from './locks.js';
 import type { Sessions } from './sessions.js';
+
+/** The rehearsal of `endSession`. */
+export function expectSessionEnd(keys: RequestKeys, session: Uint8Array): void {
+  keys.expect(sessionKey(session), true);
+  for (const owned of keys.list([ownedBy(session)], MAX_CALL_KEYS)) {
+    keys.expect(owned, false);
+    keys.expect(ownershipIn(owned).owned, true);
+  }
+  for (const slot of keys.list([slotsOf(session)], MAX_CALL_KEYS)) keys.expect(slot, false);
+}
 
 /** Adds to `draft` the deletes that end a session: its keys, its locks and its slots. */
 export function endSession(

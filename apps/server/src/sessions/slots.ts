@@ -7,6 +7,7 @@ import {
   type SessionCall,
   writeUint32,
 } from '@dle/protocol';
+import type { RequestKeys } from '../keyspace/request-keys.js';
 import type { EntryDraft } from '../state/batch.js';
 import type { LatestState } from '../state/latest-state.js';
 import { decodeNumber, sessionKey, slotKey } from '../state/system-keys.js';
@@ -43,6 +44,12 @@ export function slotOf(state: LatestState, call: SessionCall): Slot {
     throw sequence > call.sequence ? slotReused() : sessionShared();
   }
   return { key, isNew: false, kept: { revision: index, outcome: value.subarray(HEADER_BYTES) } };
+}
+
+/** In a rehearsal: expects what `slotOf` reads. */
+export function expectSlot(keys: RequestKeys, { session, slot }: SessionCall): void {
+  keys.expect(sessionKey(session), true);
+  keys.expect(slotKey(session, slot), true);
 }
 
 /** Stores the outcome of `call` in its slot. A retry then gets the same answer. */

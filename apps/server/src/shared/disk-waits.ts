@@ -177,8 +177,6 @@ export class DiskRead {
       if (thrown !== NOT_IN_MEMORY) throw thrown;
       this.#rounds ??= new Rounds();
       this.loaded = disk.load(disk.missing(this.#rounds, this.#rehearse));
-      // The caller may make another attempt in place of the wait.
-      this.loaded.catch(() => {});
       throw thrown;
     }
   }

@@ -1,9 +1,9 @@
 import { equalBytes } from '@dle/common';
 import type { RecordLoader, Wanted } from '../files/record-loader.js';
 import type { SegmentReader } from '../files/segment-reader.js';
-import { compareRanges, type KeyBlock } from '../key-files/key-block.js';
+import { compareRanges, type KeyBlock, KeyEntryView } from '../key-files/key-block.js';
 import { FOUND, KeyMerge, DONE as MERGE_DONE } from '../key-files/key-merge.js';
-import { positionOf } from '../key-index/position.js';
+import { type Position, positionOf } from '../key-index/position.js';
 import { ValuePool } from '../keyspace/value-pool.js';
 import { RecordKind, type RecordView } from '../log/record.js';
 import { corrupt } from '../shared/errors.js';
@@ -21,6 +21,8 @@ import {
 /** Number of keys and size of values in one call of `run`. */
 const KEYS_AT_ONCE = 128;
 const BYTES_AT_ONCE = 256 * 1024;
+/** With a cold record, the disk reads the next ones of its key block, up to so many in all. */
+const COLD_AT_ONCE = 32;
 
 /** A scan without the addon. It reads each record separately. */
 export class TypescriptScan implements Scan {
@@ -87,7 +89,16 @@ export class TypescriptScan implements Scan {
     const { block, entry } = this.#merge;
     const position = positionOf(block.slot, entry.recordOffset);
     if (this.#loader.isCached(position, true)) return false;
-    this.cold = new Map([[position, true]]);
+    const cold = new Map<Position, boolean>([[position, true]]);
+    const next = new KeyEntryView(block.bytes);
+    const end = this.#options.reverse ? 0 : block.end;
+    for (let at = entry.end; at < end && cold.size < COLD_AT_ONCE; at = next.end) {
+      next.moveTo(at);
+      const ahead = positionOf(block.slot, next.recordOffset);
+      if (next.kind === RecordKind.put && !this.#loader.isCached(ahead, true))
+        cold.set(ahead, true);
+    }
+    this.cold = cold;
     return true;
   }
 

@@ -1,0 +1,143 @@
+// @module-tag long
+import type { Lock } from '@dle/client';
+import { onVirtualTime, world } from '@dle/virtual/testing';
+import { expect, it } from 'vitest';
+import {
+  fill,
+  KEY_NAMES,
+  KEYS,
+  MEMBERS,
+  numbers,
+  READ_MS,
+  startColdCluster,
+  VALUE,
+} from './cold-cluster.js';
+
+onVirtualTime();
+
+it('calls for cold locks hold up no other client, and wait for the disk together', async () => {
+  const { cluster, disk, cool, beside } = await startColdCluster();
+  const [holder, other] = [cluster.newClient(), cluster.newClient()];
+  const locks: Lock[] = [];
+  for (const key of KEY_NAMES) {
+    locks.push(await holder.lock(`lock ${key}`));
+    await holder.put(key, VALUE);
+  }
+  const calls = {
+    tryLock: async () => {
+      const tries = await Promise.all(KEY_NAMES.map((key) => other.tryLock(`lock ${key}`)));
+      return tries.filter((lock) => lock === undefined).length;
+    },
+    release: async () => (await Promise.all(locks.map((lock) => lock.release()))).length,
+    campaign: async () =>
+      (await Promise.all(KEY_NAMES.map((key) => other.campaign(key, 'me')))).length,
+  };
+  for (const [name, call] of Object.entries(calls)) {
+    await cool();
+    const { result, ms, warmMs } = await beside(call);
+    expect([result, disk.blocked], name).toEqual([KEYS, 0]);
+    expect(ms, name).toBeLessThan(12 * READ_MS);
+    expect(warmMs, name).toBeLessThan(READ_MS / 2);
+  }
+});
+
+it.each(['is closed', 'expires'])(
+  'a session with cold keys %s beside other clients',
+  async (how) => {
+    const { cluster, redis, disk, cool, beside } = await startColdCluster();
+    const process = world.process();
+    const owner = cluster.newClient({}, process);
+    const session = await owner.session({ ttlMs: 5_000 });
+    for (const key of KEY_NAMES) {
+      await owner.put(key, 'owned', { session });
+      await owner.put('filler', VALUE + VALUE);
+    }
+    await cool();
+    const expire = async (): Promise<void> => {
+      process.kill();
+      await world.sleep(5_000 + 12 * READ_MS);
+    };
+    const { ms, warmMs } = await beside(how === 'expires' ? expire : () => session.close());
+    expect([await redis.exists(...KEY_NAMES), disk.blocked]).toEqual([0, 0]);
+    expect(ms).toBeLessThan(how === 'expires' ? 10_000 : 12 * READ_MS);
+    expect(warmMs).toBeLessThan(READ_MS / 2);
+  },
+);
+
+it('keep-alives of cold sessions do not stop the thread', async () => {
+  const { cluster, disk, cool } = await startColdCluster();
+  const sessions = [];
+  for (const key of KEY_NAMES.slice(0, 8)) {
+    sessions.push(await cluster.client.session({ ttlMs: 10_000 }));
+    await cluster.client.put(key, VALUE);
+  }
+  await cool();
+  await world.sleep(12_000);
+  expect([disk.blocked, sessions.some(({ signal }) => signal.aborted)]).toEqual([0, false]);
+});
+
+it('a write that shares its turn with a cold one runs although its client has left', async () => {
+  const { connect, redis, cool } = await startColdCluster();
+  const clients = numbers(16).map(() => connect(2));
+  await fill(redis);
+  await cool(...clients);
+  await Promise.all(clients.map((client, at) => client.incr(`counter${at}`)));
+  for (const [at, client] of clients.entries()) {
+    client.append(`key${at * 4}`, '!').catch(() => {});
+    client.stream.end();
+  }
+  await world.sleep(10 * READ_MS);
+  const values = await redis.mget(clients.map((_, at) => `key${at * 4}`));
+  expect(values.map((value) => value!.at(-1))).toEqual(clients.map(() => '!'));
+});
+
+it('a read at a follower that meets a deadline and a cold tree does not stop the thread', async () => {
+  const { connect, redis, disk, cool } = await startColdCluster();
+  const follower = connect(2);
+  await fill(redis);
+  await cool(follower);
+  await redis.set('brief', 'value', 'EX', 1_000);
+  const script = "redis.call('GET', KEYS[1]) return #redis.call('HKEYS', KEYS[2])";
+  await redis.script('LOAD', script);
+  await world.sleep(11_000);
+  disk.blocked = 0;
+  expect([await follower.call('EVAL_RO', script, 2, 'brief', 'hash'), disk.blocked]).toEqual([
+    MEMBERS,
+    0,
+  ]);
+});
+
+it('a backup reads cold records together', async () => {
+  const { cluster, redis, disk, cool, beside } = await startColdCluster();
+  await fill(redis);
+  await cool();
+  const { ms } = await beside(async () => {
+    for await (const _ of cluster.newClient().backup());
+  });
+  expect([ms < 10 * READ_MS, disk.blocked]).toEqual([true, 0]);
+});
+
+it('FLUSHALL of many cold keys holds up no other client', { timeout: 120_000 }, async () => {
+  const { cluster, connect, redis, disk, cool } = await startColdCluster();
+  const reader = connect(1);
+  for (const part of numbers(10)) {
+    await redis.mset(numbers(10_000).flatMap((at) => [`${at}.${part}`, '']));
+  }
+  await cool(reader);
+  disk.readMs.splice(0, 3, 5, 0, 0);
+  let isDone = false;
+  const flushed = redis.flushall().finally(() => {
+    isDone = true;
+  });
+  let warmMs = 0;
+  while (!isDone) {
+    const began = world.now;
+    await reader.get('absent');
+    warmMs = Math.max(warmMs, world.now - began);
+    await world.sleep(50);
+  }
+  await flushed;
+  await cluster.converged();
+  expect([await redis.dbsize(), disk.blocked]).toEqual([0, 0]);
+  expect(warmMs).toBeLessThan(READ_MS / 2);
+});
