@@ -225,8 +225,8 @@ export interface Backend {
   /** Whether this node serves, but so much worse than another one that it must not be the master. */
   readonly isDegraded?: boolean;
   /**
-   * Says why this node cannot serve, for `PING` and `INFO`. An election is no reason. `isCheck`: the
-   * command is inline, as load balancers send it. These can choose a better node, and clients may not.
+   * Says why this node cannot serve, for `PING` and `INFO`. An election is no reason. `isCheck`:
+   * the command is inline, as from a load balancer, which can choose a better node.
    */
   problem?(isCheck?: boolean): string | undefined | Promise<string | undefined>;
   /** False during an election, and before the node is cut off. */

@@ -69,8 +69,8 @@ export class Availability {
   }
 
   /**
-   * To be called with each request of a native client. A node that is degraded or cut off asks it to
-   * prefer other nodes. The request is still served, because the client may know no other node.
+   * To be called with each request of a native client. A node that is degraded or cut off asks it
+   * to prefer other nodes. The request is still served, because the client may know no other node.
    */
   notifyIfUnfit(rpc: Rpc): void {
     if (this.#notified === undefined || this.#notified.has(rpc)) return;
