@@ -47,6 +47,8 @@ const LAG: Degradation = { cause: 'lag', reason: 'it applies no entries, while o
 
 export interface RaftProgress extends LogProgress {
   readonly appliedIndex: number;
+  /** While entries wait for cold records: how many records the disk has loaded so far. */
+  readonly loadedRecords?: number | undefined;
   readonly voters: readonly number[];
   readonly hasLeader: boolean;
   readonly receivesSnapshot: boolean;
@@ -173,7 +175,7 @@ export class NodeHealth {
       this.#standstill = undefined;
     } else {
       // The entries of a large step are flushed one by one, and applied together.
-      const progress = raft.appliedIndex + raft.durableIndex;
+      const progress = raft.appliedIndex + (raft.loadedRecords ?? raft.durableIndex);
       if (progress !== this.#standstill?.progress) this.#standstill = { progress, since: now };
     }
     this.#isStuck = now - (this.#standstill?.since ?? now) > waits.cutOffMs;

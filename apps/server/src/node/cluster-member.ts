@@ -290,11 +290,13 @@ export class ClusterMember {
     const { raft, replica } = this.consensus ?? {};
     if (raft === undefined || raft.stopped !== undefined) return undefined;
     const { lastIndex, durableIndex, configuration, leader, isFull, lostData } = raft.core;
+    const { cold } = replica!.store;
     const isWhole = !isFull && !lostData && this.repairs.damage === undefined;
     return {
       lastIndex,
       durableIndex,
       appliedIndex: replica!.machine.appliedIndex,
+      loadedRecords: cold.delaysEntries ? cold.loadedRecords : undefined,
       voters: configuration?.configuration.voters ?? [],
       hasLeader: leader !== 0,
       canLead: isWhole && !this.leaderChoice.isBackingOff,

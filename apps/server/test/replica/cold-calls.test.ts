@@ -141,3 +141,23 @@ it('FLUSHALL of many cold keys holds up no other client', { timeout: 120_000 }, 
   expect([await redis.dbsize(), disk.blocked]).toEqual([0, 0]);
   expect(warmMs).toBeLessThan(READ_MS / 2);
 });
+
+it.each([
+  { disk: 'reads nothing', readMs: 60_000, goesOn: true, isDegraded: true },
+  { disk: 'reads on', readMs: 1_000, goesOn: false, isDegraded: false },
+])('a follower that waits to apply is degraded: $isDegraded, if its disk $disk', async (row) => {
+  const { cluster, redis, disk, cool } = await startColdCluster();
+  const keys = numbers(600).map((at) => `key${at}`);
+  await redis.mset(keys.flatMap((key) => [key, VALUE]));
+  await cool();
+  disk.readMs.splice(0, 3, 0, row.readMs, 0);
+  await redis.mset(keys.flatMap((key) => [key, 'new']));
+  for (const _ of numbers(16)) {
+    if (row.goesOn) await redis.set('warm', 'value');
+    await world.sleep(500);
+  }
+  const [leader, follower] = [cluster.node(1).status(), cluster.node(2).status()];
+  expect(follower.applied).toBeLessThan(leader.applied);
+  expect(follower.degraded !== undefined).toBe(row.isDegraded);
+  disk.readMs[1] = 0;
+});
