@@ -9,13 +9,13 @@
  * How long the bits of a map count. In a store that fits into memory, pages seldom go, and the time
  * grows with the number of maps: asking again then takes about a hundredth of the time at any size.
  */
-enum { CACHED_MS = 250, CACHED_MS_PER_SLOT = 16 };
+enum { RANDOM_CACHED_MS = 250, CACHED_MS = 2500, CACHED_MS_PER_SLOT = 16 };
 
 static size_t words_of(const dle_map *map) { return (map->size >> map->page_shift) / 64 + 1; }
 
 void dle_forget_pages(dle_map *map, dle_look look) {
-  int64_t more = map->is_random ? 0 : (int64_t)look.slots * CACHED_MS_PER_SLOT;
-  map->cached_until_ms = look.now_ms + CACHED_MS + more;
+  int64_t ms = CACHED_MS + (int64_t)look.slots * CACHED_MS_PER_SLOT;
+  map->cached_until_ms = look.now_ms + (map->is_random ? RANDOM_CACHED_MS : ms);
   if (map->cached == NULL) map->cached = calloc(words_of(map), sizeof *map->cached);
   else memset(map->cached, 0, words_of(map) * sizeof *map->cached);
 }

@@ -80,6 +80,7 @@ export class NodeHealth {
   /** The last finding against this node, until it has had enough good periods. */
   #slowness: Slowness | undefined;
   #isRecovering = false;
+  #reviewedAt = Number.NEGATIVE_INFINITY;
   /** The members whose last report has said that they recover. */
   readonly #recovering = new WeakSet<Peer>();
   #hasHealthyMajority = false;
@@ -147,9 +148,12 @@ export class NodeHealth {
 
   tick(tick: Tick): void {
     const progress = this.#components.progress();
+    const hasEnded = this.#meter.tick(tick, progress);
+    // The rest needs less precision, and would be a twentieth of the work of an idle node.
+    if (!hasEnded && tick.now - this.#reviewedAt < this.#components.waits.cutOffMs / 15) return;
+    this.#reviewedAt = tick.now;
     const reports = this.#reports(tick.now);
     this.#watchProgress(progress, reports);
-    const hasEnded = this.#meter.tick(tick, progress);
     if (hasEnded) this.#judge(progress, reports);
     this.#logChange();
     if (hasEnded) this.#judged.notify();

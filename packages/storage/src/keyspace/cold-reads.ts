@@ -18,6 +18,9 @@ export const NOT_IN_MEMORY: DleError = new DleError(
 const LIKELY_MS = 300_000;
 /** Entries wait for about so many records at a time, so that a long backlog is applied in steps. */
 const MAX_CHANGED_RECORDS = 256;
+/** While cold records are unlikely, only one in so many small batches is looked at. */
+const SAMPLED_BATCHES = 16;
+const SMALL_BATCH_BYTES = 8 * 1024;
 /** One call looks at about so many bytes of entries. */
 const MAX_LOOKED_BYTES = 8 * 1024 * 1024;
 /** `delaysEntries` holds for a second after entries have waited so many milliseconds. */
@@ -55,6 +58,7 @@ export class ColdReads {
   #likelyUntil = Number.NEGATIVE_INFINITY;
   /** Applying the entries up to this one reads only records that were just seen in memory. */
   #readyIndex = 0;
+  #smallBatches = 0;
   #loading: Promise<void> | undefined;
   /** When entries last began to wait, and until when the last long wait counts. */
   #loadingSince = 0;
@@ -146,11 +150,15 @@ export class ColdReads {
     const from = Math.max(appliedIndex, this.#readyIndex) + 1;
     if (this.#loading !== undefined) return { index: from - 1, loaded: this.#loading };
     if (from > index) return { index };
+    const bytes = entries.bytesFrom(from);
+    if (!this.isLikely) {
+      // A small batch cannot block for long, and a large step would be read twice.
+      if (bytes <= SMALL_BATCH_BYTES && ++this.#smallBatches % SAMPLED_BATCHES > 0)
+        return { index };
+      if (bytes - entries.bytesFrom(index + 1) > MAX_LOOKED_BYTES) return { index };
+    }
     let to = index;
-    const bytesAfter = (last: number): number => entries.bytesFrom(last + 1);
-    while (to > from && bytesAfter(from - 1) - bytesAfter(to) > MAX_LOOKED_BYTES) {
-      // A large step is read twice in this way, and most stores have no cold record.
-      if (!this.isLikely) return { index };
+    while (to > from && bytes - entries.bytesFrom(to + 1) > MAX_LOOKED_BYTES) {
       to = Math.floor((from + to) / 2);
     }
     const { wanted, firstCold, last } = this.#findChanged(entries, from, to);
