@@ -1,9 +1,10 @@
 import { DleError } from '@dle/common';
 import { MAX_CALL_BYTES } from '@dle/protocol';
 import { GroupProposal } from '@dle/raft';
-import { MAX_ENTRY_RECORDS, recordBytes } from '@dle/storage/internal';
+import { MAX_ENTRY_RECORDS, NOT_IN_MEMORY, recordBytes } from '@dle/storage/internal';
 import { type StepLimits, tooManyBytes } from '../shared/step-limits.js';
 import { type Batch, type DraftRecord, EntryDraft, writeRecords } from './batch.js';
+import type { LatestState } from './latest-state.js';
 import { isDeadlineKey, isLifetimeKey, isSystemKey } from './system-keys.js';
 
 /** A piece fills one append request. */
@@ -32,6 +33,8 @@ export class LargeDraft extends EntryDraft {
   #watchedBytes = 0;
   #keepsNext = false;
   #payloadBytes = 0;
+  /** Whether a piece replaces a cold record. */
+  #isCold = false;
 
   /** The draft must be the next one of `batch`. `progressed` is called for each piece. */
   constructor(batch: Batch, limits: StepLimits, progressed: () => void) {
@@ -46,6 +49,11 @@ export class LargeDraft extends EntryDraft {
     this.#addPieces();
     this.#group.finish();
     return this.#group;
+  }
+
+  override requireOldRecords(state: LatestState): void {
+    super.requireOldRecords(state);
+    if (this.#isCold) throw NOT_IN_MEMORY;
   }
 
   override endEntry(): void {
@@ -81,11 +89,13 @@ export class LargeDraft extends EntryDraft {
   #addPieces(): void {
     const { pieceBytes = PIECE_BYTES } = this.#limits;
     const records = this.open.splice(0);
+    const { state } = this.#batch;
+    if (state.looksAhead && state.expectOldRecords(records)) this.#isCold = true;
     this.#openBytes = 0;
     this.#watchedBytes = 0;
     let [first, bytes] = [0, 0];
     for (const [at, { key, value }] of records.entries()) {
-      if (value === undefined) this.#batch.state.noteDelete(key, this.#batch.index);
+      if (value === undefined) state.noteDelete(key, this.#batch.index);
       bytes += recordBytes(key.length, value?.length ?? 0);
       const next = records[at + 1]?.key;
       const goesOn = next && (bytes < pieceBytes || (isSystemKey(next) && isLifetimeKey(next)));

@@ -177,11 +177,16 @@ export class LatestState {
     return cold.refuses && cold.isLikely;
   }
 
-  /** @throws DleError `NOT_IN_MEMORY` if a change of one of the keys has to read a cold record */
-  requireOldRecords(changes: Iterable<{ readonly key: Uint8Array }>): void {
+  /** Expects the records that the changes replace. Returns whether one of them is cold. */
+  expectOldRecords(changes: Iterable<{ readonly key: Uint8Array }>): boolean {
     let isCold = false;
     for (const { key } of changes) isCold = this.#store.cold.expect(key, false) || isCold;
-    if (isCold) throw NOT_IN_MEMORY;
+    return isCold;
+  }
+
+  /** @throws DleError `NOT_IN_MEMORY` if one of the changes replaces a cold record */
+  requireOldRecords(changes: Iterable<{ readonly key: Uint8Array }>): void {
+    if (this.expectOldRecords(changes)) throw NOT_IN_MEMORY;
   }
 
   /** Whether a read of `key` would wait for the disk. */

@@ -117,6 +117,16 @@ it('a backup reads cold records together', async () => {
   expect([ms < 10 * READ_MS, disk.blocked]).toEqual([true, 0]);
 });
 
+it('a large step loads the old records of all its pieces before it is proposed', async () => {
+  const { redis, cool, beside } = await startColdCluster({ pieceBytes: 2_048 });
+  const write = (count: number) => redis.mset(numbers(count).flatMap((at) => [`key${at}`, VALUE]));
+  await write(KEYS / 2);
+  await cool(redis);
+  // The last piece has only new keys.
+  const { ms, warmMs } = await beside(() => write(KEYS));
+  expect([ms >= READ_MS, warmMs < READ_MS / 2]).toEqual([true, true]);
+});
+
 it('FLUSHALL of many cold keys holds up no other client', { timeout: 120_000 }, async () => {
   const { cluster, connect, redis, disk, cool } = await startColdCluster();
   const reader = connect(1);

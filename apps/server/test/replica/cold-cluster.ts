@@ -15,7 +15,7 @@ export const KEY_NAMES = numbers(KEYS).map((at) => `key${at}`);
 export const MEMBER_NAMES = numbers(MEMBERS).map((at) => `member ${at}`.padEnd(40, '.'));
 
 /** Starts three nodes whose disks take `READ_MS` for a record that is not in the page cache. */
-export async function startColdCluster() {
+export async function startColdCluster(tuning: { readonly pieceBytes?: number } = {}) {
   /** `blocked`: the reads for which the thread of a node has waited. */
   const disk = { blocked: 0, readMs: [READ_MS, READ_MS, READ_MS] };
   const started = await startRedisCluster(3, {}, (cluster, id) => {
@@ -32,7 +32,11 @@ export async function startColdCluster() {
       };
       return file;
     };
-    return cluster.startNode(id, {}, { vfs: overrideVfs(cluster.disks[id - 1]!.vfs, {}, slow) });
+    return cluster.startNode(
+      id,
+      {},
+      { tuning, vfs: overrideVfs(cluster.disks[id - 1]!.vfs, {}, slow) },
+    );
   });
   const { cluster, connect } = started;
   const [reader, writer] = [connect(1), connect(1)];

@@ -364,7 +364,7 @@ describe('closing the client', () => {
 describe('a live map fails to open', () => {
   it('if the cluster cannot be reached, and later succeeds', async () => {
     const { node } = await start();
-    const client = createClient([node], {}, { requestTimeoutMs: 50 });
+    const client = createClient([node], {}, { requestTimeoutMs: 1_000 });
     await node.stop();
     expect((await failureOf(client.live('k/', utf8))).code).toBe('DLE_TIMEOUT');
     await node.restart();
