@@ -8,6 +8,7 @@ import { sourcePaths } from '../src/reach/source-files.js';
 
 const CLI = fileURLToPath(new URL('../dist/cli.js', import.meta.url));
 const SERVER = new URL('../../../apps/server/src/', import.meta.url);
+const PROTOCOL = new URL('../../protocol/src/message.ts', import.meta.url);
 
 it('each kind of message and each file of the server is run by a seed, or has a reason', {
   tags: 'long',
@@ -28,8 +29,8 @@ it('each reason names a kind of message, a file or a folder that exists', () => 
 });
 
 it('the list of messages has each request that the server sends', () => {
-  const text = sourcePaths()
-    .map((path) => readFileSync(new URL(path, SERVER), 'utf8'))
+  const text = [...sourcePaths().map((path) => new URL(path, SERVER)), PROTOCOL]
+    .map((file) => readFileSync(file, 'utf8'))
     .join('\n');
   const sent = [...text.matchAll(/\bop: (?:'(\w+)'|([A-Z_]{2,})\b)/g)].map(
     ([, name, constant]) => name ?? new RegExp(`const ${constant} = '(\\w+)'`).exec(text)![1]!,

@@ -6,6 +6,7 @@ import { ClientApi, type ClientApiComponents } from '../../src/api/client-api.js
 import type { Consensus } from '../../src/consensus/raft-runner.js';
 import { RequestMetrics } from '../../src/metrics/request-metrics.js';
 import { Commands } from '../../src/redis-calls/commands.js';
+import type { DiskRead } from '../../src/shared/disk-waits.js';
 import { ManualTurns } from '../coordination/support/manual-turns.js';
 import { ANONYMOUS } from '../support/anonymous-caller.js';
 
@@ -19,6 +20,7 @@ it('reads of large values leave time for heartbeats', async () => {
   const replica = {
     counts: { mayHaveDeadlines: false },
     store: {
+      cold: { delaysEntries: false },
       getSync: () => {
         reads++;
         clock.spend(READ_MS);
@@ -27,7 +29,9 @@ it('reads of large values leave time for heartbeats', async () => {
     },
   };
   const raft = { isLeader: true, read: (settle: () => void) => confirmed.push(settle) };
-  const consensus = { raft, replica } as unknown as Consensus;
+  const inMemory: Pick<DiskRead, 'attempt'> = { attempt: (work) => work() };
+  const coordinator = { read: (_: unknown, run: (disk: unknown) => unknown) => run(inMemory) };
+  const consensus = { raft, replica, coordinator } as unknown as Consensus;
   const metrics = new RequestMetrics({ clock });
   const turns = new FairTurns({ clock });
   const slowLog = new SlowLog(1);

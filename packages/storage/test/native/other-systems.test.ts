@@ -50,6 +50,7 @@ afterAll(() => (possible ? rm(root, { recursive: true }) : undefined));
 interface DynamicSymbol {
   readonly name: string;
   readonly version: string | undefined;
+  readonly address: string;
   readonly isDefined: boolean;
   /** The loader sets a weak symbol to NULL if no library has it. */
   readonly isWeak: boolean;
@@ -59,25 +60,29 @@ async function symbolsOf(library: string): Promise<DynamicSymbol[]> {
   const { stdout } = await run('readelf', ['--wide', '--dyn-syms', library]);
   return stdout.split('\n').flatMap((line) => {
     // The columns of readelf: Num, Value, Size, Type, Bind, Vis, Ndx, Name@@Version.
-    const [number, , , , binding, , section, symbol] = line.trim().split(/\s+/);
+    const [number, address, , , binding, , section, symbol] = line.trim().split(/\s+/);
     if (symbol === undefined || !/^\d+:$/.test(number!)) return [];
     const [name, version] = symbol.split(/@+/);
-    return { name: name!, version, isDefined: section !== 'UND', isWeak: binding === 'WEAK' };
+    const [isDefined, isWeak] = [section !== 'UND', binding === 'WEAK'];
+    return { name: name!, version, address: address!, isDefined, isWeak };
   });
 }
 
 /**
- * Returns the functions of glibc that have only one version. The addon gets the oldest version of
- * the others.
+ * Returns the functions of glibc whose versions all are the same code. The addon gets the oldest
+ * version of a function, and that of the others behaves differently.
  */
 async function functionsOfGlibc(compiler: string): Promise<Set<string>> {
   const { stdout } = await run(compiler, ['-print-file-name=libc.so.6']);
-  const versions = new Map<string, string[]>();
-  for (const { name, version = '' } of await symbolsOf(stdout.trim())) {
-    versions.set(name, [...(versions.get(name) ?? []), version]);
+  const versions = new Map<string, DynamicSymbol[]>();
+  for (const symbol of await symbolsOf(stdout.trim())) {
+    versions.set(symbol.name, [...(versions.get(symbol.name) ?? []), symbol]);
   }
-  const isOld = (version: string) => Number(/^GLIBC_2\.(\d+)/.exec(version)?.[1]) <= OLDEST_GLIBC;
-  const found = [...versions].filter(([, all]) => all.length === 1 && isOld(all[0]!));
+  const isOld = ({ version = '' }: DynamicSymbol) =>
+    Number(/^GLIBC_2\.(\d+)/.exec(version)?.[1]) <= OLDEST_GLIBC;
+  const found = [...versions].filter(
+    ([, all]) => all.some(isOld) && all.every(({ address }) => address === all[0]!.address),
+  );
   return new Set(found.map(([name]) => name));
 }
 
