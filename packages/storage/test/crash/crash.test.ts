@@ -15,7 +15,7 @@ const FIRST_SEED = Number(process.env.DLE_SEED ?? 1) + (IS_NATIVE ? FIRST_MODE_S
 const KNOWN_SEEDS = [1_651, 2_006_119, 25_001_935, 90_002_870];
 
 /** The first seed in which a repair reports lost keys. */
-const SEED_WITH_LOST_KEYS = 231;
+const SEED_WITH_LOST_KEYS = 234;
 
 /** Events that the seeds from 1 on must meet. */
 const EVENTS: readonly CrashEvent[] = [
