@@ -37,13 +37,16 @@ async function startNameServer(): Promise<{ port: number; knows: boolean }> {
   return server;
 }
 
-/** After SIGUSR2, each fsync of a node that has imported this takes 300 ms longer. */
+/**
+ * After SIGUSR2, each fsync of a node that has imported this takes a second longer. That is much
+ * worse than the fsyncs of the others also while further tests keep the disk busy.
+ */
 const SLOW_DISK = `data:text/javascript,${encodeURIComponent(`
   import fs from 'node:fs';
   import { syncBuiltinESMExports } from 'node:module';
   const { fdatasync } = fs;
   process.once('SIGUSR2', () => {
-    fs.fdatasync = (...all) => setTimeout(fdatasync, 300, ...all);
+    fs.fdatasync = (...all) => setTimeout(fdatasync, 1000, ...all);
     syncBuiltinESMExports();
   });`)}`;
 
@@ -163,12 +166,8 @@ describe.skipIf(!hasHaproxy)('deploy/haproxy.cfg (needs haproxy)', { timeout: 12
     await eventually('the proxy', isServing);
     const worker = (await connectToAll())[leader - 1]!;
     process.kill(cluster.server(leader).pid!, 'SIGUSR2');
-    await eventually('the end of the session', () =>
-      worker.set('key', 'value').then(
-        () => false,
-        () => true,
-      ),
-    );
+    const failure = () => worker.set('key', 'value').then(() => undefined, String);
+    await cluster.eventually('the end of the session', failure, PATIENCE_MS);
     await eventually('connections to the others only', async () => {
       const infos = await Promise.all([1, 2, 3].map(() => connect().info('server').catch(String)));
       const ports = infos.map((info) => Number(/tcp_port:(\d+)/.exec(info)?.[1]));
