@@ -1,12 +1,16 @@
 import { DleError, EMPTY_BYTES } from '@dle/common';
 import { PackedEntries } from '@dle/common/internal';
 import { type ClientRequest, rangeResult, type WatchRequest, watchResult } from '@dle/protocol';
+import { onVirtualTime } from '@dle/virtual/testing';
 import { afterEach, describe, expect, it } from 'vitest';
 import { Client, utf8, type WatchEvent } from '../../src/index.js';
 import { comparedWatch } from '../../src/testing/index.js';
 import { eventually, startCoordinating } from '../support/coordinating-node.js';
+import { newMachine } from '../support/machine.js';
 import { MemoryStore } from '../support/memory-store.js';
 import { silence, TestNode } from '../support/test-node.js';
+
+onVirtualTime();
 
 const nodes: TestNode[] = [];
 const clients: Client[] = [];
@@ -15,6 +19,13 @@ afterEach(async () => {
   for (const client of clients.splice(0)) await client.close();
   for (const node of nodes.splice(0)) await node.stop();
 });
+
+function connect(to: readonly TestNode[]): Client {
+  const endpoints = to.map(({ address }) => address);
+  const client = new Client(newMachine().components, { endpoints });
+  clients.push(client);
+  return client;
+}
 
 /** Starts nodes that share one store. */
 async function start(count = 1): Promise<{ client: Client; nodes: readonly TestNode[] }> {
@@ -25,9 +36,7 @@ async function start(count = 1): Promise<{ client: Client; nodes: readonly TestN
   const members = started.map(({ node, address }) => ({ id: node, instance: '', address }));
   for (const node of started) node.statusOverrides = { members, leader: 1 };
   nodes.push(...started);
-  const client = new Client(started.map(({ address }) => address));
-  clients.push(client);
-  return { client, nodes: started };
+  return { client: connect(started), nodes: started };
 }
 
 /** Writes `count` revisions of a key. */
@@ -117,8 +126,7 @@ it('a client with many watches does not move them all to the leader', async () =
   const answer = watchResult({ through: 1, changes: [], leader: leader.address });
   follower.behaviour = (request, rpc) =>
     request.op === 'watch' && request.after === 0 ? answer : silence(request, rpc);
-  const client = new Client([follower.address]);
-  clients.push(client);
+  const client = connect([follower]);
   for (let at = 0; at < 1_000; at++) void client.watch({}, { after: 0 }).next();
   await eventually(() => questionsOf(follower).length + questionsOf(leader).length === 2_000);
   expect(questionsOf(leader)).toEqual([]);
@@ -328,7 +336,7 @@ describe('closing the client', () => {
     const [node] = nodes;
     // Closes while the watch asks for its start, and while it waits for a change.
     for (const asks of [['read', 'range'], ['watch']]) {
-      const own = new Client([node!.address]);
+      const own = connect([node!]);
       node!.behaviour = (request, rpc) =>
         asks.includes(request.op) ? silence(request, rpc) : undefined;
       const ended = (async () => {
@@ -352,7 +360,7 @@ describe('closing the client', () => {
     await client.put('a', '1');
     await client.put('b', '2');
     for (const read of [(one: Client) => one.range({}), (one: Client) => one.dump()]) {
-      const own = new Client([nodes[0]!.address]);
+      const own = connect(nodes);
       const pairs = read(own);
       await pairs.next();
       await own.close();
