@@ -37,10 +37,7 @@ async function startNameServer(): Promise<{ port: number; knows: boolean }> {
   return server;
 }
 
-/**
- * After SIGUSR2, each fsync of a node that has imported this takes a second longer. That is much
- * worse than the fsyncs of the others also while further tests keep the disk busy.
- */
+/** After SIGUSR2, each fsync of a node that has imported this takes a second longer. */
 const SLOW_DISK = `data:text/javascript,${encodeURIComponent(`
   import fs from 'node:fs';
   import { syncBuiltinESMExports } from 'node:module';
@@ -162,6 +159,9 @@ describe.skipIf(!hasHaproxy)('deploy/haproxy.cfg (needs haproxy)', { timeout: 12
   });
 
   it('sends the clients of a degraded node to the others', async () => {
+    // A node is not degraded while the others are slow too, as on a disk that all tests share.
+    vi.stubEnv('TMPDIR', '/dev/shm');
+    onTestFinished(() => void vi.unstubAllEnvs());
     const { cluster, leader, connect, connectToAll, isServing } = await start(HOST);
     await eventually('the proxy', isServing);
     const worker = (await connectToAll())[leader - 1]!;
