@@ -37,13 +37,13 @@ async function startNameServer(): Promise<{ port: number; knows: boolean }> {
   return server;
 }
 
-/** After SIGUSR2, each fsync of a node that has imported this takes a second longer. */
+/** After SIGUSR2, each fsync of a node that has imported this takes 300 ms longer. */
 const SLOW_DISK = `data:text/javascript,${encodeURIComponent(`
   import fs from 'node:fs';
   import { syncBuiltinESMExports } from 'node:module';
   const { fdatasync } = fs;
   process.once('SIGUSR2', () => {
-    fs.fdatasync = (...all) => setTimeout(fdatasync, 1000, ...all);
+    fs.fdatasync = (...all) => setTimeout(fdatasync, 300, ...all);
     syncBuiltinESMExports();
   });`)}`;
 
