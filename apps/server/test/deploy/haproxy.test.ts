@@ -37,15 +37,18 @@ async function startNameServer(): Promise<{ port: number; knows: boolean }> {
   return server;
 }
 
-/** After SIGUSR2, each fsync of a node that has imported this takes 300 ms longer. */
+/**
+ * After SIGUSR2, each fsync of a node that has imported this takes 300 ms longer. The function is
+ * replaced at the start, because the bundle keeps the one that it finds then.
+ */
 const SLOW_DISK = `data:text/javascript,${encodeURIComponent(`
   import fs from 'node:fs';
   import { syncBuiltinESMExports } from 'node:module';
   const { fdatasync } = fs;
-  process.once('SIGUSR2', () => {
-    fs.fdatasync = (...all) => setTimeout(fdatasync, 300, ...all);
-    syncBuiltinESMExports();
-  });`)}`;
+  let isSlow = false;
+  process.once('SIGUSR2', () => (isSlow = true));
+  fs.fdatasync = (...all) => (isSlow ? setTimeout(fdatasync, 300, ...all) : fdatasync(...all));
+  syncBuiltinESMExports();`)}`;
 
 /** `host` is the name of all nodes. */
 async function start(host: string, edit = (text: string): string => text) {
