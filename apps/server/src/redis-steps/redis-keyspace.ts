@@ -85,7 +85,7 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
   misses = 0;
   /** The stored key at which `clear` begins. Set to the next one if one step cannot delete all. */
   clearsFrom: Uint8Array | undefined;
-  /** Whether `clear` deletes only what one entry can: on a full disk, or for cold keys. */
+  /** Whether `clear` deletes only what one entry can, because the disk is full. */
   clearsLittle = false;
   hasCleared = false;
   readonly #role: Permissions | undefined;

@@ -1,6 +1,6 @@
 import { SeededRandom } from '@dle/common';
 import type { Protocol, Step } from '@dle/redis';
-import { keysToRead } from '@dle/redis/internal';
+import { isFlush, keysToRead } from '@dle/redis/internal';
 import { REHEARSED } from '../keyspace/rehearsal.js';
 import type { RequestKeys } from '../keyspace/request-keys.js';
 import { databaseKey } from '../state/system-keys.js';
@@ -32,6 +32,14 @@ export class StepsRehearsal {
     }
     const components = { ...this.components(), logger: undefined };
     const keyspace = new RedisKeyspace(keys, undefined, components, leader);
+    const [first] = steps;
+    if (first?.isTransaction === false && isFlush(first.commands[0]![0]!)) {
+      // Absent keys cannot lead a flush astray, and it needs the records of all keys at once.
+      keys.beginStep();
+      keys.work.whenLong = undefined;
+      keyspace.run(first, protocol);
+      return;
+    }
     for (const step of steps) {
       try {
         keyspace.run(step, protocol);

@@ -264,7 +264,7 @@ class StepsWrite implements Write {
       keys.weighs = batch.isDiskFull;
       const components = this.#rehearsal?.components() ?? this.#components;
       const keyspace = new RedisKeyspace(keys, permissions, components, leader);
-      keyspace.clearsLittle = this.#clearsLittle || batch.isDiskFull || this.#isColdFlush(state);
+      keyspace.clearsLittle = this.#clearsLittle || batch.isDiskFull;
       return keyspace;
     };
     let run = runSteps(this.#call, begin, state);
@@ -306,13 +306,6 @@ class StepsWrite implements Write {
     if (!draft.isEmpty) batch.add(draft);
     this.#components.keyStats.addLookups(run.keyspace);
     this.#result = { replies: run.replies, rest: run.rest, isLargeRead: run.isLargeRead };
-  }
-
-  /** All reads would wait while the nodes load the old records for one large part. */
-  #isColdFlush(state: LatestState): boolean {
-    const { steps, from } = this.#call;
-    if (from !== undefined) return state.looksAhead;
-    return this.#rehearsal !== undefined && isLoneFlush(steps[0]!);
   }
 
   #keepFirstStep(): void {

@@ -127,30 +127,46 @@ it('a large step loads the old records of all its pieces before it is proposed',
   expect([ms >= READ_MS, warmMs < READ_MS / 2]).toEqual([true, true]);
 });
 
-it('FLUSHALL of many cold keys holds up no other client', { timeout: 120_000 }, async () => {
-  const { cluster, connect, redis, disk, cool } = await startColdCluster();
-  const reader = connect(1);
-  for (const part of numbers(10)) {
-    await redis.mset(numbers(10_000).flatMap((at) => [`${at}.${part}`, '']));
-  }
-  await cool(reader);
-  disk.readMs.splice(0, 3, 5, 0, 0);
-  let isDone = false;
-  const flushed = redis.flushall().finally(() => {
-    isDone = true;
-  });
-  let warmMs = 0;
-  while (!isDone) {
-    const began = world.now;
-    await reader.get('absent');
-    warmMs = Math.max(warmMs, world.now - began);
-    await world.sleep(50);
-  }
-  await flushed;
-  await cluster.converged();
-  expect([await redis.dbsize(), disk.blocked]).toEqual([0, 0]);
-  expect(warmMs).toBeLessThan(READ_MS / 2);
-});
+it.each([
+  { command: 'FLUSHALL', node: 1, expires: false },
+  { command: 'FLUSHDB', node: 2, expires: true },
+])(
+  '$command of many cold keys at node $node is atomic, and holds up no other client',
+  { timeout: 120_000 },
+  async ({ command, node, expires }) => {
+    const { cluster, connect, redis, disk, cool } = await startColdCluster();
+    const [reader, flusher] = [connect(1), connect(node)];
+    const set = `for at = 1, 10000 do redis.call('SET', at .. ARGV[1], '', unpack(ARGV, 2)) end`;
+    for (const part of numbers(2)) {
+      await redis.eval(set, 0, `.${part}`, ...(expires ? ['EX', 100_000] : []));
+    }
+    await cool(reader, flusher);
+    const { term } = cluster.node(1).status();
+    const { store } = cluster.node(1).internals;
+    disk.readMs.splice(0, 3, READ_MS, 5, 5);
+    let isDone = false;
+    const flushed = flusher.call(command).finally(() => {
+      isDone = true;
+    });
+    const sizes = new Set([0]);
+    let warmMs = 0;
+    while (!isDone) {
+      const began = world.now;
+      sizes.add(await reader.dbsize());
+      warmMs = Math.max(warmMs, world.now - began);
+      // The reader does not pause while entries are on their way.
+      for (let ms = 0; ms < 500 && store.log.lastIndex === store.appliedIndex; ms++) {
+        await world.sleep(1);
+      }
+    }
+    expect(await flushed).toBe('OK');
+    await cluster.converged();
+    expect([...sizes]).toEqual([0, 20_001]);
+    expect([await redis.dbsize(), disk.blocked]).toEqual([0, 0]);
+    expect(cluster.node(1).status().term).toBe(term);
+    expect(warmMs).toBeLessThan(READ_MS / 2);
+  },
+);
 
 it.each([
   { disk: 'reads nothing', readMs: 60_000, goesOn: true, isDegraded: true },
