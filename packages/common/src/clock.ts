@@ -27,6 +27,11 @@ export interface Clock {
   defer(callback: () => void): void;
   /** Replaces the wall-clock time of this machine in `timeOfDayOn`. For simulations. */
   timeOfDay?(): number;
+  /**
+   * Whether another clock of this machine has jumped against the monotonic one, as a count that
+   * rises with each jump. The machine may then have been frozen for a time that `now` lacks.
+   */
+  jumps?(): number;
 }
 
 /**
@@ -85,16 +90,42 @@ export function countSleep(
   };
 }
 
-const machineSleep = { ms: 0 };
+/** The wall clock has whole milliseconds. A larger change against the monotonic clock is a jump. */
+const WALL_JUMP_MS = 3;
+/** The boot clock is slow to read, so it is compared at most once in this time, in milliseconds. */
+const BOOT_CHECK_MS = 1;
 
-function monotonicNow(): () => number {
-  // The monotonic clocks of macOS and Windows include the time while the machine is suspended.
-  if (process.platform !== 'linux') return monotonicTime;
-  const boot = (): number => uptime() * 1_000;
-  return countSleep({ monotonic: monotonicTime, wall: wallTime, boot }, machineSleep);
+/** Returns `Clock.jumps`. A delay between the readings of two clocks also counts as a jump. */
+export function countJumps({ monotonic, wall, boot }: SystemClocks): () => number {
+  let bootReadAt = monotonic();
+  let wallOffset = wall() - bootReadAt;
+  let bootOffset = boot() - bootReadAt;
+  let jumps = 0;
+  return () => {
+    const now = monotonic();
+    const newWall = wall() - now;
+    const hasWallJumped = Math.abs(newWall - wallOffset) > WALL_JUMP_MS;
+    if (!hasWallJumped && now - bootReadAt < BOOT_CHECK_MS) return jumps;
+    bootReadAt = now;
+    const newBoot = boot() - now;
+    if (!hasWallJumped && Math.abs(newBoot - bootOffset) <= APART_MS) return jumps;
+    wallOffset = newWall;
+    bootOffset = newBoot;
+    return ++jumps;
+  };
 }
 
-const systemNow = monotonicNow();
+const machineSleep = { ms: 0 };
+
+// The monotonic clocks of macOS and Windows include the time while the machine is suspended.
+const hasBootClock = process.platform === 'linux';
+const systemClocks: SystemClocks = {
+  monotonic: monotonicTime,
+  wall: wallTime,
+  boot: hasBootClock ? () => uptime() * 1_000 : monotonicTime,
+};
+
+const systemNow = hasBootClock ? countSleep(systemClocks, machineSleep) : monotonicTime;
 
 /**
  * As `clock.now`, but cheaper: a suspension counts only after `now` has noticed it. For statistics
@@ -110,6 +141,7 @@ export function quickNow(clock: Pick<Clock, 'now'>): number {
  */
 export const systemClock: Clock = {
   now: systemNow,
+  jumps: countJumps(systemClocks),
   setTimer(callback, delayMs) {
     const timer = startTimeout(callback, Math.min(delayMs, MAX_TIMER_MS));
     timer.unref();

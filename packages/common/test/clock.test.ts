@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { countSleep, quickNow, systemClock } from '../src/clock.js';
+import { countJumps, countSleep, quickNow, systemClock } from '../src/clock.js';
 
 /** Clocks of a machine that can be suspended. Only the monotonic clock stops then. */
 function sleepyMachine() {
   const machine = { monotonic: 5_000, wall: 1_700_000_000_000, boot: 90_000, bootReads: 0 };
-  const now = countSleep({
+  const clocks = {
     monotonic: () => machine.monotonic,
     wall: () => machine.wall,
     boot: () => {
@@ -12,14 +12,33 @@ function sleepyMachine() {
       // The boot clock of Linux has this precision.
       return Math.floor(machine.boot / 10) * 10;
     },
-  });
+  };
+  const now = countSleep(clocks);
   const pass = (ms: number, isAsleep = false): void => {
     machine.wall += ms;
     machine.boot += ms;
     if (!isAsleep) machine.monotonic += ms;
   };
-  return { machine, now, pass };
+  return { machine, clocks, now, pass };
 }
+
+describe('the count of jumps', () => {
+  it.each([
+    ['wall', 5],
+    ['wall', -5],
+    ['boot', 40],
+  ] as const)('rises once when the %s clock moves by %d ms', (clock, ms) => {
+    const { machine, clocks, pass } = sleepyMachine();
+    const jumps = countJumps(clocks);
+    const after = (passedMs: number): number => {
+      pass(passedMs);
+      return jumps();
+    };
+    expect([after(7), after(60_001)]).toEqual([0, 0]);
+    machine[clock] += ms;
+    expect([after(1), after(7), after(60_001)]).toEqual([1, 1, 1]);
+  });
+});
 
 describe('a clock that includes the time while the machine is suspended', () => {
   it('includes each suspension when it is read next', () => {

@@ -51,6 +51,8 @@ export interface Keyspace {
   microseconds?(): number;
   /** Set for each command: whether its calls of `get` are hits and misses in `INFO`. */
   countsLookups?: boolean;
+  /** Set when a command that can write has run, with or without effect. A script is not one. */
+  hasRunWrite?: boolean;
   /** The value is valid during the step. */
   get(key: Uint8Array): StoredString | undefined;
   /**

@@ -141,6 +141,8 @@ export type ProcessFault =
   | 'restart'
   | 'pause'
   | 'sleep'
+  | 'freeze'
+  | 'stepClock'
   | 'longStep';
 
 export type DiskFault =
@@ -195,6 +197,8 @@ const PROCESS_FAULTS: readonly Fault[] = [
   'restart',
   'pause',
   'sleep',
+  'freeze',
+  'stepClock',
 ];
 const DISK_FAULTS: readonly Fault[] = [
   'crashInOperation',

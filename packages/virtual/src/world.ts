@@ -41,6 +41,8 @@ export interface VirtualProcess {
   /** As SIGSTOP. Without a duration, it lasts until `resume`. */
   pause(forMs?: number): void;
   resume(): void;
+  /** As a host that freezes a virtual machine: of its clocks, only the wall clock notices. */
+  freeze(forMs: number): void;
   /** As a long computation: the main thread handles no event for `forMs`, and other threads do. */
   block(forMs: number): void;
   /** Starts another thread. It is killed and paused with the process. */
@@ -128,6 +130,10 @@ export class World {
         return { components, end: () => end(thread) };
       },
       pause: (forMs = Number.POSITIVE_INFINITY) => {
+        life.pausedUntil = this.now + forMs;
+      },
+      freeze: (forMs) => {
+        life.freeze();
         life.pausedUntil = this.now + forMs;
       },
       resume: () => {

@@ -4,7 +4,7 @@ import { parseTimeResult, timeResult } from '@dle/protocol';
 import { NOT_IN_MEMORY } from '@dle/storage/internal';
 import type { Caller } from '../access/access.js';
 import type { Consensus } from '../consensus/raft-runner.js';
-import { waitForReadIndex } from '../consensus/read-index.js';
+import { type AnyMemberLevel, waitForReadIndex } from '../consensus/read-index.js';
 import type { KeyState, KnownTime, RequestKeys } from '../keyspace/request-keys.js';
 import { unavailable } from '../shared/errors.js';
 import { REDIS_LEVEL } from '../shared/level.js';
@@ -25,12 +25,12 @@ export interface LeaderTimeComponents {
 
 /**
  * Lets every node read keys by the time of the leader. Only the leader can declare that a key has
- * expired, and it does so in the log. A read that meets a key at or near its deadline therefore
- * asks the leader first, and no later read finds the key again.
+ * expired, and it does so in the log. A read that meets a key at its deadline therefore asks the
+ * leader first, and no later read finds the key again. A follower gets the time with its read index.
  */
 export class LeaderTime {
   readonly #components: LeaderTimeComponents;
-  /** The last answer of the leader of `term`. */
+  /** The last answer of the leader of `term`, for one that sends no time with a read index. */
   #known: (Seen & { readonly askedAt: number; readonly term: number }) | undefined;
 
   constructor(components: LeaderTimeComponents) {
@@ -39,11 +39,13 @@ export class LeaderTime {
 
   /**
    * Returns what `read` returns for the applied keys. It may be called twice. The caller must have
-   * waited for a read index. `stateOf` returns another view of the applied state, for each call.
+   * waited for a read index, and `level` says how a further one is confirmed. `stateOf` returns
+   * another view of the applied state, for each call.
    */
   read<T>(
     consensus: Consensus,
     caller: Caller,
+    level: AnyMemberLevel,
     read: (keys: RequestKeys) => T,
     stateOf?: () => KeyState,
   ): T | Promise<T> {
@@ -51,11 +53,12 @@ export class LeaderTime {
     const keys = coordinator.appliedKeys(this.#knownTime(consensus), stateOf?.());
     try {
       const result = read(keys);
-      if (!keys.hasExpired && !(keys.hasCounted && this.mayHaveExpired(consensus))) return result;
+      if (!keys.hasExpired && !(keys.hasCounted && this.mayStillHaveExpired(consensus)))
+        return result;
     } catch (thrown) {
       if (!keys.hasExpired || thrown === NOT_IN_MEMORY) throw thrown;
     }
-    return this.settle(consensus, caller).then(({ time }) => {
+    return this.settle(consensus, caller, level).then(({ time }) => {
       // Keys that were written meanwhile count from a later time.
       const { clock, isLeading } = coordinator;
       const now = isLeading ? clock.now() : clock.notBeforeStamp(time);
@@ -68,13 +71,21 @@ export class LeaderTime {
     return replica.counts.mayHaveDeadlines && coordinator.mayHaveExpired;
   }
 
+  /** The same for a caller that has waited for a read index. */
+  mayStillHaveExpired(consensus: Consensus): boolean {
+    const { raft, readIndexTime, replica } = consensus;
+    const cleanAt = readIndexTime.in(raft.core.term)?.cleanAt;
+    const isClean = cleanAt !== undefined && cleanAt <= replica.store.appliedIndex;
+    return !isClean && this.mayHaveExpired(consensus);
+  }
+
   /** Asks the leader for its time, and waits until this node has applied what the leader has done. */
-  async settle(consensus: Consensus, caller: Caller): Promise<SettledTime> {
+  async settle(consensus: Consensus, caller: Caller, level: AnyMemberLevel): Promise<SettledTime> {
     const { raft, coordinator } = consensus;
     const { term } = raft.core;
     const isOutdated = isLeaderOutdated(consensus, REDIS_LEVEL);
     const settled = isOutdated ? undefined : await this.#ask(consensus, caller).catch(asRead);
-    await waitForReadIndex(raft, raft.isLeader ? 'linearizable' : 'follower');
+    await waitForReadIndex(raft, level);
     if (raft.core.term !== term) throw unavailable('the leader has changed; try again');
     return settled ?? { time: coordinator.ownTime().now, hasBacklog: true };
   }
@@ -103,6 +114,12 @@ export class LeaderTime {
     const own = coordinator.ownTime();
     // An older leader cannot be asked.
     if (!replica.counts.mayHaveDeadlines || isLeaderOutdated(consensus, REDIS_LEVEL)) return own;
+    const { clock } = coordinator;
+    const told = consensus.readIndexTime.in(raft.core.term);
+    if (told !== undefined) {
+      const now = clock.notBeforeStamp(told);
+      return { now, latest: now, isSettled: false };
+    }
     const known = this.#known;
     if (
       known?.term !== raft.core.term ||
@@ -110,7 +127,6 @@ export class LeaderTime {
     ) {
       return { now: own.now, latest: END_OF_TIME, isSettled: false };
     }
-    const { clock } = coordinator;
     const latest = clock.latest(known.time, known.askedAt);
     return { now: clock.notBeforeStamp(clock.estimate(known)), latest, isSettled: false };
   }

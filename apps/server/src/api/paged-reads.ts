@@ -6,7 +6,7 @@ import type { BackupRequest, RangeRequest, ReleaseRequest } from '@dle/protocol'
 import { backupResult, emptyResult } from '@dle/protocol';
 import type { Caller } from '../access/access.js';
 import type { Consensus } from '../consensus/raft-runner.js';
-import { waitForReadIndex } from '../consensus/read-index.js';
+import { atAnyMember, waitForReadIndex } from '../consensus/read-index.js';
 import { membershipOf } from '../membership/membership.js';
 import type { UndoablePage } from '../replica/range-cursors.js';
 import type { RangeQuery } from '../replica/range-reader.js';
@@ -63,12 +63,12 @@ export class PagedReads {
     if (level === 'stale') {
       return read(leaderTime.mayHaveExpired(consensus) ? coordinator.ownTime().now : undefined);
     }
-    if (!raft.isLeader && !leaderTime.mayHaveExpired(consensus)) {
-      await waitForReadIndex(raft, 'follower');
-      if (!leaderTime.mayHaveExpired(consensus)) return read();
+    if (!raft.isLeader) {
+      await waitForReadIndex(raft, atAnyMember(level));
+      if (!leaderTime.mayStillHaveExpired(consensus)) return read();
     }
     if (leaderTime.mayHaveExpired(consensus)) {
-      const { time, hasBacklog } = await leaderTime.settle(consensus, caller);
+      const { time, hasBacklog } = await leaderTime.settle(consensus, caller, atAnyMember(level));
       return read(hasBacklog ? time : undefined);
     }
     // A leader reads while a majority confirms its role. The page is valid if it shows the read

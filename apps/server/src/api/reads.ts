@@ -25,7 +25,7 @@ import type { LogStore } from '@dle/storage';
 import type { Caller, ReadableState } from '../access/access.js';
 import { noteIfSlow } from '../access/slow-calls.js';
 import type { Consensus } from '../consensus/raft-runner.js';
-import { waitForReadIndex } from '../consensus/read-index.js';
+import { atAnyMember, waitForReadIndex } from '../consensus/read-index.js';
 import type { Coordinator } from '../coordination/coordinator.js';
 import { ABSENT, type RequestKeys } from '../keyspace/request-keys.js';
 import { isNodeFailure } from '../repair/error-mapper.js';
@@ -228,7 +228,7 @@ export class Reads {
       const read = (keys: RequestKeys | undefined): Answer =>
         disk.attempt(() => readAnswer(consensus, keys, request, caller, index));
       if (!replica.counts.mayHaveDeadlines || !coordinator.isEnabled) return read(undefined);
-      return this.#components.leaderTime.read(consensus, caller, read);
+      return this.#components.leaderTime.read(consensus, caller, atAnyMember(request.level), read);
     });
   }
 

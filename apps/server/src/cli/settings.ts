@@ -101,6 +101,10 @@ const DESCRIBED: Readonly<Record<SettingName, Described>> = {
     describe: 'time between the heartbeats of a leader',
     isRare: true,
   },
+  leaseReads: {
+    describe: 'Redis reads rely on the lease of the leader; false: each waits for a majority',
+    isRare: true,
+  },
   stepTimeoutMs: { describe: 'time limit of a Redis command, transaction or script' },
   maxStepKeys: {
     describe: 'how many keys a Redis command, transaction or script may change',

@@ -19,6 +19,7 @@ import type { PatientClock } from '../shared/patient-clock.js';
 import type { StepLimits } from '../shared/step-limits.js';
 import type { Waits } from '../shared/waits.js';
 import type { SnapshotSender } from '../snapshots/snapshot-sender.js';
+import { ReadIndexTime } from '../time/read-index-time.js';
 import { LongPolls } from '../waiting/long-polls.js';
 import { Watches } from '../watches/watches.js';
 import type { LeaderChoice } from './leader-choice.js';
@@ -29,6 +30,8 @@ const MAX_PROPOSAL_BYTES = 64 * 1024 ** 2;
 const FAILOVER_SPREAD_PERCENT = 50;
 /** See `RaftConfig`. A longer interval saves little more. */
 const SPARE_INTERVAL_MS = 10;
+/** See `CoreOptions`. It is the default election timeout, and no later release may lower it. */
+const MAX_LEASE_MS = 500;
 
 export type CoreTuning = Partial<
   Omit<CoreOptions, 'id' | 'electionTimeoutMs' | 'heartbeatIntervalMs'>
@@ -43,6 +46,7 @@ export interface Consensus {
   readonly health: NodeHealth;
   readonly leaderChoice: LeaderChoice;
   readonly coordinator: Coordinator;
+  readonly readIndexTime: ReadIndexTime;
   readonly polls: LongPolls;
   readonly watches: Watches;
   readonly feed: ChangeFeed;
@@ -89,6 +93,7 @@ export interface RaftRunnerOptions {
   readonly self: Member;
   readonly electionTimeoutMs: number;
   readonly heartbeatIntervalMs: number;
+  readonly leaseReads: boolean;
   readonly stepLimits: StepLimits;
   readonly redisVersion: string;
   readonly core?: CoreTuning | undefined;
@@ -134,12 +139,16 @@ export class RaftRunner {
     const { transport, clock, random, logger, turns, busy, patientClock } = this.#components;
     const snapshots = this.#components.snapshots.portOf(replica);
     const { self, electionTimeoutMs, heartbeatIntervalMs, core, entered } = this.#options;
+    const readIndexTime = new ReadIndexTime(() => this.#consensus?.coordinator.leaderMoment());
     const raft = await RaftNode.start(
       {
         log: replica.log,
         stateMachine: replica.machine,
         snapshots,
-        transport,
+        transport: {
+          send: (message, entries) => transport.send(readIndexTime.addTo(message), entries),
+          flush: () => transport.flush(),
+        },
         clock,
         random,
         logger,
@@ -152,6 +161,8 @@ export class RaftRunner {
         failoverSpreadPercent: FAILOVER_SPREAD_PERCENT,
         eagerElections: true,
         heartbeatIntervalMs,
+        leaseReads: this.#options.leaseReads,
+        maxLeaseMs: MAX_LEASE_MS,
         spareIntervalMs: Math.min(SPARE_INTERVAL_MS, Math.floor(heartbeatIntervalMs / 5)),
         // These timeouts must not be shorter than an election.
         requestTimeoutMs: Math.max(DEFAULT_RAFT_CONFIG.requestTimeoutMs, 2 * electionTimeoutMs),
@@ -207,6 +218,7 @@ export class RaftRunner {
       health,
       leaderChoice,
       coordinator,
+      readIndexTime,
       polls,
       watches,
       feed,
@@ -217,7 +229,10 @@ export class RaftRunner {
       if (raft.stopped !== undefined) return;
       entered({ name: raft.isLeader ? 'leading' : 'following', consensus });
     };
-    transport.onMessage((message, entries) => raft.receive(message, entries));
+    transport.onMessage((message, entries) => {
+      readIndexTime.hear(message);
+      raft.receive(message, entries);
+    });
     raft.onRole(({ role, term, leader }) => {
       logger.info({ role, term, leader }, `${role} in term ${term}`);
       coordinator.roleChanged(role);

@@ -65,6 +65,7 @@ import type { DayClock } from '../time/day-clock.js';
 import { Expiry, type SettledTime } from '../time/expiry.js';
 import { KeyStats } from '../time/key-stats.js';
 import { Lifetimes } from '../time/lifetimes.js';
+import type { LeaderMoment } from '../time/read-index-time.js';
 import type { LongPolls } from '../waiting/long-polls.js';
 import {
   DeleteWrite,
@@ -311,6 +312,14 @@ export class Coordinator {
   leaderTime(): KnownTime {
     this.#isReady();
     return this.#timeNow(false);
+  }
+
+  /** Undefined until this node leads, and has taken over the deadlines. */
+  leaderMoment(): LeaderMoment | undefined {
+    if (this.#leadership === undefined) return undefined;
+    const now = this.clock.now();
+    const cleanAt = this.#expiry.isIdle(now) ? this.#components.store.appliedIndex : undefined;
+    return { ...now, cleanAt };
   }
 
   /** The time for a read that does not ask the leader. */

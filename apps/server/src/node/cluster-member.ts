@@ -165,6 +165,7 @@ export class ClusterMember {
         self,
         electionTimeoutMs,
         heartbeatIntervalMs,
+        leaseReads: node.leaseReads,
         redisVersion: node.redisVersion,
         stepLimits: { ...node, pieceBytes: tuning?.pieceBytes },
         core: {

@@ -81,6 +81,11 @@ export interface NodeOptions {
    * or small node a lower one. Default 50.
    */
   readonly priority?: number;
+  /**
+   * Whether Redis reads and reads of the level `lease` rely on the lease of the leader, and so on
+   * clocks. Without it, each waits for a majority. Default true.
+   */
+  readonly leaseReads?: boolean;
   /** Time between two heartbeats of an idle leader, 5 to 10,000 ms. Default 50. */
   readonly heartbeatIntervalMs?: number;
   /**
@@ -229,6 +234,7 @@ const schema = z.object({
   electionTimeoutMs: integerBetween(50, 60_000, MS).default(500),
   priority: integerBetween(0, 100).default(50),
   heartbeatIntervalMs: integerBetween(5, 10_000, MS).default(50),
+  leaseReads: z.boolean('true or false').default(true),
   stepTimeoutMs: integerBetween(10, 600_000, MS).default(DEFAULT_STEP_LIMITS.stepTimeoutMs),
   maxStepKeys: integerBetween(10_000, 2 ** 23, '').default(DEFAULT_STEP_LIMITS.maxStepKeys),
   maxStepBytes: integerBetween(2 ** 24, 2 ** 30, BYTES).default(DEFAULT_STEP_LIMITS.maxStepBytes),

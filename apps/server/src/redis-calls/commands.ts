@@ -180,7 +180,7 @@ export class Commands implements MemberCommands {
   ): Promise<KeyWatch> {
     const consensus = this.#consensus();
     const { raft, replica } = consensus;
-    await waitForReadIndex(raft, raft.isLeader ? 'linearizable' : 'follower');
+    await waitForReadIndex(raft, 'followerLease');
     await new Promise<void>((resolve) => whenTime(this.#components, resolve));
     const rehearse = (keyspace: RequestKeys): void => {
       for (const key of keys) keyspace.expect(databaseKey(database, key), true);
@@ -300,14 +300,11 @@ export class Commands implements MemberCommands {
       else succeed(result);
     };
     const { beats } = consensus.transport;
-    raft.read(
-      (error) => {
-        if (error !== undefined) settle(error);
-        else if (!beats.holdsBack(call.steps)) whenTime(this.#components, attempt);
-        else beats.whenReady(() => whenTime(this.#components, attempt));
-      },
-      raft.isLeader ? 'linearizable' : 'follower',
-    );
+    raft.read((error) => {
+      if (error !== undefined) settle(error);
+      else if (!beats.holdsBack(call.steps)) whenTime(this.#components, attempt);
+      else beats.whenReady(() => whenTime(this.#components, attempt));
+    }, 'followerLease');
   }
 
   /** Runs the first step of a call, on the state of this moment. */
@@ -316,7 +313,7 @@ export class Commands implements MemberCommands {
     const begin = async (): Promise<StepsResult> => {
       const consensus = this.#consensus();
       const { raft, replica } = consensus;
-      await waitForReadIndex(raft, raft.isLeader ? 'linearizable' : 'follower');
+      await waitForReadIndex(raft, 'followerLease');
       const pin = (): PinnedState => {
         state?.close();
         state = new PinnedState(replica.store, replica.counts);
@@ -369,7 +366,13 @@ export class Commands implements MemberCommands {
     const { coordinator } = consensus;
     const { leaderTime } = this.#components;
     return coordinator.read(rehearse, (disk) =>
-      leaderTime.read(consensus, caller, (keys) => disk.attempt(() => checked(keys)), stateOf),
+      leaderTime.read(
+        consensus,
+        caller,
+        'followerLease',
+        (keys) => disk.attempt(() => checked(keys)),
+        stateOf,
+      ),
     );
   }
 

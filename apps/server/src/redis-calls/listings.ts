@@ -69,7 +69,7 @@ function requestFor(prefix: Uint8Array): RangeRequest {
   return {
     op: 'range',
     range: { gte: prefix, lt: prefixEnd(prefix) },
-    level: 'linearizable',
+    level: 'lease',
     keysOnly: true,
     reverse: false,
     limit: undefined,

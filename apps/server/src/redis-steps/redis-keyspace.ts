@@ -81,6 +81,7 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
   readonly events: KeyEvent[] = [];
   database = 0;
   countsLookups = false;
+  hasRunWrite = false;
   hits = 0;
   misses = 0;
   /** The stored key at which `clear` begins. Set to the next one if one step cannot delete all. */

@@ -181,6 +181,7 @@ export function writeAtLeader(call: StepsCall, parts: WriteParts, settle: Settle
 
 /** Runs the first steps of a call at the leader. They take effect together with their slot. */
 class StepsWrite implements Write {
+  isRead = false;
   readonly #components: WriteParts;
   readonly #settle: SettleSteps;
   #call: StepsCall;
@@ -304,6 +305,7 @@ class StepsWrite implements Write {
       keepBytes(sessions, draft, slot, call!, joinReplies(kept));
     }
     if (!draft.isEmpty) batch.add(draft);
+    this.isRead = run.keyspace?.hasRunWrite === false;
     this.#components.keyStats.addLookups(run.keyspace);
     this.#result = { replies: run.replies, rest: run.rest, isLargeRead: run.isLargeRead };
   }

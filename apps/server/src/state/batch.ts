@@ -35,6 +35,8 @@ export interface Write {
    * then throw `NOT_IN_MEMORY`, before it has added an entry that must not come twice.
    */
   rehearse?(round: number): void;
+  /** Set by `evaluate` if it has not tried to change anything. A lease can then confirm it. */
+  readonly isRead?: boolean;
   /** Later writes with the same lane do not pass it meanwhile. They must have `rehearse` too. */
   readonly lane?: number | string | undefined;
 }

@@ -311,13 +311,15 @@ export class WriteQueue {
   /**
    * Settles writes without entries when two conditions are met:
    *
-   * 1. A majority has confirmed that this node led when they were evaluated.
+   * 1. A majority has confirmed that this node led when they were evaluated. For reads, such as a
+   *    script that calls no write, the lease is enough.
    * 2. All entries that they have read are committed and applied.
    */
   #confirm(writes: readonly Write[], isLong: boolean): void {
     const { raft, patientClock } = this.#components;
     const index = raft.core.lastIndex;
     if (isLong) this.#heldUntil = Number.POSITIVE_INFINITY;
+    const level = writes.every(({ isRead }) => isRead === true) ? 'lease' : 'linearizable';
     raft.read((error) => {
       if (isLong && this.#heldUntil === Number.POSITIVE_INFINITY) this.#holdUntil(index);
       if (error !== undefined) {
@@ -326,7 +328,7 @@ export class WriteQueue {
       }
       this.#readOnly.push({ index, writes, since: patientClock.now() });
       this.applied();
-    });
+    }, level);
   }
 }
 

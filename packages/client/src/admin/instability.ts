@@ -24,7 +24,7 @@ export function describeInstability(survey: Survey): string[] {
   return [...(isUnstable(survey) ? lines.slice(0, 1) : lines), ...describeTimeouts(statuses)];
 }
 
-/** Lease reads depend on equal timeouts, also while the leader is stable. */
+/** The node with the shortest timeout decides how long a leader may be silent. */
 function describeTimeouts(statuses: readonly NodeStatus[]): string[] {
   const known = statuses.filter(({ electionTimeoutMs }) => electionTimeoutMs !== undefined);
   if (new Set(known.map(({ electionTimeoutMs }) => electionTimeoutMs)).size < 2) return [];

@@ -43,12 +43,13 @@ export function refuse(problems: readonly string[]): void {
 
 /** Returns a sentence for each problem of the options. */
 export function coreOptionProblems(options: CoreOptions): readonly string[] {
-  const { failoverSpreadPercent = 100 } = options;
+  const { failoverSpreadPercent = 100, maxLeaseMs = 1 } = options;
   return [
     outOfBounds(options, 'id', 1, Number.MAX_SAFE_INTEGER),
     outOfBounds(options, 'heartbeatIntervalMs', 1, MAX_TIMEOUT_MS),
     outOfBounds(options, 'electionTimeoutMs', 1, MAX_TIMEOUT_MS),
     outOfBounds({ failoverSpreadPercent }, 'failoverSpreadPercent', 10, 100),
+    outOfBounds({ maxLeaseMs }, 'maxLeaseMs', 1, MAX_TIMEOUT_MS),
     outOfBounds(options, 'maxClockDriftPercent', 0, MAX_DRIFT_PERCENT),
     typeof options.leaseReads === 'boolean'
       ? undefined

@@ -27,6 +27,8 @@ export class Election {
   readonly #lostData = new Set<NodeId>();
   /** This node withholds its vote until this time. */
   #withheldUntil = Number.NEGATIVE_INFINITY;
+  /** What an earlier process with a longer timeout may have promised, and its last term. */
+  #inherited: { readonly until: number; readonly term: number } | undefined;
   #deadline = 0;
   /** The deadline after a pause that the leader has announced. Later entries do not shorten it. */
   #pausedUntil = Number.NEGATIVE_INFINITY;
@@ -50,6 +52,10 @@ export class Election {
     // Only a part of the startup time shortens the first timeout. The rest is left for connecting
     // to the other members.
     this.#deadline -= Math.min(silentMs, options.electionTimeoutMs / 2);
+    if (restarted && options.maxLeaseMs !== undefined) {
+      this.#inherited = { until: silentSince + options.maxLeaseMs, term: state.term };
+      this.#keepInheritedPromise();
+    }
     // The only voter of a cluster does not need to wait for a leader.
     if (log.isSoleVoter(state.id) && this.#canCampaign()) this.#deadline = now;
   }
@@ -79,6 +85,17 @@ export class Election {
     const { now, random, options } = this.#state;
     const { electionTimeoutMs } = options;
     this.#deadline = now + electionTimeoutMs + randomBelow(random, electionTimeoutMs);
+    this.#keepInheritedPromise();
+  }
+
+  /** A node that campaigns votes for itself, so that waits too. */
+  #keepInheritedPromise(): void {
+    if (this.#inherited === undefined) return;
+    const { random, options } = this.#state;
+    const { until } = this.#inherited;
+    this.#withheldUntil = Math.max(this.#withheldUntil, until);
+    if (this.#deadline >= until) return;
+    this.#deadline = until + randomBelow(random, options.electionTimeoutMs);
   }
 
   /**
@@ -93,6 +110,8 @@ export class Election {
     const { electionTimeoutMs, failoverSpreadPercent = 100 } = options;
     const spreadMs = (electionTimeoutMs * failoverSpreadPercent) / 100;
     this.#deadline = this.#withheldUntil + randomBelow(random, spreadMs);
+    if (this.#inherited?.term === this.#state.term) this.#keepInheritedPromise();
+    else this.#inherited = undefined;
   }
 
   /** To be called for each heartbeat, after `heardFromLeader`. It ends an earlier pause. */

@@ -1,10 +1,20 @@
 import { assert } from '@dle/common';
 import type { CoreState } from './core-state.js';
-import type { AppendRequest, EntryBatch, Heartbeat, NodeId, TimeoutNow } from './types.js';
+import { promiseMsOf } from './lease.js';
+import type {
+  AppendRequest,
+  EntryBatch,
+  Heartbeat,
+  NodeId,
+  ReadIndexResponse,
+  TimeoutNow,
+} from './types.js';
 
 /** Handles the messages of the current leader (paper section 5.3). */
 export class Follower {
   readonly #state: CoreState;
+  /** The newest read index, while this log may lack its entry. */
+  #readIndex: ReadIndexResponse | undefined;
 
   constructor(state: CoreState) {
     this.#state = state;
@@ -38,6 +48,19 @@ export class Follower {
       lastIndex,
     );
     this.#state.advanceCommit(Math.min(message.commit, lastIndex));
+    if (this.#readIndex !== undefined) this.onReadIndex(this.#readIndex);
+  }
+
+  /**
+   * A read index is a committed entry of the leader's term. A log with that entry has all earlier
+   * ones, so the read need not wait for the next heartbeat.
+   */
+  onReadIndex(response: ReadIndexResponse): void {
+    const { log, commit } = this.#state;
+    const { index, term } = response;
+    const isInLog = index > commit && log.hasEntry(index, term);
+    if (isInLog) this.#state.advanceCommit(index);
+    this.#readIndex = isInLog || index <= commit ? undefined : response;
   }
 
   onHeartbeat(message: Heartbeat): void {
@@ -57,9 +80,10 @@ export class Follower {
    * not an answer.
    */
   sendHeartbeatResponse(to: NodeId, round: number): void {
-    const { id: from, term, lostData, isFull } = this.#state;
+    const { id: from, term, lostData, isFull, options } = this.#state;
+    const promiseMs = promiseMsOf(options);
     this.#state.sendAfterFlush(
-      { type: 'heartbeatResponse', from, to, term, round, lostData, isFull },
+      { type: 'heartbeatResponse', from, to, term, round, lostData, isFull, promiseMs },
       0,
     );
   }

@@ -2,7 +2,7 @@ import { assert } from '@dle/common';
 import type { CoreState } from './core-state.js';
 import { groupMs } from './entry-groups.js';
 import { LeadershipTransfer } from './leadership-transfer.js';
-import { Lease } from './lease.js';
+import { allowsLease, Lease } from './lease.js';
 import { MembershipChanges } from './membership-changes.js';
 import { Peers } from './peers.js';
 import type { Progress } from './progress.js';
@@ -291,6 +291,7 @@ export class Leader {
     const peer = this.#onContact(message);
     if (peer === undefined) return;
     const { log, now } = this.#state;
+    this.#lease.onResponse(peer, message);
     peer.lostData = message.lostData;
     peer.isFull = message.isFull;
     peer.updateCatchUpRound(now, log.lastIndex);
@@ -317,7 +318,7 @@ export class Leader {
   }
 
   read(id: number, level: ReadLevel): void {
-    if (level === 'lease' && this.#hasLease) {
+    if (allowsLease(level) && this.#hasLease) {
       this.#state.emit({ type: 'readable', ids: [id], index: this.#state.commit });
       return;
     }
@@ -327,11 +328,24 @@ export class Leader {
 
   onReadIndexRequest(message: ReadIndexRequest): void {
     if (this.#peers.get(message.from) === undefined) return;
+    if (message.byLease === true && this.#hasLease) {
+      const { id: from, term, commit: index } = this.#state;
+      const { from: to, request } = message;
+      const type = 'readIndexResponse';
+      this.#state.send({ type, from, to, term, request, index, byLease: true });
+      return;
+    }
     this.#reads.addRequest(message);
     this.#startReadRound();
   }
 
+  endLease(): void {
+    this.#lease.end();
+  }
+
   get #hasLease(): boolean {
+    // The only voter that is left elects itself at once after a restart.
+    if (this.#changes.isRemoved) return false;
     const { hasCommittedInTerm } = this.#state;
     return hasCommittedInTerm && !this.#transfer.hasSentTimeoutNow && this.#lease.isValid;
   }
@@ -345,7 +359,6 @@ export class Leader {
     // This leader has not sent that round yet, so the message is invalid.
     if (peer === undefined || message.round > this.#state.round) return undefined;
     peer.lastHeard = this.#state.now;
-    this.#lease.onResponse(peer, message.round);
     if (message.round > peer.ackedRound) {
       peer.ackedRound = message.round;
       this.#confirmReads();

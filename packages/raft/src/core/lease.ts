@@ -1,9 +1,19 @@
 import type { CoreState } from './core-state.js';
 import type { Peers } from './peers.js';
 import type { Progress } from './progress.js';
+import type { CoreOptions, HeartbeatResponse, ReadLevel } from './types.js';
 
 /** Maximum number of heartbeat rounds with a known start time. */
 const MAX_ROUNDS = 64;
+
+export function allowsLease(level: ReadLevel | undefined): boolean {
+  return level === 'lease' || level === 'followerLease';
+}
+
+/** Returns for how long after a heartbeat a leader may rely on the answer of this node. */
+export function promiseMsOf({ electionTimeoutMs, maxLeaseMs }: CoreOptions): number {
+  return Math.min(electionTimeoutMs, maxLeaseMs ?? electionTimeoutMs);
+}
 
 /**
  * The time in which no other node can be elected, so the leader may serve reads without asking a
@@ -14,10 +24,10 @@ const MAX_ROUNDS = 64;
  *                               ╲          ╱
  *     voter                      heartbeat ─┬──── withholds its vote ────┤
  *
- * The lease starts with the newest round that a quorum has answered. It lasts for an election
- * timeout, minus the allowed clock drift. Restarted voters withhold their votes too (see
- * `Election`). A leader that has asked another node to campaign has no lease for the rest of its
- * term.
+ * Each answer says how long that is, because the timeouts of members may differ. The lease lasts
+ * as long as the promises of a quorum, minus the allowed clock drift. Restarted voters withhold
+ * their votes too (see `Election`). A leader that has asked another node to campaign has no lease
+ * for the rest of its term.
  */
 export class Lease {
   readonly #state: CoreState;
@@ -46,18 +56,23 @@ export class Lease {
     if (this.#rounds.length > MAX_ROUNDS) this.#rounds.shift();
   }
 
-  /** `peer` has answered a message of `round`. */
-  onResponse(peer: Progress, round: number): void {
+  onResponse(peer: Progress, { round, promiseMs }: HeartbeatResponse): void {
     const known = this.#rounds.findLast((one) => one.round === round);
-    if (known !== undefined) peer.leaseStart = Math.max(peer.leaseStart, known.at);
+    if (known === undefined || promiseMs === undefined) return;
+    const share = (100 - this.#state.options.maxClockDriftPercent) / 100;
+    peer.leaseEnd = Math.max(peer.leaseEnd, known.at + promiseMs * share);
+  }
+
+  /** Forgets all rounds so far, also those whose answers are still on their way. */
+  end(): void {
+    this.#rounds.length = 0;
+    for (const peer of this.#peers) peer.leaseEnd = Number.NEGATIVE_INFINITY;
   }
 
   /** Whether the lease is valid at the time of the current step. */
   get isValid(): boolean {
     const { now, options } = this.#state;
     if (!options.leaseReads) return false;
-    const since = this.#peers.reachedByQuorum((peer) => peer.leaseStart, now);
-    const share = (100 - options.maxClockDriftPercent) / 100;
-    return now < since + options.electionTimeoutMs * share;
+    return now < this.#peers.reachedByQuorum((peer) => peer.leaseEnd, Number.POSITIVE_INFINITY);
   }
 }

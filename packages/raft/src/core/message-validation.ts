@@ -74,6 +74,7 @@ export function isValidMessage(message: Message, entries: EntryBatch | undefined
   const fields = message as unknown as Readonly<Record<string, unknown>>;
   for (const name of FIELDS[type].numbers) if (!isWholeNumber(fields[name])) return false;
   if (type === 'heartbeat' && !isWholeNumber(message.pauseMs ?? 0)) return false;
+  if (type === 'heartbeatResponse' && !isWholeNumber(message.promiseMs ?? 0)) return false;
   return type === 'appendRequest' ? hasValidEntries(message, entries) : entries === undefined;
 }
 

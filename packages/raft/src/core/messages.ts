@@ -97,6 +97,11 @@ export interface HeartbeatResponse extends MessageBase {
   readonly isFull: boolean;
   /** The round of the heartbeat, or 0 if this message is not an answer but reports a change. */
   readonly round: number;
+  /**
+   * The follower votes for no other node during so many milliseconds after the heartbeat. Without
+   * it, the answer does not count for a lease.
+   */
+  readonly promiseMs?: number;
 }
 
 /** TimeoutNow (dissertation 3.10): the leader asks the receiver to campaign at once. */
@@ -109,6 +114,8 @@ export interface ReadIndexRequest extends MessageBase {
   readonly type: 'readIndexRequest';
   /** Unique for the node, also across restarts. */
   readonly request: number;
+  /** Whether the leader may answer from its lease. */
+  readonly byLease?: boolean;
 }
 
 export interface ReadIndexResponse extends MessageBase {
@@ -119,6 +126,8 @@ export interface ReadIndexResponse extends MessageBase {
    * request arrived.
    */
   readonly index: number;
+  /** Whether the leader has answered from its lease, and has asked no quorum. */
+  readonly byLease?: boolean;
 }
 
 /** Any message between two members. */

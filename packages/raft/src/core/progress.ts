@@ -26,8 +26,8 @@ export class Progress {
   readonly inflights: Inflights;
   /** The highest heartbeat round that the follower has answered. */
   ackedRound = 0;
-  /** The start time of the newest round that the follower has answered; see `Lease`. */
-  leaseStart: number = Number.NEGATIVE_INFINITY;
+  /** Until this time of the leader, the follower votes for no other node; see `Lease`. */
+  leaseEnd: number = Number.NEGATIVE_INFINITY;
   /**
    * Whether the follower may lack entries that it acknowledged in earlier terms. Undefined until
    * its first heartbeat response.

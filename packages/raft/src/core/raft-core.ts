@@ -259,6 +259,9 @@ export class RaftCore {
       case 'busy':
         this.#excuse(event.blockedMs, event.heldUpMs);
         break;
+      case 'clockJump':
+        this.#leader?.endLease();
+        break;
       case 'resign':
         this.#leader?.resign();
         break;
@@ -296,7 +299,8 @@ export class RaftCore {
 
   #read(id: number, level: ReadLevel): void {
     if (this.#leader !== undefined) this.#leader.read(id, level);
-    else if (level === 'follower') this.#followerReads.add(id);
+    else if (level === 'follower') this.#followerReads.add(id, false);
+    else if (level === 'followerLease') this.#followerReads.add(id, this.#state.options.leaseReads);
     else this.#state.emit({ type: 'readRefused', ids: [id], reason: 'notLeader' });
   }
 
@@ -367,7 +371,9 @@ export class RaftCore {
         this.#leader?.onReadIndexRequest(message);
         break;
       case 'readIndexResponse':
-        if (this.#heardFromLeader(message.from)) this.#followerReads.onResponse(message);
+        if (!this.#heardFromLeader(message.from)) break;
+        this.#follower.onReadIndex(message);
+        this.#followerReads.onResponse(message);
         break;
       case 'timeoutNow':
         if (this.#heardFromLeader(message.from)) this.#election.onTimeoutNow();

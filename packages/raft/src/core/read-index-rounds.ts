@@ -52,7 +52,7 @@ export class ReadIndexRounds {
   }
 
   /**
-   * Adds the reads of a follower. A follower waits for one answer at a time, so a new request
+   * Adds the reads of a follower. An answer also confirms its earlier requests, so a new request
    * replaces an older one.
    */
   addRequest({ from, request }: ReadIndexRequest): void {

@@ -71,12 +71,12 @@ export type ProposalRefusal = 'notLeader' | 'transferring' | 'overloaded';
  * How a read is confirmed. On every level it sees all entries that were committed before it.
  * - `linearizable`: the leader confirms with a quorum that it still leads.
  * - `lease`: the leader answers alone while its lease is valid, and otherwise as `linearizable`.
- *   This requires that clocks differ by at most `maxClockDriftPercent`, and that all members have
- *   the same `electionTimeoutMs`.
+ *   This requires that the speeds of clocks differ by at most `maxClockDriftPercent`.
  * - `follower`: any member asks the leader for the read index, which is confirmed as
  *   `linearizable`.
+ * - `followerLease`: as `follower`, but confirmed as `lease`.
  */
-export type ReadLevel = 'linearizable' | 'lease' | 'follower';
+export type ReadLevel = 'linearizable' | 'lease' | 'follower' | 'followerLease';
 
 /**
  * Why a read was refused:
@@ -138,6 +138,11 @@ export type Event =
       readonly blockedMs: number;
       readonly heldUpMs: number;
     }
+  /**
+   * The clock may have stood still at some time since the last such event. A leader has no lease
+   * until a quorum has answered a later heartbeat.
+   */
+  | { readonly type: 'clockJump'; readonly now: number }
   /** All effects up to this `write` number are flushed. */
   | { readonly type: 'flushed'; readonly now: number; readonly write: number }
   /** The disk has become full, or has free space again. */
@@ -327,10 +332,15 @@ export interface CoreOptions {
    */
   readonly eagerElections?: boolean;
   /**
-   * Whether the leader may serve `lease` reads by lease. All members must then have the same
-   * `electionTimeoutMs`. Default true.
+   * Whether reads may rely on a lease: those of this node, and those of all members while it leads.
+   * Default true.
    */
   readonly leaseReads: boolean;
+  /**
+   * Limits leases, and a restarted node keeps its vote for at least so long. With the same value at
+   * each start, a node may restart with a shorter `electionTimeoutMs`. Default: that timeout.
+   */
+  readonly maxLeaseMs?: number;
   /**
    * The maximum difference in speed between the monotonic clocks of two members, in percent. It
    * shortens leases. 0 to 50, default 10; working clocks differ far less.

@@ -1,4 +1,5 @@
 import { assert, type Clock, DleError } from '@dle/common';
+import { allowsLease } from '../core/lease.js';
 import type { RaftCore } from '../core/raft-core.js';
 import type { CoreEffect, Event } from '../core/types.js';
 import type { BusyTime } from './ports.js';
@@ -27,6 +28,7 @@ export class CoreRunner {
   readonly #busyTime: BusyTime;
   /** The busy time that the core knows of. */
   #told: BusyTime;
+  #jumps: number | undefined;
   #isStepping = false;
   #isStopped = false;
   #timer: { readonly due: number; readonly cancel: () => void } | undefined;
@@ -41,6 +43,7 @@ export class CoreRunner {
     this.#told = { blockedMs: busyTime.blockedMs, heldUpMs: busyTime.heldUpMs };
     this.#core = core;
     this.#clock = clock;
+    this.#jumps = clock.jumps?.();
     this.#handlers = handlers;
   }
 
@@ -63,6 +66,7 @@ export class CoreRunner {
     this.now = event.now;
     try {
       if (this.#busyTime.heldUpMs !== this.#told.heldUpMs) this.#tellBusyTime(event.now);
+      if (this.#needsLease(event)) this.#tellClockJump(event.now);
       for (const effect of this.#core.step(event)) this.#handlers.execute(effect);
     } catch (thrown) {
       this.#handlers.failed(DleError.from(thrown));
@@ -90,6 +94,21 @@ export class CoreRunner {
     this.#isStopped = true;
     this.#timer?.cancel();
     this.#timer = undefined;
+  }
+
+  #needsLease(event: Event): boolean {
+    if (event.type === 'read') return allowsLease(event.level) && this.#core.role === 'leader';
+    if (event.type !== 'message' || event.message.type !== 'readIndexRequest') return false;
+    return event.message.byLease === true;
+  }
+
+  /** The clocks are compared after the read has arrived, so no freeze before it goes unnoticed. */
+  #tellClockJump(now: number): void {
+    const jumps = this.#clock.jumps?.();
+    if (jumps === this.#jumps) return;
+    this.#jumps = jumps;
+    for (const effect of this.#core.step({ type: 'clockJump', now }))
+      this.#handlers.execute(effect);
   }
 
   #tellBusyTime(now: number): void {

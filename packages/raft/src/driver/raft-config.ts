@@ -38,6 +38,7 @@ const NAMES: OptionNames<RaftConfig> = {
   electionTimeoutMs: true,
   failoverSpreadPercent: true,
   leaseReads: true,
+  maxLeaseMs: true,
   maxClockDriftPercent: true,
   heartbeatIntervalMs: true,
   maxAppendBytes: true,

@@ -202,12 +202,13 @@ export class RaftNode<P extends Proposal> {
 
   /**
    * Calls `settle` with an index as soon as the local state contains everything that was committed
-   * before this call. `level` says how this is confirmed; followers serve only the level
-   * `follower`. Errors: `DLE_NOT_LEADER`, `DLE_OVERLOADED`, and `DLE_UNAVAILABLE` if there is no
-   * leader or it does not answer.
+   * before this call. `level` says how this is confirmed; followers serve only `follower` and
+   * `followerLease`. Errors: `DLE_NOT_LEADER`, `DLE_OVERLOADED`, and `DLE_UNAVAILABLE` if there is
+   * no leader or it does not answer.
    */
   read(settle: Settle, level: ReadLevel = 'linearizable'): void {
-    const refusal = level === 'follower' ? this.#stopped : this.#leaderError();
+    const isForAnyMember = level === 'follower' || level === 'followerLease';
+    const refusal = isForAnyMember ? this.#stopped : this.#leaderError();
     const error = refusal ?? this.#calls.reads.push(level, settle);
     if (error !== undefined) settle(error, 0);
     else this.#submitter.schedule();

@@ -1,4 +1,5 @@
 import { votersOf } from '../core/configuration.js';
+import { allowsLease } from '../core/lease.js';
 import type { CoreEffect, CoreOptions, Event, Message, NodeId } from '../core/types.js';
 import type { TestNode } from './test-node.js';
 
@@ -132,8 +133,12 @@ export class ContactInvariants {
   }
 
   #leaseProblem(node: TestNode, event: Event, effects: readonly CoreEffect[]): string | undefined {
-    if (event.type !== 'read' || event.level !== 'lease') return undefined;
-    if (!effects.some(({ type }) => type === 'readable')) return undefined;
+    const isOwnRead = event.type === 'read' && allowsLease(event.level);
+    const usesLease = (effect: CoreEffect): boolean =>
+      effect.type === 'send'
+        ? effect.message.type === 'readIndexResponse' && effect.message.byLease === true
+        : effect.type === 'readable' && isOwnRead;
+    if (!effects.some(usesLease)) return undefined;
     const isWithheld = isQuorum(node, (voter) => {
       if (voter === node.id) return true;
       const { lastLeaderContact = Number.NEGATIVE_INFINITY } = this.#heard.get(voter) ?? {};

@@ -52,9 +52,9 @@ function detailsOf(message: Message): string {
     case 'timeoutNow':
       return '';
     case 'readIndexRequest':
-      return `, request ${requestOf(message)}`;
+      return `, request ${requestOf(message)}${message.byLease ? ', by lease' : ''}`;
     case 'readIndexResponse':
-      return `, request ${requestOf(message)} at ${message.index}`;
+      return `, request ${requestOf(message)} at ${message.index}${message.byLease ? ', by lease' : ''}`;
   }
 }
 
@@ -92,6 +92,8 @@ export function describeEvent(event: Event): string {
       return `announces a pause of ${event.pauseMs} ms`;
     case 'busy':
       return `was blocked for ${event.blockedMs} ms, and held up for ${event.heldUpMs} ms`;
+    case 'clockJump':
+      return 'notices a jump of its clocks';
     case 'resign':
       return 'is told to resign';
     case 'transfer':

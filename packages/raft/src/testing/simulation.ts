@@ -18,7 +18,7 @@ const TIMEOUTS_TO_PROGRESS = 30;
  * lack many entries that are sent one by one.
  */
 const TIMEOUTS_TO_CONVERGE = 500;
-const READ_LEVELS: readonly ReadLevel[] = ['linearizable', 'lease', 'follower'];
+const READ_LEVELS: readonly ReadLevel[] = ['linearizable', 'lease', 'follower', 'followerLease'];
 /** Maximum number of trace lines in an error message. */
 const TRACE_LINES = 120;
 
@@ -236,7 +236,9 @@ class Simulation {
 
   #read(): void {
     const level = this.#dice.pick(READ_LEVELS);
-    const node = level === 'follower' ? this.#picker.anyNode() : this.#picker.likelyLeader();
+    const node = level.startsWith('follower')
+      ? this.#picker.anyNode()
+      : this.#picker.likelyLeader();
     if (node !== undefined) this.#cluster.read(node, level);
   }
 

@@ -268,8 +268,10 @@ describe('a follower read', () => {
     const answered = (request: number): readonly string[] =>
       after.core
         .step({ type: 'message', now: 3, message: { ...answer, request } })
-        .map(({ type }) => type);
+        .map(({ type }) => type)
+        .filter((type) => type !== 'commit');
     expect(answered(before.request)).toEqual([]);
+    expect(answered(asking(3).request)).toEqual([]);
     expect(answered(after.request)).toEqual(['readable']);
     expect(answered(after.request)).toEqual([]);
   });

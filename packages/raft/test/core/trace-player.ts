@@ -20,7 +20,7 @@ import { type Choice, ManualCluster, type Preset } from './manual-cluster.js';
  *                                 `3=1,2+3` one with a learner. Sets its term and vote too
  * campaign 1
  * propose 1 x y [size 50]
- * read 1 [lease | follower]
+ * read 1 [lease | follower | followerLease]
  * transfer 1 [2]                  transfers leadership from node 1 to node 2
  * resign 1
  * change 1 add 4 promote 5 demote 2 remove 3

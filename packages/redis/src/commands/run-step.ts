@@ -109,6 +109,7 @@ function runCommand(command: Command, keyspace: Keyspace, protocol: Protocol): U
   if (found === undefined) return unknownCommand(command);
   if (!hasArity(found, command)) return wrongArity(found.name);
   keyspace.countsLookups = !found.isWrite;
+  keyspace.hasRunWrite ||= found.isWrite && !found.name.startsWith('eval');
   try {
     return found.run(command, keyspace, protocol);
   } catch (thrown) {

@@ -85,6 +85,7 @@ export class ScriptCalls implements ScriptHost {
     if (refusal !== undefined) return refusal;
     if (command.isWrite && !this.#mayWrite) return READ_ONLY;
     this.#keyspace.countsLookups = !command.isWrite;
+    this.#keyspace.hasRunWrite ||= command.isWrite;
     this.#keyspace.nextCommand?.();
     this.#keyspace.reportCall?.(words);
     if (command.slices !== undefined) return this.#slices(command, words);

@@ -26,6 +26,8 @@ const EVENTS = [
   'fault: killInOperation',
   'fault: pause',
   'fault: sleep',
+  'fault: freeze',
+  'fault: stepClock',
   'fault: longStep',
   'fault: split',
   'fault: isolate',

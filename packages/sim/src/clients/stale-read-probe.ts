@@ -1,11 +1,12 @@
 import type { ReadLevel } from '@dle/client';
-import { isDleError } from '@dle/common';
+import { DleError, isDleError } from '@dle/common';
 import { sleep } from '@dle/common/internal';
 import { Dice } from '@dle/common/testing';
 import { type History, nameOfPayload, PinnedClient, payloadOf } from '@dle/server/testing';
 import type { Life } from '@dle/virtual';
 import type { Machine } from '../cluster/machine.js';
 import type { SimCluster } from '../cluster/sim-cluster.js';
+import { Connection } from '../redis/connection.js';
 import { EXPECTED_CODES } from './call-log.js';
 
 /** The key that only this client writes. */
@@ -18,6 +19,15 @@ const LEVELS: readonly ReadLevel[] = ['lease', 'lease', 'linearizable', 'followe
 const WRITE_TIMEOUT_MS = 1_000;
 /** As short as for other clients that stay with one node, for the same reason. */
 const READ_TIMEOUT_MS = 250;
+/** A node that is paused now answers when it wakes up. */
+const REDIS_TIMEOUT_MS = 2_500;
+const SCRIPT = "return redis.call('get', KEYS[1])";
+const REDIS_READS = [
+  ['GET', KEY],
+  ['GET', KEY],
+  ['EVAL_RO', SCRIPT, 1, KEY],
+  ['EVAL', SCRIPT, 1, KEY],
+];
 const TRIES = 4;
 const BYTES = 40;
 
@@ -31,6 +41,7 @@ export class StaleReadProbe {
   readonly #history: History;
   readonly #dice: Dice;
   readonly #life: Life;
+  readonly #host: number;
   readonly #clients: ReadonlyMap<Machine, PinnedClient>;
   #writes = 0;
   #working = 0;
@@ -39,6 +50,7 @@ export class StaleReadProbe {
   constructor(cluster: SimCluster, history: History, host: number) {
     this.#cluster = cluster;
     this.#history = history;
+    this.#host = host;
     this.#dice = new Dice(cluster.dice.random.nextUint32(), 0);
     this.#life = cluster.makeLife();
     const life = this.#life;
@@ -71,7 +83,11 @@ export class StaleReadProbe {
       // An operation that begins at the same time as another one ends could have begun before it.
       await sleep(this.#life.clock, 1);
       const others = this.#cluster.machines.filter((machine) => machine !== leader);
-      await Promise.all(others.map((machine) => this.#read(machine)));
+      const atRedisPorts = this.#cluster.plan.redis === undefined ? [] : others;
+      await Promise.all([
+        ...others.map((machine) => this.#read(machine)),
+        ...atRedisPorts.map((machine) => this.#readWithRedis(machine)),
+      ]);
       break;
     }
     this.#working--;
@@ -91,6 +107,19 @@ export class StaleReadProbe {
     return this.#record(intent, async () => {
       const found = await client.get(KEY, READ_TIMEOUT_MS, level);
       return { value: found && nameOfPayload(found) };
+    });
+  }
+
+  #readWithRedis(machine: Machine): Promise<boolean> {
+    const words = this.#dice.pick(REDIS_READS);
+    const intent = { client: `Redis probe at ${machine.id}`, key: KEY, kind: 'get' } as const;
+    return this.#record(intent, async () => {
+      const connection = new Connection(this.#cluster, this.#life, this.#host, machine);
+      const reply = await connection.send([words], REDIS_TIMEOUT_MS);
+      connection.close();
+      if (reply === null) return { value: undefined };
+      if (typeof reply === 'string') return { value: nameOfPayload(Buffer.from(reply, 'latin1')) };
+      throw new DleError('DLE_UNAVAILABLE', 'the read has got no value', { retryable: true });
     });
   }
 

@@ -223,6 +223,18 @@ export class Machine {
     this.#say('sleeps meanwhile');
   }
 
+  /** Freezes the virtual machine. Only its wall clock notices that. */
+  freeze(forMs: number): void {
+    this.#life.freeze();
+    this.pause(forMs);
+    this.#say('is frozen meanwhile');
+  }
+
+  stepClock(ms: number): void {
+    this.#life.stepWallClock(ms);
+    this.#say(`has its wall clock stepped by ${ms} ms`);
+  }
+
   goOn(): void {
     this.#life.pausedUntil = Math.min(this.#life.pausedUntil, this.#components.time.now);
   }

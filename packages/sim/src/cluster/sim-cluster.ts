@@ -48,8 +48,8 @@ export class SimCluster {
   readonly invariants: Invariants;
   readonly coverage: Coverage;
   readonly dice: Dice;
+  readonly plan: Plan;
   readonly #runHistory: RunHistory;
-  readonly #plan: Plan;
   readonly #machineOf = new Map<Actor, Machine>();
   /** Machines with disk faults since their start. */
   readonly #withDiskFaults = new Set<Machine>();
@@ -75,7 +75,7 @@ export class SimCluster {
     this.dice = dice;
     this.coverage = coverage;
     this.#runHistory = runHistory;
-    this.#plan = plan;
+    this.plan = plan;
     this.time = new VirtualTime((actor) => this.#happened(actor));
     const stream = (): Dice => new Dice(dice.random.nextUint32(), 0);
     this.network = new VirtualNetwork({ time: this.time, dice: stream(), coverage }, plan.network);
@@ -133,7 +133,7 @@ export class SimCluster {
 
   /** Returns `count` election timeouts in milliseconds. */
   timeouts(count: number): number {
-    return count * this.#plan.options.electionTimeoutMs;
+    return count * this.plan.options.electionTimeoutMs;
   }
 
   say(source: string, what: string): void {

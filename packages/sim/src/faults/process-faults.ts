@@ -32,6 +32,17 @@ export const PROCESS_FAULTS: Readonly<Record<ProcessFault, FaultAction>> = {
     machine.sleep(dice.between(1, cluster.timeouts(4)));
     return true;
   },
+  freeze: ({ cluster, machine, dice }) => {
+    if (machine.isPaused) return false;
+    machine.freeze(dice.between(1, cluster.timeouts(4)));
+    return true;
+  },
+  stepClock: ({ cluster, machine, dice }) => {
+    // Such runs check what depends on the time of day.
+    if (cluster.plan.wallOffsetMs !== undefined) return false;
+    machine.stepClock(dice.pick([-1, 1]) * dice.between(1, dice.pick([10, 1_000, 600_000])));
+    return true;
+  },
   longStep,
 };
 

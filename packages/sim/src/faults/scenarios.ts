@@ -100,8 +100,9 @@ function* deposeLeader({ cluster, dice }: FaultContext): ScenarioSteps {
   try {
     if (dice.chance(standsStill ? 0.5 : 1)) keepTogether(cluster, others);
     const stillMs = 2 * electionMs(cluster);
-    if (standsStill && dice.chance(0.5) && !old.isPaused) old.sleep(stillMs);
-    else if (standsStill) old.pause(stillMs);
+    if (standsStill && dice.chance(0.5) && !old.isPaused) {
+      old[dice.pick(['sleep', 'freeze'] as const)](stillMs);
+    } else if (standsStill) old.pause(stillMs);
     yield until(() => leadsAfter(leaderOf(others), term), electionMs(cluster));
     const { commit } = cluster.invariants;
     yield until(() => cluster.invariants.commit > commit, electionMs(cluster));

@@ -1,5 +1,5 @@
 import type { Clock } from '@dle/common';
-import { countSleep } from '@dle/common/internal';
+import { countJumps, countSleep } from '@dle/common/internal';
 import type { Actor, VirtualTime } from './virtual-time.js';
 
 /** Shortest timer of Node in milliseconds. */
@@ -29,11 +29,9 @@ export class Life implements Actor {
   #blockedUntil = 0;
   readonly #time: VirtualTime;
   readonly #isDown: () => boolean;
-  /**
-   * Total time for which its machine was suspended, and the beginning of the current suspension.
-   */
-  #sleptMs = 0;
-  #sleepsSince = Number.POSITIVE_INFINITY;
+  readonly #sleeps: Standstills;
+  readonly #freezes: Standstills;
+  #wallStepMs = 0;
   #ended = false;
 
   constructor(time: VirtualTime, options: LifeOptions, process?: Life) {
@@ -43,16 +41,21 @@ export class Life implements Actor {
     this.number = number;
     this.#time = time;
     this.#isDown = isDown;
+    this.#sleeps = new Standstills(time, this);
+    this.#freezes = new Standstills(time, this);
     const origin = time.now;
-    const boot = (): number => startMs + (time.now - origin) * rate;
-    const monotonic = (): number => boot() - this.#asleepMs * rate;
+    const running = (): number => startMs + (time.now - origin) * rate;
+    const wall = (): number => running() + this.#wallStepMs;
+    const boot = (): number => running() - this.#freezes.totalMs * rate;
+    const monotonic = (): number => boot() - this.#sleeps.totalMs * rate;
     this.clock = {
-      now: countSleep({ monotonic, wall: boot, boot }),
+      now: countSleep({ monotonic, wall, boot }),
+      jumps: countJumps({ monotonic, wall, boot }),
       setTimer: (callback, delayMs) =>
         time.schedule(Math.max(LEAST_TIMER_MS, delayMs / rate), this, callback),
       defer: (callback) => void time.schedule(0, this, callback),
       // Whole milliseconds, as of `Date.now`.
-      timeOfDay: () => Math.floor(boot()),
+      timeOfDay: () => Math.floor(wall()),
     };
   }
 
@@ -86,15 +89,46 @@ export class Life implements Actor {
 
   /** Suspends the machine until the end of the pause. Its monotonic clock stands still. */
   sleep(): void {
-    this.#sleepsSince = this.#time.now;
+    this.#sleeps.begin();
   }
 
-  get #asleepMs(): number {
+  /**
+   * Freezes the virtual machine until the end of the pause. Its monotonic clock and its boot clock
+   * stand still, and only its wall clock is right afterwards.
+   */
+  freeze(): void {
+    this.#freezes.begin();
+  }
+
+  /** Sets the wall clock forward, or back if `ms` is negative. */
+  stepWallClock(ms: number): void {
+    this.#wallStepMs += ms;
+  }
+}
+
+/** The pauses of a process in which one of its clocks stands still. */
+class Standstills {
+  readonly #time: VirtualTime;
+  readonly #life: Life;
+  #endedMs = 0;
+  #since = Number.POSITIVE_INFINITY;
+
+  constructor(time: VirtualTime, life: Life) {
+    this.#time = time;
+    this.#life = life;
+  }
+
+  begin(): void {
+    this.#endedMs = this.totalMs;
+    this.#since = this.#time.now;
+  }
+
+  get totalMs(): number {
     const { now } = this.#time;
-    if (this.#sleepsSince < now && this.pausedUntil <= now) {
-      this.#sleptMs += this.pausedUntil - this.#sleepsSince;
-      this.#sleepsSince = Number.POSITIVE_INFINITY;
+    if (this.#since < now && this.#life.pausedUntil <= now) {
+      this.#endedMs += this.#life.pausedUntil - this.#since;
+      this.#since = Number.POSITIVE_INFINITY;
     }
-    return this.#sleptMs + Math.max(0, now - this.#sleepsSince);
+    return this.#endedMs + Math.max(0, now - this.#since);
   }
 }
