@@ -300,8 +300,11 @@ export class Coordinator {
     request: (keys: RequestKeys) => void,
     run: (read: DiskRead) => T | Promise<T>,
   ): T | Promise<T> {
-    return this.disk.read(run, (round) => this.#rehearse(this.#applied, round, request));
+    return this.disk.read(run, this.#rehearseRead, request);
   }
+
+  readonly #rehearseRead: RehearseOnKeys = (round, request) =>
+    this.#rehearse(this.#applied, round, request);
 
   /** Whether this node leads, and has taken over the sessions and deadlines. */
   get isLeading(): boolean {

@@ -18,10 +18,11 @@ export type Measure = 'steady' | 'frequent' | 'recent' | 'rare' | 'latest';
 
 /** The longest delay of one kind in each of the last periods, in milliseconds. */
 export class DelayHistory {
-  #measured: readonly number[] = [];
-  #unexplained: readonly number[] = [];
+  /** The latest period comes first. */
+  readonly #measured: number[] = [];
+  readonly #unexplained: number[] = [];
   #longestMs = 0;
-  #measures: Readonly<Record<Measure, number>> = {
+  readonly #measures: Record<Measure, number> = {
     steady: 0,
     frequent: 0,
     recent: 0,
@@ -44,29 +45,42 @@ export class DelayHistory {
 
   /** Ends a period that counts `weight` times. Another cause explains `explainedMs` of its delay. */
   endPeriod(explainedMs: number, weight: number): void {
-    const times = (ms: number): number[] => Array.from({ length: weight }, () => ms);
-    const unexplainedMs = Math.max(0, this.#longestMs - explainedMs);
-    this.#measured = [...this.#measured, ...times(this.#longestMs)].slice(-REMEMBERED);
-    this.#unexplained = [...this.#unexplained, ...times(unexplainedMs)].slice(-RECENT);
+    const measured = this.#measured;
+    const unexplained = this.#unexplained;
+    const measures = this.#measures;
+    for (let time = 0; time < weight; time++) {
+      if (measured.unshift(this.#longestMs) > REMEMBERED) measured.pop();
+      if (unexplained.unshift(Math.max(0, this.#longestMs - explainedMs)) > RECENT) {
+        unexplained.pop();
+      }
+    }
     this.#longestMs = 0;
-    const recent = ranked(this.#measured.slice(-RECENT), 2);
-    this.#measures = {
-      steady: ranked(this.#unexplained.slice(-5), 5),
-      frequent: ranked(this.#unexplained, 4),
-      recent,
-      rare: Math.max(recent, ranked(this.#measured, 3)),
-      latest: ranked(this.#measured.slice(-LATEST), 1),
-    };
+    measures.steady = ranked(unexplained, 5, 5);
+    measures.frequent = ranked(unexplained, RECENT, 4);
+    measures.recent = ranked(measured, RECENT, 2);
+    measures.rare = Math.max(measures.recent, ranked(measured, REMEMBERED, 3));
+    measures.latest = ranked(measured, LATEST, 1);
   }
 
   /** Keeps only the latest periods. The measures follow at the end of the next one. */
   forget(): void {
-    this.#measured = this.#measured.slice(-LATEST);
-    this.#unexplained = this.#unexplained.slice(-LATEST);
+    this.#measured.splice(LATEST);
+    this.#unexplained.splice(LATEST);
   }
 }
 
-/** Returns the value at `rank`, where the highest one has rank 1, or 0 if there are too few. */
-function ranked(values: readonly number[], rank: number): number {
-  return Float64Array.from(values).sort().at(-rank) ?? 0;
+/** The highest values that `ranked` has seen, the highest one first. */
+const highest = new Float64Array(5);
+
+/** Returns the value at `rank` among the first `count`, from 1 for the highest. 0 if they are few. */
+function ranked(values: readonly number[], count: number, rank: number): number {
+  for (let place = 0; place < rank; place++) highest[place] = 0;
+  for (let at = Math.min(count, values.length) - 1; at >= 0; at--) {
+    const value = values[at]!;
+    let place = rank - 1;
+    if (value <= highest[place]!) continue;
+    for (; place > 0 && highest[place - 1]! < value; place--) highest[place] = highest[place - 1]!;
+    highest[place] = value;
+  }
+  return highest[rank - 1]!;
 }

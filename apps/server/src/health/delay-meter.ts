@@ -39,10 +39,16 @@ export class DelayMeter {
 
   /** The delay of the network is that to the farthest of the `nearest` voters. */
   delays(measure: Measure, voters: readonly number[], nearest: number): Delays {
-    const of = (history: DelayHistory): number => Math.round(history.measures[measure]);
-    const links = voters.flatMap((id) => this.#links.get(id) ?? []).map(of);
-    const network = links.sort((a, b) => a - b)[nearest - 1] ?? 0;
-    return { cpu: of(this.#cpu), disk: of(this.#disk), network };
+    let network = Number.POSITIVE_INFINITY;
+    for (const id of voters) {
+      const ms = this.#links.get(id)?.measures[measure] ?? network;
+      if (ms < network && this.#countWithin(ms, measure, voters) >= nearest) network = ms;
+    }
+    return {
+      cpu: Math.round(this.#cpu.measures[measure]),
+      disk: Math.round(this.#disk.measures[measure]),
+      network: nearest > 0 && Number.isFinite(network) ? Math.round(network) : 0,
+    };
   }
 
   /** The delays of a fault that has ended must not excuse the next fault of another node. */
@@ -85,9 +91,16 @@ export class DelayMeter {
     // A long pause takes the time of the next period too.
     const weight = pauseMs >= this.#periodMs / 2 ? 2 : 1;
     this.#cpu.endPeriod(hadStep || isWorking ? pauseMs : 0, weight);
-    for (const history of [this.#disk, ...this.#links.values()])
-      history.endPeriod(blockedMs, weight);
+    this.#disk.endPeriod(blockedMs, weight);
+    for (const link of this.#links.values()) link.endPeriod(blockedMs, weight);
     return true;
+  }
+
+  #countWithin(ms: number, measure: Measure, voters: readonly number[]): number {
+    let count = 0;
+    for (const id of voters)
+      if ((this.#links.get(id)?.measures[measure] ?? Infinity) <= ms) count++;
+    return count;
   }
 
   /** A flush that hangs has no duration yet. */

@@ -64,8 +64,6 @@ export interface NodeHealthComponents extends DelayMeterComponents {
   readonly progress: () => RaftProgress | undefined;
 }
 
-type Reports = ReadonlyMap<number, HealthReport>;
-
 /**
  * Judges whether this node is degraded: much slower than a healthy majority of the voters, for some
  * seconds. Equally slow nodes are not degraded, and at most a minority is. A node that is blocked
@@ -93,6 +91,8 @@ export class NodeHealth {
   /** Whether it is stuck, and no snapshot is on its way. */
   #isLagging = false;
   #logged: Degradation | undefined;
+  /** The delays of the reports in this period. */
+  #reported: Pick<HealthReport, 'recent' | 'rare' | 'isRecovering'> | undefined;
 
   constructor(
     components: NodeHealthComponents,
@@ -118,9 +118,14 @@ export class NodeHealth {
     const progress = this.#components.progress();
     if (progress === undefined) return undefined;
     const isRecovering = this.#isRecovering && !this.#isLagging;
+    if (this.#reported?.isRecovering !== isRecovering) {
+      const recent = this.#delays(isRecovering ? 'latest' : 'recent', progress);
+      const rare = isRecovering ? recent : this.#delays('rare', progress);
+      this.#reported = { recent, rare, isRecovering };
+    }
     return {
-      recent: this.#delays(isRecovering ? 'latest' : 'recent', progress),
-      rare: this.#delays(isRecovering ? 'latest' : 'rare', progress),
+      recent: this.#reported.recent,
+      rare: this.#reported.rare,
       priority: this.priority,
       applied: progress.appliedIndex,
       isDegraded: this.degradation !== undefined,
@@ -152,29 +157,29 @@ export class NodeHealth {
     // The rest needs less precision, and would be a twentieth of the work of an idle node.
     if (!hasEnded && tick.now - this.#reviewedAt < this.#components.waits.cutOffMs / 15) return;
     this.#reviewedAt = tick.now;
-    const reports = this.#reports(tick.now);
-    this.#watchProgress(progress, reports);
-    if (hasEnded) this.#judge(progress, reports);
+    this.#watchProgress(progress, tick.now);
+    if (hasEnded) {
+      this.#reported = undefined;
+      this.#judge(progress, tick.now);
+    }
     this.#logChange();
     if (hasEnded) this.#judged.notify();
   }
 
   /** A late answer may be the fault of this node, so the last one holds for a while. */
-  #reports(now: number): Reports {
-    const { peers, waits } = this.#components;
-    const since = now - REPORT_PERIODS * waits.healthPeriodMs;
-    const reports = new Map<number, HealthReport>();
-    for (const { member, report, reachable, isAnswering } of peers()) {
-      if (!reachable || report?.health === undefined) continue;
-      if (isAnswering || report.receivedAt > since) reports.set(member.id, report.health);
-    }
-    return reports;
+  #reportOf({ report, reachable, isAnswering }: Peer, now: number): HealthReport | undefined {
+    if (!reachable || report === undefined) return undefined;
+    const since = now - REPORT_PERIODS * this.#components.waits.healthPeriodMs;
+    return isAnswering || report.receivedAt > since ? report.health : undefined;
   }
 
-  #watchProgress(raft: RaftProgress | undefined, reports: Reports): void {
-    const { patientClock, waits } = this.#components;
+  #watchProgress(raft: RaftProgress | undefined, tickAt: number): void {
+    const { patientClock, peers, waits } = this.#components;
     const now = patientClock.now();
-    const applied = Math.max(0, ...[...reports.values()].map((report) => report.applied));
+    let applied = 0;
+    for (const peer of peers()) {
+      applied = Math.max(applied, this.#reportOf(peer, tickAt)?.applied ?? 0);
+    }
     if (raft?.hasLeader !== true || applied <= raft.appliedIndex) {
       this.#standstill = undefined;
     } else {
@@ -186,9 +191,9 @@ export class NodeHealth {
     this.#isLagging = this.#isStuck && !raft?.receivesSnapshot;
   }
 
-  #judge(progress: RaftProgress | undefined, reports: Reports): void {
+  #judge(progress: RaftProgress | undefined, now: number): void {
     this.#isRecovering = progress !== undefined && this.#hasFaultEnded(progress);
-    const healthy = this.#healthyAmong(progress?.voters ?? [], reports);
+    const healthy = this.#healthyAmong(progress?.voters ?? [], now);
     this.#hasHealthyMajority = progress !== undefined && healthy.length >= majorityOf(progress);
     if (progress === undefined || !this.#hasHealthyMajority) {
       // The cluster needs this node, for example because the next one has become slow.
@@ -224,23 +229,32 @@ export class NodeHealth {
    * If too many nodes are degraded, one whose fault lasts stays so before one that recovers, and
    * then the one with the lower id.
    */
-  #healthyAmong(voters: readonly number[], reports: Reports): HealthReport[] {
+  #healthyAmong(voters: readonly number[], now: number): HealthReport[] {
     const staysAbove = this.#hasHealthyMajority && this.#slowness ? this.#id : Infinity;
     const comesFirst = (id: number, { isRecovering }: HealthReport): boolean =>
       isRecovering === this.#isRecovering ? id < staysAbove : this.#isRecovering;
-    return voters.flatMap((id) => {
-      const report = reports.get(id);
-      return report === undefined || (report.isDegraded && comesFirst(id, report)) ? [] : report;
-    });
+    const healthy: HealthReport[] = [];
+    for (const peer of this.#components.peers()) {
+      const { id } = peer.member;
+      const report = voters.includes(id) ? this.#reportOf(peer, now) : undefined;
+      if (report === undefined || (report.isDegraded && comesFirst(id, report))) continue;
+      healthy.push(report);
+    }
+    return healthy;
   }
 
   /** Compares the delays of this node with those within which a majority of the others stays. */
   #compare(progress: RaftProgress, healthy: readonly HealthReport[]): Slowness | undefined {
-    // The operator has said that a node with a lower priority may be far away.
-    const mayBeFar = healthy.some(({ priority }) => priority > this.priority);
-    for (const cause of DELAY_CAUSES.filter((one) => one !== 'network' || !mayBeFar)) {
-      for (const [own, others] of COMPARED) {
-        const ownMs = this.#delays(own, progress)[cause];
+    const own = {
+      steady: this.#delays('steady', progress),
+      frequent: this.#delays('frequent', progress),
+    };
+    for (const cause of DELAY_CAUSES) {
+      if (Math.max(own.steady[cause], own.frequent[cause]) <= LEAST_MS) continue;
+      // The operator has said that a node with a lower priority may be far away.
+      if (cause === 'network' && healthy.some(({ priority }) => priority > this.priority)) continue;
+      for (const [measure, others] of COMPARED) {
+        const ownMs = own[measure][cause];
         const sorted = healthy.map((report) => report[others][cause]).sort((a, b) => a - b);
         const othersMs = sorted[majorityOf(progress) - 1]!;
         const limitMs = FACTOR * othersMs + LEAST_MS;

@@ -52,6 +52,11 @@ export class Histogram {
   readonly #counts = new Float64Array(BOUNDS.length + 1);
   #sum = 0;
 
+  /** The sum of all durations, in seconds. */
+  get sum(): number {
+    return this.#sum;
+  }
+
   /** Adds a duration in milliseconds, `count` times. */
   observe(ms: number, count = 1): void {
     let bucket = 0;

@@ -11,7 +11,7 @@ export interface Timing {
 
 /** The long delays of one kind. */
 export class Delays {
-  #recent: readonly { readonly at: number; readonly ms: number }[] = [];
+  readonly #recent: { readonly at: number; readonly ms: number }[] = [];
   readonly #longMs: number;
   readonly #keptMs: number;
 
@@ -23,8 +23,9 @@ export class Delays {
 
   /** To be called regularly. */
   note(now: number, ms: number): void {
-    this.#recent = this.#recent.filter(({ at }) => now - at < this.#keptMs);
-    if (ms >= this.#longMs) this.#recent = [...this.#recent, { at: now, ms }];
+    const recent = this.#recent;
+    while (recent.length > 0 && now - recent[0]!.at >= this.#keptMs) recent.shift();
+    if (ms >= this.#longMs) recent.push({ at: now, ms });
   }
 
   get longestMs(): number | undefined {
@@ -34,10 +35,15 @@ export class Delays {
 }
 
 /** Returns a function that tells about the longest duration since its last call, or 0. */
-export function longestSince(histogram: Pick<Histogram, 'addTo'> | undefined): () => number {
+export function longestSince(
+  histogram: Pick<Histogram, 'addTo' | 'sum'> | undefined,
+): () => number {
   const [before, added] = [noCounts(), noCounts()];
   histogram?.addTo(before);
+  let sum = histogram?.sum;
   return () => {
+    if (histogram?.sum === sum) return 0;
+    sum = histogram?.sum;
     histogram?.addTo(added.fill(0));
     for (let bucket = 0; bucket < added.length; bucket++) {
       added[bucket]! -= before[bucket]!;

@@ -70,7 +70,7 @@ export class LeaderWatch {
   #ledSince: number | undefined;
   /** The first and the last election of this node since it had a settled leader. */
   #elections: { since: number; lastAt: number } | undefined;
-  #losses: readonly number[] = [];
+  readonly #losses: number[] = [];
   /** When something has last happened that explains a lost leader. */
   #explainedAt = Number.NEGATIVE_INFINITY;
   /** When a member has last failed to answer. */
@@ -151,7 +151,7 @@ export class LeaderWatch {
     if (this.#ledSince === undefined) return;
     this.#ledSince = undefined;
     const now = this.#components.clock.now();
-    if (now - this.#explainedAt > this.#periods.settledMs) this.#losses = [...this.#losses, now];
+    if (now - this.#explainedAt > this.#periods.settledMs) this.#losses.push(now);
   }
 
   #tickLater(): void {
@@ -162,7 +162,8 @@ export class LeaderWatch {
     const dueAt = lateFrom - busy.blockedMs;
     this.#cancelTimer = clock.setTimer(() => {
       const now = clock.now();
-      const [lateMs, flushMs] = [now - busy.blockedMs - dueAt, this.#longestFlushMs()];
+      const lateMs = now - busy.blockedMs - dueAt;
+      const flushMs = this.#longestFlushMs();
       this.#pauses.note(now, lateMs);
       this.#noteFlush(now, flushMs, now - lateFrom);
       this.#forget(now);
@@ -181,14 +182,17 @@ export class LeaderWatch {
 
   #forget(now: number): void {
     const { windowMs, settledMs } = this.#periods;
-    this.#losses = this.#losses.filter((at) => now - at < windowMs);
+    while (this.#losses.length > 0 && now - this.#losses[0]! >= windowMs) this.#losses.shift();
     const peers = this.#components.peers();
-    const absent = peers.filter(({ isAnswering }) => !isAnswering);
-    if (absent.length > 0) this.#absentAt = now;
-    // It is no news that there is no leader while half of the members are down.
-    const down = absent.filter(({ isSilent }) => !isSilent);
+    let down = 0;
+    for (const peer of peers) {
+      if (peer.isAnswering) continue;
+      this.#absentAt = now;
+      if (!peer.isSilent) down++;
+    }
     const isSettled = now - (this.#ledSince ?? now) >= settledMs;
-    if (isSettled || 2 * down.length > peers.length) this.#elections = undefined;
+    // It is no news that there is no leader while half of the members are down.
+    if (isSettled || 2 * down > peers.length) this.#elections = undefined;
   }
 
   #review(now: number): void {
@@ -198,6 +202,7 @@ export class LeaderWatch {
     const losses = this.#losses.length;
     const isLosing = losses >= MANY_LOSSES && now - this.#losses.at(-1)! < windowMs / 2;
     if (!isLeaderless && !isLosing) {
+      if (this.#reported.size === 0) return;
       for (const kind of this.#reported) this.#faults.end(kind);
       this.#reported.clear();
       this.#instability = undefined;

@@ -42,6 +42,18 @@ export class Rounds {
 export class DiskWaits {
   readonly cold: ColdReads;
   readonly #components: DiskWaitsComponents;
+  /** All reads share it, so that one of warm records allocates nothing here. */
+  readonly #firstAttempt: DiskRead = {
+    attempt: (work) => {
+      try {
+        return this.attempt(work, undefined);
+      } catch (thrown) {
+        // The rehearsal finds these records again.
+        this.cold.takeMissing();
+        throw thrown;
+      }
+    },
+  };
 
   constructor(components: DiskWaitsComponents, cold: ColdReads) {
     this.#components = components;
@@ -125,59 +137,58 @@ export class DiskWaits {
 
   /**
    * Calls `run` until its attempt has met no cold record. `run` reads within `DiskRead.attempt`.
-   * Returns a promise only if `run` does, or if it has to wait.
+   * Returns a promise only if `run` does, or if it has to wait. `rehearse` gets `request`.
    */
-  read<T>(run: (read: DiskRead) => T | Promise<T>, rehearse: Rehearse): T | Promise<T> {
-    return this.#read(run, new DiskRead(this, rehearse));
-  }
-
-  #read<T>(run: (read: DiskRead) => T | Promise<T>, read: DiskRead): T | Promise<T> {
+  read<T, Request>(
+    run: (read: DiskRead) => T | Promise<T>,
+    rehearse: (round: number, request: Request) => void,
+    request: Request,
+  ): T | Promise<T> {
+    let result: T | Promise<T>;
     try {
-      const result = run(read);
-      if (!(result instanceof Promise)) return result;
-      return result.catch((thrown: unknown) => this.#readAgain(run, read, thrown));
+      result = run(this.#firstAttempt);
     } catch (thrown) {
       if (thrown !== NOT_IN_MEMORY) throw thrown;
-      return this.#readAgain(run, read, thrown);
+      result = Promise.reject(thrown);
     }
+    return result instanceof Promise ? this.#readCold(result, run, rehearse, request) : result;
   }
 
-  async #readAgain<T>(
+  async #readCold<T, Request>(
+    first: Promise<T>,
     run: (read: DiskRead) => T | Promise<T>,
-    read: DiskRead,
-    thrown: unknown,
+    rehearse: (round: number, request: Request) => void,
+    request: Request,
   ): Promise<T> {
-    if (thrown !== NOT_IN_MEMORY) throw thrown;
-    await read.loaded;
     const { clock, turns } = this.#components;
-    if (!turns.hasTime(clock.now())) await nextTurn(turns);
-    return this.#read(run, read);
+    const rounds = new Rounds();
+    const load = (): Promise<void> =>
+      this.load(this.missing(rounds, (round) => rehearse(round, request)));
+    let loaded: Promise<void> | undefined;
+    const read: DiskRead = {
+      attempt: (work) => {
+        try {
+          return this.attempt(work, rounds);
+        } catch (thrown) {
+          if (thrown === NOT_IN_MEMORY) loaded = load();
+          throw thrown;
+        }
+      },
+    };
+    for (let isFirst = true; ; isFirst = false) {
+      try {
+        return await (isFirst ? first : run(read));
+      } catch (thrown) {
+        if (thrown !== NOT_IN_MEMORY) throw thrown;
+      }
+      await (loaded ?? load());
+      if (!turns.hasTime(clock.now())) await nextTurn(turns);
+    }
   }
 }
 
 /** The attempts of a request that only reads. */
-export class DiskRead {
-  /** Settles as `DiskWaits.load` for the last attempt that has stopped. */
-  loaded: Promise<void> | undefined;
-  readonly #disk: DiskWaits;
-  readonly #rehearse: Rehearse;
-  #rounds: Rounds | undefined;
-
-  constructor(disk: DiskWaits, rehearse: Rehearse) {
-    this.#disk = disk;
-    this.#rehearse = rehearse;
-  }
-
+export interface DiskRead {
   /** @throws DleError `NOT_IN_MEMORY` */
-  attempt<T>(work: () => T): T {
-    const disk = this.#disk;
-    try {
-      return disk.attempt(work, this.#rounds);
-    } catch (thrown) {
-      if (thrown !== NOT_IN_MEMORY) throw thrown;
-      this.#rounds ??= new Rounds();
-      this.loaded = disk.load(disk.missing(this.#rounds, this.#rehearse));
-      throw thrown;
-    }
-  }
+  attempt<T>(work: () => T): T;
 }

@@ -24,8 +24,17 @@ export function parseHealthReport(value: unknown): HealthReport | undefined {
   const { recent, rare, priority, applied, isDegraded, isRecovering, canLead } = Object(
     value,
   ) as HealthReport;
-  const delays = DELAY_CAUSES.flatMap((cause) => [recent?.[cause], rare?.[cause]]);
-  const isValid = [...delays, priority, applied].every(Number.isFinite);
-  const hasFlags = [isDegraded, isRecovering, canLead].every((flag) => typeof flag === 'boolean');
-  return isValid && hasFlags ? (value as HealthReport) : undefined;
+  const hasNumbers = Number.isFinite(priority) && Number.isFinite(applied);
+  const hasFlags = isFlag(isDegraded) && isFlag(isRecovering) && isFlag(canLead);
+  const isValid = hasNumbers && hasFlags && areDelays(recent) && areDelays(rare);
+  return isValid ? (value as HealthReport) : undefined;
+}
+
+function isFlag(value: unknown): boolean {
+  return typeof value === 'boolean';
+}
+
+function areDelays(delays: Delays | undefined): boolean {
+  const { isFinite: isNumber } = Number;
+  return isNumber(delays?.cpu) && isNumber(delays?.disk) && isNumber(delays?.network);
 }

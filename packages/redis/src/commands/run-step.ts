@@ -160,6 +160,7 @@ export function isShort({ commands }: Step): boolean {
 export function hasScript({ commands }: Step): boolean {
   for (const words of commands) {
     const name = words[0]!;
+    if (name.length < 'eval'.length) continue;
     if (isWord(name, 'evalsha') || isWord(name, 'eval') || isWord(name, 'script')) return true;
     if (isWord(name, 'evalsha_ro') || isWord(name, 'eval_ro')) return true;
   }

@@ -21,6 +21,8 @@ const MAX_CHANGED_RECORDS = 256;
 /** While cold records are unlikely, only one in so many small batches is looked at. */
 const SAMPLED_BATCHES = 16;
 const SMALL_BATCH_BYTES = 8 * 1024;
+/** In the other batches, only one in so many records is. */
+const SAMPLED_RECORDS = 8;
 /** One call looks at about so many bytes of entries. */
 const MAX_LOOKED_BYTES = 8 * 1024 * 1024;
 /** `delaysEntries` holds for a second after entries have waited so many milliseconds. */
@@ -156,12 +158,19 @@ export class ColdReads {
       if (bytes <= SMALL_BATCH_BYTES && ++this.#smallBatches % SAMPLED_BATCHES > 0)
         return { index };
       if (bytes - entries.bytesFrom(index + 1) > MAX_LOOKED_BYTES) return { index };
+      if (this.#findChanged(entries, from, index, SAMPLED_RECORDS).wanted === undefined) {
+        return { index };
+      }
     }
     let to = index;
-    while (to > from && bytes - entries.bytesFrom(to + 1) > MAX_LOOKED_BYTES) {
+    while (
+      bytes > MAX_LOOKED_BYTES &&
+      to > from &&
+      bytes - entries.bytesFrom(to + 1) > MAX_LOOKED_BYTES
+    ) {
       to = Math.floor((from + to) / 2);
     }
-    const { wanted, firstCold, last } = this.#findChanged(entries, from, to);
+    const { wanted, firstCold, last } = this.#findChanged(entries, from, to, 1);
     if (wanted === undefined) {
       this.#readyIndex = to;
       return { index: to };
@@ -183,6 +192,7 @@ export class ColdReads {
     entries: LogEntries,
     from: number,
     to: number,
+    stride: number,
   ): { wanted: Wanted | undefined; firstCold: number; last: number } {
     const lookup = this.#components.native?.lookup;
     let wanted: Map<Position, boolean> | undefined;
@@ -193,7 +203,7 @@ export class ColdReads {
       const end = batch.offsetAt(final + 1);
       let record: RecordView | undefined;
       for (let at = batch.offsetAt(first); at < end; at = record.end) {
-        at = lookup?.findColdChange(bytes, at, end) ?? at;
+        at = lookup?.findColdChange(bytes, at, end, stride) ?? at;
         if (at === end) return;
         record ??= new RecordView(bytes);
         record.moveTo(at);

@@ -133,9 +133,17 @@ export class EntryTable {
     if (index > this.#lastIndex) return 0;
     const number = chunkOf(index) - this.#firstChunk;
     const chunk = this.#chunks[number]!;
+    const end = placeOf(index);
+    // Most calls are about the last few entries.
+    if (chunkOf(index) === chunkOf(this.#lastIndex) && placeOf(this.#lastIndex) < 2 * end) {
+      let bytes = 0;
+      for (let place = placeOf(this.#lastIndex); place >= end; place -= FIELDS) {
+        bytes += chunk[place + 2]!;
+      }
+      return bytes;
+    }
     let before = this.#bytesBefore[number]!;
     // If a chunk was begun in its middle, the fields before that are zero.
-    const end = placeOf(index);
     for (let place = 2; place < end; place += FIELDS) before += chunk[place]!;
     return this.#bytes - before;
   }

@@ -204,8 +204,9 @@ export interface Lookup extends PageListener {
   /**
    * Returns `to` if the page cache has all that `applyRecords` reads for the records between `from`
    * and `to`. Otherwise returns the offset of the first record that TypeScript has to look at.
+   * It looks at one in `stride` records.
    */
-  findColdChange(bytes: Uint8Array, from: number, to: number): number;
+  findColdChange(bytes: Uint8Array, from: number, to: number, stride: number): number;
   /**
    * Loads mapped records into the page cache, in the thread pool. Each has four numbers: slot,
    * offset, 1 if its value is needed, and the size of the aligned blocks that are read for it. The

@@ -115,6 +115,18 @@ describe.runIf(canDrop).each([
     expect([cold.isCold(keyOf(50), false), cold.isCold(keyOf(50), true)]).toEqual([false, true]);
   });
 
+  it('finds the first cold record of a large batch, long after the last cold read', async () => {
+    const { cold, log } = store;
+    const [warm, changed] = [numbers.slice(0, 67).fill(KEYS - 1), COLD.slice(1, 17)];
+    store.getSync(keyOf(KEYS - 1));
+    const last = append([...warm, ...changed].map((n) => [n, Buffer.alloc(200)]));
+    vi.spyOn(cold, 'isLikely', 'get').mockReturnValue(false);
+    const ready = cold.readyUpTo(log.entries, KEYS, last);
+    expect(ready.index).toBe(KEYS + warm.length);
+    await ready.loaded;
+    expect(changed.filter((n) => cold.isCold(keyOf(n), false))).toEqual([]);
+  });
+
   it.each<[string, () => Promise<(Uint8Array | undefined)[]>]>([
     ['get', () => Promise.all(COLD.map((n) => store.get(keyOf(n))))],
     ['getMany', () => store.getMany(COLD.map(keyOf))],
