@@ -7,6 +7,7 @@ import type { Peer } from '../peers/peer.js';
 import type { PeerTransport } from '../peers/peer-transport.js';
 import type { HealthReport } from '../shared/health-report.js';
 import type { Member } from '../shared/member.js';
+import type { Sentinel } from '../shared/named-master.js';
 import type { Waits } from '../shared/waits.js';
 
 /** The request in which a leader says that an operator chooses its successor. */
@@ -15,9 +16,14 @@ const ANNOUNCE_RETRY_MS = 50;
 
 /** A member gets the leadership for its priority when it has been healthy for so many periods. */
 const STEADY_PERIODS = 5;
+/** The master gets it sooner, because each of its writes takes a second hop meanwhile. */
+const MASTER_STEADY_PERIODS = 2;
 /** A degraded leader resigns after so many transfers have failed. */
 const MAX_TRANSFERS = 2;
-/** Writes wait during a transfer, so one for a priority is tried again after so many periods. */
+/**
+ * Writes wait during a transfer, so one for a priority is tried again after so many periods. For the
+ * master, the backoff begins with one period and doubles up to this.
+ */
 const RETRY_PERIODS = 30;
 /**
  * A node that has led for fewer periods backs off for so many, and twice as long each further time.
@@ -25,6 +31,8 @@ const RETRY_PERIODS = 30;
  */
 const BRIEF_PERIODS = 30;
 const MAX_BACKOFF_PERIODS = 120;
+/** The master backs off only when it has lost so many brief leaderships in a row against its will. */
+const MASTER_LOSSES = 6;
 
 export interface LeaderChoiceComponents {
   readonly clock: Clock;
@@ -34,10 +42,14 @@ export interface LeaderChoiceComponents {
   readonly transport: Pick<PeerTransport, 'peer' | 'peers'>;
   /** Undefined while the replica is being replaced. */
   readonly raft: () => RaftNode<LogProposal> | undefined;
+  /** Undefined if this node has no Redis port. */
+  readonly sentinel: () => Sentinel | undefined;
 }
 
 interface Candidate extends HealthReport {
   readonly id: number;
+  /** Whether it is the master of the sentinels, and can lead. */
+  readonly isMaster: boolean;
 }
 
 /** What this node has done in the term in which it leads. */
@@ -46,13 +58,18 @@ interface Leadership {
   /** Whether an operator has chosen this node. That ends when the node becomes degraded. */
   isChosen: boolean;
   wasDegraded: boolean;
+  /** Whether an operator has asked for another leader. */
+  isGivenUp?: boolean;
   failures: number;
   periods: number;
-  /** So many periods pass before a transfer for a priority. */
+  /** So many periods pass before a transfer for a priority or to the master. */
   waitPeriods: number;
 }
 
-/** Moves the leadership from a degraded node, and to a healthy voter with a higher priority. */
+/**
+ * Moves the leadership from a degraded node, and to the master of the sentinels. Without a master
+ * that can lead, it goes to a healthy voter with a higher priority.
+ */
 export class LeaderChoice {
   readonly #components: LeaderChoiceComponents;
   /** For how many periods each member has been healthy. */
@@ -61,6 +78,7 @@ export class LeaderChoice {
   /** The term for which an operator has chosen the leader, and whether this node was degraded. */
   #choice: { readonly term: number; readonly at: number; readonly isDegraded: boolean } | undefined;
   #backoff = { periods: 0, left: 0 };
+  #losses = 0;
 
   constructor(components: LeaderChoiceComponents) {
     this.#components = components;
@@ -69,7 +87,10 @@ export class LeaderChoice {
 
   /** Whether this node has recently lost the leadership soon after it got it. */
   get isBackingOff(): boolean {
-    return this.#backoff.left > 0;
+    if (this.#backoff.left <= 0) return false;
+    const master = this.#master();
+    const isMaster = master !== undefined && master === this.#components.raft()?.core.id;
+    return !isMaster || this.#losses >= MASTER_LOSSES;
   }
 
   /** To be called when this node has begun to lead, or leads no more. */
@@ -79,9 +100,12 @@ export class LeaderChoice {
       const longer = Math.min(2 * this.#backoff.periods || BRIEF_PERIODS, MAX_BACKOFF_PERIODS);
       const periods = last.periods < BRIEF_PERIODS ? longer : 0;
       this.#backoff = { periods, left: periods };
+      this.#losses = periods === 0 || last.isGivenUp ? 0 : this.#losses + 1;
       this.#leadership = undefined;
     }
-    if (leadsIn !== undefined) this.#leadershipOf(leadsIn);
+    if (leadsIn === undefined) return;
+    this.#leadershipOf(leadsIn);
+    this.#takeMasterAlong();
   }
 
   /**
@@ -105,10 +129,12 @@ export class LeaderChoice {
     for (const peer of transport.peers) {
       if (target === undefined || target === peer.member.id) void this.#announce(term, peer);
     }
+    if (this.#leadership !== undefined) this.#leadership.isGivenUp = target !== raft()?.core.id;
     const leader = await transfer(target ?? this.successor());
     if (leader.id === raft()?.core.id) {
       const wasDegraded = health.degradation !== undefined;
       Object.assign(this.#leadershipOf(term), { isChosen: true, wasDegraded });
+      this.#takeMasterAlong();
       return leader;
     }
     // The first request may have been lost with its connection.
@@ -126,6 +152,7 @@ export class LeaderChoice {
     this.#choice = { term: Number(term) + 1, at: clock.now(), isDegraded: wasDegraded };
     if (this.#leadership?.term === this.#choice.term) {
       Object.assign(this.#leadership, { isChosen: true, wasDegraded });
+      this.#takeMasterAlong();
     }
     return { control: {} };
   }
@@ -156,16 +183,44 @@ export class LeaderChoice {
     const { degradation } = health;
     if (degradation !== undefined && !leadership.wasDegraded) leadership.isChosen = false;
     leadership.wasDegraded = degradation !== undefined;
+    this.#takeMasterAlong();
     if (leadership.isChosen || raft.core.transferTarget !== 0) return;
     const healthy = this.#candidates().filter(({ isDegraded }) => !isDegraded);
     if (degradation !== undefined && healthy.length > 0) {
       const target = healthy[leadership.failures % healthy.length]!;
       if (leadership.failures >= MAX_TRANSFERS) raft.resign();
       else this.#transfer(leadership, target, 'this node is degraded');
-    } else if (leadership.waitPeriods-- <= 0) {
-      const target = healthy.find((one) => one.priority > health.priority && this.#isSteady(one));
-      if (target !== undefined) this.#transfer(leadership, target, 'it has a higher priority');
+    } else if (leadership.waitPeriods-- <= 0 && this.#master() !== raft.core.id) {
+      this.#transferToPreferred(leadership, healthy);
     }
+  }
+
+  #transferToPreferred(leadership: Leadership, healthy: readonly Candidate[]): void {
+    const master = healthy.find(({ isMaster }) => isMaster);
+    if (master === undefined) {
+      const { priority } = this.#components.health;
+      const target = healthy.find(
+        (one) => one.priority > priority && this.#isSteady(one, STEADY_PERIODS),
+      );
+      if (target !== undefined) this.#transfer(leadership, target, 'it has a higher priority');
+    } else if (this.#isSteady(master, MASTER_STEADY_PERIODS)) {
+      this.#transfer(leadership, master, 'the sentinels name it as the master');
+    }
+  }
+
+  /** Returns the newest choice of the sentinels. This node may have no Redis port, or be behind. */
+  #master(): number | undefined {
+    const { sentinel, transport } = this.#components;
+    let newest = sentinel()?.master;
+    for (const { isAnswering, report } of transport.peers) {
+      const named = isAnswering ? report?.master : undefined;
+      if (named !== undefined && named.epoch > (newest?.epoch ?? 0)) newest = named;
+    }
+    return newest?.node;
+  }
+
+  #takeMasterAlong(): void {
+    if (this.#leadership?.isChosen === true) this.#components.sentinel()?.claimMaster();
   }
 
   #leadershipOf(term: number): Leadership {
@@ -181,18 +236,19 @@ export class LeaderChoice {
     return this.#leadership;
   }
 
-  #isSteady({ id }: Candidate): boolean {
+  #isSteady({ id }: Candidate, periods: number): boolean {
     const peer = this.#components.transport.peer(id)!;
-    return (this.#steady.get(peer) ?? 0) >= STEADY_PERIODS;
+    return (this.#steady.get(peer) ?? 0) >= periods;
   }
 
-  #transfer(leadership: Leadership, { id }: Candidate, reason: string): void {
+  #transfer(leadership: Leadership, { id, isMaster }: Candidate, reason: string): void {
     const { raft, logger } = this.#components;
     logger.info({ peer: id }, `transferring the leadership to node ${id}, because ${reason}`);
     raft()!.transfer(id, (error) => {
       if (error === undefined) return;
+      const periods = isMaster ? 2 ** leadership.failures - 1 : RETRY_PERIODS;
+      leadership.waitPeriods = Math.min(periods, RETRY_PERIODS);
       leadership.failures++;
-      leadership.waitPeriods = RETRY_PERIODS;
     });
   }
 
@@ -200,10 +256,15 @@ export class LeaderChoice {
   #candidates(): Candidate[] {
     const { raft, transport } = this.#components;
     const { voters = [], peers = [] } = raft()?.core.status() ?? {};
+    const master = this.#master();
+    const reached = [...transport.peers].filter(({ isAnswering }) => isAnswering).length;
     const candidates = peers.flatMap(({ id, isCaughtUp }) => {
       const peer = transport.peer(id);
       const report = peer?.isAnswering ? peer.report?.health : undefined;
-      return report !== undefined && isCaughtUp && voters.includes(id) ? { ...report, id } : [];
+      if (report === undefined || !isCaughtUp || !voters.includes(id)) return [];
+      // A member that only this node reaches would have no leader.
+      const canLead = report.canLead && (report.reaches ?? reached) >= reached;
+      return { ...report, id, isMaster: id === master && canLead };
     });
     return candidates.sort(
       (a, b) =>
@@ -216,5 +277,9 @@ export class LeaderChoice {
 }
 
 function byPreference(one: Candidate, other: Candidate): number {
-  return Number(one.isDegraded) - Number(other.isDegraded) || other.priority - one.priority;
+  return (
+    Number(one.isDegraded) - Number(other.isDegraded) ||
+    Number(other.isMaster) - Number(one.isMaster) ||
+    other.priority - one.priority
+  );
 }

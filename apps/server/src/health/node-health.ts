@@ -131,6 +131,7 @@ export class NodeHealth {
       isDegraded: this.degradation !== undefined,
       isRecovering,
       canLead: progress.canLead,
+      reaches: [...this.#components.peers()].filter(({ isAnswering }) => isAnswering).length,
     };
   }
 

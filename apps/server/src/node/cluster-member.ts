@@ -32,6 +32,7 @@ import type { MemberTls } from '../security/credentials.js';
 import type { BusySections } from '../shared/busy.js';
 import { unavailable } from '../shared/errors.js';
 import type { Member } from '../shared/member.js';
+import type { Sentinel } from '../shared/named-master.js';
 import type { PatientClock } from '../shared/patient-clock.js';
 import { processCpuMs } from '../shared/process-cpu.js';
 import type { Waits } from '../shared/waits.js';
@@ -68,6 +69,7 @@ export interface ClusterMemberOptions {
   /** The data as it was when the node started. */
   readonly opened: OpenedReplica;
   readonly nodeInfo: () => NodeInfo;
+  readonly sentinel: () => Sentinel | undefined;
   /** Whether Raft has stopped because of a failure, and no repair has started it again. */
   readonly hasFailed: () => boolean;
   /** Called with each new state, and when the term or the leader has changed. */
@@ -147,6 +149,7 @@ export class ClusterMember {
       health,
       transport: this.transport,
       raft,
+      sentinel: options.sentinel,
     });
     this.health = health;
     this.leaderChoice = leaderChoice;

@@ -10,6 +10,7 @@ import type { Replica } from '../replica/replica.js';
 import type { BusySections } from '../shared/busy.js';
 import { unavailable } from '../shared/errors.js';
 import type { Member } from '../shared/member.js';
+import type { Sentinel } from '../shared/named-master.js';
 import type { Life, Parts } from './life.js';
 
 /** What simulations read about a node. */
@@ -24,6 +25,7 @@ export class NodeState {
   redisPort: number | undefined;
   /** `host:port` for Redis clients, if the options name one. */
   redisAddress: string | undefined;
+  sentinel: Sentinel | undefined;
   /** `host:port` of the console, metrics and health checks, if the node serves them. */
   http: string | undefined;
   requests: { readonly total: number } | undefined;
@@ -178,7 +180,8 @@ export class NodeState {
     const reading = this.consensus?.coordinator.clock.reading;
     const freeBytes = this.freeBytes();
     const health = this.isStopping ? undefined : this.parts.member?.health.report;
-    return { redisPort, redisAddress, http, time, monotonic, timing, health, freeBytes, reading };
+    const ports = { redisPort, redisAddress, http, master: this.sentinel?.master };
+    return { ...ports, time, monotonic, timing, health, freeBytes, reading };
   }
 
   /** For simulations and tests, which call this only while the node has a store. */

@@ -381,6 +381,7 @@ export class DleNode {
         directory,
         opened,
         nodeInfo: () => this.#state.nodeInfo,
+        sentinel: () => this.#state.sentinel,
         hasFailed: () => this.#state.hasFailed,
         entered: (state) => life.enter({ ...state, member }),
         failed: (error) => this.#fail(error),
@@ -459,6 +460,7 @@ async function openRedisPort(
     { ...options, id, address: { host, port: redisPort }, advertised },
   );
   state.redisPort = service.port;
+  state.sentinel = service.sentinel;
   state.redisAddress = redisAdvertise;
   return service;
 }

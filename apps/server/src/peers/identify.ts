@@ -15,6 +15,7 @@ import { isIdList, isTextList } from '../membership/membership.js';
 import type { ClockReading } from '../shared/clock-reading.js';
 import type { HealthReport } from '../shared/health-report.js';
 import { isMemberList, type Member } from '../shared/member.js';
+import type { NamedMaster } from '../shared/named-master.js';
 import type { Timing } from './delays.js';
 
 /** The memory of this process, if it lowers any limit. */
@@ -53,6 +54,8 @@ export interface NodeInfo extends Member {
   readonly redisPort?: number | undefined;
   /** `host:port` for Redis clients, if that is not its own host and `redisPort`. */
   readonly redisAddress?: string | undefined;
+  /** The node that its Redis port names as the master. */
+  readonly master?: NamedMaster | undefined;
   /** `host:port` of its console, metrics and health checks, if the node serves them. */
   readonly http?: string | undefined;
   /** Its time of day. Only from a member. */
@@ -150,6 +153,7 @@ export type ClockInfo = Pick<
   | 'freeBytes'
   | 'redisPort'
   | 'redisAddress'
+  | 'master'
   | 'http'
 >;
 
@@ -162,6 +166,7 @@ export function answerClock(info: ClockInfo): Answer {
       time,
       monotonic,
       reading,
+      master: info.master,
       version,
       redisPort,
       redisAddress,

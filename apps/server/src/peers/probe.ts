@@ -3,6 +3,7 @@ import { MemoryScale, timeOfDayOn } from '@dle/common/internal';
 import type { Control, Rpc } from '@dle/net';
 import { type ClockReading, parseClockReading } from '../shared/clock-reading.js';
 import { type HealthReport, parseHealthReport } from '../shared/health-report.js';
+import { type NamedMaster, parseNamedMaster } from '../shared/named-master.js';
 import type { Timing } from './delays.js';
 import { CLOCK } from './identify.js';
 
@@ -41,6 +42,8 @@ export interface PeerReport extends Timing {
   readonly redisPort: number | undefined;
   /** `host:port` for Redis clients, if that is not its own host and `redisPort`. */
   readonly redisAddress: string | undefined;
+  /** The node that its Redis port names as the master. */
+  readonly master?: NamedMaster | undefined;
 }
 
 export interface ProbeComponents {
@@ -174,6 +177,7 @@ export class Probe {
       http: textOf(http),
       redisPort: numberOf(redisPort),
       redisAddress: textOf(redisAddress),
+      master: parseNamedMaster(answer.master),
       electionTimeoutMs: numberOf(answer.electionTimeoutMs),
       flushMs: numberOf(answer.flushMs),
       pauseMs: numberOf(answer.pauseMs),

@@ -1,6 +1,7 @@
 import type { Clock, Random } from '@dle/common';
 import { type Address, formatAddress, type Listening, parseAddress } from '@dle/net';
 import { RedisPort, type SlowLog } from '@dle/redis';
+import type { Sentinel } from '../shared/named-master.js';
 import type { Waits } from '../shared/waits.js';
 import { keySpaceEvents } from './key-space-events.js';
 import { NodeBackend, type NodeBackendComponents } from './node-backend.js';
@@ -88,6 +89,10 @@ export class RedisService {
       port.reviewNodes().catch((err) => logger.error({ err }, 'cannot review the other nodes'));
     };
     review();
+  }
+
+  get sentinel(): Sentinel {
+    return this.#port;
   }
 
   /**

@@ -17,6 +17,8 @@ export interface HealthReport {
   readonly isRecovering: boolean;
   /** False if it would soon give the leadership up again. */
   readonly canLead: boolean;
+  /** How many other members answer it. Earlier releases do not say that. */
+  readonly reaches?: number | undefined;
 }
 
 /** Returns undefined for a member that stops, or whose release sends no such report. */

@@ -290,7 +290,8 @@ describe('a priority', () => {
     expect(await masterAt(2)).toBe(3);
     await cluster.startNode(1, { priority: 90 });
     await world.sleep(8_000);
-    expect(await cluster.leader()).toBe(1);
+    // A master keeps its role, and the leadership with it.
+    expect([await cluster.leader(), await masterAt(2)]).toEqual([3, 3]);
   });
 
   it('brings the leadership back ever more slowly to a node that keeps losing it', {

@@ -9,6 +9,7 @@ it('a node that keeps losing the leadership backs off for at most two minutes', 
     health: { onJudged: (listener: () => void) => (second = listener) },
     transport: { peers: [] },
     raft: () => undefined,
+    sentinel: () => undefined,
   } as unknown as LeaderChoiceComponents);
   const backoffs = [1, 2, 3, 4, 5].map((term) => {
     choice.roleChanged(term);

@@ -53,6 +53,16 @@ export function startBusyRedisCluster(size: number): Promise<RedisCluster> {
   });
 }
 
+/** Makes node `id` the leader as an election does: no operator has chosen it. */
+export async function elect(cluster: VirtualCluster, id: number): Promise<void> {
+  await world.until(`node ${id} as the leader`, async () => {
+    const leader = await cluster.leader();
+    const { raft } = cluster.node(leader).internals.consensus!;
+    if (leader !== id) await new Promise((resolve) => raft.transfer(id, resolve));
+    return leader === id;
+  });
+}
+
 type RunSteps = (call: stepsWrite.StepsCall, settle: stepsWrite.SettleSteps) => void;
 
 /** Passes each call of steps that reaches a leader to `intercept`, until the test ends. */

@@ -206,6 +206,7 @@ it('WATCH waits for a new leader, as other commands do', async () => {
   const redis = clients[1]!;
   await redis.ping();
   for (const id of [1, 3]) await cluster.stopNode(id);
+  await world.until('the end of the lease', () => cluster.node(2).status().role !== 'leader');
   const began = world.now;
   await expect(redis.watch('a')).rejects.toThrow();
   expect(world.now - began).toBeGreaterThan(1_400);

@@ -2,7 +2,7 @@
 import { addressOf } from '@dle/virtual';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it } from 'vitest';
-import { type RedisCluster, startRedisCluster } from './redis-cluster.js';
+import { elect, type RedisCluster, startRedisCluster } from './redis-cluster.js';
 
 onVirtualTime();
 
@@ -34,7 +34,7 @@ it('all sentinels name one master, also after changes of the leader', async () =
   const heard = await listenAt(started, 1);
   expect(await mastersAt(started, 3, 2, 1)).toEqual([1, 1, 1]);
   for (const leader of [2, 3, 2]) {
-    await cluster.client.transferLeadership(leader);
+    await elect(cluster, leader);
     expect(await mastersAt(started, 1, 2, 3)).toEqual([1, 1, 1]);
     await world.sleep(3_000);
   }
@@ -51,7 +51,7 @@ it.each(['stops', 'is killed', 'hangs', 'is cut off', 'is removed'])(
     const started = await startRedisCluster(3);
     const { cluster } = started;
     await mastersAt(started, 1);
-    await cluster.client.transferLeadership(3);
+    await elect(cluster, 3);
     const heard = await Promise.all([1, 2, 3].map((id) => listenAt(started, id)));
     if (fault === 'stops') await cluster.stopNode(1);
     else if (fault === 'is killed') cluster.killNode(1);
@@ -75,8 +75,8 @@ it.each(['stops', 'is killed', 'hangs', 'is cut off', 'is removed'])(
 it('a master stays that only one sentinel cannot reach', async () => {
   const started = await startRedisCluster(3);
   await mastersAt(started, 1);
-  await started.cluster.client.transferLeadership(2);
   world.network.links.split([1], [3]);
+  await elect(started.cluster, 2);
   await world.sleep(10_000);
   expect(await mastersAt(started, 1, 2, 3)).toEqual([1, 1, 1]);
 });

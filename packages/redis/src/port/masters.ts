@@ -55,6 +55,11 @@ export class Masters {
     this.#reviewedAt = components.clock.now();
   }
 
+  /** The newest choice that this node knows of. */
+  get known(): Master | undefined {
+    return this.#master;
+  }
+
   /** Returns the master for a client that calls it `name`. A node that is cut off knows none. */
   async find(name: string): Promise<Master | undefined> {
     if (!this.#isPresent) return undefined;
@@ -85,6 +90,16 @@ export class Masters {
     const isMaster = this.#master?.node === this.#backend.node && !this.#backend.isCutOff;
     if (isMaster) await Promise.all([this.#choose(), this.#exchange()]);
     else tell(this.#backend, this.#request);
+  }
+
+  /** Makes this node the master in place of another one, if it may be that. */
+  claim(): void {
+    const { node } = this.#backend;
+    if (this.#master === undefined || this.#master.node === node || !this.#serves(node)) return;
+    const { own, others } = this.#backend.endpoints();
+    if (others.some(({ isOutdated }) => isOutdated === true)) return;
+    void this.#name({ ...own, node });
+    tell(this.#backend, this.#request);
   }
 
   /** What this node tells the other ports. */
@@ -167,8 +182,10 @@ export class Masters {
     const [first] = [{ ...own, node: this.#backend.node }, ...others]
       .filter(({ node }) => node !== undefined && this.#serves(node))
       .sort((a, b) => byPreference(a, b) || a.node! - b.node!);
-    if (first === undefined) return undefined;
-    const { node, host, port } = first;
+    return first && this.#name(first);
+  }
+
+  #name({ node, host, port }: Endpoint): Promise<unknown> | undefined {
     const chosenAt = Math.floor(timeOfDayOn(this.#components.clock));
     const epoch = (this.#master?.epoch ?? 0) + 1;
     return this.#adopt({ node: node!, host, port, epoch, chosenAt });

@@ -213,6 +213,17 @@ export class RedisPort {
     await Promise.all(waiting.map((connection) => connection.finish()));
   }
 
+  /** The node that the sentinels name. Undefined until a client has asked one of them. */
+  get master(): { readonly node: number; readonly epoch: number } | undefined {
+    const { known } = this.#state.masters;
+    return known && { node: known.node, epoch: known.epoch };
+  }
+
+  /** Names this node as the master, if another one is it, and tells the subscribers. */
+  claimMaster(): void {
+    this.#state.masters.claim();
+  }
+
   /** Names another node as the master, if this one is it, and tells the subscribers. */
   handOver(): Promise<void> {
     return this.#state.masters.handOver();

@@ -1,0 +1,136 @@
+// @module-tag long
+
+import { onVirtualTime, world } from '@dle/virtual/testing';
+import { expect, it } from 'vitest';
+import type { ClusterOptions, VirtualCluster } from '../support/virtual-cluster.js';
+import { RawConnection } from './raw-connection.js';
+import { elect, startRedisCluster } from './redis-cluster.js';
+
+onVirtualTime();
+
+async function masterAt(id: number): Promise<number> {
+  const sentinel = await RawConnection.open(id);
+  const address = await sentinel.send('SENTINEL GET-MASTER-ADDR-BY-NAME dle');
+  sentinel.close();
+  return Number(`${(address as string[])[0]}`.split('.').at(-1));
+}
+
+const raftOf = (cluster: VirtualCluster, id: number) =>
+  cluster.nodes[id - 1]?.internals.consensus?.raft;
+
+function leadsSoon(cluster: VirtualCluster, id: number): Promise<unknown> {
+  return world.until(`node ${id} as the leader`, () => raftOf(cluster, id)?.isLeader, 5_000);
+}
+
+async function expectRest(cluster: VirtualCluster, leader: number): Promise<void> {
+  const { term } = raftOf(cluster, leader)!.core;
+  await world.sleep(10_000);
+  expect(raftOf(cluster, leader)!.core).toMatchObject({ term, role: 'leader' });
+}
+
+/** Node 1 leads and is the master. `switches` has what the sentinel at node 2 has published. */
+async function start(optionsOf: (id: number) => ClusterOptions = () => ({})) {
+  const { cluster } = await startRedisCluster(3, {}, (all, id) => all.startNode(id, optionsOf(id)));
+  expect(await masterAt(2)).toBe(1);
+  const { pushes: switches } = await RawConnection.open(2, 'SUBSCRIBE +switch-master');
+  return { cluster, switches };
+}
+
+it('the master leads after each election, and no client notices the transfer', async () => {
+  const { cluster, switches } = await start();
+  const waiter = await RawConnection.open(1);
+  const popped = waiter.send('BLPOP queue 0');
+  await using lock = await cluster.client.lock('lock');
+  let [isOver, longestMs, count] = [false, 0, 0];
+  const clients = Array.from({ length: 50 }, async (_, at) => {
+    const redis = await RawConnection.open(1 + (at % 3));
+    for (let own = 1; !isOver; own++) {
+      const beganAt = world.now;
+      if (at % 5 === 0) await cluster.client.put(`key${at}`, `${own}`);
+      else expect(await redis.send(`INCR key${at}`)).toBe(own);
+      expect(await redis.send(`GET key${at}`)).toBe(`${own}`);
+      longestMs = Math.max(longestMs, world.now - beganAt);
+      count++;
+      await world.sleep(100 + at);
+    }
+  });
+  for (const other of [2, 3, 2]) {
+    await elect(cluster, other);
+    await leadsSoon(cluster, 1);
+    await world.sleep(200);
+  }
+  isOver = true;
+  await Promise.all(clients);
+  await (await RawConnection.open(3)).send('RPUSH queue element');
+  expect(await popped).toEqual(['queue', 'element']);
+  expect(count).toBeGreaterThan(500);
+  expect(longestMs).toBeLessThan(100);
+  expect([switches, lock.signal.aborted]).toEqual([[], false]);
+});
+
+it('the master leads again after each short pause', async () => {
+  const { cluster, switches } = await start();
+  for (let round = 0; round < 3; round++) {
+    cluster.processOf(1).pause();
+    await world.until('another leader', () => [2, 3].some((id) => raftOf(cluster, id)!.isLeader));
+    cluster.processOf(1).resume();
+    await world.sleep(100);
+    await leadsSoon(cluster, 1);
+    await world.sleep(5_000);
+  }
+  expect(switches).toEqual([]);
+});
+
+it('the master leads again after a restart that the sentinels have missed', async () => {
+  const { cluster, switches } = await start();
+  cluster.killNode(1);
+  await cluster.startNode(1);
+  await leadsSoon(cluster, 1);
+  expect(switches).toEqual([]);
+});
+
+it('a master that stops hands the leadership to the next master', async () => {
+  const { cluster } = await start((id) => ({ priority: id === 2 ? 10 : 50 }));
+  const { term } = raftOf(cluster, 1)!.core;
+  await cluster.stopNode(1);
+  await cluster.startNode(1, { priority: 100 });
+  await expectRest(cluster, 3);
+  expect([await masterAt(1), raftOf(cluster, 3)!.core.term]).toEqual([3, term + 1]);
+});
+
+it('a leader without a Redis port hands on to the master, unless an operator has chosen it', async () => {
+  const { cluster, switches } = await start((id) => (id === 3 ? { redisPort: undefined } : {}));
+  await elect(cluster, 3);
+  await leadsSoon(cluster, 1);
+  await cluster.client.transferLeadership(3);
+  await expectRest(cluster, 3);
+  expect(switches).toEqual([]);
+});
+
+it('the transfer of an operator takes the master along, against a higher priority', async () => {
+  const { cluster, switches } = await start((id) => ({ priority: id === 1 ? 100 : 50 }));
+  await cluster.client.transferLeadership(3);
+  expect([await masterAt(1), await masterAt(2), await masterAt(3)]).toEqual([3, 3, 3]);
+  await expectRest(cluster, 3);
+  await elect(cluster, 1);
+  await leadsSoon(cluster, 3);
+  await expectRest(cluster, 3);
+  expect(switches).toHaveLength(1);
+});
+
+it('a master that keeps losing the leadership does without it for a while', async () => {
+  const { cluster } = await start();
+  for (let losses = 1; losses < 6; losses++) {
+    await elect(cluster, 2);
+    await leadsSoon(cluster, 1);
+  }
+  await elect(cluster, 2);
+  await expectRest(cluster, 2);
+});
+
+it('nothing moves without clients of the sentinels', async () => {
+  const { cluster } = await startRedisCluster(3);
+  await RawConnection.open(1, 'SET key value');
+  await elect(cluster, 2);
+  await expectRest(cluster, 2);
+});
