@@ -157,7 +157,8 @@ export class Coordinator {
     const isReady = (): boolean => this.#isReady();
     const disk = new DiskWaits(components, store.cold);
     this.disk = disk;
-    this.#writes = new WriteQueue({ ...components, state: this.#state, disk, isReady });
+    const added = (draft: EntryDraft): void => this.#waiting.wakeFor(draft);
+    this.#writes = new WriteQueue({ ...components, state: this.#state, disk, isReady, added });
     const push = this.#writes.push.bind(this.#writes);
     this.clock = new ClusterClock(components, maxDriftPercent);
     const sessions = new Sessions(components, maxDriftPercent);
@@ -194,7 +195,7 @@ export class Coordinator {
     this.#evaluator = new Evaluator({ ...parts, locks: this.#locks, jobs, slowLog });
     const { observed } = components;
     const evaluator = this.#evaluator;
-    this.#waiting = new WaitingTransactions({ clock, polls, push, observed, evaluator });
+    this.#waiting = new WaitingTransactions({ clock, random, polls, push, observed, evaluator });
     this.#cancelReview = clock.setTimer(() => this.#review(), REVIEW_MS);
     this.#readStamp();
   }

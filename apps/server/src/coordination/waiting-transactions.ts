@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { type Clock, DleError } from '@dle/common';
+import { type Clock, DleError, type Random } from '@dle/common';
 import { latin1, WaitingLines } from '@dle/common/internal';
 import {
   type Condition,
@@ -12,15 +12,17 @@ import {
 import { NOT_IN_MEMORY } from '@dle/storage/internal';
 import type { Caller } from '../access/access.js';
 import { type ObservedKeys, onlyKey } from '../feed/observed-keys.js';
+import { RangeIndex } from '../feed/range-index.js';
 import { slotReused } from '../sessions/slots.js';
 import { unavailable } from '../shared/errors.js';
-import type { Batch, Settle, Write } from '../state/batch.js';
+import type { Batch, EntryDraft, Settle, Write } from '../state/batch.js';
 import type { LongPolls, PollKind } from '../waiting/long-polls.js';
 import { retryableOutcome, TransactionsRequest } from './client-writes.js';
 import type { Evaluator } from './evaluator.js';
 
 export interface WaitingTransactionsComponents {
   readonly clock: Clock;
+  readonly random: Random;
   readonly polls: LongPolls;
   readonly evaluator: Evaluator;
   readonly push: (write: Write) => void;
@@ -55,6 +57,8 @@ export class WaitingTransactions {
   readonly #components: WaitingTransactionsComponents;
   /** The transactions of sessions, by session and slot. */
   readonly #bySlot = new Map<string, Waiter>();
+  /** For the range of each line, the function that wakes its first transaction. */
+  readonly #ranges: RangeIndex<() => void>;
   readonly #lines = new WaitingLines<Waiter>((waiter) => {
     if (waiter.isWoken) return false;
     waiter.isWoken = true;
@@ -73,6 +77,18 @@ export class WaitingTransactions {
 
   constructor(components: WaitingTransactionsComponents) {
     this.#components = components;
+    this.#ranges = new RangeIndex(components);
+  }
+
+  /**
+   * Wakes the transactions that wait for the keys of an entry, so that they share its commit. Plain
+   * puts and large steps wake them when they are applied.
+   */
+  wakeFor(draft: EntryDraft): void {
+    if (this.#ranges.isEmpty) return;
+    for (const { key } of draft.changes) {
+      this.#ranges.find({ bytes: key, keyStart: 0, keyLength: key.length }, wake);
+    }
   }
 
   /**
@@ -116,13 +132,12 @@ export class WaitingTransactions {
    * and then calls `leave`.
    */
   attempt(waiter: Waiter, batch: Batch): Write | undefined {
-    const { clock, evaluator, polls } = this.#components;
+    const { evaluator, polls } = this.#components;
     if (!polls.has(waiter)) return undefined;
     const { transaction, isRetry, caller, settle } = waiter;
-    const isOver = waiter.waitMs <= MAX_WAIT_MS && waiter.until <= clock.now();
     let condition: Condition | undefined;
     try {
-      if (!isOver) condition = evaluator.awaited(transaction, caller, batch.state);
+      condition = this.awaited(waiter, batch);
     } catch (thrown) {
       if (thrown === NOT_IN_MEMORY) throw thrown;
       this.#askAgain(waiter, DleError.from(thrown));
@@ -134,6 +149,13 @@ export class WaitingTransactions {
     }
     const request = { transactions: [transaction], isRetry, caller };
     return new TransactionsRequest(request, evaluator, settle).writes[0];
+  }
+
+  /** Returns the condition for which the transaction has to wait, if there is one. */
+  awaited({ transaction, caller, waitMs, until }: Waiter, batch: Batch): Condition | undefined {
+    const { clock, evaluator } = this.#components;
+    const isOver = waitMs <= MAX_WAIT_MS && until <= clock.now();
+    return isOver ? undefined : evaluator.awaited(transaction, caller, batch.state);
   }
 
   leave(waiter: Waiter): void {
@@ -152,9 +174,19 @@ export class WaitingTransactions {
     const name = nameOf(condition);
     if (!this.#lines.has(name, waiter)) this.#lines.leave(waiter, waiter.isWoken);
     waiter.isWoken = false;
-    this.#lines.join(name, waiter, (changed) =>
-      this.#components.observed.observe(rangeOf(condition), changed),
-    );
+    this.#lines.join(name, waiter, (changed) => this.#observe(rangeOf(condition), changed));
+  }
+
+  #observe({ gte, lt }: KeyBounds, changed: () => void): { close(): void } {
+    // Copies, because a key keeps all bytes in memory that have arrived with it.
+    const range = { gte: new Uint8Array(gte), lt: lt && new Uint8Array(lt) };
+    const node = this.#ranges.add(range, changed);
+    const applied = this.#components.observed.observe(range, changed);
+    const close = (): void => {
+      this.#ranges.remove(node);
+      applied.close();
+    };
+    return { close };
   }
 
   /** Returns whether `waiter` was still waiting. */
@@ -184,6 +216,10 @@ class Attempt implements Write {
   }
 
   evaluate(batch: Batch): void {
+    // A full disk has refused the batch, with the write that had met the conditions.
+    if (this.#write !== undefined && this.#waiting.awaited(this.#waiter, batch) !== undefined) {
+      throw unavailable('the conditions are not met yet; try again');
+    }
     const write = this.#write ?? this.#waiting.attempt(this.#waiter, batch);
     if (write === undefined) return;
     let isCold = false;
@@ -209,6 +245,10 @@ class Attempt implements Write {
     if (this.#write !== undefined) this.#write.settle(error);
     else if (error !== undefined) this.#waiting.fail(this.#waiter, error);
   }
+}
+
+function wake(changed: () => void): void {
+  changed();
 }
 
 function rangeOf(condition: Condition): KeyBounds {

@@ -35,6 +35,10 @@ export class RangeIndex<Item> {
     this.#random = components.random;
   }
 
+  get isEmpty(): boolean {
+    return this.#root === undefined;
+  }
+
   add(range: KeyBounds, item: Item): RangeNode<Item> {
     const sequence = ++this.#sequence;
     const priority = this.#random.nextUint32();

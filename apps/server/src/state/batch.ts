@@ -100,6 +100,11 @@ export class EntryDraft {
     return this.#next ?? NONE;
   }
 
+  /** The records of an entry that is no group. */
+  get changes(): readonly DraftRecord[] {
+    return this.open;
+  }
+
   get isEmpty(): boolean {
     return this.#records === 0;
   }
@@ -254,6 +259,8 @@ export class Batch implements LogProposal {
   readonly term: number;
   /** The entries of a large step, which are proposed after the others. They end the batch. */
   group: { readonly proposal: GroupProposal; readonly draft: EntryDraft } | undefined;
+  /** Called with each entry that is no group, when later writes see it. */
+  onAdded: ((draft: EntryDraft) => void) | undefined;
   readonly #firstIndex: number;
   readonly #parts: Pick<LogProposal, 'write'>[] = [];
   readonly #sizes: number[] = [];
@@ -305,6 +312,7 @@ export class Batch implements LogProposal {
     this.#givesBack &&= draft.givesBack;
     for (const callback of draft.accepted) this.#accepted.push(callback);
     for (const write of draft.next) this.#next.push(write);
+    this.onAdded?.(draft);
     return index;
   }
 

@@ -33,6 +33,8 @@ export interface WriteQueueComponents {
   readonly freeBytesAt?: (node: number) => number | undefined;
   /** Whether this leader has applied an entry of its own term. Writes wait until then. */
   readonly isReady: () => boolean;
+  /** See `Batch.onAdded`. A write that it pushes can join the same batch. */
+  readonly added?: Batch['onAdded'];
 }
 
 /** Writes without entries. They settle when the state that they have read is applied. */
@@ -199,6 +201,7 @@ export class WriteQueue {
     // refused.
     const isAlone = raft.refusal !== undefined || raft.core.isClusterFull;
     const batch = new Batch(state, raft.core.lastIndex + 1, raft.core.term, isAlone);
+    batch.onAdded = this.#components.added;
     const writes: Write[] = [];
     const changing: boolean[] = [];
     let taken = 0;

@@ -134,3 +134,18 @@ it('nothing moves without clients of the sentinels', async () => {
   await elect(cluster, 2);
   await expectRest(cluster, 2);
 });
+
+it('the master of five nodes leads, also after a follower was away', async () => {
+  const { cluster } = await startRedisCluster(5);
+  expect(await masterAt(2)).toBe(1);
+  await elect(cluster, 4);
+  await leadsSoon(cluster, 1);
+  const { term } = raftOf(cluster, 1)!.core;
+  cluster.killNode(4);
+  await cluster.startNode(4);
+  cluster.partition(5);
+  await world.sleep(3_000);
+  cluster.heal();
+  await world.sleep(3_000);
+  expect(raftOf(cluster, 1)!.core).toMatchObject({ term, role: 'leader' });
+});

@@ -73,3 +73,21 @@ it('a cluster accepts deletes if the disks of the followers become full first', 
   await client.put('one more', value, { timeoutMs: 20_000 });
   await cluster.converged();
 });
+
+it('a transaction waits on if the disk refuses the write that has met its condition', async () => {
+  cluster = await VirtualCluster.start(1, { segmentSize: 16 * 1024 });
+  const [waiter, writer] = [cluster.client, cluster.newClient()];
+  await writer.increment('count');
+  const began = world.now;
+  const take = { if: [{ key: 'key', exists: true }], do: [{ del: 'key' }] } as const;
+  const taken = waiter.txn(take, { waitMs: 3_000 });
+  await world.sleep(100);
+  const { vfs } = cluster.disks[0]!;
+  vfs.capacityBytes = vfs.usedBytes;
+  const put = writer.txn({ do: [{ put: 'key', value: 'x'.repeat(100_000) }] }, { timeoutMs: 50 });
+  await expect(put).rejects.toThrow();
+  await world.sleep(100);
+  vfs.capacityBytes = Number.POSITIVE_INFINITY;
+  expect(await taken).toMatchObject({ succeeded: false });
+  expect(world.now - began).toBeGreaterThanOrEqual(3_000);
+});

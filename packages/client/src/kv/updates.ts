@@ -64,7 +64,7 @@ export class Updates {
     try {
       let deadline: number | undefined;
       for (let attempts = 1; ; attempts++) {
-        const result = await this.#attempt(key, change, options);
+        const result = await this.#attempt(key, change, attempts === 1, options);
         if (!isDleError(result)) return result;
         deadline ??= clock.now() + patienceMs;
         if (clock.now() >= deadline) throw tooManyConflicts(patienceMs, attempts, result);
@@ -83,15 +83,28 @@ export class Updates {
   async #attempt(
     key: Uint8Array,
     change: Change,
+    byLease: boolean,
     options: UpdateOptions = {},
   ): Promise<(Written & { value: StoredBytes | undefined }) | DleError> {
     const { calls, writes } = this.#components;
     const { ttlMs, session, ...common } = options;
     const { whileHeld: _, ...limits } = common;
-    const { value: before, revision } = await readEntry(calls, key, limits);
-    const next = await change(before);
+    const level = byLease ? 'lease' : 'linearizable';
+    // The write tests the revision, so it does not rely on the lease. An end without one asks again.
+    const { value: before, revision } = await readEntry(calls, key, { ...limits, level });
+    const isCurrent = async (): Promise<boolean> =>
+      !byLease || (await readEntry(calls, key, limits)).revision === revision;
+    let next: Bytes | undefined;
+    try {
+      next = await change(before);
+    } catch (thrown) {
+      if (await isCurrent().catch(() => true)) throw thrown;
+      return changedMeanwhile();
+    }
     const value = next === undefined ? undefined : new StoredBytes(bytesOf(next, 'value'));
-    if (value === undefined && before === undefined) return writtenWith(revision, { value });
+    if (value === undefined && before === undefined) {
+      return (await isCurrent()) ? writtenWith(revision, { value }) : changedMeanwhile();
+    }
     const checked = { ifRevision: revision, exactlyOnce: true };
     const lifetime = ttlMs === undefined && session === undefined ? { ttlMs: 'keep' as const } : {};
     try {
@@ -105,6 +118,10 @@ export class Updates {
       throw thrown;
     }
   }
+}
+
+function changedMeanwhile(): DleError {
+  return new DleError('DLE_CONFLICT', 'another client has changed the key during the update');
 }
 
 function tooManyConflicts(timeoutMs: number, attempts: number, cause: DleError): DleError {
