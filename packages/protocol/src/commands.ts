@@ -1,9 +1,11 @@
+import type { ByteReader } from './byte-reader.js';
 import { ByteWriter } from './byte-writer.js';
 import { badAnswer, FieldReader } from './field-reader.js';
 import type { Envelope, Forwardable } from './message.js';
 import { type SessionCall, writeCall } from './transactions.js';
 
 const CALL_BYTES = 26;
+const AFTER_BYTES = 20;
 
 /** Commands of a Redis client that a member sends to the leader. `@dle/redis` encodes them. */
 export interface CommandsRequest extends Forwardable {
@@ -23,6 +25,16 @@ export interface CommandsRequest extends Forwardable {
   readonly readsWhole?: boolean | undefined;
   /** Whether the commands are those of several clients, which must not wait for each other. */
   readonly isGroup?: boolean | undefined;
+  /** The call of the same connection in front of this one, if the member has no answer to it yet. */
+  readonly after?: EarlierCall | undefined;
+}
+
+/** A call in the same session. */
+export interface EarlierCall extends Pick<SessionCall, 'slot' | 'sequence'> {
+  /** The number of its steps. All of them must have run. */
+  readonly steps: number;
+  /** How many calls of the connection have no answer yet, including this one. */
+  readonly open: number;
 }
 
 /** What the ports for Redis clients ask each other. `@dle/redis` encodes it. */
@@ -46,12 +58,27 @@ export function commandsRequest(
   resp3: boolean,
   fields: Omit<Partial<CommandsRequest>, 'raw'> = {},
 ): Envelope {
-  const { call, repeated, from, parcel, readsWhole, isGroup } = fields;
+  const { call, repeated, from, parcel, readsWhole, isGroup, after } = fields;
   // Leaders below level 4 refuse the further fields, so they are absent unless they are needed.
   const more = { call: call && callBytes(call), repeated: repeated || undefined, from };
   const control = { op: 'commands', resp3, ...more };
+  if (after) return { control: { ...control, parcel, readsWhole, after: afterBytes(after) }, raw };
   if (isGroup) return { control: { ...control, parcel, readsWhole, isGroup }, raw };
   return { control: parcel || readsWhole ? { ...control, parcel, readsWhole } : control, raw };
+}
+
+function afterBytes({ slot, sequence, steps, open }: EarlierCall): Uint8Array {
+  const writer = new ByteWriter(AFTER_BYTES);
+  writer.uint32(slot);
+  writer.uint64(sequence);
+  writer.uint32(steps);
+  writer.uint32(open);
+  return writer.finish();
+}
+
+export function readEarlierCall(reader: ByteReader): EarlierCall {
+  const [slot, sequence] = [reader.uint32(), reader.uint64()];
+  return { slot, sequence, steps: reader.uint32(), open: reader.uint32() };
 }
 
 function callBytes(call: SessionCall): Uint8Array {

@@ -1,7 +1,7 @@
 import { crc32, EMPTY_BYTES } from '@dle/common';
 import { parseAccessChange } from './access.js';
 import { ByteReader } from './byte-reader.js';
-import type { CommandsRequest } from './commands.js';
+import { type CommandsRequest, readEarlierCall } from './commands.js';
 import { badRequest, FieldReader } from './field-reader.js';
 import {
   MAX_ADDRESS_LENGTH,
@@ -53,6 +53,7 @@ const FIELDS: Readonly<Record<MappedOp, ReadonlySet<string>>> = {
     'parcel',
     'readsWhole',
     'isGroup',
+    'after',
     'forwarded',
     'caller',
   ]),
@@ -207,6 +208,7 @@ export function parseRequest(control: unknown, raw: Uint8Array): ClientRequest {
 
 function parseCommands(fields: FieldReader, raw: Uint8Array): CommandsRequest {
   const call = fields.optionalBytes('call');
+  const after = fields.optionalBytes('after');
   return {
     op: 'commands',
     raw,
@@ -217,6 +219,7 @@ function parseCommands(fields: FieldReader, raw: Uint8Array): CommandsRequest {
     parcel: fields.optionalInteger('parcel'),
     readsWhole: fields.optionalFlag('readsWhole'),
     isGroup: fields.optionalFlag('isGroup'),
+    after: after && readEarlierCall(new ByteReader(after, badRequest)),
     ...readForwarding(fields),
   };
 }

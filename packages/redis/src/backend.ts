@@ -17,6 +17,11 @@ export interface Step {
   readonly database?: number | undefined;
   /** Set for the attempts of a blocking command after the first. */
   readonly isWoken?: boolean | undefined;
+  /**
+   * Set for a blocking command in a pipeline. If its reply is null, the backend leaves the steps
+   * behind it. Only `Backend.enqueue` gets such steps.
+   */
+  readonly mayBlock?: boolean | undefined;
   /** What the reply has to bring along: the sum of some `REPORTS_` constants. */
   reports?: number | undefined;
   /** The port sets it to what a pop has reported for `REPORTS_EXPIRY`. */
@@ -26,6 +31,9 @@ export interface Step {
   /** The backend sets it to the milliseconds for which the step has run, without waiting. */
   runMs?: number | undefined;
 }
+
+/** Stands for a call of `Backend.enqueue`. Backends define what it contains. */
+export type QueuedCall = object;
 
 /** The keys that the step has read and written. See `StepMessages.note`. */
 export const REPORTS_KEYS = 1;
@@ -125,13 +133,32 @@ export interface Backend {
     options: RunOptions,
     done: (replies: readonly Uint8Array[], rest?: ReplyRest) => void,
   ): void;
+  /**
+   * Does the same as `run`, behind the call `after`, which may still be in flight. `done` is called
+   * after that of `after`. If that call leaves steps, has a `rest` or has blocked, none of these
+   * steps run. Returns undefined if no call can follow this one. Without this method, a connection
+   * has one call at a time.
+   */
+  enqueue?(
+    steps: readonly Step[],
+    options: RunOptions,
+    done: (replies: readonly Uint8Array[], rest?: ReplyRest) => void,
+    after: QueuedCall | undefined,
+  ): QueuedCall | undefined;
   /** Watches keys from now on. Later steps of the caller see a state that is at least as new. */
   watch(keys: readonly Uint8Array[], caller: Caller, database?: number): Promise<Watch>;
   /**
    * Calls `changed` after each change of `key` that a later `run` could miss, and whenever the
    * backend is in doubt. `mayExist` is false after a delete. Blocking commands need this method.
+   * A backend may also call `pending` for a write that is not durable yet, and leaves a value in the
+   * key. Steps that the port passes to it within that call see the write, and share its commit.
    */
-  observe?(key: Uint8Array, database: number, changed: (mayExist: boolean) => void): Watch;
+  observe?(
+    key: Uint8Array,
+    database: number,
+    changed: (mayExist: boolean) => void,
+    pending?: () => void,
+  ): Watch;
   /**
    * Reports the keys that change from now on, in all databases and at any node. Undefined stands
    * for all keys: after a flush, and whenever the backend is in doubt. The next call waits for the

@@ -9,6 +9,7 @@ export { isListing, type KeyListing, listingOf } from './commands/key-listing.js
 export { isFlush } from './commands/keys.js';
 export { readInSlices } from './commands/read-in-slices.js';
 export {
+  hasBlocked,
   hasScript,
   isBasic,
   isOnMembers,

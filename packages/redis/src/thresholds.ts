@@ -21,6 +21,12 @@ export class Thresholds {
   smallLeaves = 256;
   /** A connection passes at most so many steps to the backend at once. */
   stepsAtOnce = 256;
+  /** A connection has at most so many calls in flight. */
+  burstsInFlight = 32;
+  /** It begins no further one while these have so many bytes of commands. */
+  bytesInFlight: number = 1024 * 1024;
+  /** A connection has at most so many messages on their way to the other nodes. */
+  messagesAtOnce = 256;
   /** One call of the parser reads at most so many words or empty lines. */
   wordsAtOnce = 4_096;
   /** If more keys change during one command of a client, its whole cache is invalidated. */

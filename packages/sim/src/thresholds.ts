@@ -60,6 +60,9 @@ const OF_REDIS: TinyValues<redis.Thresholds> = {
   patchedPages: [1, 16],
   smallLeaves: [1, 4],
   stepsAtOnce: [1, 3],
+  burstsInFlight: [1, 3],
+  bytesInFlight: [100],
+  messagesAtOnce: [1, 2],
   wordsAtOnce: [8],
   heldKeys: [0, 2],
 };

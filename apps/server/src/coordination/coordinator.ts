@@ -100,7 +100,7 @@ export interface CoordinatorComponents extends WorkComponents {
   readonly freeBytesAt?: (node: number) => number | undefined;
   /** Called when the store could not be read. */
   readonly failed: (error: DleError) => void;
-  readonly observed: Pick<ObservedKeys, 'observe'>;
+  readonly observed: Pick<ObservedKeys, 'observe' | 'announcerOf'>;
   readonly slowLog: SlowLog;
 }
 
@@ -115,6 +115,7 @@ export interface WriteParts {
   readonly rehearse: RehearseOnKeys;
   readonly dayClock: DayClock;
   readonly keyStats: KeyStats;
+  readonly observed: Pick<ObservedKeys, 'announcerOf'>;
   /** Evaluates the write, after those that wait already. */
   readonly push: (write: Write) => void;
 }
@@ -186,6 +187,7 @@ export class Coordinator {
       redisVersion: components.redisVersion,
       dayClock: this.clock.day,
       keyStats,
+      observed: components.observed,
     };
     this.#sweeper = new PageSweeper({ clock, raft: components.raft, store, disk, counts, push });
     this.#locks = new Locks({ ...parts, polls });

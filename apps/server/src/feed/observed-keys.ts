@@ -1,7 +1,8 @@
-import type { Random } from '@dle/common';
+import { EMPTY_BYTES, type Random } from '@dle/common';
 import { inTurns, type Sliced } from '@dle/common/internal';
 import type { KeyBounds } from '@dle/protocol';
 import { MIN_SLICE_MS, type NodeTurns } from '../shared/node-turns.js';
+import type { DraftRecord } from '../state/batch.js';
 import { successor } from '../state/latest-state.js';
 import { type ChangeCursor, ChangeKind } from './changes.js';
 import { RangeIndex } from './range-index.js';
@@ -17,6 +18,8 @@ export interface ObservedKeysComponents extends NodeTurns, SubscriptionComponent
 interface Observer {
   /** `mayExist` is false if keys were only deleted. */
   readonly changed: (mayExist: boolean) => void;
+  /** Called at the leader for a put of a Redis step, before its batch is proposed. */
+  readonly pending: (() => void) | undefined;
 }
 
 /**
@@ -40,8 +43,12 @@ export class ObservedKeys {
   }
 
   /** Calls `changed` after changes in a range of stored keys, and whenever the node is in doubt. */
-  observe({ gte, lt }: KeyBounds, changed: Observer['changed']): { close(): void } {
-    const observer = { changed };
+  observe(
+    { gte, lt }: KeyBounds,
+    changed: Observer['changed'],
+    pending?: () => void,
+  ): { close(): void } {
+    const observer = { changed, pending };
     // Copies, because a key keeps all bytes in memory that have arrived with it.
     const node = this.#ranges.add(
       { gte: new Uint8Array(gte), lt: lt && new Uint8Array(lt) },
@@ -54,6 +61,25 @@ export class ObservedKeys {
       if (this.#observers.size === 0) this.#subscription.stop();
     };
     return { close };
+  }
+
+  /** Returns what tells the observers of these records that they are pending, if there are any. */
+  announcerOf(records: readonly DraftRecord[]): (() => void) | undefined {
+    if (this.#observers.size === 0 || records.length > SLICE_WORK) return undefined;
+    let found: Set<Observer> | undefined;
+    const note = (observer: Observer): void => {
+      if (observer.pending !== undefined) found = (found ?? new Set()).add(observer);
+    };
+    const view = { bytes: EMPTY_BYTES as Uint8Array, keyStart: 0, keyLength: 0 };
+    for (const { key, value } of records) {
+      view.bytes = key;
+      view.keyLength = key.length;
+      if (value !== undefined) this.#ranges.find(view, note);
+    }
+    if (found === undefined) return undefined;
+    return () => {
+      for (const observer of found!) if (this.#observers.has(observer)) observer.pending!();
+    };
   }
 
   *#scan(change: ChangeCursor): Sliced {

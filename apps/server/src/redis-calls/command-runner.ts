@@ -1,18 +1,19 @@
 import { type Clock, DleError, isDleError, type Random } from '@dle/common';
 import { sleep } from '@dle/common/internal';
-import type { SessionCall } from '@dle/protocol';
-import { errorReply, type RunOptions, type Step } from '@dle/redis';
-import { isBasic, isPop, isUnbounded } from '@dle/redis/internal';
+import type { EarlierCall, SessionCall } from '@dle/protocol';
+import { errorReply, type QueuedCall, type RunOptions, type Step } from '@dle/redis';
+import { isBasic, isListing, isPop, isUnbounded } from '@dle/redis/internal';
 import { NOT_IN_MEMORY } from '@dle/storage/internal';
-import type { Access, Caller } from '../access/access.js';
+import type { Access } from '../access/access.js';
 import type { Consensus } from '../consensus/raft-runner.js';
-import type { StepsCall, StepsResult } from '../redis-steps/steps-write.js';
+import type { SettleSteps, StepsCall, StepsResult } from '../redis-steps/steps-write.js';
 import { unavailable, upgradeNotFinished } from '../shared/errors.js';
 import { levelOf, REDIS_LEVEL } from '../shared/level.js';
 import type { Waits } from '../shared/waits.js';
-import { type Commands, onlyReads } from './commands.js';
+import { type Commands, knowsChains, type ReadRound } from './commands.js';
 import { LongStrings } from './long-strings.js';
 import { NodeSession, SESSION_TTL_MS } from './node-session.js';
+import { OrderedCall } from './ordered-call.js';
 import { isWoken, type RedisWrite, WriteGroups } from './write-groups.js';
 
 export const RETRY_MS = 25;
@@ -27,6 +28,12 @@ const TWO_LEADERS = errorReply(
   ),
 );
 
+const IN_DOUBT = new DleError(
+  'DLE_OUTCOME_UNKNOWN',
+  'the leader was lost before it answered: the command may or may not have taken effect',
+  { effect: 'unknown' },
+);
+
 export interface CommandRunnerComponents {
   readonly clock: Clock;
   /** See `PatientClock`. */
@@ -39,12 +46,14 @@ export interface CommandRunnerComponents {
 }
 
 type Done = RedisWrite['done'];
+type Call = OrderedCall<Run>;
 
 /** The steps of a connection, or of a group, from their first attempt to their replies. */
 interface Run extends StepsCall {
   call: SessionCall | undefined;
   isRetry: boolean;
   from: Uint8Array | undefined;
+  after: EarlierCall | undefined;
   /** Whether the steps can change something, and so should run through a slot. */
   readonly wantsSlot: boolean;
   /** When the first attempt failed. */
@@ -61,13 +70,21 @@ interface Run extends StepsCall {
   readonly isGone: RedisWrite['isGone'];
   readonly late: RedisWrite['late'];
   /** The writes of a group. */
-  readonly parts: readonly RedisWrite[] | undefined;
+  readonly parts: readonly Call[] | undefined;
+  /** The same, or the one call of a connection. */
+  readonly calls: readonly Call[];
+  /** How its first attempt has ended, while that waits for the calls in front of it or behind it. */
+  outcome: DleError | StepsResult | undefined;
 }
 
 /**
  * Runs the commands of the Redis clients of this node. It retries them while there is no leader.
  * It also retries a write whose outcome it does not know: the slot of the write makes the next
  * leader return the replies if the write has taken effect.
+ *
+ * A call behind an unanswered write of its connection goes ahead to the leader. The outcome of that
+ * attempt counts only if the first attempt of each call in front of it has succeeded. Otherwise the
+ * calls are retried one by one, and their slots tell what has run.
  */
 export class CommandRunner {
   readonly #components: CommandRunnerComponents;
@@ -83,7 +100,7 @@ export class CommandRunner {
     const strings = new LongStrings(() => components.consensus()?.replica);
     this.#groups = new WriteGroups(
       components.clock,
-      (write, parts) => this.#attempt(this.#runOf(write, true, parts)),
+      (write, parts) => this.#attempt(this.#runOf(write, true, parts as Call[] | undefined)),
       (step) => strings.isChangedBy(step),
     );
   }
@@ -94,20 +111,151 @@ export class CommandRunner {
     return configuration !== undefined && levelOf(configuration) < REDIS_LEVEL;
   }
 
-  run(steps: readonly Step[], { protocol, caller, isGone, late }: RunOptions, done: Done): void {
-    const sent = { steps, protocol, caller: caller as Caller, isGone, late, done };
-    const suspects = this.#suspects;
-    const suspect = suspects && steps.find((step) => suspects.has(step));
-    const lostTerm = suspect && suspects.get(suspect);
-    if (lostTerm === FATAL) done([TWO_LEADERS]);
-    else if (onlyReads(sent)) this.#send(this.#runOf(sent, false));
-    else if (lostTerm === undefined) this.#groups.add(sent);
-    else this.#attempt({ ...this.#runOf(sent, true), isRetry: true, lostTerm });
+  /** See `Backend.enqueue`. */
+  run(steps: readonly Step[], options: RunOptions, done: Done, after?: QueuedCall): QueuedCall {
+    const call = new OrderedCall(steps, options, done, this.#takeTurn);
+    const previous = after as Call | undefined;
+    if (previous === undefined) this.#begin(call);
+    else if (previous.isWhole !== undefined) this.#takeTurn(call, previous.isWhole);
+    else {
+      previous.next = call;
+      call.previous = previous;
+      call.queuedAt = this.#components.patientClock.now();
+      this.#goAhead(call);
+    }
+    return call;
+  }
+
+  /** Sends the writes that wait for others of this turn. */
+  flush(): void {
+    this.#groups.flush();
   }
 
   /** Stops asking for the outcomes of calls that have failed. */
   close(): void {
     this.#isClosed = true;
+  }
+
+  #begin(call: Call): void {
+    const lostTerm = this.#lostTermOf(call);
+    if (lostTerm === FATAL) call.done([TWO_LEADERS]);
+    else if (call.isRead) {
+      this.#send(this.#runOf(call, false), call.round);
+      this.#goAhead(call.next);
+    } else if (lostTerm === undefined) this.#groups.add(call);
+    else this.#attempt({ ...this.#runOf(call, true), isRetry: true, lostTerm });
+  }
+
+  #lostTermOf({ steps }: Call): number | undefined {
+    const suspects = this.#suspects;
+    const suspect = suspects && steps.find((step) => suspects.has(step));
+    return suspect && suspects.get(suspect);
+  }
+
+  /** Sends `first` and the calls behind it ahead of their turn, as far as that is possible. */
+  #goAhead(first: Call | undefined): void {
+    for (let call = first; call !== undefined && call.attempt === undefined; call = call.next) {
+      const consensus = this.#components.consensus();
+      if (consensus === undefined) return;
+      // Behind reads alone, a read stays at this node.
+      if (call.isRead && !followsWrite(call)) {
+        call.round ??= this.#components.commands.beginRound(consensus);
+      } else if (!this.#sendAhead(call, consensus)) return;
+    }
+  }
+
+  #sendAhead(call: Call, consensus: Consensus): boolean {
+    const earlier = call.previous!.attempt;
+    if (earlier?.call === undefined || earlier.isRetry || earlier.outcome !== undefined)
+      return false;
+    if (earlier.term !== consensus.raft.core.term || !knowsChains(consensus)) return false;
+    if (isListing(call.steps[0]!) || this.#lostTermOf(call) !== undefined) return false;
+    const slot = this.#session.takeBehind(earlier.call);
+    if (slot === undefined) return false;
+    let open = 0;
+    for (let other = call.previous; other !== undefined; other = other.previous) open++;
+    const run = this.#runOf(call, true);
+    const { steps, call: earlierSlot } = earlier;
+    run.call = slot;
+    run.after = {
+      slot: earlierSlot.slot,
+      sequence: earlierSlot.sequence,
+      steps: steps.length,
+      open,
+    };
+    call.round = undefined;
+    this.#send(run);
+    return true;
+  }
+
+  /** Called when a call has become the oldest of its connection. */
+  readonly #takeTurn = (call: Call, mayRun: boolean): void => {
+    const run = call.attempt;
+    if (!mayRun || (run === undefined && call.hasLargeBacklog)) this.#leave(call);
+    else if (run === undefined) this.#begin(call);
+    else if (run.isRetry) {
+      call.attempt = undefined;
+      this.#attempt(run);
+    } else if (run.outcome !== undefined) this.#handle(run);
+  };
+
+  /** Gives a call back to the port. The leader has refused its attempt, or will do so. */
+  #leave(call: Call): void {
+    const run = call.attempt;
+    if (run !== undefined && (run.outcome !== undefined || run.isRetry)) this.#release(run);
+    call.done([]);
+  }
+
+  /** Notes the end of a first attempt through a slot. */
+  #ended(run: Run, outcome: DleError | StepsResult): void {
+    let call = run.calls[0]!;
+    if (call.attempt !== run) {
+      this.#release(run);
+      return;
+    }
+    run.outcome = outcome;
+    while (call.previous !== undefined) call = call.previous;
+    if (call.attempt?.outcome !== undefined) this.#handle(call.attempt);
+  }
+
+  /** Goes on with the oldest call, whose first attempt has ended. */
+  #handle(run: Run): void {
+    const { outcome, after, calls } = run;
+    const hasFailed = outcome instanceof DleError;
+    if (hasFailed && calls.some(hasAttemptsBehind)) return;
+    run.outcome = undefined;
+    run.after = undefined;
+    let isInDoubt = false;
+    for (const call of calls) {
+      call.attempt = undefined;
+      if (hasFailed && this.#takeBack(call.next)) isInDoubt = true;
+    }
+    if (!hasFailed) this.#succeed(run, outcome!);
+    else if (outcome.effect === 'unknown') this.#fail(run, outcome);
+    // The entry of a later call may have stored its replies.
+    else if (isInDoubt) this.#fail(run, IN_DOUBT);
+    else if (after === undefined) this.#fail(run, outcome);
+    else {
+      this.#release(run);
+      this.#begin(calls[0]!);
+    }
+  }
+
+  /** Discards the attempts from `call` on. Returns whether one of them may have taken effect. */
+  #takeBack(call: Call | undefined): boolean {
+    const run = call?.attempt;
+    if (run === undefined) return false;
+    const { outcome } = run;
+    const isRefused = outcome instanceof DleError && outcome.effect === 'none';
+    if (!this.#takeBack(call!.next) && isRefused) {
+      this.#release(run);
+      call!.attempt = undefined;
+      return false;
+    }
+    const now = this.#components.patientClock.now();
+    const retry = { isRetry: true, doubt: IN_DOUBT, lostTerm: run.term, failedAt: now, ledAt: now };
+    Object.assign(run, retry, { outcome: undefined, after: undefined });
+    return true;
   }
 
   #attempt(run: Run): void {
@@ -126,7 +274,7 @@ export class CommandRunner {
     });
   }
 
-  #send(run: Run): void {
+  #send(run: Run, round?: ReadRound): void {
     // Only a retry tells what a step of unknown outcome has popped.
     if (run.failedAt !== undefined && run.doubt === undefined && run.isGone?.()) {
       this.#giveUp(run, unavailable('the client has left'));
@@ -139,17 +287,24 @@ export class CommandRunner {
       void this.#withhold(run);
       return;
     }
+    const isFirst = call !== undefined && !run.isRetry && run.failedAt === undefined;
+    const settle: SettleSteps = (error, result) => {
+      if (isFirst) this.#ended(run, error ?? result!);
+      else if (error === undefined) this.#succeed(run, result!);
+      else this.#fail(run, error);
+    };
+    if (isFirst) for (const one of run.calls) one.attempt = run;
     try {
-      commands.run(this.isOutdated ? basicPartOf(run) : run, (error, result) => {
-        if (error === undefined) this.#succeed(run, result!);
-        else this.#fail(run, error);
-      });
+      commands.run(this.isOutdated ? basicPartOf(run) : run, settle, round);
     } catch (thrown) {
-      this.#fail(run, DleError.from(thrown));
+      settle(DleError.from(thrown));
     }
+    if (!isFirst || run.after !== undefined) return;
+    for (const { next, attempt } of run.calls) if (attempt === run) this.#goAhead(next);
   }
 
-  #succeed(run: Run, { replies, rest, slices }: StepsResult): void {
+  #succeed(run: Run, { replies, rest, slices, isLocal = false }: StepsResult): void {
+    run.calls[0]!.hasReadLocally = isLocal;
     this.#release(run);
     if (run.lostTerm !== undefined) this.#suspect(run.steps.slice(replies.length), run.lostTerm);
     if (replies.length > 0) {
@@ -182,7 +337,7 @@ export class CommandRunner {
       // A cold record is no failure: the write of a client that has left runs, as on warm data.
       const failedAt = error.message.includes(NOT_IN_MEMORY.message) ? undefined : now;
       for (const part of run.parts)
-        this.#attempt({ ...this.#runOf(part, true), failedAt, ledAt: now });
+        this.#attempt({ ...this.#runOf(part, true), failedAt, ledAt: waitsSince(part, now) });
       return;
     }
     if (!hasSlot || run.isRetry || !(hasEnded || isWithoutSlot(error))) {
@@ -200,7 +355,8 @@ export class CommandRunner {
     // A removed node keeps the last leader that it knew, and never reaches it again.
     const isRemoved = error.code === 'DLE_MEMBER_REMOVED';
     const hasLeader = !isRemoved && (consensus()?.raft.core.leader ?? 0) !== 0;
-    if (run.failedAt === undefined || (hasLeader && run.doubt !== undefined)) run.ledAt = now;
+    if (hasLeader && run.doubt !== undefined) run.ledAt = now;
+    else if (run.failedAt === undefined) run.ledAt = waitsSince(run.calls[0]!, now);
     run.failedAt ??= now;
     const isInTime =
       now - run.ledAt < waits.leaderMs && now - run.failedAt < waits.unknownOutcomeMs;
@@ -214,6 +370,7 @@ export class CommandRunner {
     if (run.doubt && run.call && !hasEnded && run.steps.some(movesElements)) this.#reportLate(run);
     else this.#release(run, hasEnded);
     const reply = errorReply(run.doubt ?? error);
+    for (const call of run.calls) call.hasFailed = isPassing(error);
     run.done(run.doubt !== undefined || isPassing(error) ? run.steps.map(() => reply) : [reply]);
   }
 
@@ -294,11 +451,8 @@ export class CommandRunner {
     return levelOf(configuration?.configuration) >= REDIS_LEVEL;
   }
 
-  #runOf(
-    { steps, protocol, caller, isGone, late, done }: RedisWrite,
-    wantsSlot: boolean,
-    parts?: readonly RedisWrite[],
-  ): Run {
+  #runOf(write: RedisWrite, wantsSlot: boolean, parts?: readonly Call[]): Run {
+    const { steps, protocol, caller, isGone, late, done } = write;
     return {
       steps,
       protocol,
@@ -306,6 +460,7 @@ export class CommandRunner {
       call: undefined,
       isRetry: false,
       from: undefined,
+      after: undefined,
       wantsSlot,
       failedAt: undefined,
       ledAt: 0,
@@ -317,10 +472,33 @@ export class CommandRunner {
       isGone,
       late,
       parts,
+      calls: parts ?? [write as Call],
+      outcome: undefined,
       // Blocked clients that were woken together keep their order.
       isGroup: parts !== undefined && !isWoken({ steps }),
     };
   }
+}
+
+/** Whether a call in front of this one may change something. */
+function followsWrite({ previous }: Call): boolean {
+  for (let call = previous; call !== undefined; call = call.previous) {
+    if (!call.isRead) return true;
+  }
+  return false;
+}
+
+/** Whether an attempt of a call behind this one has not ended yet. */
+function hasAttemptsBehind({ next }: Call): boolean {
+  for (let call = next; call?.attempt !== undefined; call = call.next) {
+    if (call.attempt.outcome === undefined && !call.attempt.isRetry) return true;
+  }
+  return false;
+}
+
+/** Without a leader, the calls of a connection do not add up their waits. */
+function waitsSince({ followsFailure, queuedAt }: Call, now: number): number {
+  return followsFailure ? queuedAt : now;
 }
 
 /** Returns the first steps, as far as any leader can run them. @throws DleError if there are none */

@@ -18,6 +18,7 @@ import {
   errorReply,
   isReadOnly,
   type RedisPort,
+  type Step,
 } from '@dle/redis';
 import { isListing, listingOf } from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';
@@ -31,6 +32,7 @@ import {
 import type { Consensus } from '../consensus/raft-runner.js';
 import { waitForReadIndex } from '../consensus/read-index.js';
 import type { KeyState, RequestKeys } from '../keyspace/request-keys.js';
+import { OUT_OF_ORDER } from '../redis-steps/call-chains.js';
 import { readReplies, readSteps, writeReplies, writeSteps } from '../redis-steps/encoding.js';
 import { NEEDS_LEADER, RedisKeyspace } from '../redis-steps/redis-keyspace.js';
 import { StepsRehearsal } from '../redis-steps/rehearse-steps.js';
@@ -59,6 +61,12 @@ import { SlicedRead } from './sliced-read.js';
 
 /** An older leader takes commands of this size in one frame. */
 const MAX_UNPARCELED_BYTES = 24 * 1024 * 1024;
+
+/** A request for a read index. The read runs when both this and its turn have come. */
+export interface ReadRound {
+  /** Calls `then` when the node has applied the log up to the read index, or with the failure. */
+  whenConfirmed(then: (error: DleError | undefined) => void): void;
+}
 
 /** Runs the commands of Redis clients: reads at this node, and everything else at the leader. */
 export class Commands implements MemberCommands {
@@ -90,10 +98,11 @@ export class Commands implements MemberCommands {
    *
    * @throws DleError `DLE_UNAVAILABLE`, `DLE_MEMBER_REMOVED`
    */
-  run(whole: StepsCall, settle: SettleSteps): void {
+  run(whole: StepsCall, settle: SettleSteps, round?: ReadRound): void {
     const consensus = this.#consensus();
     const settleMapped: SettleSteps = (error, result) => {
-      if (result?.isLargeRead) this.#readSlices(whole, settleMapped);
+      // Ahead of its turn, a large read gives no replies, and is sent again.
+      if (result?.isLargeRead && whole.after === undefined) this.#readSlices(whole, settleMapped);
       else if (error === undefined) settle(undefined, result);
       // Deferred as in `Responder.fail`.
       else queueMicrotask(() => settle(this.#components.toClientError(error)));
@@ -101,8 +110,28 @@ export class Commands implements MemberCommands {
     const end = whole.steps.findIndex(isListing);
     const call = end > 0 ? { ...whole, steps: whole.steps.slice(0, end) } : whole;
     if (end === 0) this.#list(call, settleMapped);
-    else if (call.call === undefined && onlyReads(call)) this.#read(consensus, call, settleMapped);
+    else if (call.call === undefined && onlyReads(call))
+      this.#read(consensus, call, settleMapped, round);
     else this.#writePaced(consensus, call, settleMapped);
+  }
+
+  /** Asks for a read index, for a read that has to wait for others. */
+  beginRound(consensus: Consensus): ReadRound {
+    const { raft } = consensus;
+    let outcome: [DleError | undefined] | undefined;
+    let waiting: Parameters<ReadRound['whenConfirmed']>[0] | undefined;
+    const end = (error: DleError | undefined): void => {
+      outcome = [error];
+      waiting?.(error);
+    };
+    raft.read(end, 'followerLease');
+    return {
+      whenConfirmed: (then) => {
+        if (this.#components.runningConsensus() !== consensus) then(leaderChanged());
+        else if (outcome === undefined) waiting = then;
+        else then(...outcome);
+      },
+    };
   }
 
   /** Runs commands that another member has forwarded to this one, as the leader. */
@@ -141,6 +170,7 @@ export class Commands implements MemberCommands {
       readsWhole: request.readsWhole || isOutdated,
       memberScale: consensus.transport.peer(node ?? 0)?.report?.memoryScale,
       isGroup: request.isGroup,
+      after: request.after,
       countSubscribers: this.countSubscribers,
     };
     this.running.write(consensus, whole, settle, node);
@@ -253,7 +283,7 @@ export class Commands implements MemberCommands {
     );
   }
 
-  #read(consensus: Consensus, call: StepsCall, settle: SettleSteps): void {
+  #read(consensus: Consensus, call: StepsCall, settle: SettleSteps, round?: ReadRound): void {
     const { raft, replica } = consensus;
     // The read would wait for the old records of keys that others have written.
     if (!raft.isLeader && replica.store.cold.delaysEntries) {
@@ -276,7 +306,7 @@ export class Commands implements MemberCommands {
     };
     const succeed = (run: Run): void => {
       consensus.coordinator.keyStats.addLookups(run.keyspace);
-      settle(undefined, run);
+      settle(undefined, { replies: run.replies, isLargeRead: run.isLargeRead, isLocal: true });
     };
     let rehearsal: StepsRehearsal | undefined;
     const rehearse = (keys: RequestKeys): void => {
@@ -300,11 +330,13 @@ export class Commands implements MemberCommands {
       else succeed(result);
     };
     const { beats } = consensus.transport;
-    raft.read((error) => {
+    const confirmed = (error: DleError | undefined): void => {
       if (error !== undefined) settle(error);
       else if (!beats.holdsBack(call.steps)) whenTime(this.#components, attempt);
       else beats.whenReady(() => whenTime(this.#components, attempt));
-    }, 'followerLease');
+    };
+    if (round !== undefined) round.whenConfirmed(confirmed);
+    else raft.read(confirmed, 'followerLease');
   }
 
   /** Runs the first step of a call, on the state of this moment. */
@@ -376,7 +408,7 @@ export class Commands implements MemberCommands {
     );
   }
 
-  /** A connection has one call at a time, so there is no order to keep. */
+  /** The leader keeps the order of the calls of a connection. */
   #writePaced(consensus: Consensus, call: StepsCall, settle: SettleSteps): void {
     const { largeWrites } = this.#components;
     const bytes = bytesOf(call);
@@ -411,7 +443,10 @@ export class Commands implements MemberCommands {
   }
 
   async #forward(consensus: Consensus, stepsCall: StepsCall): Promise<StepsResult> {
-    const { steps, protocol, caller, call, isRetry } = stepsCall;
+    const { protocol, caller, call, isRetry, after } = stepsCall;
+    const isCurrent = knowsChains(consensus);
+    if (after !== undefined && !isCurrent) throw OUT_OF_ORDER;
+    const steps = isCurrent ? stepsCall.steps : upToBlocking(stepsCall.steps);
     const isOutdated = stepsCall.from !== undefined && isLeaderOutdated(consensus, REDIS_LEVEL);
     const hasParcels = !isLeaderOutdated(consensus, LARGE_STEPS_LEVEL);
     const { forwardedRequests } = this.#components;
@@ -433,7 +468,8 @@ export class Commands implements MemberCommands {
       from: isOutdated ? undefined : stepsCall.from,
       parcel: sent,
       readsWhole: hasParcels ? stepsCall.readsWhole : undefined,
-      isGroup: stepsCall.isGroup && knowsGroups(consensus),
+      isGroup: stepsCall.isGroup && isCurrent,
+      after,
       forwarded: false,
     };
     const waitMs = hasParcels ? 0 : this.#oldLeaderMs;
@@ -454,9 +490,15 @@ export class Commands implements MemberCommands {
   }
 }
 
-/** Releases whose nodes report no health refuse the field `isGroup`. */
-function knowsGroups({ raft, transport }: Consensus): boolean {
-  return transport.peer(raft.core.leader)?.report?.health !== undefined;
+/** Releases whose nodes report no health know neither `isGroup` nor `after` nor `mayBlock`. */
+export function knowsChains({ raft, transport }: Consensus): boolean {
+  return raft.isLeader || transport.peer(raft.core.leader)?.report?.health !== undefined;
+}
+
+/** Returns the steps for a leader that would go on behind a command that has to wait. */
+function upToBlocking(steps: readonly Step[]): readonly Step[] {
+  const end = steps.findIndex(({ mayBlock }) => mayBlock);
+  return end < 0 ? steps : [...steps.slice(0, end), { ...steps[end]!, mayBlock: undefined }];
 }
 
 function leaderChanged(): DleError {

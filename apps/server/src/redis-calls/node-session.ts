@@ -47,6 +47,14 @@ export class NodeSession {
     this.#serve();
   }
 
+  /** Returns a call in the session of `earlier`, if that has a free slot now. */
+  takeBehind({ session }: SessionCall): SessionCall | undefined {
+    const isFree = session === this.#id && this.#waiting.size === 0;
+    // Half of the slots stay for the calls whose turn has come.
+    const isUsual = this.#unused - this.#free.length < MAX_SLOTS / 2;
+    return isFree && isUsual ? this.#nextCall() : undefined;
+  }
+
   /** Frees the slot of a call. `hasEnded`: the cluster does not know its session any more. */
   release({ session, slot }: SessionCall, hasEnded: boolean = false): void {
     if (session !== this.#id) return;

@@ -4,6 +4,7 @@ import type { Answer, Control, Rpc } from '@dle/net';
 import type { SessionCall } from '@dle/protocol';
 import { isUnbounded } from '@dle/redis/internal';
 import type { Consensus } from '../consensus/raft-runner.js';
+import { CallChains, type ChainLink } from '../redis-steps/call-chains.js';
 import { type SettleSteps, type StepsCall, writeAtLeader } from '../redis-steps/steps-write.js';
 import { LARGE_STEPS_LEVEL } from '../shared/level.js';
 
@@ -24,6 +25,7 @@ export interface RunningStepsComponents {
  */
 export class RunningSteps {
   readonly #components: RunningStepsComponents;
+  readonly #chains: CallChains;
   /** The call of this node that the leader of a term has begun and not ended. */
   readonly #byTerm = new Map<number, Pick<SessionCall, 'session' | 'sequence'>>();
   /** At the leader: resolves when the last of these steps has run. */
@@ -31,20 +33,29 @@ export class RunningSteps {
 
   constructor(components: RunningStepsComponents) {
     this.#components = components;
+    this.#chains = new CallChains(components.clock);
   }
 
   /** Does the same as `writeAtLeader`. `node`: the member that has forwarded the call. */
   write(consensus: Consensus, call: StepsCall, settle: SettleSteps, node?: number): void {
     const { beats } = consensus.transport;
+    const { call: slot, isRetry, after } = call;
+    const link = slot && !isRetry ? this.#chains.add(node ?? 0, slot, after) : undefined;
     if (beats.holdsBack(call.steps))
-      beats.whenReady(() => this.#write(consensus, call, settle, node));
-    else this.#write(consensus, call, settle, node);
+      beats.whenReady(() => this.#write(consensus, call, settle, node, link));
+    else this.#write(consensus, call, settle, node, link);
   }
 
-  #write(consensus: Consensus, call: StepsCall, settle: SettleSteps, node?: number): void {
+  #write(
+    consensus: Consensus,
+    call: StepsCall,
+    settle: SettleSteps,
+    node: number | undefined,
+    link: ChainLink | undefined,
+  ): void {
     const end = call.isRetry && call.call ? call.steps.findIndex(isUnbounded) : -1;
     const part = end < 0 ? call : { ...call, steps: call.steps.slice(0, Math.max(end, 1)) };
-    if (end !== 0) writeAtLeader(part, consensus.coordinator.writeParts, settle);
+    if (end !== 0) writeAtLeader(part, consensus.coordinator.writeParts, settle, link);
     else this.#last = this.#last.then(() => this.#writeAlone(consensus, part, settle, node));
   }
 

@@ -85,7 +85,7 @@ export class WriteGroups {
 
   add(write: RedisWrite): void {
     const first = this.#parts[0];
-    if (first !== undefined && !isAlike(first, write)) this.#flush();
+    if (first !== undefined && !isAlike(first, write)) this.flush();
     const bytes = this.#claimKeys(write);
     // The others must not wait with a large write, or share the entry of one that reports keys.
     if (bytes >= thresholds.largeWriteBytes || mayBeginWithLargeRead(write) || reportsKeys(write)) {
@@ -97,7 +97,7 @@ export class WriteGroups {
     this.#bytes += bytes;
     const isFull = this.#steps >= thresholds.groupSteps || this.#bytes >= thresholds.groupBytes;
     if (isFull || isWoken(write)) this.#endsWithTurn = true;
-    if (isFull) this.#flush();
+    if (isFull) this.flush();
     this.#schedule();
   }
 
@@ -109,7 +109,7 @@ export class WriteGroups {
 
   readonly #endTurn = (): void => {
     this.#isScheduled = false;
-    if (this.#endsWithTurn || !this.#waitForMore()) this.#flush();
+    if (this.#endsWithTurn || !this.#waitForMore()) this.flush();
     this.#endsWithTurn = false;
   };
 
@@ -120,7 +120,7 @@ export class WriteGroups {
     const now = this.#clock.now();
     if (now < this.#heldUntil && (this.#running !== undefined || 2 * length < this.#lastSize)) {
       this.#cancelTimer ??= this.#clock.setTimer(
-        () => this.#flush(),
+        () => this.flush(),
         Math.ceil(this.#heldUntil - now),
       );
       return true;
@@ -151,6 +151,8 @@ export class WriteGroups {
     if (this.#parts.length === 0) this.#firstWrite = this.#write;
     let bytes = 0;
     for (const step of steps) {
+      // The steps of the other clients would stop behind it.
+      if (step.mayBlock) return Number.POSITIVE_INFINITY;
       this.#isOnMembers = isOnMembers(step) || this.#isOnLongString?.(step) === true;
       if (!step.isWoken && !visitKeys(step, this.#claim)) return Number.POSITIVE_INFINITY;
       const words = step.commands[0]!;
@@ -167,7 +169,8 @@ export class WriteGroups {
     return owner < this.#firstWrite || owner === this.#write;
   };
 
-  #flush(): void {
+  /** Sends the open group now. */
+  flush(): void {
     const parts = this.#parts;
     const [first] = parts;
     if (first === undefined) return;

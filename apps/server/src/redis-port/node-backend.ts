@@ -1,6 +1,14 @@
 import { type Clock, DleError, type Logger } from '@dle/common';
 import { type Address, type Admission, parseAddress } from '@dle/net';
-import type { Backend, Command, Endpoint, Following, TopicKind, Watch } from '@dle/redis';
+import type {
+  Backend,
+  Command,
+  Endpoint,
+  Following,
+  QueuedCall,
+  TopicKind,
+  Watch,
+} from '@dle/redis';
 import { errorReply } from '@dle/redis';
 import { hasEvents } from '@dle/redis/internal';
 import type { Access, Caller, ReadableState } from '../access/access.js';
@@ -127,14 +135,28 @@ export class NodeBackend implements Backend {
     );
   }
 
+  enqueue(
+    ...[steps, options, done, after]: Parameters<NonNullable<Backend['enqueue']>>
+  ): QueuedCall | undefined {
+    if (this.hasClock) return this.#runner.run(steps, options, done, after);
+    this.run(steps, options, done);
+    return undefined;
+  }
+
   watch(keys: readonly Uint8Array[], caller: object, database: number = 0): Promise<Watch> {
     return this.#withLeader(() =>
       this.#components.commands.watch(keys, caller as Caller, database),
     );
   }
 
-  observe(key: Uint8Array, database: number, changed: (mayExist: boolean) => void): Watch {
-    return this.#components.observed.observe(onlyKey(databaseKey(database, key)), changed);
+  observe(
+    ...[key, database, changed, pending]: Parameters<NonNullable<Backend['observe']>>
+  ): Watch {
+    const follow = (): void => {
+      pending?.();
+      this.#runner.flush();
+    };
+    return this.#components.observed.observe(onlyKey(databaseKey(database, key)), changed, follow);
   }
 
   follow(changed: Parameters<typeof followKeys>[1]): Following {

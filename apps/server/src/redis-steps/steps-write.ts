@@ -1,6 +1,6 @@
 import { DleError, equalBytes, MAX_VALUE_BYTES } from '@dle/common';
 import type { MemoryScale } from '@dle/common/internal';
-import type { SessionCall } from '@dle/protocol';
+import type { EarlierCall, SessionCall } from '@dle/protocol';
 import {
   abortedReply,
   errorReply,
@@ -10,19 +10,27 @@ import {
   type ReplyRest,
   type Step,
 } from '@dle/redis';
-import { checkReplyFits, hasScript, isFlush, readInSlices } from '@dle/redis/internal';
+import { checkReplyFits, hasBlocked, hasScript, isFlush, readInSlices } from '@dle/redis/internal';
 import { NOT_IN_MEMORY } from '@dle/storage/internal';
 import type { Caller } from '../access/access.js';
 import type { Permissions } from '../access/permissions.js';
 import type { WriteParts } from '../coordination/coordinator.js';
 import type { RequestKeys } from '../keyspace/request-keys.js';
-import { keepBytes, keepOverflow, overflowOf, type Slot, slotOf } from '../sessions/slots.js';
+import {
+  keepBytes,
+  keepOverflow,
+  overflowOf,
+  type Slot,
+  slotOf,
+  slotUnlessReused,
+} from '../sessions/slots.js';
 import { unavailable } from '../shared/errors.js';
 import { thresholds } from '../shared/thresholds.js';
 import { type Batch, EntryDraft, type Write } from '../state/batch.js';
 import { LargeDraft, needsUpgrade } from '../state/large-draft.js';
 import { isUnreadable, type LatestState } from '../state/latest-state.js';
 import { FLUSH_KEY } from '../state/system-keys.js';
+import type { ChainLink } from './call-chains.js';
 import { joinReplies, readReplies } from './encoding.js';
 import { type LeaderParts, RedisKeyspace } from './redis-keyspace.js';
 import { StepsRehearsal } from './rehearse-steps.js';
@@ -54,6 +62,8 @@ export interface StepsCall {
   readonly memberScale?: MemoryScale | undefined;
   /** Whether the steps are those of several clients. None of them waits for the disk here. */
   readonly isGroup?: boolean | undefined;
+  /** The call in front of this one, if that has no answer yet. See `CallChains`. */
+  readonly after?: EarlierCall | undefined;
   readonly countSubscribers: LeaderParts['countSubscribers'];
   /** Called at the leader when the steps have run, before their entry is committed. */
   readonly evaluated?: (() => void) | undefined;
@@ -66,6 +76,8 @@ export interface StepsResult {
   readonly rest?: Uint8Array | undefined;
   /** Without a reply: the first step is a large read, which the node of the client runs in slices. */
   readonly isLargeRead?: boolean | undefined;
+  /** Whether the steps have only read the applied state of this node. */
+  readonly isLocal?: boolean | undefined;
   /** The rest of the reply of such a read. */
   readonly slices?: ReplyRest | undefined;
 }
@@ -151,6 +163,7 @@ export function runSteps(
     bytes += reply.length;
     replies.push(reply);
     if (keys.version !== version) changing = replies.length;
+    if (step.mayBlock && hasBlocked(steps, replies)) break;
   }
   keys.work.whenLong = undefined;
   return { replies, keyspace, changing };
@@ -175,8 +188,13 @@ function refused(error: DleError): Run {
 }
 
 /** Runs the first steps of a call at the leader, after the writes that wait already. */
-export function writeAtLeader(call: StepsCall, parts: WriteParts, settle: SettleSteps): void {
-  parts.push(new StepsWrite(call, parts, settle));
+export function writeAtLeader(
+  call: StepsCall,
+  parts: WriteParts,
+  settle: SettleSteps,
+  link?: ChainLink,
+): void {
+  parts.push(new StepsWrite(call, parts, settle, link));
 }
 
 /** Runs the first steps of a call at the leader. They take effect together with their slot. */
@@ -184,13 +202,20 @@ class StepsWrite implements Write {
   isRead = false;
   readonly #components: WriteParts;
   readonly #settle: SettleSteps;
+  readonly #link: ChainLink | undefined;
   #call: StepsCall;
   #result: StepsResult | undefined;
   #rehearsal: StepsRehearsal | undefined;
   #hasCleared = false;
   #clearsLittle = false;
 
-  constructor(call: StepsCall, components: WriteParts, settle: SettleSteps) {
+  constructor(
+    call: StepsCall,
+    components: WriteParts,
+    settle: SettleSteps,
+    link: ChainLink | undefined,
+  ) {
+    this.#link = link;
     this.#call = call;
     this.#components = components;
     this.#settle = settle;
@@ -222,7 +247,8 @@ class StepsWrite implements Write {
   }
 
   #evaluate(batch: Batch): void {
-    const { caller, call, from } = this.#call;
+    const { caller, call, from, after } = this.#call;
+    this.#link?.begin(after, batch.term);
     const slot = call && slotOf(batch.state, call);
     // Before the caller is checked: the steps have run, even if its token was revoked meanwhile.
     if (slot?.kept !== undefined) {
@@ -241,6 +267,7 @@ class StepsWrite implements Write {
 
   settle(error: DleError | undefined): void {
     const { steps, call } = this.#call;
+    if (error !== undefined) this.#link?.break();
     const isDiskFull = error?.code === 'DLE_DISK_FULL' && error.effect === 'none';
     // The node of a call with a slot sends it again without one.
     if (!isDiskFull || call !== undefined) this.#settle(error, this.#result);
@@ -295,7 +322,9 @@ class StepsWrite implements Write {
     // A key that was put and deleted again has no record, but `WATCH` needs an entry to see it.
     const hasChanges = !draft.isEmpty || (run.keyspace?.keys.changed ?? 0) > 0;
     // Without a change, the slot only keeps an earlier copy of the call from running later.
-    if (slot !== undefined && (isRetry || hasChanges)) {
+    const isKept = slot !== undefined && (isRetry || hasChanges);
+    if (isKept) {
+      if (this.#call.after !== undefined) this.#keepEarlierCalls(draft, state);
       const kept = keptOf(run);
       const last = kept.length - 1;
       // What a pop or `GETDEL` returns is nowhere else.
@@ -306,8 +335,21 @@ class StepsWrite implements Write {
     }
     if (!draft.isEmpty) batch.add(draft);
     this.isRead = run.keyspace?.hasRunWrite === false;
+    // The pops of blocked clients at this node then join the queue, and so the same batch.
+    const announce = this.#components.observed.announcerOf(draft.open);
+    if (announce !== undefined) batch.evaluateNext({ evaluate: announce, settle: () => {} });
+    if (!hasBlocked(this.#call.steps, run.replies)) {
+      this.#link?.end(batch.term, run.replies, isKept ? run.changing : undefined);
+    }
     this.#components.keyStats.addLookups(run.keyspace);
     this.#result = { replies: run.replies, rest: run.rest, isLargeRead: run.isLargeRead };
+  }
+
+  #keepEarlierCalls(draft: EntryDraft, state: LatestState): void {
+    for (const { call, replies } of this.#link!.unkeptCalls()) {
+      const slot = slotUnlessReused(state, call);
+      if (slot) keepBytes(this.#components.sessions, draft, slot, call, joinReplies(replies));
+    }
   }
 
   #keepFirstStep(): void {

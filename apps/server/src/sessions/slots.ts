@@ -46,6 +46,14 @@ export function slotOf(state: LatestState, call: SessionCall): Slot {
   return { key, isNew: false, kept: { revision: index, outcome: value.subarray(HEADER_BYTES) } };
 }
 
+/** Returns the slot of a call whose session lives. Undefined if a later call has used it. */
+export function slotUnlessReused(state: LatestState, call: SessionCall): Slot | undefined {
+  const key = slotKey(call.session, call.slot);
+  const found = state.read(key);
+  if (found !== undefined && decodeNumber(found.value) > call.sequence) return undefined;
+  return { key, isNew: found === undefined, kept: undefined };
+}
+
 /** In a rehearsal: expects what `slotOf` reads. */
 export function expectSlot(keys: RequestKeys, { session, slot }: SessionCall): void {
   keys.expect(sessionKey(session), true);

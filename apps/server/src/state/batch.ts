@@ -74,7 +74,7 @@ export class EntryDraft {
   /** The limit for the keys of clients. */
   maxKeys: number = MAX_CALL_KEYS;
   /** The records that are not encoded yet. */
-  protected readonly open: DraftRecord[] = [];
+  readonly open: DraftRecord[] = [];
   /** Whether the next record counts against the limits of the call. */
   protected isCounting = true;
   readonly #isBounded: boolean;

@@ -1,7 +1,7 @@
 import type { Command, Protocol, Step } from '../backend.js';
 import type { Keyspace } from '../keyspace.js';
 import { unknownCommand, wrongArity } from '../protocol/errors.js';
-import { arrayReply } from '../protocol/replies.js';
+import { arrayReply, isNull } from '../protocol/replies.js';
 import { checkReplyLength } from '../protocol/reply-list.js';
 import { isWord } from '../protocol/words.js';
 import { Refusal } from './access.js';
@@ -178,6 +178,12 @@ const PATCHING_COMMANDS = new Set(['setbit', 'bitfield', 'setrange', 'append']);
 /** Whether the step is a single command that changes a part of the string under its first key. */
 export function isOnPart({ commands, isTransaction }: Step): boolean {
   return !isTransaction && PATCHING_COMMANDS.has(KEY_COMMANDS.find(commands[0]![0]!)?.name ?? '');
+}
+
+/** Whether the last of `replies` is that of a step with `mayBlock` that has to wait. */
+export function hasBlocked(steps: readonly Step[], replies: readonly Uint8Array[]): boolean {
+  const last = replies.length - 1;
+  return last >= 0 && steps[last]?.mayBlock === true && isNull(replies[last]!);
 }
 
 /** Whether no command of the step can change anything. */

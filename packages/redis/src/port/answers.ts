@@ -1,5 +1,7 @@
+import { DleError } from '@dle/common';
 import type { Sliced } from '@dle/common/internal';
 import type { Step } from '../backend.js';
+import { errorReply } from '../protocol/errors.js';
 
 /** What follows when all earlier commands of the client have been answered. */
 export type Later = () => Uint8Array | Promise<Uint8Array>;
@@ -21,6 +23,11 @@ export type Answer = Uint8Array | Step | Later | PortWork | Message;
 
 export function isStep(answer: Answer): answer is Step {
   return 'commands' in answer;
+}
+
+/** Returns the reply for an unexpected error. */
+export function failure(error: unknown): Uint8Array {
+  return errorReply(DleError.from(error));
 }
 
 /** Whether the answer has to wait for those of all earlier commands. */

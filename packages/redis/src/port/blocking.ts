@@ -2,10 +2,11 @@ import { EMPTY_BYTES } from '@dle/common';
 import { nextTurn } from '@dle/common/internal';
 import type { Command, Step } from '../backend.js';
 import type { Wait } from '../commands/command.js';
+import { KEY_COMMANDS } from '../commands/run-step.js';
 import { isPassing } from '../protocol/errors.js';
 import { errorMessage, isNull, nullArrayReply } from '../protocol/replies.js';
 import { splitArray } from '../protocol/split-array.js';
-import type { Answer } from './answers.js';
+import type { Answer, Later } from './answers.js';
 import { type PortClient, stepOf } from './client.js';
 import { NAME_OVERHEAD } from './names.js';
 import { BACKOFF_MS } from './returns.js';
@@ -18,17 +19,39 @@ const NOT_SUPPORTED = errorMessage('ERR DLE_UNSUPPORTED this store has no blocki
 /** Timers cannot be longer than about 24 days. */
 const MAX_TIMER_MS = 2 ** 30;
 
-/** Answers a blocking command outside a transaction. */
+/**
+ * Answers a blocking command outside a transaction. In a pipeline it is an ordinary step at first,
+ * so that the commands around it share its commit. It must not pass clients that wait already.
+ */
 export function block(words: Command, wait: Wait, client: PortClient): Answer {
-  if (client.port.backend.observe === undefined) return NOT_SUPPORTED;
+  const { link, port, database } = client;
+  if (port.backend.observe === undefined) return NOT_SUPPORTED;
   if (wait.keys.length > MAX_KEYS) return TOO_MANY_KEYS;
+  const isStep =
+    link.isInPipeline &&
+    port.backend.enqueue !== undefined &&
+    wait.pin === undefined &&
+    client.tracker === undefined &&
+    !link.isGone &&
+    !port.waiters.hasAny(wait.keys, database);
+  const step = stepOf(words, database);
+  return isStep ? { ...step, mayBlock: true } : waitFor(step, wait, client);
+}
+
+/** Answers a step with `mayBlock` that has found nothing. */
+export function blockAfterAttempt(step: Step, client: PortClient): Later {
+  const words = step.commands[0]!;
+  return waitFor(step, KEY_COMMANDS.find(words[0]!)!.waits!(words)!, client);
+}
+
+function waitFor({ commands, database = 0 }: Step, wait: Wait, client: PortClient): Later {
   return () => {
     const overhead = NAME_OVERHEAD + (wait.group?.length ?? 0);
     const bytes = wait.keys.reduce((sum, { length }) => sum + 2 * (length + overhead), 0);
     const refusal = client.link.refusalOf(bytes);
     if (refusal !== undefined) return refusal;
     client.runningBytes += bytes;
-    return new BlockingCall(wait, client).run(words);
+    return new BlockingCall(wait, client, database).run(commands[0]!);
   };
 }
 
@@ -37,6 +60,7 @@ export async function withWaiter(
   client: PortClient,
   waiter: Waiter,
   wait: () => Promise<Uint8Array>,
+  database: number = client.database,
 ): Promise<Uint8Array> {
   const { waiters, clock } = client.port;
   if (waiters.isClosed || client.isLeaving || client.link.isGone) return leave(client);
@@ -50,7 +74,7 @@ export async function withWaiter(
   client.waiter = waiter;
   try {
     if (Number.isFinite(deadline)) checkTime();
-    waiters.add(waiter, client.database);
+    waiters.add(waiter, database);
     const reply = await wait();
     return reply.length === 0 ? leave(client) : reply;
   } finally {
@@ -74,25 +98,29 @@ function leave(client: PortClient): Uint8Array {
 class BlockingCall {
   readonly #client: PortClient;
   readonly #waiter: Waiter;
+  readonly #database: number;
   #lastStep: Step | undefined;
 
-  constructor(wait: Wait, client: PortClient) {
+  constructor(wait: Wait, client: PortClient, database: number) {
     this.#client = client;
+    this.#database = database;
     this.#waiter = new Waiter(wait);
   }
 
   run(words: Command): Promise<Uint8Array> {
     const client = this.#client;
-    return withWaiter(client, this.#waiter, async () => {
+    const wait = async (): Promise<Uint8Array> => {
       const reply = await this.#attemptUntilEnd(words);
       if (!client.link.isGone) return reply;
       await client.giveBack([this.#lastStep!], client.caller!, [reply]);
       return EMPTY_BYTES;
-    });
+    };
+    return withWaiter(client, this.#waiter, wait, this.#database);
   }
 
   async #attemptUntilEnd(sent: Command): Promise<Uint8Array> {
-    const { link, port, database } = this.#client;
+    const { link, port } = this.#client;
+    const database = this.#database;
     const waiter = this.#waiter;
     const words = waiter.wait.pin === undefined ? sent : await this.#pin(waiter.wait.pin);
     if (words instanceof Uint8Array) return words;
@@ -100,14 +128,27 @@ class BlockingCall {
     if (!isNull(first)) return first;
     port.waiters.block(waiter);
     const step = { ...stepOf(words, database), isWoken: true };
+    let attempt: Promise<Uint8Array> | undefined;
+    const begin = (): Promise<Uint8Array> => {
+      link.endWait();
+      waiter.isWoken = false;
+      return this.#attempt(step);
+    };
+    waiter.attemptNow = () => {
+      waiter.isEarly = true;
+      attempt = begin();
+    };
     for (;;) {
       link.beginWait();
       await waiter.next();
-      if (!link.host.hasTime(link.host.now())) await nextTurn(link.host);
-      link.endWait();
-      if (waiter.end !== undefined) return waiter.end;
-      waiter.isWoken = false;
-      const reply = await this.#attempt(step);
+      if (attempt === undefined && !link.host.hasTime(link.host.now())) await nextTurn(link.host);
+      if (attempt === undefined && waiter.end !== undefined) {
+        link.endWait();
+        return waiter.end;
+      }
+      const reply = await (attempt ?? begin());
+      attempt = undefined;
+      waiter.isEarly = false;
       if (isPassing(reply)) port.clock.setTimer(() => port.waiters.retry(waiter), BACKOFF_MS);
       else if (!isNull(reply)) return reply;
       else if (!waiter.isWoken) waiter.wokenIn.clear();
@@ -117,8 +158,7 @@ class BlockingCall {
 
   /** Returns the words to wait with, or an error reply. */
   async #pin({ commands, words }: NonNullable<Wait['pin']>): Promise<Command | Uint8Array> {
-    const { database } = this.#client;
-    const step = { commands, isTransaction: true, watches: [], database };
+    const step = { commands, isTransaction: true, watches: [], database: this.#database };
     const replies = splitArray(await this.#attempt(step));
     return replies instanceof Uint8Array ? replies : words(replies);
   }

@@ -5,6 +5,7 @@ import {
   type Caller,
   type Command,
   type Protocol,
+  type QueuedCall,
   REPORTS_CALLS,
   REPORTS_EXPIRY,
   type ReplyRest,
@@ -25,7 +26,7 @@ import type { Masters } from './masters.js';
 import type { Monitors } from './monitors.js';
 import { Names } from './names.js';
 import type { Pause } from './pause.js';
-import { publishAttached } from './publishing.js';
+import { Outbox, publishAttached } from './publishing.js';
 import type { QueuedSubscriptions } from './queued-subscriptions.js';
 import type { Returns } from './returns.js';
 import type { ScanCursors } from './scan-cursors.js';
@@ -89,6 +90,8 @@ export interface Link {
   readonly isGone: boolean;
   /** Whether the client has sent a command as a line of text. */
   readonly hasSentInline: boolean;
+  /** Whether other commands are in front of the newest one, or have arrived behind it. */
+  readonly isInPipeline: boolean;
   /** Called whenever a blocking command begins to wait. */
   beginWait(): void;
   /** Called whenever it goes on. The time before does not count in the metrics. */
@@ -106,6 +109,16 @@ export interface Link {
   delayOutput(ready: Promise<unknown>): void;
   /** Returns an error reply if there is no memory for `bytes` more. */
   refusalOf(bytes: number): Uint8Array | undefined;
+}
+
+/** Follows the steps of one call. */
+export interface CallListener {
+  /** Called when the backend has answered. The replies may still have messages and notes. */
+  ran?(replies: readonly Uint8Array[], rest: ReplyRest | undefined): void;
+  /** Called directly afterwards, whenever the messages of `count` more steps are in the outbox. */
+  passed?(count: number): void;
+  /** Called when the replies may be sent. With `rest`, the last one is only the beginning of one. */
+  done(replies: readonly Uint8Array[], rest?: ReplyRest): void;
 }
 
 /** Long lists of channels, keys and clients are handled in parts of this size. */
@@ -177,6 +190,7 @@ export class PortClient implements Subscriber {
   /** Sends what the client has not asked for. */
   readonly push: (message: Uint8Array) => void;
   #watches: Watch[] = [];
+  #outbox: Outbox | undefined;
 
   constructor(port: PortState, id: number, addresses: Addresses, link: Link) {
     this.port = port;
@@ -195,6 +209,16 @@ export class PortClient implements Subscriber {
     const texts = this.name.length + this.libraryName.length + this.libraryVersion.length;
     const more = (this.transaction?.bytes ?? 0) + (this.tracker?.bytes ?? 0);
     return names + texts + this.runningBytes + more;
+  }
+
+  get outbox(): Outbox {
+    this.#outbox ??= new Outbox(this.port);
+    return this.#outbox;
+  }
+
+  /** Whether a call would reach the backend at once, and so can follow one that is in flight. */
+  get passesCallsAtOnce(): boolean {
+    return this.port.pause.mode === undefined && this.port.subscriptions.starting === undefined;
   }
 
   get isAdmin(): boolean {
@@ -302,27 +326,50 @@ export class PortClient implements Subscriber {
 
   /** Runs steps, closes their watches, and calls `done` with the replies. Some may be left. */
   run(steps: readonly Step[], done: (replies: readonly Uint8Array[]) => void): void {
-    this.runInSlices(steps, (replies, rest) => {
-      for (const { runMs = 0 } of steps) this.work.runMs += runMs;
-      if (rest === undefined) done(replies);
-      else void Promise.resolve(this.port.wholeReads.run(withRest(replies, rest))).then(done);
+    this.enqueue(steps, undefined, {
+      done: (replies, rest) => {
+        for (const { runMs = 0 } of steps) this.work.runMs += runMs;
+        this.#join(replies, rest, done);
+      },
     });
   }
 
-  /** Does the same. With `rest`, the last reply is only the beginning of one. */
-  runInSlices(
+  /** Does the same behind the call `after`: see `Backend.enqueue`. */
+  enqueue(
     steps: readonly Step[],
-    done: (replies: readonly Uint8Array[], rest?: ReplyRest) => void,
-  ): void {
+    after: QueuedCall | undefined,
+    listener: CallListener,
+  ): QueuedCall | undefined {
     const { subscriptions, backend } = this.port;
     // A subscriber that came first gets the events of this write, so its revision must be earlier.
     const { starting } = subscriptions;
     if (starting === undefined || backend.eventFlags === '' || steps.every(isReadOnly)) {
-      this.#run(steps, done);
-    } else void starting.then(() => this.#run(steps, done));
+      return this.#run(steps, after, listener);
+    }
+    void starting.then(() => this.#run(steps, after, listener));
+    return undefined;
   }
 
-  #run(steps: readonly Step[], done: Parameters<Backend['run']>[2]): void {
+  #join(
+    replies: readonly Uint8Array[],
+    rest: ReplyRest | undefined,
+    done: (replies: readonly Uint8Array[]) => void,
+  ): void {
+    if (rest === undefined) done(replies);
+    else void Promise.resolve(this.port.wholeReads.run(withRest(replies, rest))).then(done);
+  }
+
+  /** A reply that the client does not want cannot be left out in slices. */
+  #end(listener: CallListener, replies: readonly Uint8Array[], rest: ReplyRest | undefined): void {
+    if (rest === undefined || this.replyMode === 'on') listener.done(replies, rest);
+    else this.#join(replies, rest, listener.done);
+  }
+
+  #run(
+    steps: readonly Step[],
+    after: QueuedCall | undefined,
+    listener: CallListener,
+  ): QueuedCall | undefined {
     const { protocol, caller, tracker } = this;
     const { monitors, backend } = this.port;
     for (const step of steps) {
@@ -333,7 +380,7 @@ export class PortClient implements Subscriber {
     const options = { protocol, caller: caller!, isGone: this.#isGone, late: this.giveBack };
     // When the replies come, the steps have left the caches of the CPU.
     const hasWatchesOrFlush = steps.some(hasWatchOrFlush);
-    this.port.pause.run(tracker?.begin(steps) ?? steps, options, (replies, rest) => {
+    const answered: CallListener['done'] = (replies, rest) => {
       for (let at = 0; hasWatchesOrFlush && at < replies.length; at++) {
         const { watches, commands } = steps[at]!;
         for (const watch of watches) watch.close();
@@ -341,11 +388,15 @@ export class PortClient implements Subscriber {
           if (isFlush(words[0]!) && !hasFailed(replies[at]!)) this.#logFlush(words[0]!, caller!);
         }
       }
+      listener.ran?.(replies, rest);
       const isBare = !replies.some(hasMessages);
-      if (isBare && tracker === undefined) return done(replies, rest);
+      if (isBare) listener.passed?.(replies.length);
+      if (isBare && tracker === undefined) return this.#end(listener, replies, rest);
       const notes: StepNote[] = [];
-      const end = (bare: readonly Uint8Array[]): void =>
-        tracker === undefined ? done(bare) : tracker.end(notes, () => done(bare, rest));
+      const end = (bare: readonly Uint8Array[]): void => {
+        if (tracker === undefined) this.#end(listener, bare, rest);
+        else tracker.end(notes, () => this.#end(listener, bare, rest));
+      };
       if (isBare) return end(replies);
       this.link.holdMessages();
       const noted = (note: StepNote): void => {
@@ -357,8 +408,10 @@ export class PortClient implements Subscriber {
           this.port.monitors.show(database![0]!, 'lua', words);
         }
       };
-      void publishAttached(this.port, replies, noted).then(end);
-    });
+      void publishAttached(this.outbox, replies, noted, () => listener.passed?.(1)).then(end);
+    };
+    const call = this.port.pause.run(tracker?.begin(steps) ?? steps, options, answered, after);
+    return tracker === undefined ? call : undefined;
   }
 
   #logFlush(name: Uint8Array, caller: Caller): void {

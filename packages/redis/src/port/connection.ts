@@ -1,7 +1,6 @@
 import { DleError, EMPTY_BYTES } from '@dle/common';
 import { memoryScale, pooledBytes, sleep } from '@dle/common/internal';
-import type { Command, ReplyRest, Step } from '../backend.js';
-import { isPop } from '../commands/give-back.js';
+import type { Command, ReplyRest } from '../backend.js';
 import { hasScript, isReadOnly } from '../commands/run-step.js';
 import { errorReply } from '../protocol/errors.js';
 import { errorMessage } from '../protocol/replies.js';
@@ -13,7 +12,8 @@ import {
 } from '../protocol/request-parser.js';
 import { thresholds } from '../thresholds.js';
 import { answer } from './answer.js';
-import { type Answer, isLater, isStep, Message, type PortWork, workOf } from './answers.js';
+import { type Answer, failure, isLater, isStep, type PortWork, workOf } from './answers.js';
+import { blockAfterAttempt } from './blocking.js';
 import type { Buffers, Link, PortClient } from './client.js';
 import {
   ALWAYS_ALLOWED_BYTES,
@@ -22,6 +22,7 @@ import {
   type PortHost,
 } from './host.js';
 import { Output } from './output.js';
+import { Burst, Pipeline, type PipelineOwner } from './pipeline.js';
 import type { PortSocket } from './port-socket.js';
 import { QueuedSubscriptions } from './queued-subscriptions.js';
 import { Tally } from './tally.js';
@@ -65,16 +66,14 @@ const RESET_MS = 50;
 /** The commands of the port that send messages or count subscribers, and can be `PortWork`. */
 const PUBLISHING_WORK = /^(s?publish|pubsub|exec)/;
 
-/** Takes the place of a reply that the backend will give. */
-const PENDING = new Uint8Array(0);
 const NOWHERE = Number.POSITIVE_INFINITY;
 
 /**
  * Reads commands from a socket and writes their replies in the same order. Commands that have
- * arrived together go to the backend together. At most one such run is in flight, and what arrives
- * meanwhile joins the next one. All this takes its time and memory from the host.
+ * arrived together enter the `Pipeline` together. One that the port answers from the state of the
+ * cluster waits until the pipeline is empty. All this takes its time and memory from the host.
  */
-export class Connection implements HostedConnection, Link {
+export class Connection implements HostedConnection, Link, PipelineOwner {
   readonly client: PortClient;
   readonly host: PortHost;
   readonly memory: ConnectionMemory;
@@ -83,28 +82,29 @@ export class Connection implements HostedConnection, Link {
   readonly #tally: Tally;
   readonly #parser = new RequestParser();
   readonly #queued: QueuedSubscriptions;
-  /** The replies of the present run, with `PENDING` for those of its steps. */
-  #replies: Uint8Array[] = [];
-  #steps: Step[] = [];
-  /** Messages at the beginning of the run. They are sent before its steps run. */
-  #messages: Message[] = [];
-  /** A message that is sent when all commands before it are answered. */
-  #nextMessage: Message | undefined;
-  /** A command that runs when all before it are answered. */
+  readonly #pipeline: Pipeline;
+  /** The commands that are being taken from the parser. */
+  #burst: Burst | undefined;
+  /** A command that runs when all before it are answered, and when it was taken. */
   #work: PortWork | undefined;
+  #workBeganAt = 0;
+  /** The wait of `Pipeline.blocked`. */
+  #blocked: PortWork | undefined;
   /** The rest of a reply whose beginning is sent. */
   #rest: ReplyRest | undefined;
   /** Messages that have to wait for the end of a reply. */
   #held: { readonly messages: Uint8Array[]; bytes: number } | undefined;
 
   /** Words are views of the received bytes. From these positions on, they keep them in memory. */
-  #runFrom = NOWHERE;
+  #workFrom = NOWHERE;
   #transactionFrom = NOWHERE;
   #transaction: TransactionQueue | undefined;
 
   #isAdvancing = false;
-  /** Whether commands are running. */
-  #isBusy = false;
+  /** Whether it waits for a promise, and begins nothing meanwhile. */
+  #isSuspended = false;
+  /** Whether replies that are known will be written by a callback. */
+  #isReplyDue = false;
   /** Whether it waits for a later turn of the event loop. */
   #isPostponed = false;
   /** Whether the parser may have another command. */
@@ -123,8 +123,6 @@ export class Connection implements HostedConnection, Link {
   #hasDiscarded = false;
   /** So many bytes of the next reply are written already. */
   #sentBytes = 0;
-  /** The replies of pops that an error has replaced. Their elements have gone back. */
-  #replaced: WeakSet<Uint8Array> | undefined;
 
   constructor(socket: PortSocket, host: PortHost, clientOf: (link: Link) => PortClient) {
     this.#socket = socket;
@@ -132,6 +130,7 @@ export class Connection implements HostedConnection, Link {
     this.client = clientOf(this);
     this.memory = host.open(this);
     this.#tally = new Tally(host, this.client);
+    this.#pipeline = new Pipeline(this.client, this.#tally, this);
     const { queued, clock } = this.client.port;
     this.#queued = new QueuedSubscriptions(queued, this.#parser, clock);
     const taken = (): void => {
@@ -178,6 +177,10 @@ export class Connection implements HostedConnection, Link {
     return this.#parser.hasSentInline;
   }
 
+  get isInPipeline(): boolean {
+    return this.#pipeline.length + this.#burst!.replies.length + this.#parser.waitingBytes > 0;
+  }
+
   get isOpen(): boolean {
     return this.#socket.writable;
   }
@@ -203,7 +206,23 @@ export class Connection implements HostedConnection, Link {
   }
 
   endWait(): void {
-    this.#tally.restart();
+    this.#workBeganAt = this.host.now();
+    this.#pipeline.restart(this.#workBeganAt);
+  }
+
+  hasRoomFor(bytes: number): boolean {
+    return this.#hasRoom(bytes, true);
+  }
+
+  answered(isStuck: boolean): void {
+    if (isStuck && !this.#isPostponed) this.#postpone();
+    if (this.#isReplyDue) return;
+    // The bursts of one commit are answered in one loop, and their replies can share a write.
+    if (this.#pipeline.length > 1) this.#replyAfter(Promise.resolve());
+    else {
+      this.#reply();
+      this.#advance();
+    }
   }
 
   close(): void {
@@ -296,10 +315,15 @@ export class Connection implements HostedConnection, Link {
     socket.destroy();
   }
 
+  /** Whether it goes on by itself, when commands or messages have their replies. */
+  get #isBusy(): boolean {
+    return this.#isSuspended || this.#isReplyDue || this.#pipeline.isBusy;
+  }
+
   /** Whether commands were taken from the parser and are not answered yet. */
   #isRunning(): boolean {
-    const isAnswering = this.#replies.length > 0 || this.#rest !== undefined;
-    return isAnswering || this.#work !== undefined || this.#nextMessage !== undefined;
+    const isAnswering = this.#pipeline.length > 0 || this.#rest !== undefined;
+    return isAnswering || this.#work !== undefined || this.#burst !== undefined;
   }
 
   /** Whether the memory is that of one command or transaction, and not of a pipeline. */
@@ -332,8 +356,9 @@ export class Connection implements HostedConnection, Link {
     if (this.#isAdvancing) return;
     this.#isAdvancing = true;
     // Without a connection, the commands that are left must not run: `MULTI` is forgotten already.
-    while (!this.#isBusy && !this.#isPostponed && this.#socket.writable && !this.#isFull()) {
-      if (this.#isFinished) break;
+    while (!this.#isSuspended && !this.#isPostponed && this.#socket.writable && !this.#isFull()) {
+      if (this.#isFinished || this.#isReplyDue) break;
+      if (this.#pipeline.isBusy && !this.#canOverlap()) break;
       if (!this.#hasInput && !this.#isRunning()) {
         if (this.#hasEnded && !this.#waitForOutput()) this.#socket.end();
         break;
@@ -348,25 +373,34 @@ export class Connection implements HostedConnection, Link {
     else this.#regulate();
   }
 
+  /** Whether further commands can begin while earlier ones are in flight. */
+  #canOverlap(): boolean {
+    const pipeline = this.#pipeline;
+    if (this.#rest !== undefined) return true;
+    if (this.#finished !== undefined) return false;
+    if (pipeline.next !== undefined) return true;
+    if (!this.#hasInput || this.#work !== undefined || !pipeline.hasRoom) return false;
+    const bytes = this.#parser.position - pipeline.from;
+    return bytes < thresholds.bytesInFlight && this.#hasRoom(0, false);
+  }
+
   #proceed(now: number): void {
+    const pipeline = this.#pipeline;
     if (this.#rest !== undefined) {
       this.#sendSlice(this.#rest, now);
       return;
     }
-    if (this.#replies.length === 0 && this.#work === undefined) {
+    const { blocked } = pipeline;
+    if (blocked === undefined && pipeline.next === undefined && this.#work === undefined) {
       this.#collect(now);
       if (this.client.port.queued.size > 0 && this.#waitForSubscriptions()) return;
     }
     if (this.#output.delay !== undefined && !this.#passesDelay() && this.#waitForOutput()) return;
-    if (this.#messages.length > 0) {
-      this.#wait(this.#sendMessages());
-    } else if (this.#steps.length > 0) {
-      this.#isBusy = true;
-      if (this.client.replyMode === 'on') this.client.runInSlices(this.#steps, this.#takeResults);
-      else this.client.run(this.#steps, this.#takeResults);
-    } else if (this.#replies.length > 0) {
-      this.#send(this.#replies);
-    } else if (this.#work !== undefined) {
+    if (blocked !== undefined) {
+      this.#blocked ??= workOf(blockAfterAttempt(blocked, this.client));
+      this.#continue(this.#blocked, now);
+    } else if (pipeline.next !== undefined) pipeline.start();
+    else if (this.#work !== undefined && pipeline.length === 0) {
       this.#continue(this.#work, this.host.now());
     }
   }
@@ -380,14 +414,15 @@ export class Connection implements HostedConnection, Link {
     );
   }
 
-  /** Lets a run that can publish wait for the subscriptions that have arrived before it. */
+  /** Lets commands that can publish wait for the subscriptions that have arrived before them. */
   #waitForSubscriptions(): boolean {
     const { lastCommand, port } = this.client;
+    const { steps = [], hasMessages = false } = this.#pipeline.next ?? {};
     const mayPublish =
-      this.#messages.length > 0 ||
+      hasMessages ||
       (this.#work !== undefined && PUBLISHING_WORK.test(lastCommand)) ||
-      this.#steps.some(hasScript) ||
-      (port.backend.eventFlags !== '' && !this.#steps.every(isReadOnly));
+      steps.some(hasScript) ||
+      (port.backend.eventFlags !== '' && !steps.every(isReadOnly));
     const done = mayPublish ? this.#queued.ofOthers() : undefined;
     if (done !== undefined) this.#wait(done);
     return done !== undefined;
@@ -395,8 +430,9 @@ export class Connection implements HostedConnection, Link {
 
   /** Changes of subscriptions take effect while earlier ones wait for their confirmations. */
   #passesDelay(): boolean {
-    if (this.#messages.length > 0 || this.#steps.length > 0 || this.client.isLeaving) return false;
-    const isWork = this.#replies.length === 0 && this.#work !== undefined;
+    const { next, blocked, length } = this.#pipeline;
+    if (next?.hasMessages || next?.steps.length || blocked || this.client.isLeaving) return false;
+    const isWork = length === 0 && this.#work !== undefined;
     return !isWork || this.client.lastCommand.endsWith('subscribe');
   }
 
@@ -416,9 +452,9 @@ export class Connection implements HostedConnection, Link {
   }
 
   #wait(done: Promise<unknown>): void {
-    this.#isBusy = true;
+    this.#isSuspended = true;
     void done.then(() => {
-      this.#isBusy = false;
+      this.#isSuspended = false;
       this.#advance();
     });
   }
@@ -457,23 +493,13 @@ export class Connection implements HostedConnection, Link {
   /** Tells the host how much memory the connection uses, and returns that. */
   #count(): number {
     const { client, memory } = this;
-    if (this.#runFrom !== NOWHERE && !this.#isRunning()) this.#endRun();
+    const pipeline = this.#pipeline;
     const unsent = this.#output.bytes;
-    const received = this.#parser.bytesFrom(Math.min(this.#runFrom, this.#transactionFrom));
-    const bytes = received + client.bytes + unsent;
+    const from = Math.min(pipeline.from, this.#workFrom, this.#transactionFrom);
+    const bytes = this.#parser.bytesFrom(from) + pipeline.bytes + client.bytes + unsent;
     this.#hasUnsent = unsent > 0;
     if (bytes !== memory.bytes) memory.add(bytes - memory.bytes);
     return bytes;
-  }
-
-  #endRun(): void {
-    const { transaction } = this.client;
-    if (transaction === undefined || transaction.isBroken) this.#transactionFrom = NOWHERE;
-    else if (transaction !== this.#transaction) this.#transactionFrom = this.#runFrom;
-    this.#transaction = transaction;
-    this.#runFrom = NOWHERE;
-    this.client.runningBytes = 0;
-    this.client.reservedBytes = 0;
   }
 
   /** Frees what a closed connection has used. The backend keeps commands until it has answered. */
@@ -487,29 +513,46 @@ export class Connection implements HostedConnection, Link {
       this.#postpone();
       return;
     }
-    for (const { watches } of this.#steps.splice(0)) for (const watch of watches) watch.close();
+    this.#pipeline.close();
     this.client.reset();
     this.memory.close();
   }
 
-  /** Takes commands for the next run. */
+  /** Takes the next burst from the parser. A command that has to wait for it ends it. */
   #collect(now: number): void {
     const { client } = this;
-    const parser = this.#parser;
-    if (this.#runFrom !== NOWHERE) this.#endRun();
-    this.#runFrom = parser.keptFrom;
+    const { keptFrom } = this.#parser;
+    const burst = new Burst(Math.min(keptFrom, this.#transactionFrom), now);
+    this.#burst = burst;
+    this.#workFrom = burst.from;
+    this.#workBeganAt = now;
     this.#tally.begin(now);
     client.activeAt = now;
+    this.#parse(burst);
+    this.#burst = undefined;
+    const { transaction } = client;
+    if (transaction === undefined || transaction.isBroken) this.#transactionFrom = NOWHERE;
+    else if (transaction !== this.#transaction) this.#transactionFrom = keptFrom;
+    this.#transaction = transaction;
+    if (this.#work === undefined) {
+      burst.bytes = client.runningBytes;
+      this.#endWork();
+    }
+    if (burst.replies.length > 0) this.#pipeline.add(burst);
+  }
+
+  #parse(burst: Burst): void {
+    const { client } = this;
+    const parser = this.#parser;
     parser.isTrusted = client.caller !== undefined;
-    if (this.#nextMessage !== undefined) this.#addMessage(this.#nextMessage);
-    this.#nextMessage = undefined;
     try {
       // Port commands that take long either have long words or give long replies.
-      for (let checkAt = parser.position + BYTES_BETWEEN_CHECKS; this.#hasSpace(); ) {
+      let checkAt = parser.position + BYTES_BETWEEN_CHECKS;
+      while (this.#work === undefined && burst.replies.length < thresholds.stepsAtOnce) {
         const words = parser.next();
         if (words === undefined) this.#hasInput = false;
         if (words === undefined || words === UNFINISHED) return;
-        checkAt -= this.#take(words);
+        checkAt -= this.#take(words, burst);
         if (parser.position < checkAt) continue;
         if (!this.host.hasTime(this.host.now())) return;
         checkAt = parser.position + BYTES_BETWEEN_CHECKS;
@@ -524,18 +567,9 @@ export class Connection implements HostedConnection, Link {
     }
   }
 
-  /** Whether another command fits into the run. */
-  #hasSpace(): boolean {
-    const isEnded = this.#work !== undefined || this.#nextMessage !== undefined;
-    return !isEnded && this.#replies.length < thresholds.stepsAtOnce;
-  }
-
-  /** Adds a command to the run. Returns the size of its reply, if it has one already. */
-  #take(words: Command): number {
+  /** Adds a command to the burst. Returns the size of its reply, if it has one already. */
+  #take(words: Command, burst: Burst): number {
     const { client } = this;
-    // Memory is not counted as free before the run has a reply.
-    const at = this.#replies.length;
-    this.#replies = pushed(this.#replies, PENDING);
     let found: Answer;
     try {
       found = answer(words, client);
@@ -545,90 +579,70 @@ export class Connection implements HostedConnection, Link {
     }
     if (found instanceof Uint8Array) {
       this.#tally.note(client.kind, client.stats, words);
-      this.#replies[at] = found;
+      burst.add(found);
       return found.length;
     }
     const timed = isLater(found) ? client.work : undefined;
     this.#tally.note(client.kind, client.stats, words, isStep(found) ? found : timed);
     client.runningBytes += words.length * WORD_MEMORY;
-    if (isLater(found)) {
-      client.work.runMs = 0;
-      this.#replies.pop();
-      this.#work = workOf(found);
-    } else if (found instanceof Message) {
-      this.#replies.pop();
-      if (at > this.#messages.length) this.#nextMessage = found;
-      else this.#addMessage(found);
-    } else {
-      this.#steps = pushed(this.#steps, found);
-    }
+    if (isLater(found)) this.#work = workOf(found);
+    else burst.add(found);
+    if (timed !== undefined) timed.runMs = 0;
     return 0;
   }
 
-  #addMessage(message: Message): void {
-    this.#messages.push(message);
-    this.#replies.push(PENDING);
+  #endWork(): void {
+    this.#work = undefined;
+    this.#workFrom = NOWHERE;
+    this.client.runningBytes = 0;
+    this.client.reservedBytes = 0;
   }
 
-  async #sendMessages(): Promise<void> {
-    const sent = this.#messages.map(({ send }) => send().catch(failure));
-    for (const [at, reply] of (await Promise.all(sent)).entries()) this.#replies[at] = reply;
-    this.#messages = [];
-    // The messages are out, so their replies need no turn.
-    if (this.#steps.length === 0) this.#send(this.#replies);
-  }
-
-  readonly #takeResults = (results: readonly Uint8Array[], slices?: ReplyRest): void => {
+  /** Writes the replies that the pipeline has. Pops go back if their client has left. */
+  #reply(): void {
     const { client } = this;
-    const replies = this.#replies;
-    const steps = this.#steps;
-    let next = 0;
-    let at = 0;
-    for (let size = 0; next < results.length; at++) {
-      if (replies[at] !== PENDING) continue;
-      const reply = results[next]!;
-      size += reply.length;
-      const fits =
-        reply.length <= NEGLIGIBLE_BYTES || slices !== undefined || this.#hasRoom(size, true);
-      replies[at] = fits ? reply : this.#inPlaceOfReply(steps[next]!, reply);
-      next++;
+    const pipeline = this.#pipeline;
+    if (this.#rest !== undefined) return;
+    const pops = this.isGone && client.replyMode === 'on' ? pipeline.unsentPops() : undefined;
+    if (!pops?.steps.length) this.#writeReplies();
+    // All go back together, which keeps their order.
+    else if (!pipeline.isBusy) {
+      const asked = this.#beginReply(pipeline.firstReply).then((isReceived) => {
+        if (!isReceived) void client.giveBack(pops.steps, client.caller!, pops.replies);
+        this.#writeReplies();
+      });
+      this.#replyAfter(asked);
     }
-    // The backend may leave steps. They run again when the client has read these replies.
-    this.#steps = next === steps.length ? [] : steps.slice(next);
-    let left = this.#steps.length > 0 ? replies.splice(replies.indexOf(PENDING)) : undefined;
-    if (slices !== undefined) {
-      left = [...replies.splice(at), ...(left ?? [])];
-      this.#rest = slices;
-      this.holdMessages();
-    }
-    if (!this.isGone || client.replyMode !== 'on' || next === 0 || !steps.some(isPop)) {
-      this.#endSteps(replies, left, next);
-      return;
-    }
-    void this.#beginReply(replies).then((isReceived) => {
-      const sent = results.map((reply) => (this.#replaced?.has(reply) ? EMPTY_BYTES : reply));
-      if (!isReceived) void client.giveBack(steps, client.caller!, sent);
-      this.#endSteps(replies, left, next);
-    });
-  };
-
-  #endSteps(replies: readonly Uint8Array[], left: Uint8Array[] | undefined, count: number): void {
-    this.#send(replies);
-    if (left !== undefined) this.#replies = left;
-    this.#isBusy = false;
-    if (count === 0) this.#postpone();
-    this.#advance();
   }
+
+  #replyAfter(ready: Promise<void>): void {
+    this.#isReplyDue = true;
+    void ready.then(() => {
+      this.#isReplyDue = false;
+      this.#reply();
+      this.#advance();
+    });
+  }
+
+  #writeReplies(): void {
+    const replies = this.#pipeline.takeReplies(this.#takeRest);
+    if (replies.length > 0 || !this.#pipeline.isBusy) this.#send(replies);
+  }
+
+  readonly #takeRest = (rest: ReplyRest): void => {
+    this.#rest = rest;
+    this.holdMessages();
+  };
 
   /**
    * Resolves with whether a client that has ended its side still reads. Only a write tells: after
    * the first byte, the second one fails if it has closed its socket. `#send` writes the rest.
    */
-  async #beginReply([first]: readonly Uint8Array[]): Promise<boolean> {
+  async #beginReply(first: Uint8Array): Promise<boolean> {
     const socket = this.#socket;
     for (const waitMs of [RESET_MS, 1]) {
       if (!socket.writable) return false;
-      this.#output.write(first!.subarray(this.#sentBytes, ++this.#sentBytes));
+      this.#output.write(first.subarray(this.#sentBytes, ++this.#sentBytes));
       await sleep(this.client.port.clock, waitMs);
     }
     return socket.writable;
@@ -659,19 +673,7 @@ export class Connection implements HostedConnection, Link {
     this.#rest = undefined;
     slices.close();
     this.#sendHeld();
-    if (this.#replies.length === 0) this.#send([]);
-  }
-
-  /** Returns the error for a step that has run, and for whose reply there is no memory. */
-  #inPlaceOfReply(step: Step, reply: Uint8Array): Uint8Array {
-    if (isPop(step)) {
-      void this.client.giveBack([step], this.client.caller!, [reply]);
-      this.#replaced ??= new WeakSet();
-      this.#replaced.add(reply);
-    }
-    const { code, message } = this.memory.shortage();
-    const effect = isReadOnly(step) ? 'none' : 'unknown';
-    return errorReply(new DleError(code, message, { effect }));
+    this.#reply();
   }
 
   /** Does the next piece of a command of the port. */
@@ -688,7 +690,16 @@ export class Connection implements HostedConnection, Link {
     } catch (error) {
       reply = failure(error);
     }
-    this.#work = undefined;
+    if (work === this.#blocked) {
+      this.#blocked = undefined;
+      this.client.work.runMs = 0;
+      if (this.#work === undefined) this.#endWork();
+      this.#pipeline.unblock(reply);
+      this.#reply();
+      return;
+    }
+    this.#endWork();
+    this.#tally.answered([reply], false, this.#workBeganAt);
     this.#send([reply]);
   }
 
@@ -699,8 +710,6 @@ export class Connection implements HostedConnection, Link {
   }
 
   #send(replies: readonly Uint8Array[]): void {
-    this.#replies = [];
-    this.#tally.answered(replies, this.#rest !== undefined);
     const socket = this.#socket;
     if (!socket.writable) return;
     this.memory.hasMoved = true;
@@ -715,19 +724,8 @@ export class Connection implements HostedConnection, Link {
     } else this.#output.writeAll(unsent);
     if (held !== undefined) this.#sendHeld();
     // Anything that the client still sends is discarded.
-    if (this.#rest !== undefined) return;
+    if (this.#rest !== undefined || this.#pipeline.isBusy) return;
     if (this.#finished !== undefined) this.#endCommands();
     else if (this.client.isLeaving) socket.end(() => socket.destroy());
   }
-}
-
-/** Most runs have one command, and the first `push` would make room for 17. */
-function pushed<Item>(items: Item[], item: Item): Item[] {
-  if (items.length === 0) return [item];
-  items.push(item);
-  return items;
-}
-
-function failure(error: unknown): Uint8Array {
-  return errorReply(DleError.from(error));
 }

@@ -1,5 +1,5 @@
 import type { Clock } from '@dle/common';
-import type { Backend, Step } from '../backend.js';
+import type { Backend, QueuedCall, Step } from '../backend.js';
 import { isReadOnly } from '../commands/run-step.js';
 import { errorMessage } from '../protocol/replies.js';
 
@@ -70,20 +70,26 @@ export class Pause {
     return new Promise((resolve) => this.#held.push(resolve));
   }
 
-  run(steps: Call[0], options: Call[1], done: Call[2]): void {
+  /** See `Backend.enqueue`. During a pause, there must be no call `after`. */
+  run(steps: Call[0], options: Call[1], done: Call[2], after?: QueuedCall): QueuedCall | undefined {
     if (this.mode !== undefined && this.#concerns(steps[0]!)) {
       if (this.#isStopping) done(steps.map(() => STOPPING));
       else this.#held.push(() => this.run(steps, options, done));
-      return;
+      return undefined;
     }
     // The port sends the steps without a reply again.
     const end = this.mode === undefined ? -1 : steps.findIndex((step) => this.#concerns(step));
+    const part = end < 0 ? steps : steps.slice(0, end);
+    const backend = this.#backend;
     const running = this.#running;
     running.count++;
-    this.#backend.run(end < 0 ? steps : steps.slice(0, end), options, (replies, rest) => {
+    const ended: Call[2] = (replies, rest) => {
       if (--running.count === 0) running.ended?.();
       done(replies, rest);
-    });
+    };
+    if (backend.enqueue === undefined) backend.run(part, options, ended);
+    const call = backend.enqueue?.(part, options, ended, after);
+    return end < 0 ? call : undefined;
   }
 
   #concerns(step: Step): boolean {

@@ -3,11 +3,9 @@ import { nextTurn, type TimeBudget } from '@dle/common/internal';
 import type { Backend } from '../backend.js';
 import { errorReply } from '../protocol/errors.js';
 import { detachMessages, type StepMessage, type StepNote } from '../protocol/messages.js';
+import { thresholds } from '../thresholds.js';
 import { numberIn, peerRequest } from './peer-request-words.js';
 import { MAX_BYTES, type Subscriptions } from './subscriptions.js';
-
-/** So many messages of a script are on their way at once. */
-const MESSAGES_AT_ONCE = 256;
 
 interface Publisher {
   readonly backend: Backend;
@@ -15,8 +13,64 @@ interface Publisher {
   readonly subscriptions: Subscriptions;
 }
 
+/** Messages that wait for those in front of them. */
+interface Waiting {
+  readonly messages: readonly StepMessage[];
+  /** So many of them have left. */
+  sent: number;
+  readonly resolve: (count: Promise<number>) => void;
+}
+
+/** Sends the messages of one client in their order, and a limited number at once. */
+export class Outbox {
+  readonly #port: Publisher;
+  readonly #waiting: Waiting[] = [];
+  #sending = 0;
+
+  constructor(port: Publisher) {
+    this.#port = port;
+  }
+
+  /** Resolves when all nodes have the messages, with the number of subscribers of the last one. */
+  send(messages: readonly StepMessage[]): Promise<number> {
+    const fits = this.#sending + messages.length <= thresholds.messagesAtOnce;
+    if (fits && this.#waiting.length === 0) return this.#sendPart(messages);
+    return new Promise((resolve) => {
+      const isFirst = this.#waiting.push({ messages, sent: 0, resolve }) === 1;
+      if (isFirst && this.#sending === 0) this.#sendWaiting();
+    });
+  }
+
+  #sendWaiting(): void {
+    while (this.#waiting.length > 0 && this.#sending < thresholds.messagesAtOnce) {
+      const next = this.#waiting[0]!;
+      const { messages, sent, resolve } = next;
+      next.sent += thresholds.messagesAtOnce - this.#sending;
+      const count = this.#sendPart(messages.slice(sent, next.sent));
+      if (next.sent < messages.length) count.catch(() => resolve(count));
+      else {
+        this.#waiting.shift();
+        resolve(count);
+      }
+    }
+  }
+
+  async #sendPart(messages: readonly StepMessage[]): Promise<number> {
+    this.#sending += messages.length;
+    try {
+      const counts = await Promise.all(messages.map((one) => publishEverywhere(this.#port, one)));
+      return counts.at(-1)!;
+    } finally {
+      this.#sending -= messages.length;
+      if (this.#sending === 0 && this.#waiting.length > 0) {
+        void nextTurn(this.#port.turns).then(() => this.#sendWaiting());
+      }
+    }
+  }
+}
+
 /** Sends a message to the subscribers of all nodes. Resolves with their number. */
-export async function publishEverywhere(
+async function publishEverywhere(
   { backend, subscriptions }: Publisher,
   { channel, message, isSharded }: StepMessage,
 ): Promise<number> {
@@ -28,32 +82,31 @@ export async function publishEverywhere(
 }
 
 /**
- * Publishes the messages that scripts have attached to replies, and passes on their notes.
- * Resolves with the bare replies.
+ * Publishes the messages that scripts have attached to replies, and passes on their notes. Calls
+ * `passed` at once for each reply, when its messages are in the outbox. Resolves with the bare replies.
  */
 export async function publishAttached(
-  port: Publisher,
+  outbox: Outbox,
   replies: readonly Uint8Array[],
   noted: (note: StepNote) => void,
+  passed: () => void,
 ): Promise<readonly Uint8Array[]> {
-  const detached = replies.map(detachMessages);
-  for (const one of detached) one?.notes.forEach(noted);
-  const messages = detached
-    .flatMap((one) => one?.messages ?? [])
-    // Longer channels have no subscribers, and take too long to match with patterns.
-    .filter(({ channel }) => channel.length <= MAX_BYTES.channels);
-  try {
-    for (let at = 0; at < messages.length; at += MESSAGES_AT_ONCE) {
-      if (at > 0) await nextTurn(port.turns);
-      const part = messages.slice(at, at + MESSAGES_AT_ONCE);
-      await Promise.all(part.map((message) => publishEverywhere(port, message)));
+  const bare = [...replies];
+  const sent: Promise<unknown>[] = [];
+  for (const [at, detached] of replies.map(detachMessages).entries()) {
+    if (detached !== undefined) {
+      bare[at] = detached.reply;
+      detached.notes.forEach(noted);
+      // Longer channels have no subscribers, and take too long to match with patterns.
+      const messages = detached.messages.filter((one) => one.channel.length <= MAX_BYTES.channels);
+      const fail = (thrown: unknown): void => {
+        const { code, message } = DleError.from(thrown);
+        bare[at] = errorReply(new DleError(code, message, { effect: 'unknown' }));
+      };
+      if (messages.length > 0) sent.push(outbox.send(messages).catch(fail));
     }
-  } catch (thrown) {
-    const { code, message } = DleError.from(thrown);
-    const failure = errorReply(new DleError(code, message, { effect: 'unknown' }));
-    return replies.map((reply, at) =>
-      detached[at]?.messages.length ? failure : (detached[at]?.reply ?? reply),
-    );
+    passed();
   }
-  return replies.map((reply, at) => detached[at]?.reply ?? reply);
+  await Promise.all(sent);
+  return bare;
 }

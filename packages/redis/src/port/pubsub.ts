@@ -21,7 +21,6 @@ import { unpackTopics } from './packed-topics.js';
 import { bytesOf, numberIn, peerRequest } from './peer-request-words.js';
 import { askAll } from './peer-requests.js';
 import { NOT_IN_TRANSACTION, type PortCommand, portCommand } from './port-command.js';
-import { publishEverywhere } from './publishing.js';
 import { hasEvents, type Kind, MAX_BYTES, refuseLong } from './subscriptions.js';
 
 const EVERYTHING = Buffer.from('*');
@@ -160,7 +159,7 @@ function publish(words: Command, client: PortClient, isSharded: boolean): Answer
   const [channel, message] = [words[1]!, words[2]!];
   if (channel.length > MAX_BYTES.channels) return refuseLong('channels', [channel])!;
   const send = async (): Promise<Uint8Array> =>
-    integerReply(await publishEverywhere(client.port, { channel, message, isSharded }));
+    integerReply(await client.outbox.send([{ channel, message, isSharded }]));
   if (client.subscriptionCount === 0) return new Message(send);
   return () => {
     // A client gets its own message after the reply.

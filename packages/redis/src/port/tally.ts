@@ -31,7 +31,6 @@ export class Tally {
   readonly #calls: Call[] = [];
   #first = 0;
   #end = 0;
-  #beganAt = 0;
   /** The command whose reply is being sent in slices. */
   #sliced: Call | undefined;
 
@@ -40,18 +39,12 @@ export class Tally {
     this.#client = client;
   }
 
-  /** Call this before the commands of a run are noted. */
+  /** Call this before the commands of a burst are noted. */
   begin(now: number): void {
     if (this.#first < this.#end) this.#calls.push(...this.#calls.splice(0, this.#first));
     this.#end -= this.#first;
     this.#first = 0;
-    this.#beganAt = now;
     this.#client.port.totals.advance(now);
-  }
-
-  /** The time so far was no work of the node. */
-  restart(): void {
-    this.#beganAt = this.#host.now();
   }
 
   note(
@@ -72,10 +65,10 @@ export class Tally {
   }
 
   /** Counts the oldest commands, which have got these replies. `hasRest`: the last one goes on. */
-  answered(replies: readonly Uint8Array[], hasRest: boolean): void {
+  answered(replies: readonly Uint8Array[], hasRest: boolean, beganAt: number): void {
     const host = this.#host;
     const { totals } = this.#client.port;
-    const ms = host.now() - this.#beganAt;
+    const ms = host.now() - beganAt;
     const last = this.#first + replies.length;
     let reads = 0;
     let writes = 0;

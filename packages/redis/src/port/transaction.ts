@@ -36,6 +36,8 @@ const TOO_MANY_KEYS = errorMessage(
 );
 /** The backend gets at most so many keys to watch at once. */
 const KEYS_AT_ONCE = 1_000;
+/** The slot of a step stores its messages with its reply. */
+const MAX_LOGGED_MESSAGE_BYTES = 4_096;
 
 export const TRANSACTION_COMMANDS: readonly PortCommand[] = [
   portCommand('multi', 1, begin, NOT_IN_TRANSACTION),
@@ -121,13 +123,20 @@ function execute(_words: Command, client: PortClient): Answer {
   return executeMixed(queued, watches, client);
 }
 
-/** The messages of a script are sent first, unless the others are a part of the step too. */
+/**
+ * Makes messages a part of the step, so that the transaction can share a commit with the commands
+ * around it. Long ones stay out of the log, unless they would then follow those of a later script.
+ */
 function withMessagesInOrder(queued: readonly Queued[], { port }: PortClient): readonly Queued[] {
   const isMessage = ({ words, answer }: Queued): boolean =>
     answer !== undefined && PUBLISH_COMMANDS.some(({ name }) => isWord(words[0]!, name));
   const isScript = ({ words }: Queued): boolean => isWord(words[0]!.subarray(0, 4), 'eval');
+  const isLong = (one: Queued): boolean =>
+    isMessage(one) && one.words[1]!.length + one.words[2]!.length > MAX_LOGGED_MESSAGE_BYTES;
   // A leader of 0.2.0 knows `PUBLISH` only in scripts.
-  if (!queued.some(isMessage) || !queued.some(isScript) || !port.backend.hasClock) return queued;
+  if (!queued.some(isMessage) || !port.backend.hasClock) return queued;
+  const hasKeys = queued.some(({ answer }) => answer === undefined);
+  if (!queued.some(isScript) && (!hasKeys || queued.some(isLong))) return queued;
   return queued.map((one) => (isMessage(one) ? { ...one, answer: undefined } : one));
 }
 

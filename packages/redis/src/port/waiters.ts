@@ -8,6 +8,9 @@ import type { Wait } from '../commands/command.js';
  */
 const WAVES = [1, 1, 1, 1, 16, 128];
 
+/** So many waiters of a line can follow their pushes into the log. The others come in waves. */
+const EARLY_WAITERS = 16;
+
 /** `WAIT` has no keys, and so no type. */
 type AnyWait = Omit<Wait, 'type'> & Partial<Wait>;
 
@@ -26,6 +29,10 @@ export class Waiter {
   number = 0;
   /** The position in `WAVES` of the wave that it ends. 0 unless it is the last of a wave. */
   wave = 0;
+  /** Begins its next attempt within the call. */
+  attemptNow: (() => void) | undefined;
+  /** Whether that attempt is in flight. */
+  isEarly = false;
   #resume: (() => void) | undefined;
 
   constructor(wait: AnyWait) {
@@ -84,17 +91,24 @@ export class Waiters {
     return this.#keys.size;
   }
 
+  /** Whether a command waits for one of the keys. */
+  hasAny(keys: readonly Uint8Array[], database: number): boolean {
+    return this.#keys.size > 0 && keys.some((key) => this.#keys.has(nameOf(key, database)));
+  }
+
   /** Call it before the first attempt. A change between that and the wait is then not missed. */
   add(waiter: Waiter, database: number): void {
     const { keys, type, group, isReady } = waiter.wait;
     const kind = group === undefined ? type : `${type} ${group.length} ${latin1(group)}`;
     waiter.number = ++this.#arrivals;
     for (const key of keys) {
-      const name = `${database} ${latin1(key)}`;
-      this.#lines.join(`${kind}:${name}`, waiter, (changed) => {
-        const watch = this.#backend.observe!(key, database, (mayExist) => {
+      const name = nameOf(key, database);
+      const line = `${kind}:${name}`;
+      this.#lines.join(line, waiter, (changed) => {
+        const applied = (mayExist: boolean): void => {
           if (mayExist || isReady !== undefined) changed();
-        });
+        };
+        const watch = this.#backend.observe!(key, database, applied, () => this.#wakeEarly(line));
         this.#countLines(name, 1);
         const close = (): void => {
           watch.close();
@@ -124,6 +138,21 @@ export class Waiters {
     else for (const line of waiter.wokenIn) this.#lines.first(line)?.wake(line);
   }
 
+  /**
+   * Lets the first waiter that has nothing yet follow a write that is not committed. An early
+   * attempt at a list or sorted set finds its element, so the next waiter does not pass it.
+   */
+  #wakeEarly(line: string): void {
+    for (const waiter of this.#lines.front(line, EARLY_WAITERS)) {
+      const { wakesAll, isReady } = waiter.wait;
+      if (waiter.isEarly && isReady === undefined) continue;
+      if (wakesAll || !waiter.isAsleep || waiter.end !== undefined) return;
+      waiter.wake(line);
+      waiter.attemptNow!();
+      return;
+    }
+  }
+
   #wakeWaveAfter({ wave: before, wokenIn }: Waiter): void {
     const wave = Math.min(before + 1, WAVES.length - 1);
     const next = [...wokenIn]
@@ -140,4 +169,8 @@ export class Waiters {
     if (count === 0) this.#keys.delete(key);
     else this.#keys.set(key, count);
   }
+}
+
+function nameOf(key: Uint8Array, database: number): string {
+  return `${database} ${latin1(key)}`;
 }

@@ -4,13 +4,14 @@ import { copyBytes } from './copy-bytes.js';
 
 /**
  * Steps as bytes, to send them to another node. Each step is its number of commands, with the
- * database in the bits 24 to 27, `reports` in 28 and 29, bit 30 set for `isWoken`, and bit 31 for a
- * transaction. Each command is its number of words, each word its length and its bytes. All numbers
- * have 32 bits, little-endian.
+ * database in the bits 24 to 27, `reports` in 28 and 29, bit 30 set for `isWoken`, bit 31 for a
+ * transaction, and both for `mayBlock`. Each command is its number of words, each word its length
+ * and its bytes. All numbers have 32 bits, little-endian.
  */
 const NUMBER_BYTES = 4;
 const TRANSACTION = 0x8000_0000;
 const WOKEN = 0x4000_0000;
+const MAY_BLOCK = TRANSACTION + WOKEN;
 const REPORTS = 0x1000_0000;
 const DATABASE = 0x0100_0000;
 
@@ -26,8 +27,8 @@ export function encodeSteps(steps: readonly Step[]): Uint8Array {
   }
   const bytes = Buffer.allocUnsafe(length);
   let offset = 0;
-  for (const { commands, isTransaction, database = 0, isWoken, reports = 0 } of steps) {
-    const kind = isTransaction ? TRANSACTION : isWoken ? WOKEN : 0;
+  for (const { commands, isTransaction, database = 0, isWoken, mayBlock, reports = 0 } of steps) {
+    const kind = isTransaction ? TRANSACTION : isWoken ? WOKEN : mayBlock ? MAY_BLOCK : 0;
     const head = commands.length + database * DATABASE + reports * REPORTS + kind;
     offset = writeNumber(bytes, offset, head);
     for (const words of commands) {
@@ -75,11 +76,12 @@ export function decodeSteps(bytes: Uint8Array): Step[] {
   const steps: Step[] = [];
   while (!reader.isAtEnd) {
     const head = reader.readNumber();
-    const isTransaction = head >= TRANSACTION;
+    const kind = head - (head % WOKEN);
+    const isTransaction = kind === TRANSACTION;
     const commands = reader.readItems(head % DATABASE, readCommand);
     const database = (head >>> 24) & (DATABASES - 1) || undefined;
     if (!isTransaction && commands.length !== 1) throw badSteps();
-    const isWoken = (head & WOKEN) !== 0 || undefined;
+    const isWoken = kind === WOKEN || undefined;
     const reports = (head >>> 28) & 3 || undefined;
     steps.push({
       commands,
@@ -87,6 +89,7 @@ export function decodeSteps(bytes: Uint8Array): Step[] {
       watches: [],
       database,
       isWoken,
+      mayBlock: kind === MAY_BLOCK || undefined,
       reports,
       runMs: undefined,
     });

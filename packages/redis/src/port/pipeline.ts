@@ -1,0 +1,340 @@
+import { DleError } from '@dle/common';
+import type { QueuedCall, ReplyRest, Step } from '../backend.js';
+import { isPop } from '../commands/give-back.js';
+import { hasBlocked, isReadOnly } from '../commands/run-step.js';
+import { errorReply } from '../protocol/errors.js';
+import { thresholds } from '../thresholds.js';
+import { failure, isStep, Message } from './answers.js';
+import type { PortClient } from './client.js';
+import type { Tally } from './tally.js';
+
+/** A reply of this size needs no check of the memory. */
+const SMALL_REPLY_BYTES = 4_096;
+/** Takes the place of a reply that is not known yet. */
+const PENDING = new Uint8Array(0);
+const NO_REPLIES: readonly Uint8Array[] = [];
+
+/** What a pipeline needs of its connection. */
+export interface PipelineOwner {
+  /** Whether there is memory for replies of this size. */
+  hasRoomFor(bytes: number): boolean;
+  /** Called when replies have become known. `isStuck`: the backend has left all steps of a call. */
+  answered(isStuck: boolean): void;
+}
+
+/** Commands that have arrived together. Their steps go to the backend in one call. */
+export class Burst {
+  /** The position in the received bytes from which its words keep these in memory. */
+  readonly from: number;
+  beganAt: number;
+  /** Its memory beside the received bytes. */
+  bytes = 0;
+  replies: Uint8Array[] = [];
+  /** For each reply, what gives it. Undefined if the port has answered the command at once. */
+  sources: (Step | Message | undefined)[] = [];
+  /** The steps that have not run. */
+  steps: Step[] = [];
+  hasMessages = false;
+  /** Whether its messages may leave. */
+  isStarted = false;
+  /** So many of its commands have run, and so many have their replies written. */
+  passed = 0;
+  written = 0;
+  /** The number of calls and messages among those that have run whose replies are not known yet. */
+  awaited = 0;
+  /** The rest of a reply, and the number of replies up to that one. */
+  sliced: { readonly rest: ReplyRest; readonly end: number } | undefined;
+
+  constructor(from: number, now: number) {
+    this.from = from;
+    this.beganAt = now;
+  }
+
+  add(answer: Uint8Array | Step | Message): void {
+    const isReply = answer instanceof Uint8Array;
+    this.replies = pushed(this.replies, isReply ? answer : PENDING);
+    this.sources = pushed(this.sources, isReply ? undefined : answer);
+    if (isReply) return;
+    if (isStep(answer)) this.steps = pushed(this.steps, answer);
+    else this.hasMessages = true;
+  }
+}
+
+/**
+ * The commands of a connection, from the parser until their replies are written. A burst goes to
+ * the backend while earlier ones are in flight, if the backend keeps their order. A message leaves
+ * when the steps in front of it have run, and the steps behind it do not wait for it.
+ *
+ * If the backend leaves steps, or a blocking command finds nothing, the pipeline is **cut**: the
+ * backend runs none of the later calls. They are sent again when all earlier replies are written.
+ */
+export class Pipeline {
+  /** The memory of the bursts, beside the received bytes. */
+  bytes = 0;
+  readonly #client: PortClient;
+  readonly #tally: Tally;
+  readonly #owner: PipelineOwner;
+  readonly #bursts: Burst[] = [];
+  /** So many bursts have gone to the backend. */
+  #sent = 0;
+  /** The number of calls in flight, and the newest one if another may follow it. */
+  #calls = 0;
+  #lastCall: QueuedCall | undefined;
+  /** The sum of `Burst.awaited`. */
+  #awaited = 0;
+  #isCut = false;
+  /** How often it was cut since a call has run whole. Calls behind one that is cut are wasted. */
+  #cuts = 0;
+  #blocked: Step | undefined;
+
+  constructor(client: PortClient, tally: Tally, owner: PipelineOwner) {
+    this.#client = client;
+    this.#tally = tally;
+    this.#owner = owner;
+  }
+
+  get length(): number {
+    return this.#bursts.length;
+  }
+
+  /** See `Burst.from`. */
+  get from(): number {
+    return this.#bursts.length === 0 ? Number.POSITIVE_INFINITY : this.#bursts[0]!.from;
+  }
+
+  /** Whether calls or messages are in flight. */
+  get isBusy(): boolean {
+    return this.#calls + this.#awaited > 0;
+  }
+
+  /** Whether a further burst could go to the backend at once. A tracker follows one call at a time. */
+  get hasRoom(): boolean {
+    const { length } = this.#bursts;
+    if (length === 0) return true;
+    if (length >= thresholds.burstsInFlight || this.#sent < length) return false;
+    return this.#client.tracker === undefined && this.#takesCall;
+  }
+
+  /** The burst that `start` would send. Undefined if there is none, or if it has to wait. */
+  get next(): Burst | undefined {
+    const isDue = this.#sent < this.#bursts.length && this.#takesCall;
+    return isDue && !(this.isBusy && this.#client.tracker) ? this.#bursts[this.#sent] : undefined;
+  }
+
+  /** A blocking command that has found nothing, when it is the oldest command. See `unblock`. */
+  get blocked(): Step | undefined {
+    return this.isBusy ? undefined : this.#blocked;
+  }
+
+  get #takesCall(): boolean {
+    if (this.#isCut) return false;
+    if (this.#calls === 0) return true;
+    return this.#lastCall !== undefined && this.#cuts < 2 && this.#client.passesCallsAtOnce;
+  }
+
+  add(burst: Burst): void {
+    this.#bursts.push(burst);
+    this.bytes += burst.bytes;
+  }
+
+  /** Sends the messages of `next` that are due, and its steps. */
+  start(): void {
+    const burst = this.#bursts[this.#sent++]!;
+    const { steps } = burst;
+    burst.isStarted = true;
+    this.#pass(0);
+    if (steps.length === 0) {
+      this.#owner.answered(false);
+      return;
+    }
+    const after = this.#lastCall;
+    let first = 0;
+    let count = 0;
+    let unpassed = 0;
+    let isStuck = false;
+    this.#calls++;
+    const call = this.#client.enqueue(steps, after, {
+      ran: (replies, rest) => {
+        first = burst.passed;
+        isStuck = replies.length === 0 && !this.#isCut;
+        count = this.#noteRun(burst, replies, rest);
+        unpassed = count;
+      },
+      passed: (most) => {
+        const passed = Math.min(most, unpassed);
+        unpassed -= passed;
+        if (passed > 0) this.#pass(passed);
+      },
+      done: (replies, rest) => {
+        this.#fill(burst, first, count, replies, rest);
+        this.#arrive(burst, isStuck);
+      },
+    });
+    if (this.#calls > 0) this.#lastCall = call;
+  }
+
+  /** Gives `blocked` its reply. An empty one ends the connection, and nothing may follow it. */
+  unblock(reply: Uint8Array): void {
+    const burst = this.#bursts[0]!;
+    this.#blocked = undefined;
+    this.#cuts = 0;
+    burst.replies[burst.passed] = reply;
+    burst.sources[burst.passed++] = undefined;
+    if (reply.length > 0) this.#pass(0);
+  }
+
+  /** The time so far was no work of the node. */
+  restart(now: number): void {
+    for (const burst of this.#bursts) burst.beganAt = now;
+  }
+
+  /**
+   * Removes and returns the replies that can be written. If the last one goes on, `takeRest` gets
+   * its rest, and no further reply may be taken before the end of that.
+   */
+  takeReplies(takeRest: (rest: ReplyRest) => void): readonly Uint8Array[] {
+    const bursts = this.#bursts;
+    let taken = NO_REPLIES;
+    while (bursts.length > 0 && bursts[0]!.awaited === 0) {
+      const burst = bursts[0]!;
+      const { replies, sliced, written } = burst;
+      const end = sliced?.end ?? burst.passed;
+      const part = end - written === replies.length ? replies : replies.slice(written, end);
+      burst.written = end;
+      this.#tally.answered(part, sliced !== undefined, burst.beganAt);
+      taken = taken.length === 0 ? part : taken.concat(part);
+      if (sliced !== undefined) {
+        burst.sliced = undefined;
+        takeRest(sliced.rest);
+        return taken;
+      }
+      if (end < replies.length) break;
+      bursts.shift();
+      this.bytes -= burst.bytes;
+      if (this.#sent > 0) this.#sent--;
+    }
+    if (this.#isCut && !this.isBusy && this.#blocked === undefined) {
+      this.#isCut = false;
+      this.#sent = 0;
+    }
+    return taken;
+  }
+
+  /** The reply that `takeReplies` would begin with. */
+  get firstReply(): Uint8Array {
+    const { replies, written } = this.#bursts[0]!;
+    return replies[written]!;
+  }
+
+  /** Returns the pops that have run, and whose replies are not written. */
+  unsentPops(): { readonly steps: Step[]; readonly replies: Uint8Array[] } {
+    const pops = { steps: [] as Step[], replies: [] as Uint8Array[] };
+    for (const { sources, replies, written, passed } of this.#bursts) {
+      for (let at = written; at < passed; at++) {
+        const source = sources[at];
+        if (source === undefined || !isStep(source) || !isPop(source)) continue;
+        pops.steps.push(source);
+        pops.replies.push(replies[at]!);
+      }
+    }
+    return pops;
+  }
+
+  /** Drops all commands. Nothing may be in flight. */
+  close(): void {
+    for (const { steps, sliced } of this.#bursts.splice(0)) {
+      for (const { watches } of steps) for (const watch of watches) watch.close();
+      sliced?.rest.close();
+    }
+    this.bytes = 0;
+    this.#sent = 0;
+    this.#blocked = undefined;
+  }
+
+  /** Notes the end of a call. Returns how many steps have their final replies. */
+  #noteRun(burst: Burst, replies: readonly Uint8Array[], rest: ReplyRest | undefined): number {
+    const { steps } = burst;
+    const { length } = replies;
+    if (--this.#calls === 0) this.#lastCall = undefined;
+    this.#await(burst);
+    const isBlocked = hasBlocked(steps, replies);
+    if (isBlocked) this.#blocked = steps[length - 1];
+    if (length === steps.length && !isBlocked && rest === undefined) this.#cuts = 0;
+    else if (!this.#isCut) {
+      this.#isCut = true;
+      this.#cuts++;
+    }
+    burst.steps = length === steps.length ? [] : steps.slice(length);
+    return isBlocked ? length - 1 : length;
+  }
+
+  /** Passes `count` steps that have run, and all messages and replies of the port up to the next step. */
+  #pass(count: number): void {
+    let left = count;
+    for (const burst of this.#bursts) {
+      const { sources } = burst;
+      if (!burst.isStarted) return;
+      for (; burst.passed < sources.length; burst.passed++) {
+        const source = sources[burst.passed];
+        if (source instanceof Message) this.#publish(burst, burst.passed, source);
+        else if (source !== undefined && left-- === 0) return;
+      }
+    }
+  }
+
+  #publish(burst: Burst, at: number, message: Message): void {
+    this.#await(burst);
+    const end = (reply: Uint8Array): void => {
+      burst.replies[at] = reply;
+      this.#arrive(burst, false);
+    };
+    message.send().then(end, (error) => end(failure(error)));
+  }
+
+  /** Gives the first `count` replies to the steps from the position `first` on. */
+  #fill(
+    burst: Burst,
+    first: number,
+    count: number,
+    replies: readonly Uint8Array[],
+    rest: ReplyRest | undefined,
+  ): void {
+    let at = first;
+    for (let next = 0, size = 0; next < count; at++) {
+      const source = burst.sources[at];
+      if (source === undefined || source instanceof Message) continue;
+      const reply = replies[next++]!;
+      size += reply.length;
+      const fits =
+        reply.length <= SMALL_REPLY_BYTES || rest !== undefined || this.#owner.hasRoomFor(size);
+      burst.replies[at] = fits ? reply : this.#inPlaceOfReply(source, reply);
+    }
+    if (rest !== undefined) burst.sliced = { rest, end: at };
+  }
+
+  /** Returns the error for a step that has run, and for whose reply there is no memory. */
+  #inPlaceOfReply(step: Step, reply: Uint8Array): Uint8Array {
+    const client = this.#client;
+    if (isPop(step)) void client.giveBack([step], client.caller!, [reply]);
+    const { code, message } = client.link.memory.shortage();
+    const effect = isReadOnly(step) ? 'none' : 'unknown';
+    return errorReply(new DleError(code, message, { effect }));
+  }
+
+  #await(burst: Burst): void {
+    burst.awaited++;
+    this.#awaited++;
+  }
+
+  #arrive(burst: Burst, isStuck: boolean): void {
+    this.#awaited--;
+    if (--burst.awaited === 0) this.#owner.answered(isStuck);
+  }
+}
+
+/** Most bursts have one command, and the first `push` would make room for 17. */
+function pushed<Item>(items: Item[], item: Item): Item[] {
+  if (items.length === 0) return [item];
+  items.push(item);
+  return items;
+}
