@@ -461,6 +461,7 @@ export class CommandRunner {
       isRetry: false,
       from: undefined,
       after: undefined,
+      link: undefined,
       wantsSlot,
       failedAt: undefined,
       ledAt: 0,

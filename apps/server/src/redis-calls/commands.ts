@@ -171,6 +171,7 @@ export class Commands implements MemberCommands {
       memberScale: consensus.transport.peer(node ?? 0)?.report?.memoryScale,
       isGroup: request.isGroup,
       after: request.after,
+      link: undefined,
       countSubscribers: this.countSubscribers,
     };
     this.running.write(consensus, whole, settle, node);

@@ -4,7 +4,7 @@ import type { Answer, Control, Rpc } from '@dle/net';
 import type { SessionCall } from '@dle/protocol';
 import { isUnbounded } from '@dle/redis/internal';
 import type { Consensus } from '../consensus/raft-runner.js';
-import { CallChains, type ChainLink } from '../redis-steps/call-chains.js';
+import { CallChains } from '../redis-steps/call-chains.js';
 import { type SettleSteps, type StepsCall, writeAtLeader } from '../redis-steps/steps-write.js';
 import { LARGE_STEPS_LEVEL } from '../shared/level.js';
 
@@ -40,22 +40,16 @@ export class RunningSteps {
   write(consensus: Consensus, call: StepsCall, settle: SettleSteps, node?: number): void {
     const { beats } = consensus.transport;
     const { call: slot, isRetry, after } = call;
-    const link = slot && !isRetry ? this.#chains.add(node ?? 0, slot, after) : undefined;
+    call.link = slot && !isRetry ? this.#chains.add(node ?? 0, slot, after) : undefined;
     if (beats.holdsBack(call.steps))
-      beats.whenReady(() => this.#write(consensus, call, settle, node, link));
-    else this.#write(consensus, call, settle, node, link);
+      beats.whenReady(() => this.#write(consensus, call, settle, node));
+    else this.#write(consensus, call, settle, node);
   }
 
-  #write(
-    consensus: Consensus,
-    call: StepsCall,
-    settle: SettleSteps,
-    node: number | undefined,
-    link: ChainLink | undefined,
-  ): void {
+  #write(consensus: Consensus, call: StepsCall, settle: SettleSteps, node?: number): void {
     const end = call.isRetry && call.call ? call.steps.findIndex(isUnbounded) : -1;
     const part = end < 0 ? call : { ...call, steps: call.steps.slice(0, Math.max(end, 1)) };
-    if (end !== 0) writeAtLeader(part, consensus.coordinator.writeParts, settle, link);
+    if (end !== 0) writeAtLeader(part, consensus.coordinator.writeParts, settle);
     else this.#last = this.#last.then(() => this.#writeAlone(consensus, part, settle, node));
   }
 

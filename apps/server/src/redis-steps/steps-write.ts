@@ -64,6 +64,8 @@ export interface StepsCall {
   readonly isGroup?: boolean | undefined;
   /** The call in front of this one, if that has no answer yet. See `CallChains`. */
   readonly after?: EarlierCall | undefined;
+  /** The leader sets it for each attempt. Undefined if no call can follow this one. */
+  link?: ChainLink | undefined;
   readonly countSubscribers: LeaderParts['countSubscribers'];
   /** Called at the leader when the steps have run, before their entry is committed. */
   readonly evaluated?: (() => void) | undefined;
@@ -188,13 +190,8 @@ function refused(error: DleError): Run {
 }
 
 /** Runs the first steps of a call at the leader, after the writes that wait already. */
-export function writeAtLeader(
-  call: StepsCall,
-  parts: WriteParts,
-  settle: SettleSteps,
-  link?: ChainLink,
-): void {
-  parts.push(new StepsWrite(call, parts, settle, link));
+export function writeAtLeader(call: StepsCall, parts: WriteParts, settle: SettleSteps): void {
+  parts.push(new StepsWrite(call, parts, settle));
 }
 
 /** Runs the first steps of a call at the leader. They take effect together with their slot. */
@@ -209,13 +206,8 @@ class StepsWrite implements Write {
   #hasCleared = false;
   #clearsLittle = false;
 
-  constructor(
-    call: StepsCall,
-    components: WriteParts,
-    settle: SettleSteps,
-    link: ChainLink | undefined,
-  ) {
-    this.#link = link;
+  constructor(call: StepsCall, components: WriteParts, settle: SettleSteps) {
+    this.#link = call.link;
     this.#call = call;
     this.#components = components;
     this.#settle = settle;

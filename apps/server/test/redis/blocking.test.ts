@@ -227,8 +227,9 @@ it.each([1, 2])(
     await redis.rpush('q', 'a', 'b');
     await stopped;
     const outcomes = (await Promise.all(pops)).map(String).sort();
-    expect(outcomes).toEqual(['Connection is closed.', 'q,a']);
-    expect(await redis.lrange('q', 0, -1)).toEqual(['b']);
+    // At the leader, both pops have followed the push into the log.
+    expect(outcomes).toEqual(id === 1 ? ['q,a', 'q,b'] : ['Connection is closed.', 'q,a']);
+    expect(await redis.lrange('q', 0, -1)).toEqual(id === 1 ? [] : ['b']);
   },
 );
 

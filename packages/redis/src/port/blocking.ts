@@ -27,15 +27,19 @@ export function block(words: Command, wait: Wait, client: PortClient): Answer {
   const { link, port, database } = client;
   if (port.backend.observe === undefined) return NOT_SUPPORTED;
   if (wait.keys.length > MAX_KEYS) return TOO_MANY_KEYS;
-  const isStep =
-    link.isInPipeline &&
-    port.backend.enqueue !== undefined &&
-    wait.pin === undefined &&
-    client.tracker === undefined &&
-    !link.isGone &&
-    !port.waiters.hasAny(wait.keys, database);
   const step = stepOf(words, database);
-  return isStep ? { ...step, mayBlock: true } : waitFor(step, wait, client);
+  const attempt = waitFor(step, wait, client);
+  if (!link.isInPipeline || port.backend.enqueue === undefined) return attempt;
+  if (port.waiters.hasAny(wait.keys, database)) {
+    // They learn of the pushes of this pipeline when their node has applied these.
+    return async () => {
+      await port.backend.catchUp?.().catch(() => {});
+      await nextTurn(link.host);
+      return attempt();
+    };
+  }
+  const isStep = wait.pin === undefined && client.tracker === undefined && !link.isGone;
+  return isStep ? { ...step, mayBlock: true } : attempt;
 }
 
 /** Answers a step with `mayBlock` that has found nothing. */

@@ -117,6 +117,7 @@ const EVENTS = [
   'redis: tree of three levels',
   'redis: page with a patch',
   'redis: pages swept',
+  'redis: shared connection checked',
   'redis: paged string',
   'redis: string watched',
   'redis: pipeline sent',

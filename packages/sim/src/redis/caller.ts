@@ -146,7 +146,7 @@ export class Caller {
   ): Promise<Outcome[]> {
     const last = await connection?.send(commands, timeoutMs);
     const replies = isPipeline ? commands.map((_, at) => connection?.replies[at]) : [last];
-    const outcomes = replies.map((reply): Outcome => (connection ? this.#judge(reply) : REFUSED));
+    const outcomes = replies.map((reply): Outcome => (connection ? this.judge(reply) : REFUSED));
     if (connection !== undefined) {
       const results = replies.map((reply) => (reply === undefined ? 'no reply' : brief(reply)));
       this.#run.cluster.say(
@@ -172,7 +172,7 @@ export class Caller {
     return reply === 'OK' && !connection.isClosed ? connection : undefined;
   }
 
-  #judge(reply: Reply | undefined): Outcome {
+  judge(reply: Reply | undefined): Outcome {
     const { coverage } = this.#run.cluster;
     const error = reply === undefined ? UNKNOWN : (errorIn(reply) ?? '');
     if (error.startsWith(UNKNOWN)) {

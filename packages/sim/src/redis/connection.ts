@@ -63,10 +63,27 @@ export class Connection {
     timeoutMs: number,
     take: (replies: readonly Reply[] | undefined) => Result,
   ): Promise<Result> {
+    this.write(commands);
+    return this.#await(commands.length, timeoutMs, take);
+  }
+
+  /** Resolves when `count` commands of later calls of `write` have `replies`, or the connection ends. */
+  stream(count: number, timeoutMs: number): Promise<void> {
+    return this.#await(count, timeoutMs, () => {});
+  }
+
+  write(commands: readonly Words[]): void {
+    if (!this.isClosed) this.#socket.write(Buffer.from(commands.map(encode).join(''), 'latin1'));
+  }
+
+  #await<Result>(
+    count: number,
+    timeoutMs: number,
+    take: (replies: readonly Reply[] | undefined) => Result,
+  ): Promise<Result> {
     this.replies = [];
     if (this.isClosed) return Promise.resolve(take(undefined));
-    this.#socket.write(Buffer.from(commands.map(encode).join(''), 'latin1'));
-    this.#awaited = commands.length;
+    this.#awaited = count;
     const { clock } = this.#life;
     let cancel: () => void;
     const keepAlive = (): void => {

@@ -13,9 +13,10 @@ import { KeyEvents } from './key-events.js';
 import { LateWrites } from './late-writes.js';
 import { Owner } from './owner.js';
 import { Queue } from './queue.js';
+import { SharedConnection } from './shared-connection.js';
 
 const HOSTS = [300, 301, 302];
-const FURTHER_CLIENTS = [Caches, Channels, FailedPops, KeyEvents, LateWrites];
+const FURTHER_CLIENTS = [Caches, Channels, FailedPops, KeyEvents, LateWrites, SharedConnection];
 /** The share of the runs that have each of these. */
 const FURTHER_SHARE = 0.5;
 /** Most examples in the report of a broken cluster. */

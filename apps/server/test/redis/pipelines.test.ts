@@ -1,0 +1,214 @@
+/** A connection has many commands in flight. They take effect in their order, once. */
+import { DleError } from '@dle/common';
+import { onVirtualTime, world } from '@dle/virtual/testing';
+import { describe, expect, it } from 'vitest';
+import { startCountingCluster } from '../support/call-costs.js';
+import { RawConnection, type Value } from './raw-connection.js';
+import { interceptSteps, startRedisCluster } from './redis-cluster.js';
+
+onVirtualTime();
+
+const ROUND_TRIP_MS = 40;
+const PUBLISHES = "return(redis.call('PUBLISH','c',ARGV[1]))";
+
+const times = (length: number, commands: (at: number) => string | string[]): string[] =>
+  Array.from({ length }, (_, at) => commands(at)).flat();
+
+/** Sends the commands in one packet, and resolves with their replies. */
+async function pipeline(connection: RawConnection, commands: readonly string[]): Promise<Value[]> {
+  connection.heard.length = 0;
+  connection.pipeline(commands);
+  await world.until('all replies', () => connection.heard.length === commands.length);
+  return [...connection.heard];
+}
+
+/** Sends each command in a packet of its own, without waiting for replies. */
+async function stream(connection: RawConnection, commands: readonly string[], gapMs = 2) {
+  const replies: Promise<Value>[] = [];
+  for (const command of commands) {
+    replies.push(connection.send(command));
+    await world.sleep(gapMs);
+  }
+  return { replies: Promise.all(replies) };
+}
+
+/** Starts three nodes that are far from each other, and connects to node `id`. Node 1 leads. */
+async function startDistant(id: number) {
+  const started = await startRedisCluster(3);
+  world.network.holdRules.add((_packet, { host, remoteHost }) =>
+    host <= 3 && remoteHost <= 3 ? ROUND_TRIP_MS / 2 : 0,
+  );
+  return { ...started, connection: await RawConnection.open(id, 'SET session open') };
+}
+
+describe.each([
+  { id: 1, where: 'the leader', nodes: 1 },
+  { id: 2, where: 'a follower', nodes: 2 },
+])('at $where', ({ id, nodes }) => {
+  it('a pipeline of any mix takes one commit', async () => {
+    const { costOf } = await startCountingCluster(3);
+    const connection = await RawConnection.open(id, 'SET session open');
+    const costOfAll = (commands: string[]) => costOf(() => pipeline(connection, commands));
+    const commit = { client: 1, nodes, flushes: 1 };
+    const mix = (at: number) => [
+      ...[`SET k${at} 1`, `GET k${at}`, 'WAIT 1 0', `RPUSH l ${at}`, 'BLPOP l 0', 'PING'],
+      ...['MULTI', 'INCR n', 'EXEC', "EVAL return(redis.call('INCR','n')) 0"],
+    ];
+    expect(await costOfAll(times(10, mix))).toEqual(commit);
+    expect(await costOfAll(times(600, (at) => `SET k${at} 2`))).toEqual(commit);
+    // The reply of PUBLISH has the number of subscribers, which all nodes report.
+    const publishing = (at: number) => [
+      ...[`SET k ${at}`, `PUBLISH c ${at}`, `EVAL ${PUBLISHES} 0 ${at}`],
+      ...['MULTI', `SET k ${at}`, `PUBLISH c ${at}`, 'EXEC'],
+    ];
+    expect(await costOfAll(times(20, publishing))).toEqual({ ...commit, nodes: nodes + 1 });
+    const reads = await costOfAll(times(600, (at) => `GET k${at}`));
+    expect(reads).toEqual(await costOfAll(['GET k']));
+  });
+
+  it('a command does not wait for the commit of the one in front of it', async () => {
+    const { connection } = await startDistant(id);
+    const waits: number[] = [];
+    for (const command of times(30, (at) => [`SET k ${at}`, 'GET k', `PUBLISH c ${at}`])) {
+      const sentAt = world.now;
+      void connection.send(command).then(() => waits.push(world.now - sentAt));
+      await world.sleep(7);
+    }
+    await world.until('all replies', () => waits.length === 90);
+    expect(Math.max(...waits)).toBeLessThan((nodes + 1.4) * ROUND_TRIP_MS);
+    expect(connection.heard).toEqual(times(30, (at) => ['OK', `${at}`, 0 as never]));
+  });
+
+  it('commands that change nothing keep their replies when the answers are lost', async () => {
+    const { connection } = await startDistant(id);
+    await connection.send('SET lock 1');
+    const lost = new DleError('DLE_OUTCOME_UNKNOWN', 'the answer is lost', { effect: 'unknown' });
+    // Only the answer to the first call is lost, or those to all.
+    for (const most of [1, 10]) {
+      let [attempts, ahead] = [0, 0];
+      const spy = interceptSteps((call, settle, run) => {
+        if (call.after !== undefined) ahead++;
+        run(call, !call.isRetry && attempts++ < most ? () => settle(lost) : settle);
+      });
+      const commands = ['SETNX lock 2', 'GET lock', 'DEL lock', 'GET lock', 'INCR lock'];
+      expect(await (await stream(connection, commands)).replies).toEqual([0, '1', 1, null, 1]);
+      expect(ahead).toBeGreaterThanOrEqual(4);
+      spy.mockRestore();
+    }
+  });
+
+  it.each([5, 25, 45, 65])('the order holds if the leader is lost after %d ms', async (ms) => {
+    const { cluster, connection } = await startDistant(id);
+    const commands = times(8, () => [
+      'SETNX lock 1',
+      'SETNX lock 1',
+      'INCR n',
+      'DEL lock',
+      'GET n',
+    ]);
+    void world.sleep(ms).then(async () => {
+      cluster.partition(1);
+      await world.until('a new leader', () => cluster.node(2).status().leader > 1);
+      cluster.heal();
+    });
+    const { replies } = await stream(connection, commands);
+    expect(await replies).toEqual(times(8, (at) => [1, 0, at + 1, 1, `${at + 1}`] as never));
+  });
+
+  it('nothing behind a blocking command runs or is answered while it waits', async () => {
+    const { connection } = await startDistant(id);
+    const other = await RawConnection.open(3);
+    const subscriber = await RawConnection.open(3, 'SUBSCRIBE c');
+    connection.pipeline(['SET before 1', 'BLPOP l 0', 'SET after 1', 'PUBLISH c m', 'SELECT 1']);
+    const { replies } = await stream(connection, ['SET later 1', 'PING']);
+    await world.sleep(1_000);
+    expect(connection.heard).toEqual(['OK']);
+    expect(subscriber.pushes).toEqual([]);
+    expect(await other.send('MGET before after')).toEqual(['1', null]);
+    expect(await other.send('DBSIZE')).toBe(2);
+    await other.send('RPUSH l x');
+    await replies;
+    expect(connection.heard).toEqual(['OK', ['l', 'x'], 'OK', 1, 'OK', 'OK', 'PONG']);
+  });
+
+  it('a pipeline takes no element from a client that waits already', async () => {
+    const { connection } = await startDistant(id);
+    const popped = (await RawConnection.open(id)).send('BLPOP l 0');
+    await world.sleep(500);
+    expect(await pipeline(connection, ['RPUSH l x', 'BLPOP l 1'])).toEqual([1, null]);
+    expect(await popped).toEqual(['l', 'x']);
+  });
+
+  it('messages keep their order, and follow the writes in front of them', async () => {
+    const { connection, cluster } = await startDistant(id);
+    const subscriber = await RawConnection.open(id, 'SUBSCRIBE c');
+    const { replica } = cluster.node(1).internals.consensus!;
+    const early: Value[] = [];
+    subscriber.onPush = ([, , text]) => {
+      if (!replica.store.has(Buffer.from(`k${text}`))) early.push(text!);
+    };
+    const commands = times(300, (at) => [
+      `SET k${at} 1`,
+      at % 3 === 0 ? `EVAL ${PUBLISHES} 0 ${at}` : `PUBLISH c ${at}`,
+    ]);
+    connection.pipeline(commands.slice(0, 560));
+    await (await stream(connection, commands.slice(560))).replies;
+    expect(subscriber.pushes.map(([, , text]) => text)).toEqual(times(300, String));
+    expect(early).toEqual([]);
+  });
+
+  it('the pops of several calls go back in their order if the client leaves', async () => {
+    const { connection, redis } = await startDistant(id);
+    await connection.send('RPUSH l a b c d');
+    await stream(connection, ['LPOP l', 'BLPOP l 0', 'LPOP l']);
+    connection.close();
+    await world.sleep(2_000);
+    expect(await redis.lrange('l', 0, -1)).toEqual(['a', 'b', 'c', 'd']);
+  });
+
+  it('without a majority, the waits of the commands do not add up', async () => {
+    const { connection, cluster } = await startDistant(id);
+    cluster.partition(id);
+    const beganAt = world.now;
+    const commands = times(10, (at) => [`SET k ${at}`, 'GET k']);
+    const { replies } = await stream(connection, commands, 100);
+    for (const reply of await replies) expect(reply).toMatch(/^-(LOADING|ERR DLE_OUTCOME|closed)/);
+    expect(world.now - beganAt).toBeLessThan(8_000);
+  });
+});
+
+describe('a waiter at the leader', () => {
+  it.each([
+    ['BLPOP q 0', 'RPUSH q x'],
+    ['BZPOPMIN q 0', "EVAL return(redis.call('ZADD','q',1,'x')) 0"],
+    ['XREADGROUP GROUP g c BLOCK 0 STREAMS s >', 'XADD s * a 1'],
+  ])('with %s has its element one commit after the push', async (pop, push) => {
+    const { costOf } = await startCountingCluster(3);
+    const waiter = await RawConnection.open(1, 'XGROUP CREATE s g $ MKSTREAM');
+    const pusher = await RawConnection.open(1);
+    let popped: Promise<Value>;
+    const cost = await costOf(
+      async () => {
+        void pusher.send(push);
+        expect(await popped).toBeInstanceOf(Array);
+      },
+      () => {
+        popped = waiter.send(pop);
+      },
+    );
+    expect(cost).toEqual({ client: 1, nodes: 1, flushes: 1 });
+  });
+
+  it('does not pass those in front of it, with 50 waiters and pushes in flight', async () => {
+    const { connection } = await startDistant(1);
+    const popped: Promise<Value>[] = [];
+    for (let at = 0; at < 50; at++) {
+      popped.push((await RawConnection.open(1)).send('BLPOP q 0'));
+      await world.sleep(1);
+    }
+    await world.sleep(500);
+    const pushes = times(25, (at) => `RPUSH q ${2 * at} ${2 * at + 1}`);
+    await stream(connection, pushes, 15);
+    expect(await Promise.all(popped)).toEqual(popped.map((_, at) => ['q', `${at}`]));
+  });
+});

@@ -1,0 +1,116 @@
+import { isDeepStrictEqual } from 'node:util';
+import { OF_REDIS } from '../checks/system-records.js';
+import { brief, type RedisRun } from './caller.js';
+import type { Reply, Words } from './connection.js';
+import { leaderOf, Resident } from './resident.js';
+
+/** Each command of unknown outcome doubles the states. With more, the stream is not checked further. */
+const MOST_STATES = 2_000;
+
+/** What the three keys of one stream hold. */
+interface State {
+  readonly count: number;
+  readonly isLocked: boolean;
+  readonly length: number;
+}
+
+interface Command {
+  readonly words: Words;
+  run(state: State): readonly [Reply, State];
+}
+
+/**
+ * Sends commands on one connection without waiting for replies, as a service with many callers
+ * does. They take effect in their order, once. Many change nothing, and would answer differently
+ * if a retry ran them behind a later one.
+ */
+export class SharedConnection {
+  readonly #run: RedisRun;
+  readonly #client: Resident;
+  #streams = 0;
+
+  constructor(run: RedisRun) {
+    this.#run = run;
+    this.#client = new Resident(run, 'service');
+  }
+
+  async work(): Promise<void> {
+    const client = this.#client;
+    const { dice } = client;
+    const { cluster } = this.#run;
+    while (!this.#run.isCalm) {
+      const machine = await client.pickNode();
+      const connection = await client.open(machine, [['SELECT', 0]]);
+      if (connection === undefined) continue;
+      const prefix = `${OF_REDIS}service/${++this.#streams}/`;
+      const commands = Array.from({ length: dice.between(5, 40) }, () => this.#draw(prefix));
+      const gapMs = dice.pick([0.2, 2, cluster.timeouts(0.05)]);
+      const replies = connection.stream(commands.length, client.patienceMs);
+      const breaksAt = dice.chance(0.3) ? dice.between(1, commands.length) : 0;
+      for (const [at, { words }] of commands.entries()) {
+        connection.write([words]);
+        if (dice.chance(0.7)) await client.sleep(dice.within(0, gapMs));
+        const leader = at + 1 === breaksAt ? leaderOf(cluster, machine) : undefined;
+        if (leader !== undefined && !this.#run.isCalm) this.#loseAnswers(machine.id, leader.id);
+      }
+      await replies;
+      const sent = commands.map(({ words }) => brief(words)).join(' ');
+      cluster.say(`${client.name} at ${machine.id}`, `${sent}: ${connection.replies.map(brief)}`);
+      this.#check(commands, connection.replies);
+      connection.close();
+      await client.rest();
+    }
+  }
+
+  audit(): void {}
+
+  /** The worst moment for the order: the leader has run the calls, and their node must ask again. */
+  #loseAnswers(node: number, leader: number): void {
+    const consensus = this.#run.cluster.machines[node - 1]!.node?.internals.consensus;
+    consensus?.transport.peer(leader)?.rpc('forward')?.close();
+  }
+
+  #draw(prefix: string): Command {
+    const [counter, lock, list] = [`${prefix}n`, `${prefix}lock`, `${prefix}list`];
+    return this.#client.dice.pick<Command>([
+      { words: ['INCR', counter], run: (one) => [one.count + 1, { ...one, count: one.count + 1 }] },
+      { words: ['GET', counter], run: (one) => [one.count === 0 ? null : `${one.count}`, one] },
+      { words: ['SETNX', lock, 1], run: (one) => [+!one.isLocked, { ...one, isLocked: true }] },
+      { words: ['DEL', lock], run: (one) => [+one.isLocked, { ...one, isLocked: false }] },
+      {
+        words: ['EVAL', "return redis.call('EXISTS', KEYS[1])", 1, lock],
+        run: (one) => [+one.isLocked, one],
+      },
+      {
+        words: ['RPUSH', list, 'x'],
+        run: (one) => [one.length + 1, { ...one, length: one.length + 1 }],
+      },
+      {
+        words: ['BLPOP', list, 0.001],
+        run: (one) =>
+          one.length === 0 ? [null, one] : [[list, 'x'], { ...one, length: one.length - 1 }],
+      },
+    ]);
+  }
+
+  #check(commands: readonly Command[], replies: readonly Reply[]): void {
+    let states: readonly State[] = [{ count: 0, isLocked: false, length: 0 }];
+    for (const [at, reply] of replies.entries()) {
+      const { words, run } = commands[at]!;
+      const { kind } = this.#client.judge(reply);
+      if (kind === 'refused') continue;
+      // The element of such a pop goes back at some later time.
+      if (kind === 'unknown' && (words[0] === 'BLPOP' || states.length > MOST_STATES)) return;
+      const results = states.map(run);
+      const fitting = results.filter(([one]) => kind !== 'done' || isDeepStrictEqual(one, reply));
+      if (fitting.length === 0) {
+        const expected = brief(results[0]![0]);
+        this.#client.complain(`${brief(words)} got ${brief(reply)}, and not ${expected}`);
+        return;
+      }
+      const all = [...(kind === 'done' ? [] : states), ...fitting.map(([, state]) => state)];
+      states = [...new Map(all.map((state) => [JSON.stringify(state), state])).values()];
+    }
+    this.#run.cluster.coverage.count('redis: shared connection checked');
+  }
+}
