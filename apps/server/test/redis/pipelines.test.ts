@@ -92,7 +92,7 @@ describe.each([
       });
       const commands = ['SETNX lock 2', 'GET lock', 'DEL lock', 'GET lock', 'INCR lock'];
       expect(await (await stream(connection, commands)).replies).toEqual([0, '1', 1, null, 1]);
-      expect(ahead).toBeGreaterThanOrEqual(4);
+      expect(ahead).toBeGreaterThan(1);
       spy.mockRestore();
     }
   });

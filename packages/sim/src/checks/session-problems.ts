@@ -21,19 +21,30 @@ export function sessionProblems(ledger: Ledger, sessions: readonly SessionTenure
 /** Checks that each call of a session takes effect once: its result is in the log once. */
 export function slotProblems(ledger: Ledger): string[] {
   const problems: string[] = [];
-  const sequences = new Map<string, bigint>();
+  const slots = new Map<string, Buffer>();
   for (const { index, records } of ledger.entries) {
     for (const { key, value } of records) {
       const slot = nameIn('slot', key);
       if (slot === undefined || value === undefined) continue;
-      const sequence = Buffer.from(value).readBigUInt64LE();
-      const last = sequences.get(slot) ?? 0n;
-      if (sequence <= last)
+      const [record, before] = [Buffer.from(value), slots.get(slot)];
+      const [sequence, last] = [record.readBigUInt64LE(), before?.readBigUInt64LE() ?? 0n];
+      if (sequence < last || (sequence === last && !addsReplies(record, before!))) {
         problems.push(`entry ${index}: call ${sequence} of a slot after ${last}`);
-      sequences.set(slot, sequence);
+      }
+      slots.set(slot, record);
     }
   }
   return problems;
+}
+
+/** The entry of a later Redis call stores the replies that a slot has left out, behind the others. */
+function addsReplies(record: Buffer, before: Buffer): boolean {
+  const countAt = 12;
+  if (Math.min(record.length, before.length) < countAt + 4) return false;
+  const repliesOf = (one: Buffer): Buffer =>
+    one.subarray(countAt + 4 + 4 * one.readUInt32LE(countAt));
+  const [all, first] = [repliesOf(record), repliesOf(before)];
+  return all.length > first.length && all.subarray(0, first.length).equals(first);
 }
 
 /** Size of a session id in bytes. */
