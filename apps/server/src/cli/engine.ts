@@ -169,13 +169,13 @@ export function workMeter(
   activeMs: () => number = () => performance.eventLoopUtilization().active,
   cpuMs: () => number = threadCpuMs,
 ): () => number {
-  const look = () => ({ handled: handled(), activeMs: activeMs(), cpuMs: cpuMs() });
-  let [workedMs, before] = [0, look()];
+  let [workedMs, before] = [0, { handled: handled(), activeMs: activeMs(), cpuMs: cpuMs() }];
   return () => {
-    const now = look();
+    const count = handled();
+    const isLight = count - before.handled < (LIGHT_RATE * CHECK_MS) / 1_000;
+    const now = { handled: count, activeMs: activeMs(), cpuMs: isLight ? cpuMs() : Number.NaN };
     const [ms, cpu] = [now.activeMs - before.activeMs, now.cpuMs - before.cpuMs];
-    const isLight = now.handled - before.handled < (LIGHT_RATE * CHECK_MS) / 1_000;
-    workedMs += isLight && !Number.isNaN(cpu) ? Math.min(ms, MOST_WORK_PER_CPU * cpu) : ms;
+    workedMs += Number.isNaN(cpu) ? ms : Math.min(ms, MOST_WORK_PER_CPU * cpu);
     before = now;
     return workedMs;
   };

@@ -172,7 +172,8 @@ export function answerClock(info: ClockInfo): Answer {
       redisAddress,
       http,
       freeBytes,
-      health,
+      // Only an earlier release leaves the field out.
+      health: health ?? false,
       memory: SMALL_MEMORY,
       ...timing,
     },

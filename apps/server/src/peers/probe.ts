@@ -31,6 +31,8 @@ export interface PeerReport extends Timing {
   /** The time by which keys expire, as it has read it. */
   readonly reading: ClockReading | undefined;
   readonly health: HealthReport | undefined;
+  /** False for a release that never reports its health. */
+  readonly knowsHealth: boolean;
   readonly version: string | undefined;
   /** Free space on its disk. */
   readonly freeBytes: number | undefined;
@@ -171,6 +173,7 @@ export class Probe {
       receivedAt: this.#components.clock.now(),
       reading: parseClockReading(answer.reading),
       health: parseHealthReport(answer.health),
+      knowsHealth: answer.health !== undefined,
       version: textOf(version),
       freeBytes: numberOf(answer.freeBytes),
       memoryScale: scaleOf(answer.memory),

@@ -170,6 +170,36 @@ it('at most two nodes of five are degraded', { tags: 'long' }, async () => {
   expect(termsOf(cluster)).toEqual(terms);
 });
 
+it.each([
+  { size: 3, harms: ['a slow disk', 'too little CPU'] },
+  { size: 3, harms: ['a slow disk', 'too little CPU', 'a slow network'] },
+  { size: 5, harms: ['a slow disk', 'a slow disk', 'too little CPU', 'a slow network'] },
+] as const)(
+  'at most a minority of $size is degraded for over two seconds, if $harms begin at once',
+  { tags: 'long' },
+  async ({ size, harms }) => {
+    const { cluster, harm } = await startHarmedCluster(size);
+    startLoad(cluster, size);
+    await world.sleep(2_000);
+    // The nodes judge before they have heard of each other, and the leader is among them.
+    const heals = harms.map((name, at) => harm(at + 1, name));
+    let [tooManyMs, most] = [0, 0];
+    for (let ms = 0; ms < 25_000; ms += 100) {
+      // Then the first fault moves to the last node, while its node is still degraded.
+      if (ms === 12_000) {
+        heals[0]!();
+        harm(size, harms[0]);
+      }
+      await world.sleep(100);
+      const { length } = degradedIn(cluster);
+      most = Math.max(most, length);
+      tooManyMs = 2 * length > size ? tooManyMs + 100 : 0;
+      expect(tooManyMs).toBeLessThanOrEqual(2_000);
+    }
+    expect(most).toBeGreaterThan(0);
+  },
+);
+
 it('a node stays degraded for longer after each relapse', { tags: 'long' }, async () => {
   const { cluster, harm } = await startHarmedCluster(3);
   const durations: number[] = [];

@@ -1,6 +1,7 @@
 import { SeededRandom, silentLogger } from '@dle/common';
 import { expect, it } from 'vitest';
 import { NodeHealth } from '../../src/health/node-health.js';
+import type { Timing } from '../../src/peers/delays.js';
 import type { Peer } from '../../src/peers/peer.js';
 
 /** One second of a node: its longest fsync, its longest pause, and its CPU time, in milliseconds. */
@@ -10,19 +11,26 @@ interface Second {
   readonly cpuMs?: number;
 }
 
-/** Lets three nodes live through `seconds`, and returns how often one has become degraded. */
+/**
+ * Lets three nodes live through `seconds`, and returns how often one has become degraded. The others
+ * see a node in `outdated` as one of an earlier release, with these long delays.
+ */
 function degradations(
   seconds: number,
   secondOf: (id: number, isDegraded: boolean) => Second,
+  outdated: Readonly<Record<number, Timing>> = {},
 ): number {
   let [now, count] = [0, 0];
   const cpu = [0, 0, 0];
+  let reports: NodeHealth['report'][] = [];
   const peerOf = (id: number): Peer =>
     ({
       member: { id },
       reachable: true,
       isAnswering: true,
-      report: { health: reports[id] },
+      report: outdated[id]
+        ? { knowsHealth: false, electionTimeoutMs: 500, ...outdated[id] }
+        : { knowsHealth: true, health: reports[id] },
     }) as unknown as Peer;
   const progress = { lastIndex: 0, durableIndex: 0, appliedIndex: 0, voters: [0, 1, 2] };
   const nodes = progress.voters.map((id) => {
@@ -36,7 +44,7 @@ function degradations(
     };
     return new NodeHealth(components, { id, priority: 50 });
   });
-  let reports = nodes.map((node) => node.report);
+  reports = nodes.map((node) => node.report);
   for (; now <= seconds * 1_000; now += 1_000) {
     for (const [id, node] of nodes.entries()) {
       const { flushMs = 1, lateMs = 1, cpuMs = 0 } = secondOf(id, node.degradation !== undefined);
@@ -59,6 +67,15 @@ it('finds a slow disk under full load', () => {
   expect(degradations(20, (id) => (id === 0 ? { lateMs: 30, flushMs: 300, cpuMs: 900 } : {}))).toBe(
     1,
   );
+});
+
+it('finds a slow disk beside a node of an earlier release, unless that one is slow too', () => {
+  const first = (id: number): Second => (id === 0 ? { flushMs: 300 } : {});
+  expect(degradations(20, first, { 2: {} })).toBe(1);
+  expect(degradations(20, first, { 2: { flushMs: 250 } })).toBe(0);
+  // Such a node does not report an fsync of 100 ms.
+  expect(degradations(20, () => ({ flushMs: 100 }), { 2: {} })).toBe(0);
+  expect(degradations(20, () => ({ flushMs: 100 }), { 1: {}, 2: {} })).toBe(0);
 });
 
 it('stays degraded for twelve seconds, for at most eleven minutes after relapses, and forgets them after an hour', {
