@@ -45,6 +45,7 @@ const PLANS: Readonly<Record<BenchName, PartPlan>> = {
     settings: { rounds: 3, roundMs: 350, redisWorkloads: ['commands', 'valkey'] },
   },
   operations: { seconds: 160, settings: { operations: 20_000 } },
+  zones: { seconds: 100 },
 };
 
 /** One benchmark of a run. */

@@ -4,6 +4,7 @@ import { connect, type Socket } from 'node:net';
 import type { Readable, Writable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import { FrameReader, FrameWriter, parseReply } from './probe-frames.js';
+import { commandAt, type Distance, portAt } from './zones/distance.js';
 
 const PROGRAM = fileURLToPath(new URL('./probe-process.js', import.meta.url));
 
@@ -24,19 +25,20 @@ export class BareProcess {
   /**
    * Stores the received data in `file`. Calls `onFailure` if the process ends before it is stopped.
    */
-  constructor(file: string, onFailure: (error: Error) => void) {
+  constructor(file: string, onFailure: (error: Error) => void, distance?: Distance) {
     this.#onFailure = onFailure;
     // The child ends when its standard input closes, so it never outlives this process.
-    this.#child = spawn(process.execPath, [PROGRAM, file], { stdio: ['pipe', 'pipe', 'inherit'] });
+    const command = commandAt(distance, process.execPath, [PROGRAM, file]);
+    this.#child = spawn(...command, { stdio: ['pipe', 'pipe', 'inherit'] });
     this.#exited = new Promise((resolve) => this.#child.once('close', resolve));
     this.#child.once('error', onFailure);
     this.#child.once('exit', (code, signal) => this.#fail(`it ended with ${signal ?? code}`));
   }
 
-  /** Opens a connection. The first call waits until the process listens. */
-  async connect(onReply: (id: number) => void): Promise<Connection> {
+  /** Opens a connection over `distance`. The first call waits until the process listens. */
+  async connect(onReply: (id: number) => void, distance?: Distance): Promise<Connection> {
     this.#port ??= Number(String(await once(this.#child.stdout, 'data')));
-    const socket = connect(this.#port, '127.0.0.1');
+    const socket = connect(await portAt(distance, this.#port), '127.0.0.1');
     this.#sockets.add(socket);
     socket.on('close', () => this.#sockets.delete(socket));
     socket.on('error', (error) => this.#fail(error.message));

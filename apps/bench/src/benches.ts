@@ -13,6 +13,8 @@ import type { Report } from './report.js';
 import { measureStore } from './single-store.js';
 import { measureStorage } from './storage/measure-storage.js';
 import { WORKLOAD_NAMES, type WorkloadName } from './storage/workloads.js';
+import { type DistanceOptions, distanceNotes } from './zones/distance.js';
+import { measureZones } from './zones/measure-zones.js';
 
 export type BenchName =
   | 'store'
@@ -22,10 +24,11 @@ export type BenchName =
   | 'storage'
   | 'growth'
   | 'redis'
-  | 'operations';
+  | 'operations'
+  | 'zones';
 
 /** Each benchmark uses some of them. */
-export interface Settings {
+export interface Settings extends DistanceOptions {
   readonly operations: number;
   /** Numbers of keys in ascending order. */
   readonly sizes: readonly number[];
@@ -43,7 +46,7 @@ type Measure = (
   options: Settings & { readonly directory: string },
 ) => Promise<Report>;
 
-export const BENCHES: Readonly<Record<BenchName, Measure>> = {
+const BENCHES: Readonly<Record<BenchName, Measure>> = {
   store: measureStore,
   cluster: measureCluster,
   fleet: measureFleet,
@@ -52,7 +55,22 @@ export const BENCHES: Readonly<Record<BenchName, Measure>> = {
   growth: measureGrowth,
   redis: measureRedis,
   operations: measureOperations,
+  zones: measureZones,
 };
+
+/** Runs a benchmark. Each of its reports says at which distance. */
+export async function runBench(
+  name: BenchName,
+  components: BenchComponents,
+  options: Parameters<Measure>[1],
+): Promise<Report> {
+  const noted = (report: Report): Report => ({
+    ...report,
+    notes: [...distanceNotes(options.distance), ...report.notes],
+  });
+  const keep = (report: Report): void => components.keep(noted(report));
+  return noted(await BENCHES[name]({ ...components, keep }, options));
+}
 
 export const BENCH_NAMES: readonly BenchName[] = Object.keys(BENCHES) as BenchName[];
 
@@ -81,4 +99,5 @@ export const DEFAULTS: Readonly<Record<BenchName, Settings>> = {
   growth: { ...USUAL, sizes: [1_000_000, 10_000_000, 50_000_000] },
   redis: USUAL,
   operations: USUAL,
+  zones: { ...USUAL, rounds: 3, roundMs: 1_000, distance: 'zones' },
 };

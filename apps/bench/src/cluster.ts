@@ -46,14 +46,14 @@ export async function measureCluster(
   options: ClusterOptions,
 ): Promise<Report> {
   const { signal, progress } = components;
-  const { directory, operations, rounds, roundMs } = options;
+  const { directory, distance, operations, rounds, roundMs } = options;
   const machine = describeMachine(directory);
   const title = `dle bench cluster: ${NODES} processes on 127.0.0.1; ${recordsInWords(CLUSTER_RECORDS)}`;
   progress('starting three nodes, and three bare processes');
-  return withCluster(directory, signal, async (cluster, client) => {
+  return withCluster(options, signal, async (cluster, client) => {
     const work = new ClusterWork(client, operations);
-    const probe = new Probe(directory);
-    const etcd = new EtcdCluster(directory);
+    const probe = new Probe(directory, distance);
+    const etcd = new EtcdCluster(directory, distance);
     const clients: { -readonly [Name in keyof EtcdClients]: EtcdClients[Name] } = {};
     const basic: Row[] = [];
     const more: Row[] = [];

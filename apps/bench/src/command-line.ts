@@ -11,6 +11,7 @@ import { LARGE_STEP_NAMES } from './large-steps/large-steps.js';
 import { REDIS_WORKLOAD_NAMES } from './redis.js';
 import type { SoakOptions } from './soak/measure-soak.js';
 import { WORKLOAD_NAMES } from './storage/workloads.js';
+import { DISTANCES, type Distance } from './zones/distance.js';
 
 const WIDTH = 100;
 /** With fewer operations, a round of mixed operations may have none of one kind. */
@@ -31,16 +32,20 @@ const MIN_STARTS = 4;
 /** With shorter starts, the code is not optimized yet. Most of a node's runs only once in a wave. */
 const SECONDS_OF_START = { fixed: 4, perRow: 3.25, withNodes: 60 };
 
+/** The other workloads measure sizes and the work of one node. */
+const FAR_REDIS_WORKLOADS = ['commands', 'valkey'] as const;
+
 /** The options of each command, besides those for its outputs. */
 const OPTIONS: Readonly<Record<BenchName | 'all' | 'compare' | 'soak', readonly string[]>> = {
   store: ['ops'],
-  cluster: ['ops', 'rounds', 'round-ms'],
-  fleet: ['ops', 'rounds', 'round-ms', 'only'],
-  latency: ['ops', 'rounds', 'round-ms', 'kills'],
+  cluster: ['ops', 'rounds', 'round-ms', 'distance'],
+  fleet: ['ops', 'rounds', 'round-ms', 'only', 'distance'],
+  latency: ['ops', 'rounds', 'round-ms', 'kills', 'distance'],
   storage: ['keys', 'rounds', 'round-ms', 'only'],
   growth: ['keys'],
-  redis: ['ops', 'rounds', 'round-ms', 'only'],
+  redis: ['ops', 'rounds', 'round-ms', 'only', 'distance'],
   operations: ['ops'],
+  zones: ['ops', 'rounds', 'round-ms', 'distance'],
   all: ['ops', 'keys', 'rounds', 'round-ms', 'kills', 'only', 'minutes'],
   compare: ['only', 'seconds', 'starts'],
   soak: ['seconds', 'pace'],
@@ -88,7 +93,7 @@ export async function parseCommandLine(words: readonly string[]): Promise<Comman
     throw new UsageError(`--${name} is not an option of bench ${bench}`);
   }
   const outputs = { jsonFile: flags.json, htmlFile: flags.html, dataDirectory: flags['data-dir'] };
-  const { ops: operations, keys, rounds, 'round-ms': roundMs, kills, only } = flags;
+  const { ops: operations, keys, rounds, 'round-ms': roundMs, kills, only, distance } = flags;
   if (bench === 'soak') {
     return { bench, seconds: flags.seconds ?? SOAK_SECONDS, pace: flags.pace ?? 1, ...outputs };
   }
@@ -103,20 +108,26 @@ export async function parseCommandLine(words: readonly string[]): Promise<Comman
     return { bench, ...builds, rows, seconds, starts, ...outputs };
   }
   const sizes = keys === undefined ? undefined : parseSizes(keys, bench);
-  const named = Object.entries({ operations, sizes, rounds, roundMs, kills });
+  const named = Object.entries({ operations, sizes, rounds, roundMs, kills, distance });
   const given = Object.fromEntries(named.filter(([, value]) => value !== undefined));
   if (bench === 'all') {
     const minutes = flags.minutes ?? DEFAULT_MINUTES;
     return { bench, benches: choose(BENCH_NAMES, only, 'benchmark'), given, minutes, ...outputs };
   }
-  return { bench, ...DEFAULTS[bench], ...given, ...chooseWorkloads(bench, only), ...outputs };
+  const workloads = chooseWorkloads(bench, only, distance !== undefined);
+  return { bench, ...DEFAULTS[bench], ...given, ...workloads, ...outputs };
 }
 
-function chooseWorkloads(bench: BenchName, only: string | undefined): Partial<Settings> {
+function chooseWorkloads(
+  bench: BenchName,
+  only: string | undefined,
+  isFar: boolean,
+): Partial<Settings> {
   if (bench === 'fleet') return { fleetWorkloads: choose(FLEET_WORKLOAD_NAMES, only, 'workload') };
   if (bench !== 'redis') return { workloads: choose(WORKLOAD_NAMES, only, 'workload') };
   const named = only?.replace('large-steps', LARGE_STEP_NAMES.join());
-  return { redisWorkloads: choose(REDIS_WORKLOAD_NAMES, named, 'workload') };
+  const all = isFar ? FAR_REDIS_WORKLOADS : REDIS_WORKLOAD_NAMES;
+  return { redisWorkloads: choose(all, named, isFar ? 'workload at a distance' : 'workload') };
 }
 
 function commandLine(words: readonly string[]) {
@@ -133,6 +144,7 @@ function commandLine(words: readonly string[]) {
     .command('latency', 'latency at fixed rates, and leaders killed under load: three nodes')
     .command('operations', 'TLS, restarts, reconnects of all clients, and a slow node: three nodes')
     .command('redis', 'the port for Redis clients compared to redis-server, with redis-benchmark')
+    .command('zones', 'single calls and pipelines across zones, compared to Valkey and etcd')
     .command('storage', 'the store compared to lmdb, classic-level, a Map and plain files')
     .command('growth', 'time, memory and stalls with up to 50 million keys: a store and a cluster')
     .command('all', 'all of them, with shorter rounds and fewer sizes')
@@ -162,13 +174,20 @@ function commandLine(words: readonly string[]) {
         ...integerBetween('--rounds', 1, 100),
         describe:
           'rounds of each measurement ' +
-          `[default: storage, redis: ${DEFAULTS.storage.rounds}; cluster, fleet, latency: ${DEFAULTS.cluster.rounds}]`,
+          `[default: storage, redis: ${DEFAULTS.storage.rounds}; cluster, fleet, latency, zones: ${DEFAULTS.cluster.rounds}]`,
       },
       'round-ms': {
         ...integerBetween('--round-ms', 50, 10_000),
         describe:
           'duration of a round ' +
-          `[default: storage, fleet: ${DEFAULTS.storage.roundMs}; cluster, latency: ${DEFAULTS.cluster.roundMs}]`,
+          `[default: storage, fleet, zones: ${DEFAULTS.storage.roundMs}; cluster, latency: ${DEFAULTS.cluster.roundMs}]`,
+      },
+      distance: {
+        ...TEXT,
+        choices: Object.keys(DISTANCES) as Distance[],
+        describe:
+          'cluster, fleet, latency, redis, zones: an fsync and a round trip of 1 ms each (zones), ' +
+          'or of 2 and 60 ms (regions); needs strace [default: none; zones: zones]',
       },
       kills: {
         ...integerBetween('--kills', 1, 1_000),

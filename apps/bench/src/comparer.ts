@@ -3,6 +3,7 @@ import type { EtcdOperation } from './etcd-cluster.js';
 import type { EtcdLoad } from './etcd-load.js';
 import { type BenchComponents, inTurns, summarizeOutcome } from './in-turns.js';
 import type { Row } from './rows.js';
+import type { DistanceOptions } from './zones/distance.js';
 
 /** Duration of the uncounted first round, relative to the others. */
 const FIRST_ROUND = 1 / 3;
@@ -15,7 +16,7 @@ export function shareOf(operations: number): number {
   return Math.min(1, operations / FULL_OPERATIONS);
 }
 
-export interface RoundOptions {
+export interface RoundOptions extends DistanceOptions {
   /** Most operations in a round. */
   readonly operations: number;
   /** No operation of a round starts after this time. */

@@ -6,6 +6,7 @@ import { ProcessCluster } from '@dle/server/testing';
 import { warmUp } from './comparer.js';
 import { drive, type Operate, type Round } from './drive.js';
 import { CLUSTER_RECORDS, Operations, Records, seededRandom } from './workload.js';
+import { clusterAt, type Distance, type DistanceOptions } from './zones/distance.js';
 
 export const NODES = 3;
 /** Number of callers that keep a cluster busy. */
@@ -21,23 +22,41 @@ export const DURABILITY = {
   get: 'linearizable: reads what a majority has flushed',
 } as const;
 
+interface ClusterSetup extends DistanceOptions {
+  readonly directory: string;
+  readonly redis?: boolean;
+  /** Whether the client has to know all nodes. At a distance, it then may use a relay. */
+  readonly failsOver?: boolean;
+}
+
 /** Calls `work` with three nodes that have a leader, and kills them afterwards in all cases. */
 export async function withCluster<Result>(
-  directory: string,
+  { directory, distance, redis = false, failsOver = false }: ClusterSetup,
   signal: AbortSignal,
   work: (cluster: ProcessCluster, client: Client) => Promise<Result>,
 ): Promise<Result> {
   const dataDir = join(directory, 'cluster');
   mkdirSync(dataDir);
-  const cluster = await ProcessCluster.create({ nodes: NODES, dataDir });
-  const client = cluster.client();
+  const options = { nodes: NODES, dataDir, redis, ...clusterAt(distance) };
+  const cluster = await ProcessCluster.create(options);
+  let client: Client | undefined;
   try {
     cluster.startAll();
     await untilAborted(signal, cluster.leader());
+    client = cluster.client(await endpointsAt(failsOver ? undefined : distance, cluster));
     return await work(cluster, client);
   } finally {
-    await Promise.all([client.close(), cluster.destroy()]);
+    await Promise.all([client?.close(), cluster.destroy()]);
   }
+}
+
+/** At a distance, a follower would send a client to the relay of the leader. */
+export async function endpointsAt(
+  distance: Distance | undefined,
+  cluster: ProcessCluster,
+): Promise<string[]> {
+  if (distance === undefined) return cluster.endpoints;
+  return [cluster.server(await cluster.leader()).address];
 }
 
 /** Puts and linearizable gets of random records. After `count` of them, they repeat. */

@@ -6,6 +6,7 @@ import { Etcd3, Range } from 'etcd3';
 import type { Operate } from './drive.js';
 import { isInstalled, kill } from './programs.js';
 import { keyText, type Operations, RANGE, type Records } from './workload.js';
+import { commandAt, type Distance, portAt } from './zones/distance.js';
 
 const NODES = 3;
 const PROGRAM = 'etcd';
@@ -18,6 +19,7 @@ export type EtcdOperation = 'put' | 'get' | 'put-if' | 'transact' | 'range';
 /** Three `etcd` processes with default options, and the client for Node. */
 export class EtcdCluster {
   readonly #directory: string;
+  readonly #distance: Distance | undefined;
   readonly #processes: ChildProcess[] = [];
   #client: Etcd3 | undefined;
   #isStopped = false;
@@ -28,7 +30,8 @@ export class EtcdCluster {
   }
 
   /** The processes store their data in `directory`. */
-  constructor(directory: string) {
+  constructor(directory: string, distance?: Distance) {
+    this.#distance = distance;
     this.#directory = directory;
   }
 
@@ -38,25 +41,30 @@ export class EtcdCluster {
    */
   async start(): Promise<string> {
     const ports = await freePorts(2 * NODES);
+    const peerPorts = ports.filter((_, at) => at % 2 === 1);
+    const far = await Promise.all(peerPorts.map((port) => portAt(this.#distance, port)));
     if (this.#isStopped) throw new Error('etcd is stopped');
     const nodes = Array.from({ length: NODES }, (_, at) => ({
       name: `etcd-${at}`,
       client: `http://127.0.0.1:${ports[2 * at]}`,
-      peer: `http://127.0.0.1:${ports[2 * at + 1]}`,
+      listens: `http://127.0.0.1:${peerPorts[at]}`,
+      peer: `http://127.0.0.1:${far[at]}`,
     }));
     const initialCluster = nodes.map(({ name, peer }) => `${name}=${peer}`).join();
-    for (const { name, client, peer } of nodes) {
+    for (const { name, client, listens, peer } of nodes) {
       const flags = {
         name: name,
         'data-dir': join(this.#directory, name),
         'listen-client-urls': client,
         'advertise-client-urls': client,
-        'listen-peer-urls': peer,
+        'listen-peer-urls': listens,
         'initial-advertise-peer-urls': peer,
         'initial-cluster': initialCluster,
       };
       const words = Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);
-      this.#processes.push(spawn(PROGRAM, words, { stdio: 'ignore' }));
+      this.#processes.push(
+        spawn(...commandAt(this.#distance, PROGRAM, words), { stdio: 'ignore' }),
+      );
     }
     const leader = await leaderOf(nodes.map(({ client }) => client));
     this.#client = new Etcd3({ hosts: leader });

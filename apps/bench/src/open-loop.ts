@@ -53,7 +53,7 @@ export async function measureOpenLoop(
     return { title, machine, ...openLoopResults({ loads, failovers, timeline }) };
   });
   progress('starting three nodes, and warming up');
-  await withCluster(directory, signal, async (cluster, client) => {
+  await withCluster({ ...options, failsOver: true }, signal, async (cluster, client) => {
     const work = new ClusterWork(client, operations);
     await work.prepare(signal);
     const highest = {

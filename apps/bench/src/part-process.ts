@@ -1,7 +1,7 @@
 /** The process of one benchmark of `bench all`. It gets a `PartOrder`, and sends `PartMessage`s. */
 import { once } from 'node:events';
 import type { PartMessage, PartOrder } from './all.js';
-import { BENCHES } from './benches.js';
+import { runBench } from './benches.js';
 import { withDataDirectory } from './data-directory.js';
 import { interruptible } from './interruption.js';
 import type { Report } from './report.js';
@@ -19,7 +19,7 @@ const keep = (report: Report): void => void send({ report });
 try {
   const report = await interruptible((signal) =>
     withDataDirectory(parent, (directory) =>
-      BENCHES[bench]({ signal, progress, keep }, { ...settings, directory }),
+      runBench(bench, { signal, progress, keep }, { ...settings, directory }),
     ),
   );
   await send({ report });

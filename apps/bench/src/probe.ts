@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { BareProcess, type Connection } from './bare-process.js';
 import { BROADCAST, GET, PUT } from './probe-frames.js';
+import type { Distance } from './zones/distance.js';
 
 const PROCESSES = 3;
 const MAJORITY = 2;
@@ -25,6 +26,7 @@ interface Pending {
 export class Probe {
   readonly #processes: readonly BareProcess[];
   readonly #pending = new Map<number, Pending>();
+  readonly #distance: Distance | undefined;
   readonly #failed: Promise<never>;
   /** One for each process. */
   #connections: readonly Connection[] = [];
@@ -32,8 +34,9 @@ export class Probe {
   #failure: Error | undefined;
   #rejectFailed: (error: Error) => void = () => {};
 
-  /** Starts the processes. They store their data in `directory`. */
-  constructor(directory: string) {
+  /** Starts the processes. They store their data in `directory`. The first one is always near. */
+  constructor(directory: string, distance?: Distance) {
+    this.#distance = distance;
     this.#failed = new Promise((_, reject) => {
       this.#rejectFailed = reject;
     });
@@ -41,12 +44,17 @@ export class Probe {
     this.#failed.catch(() => {});
     this.#processes = Array.from(
       { length: PROCESSES },
-      (_, at) => new BareProcess(join(directory, `probe-${at}`), (error) => this.#fail(error)),
+      (_, at) =>
+        new BareProcess(join(directory, `probe-${at}`), (error) => this.#fail(error), distance),
     );
   }
 
   async connect(): Promise<void> {
-    const all = Promise.all(this.#processes.map((bare) => bare.connect(this.#count)));
+    const all = Promise.all(
+      this.#processes.map((bare, at) =>
+        bare.connect(this.#count, at > 0 ? this.#distance : undefined),
+      ),
+    );
     this.#connections = await Promise.race([all, this.#failed]);
   }
 

@@ -43,6 +43,7 @@ import {
   valkeyTargets,
 } from './valkey/valkey-report.js';
 import { ValkeyTrio } from './valkey/valkey-trio.js';
+import { clusterAt, type DistanceOptions, launcherAt } from './zones/distance.js';
 
 /** The runtime compiles the hot code of new nodes within this time. */
 const WARM_UP_MS = 6_000;
@@ -174,7 +175,7 @@ export const REDIS_WORKLOAD_NAMES: readonly RedisWorkloadName[] = [
   ...LARGE_STEP_NAMES,
 ];
 
-export interface RedisOptions {
+export interface RedisOptions extends DistanceOptions {
   readonly redisWorkloads: readonly RedisWorkloadName[];
   readonly operations: number;
   readonly rounds: number;
@@ -229,14 +230,19 @@ async function measureCommands(
   steps: Steps,
   rows: Row[],
 ): Promise<void> {
-  const { directory } = options;
-  const redis = await startRedis(DURABLE, directory);
+  const { directory, distance } = options;
+  const redis = await startRedis(DURABLE, directory, launcherAt(distance));
   const clusters: ProcessCluster[] = [];
   try {
     const portOf = async (nodes: number): Promise<number> => {
       const dataDir = join(directory, `${nodes}`);
       mkdirSync(dataDir);
-      const cluster = await ProcessCluster.create({ nodes, dataDir, redis: true });
+      const cluster = await ProcessCluster.create({
+        nodes,
+        dataDir,
+        redis: true,
+        ...clusterAt(distance),
+      });
       clusters.push(cluster);
       cluster.startAll();
       return cluster.redisPorts[(await cluster.leader()) - 1]!;

@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { measureAll, type Part } from './all.js';
-import { BENCHES } from './benches.js';
+import { runBench } from './benches.js';
 import { type Command, parseCommandLine, UsageError } from './command-line.js';
 import { measureCompare } from './compare/measure-compare.js';
 import { withDataDirectory } from './data-directory.js';
@@ -64,7 +64,7 @@ async function measure(command: Command, signal: AbortSignal, directory: string)
       const options = { ...command, directory };
       if (options.bench === 'compare') report = await measureCompare(components, options);
       else if (options.bench === 'soak') report = await measureSoak(components, options);
-      else report = await BENCHES[options.bench](components, options);
+      else report = await runBench(options.bench, components, options);
     } catch (thrown) {
       if (report !== undefined) add({ bench, report, error: messageOf(thrown) });
       throw thrown;

@@ -47,6 +47,15 @@ describe('parseCommandLine', () => {
     });
   });
 
+  it('takes a distance for the benchmarks of a cluster, and only their workloads that wait', async () => {
+    expect(await parseCommandLine(['zones'])).toMatchObject({ distance: 'zones' });
+    expect(await parseCommandLine(['cluster'])).not.toHaveProperty('distance');
+    expect(await parseCommandLine(['redis', '--distance', 'regions'])).toMatchObject({
+      distance: 'regions',
+      redisWorkloads: ['commands', 'valkey'],
+    });
+  });
+
   it('lets a store grow beyond the size of a Map', async () => {
     expect(await parseCommandLine(['growth'])).toMatchObject({ sizes: [1e6, 10e6, 50e6] });
     expect(await parseCommandLine(['growth', '--keys', '30000000'])).toMatchObject({
@@ -97,6 +106,8 @@ describe('parseCommandLine', () => {
     ['a flag of another benchmark', ['cluster', '--keys', '2000']],
     ['operations for the stores', ['storage', '--ops', '1000']],
     ['more keys than a Map can have', ['storage', '--keys', '30000000']],
+    ['an unknown distance', ['zones', '--distance', 'moon']],
+    ['a distance for one store', ['storage', '--distance', 'zones']],
     ['an unknown part', ['all', '--only', 'open']],
     ['a time limit for one benchmark', ['growth', '--minutes', '1']],
     ['a page in a directory that is not there', ['--html', 'nowhere/out.html']],

@@ -2,7 +2,7 @@ import type { Client } from '@dle/client';
 import { untilAborted } from '@dle/common';
 import type { ProcessCluster } from '@dle/server/testing';
 import { Comparer, type RoundOptions, shareOf } from '../comparer.js';
-import { BUSY, ClusterWork } from '../dle-cluster.js';
+import { BUSY, ClusterWork, endpointsAt } from '../dle-cluster.js';
 import { drive, type Round } from '../drive.js';
 import { EtcdCluster } from '../etcd-cluster.js';
 import { EtcdLoad } from '../etcd-load.js';
@@ -87,7 +87,8 @@ export class Fleet {
   /** Calls `work` with `count` clients, each with its own connection, and closes them. */
   async withClients(count: number, work: (clients: Client[]) => Promise<void>): Promise<void> {
     const { signal } = this.components;
-    const clients = Array.from({ length: count }, () => this.cluster.client());
+    const endpoints = await endpointsAt(this.options.distance, this.cluster);
+    const clients = Array.from({ length: count }, () => this.cluster.client(endpoints));
     try {
       const connect = (at: number) => clients[at]!.get(this.work.key(at));
       await drive(connect, { inFlight: CONNECTED_AT_ONCE, count, signal });
@@ -100,7 +101,7 @@ export class Fleet {
   /** Starts the bare processes at the first call. */
   async probe(): Promise<Probe> {
     if (this.#probe === undefined) {
-      this.#probe = new Probe(this.options.directory);
+      this.#probe = new Probe(this.options.directory, this.options.distance);
       await untilAborted(this.components.signal, this.#probe.connect());
     }
     return this.#probe;
@@ -110,10 +111,10 @@ export class Fleet {
   async etcd(): Promise<EtcdLoad | undefined> {
     if (this.#etcd !== undefined || !Fleet.hasEtcd) return this.#go;
     const { signal, progress } = this.components;
-    const { directory } = this.options;
+    const { directory, distance } = this.options;
     const { count } = this.work.records;
     progress('starting etcd, and building the Go program that drives it');
-    this.#etcd = new EtcdCluster(directory);
+    this.#etcd = new EtcdCluster(directory, distance);
     const program = await EtcdLoad.build(directory, signal);
     this.#go = new EtcdLoad(program, await untilAborted(signal, this.#etcd.start()), count);
     await this.#go.drive('put', { inFlight: BUSY, count, signal });

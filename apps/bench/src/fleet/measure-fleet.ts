@@ -86,7 +86,7 @@ export async function measureFleet(
   const { directory, fleetWorkloads } = options;
   const machine = describeMachine(directory);
   components.progress('starting three nodes');
-  return withCluster(directory, components.signal, async (cluster, client) => {
+  return withCluster(options, components.signal, async (cluster, client) => {
     const fleet = new Fleet(components, { cluster, client }, options);
     const records = recordsInWords(fleet.work.records.count);
     const results: Results = { rows: [], targets: [] };

@@ -5,6 +5,7 @@ import { ProcessCluster } from '@dle/server/testing';
 import { ClusterWork } from '../dle-cluster.js';
 import { median } from '../summary.js';
 import { atMost, target } from '../targets.js';
+import { clusterAt } from '../zones/distance.js';
 import type { Fleet, Results } from './fleet.js';
 
 const RECORDS = 2_000;
@@ -14,7 +15,11 @@ export async function measureRestart(fleet: Fleet, { targets }: Results): Promis
   const { signal } = fleet.components;
   const dataDir = join(fleet.options.directory, 'restart');
   mkdirSync(dataDir);
-  const cluster = await ProcessCluster.create({ dataDir, redis: true });
+  const cluster = await ProcessCluster.create({
+    dataDir,
+    redis: true,
+    ...clusterAt(fleet.options.distance),
+  });
   const times: number[] = [];
   try {
     for (let round = 0; round <= fleet.options.rounds; round++) {

@@ -151,7 +151,7 @@ async function withPeakMemory<Result>(
 }
 
 function measureLargeCluster({ directory, keys, note, progress, signal }: Size): Promise<void> {
-  return withCluster(directory, signal, async (cluster, client) => {
+  return withCluster({ directory }, signal, async (cluster, client) => {
     const get: Operate = async (at) => {
       const record = (at * STRIDE) % keys;
       const value = await client.get(new Scattered().set(record).key);

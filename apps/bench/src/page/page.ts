@@ -17,6 +17,7 @@ const HEADINGS: Readonly<Record<Part['bench'], string>> = {
   compare: 'Two builds',
   soak: 'Memory in a long run',
   operations: 'TLS and restarts',
+  zones: 'Across zones',
 };
 
 /** Returns one page that needs no other file and no script. */

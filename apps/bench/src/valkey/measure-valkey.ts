@@ -9,6 +9,7 @@ import { runJobs } from '../redis-jobs.js';
 import { CONNECTIONS, DURABLE, isTrial, JOBS, MEMBER } from '../redis-workloads.js';
 import type { Steps } from '../steps.js';
 import { median } from '../summary.js';
+import { clusterAt, type DistanceOptions, launcherAt } from '../zones/distance.js';
 import { type Cost, GOALS, type ValkeyRow, type WriteName } from './valkey-report.js';
 import { ValkeyTrio, WAIT, WaitingRedis } from './valkey-trio.js';
 
@@ -35,7 +36,7 @@ interface Subject {
   readonly waits?: boolean;
 }
 
-export interface ValkeyOptions {
+export interface ValkeyOptions extends DistanceOptions {
   readonly directory: string;
   readonly operations: number;
   readonly rounds: number;
@@ -48,15 +49,16 @@ export async function measureValkey(
   options: ValkeyOptions,
   rows: ValkeyRow[],
 ): Promise<void> {
-  const dataDir = join(options.directory, 'beside-valkey');
+  const { directory, distance } = options;
+  const dataDir = join(directory, 'beside-valkey');
   mkdirSync(dataDir);
   const stops: (() => Promise<void>)[] = [];
   try {
-    const redis = await startRedis(DURABLE, dataDir);
+    const redis = await startRedis(DURABLE, dataDir, launcherAt(distance));
     stops.push(redis.stop);
-    const valkey = await ValkeyTrio.spawn(dataDir);
+    const valkey = await ValkeyTrio.spawn(dataDir, distance);
     stops.push(() => valkey.stop());
-    const cluster = await ProcessCluster.create({ dataDir, redis: true });
+    const cluster = await ProcessCluster.create({ dataDir, redis: true, ...clusterAt(distance) });
     stops.push(() => cluster.destroy());
     cluster.startAll();
     await valkey.ready(signal);

@@ -6,6 +6,7 @@ import { freePorts } from '@dle/server/testing';
 import { type Command, Redis } from 'ioredis';
 import { isInstalled, kill } from '../programs.js';
 import { DURABLE } from '../redis-workloads.js';
+import { commandAt, type Distance, portAt } from '../zones/distance.js';
 
 /** Waits until the primary and one replica have flushed the earlier writes of the connection. */
 export const WAIT: readonly string[] = ['WAITAOF', '1', '1', '0'];
@@ -24,11 +25,18 @@ export class ValkeyTrio {
   }
 
   /** The caller has to `stop` it. */
-  static async spawn(directory: string): Promise<ValkeyTrio> {
-    return new ValkeyTrio(directory, await freePorts(3));
+  static async spawn(directory: string, distance?: Distance): Promise<ValkeyTrio> {
+    const ports = await freePorts(3);
+    return new ValkeyTrio(directory, ports, await portAt(distance, ports[0]!), distance);
   }
 
-  private constructor(directory: string, ports: readonly number[]) {
+  /** The replicas reach the primary at `farPort`. */
+  private constructor(
+    directory: string,
+    ports: readonly number[],
+    farPort: number,
+    distance: Distance | undefined,
+  ) {
     this.port = ports[0]!;
     this.#processes = ports.map((port) => {
       const folder = join(directory, `valkey-${port}`);
@@ -37,8 +45,9 @@ export class ValkeyTrio {
       const role =
         port === this.port
           ? ['--repl-diskless-sync-delay', '0']
-          : ['--replicaof', '127.0.0.1', `${this.port}`];
-      return spawn('valkey-server', [...own, ...DURABLE, ...OFTEN, ...role], { stdio: 'ignore' });
+          : ['--replicaof', '127.0.0.1', `${farPort}`];
+      const words = [...own, ...DURABLE, ...OFTEN, ...role];
+      return spawn(...commandAt(distance, 'valkey-server', words), { stdio: 'ignore' });
     });
   }
 
@@ -69,31 +78,31 @@ export class ValkeyTrio {
   }
 }
 
+/** Does what `WAIT` does. A replica can leave that waiting for its next report, so this asks again. */
+export async function untilFlushed(redis: Redis): Promise<void> {
+  for (;;) {
+    const counts = (await redis.call('WAITAOF', 1, 1, 1)) as number[];
+    if (!counts.includes(0)) return;
+  }
+}
+
 /**
- * Returns the result of a script only after `WAITAOF`. That blocks its connection, so all
- * scripts that are sent meanwhile share the next one.
+ * Returns the result of a script or `SET` only after `WAITAOF`. That blocks its connection, so all
+ * writes that are sent meanwhile share the next one.
  */
 export class WaitingRedis extends Redis {
   #last: Promise<unknown> = Promise.resolve();
   #next: Promise<unknown> | undefined;
 
   override sendCommand(...[command, stream]: Parameters<Redis['sendCommand']>): unknown {
-    if (/^eval/i.test(command.name)) this.#delay(command);
+    if (/^(eval|set$)/i.test(command.name)) this.#delay(command);
     return super.sendCommand(command, stream);
-  }
-
-  /** A replica can leave a lone `WAITAOF` waiting for its next report, so this asks again. */
-  async #untilFlushed(): Promise<void> {
-    for (;;) {
-      const counts = (await this.call('WAITAOF', 1, 1, 1)) as number[];
-      if (!counts.includes(0)) return;
-    }
   }
 
   #delay(command: Command): void {
     this.#next ??= this.#last.then(async () => {
       await new Promise((resolve) => setImmediate(resolve));
-      const flushed = this.#untilFlushed();
+      const flushed = untilFlushed(this);
       this.#last = flushed.catch(() => {});
       this.#next = undefined;
       await flushed;

@@ -25,6 +25,8 @@ export interface ProcessClusterOptions {
   readonly redis?: boolean;
   /** Starts a proxy in front of a node. Resolves to the address at which other nodes reach it. */
   readonly front?: (id: number, port: number) => Promise<string>;
+  /** See `ServerProcessOptions`. */
+  readonly launcher?: readonly string[];
 }
 
 /** Delay between two checks of a condition, in milliseconds. */
@@ -54,7 +56,7 @@ export class ProcessCluster {
   readonly #httpPorts: readonly number[];
 
   static async create(options: ProcessClusterOptions = {}): Promise<ProcessCluster> {
-    const { nodes = 3, flags = [], front } = options;
+    const { nodes = 3, flags = [], front, launcher } = options;
     const dataDir = options.dataDir ?? mkdtempSync(join(tmpdir(), 'dle-cluster-'));
     const ports = await freePorts(nodes);
     const addresses = await Promise.all(
@@ -68,7 +70,7 @@ export class ProcessCluster {
       const http = httpPorts.length === 0 ? [] : ['--http', `${httpPorts[position]}`];
       const redis = redisPorts.length === 0 ? [] : ['--redis-port', `${redisPorts[position]}`];
       const all = [...flags, ...http, ...redis];
-      return newServer(dataDir, { id: position + 1, port, address, peers, flags: all });
+      return newServer(dataDir, { id: position + 1, port, address, peers, flags: all, launcher });
     });
     return new ProcessCluster(dataDir, servers, options, httpPorts, redisPorts);
   }
@@ -93,11 +95,11 @@ export class ProcessCluster {
    * cluster. `advertised` is the address at which other nodes reach it.
    */
   async addServer(): Promise<{ server: ServerProcess; advertised: string }> {
-    const { flags = [], front } = this.#options;
+    const { flags = [], front, launcher } = this.#options;
     const [port] = (await freePorts(1)) as [number];
     const id = this.servers.length + 1;
     const address = (await front?.(id, port)) ?? `127.0.0.1:${port}`;
-    const options = { id, port, address, peers: [], flags: ['--join', ...flags] };
+    const options = { id, port, address, peers: [], flags: ['--join', ...flags], launcher };
     const server = newServer(this.dataDir, options);
     this.servers.push(server);
     return { server, advertised: address };
@@ -222,9 +224,10 @@ function newServer(
     readonly address: string;
     readonly peers: readonly string[];
     readonly flags: readonly string[];
+    readonly launcher: readonly string[] | undefined;
   },
 ): ServerProcess {
-  const { id, port, address, peers, flags } = options;
+  const { id, port, address, peers, flags, launcher } = options;
   const logFile = join(dataDir, `node-${id}.log`);
   return new ServerProcess({
     id,
@@ -232,6 +235,7 @@ function newServer(
     peers,
     dataDir,
     logFile,
+    launcher,
     flags: ['--advertise', address, ...flags],
   });
 }

@@ -18,6 +18,8 @@ export interface ServerProcessOptions {
   readonly logFile: string;
   /** Further flags of dle-server. */
   readonly flags?: readonly string[];
+  /** A command in front of that of Node. It must become the node, as with `exec`. */
+  readonly launcher?: readonly string[] | undefined;
 }
 
 /** A `dle-server` process that can be killed, paused and started again. */
@@ -45,10 +47,11 @@ export class ServerProcess {
   /** `program` defaults to the one in this repository. `nodeFlags` are for Node itself. */
   start(program: string = PROGRAM, nodeFlags: readonly string[] = []): void {
     if (this.#child !== undefined) throw new Error(`node ${this.options.id} is running`);
-    const { id, port, peers, dataDir, logFile, flags = [] } = this.options;
+    const { id, port, peers, dataDir, logFile, flags = [], launcher = [] } = this.options;
     const named = ['--id', id, '--port', port, '--data-dir', dataDir];
     if (peers.length > 0) named.push('--peers', peers.join());
-    const child = spawn(process.execPath, [...nodeFlags, program, ...named.map(String), ...flags], {
+    const [command, ...words] = [...launcher, process.execPath, ...nodeFlags, program];
+    const child = spawn(command!, [...words, ...named.map(String), ...flags], {
       stdio: ['ignore', 'pipe', 'pipe'],
     });
     const log = createWriteStream(logFile, { flags: 'a' });

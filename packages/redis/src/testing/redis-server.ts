@@ -22,17 +22,19 @@ export interface RedisServer extends Endpoint {
 
 /**
  * Starts a `redis-server` on a free port of this machine, with its files in a new folder in `parent`.
- * `more` are further settings.
+ * `more` are further settings, and `launcher` is a command in front of its own.
  */
 export async function startRedis(
   more: readonly string[] = [],
   parent: string = tmpdir(),
+  launcher: readonly string[] = [],
 ): Promise<RedisServer> {
   const directory = await mkdtemp(join(parent, 'redis-'));
   const host = '127.0.0.1';
   const port = await freePort(host);
   const settings = ['--port', `${port}`, '--bind', host, '--save', '', '--dir', directory, ...more];
-  const server = spawn(PROGRAM, settings, { stdio: 'ignore' });
+  const [command, ...words] = [...launcher, PROGRAM, ...settings];
+  const server = spawn(command!, words, { stdio: 'ignore' });
   const ended = once(server, 'exit');
   while (!(await accepts({ host, port }))) {
     if (server.exitCode !== null) throw new Error('redis-server has ended');
