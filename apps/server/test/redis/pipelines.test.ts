@@ -62,6 +62,11 @@ describe.each([
       ...['MULTI', `SET k ${at}`, `PUBLISH c ${at}`, 'EXEC'],
     ];
     expect(await costOfAll(times(20, publishing))).toEqual({ ...commit, nodes: nodes + 1 });
+    // Each node then asks for a read index, and the leader may be in a round of heartbeats.
+    const waiting = await costOfAll(times(20, (at) => [`SET k ${at}`, 'WAIT 2 0']));
+    expect(waiting.flushes).toBe(1);
+    expect(waiting.nodes).toBeLessThanOrEqual(nodes + 4);
+    expect(connection.heard).toEqual(times(20, () => ['OK', 2 as never]));
     const reads = await costOfAll(times(600, (at) => `GET k${at}`));
     expect(reads).toEqual(await costOfAll(['GET k']));
   });
@@ -164,6 +169,13 @@ describe.each([
     connection.close();
     await world.sleep(2_000);
     expect(await redis.lrange('l', 0, -1)).toEqual(['a', 'b', 'c', 'd']);
+  });
+
+  it('a WAIT in a pipeline ends at its timeout if a node has just hung', async () => {
+    const { connection, cluster } = await startDistant(id);
+    cluster.partition(3);
+    const commands = ['SET k 1', 'WAIT 2 300', 'GET k'];
+    expect(await pipeline(connection, commands)).toEqual(['OK', 1, '1']);
   });
 
   it('without a majority, the waits of the commands do not add up', async () => {

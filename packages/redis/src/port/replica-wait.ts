@@ -1,9 +1,9 @@
-import { sleep } from '@dle/common/internal';
+import { sleep, withResolvers } from '@dle/common/internal';
 import type { Command } from '../backend.js';
 import { NOT_AN_INTEGER } from '../protocol/errors.js';
 import { parseInteger } from '../protocol/integers.js';
 import { arrayReply, errorMessage, integerReply, isNull } from '../protocol/replies.js';
-import type { Answer } from './answers.js';
+import { type Answer, Message } from './answers.js';
 import { withWaiter } from './blocking.js';
 import type { PortClient, PortState } from './client.js';
 import { numberIn, peerRequest } from './peer-request-words.js';
@@ -17,6 +17,11 @@ const NOT_POSITIVE = errorMessage('ERR value is out of range, must be positive')
 
 const CATCH_UP = peerRequest('catchUp', []);
 const RETRY_MS = 100;
+/** Timers cannot be longer than about 24 days. */
+const MAX_TIMER_MS = 2 ** 30;
+
+/** The rounds that the commands of a pipeline share, while they begin in one loop. */
+const OPEN_ROUNDS = new WeakMap<PortClient, ReplicaRound>();
 
 /** `WAIT`. */
 export function waitForReplicas(words: Command, client: PortClient): Answer {
@@ -57,26 +62,83 @@ function count(
   const others = backend.otherNodes?.() ?? [];
   if (others.length <= certain) return replyOf(certain);
   const timeoutMs = parseInteger(timeout) || Number.POSITIVE_INFINITY;
+  const needNotBlock = wanted <= others.length && others.every(({ isAnswering }) => isAnswering);
+  // Later commands do not wait for it. Only their replies do.
+  if (needNotBlock && link.isInPipeline) {
+    return new Message(async () => replyOf(await countInPipeline(client, wanted, timeoutMs)));
+  }
   const waiter = new Waiter({ keys: [], timeoutMs });
   const wait = async (): Promise<Uint8Array> => {
-    const nodes = [backend.node, ...others.map(({ node }) => node)];
-    let unsettled = nodes.length;
-    // One node stands for the master.
-    let replicas = -1;
-    for (const node of nodes) {
-      void confirms(node, port, () => client.waiter === waiter).then((hasWrites) => {
-        if (hasWrites) replicas++;
-        if (--unsettled === 0 || replicas >= wanted) waiter.wake();
-      });
-    }
+    const round = new ReplicaRound(client);
+    const stop = round.follow(wanted, () => waiter.wake());
     port.waiters.block(waiter);
     link.beginWait();
     await waiter.next();
     link.endWait();
+    stop();
     const { end } = waiter;
-    return end === undefined || isNull(end) ? replyOf(Math.max(certain, replicas)) : end;
+    return end === undefined || isNull(end) ? replyOf(round.replicas) : end;
   };
   return () => withWaiter(client, waiter, wait);
+}
+
+async function countInPipeline(
+  client: PortClient,
+  wanted: number,
+  timeoutMs: number,
+): Promise<number> {
+  // This runs before the round asks, so no command joins one that has begun.
+  if (!OPEN_ROUNDS.has(client)) queueMicrotask(() => OPEN_ROUNDS.delete(client));
+  const round = OPEN_ROUNDS.get(client) ?? new ReplicaRound(client);
+  OPEN_ROUNDS.set(client, round);
+  const { promise, resolve } = withResolvers<void>();
+  const stop = round.follow(wanted, resolve);
+  const cancel = client.port.clock.setTimer(resolve, Math.min(timeoutMs, MAX_TIMER_MS));
+  await promise;
+  stop();
+  cancel();
+  return round.replicas;
+}
+
+/** Asks all nodes whether they have the writes so far, for as long as a command follows that. */
+class ReplicaRound {
+  readonly #certain: number;
+  readonly #followers = new Set<{ readonly wanted: number; readonly end: () => void }>();
+  /** One node stands for the master. */
+  #confirmed = -1;
+
+  constructor(client: PortClient) {
+    this.#certain = client.port.backend.replicas ?? 0;
+    // Writes that are answered until then count too.
+    queueMicrotask(() => this.#ask(client));
+  }
+
+  get replicas(): number {
+    return Math.max(this.#certain, this.#confirmed);
+  }
+
+  /** Calls `end` when `wanted` replicas have confirmed, or no more will. Returns what stops that. */
+  follow(wanted: number, end: () => void): () => void {
+    const follower = { wanted, end };
+    this.#followers.add(follower);
+    return () => void this.#followers.delete(follower);
+  }
+
+  #ask(client: PortClient): void {
+    const { port, link } = client;
+    const nodes = [port.backend.node, ...port.backend.otherNodes!().map(({ node }) => node)];
+    const isWanted = (): boolean => this.#followers.size > 0 && !link.isGone && !client.isLeaving;
+    let unsettled = nodes.length;
+    for (const node of nodes) {
+      void confirms(node, port, isWanted).then((hasWrites) => {
+        if (hasWrites) this.#confirmed++;
+        unsettled--;
+        for (const { wanted, end } of this.#followers) {
+          if (unsettled === 0 || this.#confirmed >= wanted) end();
+        }
+      });
+    }
+  }
 }
 
 /** Resolves with true when `node` has all writes so far, and with false if it will never say so. */
