@@ -26,7 +26,7 @@ export interface LeaderTimeComponents {
 /**
  * Lets every node read keys by the time of the leader. Only the leader can declare that a key has
  * expired, and it does so in the log. A read that meets a key at its deadline therefore asks the
- * leader first, and no later read finds the key again. A follower gets the time with its read index.
+ * leader first, and no later read finds the key again. A read index brings the time along.
  */
 export class LeaderTime {
   readonly #components: LeaderTimeComponents;

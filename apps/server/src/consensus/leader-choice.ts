@@ -21,8 +21,8 @@ const MASTER_STEADY_PERIODS = 2;
 /** A degraded leader resigns after so many transfers have failed. */
 const MAX_TRANSFERS = 2;
 /**
- * Writes wait during a transfer, so one for a priority is tried again after so many periods. For the
- * master, the backoff begins with one period and doubles up to this.
+ * Writes wait during a transfer, so one for a priority is tried again after so many periods. For
+ * the master, the backoff begins with one period and doubles up to this.
  */
 const RETRY_PERIODS = 30;
 /**

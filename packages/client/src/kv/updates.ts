@@ -90,7 +90,7 @@ export class Updates {
     const { ttlMs, session, ...common } = options;
     const { whileHeld: _, ...limits } = common;
     const level = byLease ? 'lease' : 'linearizable';
-    // The write tests the revision, so it does not rely on the lease. An end without one asks again.
+    // The write tests the revision, so it does not rely on the lease. Other ends read again.
     const { value: before, revision } = await readEntry(calls, key, { ...limits, level });
     const isCurrent = async (): Promise<boolean> =>
       !byLease || (await readEntry(calls, key, limits)).revision === revision;
