@@ -58,6 +58,8 @@ interface Leadership {
   /** Whether an operator has chosen this node. That ends when the node becomes degraded. */
   isChosen: boolean;
   wasDegraded: boolean;
+  /** The longest round trip to a member when the term began. */
+  readonly roundTripMs: number;
   /** Whether an operator has asked for another leader. */
   isGivenUp?: boolean;
   failures: number;
@@ -182,6 +184,9 @@ export class LeaderChoice {
     leadership.periods++;
     const { degradation } = health;
     if (degradation !== undefined && !leadership.wasDegraded) leadership.isChosen = false;
+    // Distance degrades no node with a low priority, but the operator has chosen a nearer one.
+    if (leadership.isChosen && health.isFartherThan(leadership.roundTripMs))
+      leadership.isChosen = false;
     leadership.wasDegraded = degradation !== undefined;
     this.#takeMasterAlong();
     if (leadership.isChosen || raft.core.transferTarget !== 0) return;
@@ -225,14 +230,26 @@ export class LeaderChoice {
 
   #leadershipOf(term: number): Leadership {
     if (this.#leadership?.term === term) return this.#leadership;
-    const { clock, waits } = this.#components;
+    const { clock, waits, transport } = this.#components;
+    const roundTripMs = Math.max(
+      0,
+      ...[...transport.peers].map(({ report }) => report?.roundTripMs ?? 0),
+    );
     const choice = this.#choice;
     // If the transfer has failed, a later election can have the same term.
     const latestAt = (choice?.at ?? 0) + waits.answerMs;
     const isChosen = choice?.term === term && clock.now() < latestAt;
     const wasDegraded = isChosen && choice.isDegraded;
     // The last leader may be stopping. Within a period, its report says so.
-    this.#leadership = { term, isChosen, wasDegraded, failures: 0, periods: 0, waitPeriods: 1 };
+    this.#leadership = {
+      term,
+      isChosen,
+      wasDegraded,
+      roundTripMs,
+      failures: 0,
+      periods: 0,
+      waitPeriods: 1,
+    };
     return this.#leadership;
   }
 

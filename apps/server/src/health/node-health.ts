@@ -136,6 +136,13 @@ export class NodeHealth {
     };
   }
 
+  /** Whether the round trip to a majority has for some seconds been much longer than `earlierMs`. */
+  isFartherThan(earlierMs: number): boolean {
+    const progress = this.#components.progress();
+    if (progress === undefined) return false;
+    return this.#delays('steady', progress).network > FACTOR * earlierMs + LEAST_MS;
+  }
+
   /** Calls `listener` at the end of each period. */
   onJudged(listener: () => void): void {
     this.#judged.add(listener);

@@ -357,6 +357,19 @@ describe('a priority', () => {
     expect(await cluster.leader()).toBe(3);
   });
 
+  it.each([
+    ['stays with a node that was far already', true],
+    ['ends when the chosen node becomes far', false],
+  ])('the transfer of an operator %s', async (_name, wasFar) => {
+    const { cluster, harm } = await startHarmedCluster(3, farThird);
+    if (wasFar) harm(3, 'a slow network');
+    await world.sleep(3_000);
+    await cluster.client.transferLeadership(3);
+    harm(3, 'a slow network');
+    await world.sleep(12_000);
+    expect((await cluster.leader()) === 3).toBe(wasFar);
+  });
+
   it('does not undo the transfer of an operator, until that node becomes degraded', async () => {
     const { cluster, harm } = await startHarmedCluster(3, farThird);
     startLoad(cluster, 2);
