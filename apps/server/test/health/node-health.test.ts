@@ -12,8 +12,8 @@ interface Second {
 }
 
 /**
- * Lets three nodes live through `seconds`, and returns how often one has become degraded. The others
- * see a node in `outdated` as one of an earlier release, with these long delays.
+ * Lets three nodes live through `seconds`, and returns how often one has become degraded. The
+ * others see a node in `outdated` as one of an earlier release, with these long delays.
  */
 function degradations(
   seconds: number,
