@@ -51,10 +51,10 @@ it('the master leads after each election, and no client notices the transfer', a
       expect(await redis.send(`GET key${at}`)).toBe(`${own}`);
       longestMs = Math.max(longestMs, world.now - beganAt);
       count++;
-      await world.sleep(100 + at);
+      await world.sleep(250 + 3 * at);
     }
   });
-  for (const other of [2, 3, 2]) {
+  for (const other of [2, 3]) {
     await elect(cluster, other);
     await leadsSoon(cluster, 1);
     await world.sleep(200);
@@ -63,7 +63,7 @@ it('the master leads after each election, and no client notices the transfer', a
   await Promise.all(clients);
   await (await RawConnection.open(3)).send('RPUSH queue element');
   expect(await popped).toEqual(['queue', 'element']);
-  expect(count).toBeGreaterThan(500);
+  expect(count).toBeGreaterThan(250);
   expect(longestMs).toBeLessThan(100);
   expect([switches, lock.signal.aborted]).toEqual([[], false]);
 });

@@ -9,7 +9,7 @@ const UNIT_MS = 60;
 const REST_MS = 8 * UNIT_MS;
 
 /** How many waits of each kind a call has one after the other. One way is half a round trip. */
-export interface Cost {
+interface Cost {
   /** Round trips between clients and nodes. */
   readonly client: number;
   /** Round trips between nodes. */
