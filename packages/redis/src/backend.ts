@@ -150,8 +150,8 @@ export interface Backend {
   /**
    * Calls `changed` after each change of `key` that a later `run` could miss, and whenever the
    * backend is in doubt. `mayExist` is false after a delete. Blocking commands need this method.
-   * A backend may also call `pending` for a write that is not durable yet, and leaves a value in the
-   * key. Steps that the port passes to it within that call see the write, and share its commit.
+   * A backend may also call `pending` for a write that is not durable yet, and leaves a value in
+   * the key. Steps that the port passes to it within that call see the write, and share its commit.
    */
   observe?(
     key: Uint8Array,

@@ -113,7 +113,7 @@ describe.each([
     ]);
     void world.sleep(ms).then(async () => {
       cluster.partition(1);
-      await world.until('a new leader', () => cluster.node(2).status().leader > 1);
+      await world.until('a new leader', () => (cluster.node(2).status().leader ?? 0) > 1);
       cluster.heal();
     });
     const { replies } = await stream(connection, commands);

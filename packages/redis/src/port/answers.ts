@@ -10,8 +10,8 @@ export type Later = () => Uint8Array | Promise<Uint8Array>;
 export type PortWork<Result = Uint8Array> = Sliced<Result, Promise<void>>;
 
 /**
- * A message to subscribers, or a question to the other nodes. It leaves when the steps in front of it
- * have run. Several of them can be on their way at once.
+ * A message to subscribers, or a question to the other nodes. It leaves when the steps in front of
+ * it have run. Several of them can be on their way at once.
  */
 export class Message {
   readonly send: () => Promise<Uint8Array>;

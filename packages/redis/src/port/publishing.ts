@@ -83,7 +83,8 @@ async function publishEverywhere(
 
 /**
  * Publishes the messages that scripts have attached to replies, and passes on their notes. Calls
- * `passed` at once for each reply, when its messages are in the outbox. Resolves with the bare replies.
+ * `passed` at once for each reply, when its messages are in the outbox. Resolves with the bare
+ * replies.
  */
 export async function publishAttached(
   outbox: Outbox,
