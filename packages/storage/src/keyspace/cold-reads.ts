@@ -20,6 +20,8 @@ const LIKELY_MS = 300_000;
 const MAX_CHANGED_RECORDS = 256;
 /** While cold records are unlikely, only one in so many small batches is looked at. */
 const SAMPLED_BATCHES = 16;
+/** The first batch after a pause of so many milliseconds always is: an idle node has the time. */
+const PAUSE_MS = 50;
 const SMALL_BATCH_BYTES = 8 * 1024;
 /** In the other batches, only one in so many records is. */
 const SAMPLED_RECORDS = 8;
@@ -61,6 +63,7 @@ export class ColdReads {
   /** Applying the entries up to this one reads only records that were just seen in memory. */
   #readyIndex = 0;
   #smallBatches = 0;
+  #smallBatchAt = Number.NEGATIVE_INFINITY;
   #loading: Promise<void> | undefined;
   /** When entries last began to wait, and until when the last long wait counts. */
   #loadingSince = 0;
@@ -155,8 +158,7 @@ export class ColdReads {
     const bytes = entries.bytesFrom(from);
     if (!this.isLikely) {
       // A small batch cannot block for long, and a large step would be read twice.
-      if (bytes <= SMALL_BATCH_BYTES && ++this.#smallBatches % SAMPLED_BATCHES > 0)
-        return { index };
+      if (bytes <= SMALL_BATCH_BYTES && !this.#isSampled()) return { index };
       if (bytes - entries.bytesFrom(index + 1) > MAX_LOOKED_BYTES) return { index };
       if (this.#findChanged(entries, from, index, SAMPLED_RECORDS).wanted === undefined) {
         return { index };
@@ -185,6 +187,13 @@ export class ColdReads {
       this.#readyIndex = last;
     });
     return { index: firstCold - 1, loaded: this.#loading };
+  }
+
+  #isSampled(): boolean {
+    const now = quickNow(this.#components.clock);
+    const hasPaused = now - this.#smallBatchAt >= PAUSE_MS;
+    this.#smallBatchAt = now;
+    return ++this.#smallBatches % SAMPLED_BATCHES === 0 || hasPaused;
   }
 
   /** Finds the cold records that the entries from `from` up to `last` replace. */
