@@ -75,7 +75,8 @@ export class HistoryHash {
 
   #message(message: Message): void {
     this.#mix(MESSAGE_TYPES.indexOf(message.type));
-    this.#fields(message);
+    // The promise only repeats an option. Without it, links to the playground outlast releases.
+    this.#fields('promiseMs' in message ? { ...message, promiseMs: undefined } : message);
   }
 
   /** Adds all numbers and flags of a plain object, in the order of its fields. */
