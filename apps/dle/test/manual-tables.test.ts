@@ -166,7 +166,8 @@ describe('the settings in commands.md', () => {
     for (const [names, cell] of rows) {
       const setting = settings[fieldOf(namesIn(names)[0]!)];
       const value = setting?.default ?? setting?.anyOf?.[0].default;
-      const shown = value === false ? 'off' : Array.isArray(value) ? 'none' : value;
+      const asSwitch = value ? 'on' : 'off';
+      const shown = typeof value === 'boolean' ? asSwitch : Array.isArray(value) ? 'none' : value;
       if (shown !== undefined) expect(numberIn(cell) ?? cell, names).toBe(shown);
     }
   });
