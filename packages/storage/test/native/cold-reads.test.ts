@@ -4,9 +4,12 @@ import { readdirSync, readFileSync, statfsSync, truncateSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { withResolvers } from '@dle/common/internal';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import * as segmentMaps from '../../src/files/segment-maps.js';
 import { LogStore, nativeStatus } from '../../src/index.js';
 import { EntryBatchBuilder, NOT_IN_MEMORY } from '../../src/internal.js';
+import type { Lookup } from '../../src/native/lookup.js';
 
 const MIB = 1024 * 1024;
 const KEYS = 400;
@@ -57,6 +60,7 @@ describe.runIf(canDrop).each([
   ['is larger than memory', 4 * MIB],
 ])('a store with an empty page cache that %s (needs a C compiler and Linux)', (_, memoryBytes) => {
   let waits: number;
+  let lookup: Lookup;
 
   beforeEach(async () => {
     vi.spyOn(process, 'constrainedMemory').mockReturnValue(memoryBytes);
@@ -65,7 +69,9 @@ describe.runIf(canDrop).each([
     store.apply(append(numbers.map((n) => [n, valueFor(n)])));
     await store.setFloor({ index: KEYS, term: 1, state: new Uint8Array(0) });
     await store.close();
+    const createIndex = vi.spyOn(segmentMaps, 'createNativeIndex');
     store = await LogStore.open(directory, OPTIONS);
+    lookup = createIndex.mock.results.at(-1)!.value.lookup;
     store.apply(KEYS);
     await store.keys().all();
     for (const path of segments()) {
@@ -147,9 +153,24 @@ describe.runIf(canDrop).each([
   });
 
   it('a small load does not wait for the end of a large one', async () => {
+    // Batches end in any order, so the disk holds back all but the first three.
+    const { load } = lookup;
+    const held = withResolvers<void>();
+    let batches = 0;
+    lookup.load = async (...batch) => {
+      if (++batches > 3) await held.promise;
+      return load.apply(lookup, batch);
+    };
     const large = store.getMany(COLD.slice(1).map(keyOf));
-    await store.get(keyOf(0));
-    expect(store.cold.loadedRecords).toBeLessThan(COLD.length - 32);
+    try {
+      const small = vi.fn();
+      void store.get(keyOf(0)).then(small);
+      await vi.waitFor(() => expect(small).toHaveBeenCalled(), 20_000);
+      expect(valueFor(0).equals(small.mock.calls[0]![0])).toBe(true);
+      expect(store.cold.loadedRecords).toBeLessThanOrEqual(3 * 32);
+    } finally {
+      held.resolve();
+    }
     await large;
   });
 
