@@ -30,7 +30,7 @@ export { copyBytes } from './protocol/copy-bytes.js';
 export { failureOf, isPassing } from './protocol/errors.js';
 export { VERSION as REDIS_VERSION } from './protocol/redis-version.js';
 export { isError, isNull, MAX_REPLY_BYTES } from './protocol/replies.js';
-export { checkReplyFits } from './protocol/reply-list.js';
+export { checkReplyFits } from './protocol/reply-limits.js';
 export { withRest } from './protocol/reply-rest.js';
 export { contentOf, splitArray } from './protocol/split-array.js';
 export { Checksum } from './rdb/checksum.js';

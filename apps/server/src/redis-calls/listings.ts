@@ -56,7 +56,6 @@ export class RedisListings {
       steps = 0;
       yield;
     }
-    listing.checkSize();
     let bytes = 0;
     for (const one of this.#running) bytes += one.bytes;
     if (bytes <= MAX_BYTES) return;

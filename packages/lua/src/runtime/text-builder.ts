@@ -1,4 +1,4 @@
-import { allocate, SLICE, settle, touch, work } from './budget.js';
+import { allocate, settle, work } from './budget.js';
 import { MAX_STRING } from './operations.js';
 import { fail } from './stack.js';
 
@@ -38,20 +38,6 @@ export class TextBuilder {
     if (pieces.length === 1) return settle(pieces[0]!);
     allocateString(this.#length);
     return pieces.join('');
-  }
-
-  /** Does the same as `finish`, without a copy on the heap if the text is long. */
-  finishAsBytes(): Uint8Array {
-    if (this.#length < SLICE) return Buffer.from(this.finish(), 'latin1');
-    allocate(this.#length);
-    const bytes = Buffer.allocUnsafe(this.#length);
-    let at = 0;
-    for (const piece of this.#pieces) {
-      touch(piece);
-      work(50);
-      at += bytes.write(piece, at, 'latin1');
-    }
-    return bytes;
   }
 
   #endBatch(): void {

@@ -1,25 +1,14 @@
 import { DleError } from '@dle/common';
 import type { Collection, CollectionType } from '../collections/collection.js';
 import type { Keyspace, StoredString } from '../keyspace.js';
-import { errorMessage } from '../protocol/replies.js';
+import { Refusal } from '../protocol/errors.js';
 
 /*
  * How commands reach the value of a key. A command checks its arguments and the types of all its
  * keys before it changes anything: an error reply undoes nothing.
  */
 
-/** Thrown to end a command with an error reply. The other commands of its step go on. */
-export class Refusal {
-  readonly reply: Uint8Array;
-
-  constructor(reply: Uint8Array) {
-    this.reply = reply;
-  }
-}
-
-const WRONG_TYPE = new Refusal(
-  errorMessage('WRONGTYPE Operation against a key holding the wrong kind of value'),
-);
+const WRONG_TYPE = new Refusal('WRONGTYPE Operation against a key holding the wrong kind of value');
 
 /** @throws Refusal if the key is a collection */
 export function findString(keyspace: Keyspace, key: Uint8Array): StoredString | undefined {

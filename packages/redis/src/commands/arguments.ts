@@ -1,21 +1,12 @@
 import { latin1 } from '@dle/common/internal';
 import type { Command } from '../backend.js';
-import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../protocol/errors.js';
+import { BAD_INTEGER, BAD_SYNTAX, Refusal, refusal } from '../protocol/errors.js';
 import { parseInteger } from '../protocol/integers.js';
-import { errorMessage } from '../protocol/replies.js';
 import { isWord } from '../protocol/words.js';
-import { Refusal } from './access.js';
 import type { KeyCommand, Wait } from './command.js';
 
 /* Arguments that the commands of several types share. The parsers throw a `Refusal`. */
 
-/** `message` has no code in front. */
-export function refusal(message: string): Refusal {
-  return new Refusal(errorMessage(`ERR ${message}`));
-}
-
-export const BAD_SYNTAX: Refusal = new Refusal(SYNTAX_ERROR);
-const BAD_INTEGER = new Refusal(NOT_AN_INTEGER);
 const BAD_COUNT = refusal('value is out of range, must be positive');
 const BAD_POP_COUNT = refusal('count should be greater than 0');
 const BAD_KEY_COUNT = refusal('numkeys should be greater than 0');

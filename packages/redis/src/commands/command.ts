@@ -1,6 +1,8 @@
-import type { Command, Protocol } from '../backend.js';
+import type { Command } from '../backend.js';
 import type { CollectionType } from '../collections/collection.js';
 import type { Keyspace } from '../keyspace.js';
+import type { Refusal } from '../protocol/errors.js';
+import type { Receiver, Replied } from '../protocol/receiver.js';
 
 /** Where the keys of a command are among its words: first, last (-1: the end) and distance. */
 export type KeyPositions = readonly [first: number, last: number, step: number];
@@ -28,10 +30,10 @@ export interface KeyCommand extends CommandFacts {
   readonly isWrite: boolean;
   /** Whether clients send a cursor, and the backend gets a position. */
   readonly hasCursor: boolean;
-  /** Runs the command and returns its reply. The number of words is right. */
-  readonly run: (words: Command, keyspace: Keyspace, protocol: Protocol) => Uint8Array;
-  /** Yields the reply of `run` in pieces, with one character for each byte. See `sliced`. */
-  readonly slices?: (words: Command, keyspace: Keyspace, protocol: Protocol) => Iterable<string>;
+  /** Runs the command and gives its reply. The number of words is right. @throws Refusal */
+  readonly run: (words: Command, keyspace: Keyspace, to: Receiver) => Replied;
+  /** Gives the reply of `run`, and yields wherever it can pause. See `sliced`. */
+  readonly slices?: (words: Command, keyspace: Keyspace, to: Receiver) => Iterable<unknown>;
   /**
    * For a blocking command. `run` never waits: it replies with a null if there is nothing yet, and
    * the port then runs it again when a key has changed. Returns undefined if these words do not
@@ -39,7 +41,7 @@ export interface KeyCommand extends CommandFacts {
    */
   readonly waits?: (words: Command) => Wait | undefined;
   /** Returns the error for a wrong subcommand or its arity. It aborts a transaction. */
-  readonly checkSubcommand?: (words: Command) => Uint8Array | undefined;
+  readonly checkSubcommand?: (words: Command) => Refusal | undefined;
 }
 
 /** What a blocking command waits for. */
@@ -82,4 +84,11 @@ export function write(name: string, arity: number, keys: KeyPositions, run: Run)
 /** Whether the number of words fits. */
 export function hasArity({ arity }: CommandFacts, words: Command): boolean {
   return arity >= 0 ? words.length === arity : words.length >= -arity;
+}
+
+/** Returns the `run` of a command that always fails. */
+export function refusing(refusal: Refusal): Run {
+  return () => {
+    throw refusal;
+  };
 }

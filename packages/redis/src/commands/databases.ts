@@ -1,13 +1,13 @@
 import { type Command, DATABASES } from '../backend.js';
 import type { Keyspace } from '../keyspace.js';
-import { NOT_AN_INTEGER } from '../protocol/errors.js';
+import { BAD_INTEGER, refusal } from '../protocol/errors.js';
 import { parseInteger } from '../protocol/integers.js';
-import { errorMessage, OK } from '../protocol/replies.js';
-import { Refusal, unsupported } from './access.js';
+import type { Receiver, Replied } from '../protocol/receiver.js';
+import { unsupported } from './access.js';
 import { type KeyCommand, NO_KEYS, read } from './command.js';
 
-const NO_DATABASE = new Refusal(errorMessage('ERR DB index is out of range'));
-const NO_NUMBER = new Refusal(NOT_AN_INTEGER);
+const NO_DATABASE = refusal('DB index is out of range');
+const NO_NUMBER = BAD_INTEGER;
 
 /** @throws Refusal */
 export function databaseIn(word: Uint8Array): number {
@@ -34,9 +34,9 @@ export function inDatabase<T>(keyspace: Keyspace, database: number, work: () => 
 }
 
 /** `SELECT` in a transaction or a script. It holds for the rest of the step. */
-function select(words: Command, keyspace: Keyspace): Uint8Array {
+function select(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   useDatabase(keyspace, databaseIn(words[1]!));
-  return OK;
+  return to.ok();
 }
 
 /** Outside a transaction, the port answers `SELECT` itself. */

@@ -2,9 +2,8 @@ import { EMPTY_BYTES } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
 import type { Command } from '../backend.js';
 import type { Keyspace, StoredString } from '../keyspace.js';
-import { NOT_AN_INTEGER } from '../protocol/errors.js';
+import { BAD_INTEGER, type Refusal, refusal } from '../protocol/errors.js';
 import { parseInteger } from '../protocol/integers.js';
-import { errorMessage } from '../protocol/replies.js';
 import { isWord } from '../protocol/words.js';
 import { putStored } from './access.js';
 
@@ -27,24 +26,21 @@ export function findUnit(word: Uint8Array): TimeUnit | undefined {
 }
 
 /**
- * Returns the Unix time in milliseconds at which a key expires. Returns an error reply if `text` is
- * no integer, or if the result has more than 64 bits.
+ * Returns the Unix time in milliseconds at which a key expires.
+ *
+ * @throws Refusal if `text` is no integer, or if the result has more than 64 bits
  */
-export function expiryOf(
-  text: Uint8Array,
-  unit: TimeUnit,
-  now: number,
-  command: string,
-): number | Uint8Array {
+export function expiryOf(text: Uint8Array, unit: TimeUnit, now: number, command: string): number {
   const count = parseInteger(text);
-  if (Number.isNaN(count)) return NOT_AN_INTEGER;
+  if (Number.isNaN(count)) throw BAD_INTEGER;
   const time = count * unit.milliseconds;
   const at = unit.isRelative ? time + now : time;
   if (Math.abs(at) <= Number.MAX_SAFE_INTEGER) return at;
   const exact = BigInt(latin1(text)) * BigInt(unit.milliseconds);
   const isValid = isInt64(exact) && isInt64(exact + BigInt(unit.isRelative ? Math.ceil(now) : 0));
+  if (!isValid) throw invalidExpiry(command);
   // Programs send their largest number for "never". This one is 285,000 years away.
-  return isValid ? Math.min(at, Number.MAX_SAFE_INTEGER) : invalidExpiry(command);
+  return Math.min(at, Number.MAX_SAFE_INTEGER);
 }
 
 function isInt64(value: bigint): boolean {
@@ -57,12 +53,13 @@ export function positiveExpiryOf(
   unit: TimeUnit,
   now: number,
   command: string,
-): number | Uint8Array {
-  return parseInteger(time) <= 0 ? invalidExpiry(command) : expiryOf(time, unit, now, command);
+): number {
+  if (parseInteger(time) <= 0) throw invalidExpiry(command);
+  return expiryOf(time, unit, now, command);
 }
 
-function invalidExpiry(command: string): Uint8Array {
-  return errorMessage(`ERR invalid expire time in '${command}' command`);
+function invalidExpiry(command: string): Refusal {
+  return refusal(`invalid expire time in '${command}' command`);
 }
 
 /** When `EXPIRE` and its like change the time of a key that has one. */
@@ -73,24 +70,23 @@ export interface ExpireConditions {
   readonly onlyEarlier: boolean;
 }
 
-const NX_AND_OTHERS = errorMessage(
-  'ERR NX and XX, GT or LT options at the same time are not compatible',
-);
-const GT_AND_LT = errorMessage('ERR GT and LT options at the same time are not compatible');
+const NX_AND_OTHERS = refusal('NX and XX, GT or LT options at the same time are not compatible');
+const GT_AND_LT = refusal('GT and LT options at the same time are not compatible');
 
-/** Reads the options of `EXPIRE` and its like. Returns an error reply if they are wrong. */
-export function expireConditions(words: Command): ExpireConditions | Uint8Array {
+/** Reads the options of `EXPIRE` and its like. @throws Refusal if they are wrong */
+export function expireConditions(words: Command): ExpireConditions {
   const found = { onlyNew: false, onlyExisting: false, onlyLater: false, onlyEarlier: false };
   for (const word of words.slice(3)) {
     if (isWord(word, 'nx')) found.onlyNew = true;
     else if (isWord(word, 'xx')) found.onlyExisting = true;
     else if (isWord(word, 'gt')) found.onlyLater = true;
     else if (isWord(word, 'lt')) found.onlyEarlier = true;
-    else return errorMessage(`ERR Unsupported option ${latin1(word)}`);
+    else throw refusal(`Unsupported option ${latin1(word)}`);
   }
   const { onlyNew, onlyExisting, onlyLater, onlyEarlier } = found;
-  if (onlyNew && (onlyExisting || onlyLater || onlyEarlier)) return NX_AND_OTHERS;
-  return onlyLater && onlyEarlier ? GT_AND_LT : found;
+  if (onlyNew && (onlyExisting || onlyLater || onlyEarlier)) throw NX_AND_OTHERS;
+  if (onlyLater && onlyEarlier) throw GT_AND_LT;
+  return found;
 }
 
 /** Whether a key that expires at `current` may get the time `next`. Without a time, it never expires. */

@@ -2,9 +2,9 @@ import { randomBytes } from 'node:crypto';
 import { machine, release, totalmem, type } from 'node:os';
 import { timeOfDay } from '@dle/common';
 import { VERSION as DLE_VERSION, latin1 } from '@dle/common/internal';
-import type { Command, Protocol } from '../backend.js';
+import type { Command } from '../backend.js';
+import type { Receiver, Replied } from '../protocol/receiver.js';
 import { VERSION } from '../protocol/redis-version.js';
-import { verbatimReply } from '../protocol/replies.js';
 
 /** The lines of a section of `INFO`. Those without a value are left out. */
 export type Facts = Readonly<Record<string, string | number | undefined>>;
@@ -120,12 +120,8 @@ export function versionFact(source: { readonly redisVersion?: string | undefined
   return { redis_version: source.redisVersion ?? VERSION };
 }
 
-/** Returns the reply of `INFO`: what the process knows, and `more`. */
-export function infoReply(
-  sections: readonly Section[],
-  protocol: Protocol,
-  more: Sections = {},
-): Uint8Array {
+/** Gives the reply of `INFO`: what the process knows, and `more`. */
+export function giveInfo(to: Receiver, sections: readonly Section[], more: Sections): Replied {
   const texts = sections
     .filter((name) => name in OF_PROCESS || name in more)
     .map((name) => {
@@ -134,7 +130,7 @@ export function infoReply(
         .map(([fact, value]) => `${fact}:${value}\r\n`);
       return `# ${name}\r\n${lines.join('')}`;
     });
-  return verbatimReply(texts.join('\r\n'), protocol);
+  return to.verbatim(latin1(Buffer.from(texts.join('\r\n'))), 'txt');
 }
 
 /** The resident bytes. */

@@ -1,55 +1,60 @@
 import { DleError } from '@dle/common';
 import type { Step } from '../backend.js';
-import { bulkReply, joinReplies, MAX_REPLY_BYTES, replyAdvice } from '../protocol/replies.js';
+import type { Receiver, Replied } from '../protocol/receiver.js';
+import { giveArray } from '../protocol/receiver.js';
+import { MAX_REPLY_BYTES, replyAdvice } from '../protocol/replies.js';
+import { ITEM_BYTES } from '../protocol/reply-limits.js';
+import { encodeReply, RespWriter } from '../protocol/resp-writer.js';
 import { isWord } from '../protocol/words.js';
 import { globPrefix, matchesGlob } from './glob.js';
 
 /** Twice the longest key. Matching can take one step for each pair of bytes of pattern and key. */
 const MAX_PATTERN_BYTES = 8_192;
-/** So many keys are joined into one part of the reply, because each array takes 100 bytes. */
-const KEYS_PER_PART = 1_024;
 
 /** Collects the reply of `KEYS`. */
 export class KeyListing {
   /** All keys that can match begin with these bytes. */
   readonly prefix: Uint8Array;
-  /** The size of the reply so far. */
-  bytes = 0;
   readonly #pattern: Uint8Array;
-  readonly #parts: Uint8Array[] = [];
-  #unjoined: Uint8Array[] = [];
-  #count = 0;
+  readonly #found: Receiver;
 
-  /** @throws DleError `DLE_LIMIT` */
-  constructor(pattern: Uint8Array) {
+  /** `found` is empty, and will hold the keys. @throws DleError `DLE_LIMIT` */
+  constructor(pattern: Uint8Array, found: Receiver) {
     checkPattern(pattern);
     this.#pattern = pattern;
+    this.#found = found;
     this.prefix = globPrefix(pattern);
   }
 
-  /** Adds the key if it matches. Returns the most steps that this can have taken. */
+  /** The size of the reply so far. */
+  get bytes(): number {
+    return this.#found.length;
+  }
+
+  /**
+   * Adds the key if it matches. Returns the most steps that this can have taken.
+   *
+   * @throws DleError `DLE_LIMIT` if the reply becomes too large
+   */
   add(key: Uint8Array): number {
     if (matchesGlob(this.#pattern, key)) {
-      const reply = bulkReply(key);
-      this.bytes += reply.length;
-      this.#count++;
-      if (this.#unjoined.push(reply) === KEYS_PER_PART) {
-        this.#parts.push(joinReplies(this.#unjoined));
-        this.#unjoined = [];
+      const bytes = this.bytes + 2 * ITEM_BYTES + key.length;
+      if (bytes > MAX_REPLY_BYTES) {
+        const message = `the reply of KEYS can have at most ${MAX_REPLY_BYTES} bytes: use SCAN${replyAdvice(bytes)}`;
+        throw new DleError('DLE_LIMIT', message);
       }
+      this.#found.bytes(key);
     }
     return this.#pattern.length * key.length;
   }
 
-  /** @throws DleError `DLE_LIMIT` if the reply has become too large */
-  checkSize(): void {
-    if (this.bytes <= MAX_REPLY_BYTES) return;
-    const message = `the reply of KEYS can have at most ${MAX_REPLY_BYTES} bytes: use SCAN${replyAdvice(this.bytes)}`;
-    throw new DleError('DLE_LIMIT', message);
+  giveTo(to: Receiver): Replied {
+    return giveArray(to, this.#found);
   }
 
+  /** Returns the reply of a listing from `listingOf`. Both protocols have the same. */
   reply(): Uint8Array {
-    return joinReplies([Buffer.from(`*${this.#count}\r\n`), ...this.#parts, ...this.#unjoined]);
+    return encodeReply(2, (to) => this.giveTo(to));
   }
 }
 
@@ -65,7 +70,7 @@ export function isListing({ commands, isTransaction }: Step): boolean {
 }
 
 export function listingOf({ commands }: Step): KeyListing {
-  return new KeyListing(commands[0]![1]!);
+  return new KeyListing(commands[0]![1]!, new RespWriter(2));
 }
 
 /** @throws DleError `DLE_LIMIT` */

@@ -1,9 +1,10 @@
-import type { Command, Protocol } from '../backend.js';
+import type { Command } from '../backend.js';
 import type { Keyspace } from '../keyspace.js';
-import { arrayReply, bulkReply, integerReply, mapReply, textReply } from '../protocol/replies.js';
+import { BAD_SYNTAX, refusal } from '../protocol/errors.js';
+import type { Receiver, Replied } from '../protocol/receiver.js';
 import { isWord } from '../protocol/words.js';
 import type { Content } from '../strings/content.js';
-import { BAD_SYNTAX, integerIn, refusal } from './arguments.js';
+import { integerIn } from './arguments.js';
 import { type KeyCommand, read, TWO_KEYS } from './command.js';
 import { contentOf } from './string-content.js';
 
@@ -28,7 +29,7 @@ interface Match {
 /** `LCS`: the longest common subsequence of two strings. */
 export const LCS_COMMAND: KeyCommand = read('lcs', -3, TWO_KEYS, run);
 
-function run(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
+function run(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const first = stringAt(keyspace, words[1]!);
   const second = stringAt(keyspace, words[2]!);
   let wantsLength = false;
@@ -47,15 +48,19 @@ function run(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array
   if ((first.length + 1) * (second.length + 1) > MAX_CELLS) throw TOO_LARGE;
   const [a, b] = [first.read(0, first.length), second.read(0, second.length)];
   const matches = findMatches(a, b, keyspace);
-  const total = integerReply(matches.reduce((sum, { length }) => sum + length, 0));
-  if (wantsLength) return total;
+  const total = matches.reduce((sum, { length }) => sum + length, 0);
+  if (wantsLength) return to.integer(total);
   if (!wantsIndexes) {
     const parts = matches.reverse().map(({ inA, length }) => a.subarray(inA, inA + length));
-    return bulkReply(Buffer.concat(parts));
+    return to.bytes(Buffer.concat(parts));
   }
   const shown = matches.filter(({ length }) => length >= least);
-  const list = arrayReply(shown.map((match) => matchReply(match, withLengths)));
-  return mapReply([textReply('matches'), list, textReply('len'), total], protocol);
+  to.map(2);
+  to.text('matches');
+  to.array(shown.length);
+  for (const match of shown) giveMatch(to, match, withLengths);
+  to.text('len');
+  return to.integer(total);
 }
 
 function stringAt(keyspace: Keyspace, key: Uint8Array): Content {
@@ -64,11 +69,14 @@ function stringAt(keyspace: Keyspace, key: Uint8Array): Content {
   return contentOf(stored);
 }
 
-function matchReply({ inA, inB, length }: Match, withLength: boolean): Uint8Array {
-  const parts = [inA, inB].map((first) =>
-    arrayReply([integerReply(first), integerReply(first + length - 1)]),
-  );
-  return arrayReply(withLength ? [...parts, integerReply(length)] : parts);
+function giveMatch(to: Receiver, { inA, inB, length }: Match, withLength: boolean): void {
+  to.array(withLength ? 3 : 2);
+  for (const first of [inA, inB]) {
+    to.array(2);
+    to.integer(first);
+    to.integer(first + length - 1);
+  }
+  if (withLength) to.integer(length);
 }
 
 /** Returns the matches from the last to the first. */

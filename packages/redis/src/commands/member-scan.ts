@@ -3,9 +3,9 @@ import type { Collection, CollectionType } from '../collections/collection.js';
 import type { Cursor } from '../collections/cursor.js';
 import type { Tree } from '../collections/tree.js';
 import type { Keyspace } from '../keyspace.js';
-import { bulkText, ReplyList, replyOf } from '../protocol/reply-list.js';
+import { BAD_SYNTAX } from '../protocol/errors.js';
+import type { Receiver, Replied } from '../protocol/receiver.js';
 import { findCollection } from './access.js';
-import { BAD_SYNTAX } from './arguments.js';
 import type { Items } from './compact.js';
 import {
   cursorAtHash,
@@ -16,7 +16,7 @@ import {
   type Position,
   positionIn,
 } from './member-cursors.js';
-import { matches, scanOptionsIn } from './scan-options.js';
+import { giveScanned, matches, scanOptionsIn } from './scan-options.js';
 
 /*
  * `HSCAN`, `SSCAN` and `ZSCAN` go through the members in order, in whole leaves. A cursor has no
@@ -35,7 +35,6 @@ const MAX_GROWN_COUNT = 1_000;
 /** A scan by hash takes at most so many calls. Their replies have at most about so many bytes. */
 const HASH_CALLS = 32;
 const HASH_REPLY_BYTES = 8 * 1024 * 1024;
-const NOTHING = replyOf('*2\r\n$1\r\n0\r\n*0\r\n');
 
 type Visit = (key: string, value: string) => void;
 
@@ -50,24 +49,29 @@ export interface Scanned {
   readonly detailOf?: (value: string) => string;
 }
 
-export function scanMembers(words: Command, keyspace: Keyspace, scanned: Scanned): Uint8Array {
+export function scanMembers(
+  words: Command,
+  keyspace: Keyspace,
+  to: Receiver,
+  scanned: Scanned,
+): Replied {
   const position = positionIn(words[2]!);
   const collection = findCollection(keyspace, words[1]!, scanned.type);
-  if (collection === undefined) return NOTHING;
+  if (collection === undefined) return giveScanned(to, '0', to.newList());
   const { pattern, limit, type } = scanOptionsIn(words, 3);
   if (type !== undefined) throw BAD_SYNTAX;
   const { memberOf, detailOf } = scanned;
-  const reply = new ReplyList();
+  const list = to.newList();
   const visit: Visit = (key, value) => {
     const member = memberOf === undefined ? key : memberOf(key);
     if (pattern !== undefined && !matches(pattern, Buffer.from(member, 'latin1'), keyspace)) return;
-    reply.add(member);
-    if (detailOf !== undefined) reply.add(detailOf(value));
+    list.text(member);
+    if (detailOf !== undefined) list.text(detailOf(value));
   };
   const small = scanned.smallItems(collection);
   for (const [at, key] of small?.keys.entries() ?? []) visit(key, small!.values[at]!);
   const cursor = small === undefined ? scanFrom(collection, position, limit, visit) : 0;
-  return replyOf(`*2\r\n${bulkText(`${cursor}`)}${reply.array()}`);
+  return giveScanned(to, `${cursor}`, list);
 }
 
 /** Visits the next items, and returns the cursor. For a sorted set, they are those of its index. */

@@ -1,24 +1,15 @@
-import type { Command, Protocol } from '../backend.js';
+import type { Command } from '../backend.js';
 import type { Keyspace } from '../keyspace.js';
-import { NOT_AN_INTEGER, SYNTAX_ERROR, unknownSubcommand, wrongArity } from '../protocol/errors.js';
+import { printDouble } from '../protocol/doubles.js';
+import { BAD_INTEGER, BAD_SYNTAX } from '../protocol/errors.js';
 import { parseInteger } from '../protocol/integers.js';
-import {
-  arrayReply,
-  integerReply,
-  mapReply,
-  nullReply,
-  OK,
-  statusReply,
-  textReply,
-  verbatimReply,
-} from '../protocol/replies.js';
-import { replyOf } from '../protocol/reply-list.js';
+import type { Receiver, Replied } from '../protocol/receiver.js';
+import { REPLIED } from '../protocol/receiver.js';
 import { isWord } from '../protocol/words.js';
 import { compiled } from '../scripts/compiled.js';
-import { hasArity, type KeyCommand, NO_KEYS, read } from './command.js';
+import { type KeyCommand, NO_KEYS, read } from './command.js';
 import { memoryOfProcess } from './info.js';
-import { scoreText } from './sorted-sets/scores.js';
-import { CommandTable } from './table.js';
+import { SECOND_WORD, withSubcommands } from './subcommands.js';
 
 /** What a record has beside its key and value. */
 const RECORD_BYTES = 36;
@@ -33,7 +24,6 @@ const UNUSED =
 
 const NO_REPORT = 'dle keeps its data on disk. See dle status, and the metrics of the node.\n';
 const HELP = [
-  'MEMORY <subcommand> [<arg> ...]. Subcommands are:',
   'USAGE <key> [SAMPLES <count>]',
   '    About the size of the key and its value on disk, in bytes.',
   'STATS',
@@ -44,58 +34,40 @@ const HELP = [
   '    This text.',
 ];
 
-const report: KeyCommand['run'] = (_words, _keyspace, protocol) =>
-  verbatimReply(NO_REPORT, protocol);
+const report: KeyCommand['run'] = (_words, _keyspace, to) => to.verbatim(NO_REPORT, 'txt');
 
-const SUBCOMMANDS = new CommandTable([
-  read('usage', -3, [2, 2, 1], usage),
+const SUBCOMMANDS = [
+  read('usage', -3, SECOND_WORD, usage),
   read('stats', 2, NO_KEYS, stats),
   read('doctor', 2, NO_KEYS, report),
   read('malloc-stats', 2, NO_KEYS, report),
-  read('purge', 2, NO_KEYS, () => OK),
-  read('help', 2, NO_KEYS, () => arrayReply(HELP.map(statusReply))),
-]);
+  read('purge', 2, NO_KEYS, (_words, _keyspace, to) => to.ok()),
+];
 
-export const MEMORY_COMMAND: KeyCommand = {
-  ...read(
-    'memory',
-    -2,
-    [2, 2, 1],
-    (words, keyspace, protocol) =>
-      checkSubcommand(words) ?? SUBCOMMANDS.find(words[1]!)!.run(words, keyspace, protocol),
-  ),
-  checkSubcommand,
-  subcommands: SUBCOMMANDS,
-};
+export const MEMORY_COMMAND: KeyCommand = withSubcommands(read, 'memory', SUBCOMMANDS, HELP);
 
-function checkSubcommand(words: Command): Uint8Array | undefined {
-  const found = SUBCOMMANDS.find(words[1]!);
-  if (found === undefined) return unknownSubcommand('memory', words[1]!);
-  return hasArity(found, words) ? undefined : wrongArity(`memory|${found.name}`);
-}
-
-function usage(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
+function usage(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   for (let at = 3; at < words.length; at += 2) {
-    if (!isWord(words[at]!, 'samples') || at + 1 === words.length) return SYNTAX_ERROR;
+    if (!isWord(words[at]!, 'samples') || at + 1 === words.length) throw BAD_SYNTAX;
     const samples = parseInteger(words[at + 1]!);
-    if (!(samples >= 0)) return samples < 0 ? SYNTAX_ERROR : NOT_AN_INTEGER;
+    if (!(samples >= 0)) throw samples < 0 ? BAD_SYNTAX : BAD_INTEGER;
   }
   const key = words[2]!;
   const found = keyspace.get(key);
-  if (found === undefined) return nullReply(protocol);
+  if (found === undefined) return to.null();
   const { value, collection, paged } = found;
   const bytes = paged?.storedBytes ?? value.length + (collection?.bytes ?? 0);
   const pageCount = (paged ?? collection)?.pageCount ?? 0;
-  return integerReply((1 + pageCount) * RECORD_BYTES + key.length + bytes);
+  return to.integer((1 + pageCount) * RECORD_BYTES + key.length + bytes);
 }
 
-function stats(_words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
+function stats(_words: Command, keyspace: Keyspace, to: Receiver): Replied {
   keyspace.spend?.(SYSTEM_CALL_WORK);
-  return memoryStats(protocol);
+  return giveMemoryStats(to);
 }
 
-/** Returns the reply of `MEMORY STATS`. The allocator is the heap of JavaScript. */
-export function memoryStats(protocol: Protocol, more: Record<string, number> = {}): Uint8Array {
+/** Gives the reply of `MEMORY STATS`. The allocator is the heap of JavaScript. */
+export function giveMemoryStats(to: Receiver, more: Record<string, number> = {}): Replied {
   const { used, peak } = memoryOfProcess();
   const { heapUsed, heapTotal } = process.memoryUsage();
   const integers = {
@@ -120,12 +92,14 @@ export function memoryStats(protocol: Protocol, more: Record<string, number> = {
     'rss-overhead.ratio': used / heapTotal,
     fragmentation: 1,
   };
-  const items = [
-    ...Object.entries(integers).map(([name, value]) => [textReply(name), integerReply(value)]),
-    ...Object.entries(ratios).map(([name, value]) => [
-      textReply(name),
-      replyOf(scoreText(value, protocol)),
-    ]),
-  ];
-  return mapReply(items.flat(), protocol);
+  to.map(Object.keys(integers).length + Object.keys(ratios).length);
+  for (const [name, value] of Object.entries(integers)) {
+    to.text(name);
+    to.integer(value);
+  }
+  for (const [name, value] of Object.entries(ratios)) {
+    to.text(name);
+    to.double(printDouble(value));
+  }
+  return REPLIED;
 }

@@ -1,16 +1,10 @@
-import type { Command, Protocol } from '../backend.js';
+import type { Command } from '../backend.js';
 import type { Collection } from '../collections/collection.js';
 import type { Keyspace, StoredString } from '../keyspace.js';
-import { unknownSubcommand, wrongArity } from '../protocol/errors.js';
+import { refusal, unknownSubcommand, wrongArity } from '../protocol/errors.js';
 import { parseInt64 } from '../protocol/integers.js';
-import {
-  arrayReply,
-  errorMessage,
-  integerReply,
-  nullReply,
-  statusReply,
-  textReply,
-} from '../protocol/replies.js';
+import type { Receiver, Replied } from '../protocol/receiver.js';
+import { giveLines } from '../protocol/receiver.js';
 import { isWord } from '../protocol/words.js';
 import { type KeyCommand, NO_KEYS, read } from './command.js';
 import { isSmallHash } from './hashes/hash.js';
@@ -22,8 +16,8 @@ const EMBEDDED_BYTES = 44;
 const LIST_BYTES = 8 * 1024;
 
 /** Redis begins with the same words unless it evicts keys by frequency. */
-const NO_FREQUENCY = errorMessage(
-  'ERR An LFU maxmemory policy is not selected, access frequency not tracked. ' +
+const NO_FREQUENCY = refusal(
+  'An LFU maxmemory policy is not selected, access frequency not tracked. ' +
     'dle evicts no keys: give them an expiry.',
 );
 
@@ -41,11 +35,18 @@ const HELP = [
   '    This text.',
 ];
 
-const SUBCOMMANDS: readonly (readonly [string, (stored: StoredString) => Uint8Array])[] = [
-  ['encoding', (stored) => textReply(encodingOf(stored))],
-  ['freq', () => NO_FREQUENCY],
-  ['idletime', () => integerReply(0)],
-  ['refcount', () => integerReply(1)],
+type Describe = (to: Receiver, stored: StoredString) => Replied;
+
+const SUBCOMMANDS: readonly (readonly [string, Describe])[] = [
+  ['encoding', (to, stored) => to.text(encodingOf(stored))],
+  [
+    'freq',
+    () => {
+      throw NO_FREQUENCY;
+    },
+  ],
+  ['idletime', (to) => to.integer(0)],
+  ['refcount', (to) => to.integer(1)],
 ];
 
 /** `OBJECT` describes the memory of Redis. Tools that browse keys expect an answer. */
@@ -59,16 +60,17 @@ export const OBJECT_COMMAND: KeyCommand = {
   },
 };
 
-function describe(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
+function describe(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   if (isWord(words[1]!, 'help')) {
-    return words.length === 2 ? arrayReply(HELP.map(statusReply)) : wrongArity('object|help');
+    if (words.length !== 2) throw wrongArity('object|help');
+    return giveLines(to, HELP);
   }
   const subcommand = SUBCOMMANDS.find(([name]) => isWord(words[1]!, name));
-  if (subcommand === undefined) return unknownSubcommand('object', words[1]!);
-  const [name, reply] = subcommand;
-  if (words.length !== 3) return wrongArity(`object|${name}`);
+  if (subcommand === undefined) throw unknownSubcommand('object', words[1]!);
+  const [name, give] = subcommand;
+  if (words.length !== 3) throw wrongArity(`object|${name}`);
   const stored = keyspace.get(words[2]!);
-  return stored === undefined ? nullReply(protocol) : reply(stored);
+  return stored === undefined ? to.null() : give(to, stored);
 }
 
 function encodingOf({ value, collection, paged }: StoredString): string {

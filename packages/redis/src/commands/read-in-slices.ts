@@ -1,8 +1,8 @@
 import type { Protocol, Step } from '../backend.js';
 import type { Keyspace } from '../keyspace.js';
-import { replyOf } from '../protocol/reply-list.js';
+import { Refusal } from '../protocol/errors.js';
+import { RespWriter } from '../protocol/resp-writer.js';
 import { thresholds } from '../thresholds.js';
-import { Refusal } from './access.js';
 import { hasArity } from './command.js';
 import { useDatabase } from './databases.js';
 import { KEY_COMMANDS } from './run-step.js';
@@ -26,23 +26,27 @@ export function readInSlices(
   const found = KEY_COMMANDS.find(words[0]!);
   const slices = found?.slices;
   if (slices === undefined || !hasArity(found!, words)) return undefined;
-  return encode(() => {
+  const writer = new RespWriter(protocol, true);
+  return encode(writer, () => {
     useDatabase(keyspace, step.database ?? 0);
-    return slices(words, keyspace, protocol);
+    return slices(words, keyspace, writer);
   });
 }
 
-function* encode(begin: () => Slices): Generator<Uint8Array> {
+function* encode(writer: RespWriter, begin: () => Slices): Generator<Uint8Array> {
   try {
-    for (const slice of begin()) {
-      let at = 0;
-      for (; slice.length - at >= 2 * thresholds.sliceBytes; at += thresholds.sliceBytes) {
-        yield replyOf(slice.slice(at, at + thresholds.sliceBytes));
-      }
-      yield replyOf(slice.slice(at));
-    }
+    for (const _ of begin()) yield* piecesOf(writer.take());
+    if (writer.length > 0) yield* piecesOf(writer.take());
   } catch (thrown) {
     if (!(thrown instanceof Refusal)) throw thrown;
     yield thrown.reply;
   }
+}
+
+function* piecesOf(slice: Uint8Array): Generator<Uint8Array> {
+  let at = 0;
+  for (; slice.length - at >= 2 * thresholds.sliceBytes; at += thresholds.sliceBytes) {
+    yield slice.subarray(at, at + thresholds.sliceBytes);
+  }
+  yield at === 0 ? slice : slice.subarray(at);
 }

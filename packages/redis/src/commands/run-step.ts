@@ -1,10 +1,10 @@
 import type { Command, Protocol, Step } from '../backend.js';
 import type { Keyspace } from '../keyspace.js';
-import { unknownCommand, wrongArity } from '../protocol/errors.js';
+import { Refusal, unknownCommand, wrongArity } from '../protocol/errors.js';
 import { arrayReply, isNull } from '../protocol/replies.js';
-import { checkReplyLength } from '../protocol/reply-list.js';
+import { checkReplyLength } from '../protocol/reply-limits.js';
+import { RespWriter } from '../protocol/resp-writer.js';
 import { isWord } from '../protocol/words.js';
-import { Refusal } from './access.js';
 import { BIT_COMMANDS } from './bits/commands.js';
 import { hasArity, type KeyCommand, NO_KEYS, ONE_KEY } from './command.js';
 import { keysOf } from './command-keys.js';
@@ -106,12 +106,14 @@ function runWoken(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8
 
 function runCommand(command: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
   const found = KEY_COMMANDS.find(command[0]!);
-  if (found === undefined) return unknownCommand(command);
-  if (!hasArity(found, command)) return wrongArity(found.name);
+  if (found === undefined) return unknownCommand(command).reply;
+  if (!hasArity(found, command)) return wrongArity(found.name).reply;
   keyspace.countsLookups = !found.isWrite;
   keyspace.hasRunWrite ||= found.isWrite && !found.name.startsWith('eval');
   try {
-    return found.run(command, keyspace, protocol);
+    const writer = new RespWriter(protocol);
+    found.run(command, keyspace, writer);
+    return writer.take();
   } catch (thrown) {
     if (thrown instanceof Refusal) return thrown.reply;
     throw thrown;

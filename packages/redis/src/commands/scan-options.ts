@@ -1,8 +1,10 @@
 import type { Command } from '../backend.js';
 import type { Keyspace } from '../keyspace.js';
+import { BAD_SYNTAX, type Refusal, refusal } from '../protocol/errors.js';
+import type { Receiver, Replied } from '../protocol/receiver.js';
+import { giveArray } from '../protocol/receiver.js';
 import { isWord } from '../protocol/words.js';
-import type { Refusal } from './access.js';
-import { BAD_SYNTAX, integerIn, refusal } from './arguments.js';
+import { integerIn } from './arguments.js';
 import { GlobMatch } from './glob.js';
 import { checkPattern } from './key-listing.js';
 
@@ -48,4 +50,11 @@ export function matches(pattern: Uint8Array, text: Uint8Array, keyspace: Keyspac
     const isMatch = match.advance(pattern, text, RETRIES);
     if (isMatch !== undefined) return isMatch;
   }
+}
+
+/** Gives the reply of a scan. `found` is from `newList`. */
+export function giveScanned(to: Receiver, cursor: string, found: Receiver): Replied {
+  to.array(2);
+  to.text(cursor);
+  return giveArray(to, found);
 }

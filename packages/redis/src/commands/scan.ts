@@ -1,14 +1,22 @@
 import { EMPTY_BYTES, equalBytes, systemRandom } from '@dle/common';
-import type { Command, Protocol } from '../backend.js';
+import { latin1 } from '@dle/common/internal';
+import type { Command } from '../backend.js';
 import type { Keyspace } from '../keyspace.js';
-import { arrayReply, bulkReply, nullReply } from '../protocol/replies.js';
+import type { Receiver, Replied } from '../protocol/receiver.js';
 import { isWord } from '../protocol/words.js';
 import { type KeyCommand, NO_KEYS, read } from './command.js';
 import { globPrefix } from './glob.js';
 import { KeyListing } from './key-listing.js';
 import { typeOf } from './keys.js';
 import { pickKey } from './random-key.js';
-import { INVALID_CURSOR, MATCH_WORK, MAX_PAGE, matches, scanOptionsIn } from './scan-options.js';
+import {
+  giveScanned,
+  INVALID_CURSOR,
+  MATCH_WORK,
+  MAX_PAGE,
+  matches,
+  scanOptionsIn,
+} from './scan-options.js';
 
 /**
  * Backends get a position in place of the cursor: `0` for the beginning, or `=` and the next key to
@@ -20,7 +28,7 @@ export const SCAN_START: Uint8Array = Buffer.from('0');
 /** Commands that list keys. */
 export const LISTING_COMMANDS: readonly KeyCommand[] = [
   read('keys', 2, NO_KEYS, listKeys),
-  { ...read('scan', -2, NO_KEYS, (words, keyspace) => scan(words, keyspace)), hasCursor: true },
+  { ...read('scan', -2, NO_KEYS, scan), hasCursor: true },
   read('randomkey', 1, NO_KEYS, randomKey),
 ];
 
@@ -43,8 +51,8 @@ function existing(page: readonly Uint8Array[], keyspace: Keyspace): readonly Uin
   return page.filter((key) => keyspace.exists?.(key) !== false);
 }
 
-function listKeys(words: Command, keyspace: Keyspace): Uint8Array {
-  const listing = new KeyListing(words[1]!);
+function listKeys(words: Command, keyspace: Keyspace, to: Receiver): Replied {
+  const listing = new KeyListing(words[1]!, to.newList());
   const { prefix } = listing;
   for (let from = prefix; ; ) {
     const page = keyspace.keysFrom(prefix, from, MAX_PAGE);
@@ -52,8 +60,7 @@ function listKeys(words: Command, keyspace: Keyspace): Uint8Array {
       const steps = listing.add(key);
       keyspace.spend?.(steps * MATCH_WORK);
     }
-    listing.checkSize();
-    if (page.length < MAX_PAGE) return listing.reply();
+    if (page.length < MAX_PAGE) return listing.giveTo(to);
     from = successor(page.at(-1)!);
   }
 }
@@ -62,8 +69,9 @@ function listKeys(words: Command, keyspace: Keyspace): Uint8Array {
 export function scan(
   words: Command,
   keyspace: Keyspace,
+  to: Receiver,
   cursorOf: (position: Uint8Array) => Uint8Array = (position) => position,
-): Uint8Array {
+): Replied {
   const position = words[1]!;
   if (position[0] !== POSITION && !equalBytes(position, SCAN_START)) throw INVALID_CURSOR;
   const { pattern, limit, type } = scanOptionsIn(words, 2);
@@ -71,20 +79,20 @@ export function scan(
   const after = position[0] === POSITION ? position.subarray(1) : EMPTY_BYTES;
   const from = Buffer.compare(after, prefix) > 0 ? after : prefix;
   const page = keyspace.keysFrom(prefix, from, limit);
-  const found: Uint8Array[] = [];
+  const found = to.newList();
   for (const key of existing(page, keyspace)) {
     if (pattern !== undefined && !matches(pattern, key, keyspace)) continue;
-    if (type === undefined || isWord(type, typeOf(keyspace.get(key)))) found.push(bulkReply(key));
+    if (type === undefined || isWord(type, typeOf(keyspace.get(key)))) found.bytes(key);
   }
   const next = page.length < limit ? SCAN_START : cursorOf(positionAt(successor(page.at(-1)!)));
-  return arrayReply([bulkReply(next), arrayReply(found)]);
+  return giveScanned(to, latin1(next), found);
 }
 
-function randomKey(_words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
+function randomKey(_words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const random = (): number => keyspace.random?.() ?? systemRandom.nextUint32() / 2 ** 32;
   const picked = pickKey(keyspace, random);
   const key = picked && (firstFrom(picked, keyspace) ?? firstFrom(EMPTY_BYTES, keyspace));
-  return key === undefined ? nullReply(protocol) : bulkReply(key);
+  return key === undefined ? to.null() : to.bytes(key);
 }
 
 /** Returns the first key from `start` on that has not expired. */

@@ -1,38 +1,31 @@
 import { latin1 } from '@dle/common/internal';
 import type { Command, Protocol } from '../backend.js';
 import type { Keyspace } from '../keyspace.js';
-import { wrongArity } from '../protocol/errors.js';
-import {
-  arrayReply,
-  bulkReply,
-  errorMessage,
-  integerReply,
-  OK,
-  statusReply,
-} from '../protocol/replies.js';
+import { refusal, wrongArity } from '../protocol/errors.js';
+import type { Receiver, Replied } from '../protocol/receiver.js';
+import { REPLIED } from '../protocol/receiver.js';
 import { isWord } from '../protocol/words.js';
 import { BoundedCache } from '../scripts/bounded-cache.js';
 import type { ScriptHost } from '../scripts/redis-library.js';
 import { sha1 } from '../scripts/sha1.js';
-import { Refusal, unsupported } from './access.js';
-import { hasArity, type KeyCommand, NO_KEYS, read } from './command.js';
+import { unsupported } from './access.js';
+import { hasArity, type KeyCommand, NO_KEYS, read, refusing } from './command.js';
 import { keysOf } from './command-keys.js';
-import { infoReply, lastSave, sectionsIn, versionFact } from './info.js';
+import { giveInfo, lastSave, sectionsIn, versionFact } from './info.js';
 import { isFlush } from './keys.js';
 import { SYSTEM_CALL_WORK } from './memory.js';
 import { SCAN_START, scan } from './scan.js';
-import type { Slices } from './slices.js';
+import { giveAtOnce } from './slices.js';
 import { CommandTable } from './table.js';
-import { TIME_COMMAND, timeIn } from './time.js';
+import { giveTime, TIME_COMMAND, timeIn } from './time.js';
 
 /** The flag of the commands on keys that a script must not call. */
 export const NOT_IN_SCRIPT = 'noscript';
 
-const UNKNOWN = errorMessage('ERR Unknown Redis command called from script');
-const WRONG_ARITY = errorMessage('ERR Wrong number of args calling Redis command from script');
-const NOT_ALLOWED = errorMessage('ERR This Redis command is not allowed from script');
-const READ_ONLY = errorMessage('ERR Write commands are not allowed from read-only scripts.');
-const PONG = statusReply('PONG');
+const UNKNOWN = refusal('Unknown Redis command called from script');
+const WRONG_ARITY = refusal('Wrong number of args calling Redis command from script');
+const NOT_ALLOWED = refusal('This Redis command is not allowed from script');
+const READ_ONLY = refusal('Write commands are not allowed from read-only scripts.');
 /** Commands of the port that need a connection. */
 const CONNECTION_COMMANDS =
   'acl auth client cluster config discard exec function hello multi psubscribe punsubscribe quit ' +
@@ -41,13 +34,13 @@ const CONNECTION_COMMANDS =
 /** A script runs at the leader, away from the port of its client, so these stand in for the port. */
 const PORT_COMMANDS = new CommandTable<KeyCommand>([
   read('ping', -1, NO_KEYS, ping),
-  read('echo', 2, NO_KEYS, (words) => bulkReply(words[1]!)),
+  read('echo', 2, NO_KEYS, (words, _keyspace, to) => to.bytes(words[1]!)),
   read('info', -1, NO_KEYS, info),
   // No other node has the writes of the script yet.
-  read('wait', 3, NO_KEYS, () => integerReply(0)),
+  read('wait', 3, NO_KEYS, (_words, _keyspace, to) => to.integer(0)),
   read('pubsub', -2, NO_KEYS, countSubscribers),
-  read('lastsave', 1, NO_KEYS, () => integerReply(lastSave())),
-  ...CONNECTION_COMMANDS.split(' ').map((name) => read(name, -1, NO_KEYS, () => NOT_ALLOWED)),
+  read('lastsave', 1, NO_KEYS, (_words, _keyspace, to) => to.integer(lastSave())),
+  ...CONNECTION_COMMANDS.split(' ').map((name) => read(name, -1, NO_KEYS, refusing(NOT_ALLOWED))),
 ]);
 
 const ON_ALL_KEYS = new Set(['dbsize', 'flushall', 'flushdb', 'randomkey', 'swapdb']);
@@ -68,7 +61,7 @@ export class ScriptCalls implements ScriptHost {
   readonly #mayWrite: boolean;
   #logged = 0;
   /** The time stands still: some scripts take the seconds and the microseconds from two calls. */
-  #time: Uint8Array | undefined;
+  #time: number | undefined;
 
   constructor(commands: CommandTable<KeyCommand>, keyspace: Keyspace, mayWrite: boolean) {
     this.#commands = commands;
@@ -76,29 +69,28 @@ export class ScriptCalls implements ScriptHost {
     this.#mayWrite = mayWrite;
   }
 
-  call(words: Command): Uint8Array | Slices {
+  call(words: Command, to: Receiver): Replied {
+    const keyspace = this.#keyspace;
     const command = this.#find(words);
-    if (command === undefined) return UNKNOWN;
-    if (!hasArity(command, words)) return WRONG_ARITY;
-    if (command.flags.includes(NOT_IN_SCRIPT)) return NOT_ALLOWED;
-    const refusal = command.waits && refusalOfBlocking(command, words);
-    if (refusal !== undefined) return refusal;
-    if (command.isWrite && !this.#mayWrite) return READ_ONLY;
-    this.#keyspace.countsLookups = !command.isWrite;
-    this.#keyspace.hasRunWrite ||= command.isWrite;
-    this.#keyspace.nextCommand?.();
-    this.#keyspace.reportCall?.(words);
-    if (command.slices !== undefined) return this.#slices(command, words);
-    try {
-      if (command === TIME_COMMAND) return this.#readTime();
-      if (command.hasCursor) return this.#scan(words);
-      const reply = command.run(words, this.#keyspace, this.protocol);
-      if (reply === OK && isFlush(words[0]!)) this.#keyspace.reportFlush?.(command.name);
-      return reply;
-    } catch (thrown) {
-      if (thrown instanceof Refusal) return thrown.reply;
-      throw thrown;
+    if (command === undefined) throw UNKNOWN;
+    if (!hasArity(command, words)) throw WRONG_ARITY;
+    if (command.flags.includes(NOT_IN_SCRIPT)) throw NOT_ALLOWED;
+    if (command.waits !== undefined) checkBlocking(command, words);
+    if (command.isWrite && !this.#mayWrite) throw READ_ONLY;
+    keyspace.countsLookups = !command.isWrite;
+    keyspace.hasRunWrite ||= command.isWrite;
+    keyspace.nextCommand?.();
+    keyspace.reportCall?.(words);
+    // Such a reply is limited only by the memory of the script.
+    if (command.slices !== undefined) return giveAtOnce(command.slices(words, keyspace, to));
+    if (command === TIME_COMMAND) {
+      this.#time ??= timeIn(keyspace);
+      return giveTime(to, this.#time);
     }
+    if (command.hasCursor) return this.#scan(words, to);
+    command.run(words, keyspace, to);
+    if (isFlush(words[0]!)) keyspace.reportFlush?.(command.name);
+    return REPLIED;
   }
 
   allows(words: Command): boolean | undefined {
@@ -113,30 +105,15 @@ export class ScriptCalls implements ScriptHost {
     if (++this.#logged <= MAX_LOGGED) this.#keyspace.log?.(LOG_LEVELS[level]!, text);
   }
 
-  /** Such a reply is limited only by the memory of the script. */
-  *#slices(command: KeyCommand, words: Command): Slices {
-    try {
-      yield* command.slices!(words, this.#keyspace, this.protocol);
-    } catch (thrown) {
-      if (!(thrown instanceof Refusal)) throw thrown;
-      yield latin1(thrown.reply);
-    }
-  }
-
-  #readTime(): Uint8Array {
-    this.#time ??= timeIn(this.#keyspace);
-    return this.#time;
-  }
-
   #find(words: Command): KeyCommand | undefined {
     return PORT_COMMANDS.find(words[0]!) ?? this.#commands.find(words[0]!);
   }
 
   /** Scripts know cursors as numbers, and commands as positions. */
-  #scan(words: Command): Uint8Array {
+  #scan(words: Command, to: Receiver): Replied {
     const cursor = latin1(words[1]!);
     const from = cursor === '0' ? SCAN_START : (positions.get(cursor) ?? new Uint8Array(0));
-    return scan(words.with(1, from), this.#keyspace, (position) => {
+    return scan(words.with(1, from), this.#keyspace, to, (position) => {
       const next = `${Number.parseInt(sha1(position).slice(0, CURSOR_DIGITS), 16) + 1}`;
       positions.set(next, new Uint8Array(position), 256 + position.length);
       return Buffer.from(next);
@@ -145,30 +122,30 @@ export class ScriptCalls implements ScriptHost {
 }
 
 /** The other blocking commands are allowed, and do not wait. */
-function refusalOfBlocking({ name, waits }: KeyCommand, words: Command): Uint8Array | undefined {
-  if (!name.startsWith('xread') || waits!(words) === undefined) return undefined;
-  return errorMessage(
-    `ERR ${latin1(words[0]!)} command is not allowed with BLOCK option from scripts`,
-  );
+function checkBlocking({ name, waits }: KeyCommand, words: Command): void {
+  if (!name.startsWith('xread') || waits!(words) === undefined) return;
+  throw refusal(`${latin1(words[0]!)} command is not allowed with BLOCK option from scripts`);
 }
 
-function info(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
+function info(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const sections = sectionsIn(words);
   keyspace.spend?.(sections.length * SYSTEM_CALL_WORK);
-  return infoReply(sections, protocol, { Server: () => versionFact(keyspace) });
+  return giveInfo(to, sections, { Server: () => versionFact(keyspace) });
 }
 
-function countSubscribers(words: Command, keyspace: Keyspace): Uint8Array {
+function countSubscribers(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const isSharded = isWord(words[1]!, 'shardnumsub');
-  if (!isSharded && !isWord(words[1]!, 'numsub')) return NOT_ALLOWED;
+  if (!isSharded && !isWord(words[1]!, 'numsub')) throw NOT_ALLOWED;
   if (keyspace.subscribersOf === undefined) throw unsupported('counts of subscribers in scripts');
-  const countOf = (channel: Uint8Array): number => keyspace.subscribersOf!(channel, isSharded);
-  return arrayReply(
-    words.slice(2).flatMap((name) => [bulkReply(name), integerReply(countOf(name))]),
-  );
+  to.array(2 * (words.length - 2));
+  for (const channel of words.slice(2)) {
+    to.bytes(channel);
+    to.integer(keyspace.subscribersOf(channel, isSharded));
+  }
+  return REPLIED;
 }
 
-function ping(words: Command): Uint8Array {
-  if (words.length > 2) return wrongArity('ping');
-  return words.length === 1 ? PONG : bulkReply(words[1]!);
+function ping(words: Command, _keyspace: Keyspace, to: Receiver): Replied {
+  if (words.length > 2) throw wrongArity('ping');
+  return words.length === 1 ? to.status('PONG') : to.bytes(words[1]!);
 }

@@ -1,35 +1,35 @@
 import { DleError } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
-import type { Command, Protocol } from '../backend.js';
+import type { Command } from '../backend.js';
 import type { Keyspace } from '../keyspace.js';
-import { NOT_AN_INTEGER, unknownSubcommand, wrongArity } from '../protocol/errors.js';
-import { parseInteger } from '../protocol/integers.js';
 import {
-  arrayReply,
-  errorMessage,
-  integerReply,
-  OK,
-  statusReply,
-  textReply,
-} from '../protocol/replies.js';
+  BAD_INTEGER,
+  Refusal,
+  refusal,
+  unknownSubcommand,
+  wrongArity,
+} from '../protocol/errors.js';
+import { parseInteger } from '../protocol/integers.js';
+import type { Receiver, Replied } from '../protocol/receiver.js';
+import { giveLines, REPLIED } from '../protocol/receiver.js';
 import { isWord } from '../protocol/words.js';
 import { compiled } from '../scripts/compiled.js';
 import { compileScript, runScript, type Script } from '../scripts/interpreter.js';
 import { sha1, sha1Work } from '../scripts/sha1.js';
-import { Refusal, unsupported } from './access.js';
-import { hasArity, type KeyCommand, NO_KEYS, read, write } from './command.js';
+import { unsupported } from './access.js';
+import { hasArity, type KeyCommand, NO_KEYS, read, refusing, write } from './command.js';
 import { inDatabase } from './databases.js';
 import { NOT_IN_SCRIPT, ScriptCalls } from './script-calls.js';
 import { CommandTable } from './table.js';
 
 const SHA_LENGTH = 40;
-const NO_SCRIPT = new Refusal(errorMessage('NOSCRIPT No matching script. Please use EVAL.'));
-const TOO_MANY_KEYS = errorMessage("ERR Number of keys can't be greater than number of args");
-const NEGATIVE_KEYS = errorMessage("ERR Number of keys can't be negative");
-const WRITES = errorMessage('ERR Can not execute a script with write flag using *_ro command.');
-const WRONG_FLUSH = errorMessage('ERR SCRIPT FLUSH only support SYNC|ASYNC option');
-const NO_DEBUGGER = errorMessage('ERR dle has no debugger for scripts: use redis.log');
-export const NOT_BUSY: Uint8Array = errorMessage('NOTBUSY No scripts in execution right now.');
+const NO_SCRIPT = new Refusal('NOSCRIPT No matching script. Please use EVAL.');
+const TOO_MANY_KEYS = refusal("Number of keys can't be greater than number of args");
+const NEGATIVE_KEYS = refusal("Number of keys can't be negative");
+const WRITES = refusal('Can not execute a script with write flag using *_ro command.');
+const WRONG_FLUSH = refusal('SCRIPT FLUSH only support SYNC|ASYNC option');
+const NO_DEBUGGER = refusal('dle has no debugger for scripts: use redis.log');
+export const NOT_BUSY: Refusal = new Refusal('NOTBUSY No scripts in execution right now.');
 
 /** Finds the script that a word stands for. @throws Refusal */
 type Find = (word: Uint8Array, keyspace: Keyspace) => Script;
@@ -38,20 +38,20 @@ type Find = (word: Uint8Array, keyspace: Keyspace) => Script;
 export function scriptCommands(commands: () => CommandTable<KeyCommand>): readonly KeyCommand[] {
   const evaluate =
     (find: Find, isReadOnly: boolean) =>
-    (words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array => {
+    (words: Command, keyspace: Keyspace, to: Receiver): Replied => {
       const count = parseInteger(words[2]!);
-      if (Number.isNaN(count)) return NOT_AN_INTEGER;
-      if (count > words.length - 3) return TOO_MANY_KEYS;
-      if (count < 0) return NEGATIVE_KEYS;
+      if (Number.isNaN(count)) throw BAD_INTEGER;
+      if (count > words.length - 3) throw TOO_MANY_KEYS;
+      if (count < 0) throw NEGATIVE_KEYS;
       const script = find(words[1]!, keyspace);
-      if (isReadOnly && script.writes === true) return WRITES;
+      if (isReadOnly && script.writes === true) throw WRITES;
       const host = new ScriptCalls(commands(), keyspace, script.writes ?? !isReadOnly);
       const [keys, args] = [words.slice(3, 3 + count), words.slice(3 + count)];
       keyspace.beginScript?.();
       try {
         // A `SELECT` of the script ends with it.
         return inDatabase(keyspace, keyspace.database ?? 0, () =>
-          runScript(script, { keys, args, host, keyspace, protocol }),
+          runScript(script, { keys, args, host, keyspace, to }),
         );
       } finally {
         keyspace.endScript?.();
@@ -85,7 +85,6 @@ function compile(source: Uint8Array, keyspace: Keyspace, knownSha?: string): Scr
   const cached = compiled.get(sha, keyspace.now);
   if (cached !== undefined && cached.redisVersion === keyspace.redisVersion) return cached;
   const script = compileScript(sha, source, keyspace);
-  if (script instanceof Uint8Array) throw new Refusal(script);
   compiled.set(sha, script, 1_024 + script.bytes, keyspace.now);
   return script;
 }
@@ -112,50 +111,54 @@ function shaIn(word: Uint8Array): string | undefined {
 }
 
 const SUBCOMMANDS: CommandTable<KeyCommand> = new CommandTable([
-  read('debug', 3, NO_KEYS, (words) => (isWord(words[2]!, 'no') ? OK : NO_DEBUGGER)),
+  read('debug', 3, NO_KEYS, debug),
   read('exists', -3, NO_KEYS, exists),
   write('flush', -2, NO_KEYS, flush),
   // In a transaction, where no script runs at the same time. Otherwise the port answers.
-  read('kill', 2, NO_KEYS, () => NOT_BUSY),
+  read('kill', 2, NO_KEYS, refusing(NOT_BUSY)),
   write('load', 3, NO_KEYS, load),
   read('help', 2, NO_KEYS, help),
 ]);
 
-function runSubcommand(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
+function runSubcommand(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const found = SUBCOMMANDS.find(words[1]!);
-  if (found === undefined) return unknownSubcommand('script', words[1]!);
-  if (!hasArity(found, words)) return wrongArity(`script|${found.name}`);
-  return found.run(words, keyspace, protocol);
+  if (found === undefined) throw unknownSubcommand('script', words[1]!);
+  if (!hasArity(found, words)) throw wrongArity(`script|${found.name}`);
+  return found.run(words, keyspace, to);
 }
 
-function exists(words: Command, keyspace: Keyspace): Uint8Array {
-  const found = words.slice(2).map((word) => {
+function exists(words: Command, keyspace: Keyspace, to: Receiver): Replied {
+  to.array(words.length - 2);
+  for (const word of words.slice(2)) {
     const sha = shaIn(word);
-    return integerReply(sha !== undefined && stored(keyspace, sha) !== undefined ? 1 : 0);
-  });
-  return arrayReply(found);
+    to.integer(sha !== undefined && stored(keyspace, sha) !== undefined ? 1 : 0);
+  }
+  return REPLIED;
 }
 
-function flush(words: Command, keyspace: Keyspace): Uint8Array {
+function debug(words: Command, _keyspace: Keyspace, to: Receiver): Replied {
+  if (!isWord(words[2]!, 'no')) throw NO_DEBUGGER;
+  return to.ok();
+}
+
+function flush(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const mode = words[2];
   const isKnown = mode === undefined || isWord(mode, 'sync') || isWord(mode, 'async');
-  if (!isKnown || words.length > 3) return WRONG_FLUSH;
+  if (!isKnown || words.length > 3) throw WRONG_FLUSH;
   if (keyspace.clearScripts === undefined) throw unsupported('scripts');
   keyspace.clearScripts();
-  return OK;
+  return to.ok();
 }
 
-function load(words: Command, keyspace: Keyspace): Uint8Array {
+function load(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const { sha } = compile(words[2]!, keyspace);
-  if (store(keyspace, sha, words[2]!, true)) return textReply(sha);
+  if (store(keyspace, sha, words[2]!, true)) return to.text(sha);
   const message =
     'the script is too long, or there are too many scripts: run it with EVAL, or SCRIPT FLUSH first';
   throw new DleError('DLE_LIMIT', message);
 }
 
-function help(): Uint8Array {
+function help(_words: Command, _keyspace: Keyspace, to: Receiver): Replied {
   const names = SUBCOMMANDS.rows.map(({ name }) => name.toUpperCase());
-  return arrayReply(
-    ['SCRIPT <subcommand> [<arg> ...]. Subcommands are:', ...names].map(statusReply),
-  );
+  return giveLines(to, ['SCRIPT <subcommand> [<arg> ...]. Subcommands are:', ...names]);
 }

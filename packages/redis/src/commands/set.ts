@@ -1,7 +1,7 @@
-import type { Command, Protocol } from '../backend.js';
+import type { Command } from '../backend.js';
 import type { Keyspace, StoredString } from '../keyspace.js';
-import { SYNTAX_ERROR } from '../protocol/errors.js';
-import { bulkReply, nullReply, OK } from '../protocol/replies.js';
+import { BAD_SYNTAX } from '../protocol/errors.js';
+import type { Receiver, Replied } from '../protocol/receiver.js';
 import { isWord } from '../protocol/words.js';
 import { findString } from './access.js';
 import { findUnit, positiveExpiryOf, putUntil, type TimeUnit } from './expiry.js';
@@ -18,23 +18,25 @@ interface SetOptions {
   time: Uint8Array | undefined;
 }
 
-export function set(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
+export function set(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const key = words[1]!;
   const value = words[2]!;
   if (words.length === 3) {
     keyspace.set(key, value);
     keyspace.event('set', key);
-    return OK;
+    return to.ok();
   }
   const options = readOptions(words);
-  if (options === undefined) return SYNTAX_ERROR;
+  if (options === undefined) throw BAD_SYNTAX;
   const { unit, time } = options;
   const expiresAt = unit && positiveExpiryOf(time!, unit, keyspace.now, 'set');
-  if (expiresAt instanceof Uint8Array) return expiresAt;
   const readsOld = options.returnsOld || options.expected !== undefined;
   const old = readsOld ? findString(keyspace, key) : keyspace.get(key);
-  const reply = options.returnsOld ? valueReply(old, protocol) : OK;
-  if (!isAllowed(options, old)) return options.returnsOld ? reply : nullReply(protocol);
+  const allowed = isAllowed(options, old);
+  let reply: Replied;
+  if (options.returnsOld) reply = giveValue(to, old);
+  else reply = allowed ? to.ok() : to.null();
+  if (!allowed) return reply;
   if (expiresAt === undefined) {
     const kept = options.keepsExpiry ? old : undefined;
     keyspace.set(key, value, kept?.expiresAt, kept);
@@ -48,9 +50,9 @@ export function set(words: Command, keyspace: Keyspace, protocol: Protocol): Uin
   return reply;
 }
 
-/** The value of a key, or null. */
-export function valueReply(stored: StoredString | undefined, protocol: Protocol): Uint8Array {
-  return stored === undefined ? nullReply(protocol) : bulkReply(bytesOf(stored));
+/** Gives the value of a key, or null. */
+export function giveValue(to: Receiver, stored: StoredString | undefined): Replied {
+  return stored === undefined ? to.null() : to.bytes(bytesOf(stored));
 }
 
 function isAllowed(

@@ -1,93 +1,79 @@
-import type { Command, Protocol } from '../backend.js';
+import type { Command } from '../backend.js';
 import type { Cursor } from '../collections/cursor.js';
 import type { Keyspace } from '../keyspace.js';
-import { checkReplyLength, replyOf } from '../protocol/reply-list.js';
+import { REPLIED, type Receiver, type Replied } from '../protocol/receiver.js';
 import { thresholds } from '../thresholds.js';
 import { type KeyCommand, type KeyPositions, read } from './command.js';
 
-/* Reads whose replies can have any size. They produce a reply piece by piece, and can pause. */
+/* Reads whose replies can have any size. They give a reply item by item, and can pause. */
 
-/** The pieces of an encoded reply. An empty one is only a chance to pause. */
-export type Slices = Iterable<string>;
-/** Returns the encoding of an item of a tree. */
-export type ItemText = (key: string, value: string) => string;
+/** Gives a reply while it is iterated, and yields wherever the caller may pause. */
+export type Slices = Iterable<unknown>;
+/** Gives an item of a tree to a receiver. */
+export type GiveItem = (to: Receiver, key: string, value: string) => Replied;
 
-/** Returns a command that only reads. `slices` throws a `Refusal` before its first piece or never. */
+/** For a command that has already given its whole reply. */
+export const NO_SLICES: Slices = [];
+
+/** Returns a command that only reads. `slices` may throw a `Refusal` until it gives an item. */
 export function sliced(
   name: string,
   arity: number,
   keys: KeyPositions,
-  slices: (words: Command, keyspace: Keyspace, protocol: Protocol) => Slices,
+  slices: (words: Command, keyspace: Keyspace, to: Receiver) => Slices,
 ): KeyCommand {
-  const run: KeyCommand['run'] = (words, keyspace, protocol) =>
-    wholeReply(slices(words, keyspace, protocol));
+  const run: KeyCommand['run'] = (words, keyspace, to) => giveAtOnce(slices(words, keyspace, to));
   return { ...read(name, arity, keys, run), slices };
 }
 
-/** @throws DleError `DLE_LIMIT` */
-export function wholeReply(slices: Slices): Uint8Array {
-  let text = '';
-  let length = 0;
-  let parts: Uint8Array[] | undefined;
-  for (const slice of slices) {
-    length += slice.length;
-    checkReplyLength(length);
-    text += slice;
-    if (text.length < thresholds.sliceBytes) continue;
-    // As text, the reply would keep an object for each member.
-    parts ??= [];
-    parts.push(replyOf(text));
-    text = '';
-  }
-  return parts === undefined ? replyOf(text) : Buffer.concat([...parts, replyOf(text)]);
+export function giveAtOnce(slices: Slices): Replied {
+  if (slices !== NO_SLICES) for (const _ of slices);
+  return REPLIED;
 }
 
-/** Yields `head`, and then `count` items from the cursor on. They must exist. */
+/** Gives `count` items from the cursor on. They must exist. */
 export function* itemSlices(
-  head: string,
+  to: Receiver,
   at: Cursor,
   count: number,
   isReversed: boolean,
-  textOf: ItemText,
+  give: GiveItem,
 ): Slices {
-  let text = head;
   for (let left = count; left > 0; left--) {
-    text += textOf(at.key, at.value);
+    give(to, at.key, at.value);
     if (left === 1) break;
     if (isReversed) at.previous();
     else at.next();
-    if (text.length < thresholds.sliceBytes) continue;
-    yield text;
-    text = '';
+    if (to.isSliceFull()) yield;
   }
-  yield text;
 }
 
 /**
- * Yields an array or a set (`sign`) whose length only a search can tell. `search` yields undefined
- * for each item that it passes over.
+ * Gives an array or a set whose length only a search can tell. `search` yields undefined for each
+ * item that it passes over.
  */
 export function* foundSlices<T>(
-  sign: string,
+  to: Receiver,
+  kind: 'array' | 'set',
   search: () => Iterable<T | undefined>,
-  textOf: (found: T) => string,
+  give: (to: Receiver, found: T) => Replied,
 ): Slices {
-  let text = '';
+  const kept = to.newList();
   let count = 0;
   let seen = 0;
   for (const found of search()) {
-    if (++seen % thresholds.sliceItems === 0) yield '';
+    if (++seen % thresholds.sliceItems === 0) yield;
     if (found === undefined) continue;
     count++;
-    if (text.length <= thresholds.keptSearchBytes) text += textOf(found);
+    if (kept.length <= thresholds.keptSearchBytes) give(kept, found);
   }
-  const isKept = text.length <= thresholds.keptSearchBytes;
-  text = `${sign}${count}\r\n${isKept ? text : ''}`;
-  for (const found of isKept ? [] : search()) {
-    if (found !== undefined) text += textOf(found);
-    if (++seen % thresholds.sliceItems !== 0 && text.length < thresholds.sliceBytes) continue;
-    yield text;
-    text = '';
+  to[kind](count);
+  if (kept.count === count) {
+    to.items(kept);
+    return;
   }
-  yield text;
+  for (const found of search()) {
+    if (found !== undefined) give(to, found);
+    if (++seen % thresholds.sliceItems === 0 || to.isSliceFull()) yield;
+  }
 }

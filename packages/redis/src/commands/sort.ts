@@ -1,13 +1,14 @@
 import { MAX_KEY_BYTES } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
-import type { Command, Protocol } from '../backend.js';
+import type { Command } from '../backend.js';
 import type { Collection } from '../collections/collection.js';
 import type { Keyspace } from '../keyspace.js';
-import { integerReply, nullReply } from '../protocol/replies.js';
-import { bulkText, ReplyList, replyOf } from '../protocol/reply-list.js';
+import { BAD_SYNTAX, refusal } from '../protocol/errors.js';
+import type { Receiver, Replied } from '../protocol/receiver.js';
+import { giveTextOrNull, REPLIED } from '../protocol/receiver.js';
 import { isWord } from '../protocol/words.js';
 import { findCollection, newCollection, save } from './access.js';
-import { BAD_SYNTAX, integerIn, refusal } from './arguments.js';
+import { integerIn } from './arguments.js';
 import { type KeyCommand, NO_KEYS, read, write } from './command.js';
 import { isListpack, itemsInOrder } from './compact.js';
 import { getField } from './hashes/hash.js';
@@ -23,10 +24,8 @@ const NO_NUMBER = refusal("One or more scores can't be converted into double");
 
 /** Patterns can name any key. */
 export const SORT_COMMANDS: readonly KeyCommand[] = [
-  write('sort', -2, NO_KEYS, (words, keyspace, protocol) => sort(words, keyspace, protocol, true)),
-  read('sort_ro', -2, NO_KEYS, (words, keyspace, protocol) =>
-    sort(words, keyspace, protocol, false),
-  ),
+  write('sort', -2, NO_KEYS, (words, keyspace, to) => sort(words, keyspace, to, true)),
+  read('sort_ro', -2, NO_KEYS, (words, keyspace, to) => sort(words, keyspace, to, false)),
 ];
 
 /** Returns the value that a pattern names for an element. */
@@ -47,12 +46,7 @@ interface SortOptions {
   target: Uint8Array | undefined;
 }
 
-function sort(
-  words: Command,
-  keyspace: Keyspace,
-  protocol: Protocol,
-  mayStore: boolean,
-): Uint8Array {
+function sort(words: Command, keyspace: Keyspace, to: Receiver, mayStore: boolean): Replied {
   const options = optionsIn(words, keyspace, mayStore);
   const type = keyspace.get(words[1]!)?.collection?.type;
   const source = findCollection(
@@ -70,15 +64,14 @@ function sort(
     }
   };
   if (target === undefined) {
-    const absent = latin1(nullReply(protocol));
-    const reply = new ReplyList();
-    visitValues((value) => reply.addEncoded(value === undefined ? absent : bulkText(value)));
-    return replyOf(reply.array());
+    to.array(elements.length * gets.length);
+    visitValues((value) => giveTextOrNull(to, value));
+    return REPLIED;
   }
   const list = newCollection(keyspace, 'list');
   list.items.build((builder) => visitValues((value) => builder.add('', value ?? '')));
   save(keyspace, target, list, list.items.size > 0 ? 'sortstore' : undefined);
-  return integerReply(list.items.size);
+  return to.integer(list.items.size);
 }
 
 function optionsIn(words: Command, keyspace: Keyspace, mayStore: boolean): SortOptions {

@@ -4,11 +4,10 @@ import { TOO_LONG } from '../protocol/errors.js';
 import { MAX_REPLY_BYTES, replyAdvice } from '../protocol/replies.js';
 import { type Content, MAX_STRING_BYTES, PlainString } from '../strings/content.js';
 import type { PagedString } from '../strings/paged-string.js';
-import { Refusal } from './access.js';
 
 /* How commands read and change parts of a string, whether it is plain or has pages. */
 
-const TOO_MANY_BYTES = new Refusal(TOO_LONG);
+const TOO_MANY_BYTES = TOO_LONG;
 const NOTHING = new PlainString(EMPTY_BYTES);
 /** A result with less content than this part of its length gets pages. */
 const SPARSE_PART = 1 / 4;

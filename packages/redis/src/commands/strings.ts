@@ -1,18 +1,13 @@
 import { EMPTY_BYTES, MAX_VALUE_BYTES } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
-import type { Command, Protocol } from '../backend.js';
+import type { Command } from '../backend.js';
 import type { Keyspace } from '../keyspace.js';
-import { NOT_AN_INTEGER, SYNTAX_ERROR, wrongArity } from '../protocol/errors.js';
+import { BAD_INTEGER, BAD_SYNTAX, refusal, wrongArity } from '../protocol/errors.js';
 import { parseInteger } from '../protocol/integers.js';
-import {
-  arrayReply,
-  bulkReply,
-  errorMessage,
-  integerReply,
-  MAX_REPLY_BYTES,
-  OK,
-  replyAdvice,
-} from '../protocol/replies.js';
+import type { Receiver, Replied } from '../protocol/receiver.js';
+import { REPLIED } from '../protocol/receiver.js';
+import { MAX_REPLY_BYTES, replyAdvice } from '../protocol/replies.js';
+import { ITEM_BYTES } from '../protocol/reply-limits.js';
 import { isWord } from '../protocol/words.js';
 import type { Content } from '../strings/content.js';
 import { thresholds } from '../thresholds.js';
@@ -28,8 +23,9 @@ import {
   SECONDS,
   type TimeUnit,
 } from './expiry.js';
-import { set, valueReply } from './set.js';
+import { giveValue, set } from './set.js';
 import type { Slices } from './slices.js';
+import { NO_SLICES } from './slices.js';
 import {
   bytesOf,
   contentOf,
@@ -41,21 +37,24 @@ import {
   saveString,
 } from './string-content.js';
 
-const OUT_OF_RANGE = errorMessage('ERR offset is out of range');
-const EMPTY = bulkReply(EMPTY_BYTES);
+const OUT_OF_RANGE = refusal('offset is out of range');
 
 export const STRING_COMMANDS: readonly KeyCommand[] = [
   { ...read('get', 2, ONE_KEY, get), slices: getSlices },
   read('mget', -2, ALL_KEYS, getAll),
-  read('strlen', 2, ONE_KEY, (words, keyspace) =>
-    integerReply(contentOf(findString(keyspace, words[1]!)).length),
+  read('strlen', 2, ONE_KEY, (words, keyspace, to) =>
+    to.integer(contentOf(findString(keyspace, words[1]!)).length),
   ),
   { ...read('getrange', 4, ONE_KEY, getRange), slices: rangeSlices },
   { ...read('substr', 4, ONE_KEY, getRange), slices: rangeSlices },
   write('set', -3, ONE_KEY, set),
   write('setnx', 3, ONE_KEY, setNew),
-  write('setex', 4, ONE_KEY, (words, keyspace) => setFor(words, keyspace, SECONDS, 'setex')),
-  write('psetex', 4, ONE_KEY, (words, keyspace) => setFor(words, keyspace, MILLISECONDS, 'psetex')),
+  write('setex', 4, ONE_KEY, (words, keyspace, to) =>
+    setFor(words, keyspace, to, SECONDS, 'setex'),
+  ),
+  write('psetex', 4, ONE_KEY, (words, keyspace, to) =>
+    setFor(words, keyspace, to, MILLISECONDS, 'psetex'),
+  ),
   write('mset', -3, KEYS_AND_VALUES, setAll),
   write('msetnx', -3, KEYS_AND_VALUES, setAllNew),
   write('getset', 3, ONE_KEY, getAndSet),
@@ -66,10 +65,10 @@ export const STRING_COMMANDS: readonly KeyCommand[] = [
   write('setrange', 4, ONE_KEY, setRange),
 ];
 
-function get(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
+function get(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const stored = findString(keyspace, words[1]!);
   if (stored?.paged !== undefined) announce(keyspace, stored.paged.length);
-  return valueReply(stored, protocol);
+  return giveValue(to, stored);
 }
 
 /** Reports the work of a long reply before it is made, so that the store can ask for slices. */
@@ -77,26 +76,27 @@ function announce(keyspace: Keyspace, length: number): void {
   if (length > MAX_VALUE_BYTES) keyspace.spend?.(length);
 }
 
-function getAll(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
-  const replies: Uint8Array[] = [];
-  let size = 0;
+function getAll(words: Command, keyspace: Keyspace, to: Receiver): Replied {
+  to.array(words.length - 1);
   for (let at = 1; at < words.length; at++) {
     const stored = keyspace.get(words[at]!);
-    const reply = valueReply(stored?.collection === undefined ? stored : undefined, protocol);
-    size += reply.length;
+    const isString = stored !== undefined && stored.collection === undefined;
+    const value = isString ? bytesOf(stored) : undefined;
+    const size = to.length + ITEM_BYTES + (value?.length ?? 0);
     if (size > MAX_REPLY_BYTES) {
       const limit = `a reply can have at most ${MAX_REPLY_BYTES} bytes`;
-      return errorMessage(`ERR ${limit}: ask for fewer keys${replyAdvice(size)}`);
+      throw refusal(`${limit}: ask for fewer keys${replyAdvice(size)}`);
     }
-    replies.push(reply);
+    if (value === undefined) to.null();
+    else to.bytes(value);
   }
-  return arrayReply(replies);
+  return REPLIED;
 }
 
-function getRange(words: Command, keyspace: Keyspace): Uint8Array {
+function getRange(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const [content, start, end] = rangeIn(words, keyspace);
   announce(keyspace, end - start);
-  return start < end ? bulkReply(readForReply(content, start, end)) : EMPTY;
+  return to.bytes(start < end ? readForReply(content, start, end) : EMPTY_BYTES);
 }
 
 /** Returns the string of `GETRANGE`, and the range within it. @throws Refusal */
@@ -111,55 +111,60 @@ function rangeIn(words: Command, keyspace: Keyspace): [Content, number, number] 
   return [content, Math.min(start, end), end];
 }
 
-function getSlices(words: Command, keyspace: Keyspace, protocol: Protocol): Slices {
+function getSlices(words: Command, keyspace: Keyspace, to: Receiver): Slices {
   const stored = findString(keyspace, words[1]!);
-  if (stored === undefined) return [latin1(valueReply(stored, protocol))];
-  const content = contentOf(stored);
-  return bulkSlices(content, 0, content.length);
+  if (stored?.paged !== undefined) return textSlices(to, stored.paged, 0, stored.paged.length);
+  giveValue(to, stored);
+  return NO_SLICES;
 }
 
-function rangeSlices(words: Command, keyspace: Keyspace): Slices {
-  return bulkSlices(...rangeIn(words, keyspace));
+function rangeSlices(words: Command, keyspace: Keyspace, to: Receiver): Slices {
+  return textSlices(to, ...rangeIn(words, keyspace));
 }
 
-function* bulkSlices(content: Content, start: number, end: number): Slices {
-  yield `$${end - start}\r\n`;
+function* textSlices(to: Receiver, content: Content, start: number, end: number): Slices {
+  to.beginText(end - start);
   for (let at = start; at < end; at += thresholds.sliceBytes) {
-    yield latin1(content.read(at, Math.min(at + thresholds.sliceBytes, end)));
+    to.piece(latin1(content.read(at, Math.min(at + thresholds.sliceBytes, end))));
+    if (to.isSliceFull()) yield;
   }
-  yield '\r\n';
 }
 
-function setNew(words: Command, keyspace: Keyspace): Uint8Array {
-  if (keyspace.get(words[1]!) !== undefined) return integerReply(0);
+function setNew(words: Command, keyspace: Keyspace, to: Receiver): Replied {
+  if (keyspace.get(words[1]!) !== undefined) return to.integer(0);
   keyspace.set(words[1]!, words[2]!);
   keyspace.event('set', words[1]!);
-  return integerReply(1);
+  return to.integer(1);
 }
 
-function setFor(words: Command, keyspace: Keyspace, unit: TimeUnit, name: string): Uint8Array {
+function setFor(
+  words: Command,
+  keyspace: Keyspace,
+  to: Receiver,
+  unit: TimeUnit,
+  name: string,
+): Replied {
   const key = words[1]!;
   const expiresAt = positiveExpiryOf(words[2]!, unit, keyspace.now, name);
-  if (typeof expiresAt !== 'number') return expiresAt;
   keyspace.set(key, words[3]!, expiresAt);
   keyspace.event('set', key);
   keyspace.event('expire', key);
-  return OK;
+  return to.ok();
 }
 
-function setAll(words: Command, keyspace: Keyspace): Uint8Array {
-  if (words.length % 2 === 0) return wrongArity('mset');
+function setAll(words: Command, keyspace: Keyspace, to: Receiver): Replied {
+  if (words.length % 2 === 0) throw wrongArity('mset');
   putAll(words, keyspace);
-  return OK;
+  return to.ok();
 }
 
-function setAllNew(words: Command, keyspace: Keyspace): Uint8Array {
-  if (words.length % 2 === 0) return wrongArity('msetnx');
+function setAllNew(words: Command, keyspace: Keyspace, to: Receiver): Replied {
+  if (words.length % 2 === 0) throw wrongArity('msetnx');
   for (let at = 1; at < words.length; at += 2) {
-    if (keyspace.get(words[at]!) !== undefined) return integerReply(0);
+    if (keyspace.get(words[at]!) !== undefined) return to.integer(0);
   }
   putAll(words, keyspace);
-  return integerReply(1);
+  return to.integer(1);
 }
 
 function putAll(words: Command, keyspace: Keyspace): void {
@@ -169,46 +174,46 @@ function putAll(words: Command, keyspace: Keyspace): void {
   }
 }
 
-function getAndSet(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
-  const reply = get(words, keyspace, protocol);
+function getAndSet(words: Command, keyspace: Keyspace, to: Receiver): Replied {
+  const reply = get(words, keyspace, to);
   keyspace.set(words[1]!, words[2]!);
   keyspace.event('set', words[1]!);
   return reply;
 }
 
-function getAndDelete(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
-  const reply = get(words, keyspace, protocol);
+function getAndDelete(words: Command, keyspace: Keyspace, to: Receiver): Replied {
+  const reply = get(words, keyspace, to);
   if (keyspace.delete(words[1]!)) keyspace.event('del', words[1]!);
   return reply;
 }
 
 /** `DELEX k`, `DELEX k IFEQ value` and `DELEX k IFNE value`, as in Redis 8.4. */
-function deleteIf(words: Command, keyspace: Keyspace): Uint8Array {
+function deleteIf(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const key = words[1]!;
   const [, , option, expected] = words;
   if (option !== undefined) {
     const isEqual = isWord(option, 'ifeq');
-    if (expected === undefined || words.length > 4) return SYNTAX_ERROR;
-    if (!isEqual && !isWord(option, 'ifne')) return SYNTAX_ERROR;
+    if (expected === undefined || words.length > 4) throw BAD_SYNTAX;
+    if (!isEqual && !isWord(option, 'ifne')) throw BAD_SYNTAX;
     const stored = findString(keyspace, key);
     if (stored === undefined || hasValue(stored, expected) !== isEqual) {
-      return integerReply(0);
+      return to.integer(0);
     }
   }
-  if (!keyspace.delete(key)) return integerReply(0);
+  if (!keyspace.delete(key)) return to.integer(0);
   keyspace.event('del', key);
-  return integerReply(1);
+  return to.integer(1);
 }
 
-function getAndExpire(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
+function getAndExpire(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const key = words[1]!;
   const option = words[2];
   const unit = option === undefined ? undefined : findUnit(option);
   const persists = option !== undefined && isWord(option, 'persist');
-  if (words.length !== (unit === undefined ? (persists ? 3 : 2) : 4)) return SYNTAX_ERROR;
+  if (words.length !== (unit === undefined ? (persists ? 3 : 2) : 4)) throw BAD_SYNTAX;
   const stored = findString(keyspace, key);
-  if (stored === undefined || option === undefined) return valueReply(stored, protocol);
-  const reply = bulkReply(bytesOf(stored));
+  if (stored === undefined || option === undefined) return giveValue(to, stored);
+  const reply = to.bytes(bytesOf(stored));
   if (unit === undefined) {
     if (stored.expiresAt === undefined) return reply;
     putStored(keyspace, key, forNewExpiry(keyspace, key, stored));
@@ -216,13 +221,12 @@ function getAndExpire(words: Command, keyspace: Keyspace, protocol: Protocol): U
     return reply;
   }
   const expiresAt = positiveExpiryOf(words[3]!, unit, keyspace.now, 'getex');
-  if (typeof expiresAt !== 'number') return expiresAt;
   const remains = putUntil(keyspace, key, forNewExpiry(keyspace, key, stored), expiresAt);
   keyspace.event(remains ? 'expire' : 'del', key);
   return reply;
 }
 
-function append(words: Command, keyspace: Keyspace): Uint8Array {
+function append(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const key = words[1]!;
   const added = words[2]!;
   const stored = findString(keyspace, key);
@@ -235,20 +239,20 @@ function append(words: Command, keyspace: Keyspace): Uint8Array {
     saveString(keyspace, key, paged, stored);
   }
   keyspace.event('append', key);
-  return integerReply(length);
+  return to.integer(length);
 }
 
-function setRange(words: Command, keyspace: Keyspace): Uint8Array {
+function setRange(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const key = words[1]!;
   const patch = words[3]!;
   const offset = parseInteger(words[2]!);
-  if (Number.isNaN(offset)) return NOT_AN_INTEGER;
-  if (offset < 0) return OUT_OF_RANGE;
+  if (Number.isNaN(offset)) throw BAD_INTEGER;
+  if (offset < 0) throw OUT_OF_RANGE;
   const stored = findString(keyspace, key);
-  if (patch.length === 0) return integerReply(contentOf(stored).length);
+  if (patch.length === 0) return to.integer(contentOf(stored).length);
   const string = openString(keyspace, key, stored, offset + patch.length, patch.length);
   string.write(offset, patch);
   saveString(keyspace, key, string, stored);
   keyspace.event('setrange', key);
-  return integerReply(string.length);
+  return to.integer(string.length);
 }

@@ -51,14 +51,14 @@ function withoutTokens(name: string, arity: number, run: PortCommand['run']): Po
 }
 
 function listCategory(words: Command, commands: CommandList): Uint8Array {
-  if (words.length > 3) return wrongArity('acl|cat');
+  if (words.length > 3) return wrongArity('acl|cat').reply;
   if (words.length === 2) return arrayReply(CATEGORIES.map(textReply));
   const category = nameIn(words[2]!);
   return commands.inCategory(category) ?? errorMessage(`ERR Unknown category '${category}'`);
 }
 
 function makePassword(words: Command): Uint8Array {
-  if (words.length > 3) return wrongArity('acl|genpass');
+  if (words.length > 3) return wrongArity('acl|genpass').reply;
   const bits = words.length === 2 ? 256 : parseInteger(words[2]!);
   if (Number.isNaN(bits)) return NOT_AN_INTEGER;
   if (bits <= 0 || bits > MAX_BITS) return BAD_BITS;
@@ -83,7 +83,7 @@ function dryRun(words: Command, commands: CommandList): Uint8Array {
   const name = shown(words[3]!);
   const found = commands.find(`${name}|${words[4] && shown(words[4])}`) ?? commands.find(name);
   if (found === undefined) return errorMessage(`ERR Command '${name}' not found`);
-  return hasArity(found.facts, words.slice(3)) ? OK : wrongArity(found.name);
+  return hasArity(found.facts, words.slice(3)) ? OK : wrongArity(found.name).reply;
 }
 
 function shown(word: Uint8Array): string {

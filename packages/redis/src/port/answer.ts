@@ -2,7 +2,7 @@ import { timeOfDay } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
 import type { Command } from '../backend.js';
 import { hasArity } from '../commands/command.js';
-import { TIME_COMMAND, timeReply } from '../commands/time.js';
+import { giveTime, TIME_COMMAND } from '../commands/time.js';
 import { commandAdvice, MAX_COMMAND_BYTES } from '../protocol/command-limit.js';
 import {
   errorReply,
@@ -14,6 +14,7 @@ import {
 import { parseInteger } from '../protocol/integers.js';
 import { errorMessage, QUEUED } from '../protocol/replies.js';
 import { Dropped } from '../protocol/request-parser.js';
+import { encodeReply } from '../protocol/resp-writer.js';
 import { isWord } from '../protocol/words.js';
 import { type Answer, isStep, type PortWork, workOf } from './answers.js';
 import { block } from './blocking.js';
@@ -88,19 +89,19 @@ function decide(words: Command, client: PortClient): Answer {
   const { totals } = client.port;
   client.stats = totals.statsOf(command.name);
   if (!hasArity(command, words)) {
-    return command.name === 'exec' ? abort(client) : refuse(client, wrongArity(command.name));
+    return command.name === 'exec' ? abort(client) : refuse(client, wrongArity(command.name).reply);
   }
-  const wrong = isKeyCommand(command) ? command.checkSubcommand?.(words) : undefined;
+  const wrong = isKeyCommand(command) ? command.checkSubcommand?.(words)?.reply : undefined;
   if (wrong !== undefined) return refuse(client, wrong);
   let { name } = command;
   if (!isKeyCommand(command) && command.subcommands !== undefined && words.length > 1) {
     command = command.subcommands.find(words[1]!) ?? helpFor(command, words[1]!);
     if (command === undefined) {
-      return refuse(client, unknownSubcommand(name, words[1]!));
+      return refuse(client, unknownSubcommand(name, words[1]!).reply);
     }
     name += `|${command.name}`;
     client.stats = totals.statsOf(name);
-    if (!hasArity(command, words)) return refuse(client, wrongArity(name));
+    if (!hasArity(command, words)) return refuse(client, wrongArity(name).reply);
   }
   client.lastCommand = name;
   // The backend checks the commands that it runs.
@@ -140,7 +141,7 @@ function timeCommandFor({ port: { backend } }: PortClient): AnyCommand {
 }
 
 function ownTime(): Uint8Array {
-  return timeReply(timeOfDay() * 1_000);
+  return encodeReply(2, (to) => giveTime(to, timeOfDay() * 1_000));
 }
 
 function* afterPause(command: PortCommand, words: Command, client: PortClient): PortWork {
@@ -195,8 +196,8 @@ function refuseDropped({ name, isOversized, size }: Dropped, client: PortClient)
 /** A node with little memory takes less than Redis does, and says so. */
 function tooLarge(size: number): Uint8Array {
   const advice = commandAdvice(size);
-  if (advice === '') return TOO_LONG;
-  const text = latin1(TOO_LONG.subarray(1, -2));
+  if (advice === '') return TOO_LONG.reply;
+  const text = TOO_LONG.message;
   return errorMessage(`${text}: a command can have ${MAX_COMMAND_BYTES} bytes${advice}`);
 }
 
@@ -209,7 +210,7 @@ function abort(client: PortClient): Uint8Array {
 
 function refuseUnknown(words: Command, client: PortClient): Answer {
   if (!BROWSER_WORDS.has(latin1(words[0]!).toLowerCase())) {
-    return refuse(client, unknownCommand(words));
+    return refuse(client, unknownCommand(words).reply);
   }
   return () => {
     client.isLeaving = true;

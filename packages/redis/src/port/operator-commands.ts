@@ -38,7 +38,7 @@ function monitor(_words: Command, client: PortClient): Answer {
 }
 
 function listSlowCalls(words: Command, client: PortClient): Answer {
-  if (words.length > 3) return unknownSubcommand('slowlog', words[1]!);
+  if (words.length > 3) return unknownSubcommand('slowlog', words[1]!).reply;
   const count = words.length === 2 ? 10 : parseInteger(words[2]!);
   if (!(count >= -1)) return BAD_COUNT;
   const request = { count: count === -1 ? Number.MAX_SAFE_INTEGER : count };

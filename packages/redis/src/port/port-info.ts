@@ -1,5 +1,14 @@
+import type { Protocol } from '../backend.js';
 import { type Backend, type Command, DATABASES } from '../backend.js';
-import { type Facts, infoReply, type Sections, sectionsIn, versionFact } from '../commands/info.js';
+import {
+  type Facts,
+  giveInfo,
+  type Section,
+  type Sections,
+  sectionsIn,
+  versionFact,
+} from '../commands/info.js';
+import { encodeReply } from '../protocol/resp-writer.js';
 import type { Later } from './answers.js';
 import type { PortClient } from './client.js';
 import type { Totals } from './totals.js';
@@ -116,4 +125,8 @@ function keyspaceOf(backend: Backend): Facts {
       `keys=${keyCount},expires=${expiring?.keys ?? 0},avg_ttl=${averageTtl}`;
   }
   return lines;
+}
+
+function infoReply(sections: readonly Section[], protocol: Protocol, more: Sections): Uint8Array {
+  return encodeReply(protocol, (to) => giveInfo(to, sections, more));
 }

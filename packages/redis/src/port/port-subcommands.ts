@@ -1,7 +1,8 @@
 import type { Command } from '../backend.js';
-import { memoryStats } from '../commands/memory.js';
+import { giveMemoryStats } from '../commands/memory.js';
 import { NOT_BUSY } from '../commands/scripts.js';
 import { OK } from '../protocol/replies.js';
+import { encodeReply } from '../protocol/resp-writer.js';
 import { isWord } from '../protocol/words.js';
 import type { Later } from './answers.js';
 import type { PortClient } from './client.js';
@@ -14,13 +15,15 @@ export function answerAtPort(name: string, words: Command, client: PortClient): 
   if (name === 'script' && isWord(words[1]!, 'kill')) {
     return async () => {
       backend.requireAdmin?.(client.caller!);
-      return (await backend.killScripts?.()) ? OK : NOT_BUSY;
+      return (await backend.killScripts?.()) ? OK : NOT_BUSY.reply;
     };
   }
   if (name !== 'memory' || !isWord(words[1]!, 'stats') || !client.mayRead()) return undefined;
   return () =>
-    memoryStats(client.protocol, {
-      'clients.normal': backend.stats?.clientBytes ?? 0,
-      'keys.count': backend.keyCount,
-    });
+    encodeReply(client.protocol, (to) =>
+      giveMemoryStats(to, {
+        'clients.normal': backend.stats?.clientBytes ?? 0,
+        'keys.count': backend.keyCount,
+      }),
+    );
 }

@@ -55,7 +55,7 @@ export const PUBSUB_COMMANDS: readonly PortCommand[] = [
 ];
 
 function ping(words: Command, client: PortClient): Answer {
-  if (words.length > 2) return wrongArity('ping');
+  if (words.length > 2) return wrongArity('ping').reply;
   const text = words[1];
   // Clients of RESP2 tell replies from messages by their shape.
   if (client.protocol === 2 && client.subscriptionCount > 0) {

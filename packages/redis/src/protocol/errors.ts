@@ -4,24 +4,43 @@ import type { Command } from '../backend.js';
 import { adviceFor } from './advice.js';
 import { errorMessage, isError } from './replies.js';
 
-export const SYNTAX_ERROR: Uint8Array = errorMessage('ERR syntax error');
-export const NOT_AN_INTEGER: Uint8Array = errorMessage(
-  'ERR value is not an integer or out of range',
+/** Thrown to end a command with an error reply. The other commands of its step go on. */
+export class Refusal {
+  /** It begins with a code, such as `ERR`, and has no line breaks. */
+  readonly message: string;
+  readonly reply: Uint8Array;
+
+  constructor(message: string) {
+    this.message = message.replace(/[\r\n]/g, ' ');
+    this.reply = errorMessage(message);
+  }
+}
+
+/** `message` has no code in front. */
+export function refusal(message: string): Refusal {
+  return new Refusal(`ERR ${message}`);
+}
+
+export const BAD_SYNTAX: Refusal = refusal('syntax error');
+export const BAD_INTEGER: Refusal = refusal('value is not an integer or out of range');
+export const BAD_FLOAT: Refusal = refusal('value is not a valid float');
+export const NO_SUCH_KEY: Refusal = refusal('no such key');
+export const TOO_LONG: Refusal = refusal(
+  'string exceeds maximum allowed size (proto-max-bulk-len)',
 );
-export const NOT_A_FLOAT: Uint8Array = errorMessage('ERR value is not a valid float');
-export const NO_SUCH_KEY: Uint8Array = errorMessage('ERR no such key');
-export const TOO_LONG: Uint8Array = errorMessage(
-  'ERR string exceeds maximum allowed size (proto-max-bulk-len)',
-);
+
+/** The commands of the port return their errors as replies. */
+export const SYNTAX_ERROR: Uint8Array = BAD_SYNTAX.reply;
+export const NOT_AN_INTEGER: Uint8Array = BAD_INTEGER.reply;
 
 /** So many bytes of the arguments appear in the error for an unknown command. */
 const SHOWN_ARGUMENTS = 128;
 
-export function wrongArity(name: string): Uint8Array {
-  return errorMessage(`ERR wrong number of arguments for '${name}' command`);
+export function wrongArity(name: string): Refusal {
+  return refusal(`wrong number of arguments for '${name}' command`);
 }
 
-export function unknownCommand([name, ...args]: Command): Uint8Array {
+export function unknownCommand([name, ...args]: Command): Refusal {
   let shown = '';
   for (const arg of args) {
     if (shown.length >= SHOWN_ARGUMENTS) break;
@@ -29,13 +48,13 @@ export function unknownCommand([name, ...args]: Command): Uint8Array {
   }
   const called = beginOf(name!, SHOWN_ARGUMENTS);
   const text = `ERR unknown command '${called}', with args beginning with: ${shown}`;
-  return errorMessage(text + adviceFor(called));
+  return new Refusal(text + adviceFor(called));
 }
 
-export function unknownSubcommand(name: string, subcommand: Uint8Array): Uint8Array {
+export function unknownSubcommand(name: string, subcommand: Uint8Array): Refusal {
   const shown = beginOf(subcommand, SHOWN_ARGUMENTS);
   const text = `ERR unknown subcommand '${shown}'. Try ${name.toUpperCase()} HELP.`;
-  return errorMessage(`${text} ${adviceFor(`${name}|${shown}`)}`.trimEnd());
+  return new Refusal(`${text} ${adviceFor(`${name}|${shown}`)}`.trimEnd());
 }
 
 /** Returns what Redis shows of a word in errors: at most `length` bytes, up to a zero. */
@@ -66,7 +85,7 @@ const CODES: Partial<Record<DleErrorCode, string>> = {
  */
 export function errorReply(error: DleError): Uint8Array {
   const isTooLong = error.code === 'DLE_KEY_TOO_LARGE' || error.code === 'DLE_VALUE_TOO_LARGE';
-  if (isTooLong && error.effect !== 'unknown') return TOO_LONG;
+  if (isTooLong && error.effect !== 'unknown') return TOO_LONG.reply;
   const reply = errorMessage(`${codeOf(error)} ${Buffer.from(error.message).toString('latin1')}`);
   failures.set(reply, error);
   return reply;

@@ -57,20 +57,23 @@ export function abortedReply(protocol: Protocol): Uint8Array {
   return nullArrayReply(protocol);
 }
 
+/** Whether `writeLine` can write the integer. */
+export function isQuickInteger(value: number | bigint): value is number {
+  return typeof value === 'number' && value === (value & MAX_QUICK_INTEGER);
+}
+
 export function integerReply(value: number | bigint): Uint8Array {
-  if (typeof value !== 'number' || value !== (value & MAX_QUICK_INTEGER)) {
-    return Buffer.from(`:${value}\r\n`, 'latin1');
-  }
+  if (!isQuickInteger(value)) return Buffer.from(`:${value}\r\n`, 'latin1');
   if (value < SMALL_INTEGERS.length) return SMALL_INTEGERS[value]!;
   const reply = Buffer.allocUnsafe(digitsOf(value) + 3);
-  writeLine(reply, COLON, value);
+  writeLine(reply, 0, COLON, value);
   return reply;
 }
 
 /** A string of any bytes. */
 export function bulkReply(value: Uint8Array): Uint8Array {
   const reply = Buffer.allocUnsafe(value.length + digitsOf(value.length) + 5);
-  copyBytes(value, reply, writeLine(reply, DOLLAR, value.length));
+  copyBytes(value, reply, writeLine(reply, 0, DOLLAR, value.length));
   reply[reply.length - 2] = CR;
   reply[reply.length - 1] = LF;
   return reply;
@@ -136,19 +139,19 @@ function joined(head: string, items: readonly Uint8Array[]): Uint8Array {
   return reply;
 }
 
-/** Writes the first line of a reply, and returns its length. */
-function writeLine(target: Uint8Array, sign: number, number: number): number {
-  const digits = digitsOf(number);
-  target[0] = sign;
-  for (let at = digits, rest = number; at > 0; at--, rest = (rest / 10) | 0) {
+/** Writes the first line of an item at `start`, and returns where the line ends. */
+export function writeLine(target: Uint8Array, start: number, sign: number, number: number): number {
+  const last = start + digitsOf(number);
+  target[start] = sign;
+  for (let at = last, rest = number; at > start; at--, rest = (rest / 10) | 0) {
     target[at] = ZERO + (rest % 10);
   }
-  target[digits + 1] = CR;
-  target[digits + 2] = LF;
-  return digits + 3;
+  target[last + 1] = CR;
+  target[last + 2] = LF;
+  return last + 3;
 }
 
-function digitsOf(value: number): number {
+export function digitsOf(value: number): number {
   let digits = 1;
   for (let rest = value; rest >= 10; rest = (rest / 10) | 0) digits++;
   return digits;

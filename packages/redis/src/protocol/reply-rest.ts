@@ -2,7 +2,7 @@ import { concatBytes, DleError } from '@dle/common';
 import type { Sliced } from '@dle/common/internal';
 import type { ReplyRest } from '../backend.js';
 import { errorReply } from './errors.js';
-import { checkReplyLength } from './reply-list.js';
+import { checkReplyLength } from './reply-limits.js';
 
 /**
  * Returns the replies of a run with the whole last one, for a caller that cannot take it in slices.

@@ -1,15 +1,21 @@
 import { DleError } from '@dle/common';
 import { pooledBytes } from '@dle/common/internal';
-import type { LuaTable, TextBuilder, Value, Values } from '@dle/lua';
+import type { LuaTable, Value, Values } from '@dle/lua';
 import type { Command, Protocol } from '../backend.js';
 import { printDouble } from '../protocol/doubles.js';
-import { errorMessage, integerReply, MAX_REPLY_BYTES, replyAdvice } from '../protocol/replies.js';
+import { refusal } from '../protocol/errors.js';
+import type { Receiver, Replied } from '../protocol/receiver.js';
+import { REPLIED } from '../protocol/receiver.js';
+import { MAX_REPLY_BYTES, replyAdvice } from '../protocol/replies.js';
+import { ITEM_BYTES } from '../protocol/reply-limits.js';
 import { engine } from './engine.js';
 import { trimLineBreaks } from './to-lua.js';
 
 /** A reply that is nested more deeply is taken to contain itself. */
 const MAX_DEPTH = 1_000;
-const TOO_DEEP = errorMessage('ERR reached lua stack limit');
+const TOO_DEEP = refusal('reached lua stack limit');
+/** Encoding an item takes as long as filling so many bytes. */
+const ITEM_WORK_BYTES = 128;
 /** Up to this length, a loop copies faster than a call of Node. */
 const SHORT_WORD = 48;
 
@@ -40,138 +46,116 @@ function bytesOf(text: string): Uint8Array {
 }
 
 /**
- * Turns the result of a script into the reply for a client with `protocol`. `scriptProtocol` is
- * what the script has chosen with `redis.setresp`.
+ * Gives the result of a script as its reply. `scriptProtocol` is what the script has chosen with
+ * `redis.setresp`.
  *
- * @throws DleError `DLE_LIMIT` if the reply is too large
+ * @throws Refusal if the result is nested too deeply, or DleError `DLE_LIMIT` if it is too large
  */
-export function replyFromLua(
-  value: Value,
-  protocol: Protocol,
-  scriptProtocol: Protocol,
-): Uint8Array {
-  if (Number.isSafeInteger(value)) return integerReply((value as number) + 0);
-  const writer = new ReplyWriter(protocol, scriptProtocol);
-  return writer.value(value, 0) ? writer.text.finishAsBytes() : TOO_DEEP;
+export function giveResult(to: Receiver, result: Value, scriptProtocol: Protocol): Replied {
+  return new ResultGiver(to, scriptProtocol === 3).value(result, 0);
 }
 
-/** Its methods return false if the value is nested too deeply. */
-class ReplyWriter {
-  readonly text: TextBuilder = new (engine().TextBuilder)();
-  readonly #isResp3: boolean;
+class ResultGiver {
+  readonly #to: Receiver;
   readonly #hasBooleans: boolean;
 
-  constructor(protocol: Protocol, scriptProtocol: Protocol) {
-    this.#isResp3 = protocol === 3;
-    this.#hasBooleans = scriptProtocol === 3;
+  constructor(to: Receiver, hasBooleans: boolean) {
+    this.#to = to;
+    this.#hasBooleans = hasBooleans;
   }
 
-  value(value: Value, depth: number): boolean {
-    if (typeof value === 'string') return this.#bulk(value);
+  value(value: Value, depth: number): Replied {
+    const to = this.#to;
+    if (typeof value === 'string') return to.text(this.#paid(value));
+    this.#payFor(0);
     if (typeof value === 'number') {
-      return this.#line(
-        `:${Number.isSafeInteger(value) ? value : BigInt(engine().toInteger(value))}`,
-      );
+      return to.integer(Number.isSafeInteger(value) ? value : BigInt(engine().toInteger(value)));
     }
-    if (value instanceof engine().LuaTable) return depth < MAX_DEPTH && this.#table(value, depth);
-    if (typeof value === 'boolean' && this.#hasBooleans) {
-      return this.#line(this.#isResp3 ? `#${value ? 't' : 'f'}` : `:${+value}`);
+    if (value instanceof engine().LuaTable) {
+      if (depth >= MAX_DEPTH) throw TOO_DEEP;
+      const special = value.entries.length === 0 ? undefined : this.#special(value, depth);
+      return special ?? this.#array(value, depth);
     }
-    if (value === true) return this.#line(':1');
-    return this.#line(this.#isResp3 ? '_' : '$-1');
+    if (typeof value === 'boolean' && this.#hasBooleans) return to.boolean(value);
+    return value === true ? to.integer(1) : to.null();
   }
 
-  /** `line` is short. */
-  #line(line: string): true {
-    this.#needs(line.length + 2);
-    this.text.add(`${line}\r\n`);
-    return true;
+  /** Charges the script for an item of the reply with a string of this length. */
+  #payFor(length: number): void {
+    const needed = this.#to.length + ITEM_BYTES + length;
+    if (needed > MAX_REPLY_BYTES) {
+      const message = `a reply can have at most ${MAX_REPLY_BYTES} bytes, and the script has changed nothing: return less${replyAdvice(needed)}`;
+      throw new DleError('DLE_LIMIT', message);
+    }
+    engine().allocate(ITEM_WORK_BYTES + length);
   }
 
-  #needs(length: number): void {
-    if (this.text.length + length <= MAX_REPLY_BYTES) return;
-    const message = `a reply can have at most ${MAX_REPLY_BYTES} bytes, and the script has changed nothing: return less${replyAdvice(this.text.length + length)}`;
-    throw new DleError('DLE_LIMIT', message);
+  #paid(text: string): string {
+    this.#payFor(text.length);
+    engine().touch(text);
+    return text;
   }
 
-  #bulk(text: string, head = `$${text.length}\r\n`): true {
-    this.#needs(head.length + text.length + 2);
-    this.text.add(head);
-    this.text.add(text);
-    this.text.add('\r\n');
-    return true;
-  }
-
-  /** Writes a text with spaces in place of its line breaks. */
-  #oneLine(head: string, text: string): true {
-    const { SLICE, allocate, touch, work } = engine();
-    this.#needs(head.length + text.length + 2);
-    touch(text);
-    this.text.add(head);
+  /** Returns a text with spaces in place of its line breaks. */
+  #oneLine(text: string): string {
+    const { SLICE, allocate, work } = engine();
+    this.#paid(text);
+    let line = '';
     for (let at = 0; at < text.length; at += SLICE) {
       const slice = text.slice(at, at + SLICE);
       allocate(slice.length);
       work(slice.length * 4);
-      this.text.add(withoutLineBreaks(slice));
+      line += withoutLineBreaks(slice);
     }
-    return this.#line('');
+    return line;
   }
 
-  #table(table: LuaTable, depth: number): boolean {
-    const special = table.entries.length === 0 ? undefined : this.#special(table, depth);
-    if (special !== undefined) return special;
+  #array(table: LuaTable, depth: number): Replied {
     let length = 0;
     for (const { work } = engine(); table.get(length + 1) !== undefined; length++) work(10);
-    this.#line(`*${length}`);
-    for (let key = 1; key <= length; key++)
-      if (!this.value(table.get(key), depth + 1)) return false;
-    return true;
+    this.#to.array(length);
+    for (let key = 1; key <= length; key++) this.value(table.get(key), depth + 1);
+    return REPLIED;
   }
 
-  /** Returns undefined for a table that stands for an array. */
-  #special(table: LuaTable, depth: number): boolean | undefined {
-    const { LuaTable, untilZero } = engine();
+  /** Gives nothing, and returns undefined, for a table that stands for an array. */
+  #special(table: LuaTable, depth: number): Replied | undefined {
+    const { LuaTable, joinStrings, untilZero } = engine();
+    const to = this.#to;
     const error = table.get('err');
     if (typeof error === 'string') {
-      this.#needs(error.length);
-      return this.#oneLine('', trimLineBreaks(engine().joinStrings('-', untilZero(error))));
+      this.#payFor(error.length);
+      // Line breaks in front stay, as spaces.
+      return to.error(this.#oneLine(trimLineBreaks(joinStrings('-', untilZero(error))).slice(1)));
     }
     const status = table.get('ok');
-    if (typeof status === 'string') return this.#oneLine('+', untilZero(status));
+    if (typeof status === 'string') return to.status(this.#oneLine(untilZero(status)));
     const double = table.get('double');
-    if (typeof double === 'number') return this.#typed(',', printDouble(double));
+    if (typeof double === 'number') return to.double(printDouble(double));
     const big = table.get('big_number');
-    if (typeof big === 'string') return this.#typed('(', big);
+    if (typeof big === 'string') return to.bigNumber(this.#oneLine(big));
     const verbatim = table.get('verbatim_string');
     if (verbatim instanceof LuaTable) {
       const [format, text] = [verbatim.get('format'), verbatim.get('string')];
       if (typeof format === 'string' && typeof text === 'string') {
-        if (!this.#isResp3) return this.#bulk(text);
-        const name = untilZero(format).slice(0, 3).padEnd(3);
-        return this.#bulk(text, `=${text.length + 4}\r\n${name}:`);
+        return to.verbatim(this.#paid(text), untilZero(format).slice(0, 3).padEnd(3));
       }
     }
     const map = table.get('map');
-    if (map instanceof LuaTable) return this.#members(map, true, depth + 1);
+    if (map instanceof LuaTable) return this.#members(map, 'map', depth + 1);
     const set = table.get('set');
-    return set instanceof LuaTable ? this.#members(set, false, depth + 1) : undefined;
+    return set instanceof LuaTable ? this.#members(set, 'set', depth + 1) : undefined;
   }
 
-  /** RESP2 has only strings for these types. */
-  #typed(type: string, text: string): true {
-    return this.#oneLine(this.#isResp3 ? type : `$${text.length}\r\n`, text);
-  }
-
-  #members(table: LuaTable, isMap: boolean, depth: number): boolean {
+  #members(table: LuaTable, kind: 'map' | 'set', depth: number): Replied {
     let count = 0;
     for (let at = table.seek(0); at >= 0; at = table.seek(at + 1)) count++;
-    if (this.#isResp3) this.#line(`${isMap ? '%' : '~'}${count}`);
-    else this.#line(`*${isMap ? count * 2 : count}`);
+    this.#to[kind](count);
     for (let at = table.seek(0); at >= 0; at = table.seek(at + 1)) {
-      if (!this.value(table.keyAt(at), depth)) return false;
-      if (isMap && !this.value(table.valueAt(at), depth)) return false;
+      this.value(table.keyAt(at), depth);
+      if (kind === 'map') this.value(table.valueAt(at), depth);
     }
-    return true;
+    return REPLIED;
   }
 }
 

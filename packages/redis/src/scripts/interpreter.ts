@@ -1,11 +1,12 @@
 import { latin1 } from '@dle/common/internal';
 import type { Limits, Lua, LuaError, LuaFunction, LuaTable, Value } from '@dle/lua';
-import type { Command, Protocol } from '../backend.js';
+import type { Command } from '../backend.js';
 import type { Keyspace } from '../keyspace.js';
+import { Refusal, refusal } from '../protocol/errors.js';
+import type { Receiver, Replied } from '../protocol/receiver.js';
 import { VERSION } from '../protocol/redis-version.js';
-import { errorMessage } from '../protocol/replies.js';
 import { engine } from './engine.js';
-import { replyFromLua } from './from-lua.js';
+import { giveResult } from './from-lua.js';
 import { redisGlobals, type ScriptHost } from './redis-library.js';
 import { readShebang } from './shebang.js';
 
@@ -29,8 +30,8 @@ export interface ScriptCall {
   readonly args: Command;
   readonly host: ScriptHost;
   readonly keyspace: Keyspace;
-  /** That of the client. */
-  readonly protocol: Protocol;
+  /** Takes the reply for the client. */
+  readonly to: Receiver;
 }
 
 /** By the version of Redis that they report, which is compiled into scripts. */
@@ -63,14 +64,9 @@ class Meter implements Limits {
   };
 }
 
-/** Returns an error reply if the source is wrong. @throws DleError `DLE_LIMIT` */
-export function compileScript(
-  sha: string,
-  source: Uint8Array,
-  keyspace: Keyspace,
-): Script | Uint8Array {
+/** @throws Refusal if the source is wrong, or DleError `DLE_LIMIT` */
+export function compileScript(sha: string, source: Uint8Array, keyspace: Keyspace): Script {
   const shebang = readShebang(latin1(source));
-  if (shebang instanceof Uint8Array) return shebang;
   const lua = interpreterFor(keyspace);
   const meter = new Meter(keyspace);
   try {
@@ -80,16 +76,16 @@ export function compileScript(
   } catch (thrown) {
     if (!(thrown instanceof engine().LuaError)) throw thrown;
     const problem = `${thrown.value}`.slice(0, MAX_MESSAGE);
-    return errorMessage(`ERR Error compiling script (new function): ${problem}`);
+    throw refusal(`Error compiling script (new function): ${problem}`);
   }
 }
 
 /**
- * Runs a script, and returns its reply. After an error of Lua, the earlier writes stay.
+ * Runs a script, and gives its reply. After an error of Lua, the earlier writes stay.
  *
- * @throws DleError of the keyspace, or `DLE_LIMIT`
+ * @throws Refusal if the script fails, or DleError of the keyspace, or `DLE_LIMIT`
  */
-export function runScript(script: Script, request: ScriptCall): Uint8Array {
+export function runScript(script: Script, request: ScriptCall): Replied {
   const { LuaError, NO_VALUES, call, first } = engine();
   const { host, keyspace } = request;
   const lua = interpreterFor(keyspace);
@@ -103,9 +99,9 @@ export function runScript(script: Script, request: ScriptCall): Uint8Array {
         result = first(call(script.main, NO_VALUES));
       } catch (thrown) {
         if (!(thrown instanceof LuaError)) throw thrown;
-        return failureReply(script, thrown);
+        throw refusalOf(script, thrown);
       }
-      return replyFromLua(result, request.protocol, host.protocol);
+      return giveResult(request.to, result, host.protocol);
     });
   } finally {
     runningHost = undefined;
@@ -122,12 +118,12 @@ function listOf(words: Command): LuaTable {
   return table;
 }
 
-function failureReply({ sha }: Script, { value, source, line }: LuaError): Uint8Array {
+function refusalOf({ sha }: Script, { value, source, line }: LuaError): Refusal {
   const { LuaTable, stringOf, toText, untilZero } = engine();
   const cut = (text: string) => untilZero(text.slice(0, MAX_MESSAGE));
   const shown =
     value instanceof LuaTable
       ? cut(toText(value.get('err')) ?? 'ERR unknown error')
       : `ERR ${cut(`${stringOf(value)}`)}`;
-  return errorMessage(`${shown} script: ${sha}, on ${cut(source)}:${line}.`);
+  return new Refusal(`${shown} script: ${sha}, on ${cut(source)}:${line}.`);
 }

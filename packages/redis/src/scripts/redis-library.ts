@@ -1,17 +1,19 @@
 import { createHash } from 'node:crypto';
 import type { LuaOptions, LuaTable, Native, Results, Value, Values } from '@dle/lua';
 import type { Command, Protocol } from '../backend.js';
+import { Refusal } from '../protocol/errors.js';
+import type { Receiver, Replied } from '../protocol/receiver.js';
 import { engine } from './engine.js';
 import { wordsFromLua } from './from-lua.js';
 import { sha1Work } from './sha1.js';
-import { errorTable, replyToLua, tableWith } from './to-lua.js';
+import { commandError, errorTable, LuaReceiver, tableWith } from './to-lua.js';
 
 /** What a running script can reach. */
 export interface ScriptHost {
   /** The protocol of the replies that the script gets. */
   protocol: Protocol;
-  /** Runs a command. Returns its reply, or the pieces of it. @throws DleError, which ends the step */
-  call(words: Command): Uint8Array | Iterable<string>;
+  /** Runs a command. @throws Refusal, or DleError, which ends the step */
+  call(words: Command, to: Receiver): Replied;
   /** Whether the script may run the command. Undefined if there is no such command. */
   allows(words: Command): boolean | undefined;
   /** `level` is from 0, for debugging, to 3, for a warning. */
@@ -59,7 +61,15 @@ function callCommand(host: ScriptHost, args: Values, raisesErrors: boolean): Val
     return raisesErrors ? raise(error) : error;
   }
   engine().work(CALL_WORK);
-  return replyToLua(host.call(words), raisesErrors);
+  const receiver = new LuaReceiver(host.protocol);
+  try {
+    host.call(words, receiver);
+    return receiver.value;
+  } catch (thrown) {
+    if (!(thrown instanceof Refusal)) throw thrown;
+    const error = commandError(thrown.message);
+    return raisesErrors ? raise(error) : error;
+  }
 }
 
 function fromText(make: (text: string) => LuaTable): Native {

@@ -1,4 +1,4 @@
-import { errorMessage } from '../protocol/replies.js';
+import { refusal } from '../protocol/errors.js';
 
 /** Only the first has a meaning here: the others are about limits of Redis that dle lacks. */
 const FLAGS = ['no-writes', 'allow-oom', 'allow-stale', 'no-cluster', 'allow-cross-slot-keys'];
@@ -10,22 +10,22 @@ export interface Shebang {
   readonly writes: boolean | undefined;
 }
 
-/** Reads a first line such as `#!lua flags=no-writes`. Returns an error reply if it is wrong. */
-export function readShebang(source: string): Shebang | Uint8Array {
+/** Reads a first line such as `#!lua flags=no-writes`. @throws Refusal if it is wrong */
+export function readShebang(source: string): Shebang {
   if (!source.startsWith('#!')) return { body: source, writes: undefined };
   const end = source.indexOf('\n');
-  if (end < 0 || end > 4_096) return errorMessage('ERR Invalid script shebang');
+  if (end < 0 || end > 4_096) throw refusal('Invalid script shebang');
   const [name, ...options] = source.slice(0, end).trim().split(/\s+/);
-  if (name !== '#!lua') return errorMessage(`ERR Unexpected engine in script shebang: ${name}`);
+  if (name !== '#!lua') throw refusal(`Unexpected engine in script shebang: ${name}`);
   let writes = true;
   for (const option of options) {
     if (!option.startsWith('flags=')) {
-      return errorMessage(`ERR Unknown lua shebang option: ${option}`);
+      throw refusal(`Unknown lua shebang option: ${option}`);
     }
     const flags = option === 'flags=' ? [] : option.slice('flags='.length).split(',');
     const unknown = flags.find((flag) => !FLAGS.includes(flag));
     if (unknown !== undefined) {
-      return errorMessage(`ERR Unexpected flag in script shebang: ${unknown}`);
+      throw refusal(`Unexpected flag in script shebang: ${unknown}`);
     }
     if (flags.includes('no-writes')) writes = false;
   }

@@ -1,9 +1,15 @@
-import { DleError } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
 import type { LuaTable, Value } from '@dle/lua';
+import type { Protocol } from '../backend.js';
+import { REPLIED, type Receiver, type Replied } from '../protocol/receiver.js';
 import { engine } from './engine.js';
 
-const COLON = 58;
+/** What an item takes in a table, beside the bytes of a string. */
+const ITEM_BYTES = 64;
+/** From this length on, V8 makes a part of a string a reference to the whole. */
+const SHARED_LENGTH = 13;
+/** About what an item adds to an encoded reply, beside the bytes of a string. */
+const ENCODED_BYTES = 7;
 
 /** Returns a table with one field, such as `{ ok = 'OK' }`. */
 export function tableWith(field: string, value: Value): LuaTable {
@@ -20,6 +26,13 @@ export function errorTable(message: string): LuaTable {
   return tableWith('err', joinStrings(code, trimLineBreaks(message.slice(space + 1))));
 }
 
+/** Returns what a script gets for the error of a command. */
+export function commandError(message: string): LuaTable {
+  const error = errorTable(message);
+  error.set('ignore_error_stats_update', true);
+  return error;
+}
+
 export function trimLineBreaks(text: string): string {
   const { work } = engine();
   const isBreak = (at: number) => {
@@ -33,146 +46,169 @@ export function trimLineBreaks(text: string): string {
   return text.slice(start, end);
 }
 
-/**
- * Turns the reply of a command, in either protocol, into what `redis.call` returns.
- *
- * @throws LuaError for an error reply, if `raisesErrors`
- */
-export function replyToLua(reply: Uint8Array | Iterable<string>, raisesErrors: boolean): Value {
-  let reader: ReplyReader;
-  if (reply instanceof Uint8Array) {
-    // Most replies are the integer 0 or 1.
-    if (reply.length === 4 && reply[0] === COLON) return reply[1]! - 48;
-    engine().allocate(32 + reply.length);
-    reader = new ReplyReader(latin1(reply), undefined);
-  } else {
-    reader = new ReplyReader('', reply[Symbol.iterator]());
-  }
-  if (raisesErrors && reader.isError()) throw new (engine().LuaError)(reader.value());
-  return reader.value();
+/** A table that still lacks items. */
+interface OpenTable {
+  readonly kind: 'array' | 'set' | 'map';
+  readonly table: LuaTable;
+  readonly size: number;
+  readonly outer: OpenTable | undefined;
+  given: number;
+  /** The key of a map whose value comes next. */
+  key: Value;
 }
 
-class ReplyReader {
-  #text: string;
-  #at = 0;
-  readonly #rest: Iterator<string> | undefined;
+/** Turns the reply of a command into what `redis.call` returns. */
+export class LuaReceiver implements Receiver {
+  readonly protocol: Protocol;
+  count = 0;
+  length = 0;
+  /** The reply, once it is given. */
+  value: Value = undefined;
+  /** The items of a receiver from `newList`. */
+  readonly #list: Value[] | undefined;
+  #open: OpenTable | undefined = undefined;
+  /** The string from `beginText` so far, and its full length. */
+  #text = '';
+  #textLength = 0;
 
-  constructor(text: string, rest: Iterator<string> | undefined) {
-    this.#text = text;
-    this.#rest = rest;
+  constructor(protocol: Protocol, list?: Value[]) {
+    this.protocol = protocol;
+    this.#list = list;
   }
 
-  isError(): boolean {
-    this.#needs(1);
-    return this.#text[this.#at] === '-';
+  isSliceFull(): boolean {
+    return false;
   }
 
-  value(): Value {
-    this.#needs(1);
-    const type = this.#text[this.#at++];
-    switch (type) {
-      case '$':
-        return this.#bulk() ?? false;
-      case ':':
-        return Number(this.#line());
-      case '*':
-        return this.#list() ?? false;
-      case '+':
-        return tableWith('ok', this.#line());
-      case '-': {
-        const error = errorTable(this.#line());
-        error.set('ignore_error_stats_update', true);
-        return error;
-      }
-      case '%':
-      case '~':
-        return tableWith(type === '%' ? 'map' : 'set', this.#members(type === '%'));
-      case ',':
-        return tableWith('double', engine().toNumber(this.#line()));
-      case '#':
-        return this.#line() === 't';
-      case '=': {
-        const text = this.#bulk()!;
-        const fields = tableWith('string', text.slice(4));
-        fields.set('format', text.slice(0, 3));
-        return tableWith('verbatim_string', fields);
-      }
-      default:
-        // The null of RESP3.
-        this.#line();
-        return undefined;
+  ok(): Replied {
+    return this.status('OK');
+  }
+
+  status(text: string): Replied {
+    return this.#put(tableWith('ok', text));
+  }
+
+  error(message: string): Replied {
+    return this.#put(commandError(message));
+  }
+
+  integer(value: number | bigint): Replied {
+    // Adding 0 turns -0 into 0.
+    return this.#put(Number(value) + 0);
+  }
+
+  double(digits: string): Replied {
+    if (this.protocol === 2) return this.text(digits);
+    return this.#put(tableWith('double', engine().toNumber(digits)));
+  }
+
+  bigNumber(digits: string): Replied {
+    return this.protocol === 2 ? this.text(digits) : this.#put(tableWith('big_number', digits));
+  }
+
+  boolean(value: boolean): Replied {
+    return this.#put(this.protocol === 2 ? Number(value) : value);
+  }
+
+  text(text: string): Replied {
+    this.#payFor(text.length);
+    // A member can be a part of the text of its page, which the script must not keep in memory.
+    return this.#put(text.length < SHARED_LENGTH ? text : ` ${text}`.slice(1));
+  }
+
+  bytes(bytes: Uint8Array): Replied {
+    this.#payFor(bytes.length);
+    return this.#put(latin1(bytes));
+  }
+
+  verbatim(text: string, format: string): Replied {
+    if (this.protocol === 2) return this.text(text);
+    this.#payFor(text.length);
+    const fields = tableWith('string', text);
+    fields.set('format', format);
+    return this.#put(tableWith('verbatim_string', fields));
+  }
+
+  null(): Replied {
+    return this.#put(this.protocol === 2 ? false : undefined);
+  }
+
+  nullArray(): Replied {
+    return this.null();
+  }
+
+  array(count: number): Replied {
+    const table = engine().LuaTable.forList(count);
+    this.#put(table);
+    return this.#begin('array', table, count);
+  }
+
+  set(count: number): Replied {
+    return this.protocol === 2 ? this.array(count) : this.#beginMembers('set', count);
+  }
+
+  map(count: number): Replied {
+    return this.protocol === 2 ? this.array(2 * count) : this.#beginMembers('map', 2 * count);
+  }
+
+  beginText(length: number): void {
+    this.#textLength = length;
+    if (length === 0) this.#put('');
+  }
+
+  piece(text: string): void {
+    this.#payFor(text.length);
+    this.#text += text;
+    if (this.#text.length < this.#textLength) return;
+    this.#put(engine().joinStrings('', this.#text));
+    this.#text = '';
+  }
+
+  newList(): Receiver {
+    return new LuaReceiver(this.protocol, []);
+  }
+
+  items(list: Receiver): Replied {
+    const length = this.length + list.length;
+    for (const value of (list as LuaReceiver).#list!) this.#put(value);
+    this.length = length;
+    return REPLIED;
+  }
+
+  #payFor(length: number): void {
+    this.length += length;
+    engine().allocate(32 + length);
+  }
+
+  #beginMembers(kind: 'set' | 'map', size: number): Replied {
+    const table = new (engine().LuaTable)();
+    this.#put(tableWith(kind, table));
+    return this.#begin(kind, table, size);
+  }
+
+  #begin(kind: OpenTable['kind'], table: LuaTable, size: number): Replied {
+    if (size > 0) this.#open = { kind, table, size, outer: this.#open, given: 0, key: undefined };
+    return REPLIED;
+  }
+
+  #put(value: Value): Replied {
+    this.length += ENCODED_BYTES;
+    const open = this.#open;
+    if (open === undefined && this.#list === undefined) {
+      this.value = value;
+      return REPLIED;
     }
-  }
-
-  /** Takes further pieces until so many characters are there. */
-  #needs(length: number): void {
-    if (this.#at + length <= this.#text.length) return;
-    let text = this.#text.slice(this.#at);
-    while (text.length < length) {
-      const piece = this.#rest?.next();
-      if (piece?.done !== false) throw new DleError('DLE_INTERNAL', 'a reply ends too early');
-      engine().allocate(64 + piece.value.length);
-      text += piece.value;
+    engine().allocate(ITEM_BYTES);
+    if (open === undefined) {
+      this.count = this.#list!.push(value);
+      return REPLIED;
     }
-    this.#text = text;
-    this.#at = 0;
-  }
-
-  /** Returns where the line ends. */
-  #lineEnd(): number {
-    for (let length = 0; ; length++) {
-      this.#needs(length + 2);
-      if (this.#text.charCodeAt(this.#at + length) === 13) return this.#at + length;
-    }
-  }
-
-  #line(): string {
-    return this.#take(this.#lineEnd() - this.#at);
-  }
-
-  /** Skips the line break after the characters too. */
-  #take(length: number): string {
-    this.#needs(length + 2);
-    this.#at += length + 2;
-    return this.#text.slice(this.#at - length - 2, this.#at - 2);
-  }
-
-  /** Returns -1 for a null. */
-  #length(): number {
-    const end = this.#lineEnd();
-    const text = this.#text;
-    const start = this.#at;
-    this.#at = end + 2;
-    if (text[start] === '-') return -1;
-    let length = 0;
-    for (let at = start; at < end; at++) length = length * 10 + text.charCodeAt(at) - 48;
-    return length;
-  }
-
-  #bulk(): string | undefined {
-    const length = this.#length();
-    return length < 0 ? undefined : this.#take(length);
-  }
-
-  #list(): LuaTable | undefined {
-    const { LuaTable, allocate } = engine();
-    const count = this.#length();
-    if (count < 0) return undefined;
-    const table = LuaTable.forList(count);
-    for (let key = 1; key <= count; key++) {
-      allocate(64);
-      table.set(key, this.value());
-    }
-    return table;
-  }
-
-  #members(isMap: boolean): LuaTable {
-    const { LuaTable, allocate } = engine();
-    const table = new LuaTable();
-    for (let left = this.#length(); left > 0; left--) {
-      allocate(128);
-      table.set(this.value(), isMap ? this.value() : true);
-    }
-    return table;
+    const at = ++open.given;
+    if (open.kind === 'array') open.table.set(at, value);
+    else if (open.kind === 'set') open.table.set(value, true);
+    else if (at % 2 === 1) open.key = value;
+    else open.table.set(open.key, value);
+    if (at === open.size) this.#open = open.outer;
+    return REPLIED;
   }
 }

@@ -1,7 +1,7 @@
 import { latin1 } from '@dle/common/internal';
 import type { Command } from '../backend.js';
-import { bulkText, replyOf } from '../protocol/reply-list.js';
 import { replyEnd } from '../protocol/split-array.js';
+import { bulkText, replyOf } from './reply-texts.js';
 
 /** Whether two replies to the command are as good as equal, although their bytes differ. */
 type AreAlike = (left: Uint8Array, right: Uint8Array, command: Command) => boolean;

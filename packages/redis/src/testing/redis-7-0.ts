@@ -1,6 +1,6 @@
 import { latin1 } from '@dle/common/internal';
 import type { Command } from '../backend.js';
-import { bulkText, replyOf } from '../protocol/reply-list.js';
+import { bulkText, replyOf } from './reply-texts.js';
 
 /* dle answers as Redis 7.2. This is what a comparison with Redis 7.0 has to allow for. */
 

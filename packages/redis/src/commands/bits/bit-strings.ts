@@ -1,11 +1,10 @@
+import { refusal } from '../../protocol/errors.js';
 import { parseInteger } from '../../protocol/integers.js';
-import { errorMessage } from '../../protocol/replies.js';
 import { type Content, MAX_STRING_BYTES } from '../../strings/content.js';
-import { Refusal } from '../access.js';
 
 /* A string as bits. Bit 0 is the highest bit of the first byte. Bits behind the end are 0. */
 
-const BAD_OFFSET = new Refusal(errorMessage('ERR bit offset is not an integer or out of range'));
+const BAD_OFFSET = refusal('bit offset is not an integer or out of range');
 
 /** The work of looking at a byte. See `Keyspace.spend`. */
 export const BYTE_WORK = 4;

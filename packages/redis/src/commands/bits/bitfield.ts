@@ -1,21 +1,22 @@
 import { latin1 } from '@dle/common/internal';
-import type { Command, Protocol } from '../../backend.js';
+import type { Command } from '../../backend.js';
 import type { Keyspace } from '../../keyspace.js';
-import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../../protocol/errors.js';
+import { BAD_INTEGER, BAD_SYNTAX, refusal } from '../../protocol/errors.js';
 import { parseInt64, parseSmallInteger } from '../../protocol/integers.js';
-import { arrayReply, errorMessage, integerReply, nullReply } from '../../protocol/replies.js';
+import type { Receiver, Replied } from '../../protocol/receiver.js';
+import { REPLIED } from '../../protocol/receiver.js';
 import { isWord } from '../../protocol/words.js';
 import { type Content, PlainString } from '../../strings/content.js';
-import { findString, Refusal } from '../access.js';
+import { findString } from '../access.js';
 import { type KeyCommand, ONE_KEY, read, write } from '../command.js';
 import { contentOf, openString, saveString } from '../string-content.js';
 import { bitAt, offsetIn, putBit } from './bit-strings.js';
 
-const BAD_TYPE = errorMessage(
-  'ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.',
+const BAD_TYPE = refusal(
+  'Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.',
 );
-const BAD_OVERFLOW = errorMessage('ERR Invalid OVERFLOW type specified');
-const ONLY_GET = errorMessage('ERR BITFIELD_RO only supports the GET subcommand');
+const BAD_OVERFLOW = refusal('Invalid OVERFLOW type specified');
+const ONLY_GET = refusal('BITFIELD_RO only supports the GET subcommand');
 
 /** The work of reading and writing one bit of a field. See `Keyspace.spend`. */
 const BIT_WORK = 200;
@@ -37,13 +38,13 @@ interface Operation extends Field {
 }
 
 export const BITFIELD_COMMANDS: readonly KeyCommand[] = [
-  write('bitfield', -2, ONE_KEY, (words, keyspace, protocol) =>
-    run(words[1]!, readOperations(words, keyspace), keyspace, protocol),
+  write('bitfield', -2, ONE_KEY, (words, keyspace, to) =>
+    run(words[1]!, readOperations(words, keyspace), keyspace, to),
   ),
-  read('bitfield_ro', -2, ONE_KEY, (words, keyspace, protocol) => {
+  read('bitfield_ro', -2, ONE_KEY, (words, keyspace, to) => {
     const operations = readOperations(words, keyspace);
-    if (operations.some(({ action }) => action !== 'get')) return ONLY_GET;
-    return run(words[1]!, operations, keyspace, protocol);
+    if (operations.some(({ action }) => action !== 'get')) throw ONLY_GET;
+    return run(words[1]!, operations, keyspace, to);
   }),
 ];
 
@@ -51,8 +52,8 @@ function run(
   key: Uint8Array,
   operations: readonly Operation[],
   keyspace: Keyspace,
-  protocol: Protocol,
-): Uint8Array {
+  to: Receiver,
+): Replied {
   const stored = findString(keyspace, key);
   const old = contentOf(stored);
   const { length } = old;
@@ -66,20 +67,22 @@ function run(
   if (opened instanceof PlainString) keyspace.spend?.(opened.length);
   const hasGrown = value.length > length;
   let hasChanged = false;
-  const replies = operations.map((operation) => {
+  to.array(operations.length);
+  const apply = (operation: Operation): Replied => {
     keyspace.spend?.(operation.width * BIT_WORK);
     const before = readField(value, operation);
-    if (operation.action === 'get') return integerReply(before);
+    if (operation.action === 'get') return to.integer(before);
     const after = resultOf(operation, before);
-    if (after === undefined) return nullReply(protocol);
+    if (after === undefined) return to.null();
     writeField(value, operation, after);
     hasChanged ||= hasGrown || after !== before;
-    return integerReply(operation.action === 'set' ? before : after);
-  });
+    return to.integer(operation.action === 'set' ? before : after);
+  };
+  for (const operation of operations) apply(operation);
   // As in Redis, the string also grows for an operation that fails, but without an event.
   if (hasChanged || hasGrown) saveString(keyspace, key, opened!, stored);
   if (hasChanged) keyspace.event('setbit', key);
-  return arrayReply(replies);
+  return REPLIED;
 }
 
 /** Returns the new value of the field, or undefined if it overflows and must fail. */
@@ -117,15 +120,15 @@ function readOperations(words: Command, keyspace: Keyspace): Operation[] {
     if (isWord(name, 'overflow') && at < words.length) {
       const mode = words[at++]!;
       overflow = OVERFLOWS.find((known) => isWord(mode, known));
-      if (overflow === undefined) throw new Refusal(BAD_OVERFLOW);
+      if (overflow === undefined) throw BAD_OVERFLOW;
       continue;
     }
     const action = ACTIONS.find((known) => isWord(name, known));
     const needed = action === 'get' ? 2 : 3;
-    if (action === undefined || at + needed > words.length) throw new Refusal(SYNTAX_ERROR);
+    if (action === undefined || at + needed > words.length) throw BAD_SYNTAX;
     const field = fieldIn(words[at]!, words[at + 1]!);
     const operand = action === 'get' ? 0n : parseInt64(words[at + 2]!);
-    if (operand === undefined) throw new Refusal(NOT_AN_INTEGER);
+    if (operand === undefined) throw BAD_INTEGER;
     operations.push({ ...field, action, operand, overflow });
     at += needed;
   }
@@ -138,7 +141,7 @@ function fieldIn(type: Uint8Array, position: Uint8Array): Field {
   const width = parseSmallInteger(type.subarray(1));
   const isSigned = letter === 'i';
   const fits = width >= 1 && width <= (isSigned ? 64 : 63);
-  if (!fits || (!isSigned && letter !== 'u')) throw new Refusal(BAD_TYPE);
+  if (!fits || (!isSigned && letter !== 'u')) throw BAD_TYPE;
   const countsFields = position[0] === NUMBER_SIGN;
   const offset = countsFields ? offsetIn(position.subarray(1), width) : offsetIn(position);
   return { isSigned, width, offset };

@@ -1,6 +1,7 @@
 import type { Command } from '../../backend.js';
 import type { Keyspace } from '../../keyspace.js';
-import { errorMessage, integerReply } from '../../protocol/replies.js';
+import { refusal } from '../../protocol/errors.js';
+import type { Receiver, Replied } from '../../protocol/receiver.js';
 import type { Content } from '../../strings/content.js';
 import { findString } from '../access.js';
 import { choiceIn } from '../arguments.js';
@@ -8,7 +9,7 @@ import { type KeyCommand, write } from '../command.js';
 import { contentOf, newString, saveString } from '../string-content.js';
 import { BYTE_WORK } from './bit-strings.js';
 
-const NOT_OF_MANY = errorMessage('ERR BITOP NOT must be called with a single source key.');
+const NOT_OF_MANY = refusal('BITOP NOT must be called with a single source key.');
 
 const OPERATORS = ['and', 'or', 'xor', 'not'] as const;
 type Operator = (typeof OPERATORS)[number];
@@ -18,15 +19,15 @@ const BLOCK_BYTES = 64 * 1024;
 
 export const BITOP_COMMAND: KeyCommand = write('bitop', -4, [2, -1, 1], combine);
 
-function combine(words: Command, keyspace: Keyspace): Uint8Array {
+function combine(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const key = words[2]!;
   const operator = OPERATORS[choiceIn(words[1]!, OPERATORS)]!;
-  if (operator === 'not' && words.length > 4) return NOT_OF_MANY;
+  if (operator === 'not' && words.length > 4) throw NOT_OF_MANY;
   const sources = words.slice(3).map((name) => contentOf(findString(keyspace, name)));
   const length = sources.reduce((most, source) => Math.max(most, source.length), 0);
   if (length === 0) {
     if (keyspace.delete(key)) keyspace.event('del', key);
-    return integerReply(0);
+    return to.integer(0);
   }
   // The result of AND can have bits only where the sparsest source has them.
   sources.sort((one, other) => one.storedBytes - other.storedBytes);
@@ -55,7 +56,7 @@ function combine(words: Command, keyspace: Keyspace): Uint8Array {
   }
   saveString(keyspace, key, result, undefined);
   keyspace.event('set', key);
-  return integerReply(length);
+  return to.integer(length);
 }
 
 /** Returns the content in pieces of at most a block. */

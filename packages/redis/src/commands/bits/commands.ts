@@ -1,7 +1,8 @@
 import type { Command } from '../../backend.js';
 import type { Keyspace } from '../../keyspace.js';
+import { refusal } from '../../protocol/errors.js';
 import { parseSmallInteger } from '../../protocol/integers.js';
-import { errorMessage, integerReply } from '../../protocol/replies.js';
+import type { Receiver, Replied } from '../../protocol/receiver.js';
 import { findString } from '../access.js';
 import { type KeyCommand, ONE_KEY, read, write } from '../command.js';
 import { contentOf, openString, saveString } from '../string-content.js';
@@ -10,7 +11,7 @@ import { BITFIELD_COMMANDS } from './bitfield.js';
 import { BITOP_COMMAND } from './bitop.js';
 import { SEARCH_COMMANDS } from './search.js';
 
-const NO_BIT = errorMessage('ERR bit is not an integer or out of range');
+const NO_BIT = refusal('bit is not an integer or out of range');
 
 export const BIT_COMMANDS: readonly KeyCommand[] = [
   read('getbit', 3, ONE_KEY, getBit),
@@ -20,16 +21,16 @@ export const BIT_COMMANDS: readonly KeyCommand[] = [
   ...BITFIELD_COMMANDS,
 ];
 
-function getBit(words: Command, keyspace: Keyspace): Uint8Array {
+function getBit(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const offset = offsetIn(words[2]!);
-  return integerReply(bitAt(contentOf(findString(keyspace, words[1]!)), offset));
+  return to.integer(bitAt(contentOf(findString(keyspace, words[1]!)), offset));
 }
 
-function setBit(words: Command, keyspace: Keyspace): Uint8Array {
+function setBit(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const key = words[1]!;
   const offset = offsetIn(words[2]!);
   const bit = parseSmallInteger(words[3]!);
-  if (bit !== 0 && bit !== 1) return NO_BIT;
+  if (bit !== 0 && bit !== 1) throw NO_BIT;
   const stored = findString(keyspace, key);
   const old = contentOf(stored);
   const before = bitAt(old, offset);
@@ -39,5 +40,5 @@ function setBit(words: Command, keyspace: Keyspace): Uint8Array {
     saveString(keyspace, key, string, stored);
     keyspace.event('setbit', key);
   }
-  return integerReply(before);
+  return to.integer(before);
 }

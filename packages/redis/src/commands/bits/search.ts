@@ -1,16 +1,17 @@
 import type { Command } from '../../backend.js';
 import type { Keyspace } from '../../keyspace.js';
-import { errorMessage } from '../../protocol/replies.js';
+import { BAD_SYNTAX, refusal } from '../../protocol/errors.js';
+import type { Receiver } from '../../protocol/receiver.js';
 import type { Content } from '../../strings/content.js';
 import { thresholds } from '../../thresholds.js';
-import { findString, Refusal } from '../access.js';
-import { BAD_SYNTAX, choiceIn, integerIn } from '../arguments.js';
+import { findString } from '../access.js';
+import { choiceIn, integerIn } from '../arguments.js';
 import { type KeyCommand, ONE_KEY } from '../command.js';
 import { type Slices, sliced } from '../slices.js';
 import { contentOf } from '../string-content.js';
 import { BYTE_WORK, bitAt, byteOf } from './bit-strings.js';
 
-const NO_BIT = new Refusal(errorMessage('ERR The bit argument must be 1 or 0.'));
+const NO_BIT = refusal('The bit argument must be 1 or 0.');
 /** A part of a string takes as long as this many more bytes. */
 const PART_BYTES = 512;
 
@@ -26,16 +27,16 @@ export const SEARCH_COMMANDS: readonly KeyCommand[] = [
   sliced('bitpos', -3, ONE_KEY, position),
 ];
 
-function* count(words: Command, keyspace: Keyspace): Slices {
+function* count(words: Command, keyspace: Keyspace, to: Receiver): Slices {
   const stored = findString(keyspace, words[1]!);
-  if (stored === undefined) return yield integerText(0);
+  if (stored === undefined) return to.integer(0);
   if (words.length === 3 || words.length > 5) throw BAD_SYNTAX;
   const first = words.length > 2 ? integerIn(words[2]!) : 0;
   const last = words.length > 2 ? integerIn(words[3]!) : -1;
-  if (first < 0 && last < 0 && first > last) return yield integerText(0);
+  if (first < 0 && last < 0 && first > last) return to.integer(0);
   const value = contentOf(stored);
   const [start, end] = bitsOf(value, first, last, unitIn(words[4]));
-  if (start >= end) return yield integerText(0);
+  if (start >= end) return to.integer(0);
   let ones = 0;
   yield* visitParts(value, byteOf(start), Math.ceil(end / 8), keyspace, (_start, bytes) => {
     ones += onesIn(bytes);
@@ -43,7 +44,7 @@ function* count(words: Command, keyspace: Keyspace): Slices {
   });
   for (let at = start - (start % 8); at < start; at++) ones -= bitAt(value, at);
   for (let at = end; at % 8 !== 0; at++) ones -= bitAt(value, at);
-  yield integerText(ones);
+  return to.integer(ones);
 }
 
 function onesIn(bytes: Uint8Array): number {
@@ -52,11 +53,11 @@ function onesIn(bytes: Uint8Array): number {
   return ones;
 }
 
-function* position(words: Command, keyspace: Keyspace): Slices {
+function* position(words: Command, keyspace: Keyspace, to: Receiver): Slices {
   const bit = integerIn(words[2]!);
   if (bit !== 0 && bit !== 1) throw NO_BIT;
   const stored = findString(keyspace, words[1]!);
-  if (stored === undefined) return yield integerText(bit === 1 ? -1 : 0);
+  if (stored === undefined) return to.integer(bit === 1 ? -1 : 0);
   if (words.length > 6) throw BAD_SYNTAX;
   const first = words.length > 3 ? integerIn(words[3]!) : 0;
   const unit = unitIn(words[5]);
@@ -65,10 +66,10 @@ function* position(words: Command, keyspace: Keyspace): Slices {
   const [start, end] = bitsOf(value, first, hasLast ? integerIn(words[4]!) : -1, unit);
   for (let at = start; at < end; at++) {
     if (at % 8 === 0) at = 8 * (yield* findByte(bit, value, at / 8, Math.ceil(end / 8), keyspace));
-    if (at < end && bitAt(value, at) === bit) return yield integerText(at);
+    if (at < end && bitAt(value, at) === bit) return to.integer(at);
   }
   // A range without an end goes on with zeros.
-  yield integerText(bit === 0 && !hasLast && start < end ? end : -1);
+  return to.integer(bit === 0 && !hasLast && start < end ? end : -1);
 }
 
 /** Returns the first byte of a range that has such a bit, or `end`. */
@@ -78,7 +79,7 @@ function* findByte(
   from: number,
   end: number,
   keyspace: Keyspace,
-): Generator<string, number> {
+): Generator<void, number> {
   const without = bit === 1 ? 0 : 255;
   let next = from;
   const isAtEnd = yield* visitParts(value, from, end, keyspace, (start, bytes) => {
@@ -98,7 +99,7 @@ function* visitParts(
   end: number,
   keyspace: Keyspace,
   visit: (start: number, bytes: Uint8Array) => boolean,
-): Generator<string, boolean> {
+): Generator<void, boolean> {
   let sincePause = 0;
   for (const { start, bytes } of value.parts(from, end)) {
     for (let at = 0; at < bytes.length; at += thresholds.sliceBytes) {
@@ -111,14 +112,10 @@ function* visitParts(
       sincePause += PART_BYTES + piece.length;
       if (sincePause < thresholds.sliceBytes) continue;
       sincePause = 0;
-      yield '';
+      yield;
     }
   }
   return true;
-}
-
-function integerText(value: number): string {
-  return `:${value}\r\n`;
 }
 
 /** Returns the number of bits in `BYTE` or `BIT`. @throws Refusal */

@@ -1,6 +1,6 @@
-import type { Protocol } from '../../backend.js';
 import type { Keyspace } from '../../keyspace.js';
-import { bulkText } from '../../protocol/reply-list.js';
+import type { Receiver, Replied } from '../../protocol/receiver.js';
+import { REPLIED } from '../../protocol/receiver.js';
 import { thresholds } from '../../thresholds.js';
 import { HeldTexts, orderOfNumbers } from '../ordering.js';
 import { foundSlices, type Slices } from '../slices.js';
@@ -14,7 +14,7 @@ import {
 import { cellsOf, distanceWithin } from './area.js';
 import { pointOf } from './points.js';
 import type { Query } from './query.js';
-import { distanceText, pointText } from './words.js';
+import { giveDistance, givePoint } from './words.js';
 
 /** The work of measuring a distance. See `Keyspace.spend`. */
 const POINT_WORK = 150;
@@ -27,21 +27,24 @@ interface Found {
   readonly meters: number;
 }
 
-export function searchSlices(query: Query, keyspace: Keyspace, protocol: Protocol): Slices {
+type GiveFound = (to: Receiver, found: Found) => Replied;
+
+export function searchSlices(query: Query, keyspace: Keyspace, to: Receiver): Slices {
   const { withDistance, withScore, withPoint, unit } = query;
   const details = Number(withDistance) + Number(withScore) + Number(withPoint);
-  const textOf = ({ entry, meters }: Found): string => {
-    if (details === 0) return bulkText(memberIn(entry));
-    let text = `*${details + 1}\r\n${bulkText(memberIn(entry))}`;
-    if (withDistance) text += distanceText(meters / unit);
-    if (withScore) text += `:${BigInt(Math.trunc(scoreIn(entry)))}\r\n`;
-    return withPoint ? text + pointText(pointOf(scoreIn(entry)), protocol) : text;
+  const give: GiveFound = (list, { entry, meters }) => {
+    if (details > 0) list.array(details + 1);
+    list.text(memberIn(entry));
+    if (withDistance) giveDistance(list, meters / unit);
+    if (withScore) list.integer(BigInt(Math.trunc(scoreIn(entry))));
+    return withPoint ? givePoint(list, pointOf(scoreIn(entry))) : REPLIED;
   };
-  if (query.direction === 0) return foundSlices('*', () => search(query, keyspace), textOf);
-  return sortedSlices(query, keyspace, textOf);
+  if (query.direction === 0) return foundSlices(to, 'array', () => search(query, keyspace), give);
+  return sortedSlices(query, keyspace, to, give);
 }
 
-export function storeSearch(query: Query, keyspace: Keyspace, event: string): Uint8Array {
+/** Returns the size of the stored set. */
+export function storeSearch(query: Query, keyspace: Keyspace, event: string): number {
   const collecting = collect(query, keyspace);
   let step = collecting.next();
   while (!step.done) step = collecting.next();
@@ -53,20 +56,17 @@ export function storeSearch(query: Query, keyspace: Keyspace, event: string): Ui
   return storeResult(keyspace, query.target!, event, (set) => buildSortedSet(set, members, scores));
 }
 
-function* sortedSlices(query: Query, keyspace: Keyspace, textOf: (found: Found) => string): Slices {
+function* sortedSlices(query: Query, keyspace: Keyspace, to: Receiver, give: GiveFound): Slices {
   const all = yield* collect(query, keyspace);
-  let text = `*${all.length}\r\n`;
+  to.array(all.length);
   for (const found of all) {
-    text += textOf(found);
-    if (text.length < thresholds.sliceBytes) continue;
-    yield text;
-    text = '';
+    give(to, found);
+    if (to.isSliceFull()) yield;
   }
-  yield text;
 }
 
 /** Returns the result in its order. It yields where it can pause. */
-function* collect(query: Query, keyspace: Keyspace): Generator<string, Found[]> {
+function* collect(query: Query, keyspace: Keyspace): Generator<void, Found[]> {
   let all: Found[] = [];
   let held = new HeldTexts();
   const best = (): Found[] => {
@@ -76,7 +76,7 @@ function* collect(query: Query, keyspace: Keyspace): Generator<string, Found[]> 
   };
   let seen = 0;
   for (const found of search(query, keyspace)) {
-    if (++seen % thresholds.sliceItems === 0) yield '';
+    if (++seen % thresholds.sliceItems === 0) yield;
     if (found === undefined) continue;
     held.add(found.entry);
     if (all.push(found) < 2 * query.count + SURPLUS) continue;

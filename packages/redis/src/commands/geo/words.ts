@@ -1,9 +1,8 @@
-import type { Command, Protocol } from '../../backend.js';
+import type { Command } from '../../backend.js';
 import { printDouble } from '../../protocol/doubles.js';
-import { bulkText } from '../../protocol/reply-list.js';
+import { type Refusal, refusal } from '../../protocol/errors.js';
+import type { Receiver, Replied } from '../../protocol/receiver.js';
 import { isWord } from '../../protocol/words.js';
-import type { Refusal } from '../access.js';
-import { refusal } from '../arguments.js';
 import { parseScore } from '../sorted-sets/scores.js';
 import { MAX_LATITUDE, MAX_LONGITUDE, type Point } from './points.js';
 
@@ -37,18 +36,19 @@ export function unitIn(word: Uint8Array): number {
 }
 
 /** A distance has four decimal places. */
-export function distanceText(distance: number): string {
+export function giveDistance(to: Receiver, distance: number): Replied {
   const digits = `${Math.round(distance * 10_000)}`.padStart(5, '0');
-  return bulkText(`${digits.slice(0, -4)}.${digits.slice(-4)}`);
+  return to.text(`${digits.slice(0, -4)}.${digits.slice(-4)}`);
 }
 
-export function pointText({ longitude, latitude }: Point, protocol: Protocol): string {
-  return `*2\r\n${coordinateText(longitude, protocol)}${coordinateText(latitude, protocol)}`;
+export function givePoint(to: Receiver, { longitude, latitude }: Point): Replied {
+  to.array(2);
+  to.double(printDegrees(longitude));
+  return to.double(printDegrees(latitude));
 }
 
-function coordinateText(degrees: number, protocol: Protocol): string {
-  const text = degrees.toFixed(17).replace(/\.?0+$/, '');
-  return protocol === 2 ? bulkText(text) : `,${text}\r\n`;
+function printDegrees(degrees: number): string {
+  return degrees.toFixed(17).replace(/\.?0+$/, '');
 }
 
 /** As `%f` in C. */

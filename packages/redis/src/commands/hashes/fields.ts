@@ -1,8 +1,8 @@
 import { latin1 } from '@dle/common/internal';
-import type { Command, Protocol } from '../../backend.js';
+import type { Command } from '../../backend.js';
 import type { Collection } from '../../collections/collection.js';
 import type { Keyspace } from '../../keyspace.js';
-import { NOT_A_FLOAT, NOT_AN_INTEGER, wrongArity } from '../../protocol/errors.js';
+import { BAD_FLOAT, BAD_INTEGER, refusal, wrongArity } from '../../protocol/errors.js';
 import {
   int64Of,
   isInt64,
@@ -10,8 +10,8 @@ import {
   parseSmallInteger,
   smallIntegerOf,
 } from '../../protocol/integers.js';
-import { errorMessage, integerReply, nullReply, OK } from '../../protocol/replies.js';
-import { bulkText, ReplyList, replyOf } from '../../protocol/reply-list.js';
+import type { Receiver, Replied } from '../../protocol/receiver.js';
+import { giveTextOrNull, REPLIED } from '../../protocol/receiver.js';
 import { findCollection, openCollection, save } from '../access.js';
 import { type KeyCommand, ONE_KEY, read, write } from '../command.js';
 import { isFinal } from '../compact.js';
@@ -20,33 +20,31 @@ import { FLOAT_WORK, NO_NUMBER, OVERFLOW } from '../numbers.js';
 import { deleteAll, MANY_MEMBERS, updateAll } from '../ordering.js';
 import { getField, setField } from './hash.js';
 
-const NO_INTEGER_VALUE = errorMessage('ERR hash value is not an integer');
-const NO_FLOAT_VALUE = errorMessage('ERR hash value is not a float');
-const INFINITE_INCREMENT = errorMessage('ERR value is NaN or Infinity');
+const NO_INTEGER_VALUE = refusal('hash value is not an integer');
+const NO_FLOAT_VALUE = refusal('hash value is not a float');
+const INFINITE_INCREMENT = refusal('value is NaN or Infinity');
 
 /** Commands on the fields of a hash that they name. */
 export const FIELD_COMMANDS: readonly KeyCommand[] = [
-  read('hget', 3, ONE_KEY, (words, keyspace, protocol) => {
-    const value = findValue(words, keyspace);
-    return value === undefined ? nullReply(protocol) : replyOf(bulkText(value));
-  }),
-  read('hexists', 3, ONE_KEY, (words, keyspace) =>
-    integerReply(findValue(words, keyspace) === undefined ? 0 : 1),
+  read('hget', 3, ONE_KEY, (words, keyspace, to) => giveTextOrNull(to, findValue(words, keyspace))),
+  read('hexists', 3, ONE_KEY, (words, keyspace, to) =>
+    to.integer(findValue(words, keyspace) === undefined ? 0 : 1),
   ),
-  read('hstrlen', 3, ONE_KEY, (words, keyspace) =>
-    integerReply(findValue(words, keyspace)?.length ?? 0),
+  read('hstrlen', 3, ONE_KEY, (words, keyspace, to) =>
+    to.integer(findValue(words, keyspace)?.length ?? 0),
   ),
   read('hmget', -3, ONE_KEY, getFields),
-  write('hset', -4, ONE_KEY, (words, keyspace) =>
-    words.length % 2 === 1 ? wrongArity('hset') : integerReply(setFields(words, keyspace)),
-  ),
-  write('hmset', -4, ONE_KEY, (words, keyspace) => {
-    if (words.length % 2 === 1) return wrongArity('hmset');
-    setFields(words, keyspace);
-    return OK;
+  write('hset', -4, ONE_KEY, (words, keyspace, to) => {
+    if (words.length % 2 === 1) throw wrongArity('hset');
+    return to.integer(setFields(words, keyspace));
   }),
-  write('hsetnx', 4, ONE_KEY, (words, keyspace) =>
-    integerReply(findValue(words, keyspace) === undefined ? setFields(words, keyspace) : 0),
+  write('hmset', -4, ONE_KEY, (words, keyspace, to) => {
+    if (words.length % 2 === 1) throw wrongArity('hmset');
+    setFields(words, keyspace);
+    return to.ok();
+  }),
+  write('hsetnx', 4, ONE_KEY, (words, keyspace, to) =>
+    to.integer(findValue(words, keyspace) === undefined ? setFields(words, keyspace) : 0),
   ),
   write('hdel', -3, ONE_KEY, deleteFields),
   write('hincrby', 4, ONE_KEY, addInteger),
@@ -57,15 +55,11 @@ function findValue(words: Command, keyspace: Keyspace): string | undefined {
   return getField(findCollection(keyspace, words[1]!, 'hash'), latin1(words[2]!));
 }
 
-function getFields(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
+function getFields(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const hash = findCollection(keyspace, words[1]!, 'hash');
-  const absent = latin1(nullReply(protocol));
-  const reply = new ReplyList();
-  for (let at = 2; at < words.length; at++) {
-    const value = getField(hash, latin1(words[at]!));
-    reply.addEncoded(value === undefined ? absent : bulkText(value));
-  }
-  return replyOf(reply.array());
+  to.array(words.length - 2);
+  for (let at = 2; at < words.length; at++) giveTextOrNull(to, getField(hash, latin1(words[at]!)));
+  return REPLIED;
 }
 
 /** Returns the number of new fields. */
@@ -88,48 +82,48 @@ function setMany({ items }: Collection, pairs: Command): void {
   updateAll(items, fields, (at) => latin1(pairs[2 * at + 1]!));
 }
 
-function deleteFields(words: Command, keyspace: Keyspace): Uint8Array {
+function deleteFields(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const hash = findCollection(keyspace, words[1]!, 'hash');
-  if (hash === undefined) return integerReply(0);
+  if (hash === undefined) return to.integer(0);
   const { items } = hash;
   const before = items.size;
   deleteAll(items, words.slice(2).map(latin1));
   if (items.size < before) save(keyspace, words[1]!, hash, 'hdel');
-  return integerReply(before - items.size);
+  return to.integer(before - items.size);
 }
 
-function addInteger(words: Command, keyspace: Keyspace): Uint8Array {
+function addInteger(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const small = parseSmallInteger(words[3]!);
   const increment = Number.isNaN(small) ? parseInt64(words[3]!) : small;
-  if (increment === undefined) return NOT_AN_INTEGER;
+  if (increment === undefined) throw BAD_INTEGER;
   const hash = openCollection(keyspace, words[1]!, 'hash');
   const field = latin1(words[2]!);
   const digits = getField(hash, field) ?? '0';
   let sum: number | bigint = smallIntegerOf(digits) + small;
   if (Number.isNaN(sum)) {
     const value = int64Of(digits);
-    if (value === undefined) return NO_INTEGER_VALUE;
+    if (value === undefined) throw NO_INTEGER_VALUE;
     sum = value + BigInt(increment);
-    if (!isInt64(sum)) return OVERFLOW;
+    if (!isInt64(sum)) throw OVERFLOW;
   }
   setField(keyspace, hash, field, `${sum}`);
   save(keyspace, words[1]!, hash, 'hincrby');
-  return integerReply(sum);
+  return to.integer(sum);
 }
 
-function addFloat(words: Command, keyspace: Keyspace): Uint8Array {
+function addFloat(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   keyspace.spend?.(2 * FLOAT_WORK);
   const increment = latin1(words[3]!);
   const alone = addDecimals('0', increment);
-  if (alone === undefined) return NOT_A_FLOAT;
-  if (alone === 'infinite') return INFINITE_INCREMENT;
+  if (alone === undefined) throw BAD_FLOAT;
+  if (alone === 'infinite') throw INFINITE_INCREMENT;
   const hash = openCollection(keyspace, words[1]!, 'hash');
   const field = latin1(words[2]!);
   const value = getField(hash, field);
   const sum = value === undefined ? alone : addDecimals(value, increment);
-  if (sum === undefined) return NO_FLOAT_VALUE;
-  if (sum === 'infinite') return NO_NUMBER;
+  if (sum === undefined) throw NO_FLOAT_VALUE;
+  if (sum === 'infinite') throw NO_NUMBER;
   setField(keyspace, hash, field, sum);
   save(keyspace, words[1]!, hash, 'hincrbyfloat');
-  return replyOf(bulkText(sum));
+  return to.text(sum);
 }

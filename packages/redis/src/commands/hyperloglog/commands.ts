@@ -1,8 +1,9 @@
 import type { Command } from '../../backend.js';
 import type { Keyspace, StoredString } from '../../keyspace.js';
-import { errorMessage, integerReply, OK } from '../../protocol/replies.js';
+import { Refusal } from '../../protocol/errors.js';
+import type { Receiver, Replied } from '../../protocol/receiver.js';
 import { type Content, PlainString } from '../../strings/content.js';
-import { findString, Refusal } from '../access.js';
+import { findString } from '../access.js';
 import { ALL_KEYS, type KeyCommand, ONE_KEY, read, write } from '../command.js';
 import { type Changeable, contentOf, saveString } from '../string-content.js';
 import {
@@ -28,9 +29,7 @@ import { placeOf, REGISTERS } from './hash.js';
 const ELEMENT_WORK = 100;
 const REGISTERS_WORK = 2 * REGISTERS;
 
-const NO_COUNTER = new Refusal(
-  errorMessage('WRONGTYPE Key is not a valid HyperLogLog string value.'),
-);
+const NO_COUNTER = new Refusal('WRONGTYPE Key is not a valid HyperLogLog string value.');
 
 export const HYPERLOGLOG_COMMANDS: readonly KeyCommand[] = [
   write('pfadd', -2, ONE_KEY, add),
@@ -134,7 +133,7 @@ class Counter {
   }
 }
 
-function add(words: Command, keyspace: Keyspace): Uint8Array {
+function add(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const counter = new Counter(keyspace, words[1]!);
   let hasChanged = !counter.exists;
   for (let at = 2; at < words.length; at++) {
@@ -143,21 +142,21 @@ function add(words: Command, keyspace: Keyspace): Uint8Array {
     if (counter.raise(place % REGISTERS, Math.floor(place / REGISTERS))) hasChanged = true;
   }
   if (hasChanged) counter.save();
-  return integerReply(hasChanged ? 1 : 0);
+  return to.integer(hasChanged ? 1 : 0);
 }
 
-function count(words: Command, keyspace: Keyspace): Uint8Array {
+function count(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const registers = new Uint8Array(REGISTERS);
   for (let at = 1; at < words.length; at++) {
     const counter = new Counter(keyspace, words[at]!);
     const cached = words.length === 2 ? counter.cachedCount : undefined;
-    if (cached !== undefined) return integerReply(cached);
+    if (cached !== undefined) return to.integer(cached);
     if (counter.exists) counter.mergeInto(registers);
   }
-  return integerReply(estimate(registers));
+  return to.integer(estimate(registers));
 }
 
-function merge(words: Command, keyspace: Keyspace): Uint8Array {
+function merge(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const registers = new Uint8Array(REGISTERS);
   const target = new Counter(keyspace, words[1]!);
   let isDense = false;
@@ -171,5 +170,5 @@ function merge(words: Command, keyspace: Keyspace): Uint8Array {
     if (registers[index] !== 0) target.raise(index, registers[index]!);
   }
   target.save();
-  return OK;
+  return to.ok();
 }

@@ -1,6 +1,5 @@
-import { errorMessage } from '../../protocol/replies.js';
+import { Refusal } from '../../protocol/errors.js';
 import { type Content, PlainString } from '../../strings/content.js';
-import { Refusal } from '../access.js';
 import { REGISTERS } from './hash.js';
 
 /*
@@ -33,9 +32,7 @@ export const EMPTY_COUNTER: Uint8Array = Buffer.concat([
   Buffer.from(runOf(0, REGISTERS)),
 ]);
 
-export const CORRUPTED: Refusal = new Refusal(
-  errorMessage('INVALIDOBJ Corrupted HLL object detected'),
-);
+export const CORRUPTED: Refusal = new Refusal('INVALIDOBJ Corrupted HLL object detected');
 
 /** Raises `registers` to those of a counter. @throws Refusal */
 export function mergeInto(registers: Uint8Array, counter: Uint8Array): void {

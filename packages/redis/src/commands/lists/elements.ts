@@ -1,25 +1,18 @@
 import { latin1 } from '@dle/common/internal';
-import type { Command, Protocol } from '../../backend.js';
+import type { Command } from '../../backend.js';
 import type { Cursor } from '../../collections/cursor.js';
 import type { Tree } from '../../collections/tree.js';
 import type { Keyspace } from '../../keyspace.js';
-import { NO_SUCH_KEY } from '../../protocol/errors.js';
-import { errorMessage, integerReply, nullReply, OK } from '../../protocol/replies.js';
-import { bulkText, replyOf } from '../../protocol/reply-list.js';
+import { BAD_SYNTAX, NO_SUCH_KEY, refusal } from '../../protocol/errors.js';
+import type { Receiver, Replied } from '../../protocol/receiver.js';
+import { thresholds } from '../../thresholds.js';
 import { findCollection, newCollection, save } from '../access.js';
-import {
-  BAD_SYNTAX,
-  choiceIn,
-  countIn,
-  integerIn,
-  rankRange,
-  refusal,
-  signedCountIn,
-} from '../arguments.js';
+import { choiceIn, countIn, integerIn, rankRange, signedCountIn } from '../arguments.js';
 import { type KeyCommand, ONE_KEY, read, write } from '../command.js';
-import { foundSlices, itemSlices, type Slices, sliced } from '../slices.js';
+import type { GiveItem } from '../slices.js';
+import { foundSlices, itemSlices, NO_SLICES, type Slices, sliced } from '../slices.js';
 
-const OUT_OF_RANGE = errorMessage('ERR index out of range');
+const OUT_OF_RANGE = refusal('index out of range');
 const NEGATIVE_COUNT = refusal("COUNT can't be negative");
 const NEGATIVE_LENGTH = refusal("MAXLEN can't be negative");
 const ZERO_RANK = refusal(
@@ -28,8 +21,8 @@ const ZERO_RANK = refusal(
 
 /** Commands on the elements of a list, by rank or by value. */
 export const ELEMENT_COMMANDS: readonly KeyCommand[] = [
-  read('llen', 2, ONE_KEY, (words, keyspace) =>
-    integerReply(findCollection(keyspace, words[1]!, 'list')?.items.size ?? 0),
+  read('llen', 2, ONE_KEY, (words, keyspace, to) =>
+    to.integer(findCollection(keyspace, words[1]!, 'list')?.items.size ?? 0),
   ),
   read('lindex', 3, ONE_KEY, getElement),
   sliced('lrange', 4, ONE_KEY, getRange),
@@ -39,6 +32,8 @@ export const ELEMENT_COMMANDS: readonly KeyCommand[] = [
   write('ltrim', 4, ONE_KEY, trim),
   write('lrem', 4, ONE_KEY, removeEqual),
 ];
+
+export const giveElement: GiveItem = (to, _key, element) => to.text(element);
 
 function elementAt(items: Tree, index: number): Cursor | undefined {
   const rank = index < 0 ? items.size + index : index;
@@ -68,20 +63,20 @@ function* ranksOf(
   }
 }
 
-function getElement(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
+function getElement(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const list = findCollection(keyspace, words[1]!, 'list');
   const at = list && elementAt(list.items, integerIn(words[2]!));
-  return at === undefined ? nullReply(protocol) : replyOf(bulkText(at.value));
+  return at === undefined ? to.null() : to.text(at.value);
 }
 
-function getRange(words: Command, keyspace: Keyspace): Slices {
+function getRange(words: Command, keyspace: Keyspace, to: Receiver): Slices {
   const start = integerIn(words[2]!);
   const stop = integerIn(words[3]!);
   const list = findCollection(keyspace, words[1]!, 'list');
-  if (list === undefined) return ['*0\r\n'];
-  const { first, count } = rankRange(start, stop, list.items.size);
-  const at = list.items.seekRank(first);
-  return itemSlices(`*${count}\r\n`, at, count, false, (_key, element) => bulkText(element));
+  const { first, count } = rankRange(start, stop, list?.items.size ?? 0);
+  to.array(count);
+  if (count === 0) return NO_SLICES;
+  return itemSlices(to, list!.items.seekRank(first), count, false, giveElement);
 }
 
 interface Search {
@@ -107,45 +102,48 @@ function searchIn(words: Command): Search {
   return search;
 }
 
-function* findPositions(words: Command, keyspace: Keyspace, protocol: Protocol): Slices {
+function* findPositions(words: Command, keyspace: Keyspace, to: Receiver): Slices {
   const search = searchIn(words);
   const list = findCollection(keyspace, words[1]!, 'list');
   const ranks = () => (list === undefined ? [] : ranksOf(list.items, words[2]!, search));
-  const slices = foundSlices('*', ranks, (rank) => `:${rank}\r\n`);
-  for (const slice of slices) {
-    if (search.count !== undefined || slice === '') yield slice;
-    // A single position is not in an array.
-    else yield slice.slice('*1\r\n'.length) || latin1(nullReply(protocol));
+  if (search.count !== undefined) {
+    return yield* foundSlices(to, 'array', ranks, (found, rank) => found.integer(rank));
   }
+  let seen = 0;
+  for (const rank of ranks()) {
+    if (rank !== undefined) return to.integer(rank);
+    if (++seen % thresholds.sliceItems === 0) yield;
+  }
+  return to.null();
 }
 
-function setElement(words: Command, keyspace: Keyspace): Uint8Array {
+function setElement(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const list = findCollection(keyspace, words[1]!, 'list');
-  if (list === undefined) return NO_SUCH_KEY;
+  if (list === undefined) throw NO_SUCH_KEY;
   const at = elementAt(list.items, integerIn(words[2]!));
-  if (at === undefined) return OUT_OF_RANGE;
+  if (at === undefined) throw OUT_OF_RANGE;
   list.items.replace(at, latin1(words[3]!));
   save(keyspace, words[1]!, list, 'lset');
-  return OK;
+  return to.ok();
 }
 
-function insert(words: Command, keyspace: Keyspace): Uint8Array {
+function insert(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const offset = choiceIn(words[2]!, ['before', 'after']);
   const list = findCollection(keyspace, words[1]!, 'list');
-  if (list === undefined) return integerReply(0);
+  if (list === undefined) return to.integer(0);
   let pivot: number | undefined;
   for (const rank of ranksOf(list.items, words[3]!, { rank: 1, count: 1, length: 0 })) pivot = rank;
-  if (pivot === undefined) return integerReply(-1);
+  if (pivot === undefined) return to.integer(-1);
   list.items.insertAt(pivot + offset, latin1(words[4]!));
   save(keyspace, words[1]!, list, 'linsert');
-  return integerReply(list.items.size);
+  return to.integer(list.items.size);
 }
 
-function trim(words: Command, keyspace: Keyspace): Uint8Array {
+function trim(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const start = integerIn(words[2]!);
   const stop = integerIn(words[3]!);
   const list = findCollection(keyspace, words[1]!, 'list');
-  if (list === undefined) return OK;
+  if (list === undefined) return to.ok();
   const { size } = list.items;
   const { first, count } = rankRange(start, stop, size);
   if (count > 0) {
@@ -154,13 +152,13 @@ function trim(words: Command, keyspace: Keyspace): Uint8Array {
   }
   // If all go, the store frees the pages later.
   save(keyspace, words[1]!, count > 0 ? list : newCollection(keyspace, 'list'), 'ltrim');
-  return OK;
+  return to.ok();
 }
 
-function removeEqual(words: Command, keyspace: Keyspace): Uint8Array {
+function removeEqual(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const most = integerIn(words[2]!);
   const list = findCollection(keyspace, words[1]!, 'list');
-  if (list === undefined) return integerReply(0);
+  if (list === undefined) return to.integer(0);
   const { items } = list;
   const { size } = items;
   let [low, high] = [0, size - 1];
@@ -177,5 +175,5 @@ function removeEqual(words: Command, keyspace: Keyspace): Uint8Array {
   if (most !== 0 && low === high) items.removeAt(low, 1);
   else items.removeAt(low, high - low + 1, (_key, value) => value === element);
   if (items.size < size) save(keyspace, words[1]!, list, 'lrem');
-  return integerReply(size - items.size);
+  return to.integer(size - items.size);
 }

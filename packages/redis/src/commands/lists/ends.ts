@@ -1,10 +1,10 @@
 import { latin1 } from '@dle/common/internal';
-import type { Command, Protocol } from '../../backend.js';
+import type { Command } from '../../backend.js';
 import type { Collection } from '../../collections/collection.js';
 import type { Keyspace } from '../../keyspace.js';
 import { wrongArity } from '../../protocol/errors.js';
-import { integerReply, nullArrayReply, nullReply } from '../../protocol/replies.js';
-import { bulkText, replyOf } from '../../protocol/reply-list.js';
+import type { Receiver, Replied } from '../../protocol/receiver.js';
+import { REPLIED } from '../../protocol/receiver.js';
 import { findCollection, openCollection, save } from '../access.js';
 import {
   blocking,
@@ -16,7 +16,8 @@ import {
   timeoutIn,
 } from '../arguments.js';
 import { type KeyCommand, NO_KEYS, ONE_KEY, TWO_KEYS, type Wait, write } from '../command.js';
-import { itemSlices, wholeReply } from '../slices.js';
+import { giveAtOnce, itemSlices } from '../slices.js';
+import { giveElement } from './elements.js';
 
 /** An end of a list is its position in these tables. */
 const SIDES = ['left', 'right'];
@@ -41,12 +42,12 @@ export const END_COMMANDS: readonly KeyCommand[] = [
   blocking(write('brpop', -3, [1, -2, 1], popFirst(RIGHT)), (words) =>
     waitToPop(keysAndTimeoutIn(words)),
   ),
-  write('lmpop', -4, NO_KEYS, (words, keyspace, protocol) =>
-    popSeveral(multiPopIn(words, 1, SIDES), keyspace, protocol),
+  write('lmpop', -4, NO_KEYS, (words, keyspace, to) =>
+    popSeveral(multiPopIn(words, 1, SIDES), keyspace, to),
   ),
   blocking(
-    write('blmpop', -5, NO_KEYS, (words, keyspace, protocol) =>
-      popSeveral(blockingMultiPopIn(words), keyspace, protocol),
+    write('blmpop', -5, NO_KEYS, (words, keyspace, to) =>
+      popSeveral(blockingMultiPopIn(words), keyspace, to),
     ),
     (words) => waitToPop(blockingMultiPopIn(words)),
   ),
@@ -66,79 +67,75 @@ function popOne({ items }: Collection, side: number): string {
   return value;
 }
 
-/** Saves the list, and replies with `head` and the array of the elements. */
+/** Saves the list, and gives the array of the elements. */
 function popCount(
   keyspace: Keyspace,
   key: Uint8Array,
   list: Collection,
   side: number,
   most: number,
-  head: string,
-): Uint8Array {
+  to: Receiver,
+): Replied {
   const { items } = list;
   const count = Math.min(most, items.size);
   const at = side === LEFT ? items.first() : items.last();
-  const slices = itemSlices(`${head}*${count}\r\n`, at, count, side === RIGHT, elementText);
-  const reply = wholeReply(slices);
+  to.array(count);
+  giveAtOnce(itemSlices(to, at, count, side === RIGHT, giveElement));
   items.removeAt(side === LEFT ? 0 : items.size - count, count);
   if (count > 0) save(keyspace, key, list, POPS[side]);
-  return reply;
-}
-
-function elementText(_key: string, element: string): string {
-  return bulkText(element);
+  return REPLIED;
 }
 
 function push(side: number, listOf: typeof findCollection): Run {
-  return (words, keyspace) => {
+  return (words, keyspace, to) => {
     const list = listOf(keyspace, words[1]!, 'list');
-    if (list === undefined) return integerReply(0);
+    if (list === undefined) return to.integer(0);
     if (words.length === 3) pushOne(list, side, latin1(words[2]!));
     else list.items.push(words.slice(2).map(latin1), side === LEFT);
     save(keyspace, words[1]!, list, PUSHES[side]);
-    return integerReply(list.items.size);
+    return to.integer(list.items.size);
   };
 }
 
 function pop(side: number): Run {
-  return (words, keyspace, protocol) => {
-    if (words.length > 3) return wrongArity(POPS[side]!);
+  return (words, keyspace, to) => {
+    if (words.length > 3) throw wrongArity(POPS[side]!);
     const key = words[1]!;
     const count = words[2] && countIn(words[2]);
     const list = findCollection(keyspace, key, 'list');
-    if (list === undefined) return (count === undefined ? nullReply : nullArrayReply)(protocol);
-    if (count !== undefined) return popCount(keyspace, key, list, side, count, '');
+    if (list === undefined) return count === undefined ? to.null() : to.nullArray();
+    if (count !== undefined) return popCount(keyspace, key, list, side, count, to);
     const element = popOne(list, side);
     save(keyspace, key, list, POPS[side]);
-    return replyOf(bulkText(element));
+    return to.text(element);
   };
 }
 
 /** Pops from the first of several keys that exists. */
 function popFirst(side: number): Run {
-  return (words, keyspace, protocol) => {
+  return (words, keyspace, to) => {
     for (const key of keysAndTimeoutIn(words).keys) {
       const list = findCollection(keyspace, key, 'list');
       if (list === undefined) continue;
       const element = popOne(list, side);
       save(keyspace, key, list, POPS[side]);
-      return replyOf(`*2\r\n${bulkText(latin1(key))}${bulkText(element)}`);
+      to.array(2);
+      to.bytes(key);
+      return to.text(element);
     }
-    return nullArrayReply(protocol);
+    return to.nullArray();
   };
 }
 
-function popSeveral(
-  { keys, side, count }: MultiPop,
-  keyspace: Keyspace,
-  protocol: Protocol,
-): Uint8Array {
+function popSeveral({ keys, side, count }: MultiPop, keyspace: Keyspace, to: Receiver): Replied {
   for (const key of keys) {
     const list = findCollection(keyspace, key, 'list');
     if (list === undefined) continue;
-    return popCount(keyspace, key, list, side, count, `*2\r\n${bulkText(latin1(key))}`);
+    to.array(2);
+    to.bytes(key);
+    return popCount(keyspace, key, list, side, count, to);
   }
-  return nullArrayReply(protocol);
+  return to.nullArray();
 }
 
 function blockingMultiPopIn(words: Command): MultiPop & { readonly timeoutMs: number } {
@@ -152,16 +149,16 @@ function sidesIn(words: Command): readonly [from: number, to: number] {
     : [choiceIn(words[3]!, SIDES), choiceIn(words[4]!, SIDES)];
 }
 
-function move(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
-  const [from, to] = sidesIn(words);
+function move(words: Command, keyspace: Keyspace, to: Receiver): Replied {
+  const [fromSide, toSide] = sidesIn(words);
   const source = findCollection(keyspace, words[1]!, 'list');
-  if (source === undefined) return nullReply(protocol);
+  if (source === undefined) return to.null();
   const target = openCollection(keyspace, words[2]!, 'list');
-  const element = popOne(source, from);
-  pushOne(target, to, element);
-  save(keyspace, words[2]!, target, PUSHES[to]);
-  save(keyspace, words[1]!, source, POPS[from]);
-  return replyOf(bulkText(element));
+  const element = popOne(source, fromSide);
+  pushOne(target, toSide, element);
+  save(keyspace, words[2]!, target, PUSHES[toSide]);
+  save(keyspace, words[1]!, source, POPS[fromSide]);
+  return to.text(element);
 }
 
 function waitToPop({ keys, timeoutMs }: Pick<Wait, 'keys' | 'timeoutMs'>): Wait {
@@ -173,9 +170,9 @@ function blockingMove(name: string, arity: number): KeyCommand {
     sidesIn(words);
     return { keys: [words[1]!], type: 'list', timeoutMs: timeoutIn(words.at(-1)!) };
   };
-  const run: Run = (words, keyspace, protocol) => {
+  const run: Run = (words, keyspace, to) => {
     waitIn(words);
-    return move(words, keyspace, protocol);
+    return move(words, keyspace, to);
   };
   return blocking(write(name, arity, TWO_KEYS, run), waitIn);
 }

@@ -1,7 +1,6 @@
 import { CODES } from '../../rdb/format.js';
 import { idText, int64Text, lengthText, nodeText, stringText } from '../../rdb/output.js';
 import { thresholds } from '../../thresholds.js';
-import type { Slices } from '../slices.js';
 import { unpackFields } from '../streams/entries.js';
 import { Group } from '../streams/group.js';
 import { type Id, MIN_ID } from '../streams/ids.js';
@@ -12,7 +11,7 @@ const NODE_ENTRIES = 100;
 const NODE_BYTES = 4_096;
 
 /** Yields the code and the value. `isForRedis6`: leaves out the counters that Redis 6 lacks. */
-export function* streamSlices(stream: Stream, isForRedis6: boolean): Slices {
+export function* streamSlices(stream: Stream, isForRedis6: boolean): Generator<string> {
   const code = isForRedis6 ? CODES.stream : oldestCodeOf(stream);
   yield String.fromCharCode(code);
   let nodes = 0;

@@ -1,21 +1,20 @@
 import { latin1 } from '@dle/common/internal';
-import type { Command, Protocol } from '../../backend.js';
+import type { Command } from '../../backend.js';
 import type { Collection } from '../../collections/collection.js';
 import type { Keyspace, StoredString } from '../../keyspace.js';
-import { wrongArity } from '../../protocol/errors.js';
-import { nullReply } from '../../protocol/replies.js';
-import { replyOf } from '../../protocol/reply-list.js';
+import { type Refusal, wrongArity } from '../../protocol/errors.js';
+import type { Receiver } from '../../protocol/receiver.js';
+import { REPLIED } from '../../protocol/receiver.js';
 import { isWord } from '../../protocol/words.js';
 import { Checksum } from '../../rdb/checksum.js';
 import { CODES } from '../../rdb/format.js';
 import { doubleText, lengthText, stringText } from '../../rdb/output.js';
 import type { Content } from '../../strings/content.js';
 import { thresholds } from '../../thresholds.js';
-import { Refusal } from '../access.js';
 import { type KeyCommand, ONE_KEY } from '../command.js';
 import { isListpack, itemsInOrder } from '../compact.js';
 import { memberOf } from '../sets/member-keys.js';
-import { type ItemText, itemSlices, type Slices, sliced } from '../slices.js';
+import { type Slices, sliced } from '../slices.js';
 import { memberIn, scoreIn } from '../sorted-sets/members.js';
 import { Stream } from '../streams/stream.js';
 import { contentOf } from '../string-content.js';
@@ -34,6 +33,8 @@ const VERSIONS: Readonly<Record<number, number>> = {
   [CODES.streamWithActivity]: 11,
 };
 
+type ItemText = (key: string, value: string) => string;
+
 const ITEM_TEXTS: Readonly<Record<'list' | 'set' | 'zset' | 'hash', ItemText>> = {
   list: (_key, value) => stringText(value),
   set: (key) => stringText(memberOf(key)),
@@ -46,41 +47,40 @@ export const DUMP_COMMAND: KeyCommand = {
   checkSubcommand: refusalOf,
 };
 
-function refusalOf(words: Command): Uint8Array | undefined {
+function refusalOf(words: Command): Refusal | undefined {
   const isRight = words.length === 2 || (words.length === 3 && isWord(words[2]!, 'redis6'));
   return isRight ? undefined : wrongArity('dump');
 }
 
 /** The reply begins with its length, so a large value is read twice. */
-function* dump(words: Command, keyspace: Keyspace, protocol: Protocol): Slices {
+function* dump(words: Command, keyspace: Keyspace, to: Receiver): Slices {
   const refusal = refusalOf(words);
-  if (refusal !== undefined) throw new Refusal(refusal);
+  if (refusal !== undefined) throw refusal;
   const stored = keyspace.get(words[1]!);
-  if (stored === undefined) return yield latin1(nullReply(protocol));
-  const slices = (): Slices => valueSlices(stored, keyspace, words);
+  if (stored === undefined) return to.null();
+  const slices = (): Iterable<string> => valueSlices(stored, keyspace, words);
   let kept = '';
   let length = 0;
   for (const slice of slices()) {
     length += slice.length;
     if (length <= thresholds.keptSearchBytes) kept += slice;
-    if (length > thresholds.sliceBytes) yield '';
+    if (length > thresholds.sliceBytes) yield;
   }
   const checksum = new Checksum();
-  let text = `$${length + FOOTER_BYTES}\r\n`;
+  to.beginText(length + FOOTER_BYTES);
   for (const slice of length <= thresholds.keptSearchBytes ? [kept] : slices()) {
     keyspace.spend?.(CHECKSUM_WORK * slice.length);
-    checksum.add(replyOf(slice));
-    text += slice;
-    if (length <= thresholds.keptSearchBytes) break;
-    yield text;
-    text = '';
+    checksum.add(Buffer.from(slice, 'latin1'));
+    if (slice !== '') to.piece(slice);
+    if (length > thresholds.keptSearchBytes) yield;
   }
   const version = String.fromCharCode(VERSIONS[kept.charCodeAt(0)] ?? 6, 0);
-  yield `${text}${version}${latin1(checksum.add(replyOf(version)).bytes)}\r\n`;
+  to.piece(version + latin1(checksum.add(Buffer.from(version, 'latin1')).bytes));
+  return REPLIED;
 }
 
 /** Yields the code and the value, in the oldest encoding that holds all of it. */
-function valueSlices(stored: StoredString, keyspace: Keyspace, words: Command): Slices {
+function valueSlices(stored: StoredString, keyspace: Keyspace, words: Command): Iterable<string> {
   const { collection } = stored;
   if (collection === undefined) return stringSlices(contentOf(stored));
   const { type } = collection;
@@ -88,18 +88,26 @@ function valueSlices(stored: StoredString, keyspace: Keyspace, words: Command): 
   return streamSlices(new Stream(keyspace, words[1]!, collection), words.length === 3);
 }
 
-function* stringSlices(content: Content): Slices {
+function* stringSlices(content: Content): Generator<string> {
   yield String.fromCharCode(CODES.string) + lengthText(content.length);
   for (let at = 0; at < content.length; at += thresholds.sliceBytes) {
     yield latin1(content.read(at, Math.min(at + thresholds.sliceBytes, content.length)));
   }
 }
 
-function* memberSlices(collection: Collection, code: number, textOf: ItemText): Slices {
+function* memberSlices(collection: Collection, code: number, textOf: ItemText): Generator<string> {
   const { items } = collection;
   yield String.fromCharCode(code) + lengthText(items.size);
-  if (!isListpack(collection))
-    return yield* itemSlices('', items.first(), items.size, false, textOf);
-  const { keys, values } = itemsInOrder(collection);
-  yield keys.map((key, at) => textOf(key, values[at]!)).join('');
+  if (isListpack(collection)) {
+    const { keys, values } = itemsInOrder(collection);
+    return yield keys.map((key, at) => textOf(key, values[at]!)).join('');
+  }
+  let text = '';
+  for (const at = items.first(); at.isItem; at.next()) {
+    text += textOf(at.key, at.value);
+    if (text.length < thresholds.sliceBytes) continue;
+    yield text;
+    text = '';
+  }
+  yield text;
 }

@@ -2,14 +2,15 @@ import { EMPTY_BYTES, equalBytes } from '@dle/common';
 import type { Command } from '../../backend.js';
 import type { Collection } from '../../collections/collection.js';
 import type { Keyspace, StoredString } from '../../keyspace.js';
-import { errorMessage, OK } from '../../protocol/replies.js';
+import { BAD_SYNTAX, Refusal, refusal } from '../../protocol/errors.js';
+import type { Receiver, Replied } from '../../protocol/receiver.js';
 import { isWord } from '../../protocol/words.js';
 import { Checksum } from '../../rdb/checksum.js';
 import { badData, RdbError } from '../../rdb/format.js';
 import { Input } from '../../rdb/input.js';
 import { encodingOf, type Visitor } from '../../rdb/read-value.js';
 import { newCollection, putStored } from '../access.js';
-import { BAD_SYNTAX, integerIn, refusal } from '../arguments.js';
+import { integerIn } from '../arguments.js';
 import { type KeyCommand, ONE_KEY, write } from '../command.js';
 import { INTSET_MEMBERS, LISTPACK_FIELDS, makeListpack, makeTable } from '../compact.js';
 import { expiryOf, MILLISECONDS, UNIX_MILLISECONDS } from '../expiry.js';
@@ -26,7 +27,7 @@ const MAX_VERSION = 89;
 /** The work of reading a member, without its bytes. See `Keyspace.spend`. */
 const MEMBER_WORK = 200;
 
-const BUSY = errorMessage('BUSYKEY Target key name already exists.');
+const BUSY = new Refusal('BUSYKEY Target key name already exists.');
 const BAD_TTL = refusal('Invalid TTL value, must be >= 0');
 const BAD_IDLE_TIME = refusal('Invalid IDLETIME value, must be >= 0');
 const BAD_FREQUENCY = refusal('Invalid FREQ value, must be >= 0 and <= 255');
@@ -38,15 +39,14 @@ type Value = Pick<StoredString, 'value' | 'collection'>;
 
 export const RESTORE_COMMAND: KeyCommand = write('restore', -4, ONE_KEY, restore);
 
-function restore(words: Command, keyspace: Keyspace): Uint8Array {
+function restore(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const key = words[1]!;
   const { replaces, isAbsolute } = optionsIn(words);
-  if (!replaces && keyspace.get(key) !== undefined) return BUSY;
+  if (!replaces && keyspace.get(key) !== undefined) throw BUSY;
   const ttl = integerIn(words[2]!);
   if (ttl < 0) throw BAD_TTL;
   const unit = isAbsolute ? UNIX_MILLISECONDS : MILLISECONDS;
   const expiresAt = ttl === 0 ? undefined : expiryOf(words[2]!, unit, keyspace.now, 'restore');
-  if (expiresAt instanceof Uint8Array) return expiresAt;
   let value: Value;
   try {
     value = valueIn(words[3]!, keyspace);
@@ -58,7 +58,7 @@ function restore(words: Command, keyspace: Keyspace): Uint8Array {
     putStored(keyspace, key, value, expiresAt);
     keyspace.event('restore', key);
   } else if (wasThere) keyspace.event('del', key);
-  return OK;
+  return to.ok();
 }
 
 /** `IDLETIME` and `FREQ` are for eviction, so they are only checked. They exclude each other. */

@@ -1,15 +1,15 @@
-import type { Command, Protocol } from '../../backend.js';
+import type { Command } from '../../backend.js';
 import type { Collection } from '../../collections/collection.js';
 import { Merge } from '../../collections/merge.js';
 import type { Keyspace } from '../../keyspace.js';
-import { integerReply } from '../../protocol/replies.js';
-import { bulkText } from '../../protocol/reply-list.js';
+import { BAD_SYNTAX, refusal } from '../../protocol/errors.js';
+import type { Receiver, Replied } from '../../protocol/receiver.js';
 import { isWord } from '../../protocol/words.js';
 import { findCollection, newCollection, save } from '../access.js';
-import { BAD_SYNTAX, countIn, keyCountIn, refusal } from '../arguments.js';
+import { countIn, keyCountIn } from '../arguments.js';
 import { ALL_KEYS, type KeyCommand, NO_KEYS, ONE_KEY, read, write } from '../command.js';
 import { isListpack, itemsInOrder, LISTPACK_MEMBERS, makeListpack } from '../compact.js';
-import { foundSlices, itemSlices, type Slices, sliced } from '../slices.js';
+import { foundSlices, itemSlices, NO_SLICES, type Slices, sliced } from '../slices.js';
 import { isInt64Key, memberOf } from './member-keys.js';
 import { addMember } from './set.js';
 
@@ -124,29 +124,28 @@ function keysOf(result: Keys | Ordered): Keys {
   return result instanceof Ordered ? result.keys : result;
 }
 
-function memberText(key: string): string {
-  return bulkText(memberOf(key));
+function giveMember(to: Receiver, key: string): Replied {
+  return to.text(memberOf(key));
 }
 
-function listMembers(words: Command, keyspace: Keyspace, protocol: Protocol): Slices {
+function listMembers(words: Command, keyspace: Keyspace, to: Receiver): Slices {
   const set = findCollection(keyspace, words[1]!, 'set');
-  let text = `${protocol === 2 ? '*' : '~'}${set?.items.size ?? 0}\r\n`;
-  if (set === undefined) return [text];
-  if (!isListpack(set))
-    return itemSlices(text, set.items.first(), set.items.size, false, memberText);
-  for (const key of itemsInOrder(set).keys) text += memberText(key);
-  return [text];
+  to.set(set?.items.size ?? 0);
+  if (set === undefined) return NO_SLICES;
+  if (!isListpack(set)) return itemSlices(to, set.items.first(), set.items.size, false, giveMember);
+  for (const key of itemsInOrder(set).keys) giveMember(to, key);
+  return NO_SLICES;
 }
 
 function listing(name: string, operation: Operation): KeyCommand {
-  return sliced(name, -2, ALL_KEYS, (words, keyspace, protocol) => {
+  return sliced(name, -2, ALL_KEYS, (words, keyspace, to) => {
     const sets = setsOf(words.slice(1), keyspace);
-    return foundSlices(protocol === 2 ? '*' : '~', () => keysOf(operation(sets)), memberText);
+    return foundSlices(to, 'set', () => keysOf(operation(sets)), giveMember);
   });
 }
 
 function storing(name: string, operation: Operation): KeyCommand {
-  return write(name, -3, ALL_KEYS, (words, keyspace) => {
+  return write(name, -3, ALL_KEYS, (words, keyspace, to) => {
     const found = operation(setsOf(words.slice(2), keyspace));
     const result = newCollection(keyspace, 'set');
     if (found instanceof Ordered) {
@@ -159,11 +158,11 @@ function storing(name: string, operation: Operation): KeyCommand {
     }
     const { size } = result.items;
     save(keyspace, words[1]!, result, size > 0 ? name : undefined);
-    return integerReply(size);
+    return to.integer(size);
   });
 }
 
-function countCommon(words: Command, keyspace: Keyspace): Uint8Array {
+function countCommon(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const end = 2 + keyCountIn(words[1]!);
   if (end > words.length) throw TOO_FEW_KEYS;
   let limit = 0;
@@ -175,5 +174,5 @@ function countCommon(words: Command, keyspace: Keyspace): Uint8Array {
   for (const key of keysOf(intersection(setsOf(words.slice(2, end), keyspace)))) {
     if (key !== undefined && ++count === limit) break;
   }
-  return integerReply(count);
+  return to.integer(count);
 }

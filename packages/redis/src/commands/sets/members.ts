@@ -1,9 +1,9 @@
-import type { Command, Protocol } from '../../backend.js';
+import type { Command } from '../../backend.js';
 import type { Collection } from '../../collections/collection.js';
 import type { Keyspace } from '../../keyspace.js';
-import { SYNTAX_ERROR } from '../../protocol/errors.js';
-import { integerReply, nullReply } from '../../protocol/replies.js';
-import { bulkText, ReplyList, replyOf } from '../../protocol/reply-list.js';
+import { BAD_SYNTAX } from '../../protocol/errors.js';
+import type { Receiver, Replied } from '../../protocol/receiver.js';
+import { giveArray, REPLIED } from '../../protocol/receiver.js';
 import { findCollection, newCollection, openCollection, random, save } from '../access.js';
 import { countIn, signedCountIn } from '../arguments.js';
 import { type KeyCommand, ONE_KEY, read, TWO_KEYS, write } from '../command.js';
@@ -23,19 +23,19 @@ const SCANNED: Scanned = {
 
 /** Commands on the members of one set. */
 export const SET_MEMBER_COMMANDS: readonly KeyCommand[] = [
-  write('sadd', -3, ONE_KEY, add),
-  write('srem', -3, ONE_KEY, remove),
+  write('sadd', -3, ONE_KEY, (words, keyspace, to) => to.integer(add(words, keyspace))),
+  write('srem', -3, ONE_KEY, (words, keyspace, to) => to.integer(remove(words, keyspace))),
   write('smove', 4, TWO_KEYS, move),
   write('spop', -2, ONE_KEY, pop),
-  read('scard', 2, ONE_KEY, (words, keyspace) =>
-    integerReply(findCollection(keyspace, words[1]!, 'set')?.items.size ?? 0),
+  read('scard', 2, ONE_KEY, (words, keyspace, to) =>
+    to.integer(findCollection(keyspace, words[1]!, 'set')?.items.size ?? 0),
   ),
-  read('sismember', 3, ONE_KEY, (words, keyspace) =>
-    integerReply(countOf(findCollection(keyspace, words[1]!, 'set'), words[2]!)),
+  read('sismember', 3, ONE_KEY, (words, keyspace, to) =>
+    to.integer(countOf(findCollection(keyspace, words[1]!, 'set'), words[2]!)),
   ),
   read('smismember', -3, ONE_KEY, areMembers),
   read('srandmember', -2, ONE_KEY, pick),
-  read('sscan', -3, ONE_KEY, (words, keyspace) => scanMembers(words, keyspace, SCANNED)),
+  read('sscan', -3, ONE_KEY, (words, keyspace, to) => scanMembers(words, keyspace, to, SCANNED)),
 ];
 
 /** Returns 1 for a member, and otherwise 0. */
@@ -43,14 +43,15 @@ function countOf(set: Collection | undefined, word: Uint8Array): number {
   return set?.items.get(keyOf(word)) === undefined ? 0 : 1;
 }
 
-function areMembers(words: Command, keyspace: Keyspace): Uint8Array {
+function areMembers(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const set = findCollection(keyspace, words[1]!, 'set');
-  const reply = new ReplyList();
-  for (let at = 2; at < words.length; at++) reply.addEncoded(`:${countOf(set, words[at]!)}\r\n`);
-  return replyOf(reply.array());
+  to.array(words.length - 2);
+  for (let at = 2; at < words.length; at++) to.integer(countOf(set, words[at]!));
+  return REPLIED;
 }
 
-function add(words: Command, keyspace: Keyspace): Uint8Array {
+/** Returns the number of new members. */
+function add(words: Command, keyspace: Keyspace): number {
   const set = openCollection(keyspace, words[1]!, 'set');
   const { items } = set;
   const before = items.size;
@@ -60,71 +61,72 @@ function add(words: Command, keyspace: Keyspace): Uint8Array {
   }
   if (at < words.length) updateAll(items, words.slice(at).map(keyOf), () => '');
   if (items.size > before) save(keyspace, words[1]!, set, 'sadd');
-  return integerReply(items.size - before);
+  return items.size - before;
 }
 
-function remove(words: Command, keyspace: Keyspace): Uint8Array {
+/** Returns the number of removed members. */
+function remove(words: Command, keyspace: Keyspace): number {
   const set = findCollection(keyspace, words[1]!, 'set');
-  if (set === undefined) return integerReply(0);
+  if (set === undefined) return 0;
   const { items } = set;
   const before = items.size;
   deleteAll(items, words.slice(2).map(keyOf));
   if (items.size < before) save(keyspace, words[1]!, set, 'srem');
-  return integerReply(before - items.size);
+  return before - items.size;
 }
 
-function move(words: Command, keyspace: Keyspace): Uint8Array {
+function move(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const source = findCollection(keyspace, words[1]!, 'set');
-  if (source === undefined) return integerReply(0);
+  if (source === undefined) return to.integer(0);
   const target = findCollection(keyspace, words[2]!, 'set');
   const count = countOf(source, words[3]!);
-  if (count === 0 || target === source) return integerReply(count);
+  if (count === 0 || target === source) return to.integer(count);
   remove([words[0]!, words[1]!, words[3]!], keyspace);
   add([words[0]!, words[2]!, words[3]!], keyspace);
-  return integerReply(1);
+  return to.integer(1);
 }
 
-function pick(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
-  if (words.length > 3) return SYNTAX_ERROR;
+function pick(words: Command, keyspace: Keyspace, to: Receiver): Replied {
+  if (words.length > 3) throw BAD_SYNTAX;
   const count = words[2] && signedCountIn(words[2]);
   const set = findCollection(keyspace, words[1]!, 'set');
   if (count === undefined) {
     const at = set?.items.pick(() => random(keyspace));
-    return at === undefined ? nullReply(protocol) : replyOf(bulkText(memberOf(at.key)));
+    return at === undefined ? to.null() : to.text(memberOf(at.key));
   }
-  const reply = new ReplyList();
-  if (set !== undefined) visitRandom(set, count, keyspace, (key) => reply.add(memberOf(key)));
-  return replyOf(reply.array());
+  const list = to.newList();
+  if (set !== undefined) visitRandom(set, count, keyspace, (key) => list.text(memberOf(key)));
+  return giveArray(to, list);
 }
 
-function pop(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
-  if (words.length > 3) return SYNTAX_ERROR;
-  if (words.length === 3) return replyOf(popSeveral(words, keyspace).set(protocol));
+function pop(words: Command, keyspace: Keyspace, to: Receiver): Replied {
+  if (words.length > 3) throw BAD_SYNTAX;
+  if (words.length === 3) return popSeveral(words, keyspace, to);
   const set = findCollection(keyspace, words[1]!, 'set');
-  if (set === undefined) return nullReply(protocol);
+  if (set === undefined) return to.null();
   const { key } = set.items.pick(() => random(keyspace));
   set.items.delete(key);
   save(keyspace, words[1]!, set, 'spop');
-  return replyOf(bulkText(memberOf(key)));
+  return to.text(memberOf(key));
 }
 
-function popSeveral(words: Command, keyspace: Keyspace): ReplyList {
+function popSeveral(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const count = countIn(words[2]!);
   const set = findCollection(keyspace, words[1]!, 'set');
-  const reply = new ReplyList();
-  if (set === undefined || count === 0) return reply;
+  if (set === undefined || count === 0) return to.set(0);
   const { items } = set;
+  to.set(Math.min(count, items.size));
   // If all go, the store frees the pages later.
   const isAll = count >= items.size;
   // Redis copies them into a new set first.
   const isRebuilt = isAll && isListpack(set);
   const keys: string[] = [];
   visitRandom(set, count, keyspace, (key) => {
-    if (!isRebuilt) reply.add(memberOf(key));
+    if (!isRebuilt) to.text(memberOf(key));
     if (!isAll || isRebuilt) keys.push(key);
   });
-  if (isRebuilt) for (const key of asAdded(keys)) reply.add(memberOf(key));
+  if (isRebuilt) for (const key of asAdded(keys)) to.text(memberOf(key));
   else deleteAll(items, keys);
   save(keyspace, words[1]!, isAll ? newCollection(keyspace, 'set') : set, 'spop');
-  return reply;
+  return REPLIED;
 }

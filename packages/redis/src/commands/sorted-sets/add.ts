@@ -1,42 +1,38 @@
 import { latin1 } from '@dle/common/internal';
-import type { Command, Protocol } from '../../backend.js';
+import type { Command } from '../../backend.js';
 import type { Keyspace } from '../../keyspace.js';
-import { NOT_A_FLOAT, SYNTAX_ERROR } from '../../protocol/errors.js';
-import { errorMessage, integerReply, nullReply } from '../../protocol/replies.js';
-import { replyOf } from '../../protocol/reply-list.js';
+import { BAD_FLOAT, BAD_SYNTAX, refusal } from '../../protocol/errors.js';
+import type { Receiver, Replied } from '../../protocol/receiver.js';
 import { isWord } from '../../protocol/words.js';
 import { openCollection, save } from '../access.js';
 import { type KeyCommand, ONE_KEY, write } from '../command.js';
 import { MANY_MEMBERS } from '../ordering.js';
 import { changeMembers, putMember, scoreIn } from './members.js';
-import { parseScore, scoreText } from './scores.js';
+import { giveScore, parseScore } from './scores.js';
 
-const NX_AND_XX = errorMessage('ERR XX and NX options at the same time are not compatible');
-const TWO_CONDITIONS = errorMessage(
-  'ERR GT, LT, and/or NX options at the same time are not compatible',
-);
-const MANY_INCREMENTS = errorMessage('ERR INCR option supports a single increment-element pair');
-const NO_NUMBER = errorMessage('ERR resulting score is not a number (NaN)');
+const NX_AND_XX = refusal('XX and NX options at the same time are not compatible');
+const TWO_CONDITIONS = refusal('GT, LT, and/or NX options at the same time are not compatible');
+const MANY_INCREMENTS = refusal('INCR option supports a single increment-element pair');
+const NO_NUMBER = refusal('resulting score is not a number (NaN)');
 
 const FLAGS = ['nx', 'xx', 'gt', 'lt', 'ch', 'incr'] as const;
 type Flags = Record<'nx' | 'xx' | 'gt' | 'lt' | 'ch' | 'incr', boolean>;
 
 export const ADD_COMMANDS: readonly KeyCommand[] = [
-  write('zadd', -4, ONE_KEY, (words, keyspace, protocol) => add(words, keyspace, protocol, false)),
-  write('zincrby', 4, ONE_KEY, (words, keyspace, protocol) => add(words, keyspace, protocol, true)),
+  write('zadd', -4, ONE_KEY, (words, keyspace, to) => add(words, keyspace, to, false)),
+  write('zincrby', 4, ONE_KEY, (words, keyspace, to) => add(words, keyspace, to, true)),
 ];
 
-function add(words: Command, keyspace: Keyspace, protocol: Protocol, incr: boolean): Uint8Array {
+function add(words: Command, keyspace: Keyspace, to: Receiver, incr: boolean): Replied {
   const flags = noFlags();
   flags.incr = incr;
   let first = 2;
   while (first < words.length && readFlag(words[first]!, flags, FLAGS)) first++;
-  const conflict = findConflict(flags, words.length - first);
-  if (conflict !== undefined) return conflict;
+  checkFlags(flags, words.length - first);
   const scores: number[] = [];
   for (let at = first; at < words.length; at += 2) scores.push(parseScore(words[at]!));
-  if (scores.includes(Number.NaN)) return NOT_A_FLOAT;
-  return addMembers(words, 2, scores, flags, keyspace, protocol);
+  if (scores.includes(Number.NaN)) throw BAD_FLOAT;
+  return addMembers(words, 2, scores, flags, keyspace, to);
 }
 
 /** The words end with `width` words for each score, the last of which is its member. */
@@ -46,8 +42,8 @@ export function addMembers(
   scores: readonly number[],
   flags: Flags,
   keyspace: Keyspace,
-  protocol: Protocol,
-): Uint8Array {
+  to: Receiver,
+): Replied {
   const first = words.length - 1 - width * (scores.length - 1);
   const set = openCollection(keyspace, words[1]!, 'zset');
   const oldSize = set.items.size;
@@ -66,16 +62,16 @@ export function addMembers(
     const old = at.key === member ? scoreIn(at.value) : undefined;
     score = flags.incr && old !== undefined ? old + scores[pair]! : scores[pair]!;
     if (isRuledOut(flags, old, score)) {
-      if (flags.incr) return nullReply(protocol);
-    } else if (Number.isNaN(score)) return NO_NUMBER;
+      if (flags.incr) return to.null();
+    } else if (Number.isNaN(score)) throw NO_NUMBER;
     else if (score !== old) {
       putMember(set, at, member, score);
       changed++;
     }
   }
   if (changed > 0) save(keyspace, words[1]!, set, flags.incr ? 'zincr' : 'zadd');
-  if (flags.incr) return replyOf(scoreText(score, protocol));
-  return integerReply(flags.ch ? changed : set.items.size - oldSize);
+  if (flags.incr) return giveScore(to, score);
+  return to.integer(flags.ch ? changed : set.items.size - oldSize);
 }
 
 export function noFlags(): Flags {
@@ -89,12 +85,12 @@ export function readFlag(word: Uint8Array, flags: Flags, names: readonly (keyof 
   return flag !== undefined;
 }
 
-/** `count`: the number of words behind the flags. */
-function findConflict({ nx, xx, gt, lt, incr }: Flags, count: number): Uint8Array | undefined {
-  if (count === 0 || count % 2 === 1) return SYNTAX_ERROR;
-  if (nx && xx) return NX_AND_XX;
-  if ((gt && lt) || (nx && (gt || lt))) return TWO_CONDITIONS;
-  return incr && count > 2 ? MANY_INCREMENTS : undefined;
+/** `count`: the number of words behind the flags. @throws Refusal */
+function checkFlags({ nx, xx, gt, lt, incr }: Flags, count: number): void {
+  if (count === 0 || count % 2 === 1) throw BAD_SYNTAX;
+  if (nx && xx) throw NX_AND_XX;
+  if ((gt && lt) || (nx && (gt || lt))) throw TWO_CONDITIONS;
+  if (incr && count > 2) throw MANY_INCREMENTS;
 }
 
 function isRuledOut({ nx, xx, gt, lt }: Flags, old: number | undefined, score: number): boolean {

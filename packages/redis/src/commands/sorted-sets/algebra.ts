@@ -2,16 +2,16 @@ import type { Command } from '../../backend.js';
 import type { Collection } from '../../collections/collection.js';
 import { Merge } from '../../collections/merge.js';
 import type { Keyspace } from '../../keyspace.js';
-import { integerReply } from '../../protocol/replies.js';
-import { replyOf } from '../../protocol/reply-list.js';
+import { BAD_SYNTAX, refusal } from '../../protocol/errors.js';
+import { REPLIED } from '../../protocol/receiver.js';
 import { isWord } from '../../protocol/words.js';
 import { findCollection } from '../access.js';
-import { BAD_SYNTAX, choiceIn, countIn, integerIn, refusal } from '../arguments.js';
+import { choiceIn, countIn, integerIn } from '../arguments.js';
 import { type KeyCommand, NO_KEYS, read, write } from '../command.js';
 import { HeldTexts, orderOfNumbers } from '../ordering.js';
 import { lookupIn, membersOf } from './inputs.js';
 import { encodeScore, storeResult } from './members.js';
-import { layoutOf, ScoredList } from './scored-list.js';
+import { beginScored, giveScored, layoutOf } from './scored-list.js';
 import { parseScore } from './scores.js';
 
 /* Unions, intersections and differences. A plain set is an input whose scores are all 1. */
@@ -54,30 +54,31 @@ export const ALGEBRA_COMMANDS: readonly KeyCommand[] = [
   ...listingAndStoring('zunion', union, ['weights', 'aggregate']),
   ...listingAndStoring('zinter', intersection, ['weights', 'aggregate']),
   ...listingAndStoring('zdiff', difference, []),
-  read('zintercard', -3, NO_KEYS, (words, keyspace) => {
+  read('zintercard', -3, NO_KEYS, (words, keyspace, to) => {
     const request = requestIn(words, 1, keyspace, 'zintercard', ['limit']);
     let count = 0;
     intersection(request, () => ++count !== request.limit);
-    return integerReply(count);
+    return to.integer(count);
   }),
 ];
 
 function listingAndStoring(name: string, combine: Combine, options: Option[]): KeyCommand[] {
   const storing = `${name}store`;
   return [
-    read(name, -3, NO_KEYS, (words, keyspace, protocol) => {
+    read(name, -3, NO_KEYS, (words, keyspace, to) => {
       const request = requestIn(words, 1, keyspace, name, [...options, 'withscores']);
       const { members, scores } = collect(combine, request);
-      const reply = new ScoredList(layoutOf(request.withScores, protocol), protocol);
+      const layout = layoutOf(request.withScores, to);
+      beginScored(to, layout, members.length);
       for (const at of orderOfNumbers(scores, keyspace)) {
         keyspace.spend?.(MEMBER_WORK + members[at]!.length);
-        reply.addScored(members[at]!, scores[at]!);
+        giveScored(to, layout, members[at]!, scores[at]!);
       }
-      return replyOf(reply.array());
+      return REPLIED;
     }),
-    write(storing, -4, NO_KEYS, (words, keyspace) => {
+    write(storing, -4, NO_KEYS, (words, keyspace, to) => {
       const { members, scores } = collect(combine, requestIn(words, 2, keyspace, storing, options));
-      return storeResult(keyspace, words[1]!, storing, ({ items, index }) => {
+      const size = storeResult(keyspace, words[1]!, storing, ({ items, index }) => {
         index.build((builder) => {
           for (let at = 0; at < members.length; at++) {
             builder.add(members[at]!, encodeScore(scores[at]!));
@@ -89,6 +90,7 @@ function listingAndStoring(name: string, combine: Combine, options: Option[]): K
           }
         });
       });
+      return to.integer(size);
     }),
   ];
 }

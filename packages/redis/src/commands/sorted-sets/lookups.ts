@@ -1,21 +1,21 @@
 import { latin1 } from '@dle/common/internal';
-import type { Command, Protocol } from '../../backend.js';
+import type { Command } from '../../backend.js';
 import type { Collection } from '../../collections/collection.js';
 import type { Keyspace } from '../../keyspace.js';
 import { printDouble } from '../../protocol/doubles.js';
-import { wrongArity } from '../../protocol/errors.js';
-import { EMPTY_ARRAY, integerReply, nullArrayReply, nullReply } from '../../protocol/replies.js';
-import { bulkText, ReplyList, replyOf } from '../../protocol/reply-list.js';
+import { BAD_SYNTAX, refusal, wrongArity } from '../../protocol/errors.js';
+import type { Receiver, Replied } from '../../protocol/receiver.js';
+import { giveArray, REPLIED } from '../../protocol/receiver.js';
 import { isWord } from '../../protocol/words.js';
 import { findCollection, random } from '../access.js';
-import { BAD_SYNTAX, refusal, signedCountIn } from '../arguments.js';
+import { signedCountIn } from '../arguments.js';
 import { type KeyCommand, ONE_KEY, read } from '../command.js';
 import { type Items, itemsInOrder } from '../compact.js';
 import { type Scanned, scanMembers } from '../member-scan.js';
 import { visitRandom } from '../random-members.js';
 import { isSmallSortedSet, memberIn, scoreIn, scoreOf } from './members.js';
-import { layoutOf, ScoredList } from './scored-list.js';
-import { scoreText } from './scores.js';
+import { GIVE_ENTRY, layoutOf } from './scored-list.js';
+import { giveScore } from './scores.js';
 
 const TOO_MANY_PAIRS = refusal('value is out of range');
 
@@ -27,32 +27,31 @@ const SCANNED: Scanned = {
 
 /** Commands that read a sorted set by member. */
 export const LOOKUP_COMMANDS: readonly KeyCommand[] = [
-  read('zcard', 2, ONE_KEY, (words, keyspace) =>
-    integerReply(findCollection(keyspace, words[1]!, 'zset')?.items.size ?? 0),
+  read('zcard', 2, ONE_KEY, (words, keyspace, to) =>
+    to.integer(findCollection(keyspace, words[1]!, 'zset')?.items.size ?? 0),
   ),
-  read('zscore', 3, ONE_KEY, (words, keyspace, protocol) =>
-    replyOf(scoreOrNull(findCollection(keyspace, words[1]!, 'zset'), words[2]!, protocol)),
+  read('zscore', 3, ONE_KEY, (words, keyspace, to) =>
+    giveScoreOf(to, findCollection(keyspace, words[1]!, 'zset'), words[2]!),
   ),
   read('zmscore', -3, ONE_KEY, scores),
   ranking('zrank', false),
   ranking('zrevrank', true),
-  read('zrandmember', -2, ONE_KEY, (words, keyspace, protocol) =>
-    (words.length === 2 ? randomMember : randomMembers)(words, keyspace, protocol),
+  read('zrandmember', -2, ONE_KEY, (words, keyspace, to) =>
+    (words.length === 2 ? randomMember : randomMembers)(words, keyspace, to),
   ),
-  read('zscan', -3, ONE_KEY, (words, keyspace) => scanMembers(words, keyspace, SCANNED)),
+  read('zscan', -3, ONE_KEY, (words, keyspace, to) => scanMembers(words, keyspace, to, SCANNED)),
 ];
 
-function scores(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
+function scores(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const set = findCollection(keyspace, words[1]!, 'zset');
-  const reply = new ReplyList();
-  for (let at = 2; at < words.length; at++)
-    reply.addEncoded(scoreOrNull(set, words[at]!, protocol));
-  return replyOf(reply.array());
+  to.array(words.length - 2);
+  for (let at = 2; at < words.length; at++) giveScoreOf(to, set, words[at]!);
+  return REPLIED;
 }
 
-function scoreOrNull(set: Collection | undefined, member: Uint8Array, protocol: Protocol): string {
+function giveScoreOf(to: Receiver, set: Collection | undefined, member: Uint8Array): Replied {
   const score = scoreOf(set, latin1(member));
-  return score === undefined ? latin1(nullReply(protocol)) : scoreText(score, protocol);
+  return score === undefined ? to.null() : giveScore(to, score);
 }
 
 function smallItems(set: Collection): Items | undefined {
@@ -62,37 +61,40 @@ function smallItems(set: Collection): Items | undefined {
 }
 
 function ranking(name: string, isReversed: boolean): KeyCommand {
-  return read(name, -3, ONE_KEY, (words, keyspace, protocol) => {
-    if (words.length > 4) return wrongArity(name);
+  return read(name, -3, ONE_KEY, (words, keyspace, to) => {
+    if (words.length > 4) throw wrongArity(name);
     const withScore = words.length === 4;
     if (withScore && !isWord(words[3]!, 'withscore')) throw BAD_SYNTAX;
     const set = findCollection(keyspace, words[1]!, 'zset');
     const member = latin1(words[2]!);
     const score = set?.index.get(member);
     if (set === undefined || score === undefined) {
-      return (withScore ? nullArrayReply : nullReply)(protocol);
+      return withScore ? to.nullArray() : to.null();
     }
     const below = set.items.rankOf(score + member);
     const rank = isReversed ? set.items.size - 1 - below : below;
-    if (!withScore) return integerReply(rank);
-    return replyOf(`*2\r\n:${rank}\r\n${scoreText(scoreIn(score), protocol)}`);
+    if (!withScore) return to.integer(rank);
+    to.array(2);
+    to.integer(rank);
+    return giveScore(to, scoreIn(score));
   });
 }
 
-function randomMember(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
+function randomMember(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const set = findCollection(keyspace, words[1]!, 'zset');
-  if (set === undefined) return nullReply(protocol);
-  return replyOf(bulkText(memberIn(set.items.pick(() => random(keyspace)).key)));
+  if (set === undefined) return to.null();
+  return to.text(memberIn(set.items.pick(() => random(keyspace)).key));
 }
 
-function randomMembers(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
+function randomMembers(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const count = signedCountIn(words[2]!);
   const withScores = words.length > 3;
   if (words.length > 4 || (withScores && !isWord(words[3]!, 'withscores'))) throw BAD_SYNTAX;
   if (withScores && Math.abs(count) >= 2 ** 62) throw TOO_MANY_PAIRS;
   const set = findCollection(keyspace, words[1]!, 'zset');
-  if (set === undefined) return EMPTY_ARRAY;
-  const reply = new ScoredList(layoutOf(withScores, protocol), protocol);
-  visitRandom(set, count, keyspace, (entry) => reply.addEntry(entry));
-  return replyOf(reply.array());
+  if (set === undefined) return to.array(0);
+  const give = GIVE_ENTRY[layoutOf(withScores, to)];
+  const list = to.newList();
+  visitRandom(set, count, keyspace, (entry) => give(list, entry, ''));
+  return giveArray(to, list);
 }

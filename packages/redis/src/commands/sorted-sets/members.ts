@@ -1,7 +1,6 @@
 import type { Collection } from '../../collections/collection.js';
 import type { Cursor } from '../../collections/cursor.js';
 import type { Keyspace } from '../../keyspace.js';
-import { integerReply } from '../../protocol/replies.js';
 import { newCollection, save } from '../access.js';
 import { fitsListpack, LISTPACK_MEMBERS } from '../compact.js';
 import {
@@ -166,16 +165,16 @@ export function buildSortedSet(
   });
 }
 
-/** Replaces the key with a new set, or deletes it if the set is empty. Replies with the size. */
+/** Replaces the key with a new set, or deletes it if the set is empty. Returns the size. */
 export function storeResult(
   keyspace: Keyspace,
   key: Uint8Array,
   event: string,
   fill: (result: Collection) => void,
-): Uint8Array {
+): number {
   const result = newCollection(keyspace, 'zset');
   fill(result);
   const { size } = result.items;
   save(keyspace, key, result, size > 0 ? event : undefined);
-  return integerReply(size);
+  return size;
 }

@@ -1,10 +1,9 @@
-import { latin1 } from '@dle/common/internal';
-import type { Command, Protocol } from '../../backend.js';
+import type { Command } from '../../backend.js';
 import type { Collection } from '../../collections/collection.js';
 import type { Keyspace } from '../../keyspace.js';
-import { SYNTAX_ERROR } from '../../protocol/errors.js';
-import { EMPTY_ARRAY, nullArrayReply } from '../../protocol/replies.js';
-import { bulkText, replyOf } from '../../protocol/reply-list.js';
+import { BAD_SYNTAX } from '../../protocol/errors.js';
+import type { Receiver, Replied } from '../../protocol/receiver.js';
+import { REPLIED } from '../../protocol/receiver.js';
 import { findCollection } from '../access.js';
 import {
   blocking,
@@ -24,7 +23,8 @@ import {
 } from '../command.js';
 import { visitSpan } from './members.js';
 import { removeSpan } from './remove.js';
-import { layoutOf, ScoredList } from './scored-list.js';
+import type { Layout } from './scored-list.js';
+import { beginScored, GIVE_ENTRY, layoutOf } from './scored-list.js';
 
 const SIDES = ['min', 'max'];
 const KEYS_AND_TIMEOUT: KeyPositions = [1, -2, 1];
@@ -34,40 +34,39 @@ export const POP_COMMANDS: readonly KeyCommand[] = [
   popping('zpopmax', true),
   waiting('bzpopmin', false),
   waiting('bzpopmax', true),
-  write('zmpop', -4, NO_KEYS, (words, keyspace, protocol) =>
-    popFirst(multiPopIn(words, 1, SIDES), keyspace, protocol),
+  write('zmpop', -4, NO_KEYS, (words, keyspace, to) =>
+    popFirst(multiPopIn(words, 1, SIDES), keyspace, to),
   ),
   blocking(
-    write('bzmpop', -5, NO_KEYS, (words, keyspace, protocol) =>
-      popFirst(timedPopIn(words), keyspace, protocol),
+    write('bzmpop', -5, NO_KEYS, (words, keyspace, to) =>
+      popFirst(timedPopIn(words), keyspace, to),
     ),
     (words) => waitToPop(timedPopIn(words)),
   ),
 ];
 
 function popping(name: string, isMax: boolean): KeyCommand {
-  return write(name, -2, ONE_KEY, (words, keyspace, protocol) => {
-    if (words.length > 3) return SYNTAX_ERROR;
+  return write(name, -2, ONE_KEY, (words, keyspace, to) => {
+    if (words.length > 3) throw BAD_SYNTAX;
     const count = words.length === 3 ? countIn(words[2]!) : 1;
     const set = findCollection(keyspace, words[1]!, 'zset');
-    if (set === undefined || count === 0) return EMPTY_ARRAY;
-    const reply = new ScoredList(words.length === 3 ? layoutOf(true, protocol) : 'flat', protocol);
-    pop(keyspace, words[1]!, set, isMax, count, reply);
-    return replyOf(reply.array());
+    if (set === undefined || count === 0) return to.array(0);
+    const layout = words.length === 3 ? layoutOf(true, to) : 'flat';
+    beginScored(to, layout, Math.min(count, set.items.size));
+    return pop(keyspace, words[1]!, set, isMax, count, to, layout);
   });
 }
 
 function waiting(name: string, isMax: boolean): KeyCommand {
-  const command = write(name, -3, KEYS_AND_TIMEOUT, (words, keyspace, protocol) => {
+  const command = write(name, -3, KEYS_AND_TIMEOUT, (words, keyspace, to) => {
     for (const key of keysAndTimeoutIn(words).keys) {
       const set = findCollection(keyspace, key, 'zset');
       if (set === undefined) continue;
-      const reply = new ScoredList('flat', protocol);
-      reply.add(latin1(key));
-      pop(keyspace, key, set, isMax, 1, reply);
-      return replyOf(reply.array());
+      to.array(3);
+      to.bytes(key);
+      return pop(keyspace, key, set, isMax, 1, to, 'flat');
     }
-    return nullArrayReply(protocol);
+    return to.nullArray();
   });
   return blocking(command, (words) => waitToPop(keysAndTimeoutIn(words)));
 }
@@ -81,32 +80,32 @@ function timedPopIn(words: Command): MultiPop & { readonly timeoutMs: number } {
 }
 
 /** Pops from the first key that exists. */
-function popFirst(
-  { keys, side, count }: MultiPop,
-  keyspace: Keyspace,
-  protocol: Protocol,
-): Uint8Array {
+function popFirst({ keys, side, count }: MultiPop, keyspace: Keyspace, to: Receiver): Replied {
   for (const key of keys) {
     const set = findCollection(keyspace, key, 'zset');
     if (set === undefined) continue;
-    const members = new ScoredList('pairs', protocol);
-    pop(keyspace, key, set, SIDES[side] === 'max', count, members);
-    return replyOf(`*2\r\n${bulkText(latin1(key))}${members.array()}`);
+    to.array(2);
+    to.bytes(key);
+    to.array(Math.min(count, set.items.size));
+    return pop(keyspace, key, set, SIDES[side] === 'max', count, to, 'pairs');
   }
-  return nullArrayReply(protocol);
+  return to.nullArray();
 }
 
+/** Gives the members that it removes, as items of the array that the caller has begun. */
 function pop(
   keyspace: Keyspace,
   key: Uint8Array,
   set: Collection,
   isMax: boolean,
   most: number,
-  reply: ScoredList,
-): void {
+  to: Receiver,
+  layout: Layout,
+): Replied {
   const { size } = set.items;
   const count = Math.min(most, size);
   const span = isMax ? { start: size - count, end: size } : { start: 0, end: count };
-  visitSpan(set, span, isMax, (entry) => reply.addEntry(entry));
+  visitSpan(set, span, isMax, (entry) => GIVE_ENTRY[layout](to, entry, ''));
   removeSpan(keyspace, key, set, span, isMax ? 'zpopmax' : 'zpopmin');
+  return REPLIED;
 }

@@ -1,14 +1,15 @@
-import type { Command, Protocol } from '../../backend.js';
+import type { Command } from '../../backend.js';
 import type { Collection } from '../../collections/collection.js';
 import type { Keyspace } from '../../keyspace.js';
-import { integerReply } from '../../protocol/replies.js';
+import { BAD_SYNTAX, refusal } from '../../protocol/errors.js';
+import type { Receiver, Replied } from '../../protocol/receiver.js';
 import { isWord } from '../../protocol/words.js';
 import { findCollection } from '../access.js';
-import { BAD_SYNTAX, integerIn, refusal } from '../arguments.js';
+import { integerIn } from '../arguments.js';
 import { type KeyCommand, ONE_KEY, read, TWO_KEYS, write } from '../command.js';
-import { itemSlices, type Slices, sliced } from '../slices.js';
+import { itemSlices, NO_SLICES, type Slices, sliced } from '../slices.js';
 import { buildIndex, type Span, storeResult, visitSpan } from './members.js';
-import { entryTextOf, headOf, layoutOf } from './scored-list.js';
+import { beginScored, GIVE_ENTRY, layoutOf } from './scored-list.js';
 import { byMember, byRank, byScore, type Range, type RangeParser } from './spans.js';
 
 const LIMIT_BY_RANK = refusal(
@@ -42,42 +43,43 @@ export const RANGE_COMMANDS: readonly KeyCommand[] = [
   listing('zrangebylex', { by: byMember, isReversed: false }),
   listing('zrevrangebylex', { by: byMember, isReversed: true }),
   write('zrangestore', -5, TWO_KEYS, store),
-  read('zcount', 4, ONE_KEY, (words, keyspace) => count(words, keyspace, byScore)),
-  read('zlexcount', 4, ONE_KEY, (words, keyspace) => count(words, keyspace, byMember)),
+  read('zcount', 4, ONE_KEY, (words, keyspace, to) => count(words, keyspace, to, byScore)),
+  read('zlexcount', 4, ONE_KEY, (words, keyspace, to) => count(words, keyspace, to, byMember)),
 ];
 
 function listing(name: string, form: Form): KeyCommand {
-  return sliced(name, -4, ONE_KEY, (words, keyspace, protocol) =>
-    list(findQueried(words, 1, keyspace, form), protocol),
+  return sliced(name, -4, ONE_KEY, (words, keyspace, to) =>
+    list(findQueried(words, 1, keyspace, form), to),
   );
 }
 
-function list([set, query]: Queried, protocol: Protocol): Slices {
+function list([set, query]: Queried, to: Receiver): Slices {
   const { start, end } = set === undefined ? { start: 0, end: 0 } : spanOf(set, query);
-  const layout = layoutOf(query.withScores, protocol);
-  const head = headOf(layout, end - start);
-  if (end === start) return [head];
+  const layout = layoutOf(query.withScores, to);
+  beginScored(to, layout, end - start);
+  if (end === start) return NO_SLICES;
   const at = set!.items.seekRank(query.isReversed ? end - 1 : start);
-  return itemSlices(head, at, end - start, query.isReversed, entryTextOf(layout, protocol));
+  return itemSlices(to, at, end - start, query.isReversed, GIVE_ENTRY[layout]);
 }
 
-function store(words: Command, keyspace: Keyspace): Uint8Array {
+function store(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const [set, query] = findQueried(words, 2, keyspace, { stores: true });
-  return storeResult(keyspace, words[1]!, 'zrangestore', (result) => {
+  const size = storeResult(keyspace, words[1]!, 'zrangestore', (result) => {
     if (set === undefined) return;
     result.items.build((builder) => {
       visitSpan(set, spanOf(set, query), false, (entry) => builder.add(entry, ''));
     });
     buildIndex(result);
   });
+  return to.integer(size);
 }
 
-function count(words: Command, keyspace: Keyspace, by: RangeParser): Uint8Array {
+function count(words: Command, keyspace: Keyspace, to: Receiver, by: RangeParser): Replied {
   const range = by(words[2]!, words[3]!);
   const set = findCollection(keyspace, words[1]!, 'zset');
-  if (set === undefined) return integerReply(0);
+  if (set === undefined) return to.integer(0);
   const { start, end } = range(set.items);
-  return integerReply(Math.max(end - start, 0));
+  return to.integer(Math.max(end - start, 0));
 }
 
 function spanOf(set: Collection, { range, isReversed, offset, limit }: Query): Span {

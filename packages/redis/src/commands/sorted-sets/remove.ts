@@ -3,7 +3,7 @@ import type { Command } from '../../backend.js';
 import type { Collection } from '../../collections/collection.js';
 import { compareKeys, type ItemTest } from '../../collections/page.js';
 import type { Keyspace } from '../../keyspace.js';
-import { integerReply } from '../../protocol/replies.js';
+import type { Receiver, Replied } from '../../protocol/receiver.js';
 import { findCollection, newCollection, save } from '../access.js';
 import { type KeyCommand, ONE_KEY, write } from '../command.js';
 import { deleteAll, HeldTexts, MANY_MEMBERS } from '../ordering.js';
@@ -30,26 +30,26 @@ export const REMOVE_COMMANDS: readonly KeyCommand[] = [
   removing('zremrangebylex', byMember),
 ];
 
-function remove(words: Command, keyspace: Keyspace): Uint8Array {
+function remove(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const set = findCollection(keyspace, words[1]!, 'zset');
-  if (set === undefined) return integerReply(0);
+  if (set === undefined) return to.integer(0);
   let removed = 0;
   const members = words.slice(2).map(latin1);
   if (members.length >= MANY_MEMBERS) removed = changeMembers(set, members, () => undefined);
   else for (const member of members) if (removeMember(set, member)) removed++;
   if (removed > 0) save(keyspace, words[1]!, set, 'zrem');
-  return integerReply(removed);
+  return to.integer(removed);
 }
 
 function removing(name: string, by: RangeParser): KeyCommand {
-  return write(name, 4, ONE_KEY, (words, keyspace) => {
+  return write(name, 4, ONE_KEY, (words, keyspace, to) => {
     const range = by(words[2]!, words[3]!);
     const set = findCollection(keyspace, words[1]!, 'zset');
-    if (set === undefined) return integerReply(0);
+    if (set === undefined) return to.integer(0);
     const span = range(set.items);
-    if (span.end <= span.start) return integerReply(0);
+    if (span.end <= span.start) return to.integer(0);
     removeSpan(keyspace, words[1]!, set, span, name);
-    return integerReply(span.end - span.start);
+    return to.integer(span.end - span.start);
   });
 }
 

@@ -1,50 +1,31 @@
-import type { Protocol } from '../../backend.js';
-import { bulkText, ReplyList } from '../../protocol/reply-list.js';
+import type { Receiver, Replied } from '../../protocol/receiver.js';
+import type { GiveItem } from '../slices.js';
 import { memberIn, scoreIn } from './members.js';
-import { scoreText } from './scores.js';
+import { giveScore } from './scores.js';
 
 /** Members alone, members and scores by turns, or an array of the two for each member. */
 export type Layout = 'members' | 'flat' | 'pairs';
 
 /** The layout of most commands with the option `WITHSCORES`. */
-export function layoutOf(withScores: boolean, protocol: Protocol): Layout {
+export function layoutOf(withScores: boolean, { protocol }: Receiver): Layout {
   if (!withScores) return 'members';
   return protocol === 2 ? 'flat' : 'pairs';
 }
 
-/** Returns the beginning of an array of `count` members. */
-export function headOf(layout: Layout, count: number): string {
-  return `*${layout === 'flat' ? 2 * count : count}\r\n`;
+/** Begins an array of `count` members. */
+export function beginScored(to: Receiver, layout: Layout, count: number): Replied {
+  return to.array(layout === 'flat' ? 2 * count : count);
 }
 
-/** Returns the function that encodes an entry in such an array. */
-export function entryTextOf(layout: Layout, protocol: Protocol): (entry: string) => string {
-  if (layout === 'members') return (entry) => bulkText(memberIn(entry));
-  const head = layout === 'pairs' ? '*2\r\n' : '';
-  return (entry) => head + bulkText(memberIn(entry)) + scoreText(scoreIn(entry), protocol);
+export function giveScored(to: Receiver, layout: Layout, member: string, score: number): Replied {
+  if (layout === 'pairs') to.array(2);
+  const replied = to.text(member);
+  return layout === 'members' ? replied : giveScore(to, score);
 }
 
-/** Collects a reply of members of a sorted set. */
-export class ScoredList extends ReplyList {
-  readonly #layout: Layout;
-  readonly #protocol: Protocol;
-
-  constructor(layout: Layout, protocol: Protocol) {
-    super();
-    this.#layout = layout;
-    this.#protocol = protocol;
-  }
-
-  addEntry(entry: string): void {
-    this.addScored(memberIn(entry), scoreIn(entry));
-  }
-
-  addScored(member: string, score: number): void {
-    if (this.#layout === 'pairs') {
-      this.addEncoded(`*2\r\n${bulkText(member)}${scoreText(score, this.#protocol)}`);
-      return;
-    }
-    this.add(member);
-    if (this.#layout === 'flat') this.addEncoded(scoreText(score, this.#protocol));
-  }
-}
+/** These give the member and the score in an entry of the tree. */
+export const GIVE_ENTRY: Readonly<Record<Layout, GiveItem>> = {
+  members: (to, entry) => to.text(memberIn(entry)),
+  flat: (to, entry) => giveScored(to, 'flat', memberIn(entry), scoreIn(entry)),
+  pairs: (to, entry) => giveScored(to, 'pairs', memberIn(entry), scoreIn(entry)),
+};

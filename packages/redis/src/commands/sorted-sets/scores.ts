@@ -1,8 +1,7 @@
 import { latin1 } from '@dle/common/internal';
-import type { Protocol } from '../../backend.js';
 import { printDouble } from '../../protocol/doubles.js';
 import { parseSmallInteger } from '../../protocol/integers.js';
-import { bulkText } from '../../protocol/reply-list.js';
+import type { Receiver, Replied } from '../../protocol/receiver.js';
 
 /* Scores as text. Redis reads them with `strtod` of C, and prints the fewest digits that suffice. */
 
@@ -59,7 +58,6 @@ function hexadecimalValue(mantissa: string, exponent: number): number {
   return Number(kept) * 2 ** Math.ceil(power / 2) * 2 ** Math.floor(power / 2);
 }
 
-/** Returns the encoding of a score in a reply. */
-export function scoreText(score: number, protocol: Protocol): string {
-  return protocol === 2 ? bulkText(printDouble(score)) : `,${printDouble(score)}\r\n`;
+export function giveScore(to: Receiver, score: number): Replied {
+  return to.double(printDouble(score));
 }

@@ -1,6 +1,7 @@
 import { latin1 } from '@dle/common/internal';
 import type { Tree } from '../../collections/tree.js';
-import { integerIn, rankRange, refusal } from '../arguments.js';
+import { refusal } from '../../protocol/errors.js';
+import { integerIn, rankRange } from '../arguments.js';
 import { encodeScore, keyBehindScore, memberIn, SCORE_BYTES, type Span } from './members.js';
 import { parseScoreBound } from './scores.js';
 

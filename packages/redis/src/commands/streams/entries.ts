@@ -1,7 +1,8 @@
 import { latin1 } from '@dle/common/internal';
 import type { Command } from '../../backend.js';
-import { bulkText } from '../../protocol/reply-list.js';
-import { bulkId, type Id } from './ids.js';
+import type { Receiver, Replied } from '../../protocol/receiver.js';
+import { REPLIED } from '../../protocol/receiver.js';
+import { giveId, type Id } from './ids.js';
 
 /* The value of an entry: its fields and values by turns, as the strings of `encoding.ts`. */
 
@@ -34,10 +35,11 @@ export function unpackFields(packed: string): string[] {
   return fields;
 }
 
-/** Returns an entry as replies show it. */
-export function entryText(id: Id, packed: string): string {
+export function giveEntry(to: Receiver, id: Id, packed: string): Replied {
   const fields = unpackFields(packed);
-  let text = `*2\r\n${bulkId(id)}*${fields.length}\r\n`;
-  for (const field of fields) text += bulkText(field);
-  return text;
+  to.array(2);
+  giveId(to, id);
+  to.array(fields.length);
+  for (const field of fields) to.text(field);
+  return REPLIED;
 }

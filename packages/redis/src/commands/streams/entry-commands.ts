@@ -1,17 +1,16 @@
-import type { Command, Protocol } from '../../backend.js';
+import type { Command } from '../../backend.js';
 import type { Keyspace } from '../../keyspace.js';
-import { NO_SUCH_KEY, SYNTAX_ERROR, wrongArity } from '../../protocol/errors.js';
-import { errorMessage, integerReply, nullReply, OK } from '../../protocol/replies.js';
-import { replyOf } from '../../protocol/reply-list.js';
+import { BAD_SYNTAX, NO_SUCH_KEY, refusal, wrongArity } from '../../protocol/errors.js';
+import type { Receiver, Replied } from '../../protocol/receiver.js';
 import { isWord } from '../../protocol/words.js';
 import { findCollection } from '../access.js';
-import { BAD_SYNTAX, integerIn } from '../arguments.js';
+import { integerIn } from '../arguments.js';
 import { type KeyCommand, ONE_KEY, read, write } from '../command.js';
-import { type Slices, sliced } from '../slices.js';
+import { NO_SLICES, type Slices, sliced } from '../slices.js';
 import { packFields } from './entries.js';
 import {
-  bulkId,
   endIn,
+  giveId,
   type Id,
   idAt,
   idIn,
@@ -24,30 +23,28 @@ import {
 } from './ids.js';
 import { Stream } from './stream.js';
 import { Trim } from './trim.js';
-import { counterOf, nullArrayText } from './words.js';
+import { counterOf } from './words.js';
 
 const DASH = 45;
 const STAR = 42;
 
-const ZERO_ID = errorMessage('ERR The ID specified in XADD must be greater than 0-0');
-const OLD_ID = errorMessage(
-  'ERR The ID specified in XADD is equal or smaller than the target stream top item',
+const ZERO_ID = refusal('The ID specified in XADD must be greater than 0-0');
+const OLD_ID = refusal(
+  'The ID specified in XADD is equal or smaller than the target stream top item',
 );
-const NO_ID_LEFT = errorMessage(
-  'ERR The stream has exhausted the last possible ID, unable to add more items',
+const NO_ID_LEFT = refusal(
+  'The stream has exhausted the last possible ID, unable to add more items',
 );
-const NEGATIVE_ADDED = errorMessage('ERR entries_added must be positive');
-const BELOW_DELETED = errorMessage(
-  'ERR The ID specified in XSETID is smaller than the provided max_deleted_entry_id',
+const NEGATIVE_ADDED = refusal('entries_added must be positive');
+const BELOW_DELETED = refusal(
+  'The ID specified in XSETID is smaller than the provided max_deleted_entry_id',
 );
-const BELOW_OLD_DELETED = errorMessage(
-  'ERR The ID specified in XSETID is smaller than current max_deleted_entry_id',
+const BELOW_OLD_DELETED = refusal(
+  'The ID specified in XSETID is smaller than current max_deleted_entry_id',
 );
-const BELOW_TOP = errorMessage(
-  'ERR The ID specified in XSETID is smaller than the target stream top item',
-);
-const BELOW_LENGTH = errorMessage(
-  'ERR The entries_added specified in XSETID is smaller than the target stream length',
+const BELOW_TOP = refusal('The ID specified in XSETID is smaller than the target stream top item');
+const BELOW_LENGTH = refusal(
+  'The entries_added specified in XSETID is smaller than the target stream length',
 );
 
 /** The commands that add, read and remove entries. */
@@ -56,18 +53,14 @@ export const ENTRY_COMMANDS: readonly KeyCommand[] = [
   write('xtrim', -4, ONE_KEY, trimStream),
   write('xdel', -3, ONE_KEY, deleteEntries),
   write('xsetid', -3, ONE_KEY, setLastId),
-  read('xlen', 2, ONE_KEY, (words, keyspace) =>
-    integerReply(findCollection(keyspace, words[1]!, 'stream')?.items.size ?? 0),
+  read('xlen', 2, ONE_KEY, (words, keyspace, to) =>
+    to.integer(findCollection(keyspace, words[1]!, 'stream')?.items.size ?? 0),
   ),
-  sliced('xrange', -4, ONE_KEY, (words, keyspace, protocol) =>
-    range(words, keyspace, protocol, false),
-  ),
-  sliced('xrevrange', -4, ONE_KEY, (words, keyspace, protocol) =>
-    range(words, keyspace, protocol, true),
-  ),
+  sliced('xrange', -4, ONE_KEY, (words, keyspace, to) => range(words, keyspace, to, false)),
+  sliced('xrevrange', -4, ONE_KEY, (words, keyspace, to) => range(words, keyspace, to, true)),
 ];
 
-function add(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
+function add(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const trim = new Trim();
   let creates = true;
   let at = 2;
@@ -84,18 +77,18 @@ function add(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array
   const wanted = given && idIn(isOpen ? given.subarray(0, -2) : given);
   trim.check(false);
   const fields = words.length - at - 1;
-  if (fields < 2 || fields % 2 === 1) return wrongArity('xadd');
-  if (wanted === MIN_ID && !isOpen) return ZERO_ID;
+  if (fields < 2 || fields % 2 === 1) throw wrongArity('xadd');
+  if (wanted === MIN_ID && !isOpen) throw ZERO_ID;
 
   const found = Stream.find(keyspace, words[1]!);
-  if (found === undefined && !creates) return nullReply(protocol);
+  if (found === undefined && !creates) return to.null();
   const lastId = found?.lastId ?? MIN_ID;
-  if (lastId === MAX_ID) return NO_ID_LEFT;
+  if (lastId === MAX_ID) throw NO_ID_LEFT;
   let id = wanted ?? idAt(keyspace.now);
   if (id <= lastId) {
     // Ids rise, also under a leader whose clock is behind that of the one before.
     id = nextId(lastId)!;
-    if (wanted !== undefined && !(isOpen && haveSameTime(id, wanted))) return OLD_ID;
+    if (wanted !== undefined && !(isOpen && haveSameTime(id, wanted))) throw OLD_ID;
   }
   const stream = found ?? Stream.create(keyspace, words[1]!);
   const packed = packFields(words, at + 1);
@@ -105,30 +98,30 @@ function add(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array
   const removed = trim.apply(stream, packed);
   stream.save('xadd');
   if (removed > 0) keyspace.event('xtrim', stream.key);
-  return replyOf(bulkId(id));
+  return giveId(to, id);
 }
 
 function haveSameTime(left: Id, right: Id): boolean {
   return left.startsWith(right.slice(0, PART_BYTES));
 }
 
-function trimStream(words: Command, keyspace: Keyspace): Uint8Array {
+function trimStream(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const trim = new Trim();
   for (let at = 2; at < words.length; ) {
     const length = trim.read(words, at);
-    if (length === 0) return SYNTAX_ERROR;
+    if (length === 0) throw BAD_SYNTAX;
     at += length;
   }
   trim.check(true);
   const stream = Stream.find(keyspace, words[1]!);
   const removed = stream === undefined ? 0 : trim.apply(stream);
   if (removed > 0) stream!.save('xtrim');
-  return integerReply(removed);
+  return to.integer(removed);
 }
 
-function deleteEntries(words: Command, keyspace: Keyspace): Uint8Array {
+function deleteEntries(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const stream = Stream.find(keyspace, words[1]!);
-  if (stream === undefined) return integerReply(0);
+  if (stream === undefined) return to.integer(0);
   let count = 0;
   for (const id of words.slice(2).map((word) => idIn(word))) {
     if (stream.entries.delete(id) === undefined) continue;
@@ -136,10 +129,10 @@ function deleteEntries(words: Command, keyspace: Keyspace): Uint8Array {
     count++;
   }
   if (count > 0) stream.save('xdel');
-  return integerReply(count);
+  return to.integer(count);
 }
 
-function setLastId(words: Command, keyspace: Keyspace): Uint8Array {
+function setLastId(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const id = idIn(words[2]!);
   let entriesAdded: number | undefined;
   let maxDeletedId = MIN_ID;
@@ -147,25 +140,25 @@ function setLastId(words: Command, keyspace: Keyspace): Uint8Array {
     const value = words[at + 1];
     if (value !== undefined && isWord(words[at]!, 'entriesadded')) {
       entriesAdded = counterOf(integerIn(value));
-      if (entriesAdded < 0) return NEGATIVE_ADDED;
+      if (entriesAdded < 0) throw NEGATIVE_ADDED;
     } else if (value !== undefined && isWord(words[at]!, 'maxdeletedid')) {
       maxDeletedId = idIn(value);
-      if (id < maxDeletedId) return BELOW_DELETED;
-    } else return SYNTAX_ERROR;
+      if (id < maxDeletedId) throw BELOW_DELETED;
+    } else throw BAD_SYNTAX;
   }
   const stream = Stream.find(keyspace, words[1]!);
-  if (stream === undefined) return NO_SUCH_KEY;
-  if (id < stream.maxDeletedId) return BELOW_OLD_DELETED;
-  if (id < stream.topId) return BELOW_TOP;
-  if (entriesAdded !== undefined && entriesAdded < stream.entries.size) return BELOW_LENGTH;
+  if (stream === undefined) throw NO_SUCH_KEY;
+  if (id < stream.maxDeletedId) throw BELOW_OLD_DELETED;
+  if (id < stream.topId) throw BELOW_TOP;
+  if (entriesAdded !== undefined && entriesAdded < stream.entries.size) throw BELOW_LENGTH;
   stream.lastId = id;
   stream.entriesAdded = entriesAdded ?? stream.entriesAdded;
   if (maxDeletedId !== MIN_ID) stream.maxDeletedId = maxDeletedId;
   stream.save('xsetid');
-  return OK;
+  return to.ok();
 }
 
-function range(words: Command, keyspace: Keyspace, protocol: Protocol, isReverse: boolean): Slices {
+function range(words: Command, keyspace: Keyspace, to: Receiver, isReverse: boolean): Slices {
   const start = startIn(words[isReverse ? 3 : 2]!);
   const end = endIn(words[isReverse ? 2 : 3]!);
   let count = Number.POSITIVE_INFINITY;
@@ -174,7 +167,8 @@ function range(words: Command, keyspace: Keyspace, protocol: Protocol, isReverse
     count = integerIn(words[at + 1]!);
   }
   const stream = Stream.find(keyspace, words[1]!);
-  if (stream === undefined) return ['*0\r\n'];
-  if (count <= 0) return [nullArrayText(protocol)];
-  return stream.range(start, end, count, isReverse);
+  if (stream !== undefined && count > 0) return stream.range(to, start, end, count, isReverse);
+  if (stream === undefined) to.array(0);
+  else to.nullArray();
+  return NO_SLICES;
 }

@@ -1,6 +1,6 @@
 import { latin1 } from '@dle/common/internal';
-import { bulkText } from '../../protocol/reply-list.js';
-import { refusal } from '../arguments.js';
+import { refusal } from '../../protocol/errors.js';
+import type { Receiver, Replied } from '../../protocol/receiver.js';
 
 /**
  * The id of an entry: its milliseconds and its sequence number, each as eight bytes, big-endian.
@@ -34,8 +34,12 @@ export function nextId(id: Id): Id | undefined {
   return neighbour(id, 1, 255, MIN_ID);
 }
 
-export function bulkId(id: Id): string {
-  return bulkText(`${numberAt(id, 0)}-${numberAt(id, PART_BYTES)}`);
+export function printId(id: Id): string {
+  return `${numberAt(id, 0)}-${numberAt(id, PART_BYTES)}`;
+}
+
+export function giveId(to: Receiver, id: Id): Replied {
+  return to.text(printId(id));
 }
 
 /** Reads `5-1`, or `5` for `5-0`. Returns undefined for anything else. */

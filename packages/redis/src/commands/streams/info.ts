@@ -1,33 +1,27 @@
-import { latin1 } from '@dle/common/internal';
-import type { Command, Protocol } from '../../backend.js';
+import type { Command } from '../../backend.js';
 import type { Cursor } from '../../collections/cursor.js';
 import type { Keyspace } from '../../keyspace.js';
 import { NO_SUCH_KEY } from '../../protocol/errors.js';
-import { bulkText, ReplyList, replyOf } from '../../protocol/reply-list.js';
+import type { Receiver, Replied } from '../../protocol/receiver.js';
+import { giveArray, giveTextOrNull, REPLIED } from '../../protocol/receiver.js';
 import { isWord } from '../../protocol/words.js';
-import { Refusal } from '../access.js';
 import { integerIn } from '../arguments.js';
 import { type KeyCommand, read } from '../command.js';
-import { wholeReply } from '../slices.js';
-import { entryText } from './entries.js';
+import { giveAtOnce } from '../slices.js';
+import { SECOND_WORD, withSubcommands } from '../subcommands.js';
+import { giveEntry } from './entries.js';
+import type { Pending } from './group.js';
 import { Group } from './group.js';
 import { groupOf } from './group-commands.js';
-import { bulkId, MAX_ID, MIN_ID } from './ids.js';
+import { giveId, MAX_ID, MIN_ID, printId } from './ids.js';
 import { Stream, UNKNOWN } from './stream.js';
-import {
-  arrayText,
-  badSubcommand,
-  integerText,
-  nullText,
-  SECOND_WORD,
-  withSubcommands,
-} from './words.js';
+import { badSubcommand } from './words.js';
 
 /** So many entries of each list are in the reply of `FULL`, unless it has a `COUNT`. */
 const DEFAULT_COUNT = 10;
 
-/** Encoded values by name. */
-type Fields = Readonly<Record<string, string>>;
+/** Values by name. A function gives a value that is no integer, string or null. */
+type Fields = Readonly<Record<string, number | string | undefined | ((to: Receiver) => Replied)>>;
 
 export const INFO_COMMAND: KeyCommand = withSubcommands(
   read,
@@ -42,116 +36,108 @@ export const INFO_COMMAND: KeyCommand = withSubcommands(
 
 function streamOf(words: Command, keyspace: Keyspace): Stream {
   const stream = Stream.find(keyspace, words[2]!);
-  if (stream === undefined) throw new Refusal(NO_SUCH_KEY);
+  if (stream === undefined) throw NO_SUCH_KEY;
   return stream;
 }
 
-function describeStream(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
+function describeStream(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const stream = streamOf(words, keyspace);
   const { entries, collection } = stream;
-  const facts = {
-    length: integerText(entries.size),
+  const facts: Fields = {
+    length: entries.size,
     // Clients expect these two fields. The pages are the nearest thing.
-    'radix-tree-keys': integerText(collection.pageCount),
-    'radix-tree-nodes': integerText(collection.pageCount + 1),
-    'last-generated-id': bulkId(stream.lastId),
-    'max-deleted-entry-id': bulkId(stream.maxDeletedId),
-    'entries-added': integerText(stream.entriesAdded),
-    'recorded-first-entry-id': bulkId(stream.firstId),
+    'radix-tree-keys': collection.pageCount,
+    'radix-tree-nodes': collection.pageCount + 1,
+    'last-generated-id': printId(stream.lastId),
+    'max-deleted-entry-id': printId(stream.maxDeletedId),
+    'entries-added': stream.entriesAdded,
+    'recorded-first-entry-id': printId(stream.firstId),
   };
   if (words.length === 3) {
-    const entry = (at: Cursor): string =>
-      at.isItem ? entryText(at.key, at.value) : nullText(protocol);
+    const entry = (at: Cursor) => (at.isItem ? () => giveEntry(to, at.key, at.value) : undefined);
     const ends = { 'first-entry': entry(entries.first()), 'last-entry': entry(entries.last()) };
-    const groups = integerText(Group.countOf(stream));
-    return replyOf(mapText({ ...facts, groups, ...ends }, protocol));
+    return giveFields(to, { ...facts, groups: Group.countOf(stream), ...ends });
   }
   const hasCount = words.length === 6 && isWord(words[4]!, 'count');
   if (!isWord(words[3]!, 'full') || !(hasCount || words.length === 4)) throw badSubcommand(words);
   const given = hasCount ? integerIn(words[5]!) : -1;
   const count = given < 0 ? DEFAULT_COUNT : given || Number.POSITIVE_INFINITY;
-  const groups = listText(Group.allOf(stream), (group) => fullGroupText(group, count, protocol));
-  const first = latin1(wholeReply(stream.range(MIN_ID, MAX_ID, count)));
-  return replyOf(mapText({ ...facts, entries: first, groups }, protocol));
-}
-
-function fullGroupText(group: Group, count: number, protocol: Protocol): string {
-  const pendingOf = (owner?: string): Fields => ({
-    'pel-count': integerText(group.pendingCount(owner)),
-    pending: listText(
-      group.pendingFrom(MIN_ID, owner),
-      ({ id, consumer, deliveredAt, deliveries }) => {
-        const named = owner === undefined ? [bulkText(consumer)] : [];
-        return arrayText(bulkId(id), ...named, integerText(deliveredAt), integerText(deliveries));
-      },
-      count,
-    ),
+  return giveFields(to, {
+    ...facts,
+    entries: () => giveAtOnce(stream.range(to, MIN_ID, MAX_ID, count)),
+    groups: () => giveEach(to, Group.allOf(stream), (list, one) => giveFullGroup(list, one, count)),
   });
-  const consumers = listText(group.consumers(), ({ name, seenAt, activeAt }) =>
-    mapText(
-      {
-        name: bulkText(name),
-        'seen-time': integerText(seenAt),
-        'active-time': integerText(activeAt),
-        ...pendingOf(name),
-      },
-      protocol,
-    ),
-  );
-  const name = bulkText(group.name);
-  return mapText({ name, ...progressOf(group, protocol), ...pendingOf(), consumers }, protocol);
 }
 
-function describeGroups(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
-  const describe = (group: Group): string => {
-    const name = bulkText(group.name);
-    const consumers = integerText(group.consumerCount);
-    const pending = integerText(group.pendingCount());
-    return mapText({ name, consumers, pending, ...progressOf(group, protocol) }, protocol);
+function giveFullGroup(to: Receiver, group: Group, count: number): Replied {
+  const pendingOf = (owner?: string): Fields => {
+    const give = (list: Receiver, { id, consumer, deliveredAt, deliveries }: Pending): Replied => {
+      list.array(owner === undefined ? 4 : 3);
+      giveId(list, id);
+      if (owner === undefined) list.text(consumer);
+      list.integer(deliveredAt);
+      return list.integer(deliveries);
+    };
+    return {
+      'pel-count': group.pendingCount(owner),
+      pending: (map) => giveEach(map, group.pendingFrom(MIN_ID, owner), give, count),
+    };
   };
-  return replyOf(listText(Group.allOf(streamOf(words, keyspace)), describe));
+  const consumers = (): Replied =>
+    giveEach(to, group.consumers(), (list, { name, seenAt, activeAt }) =>
+      giveFields(list, { name, 'seen-time': seenAt, 'active-time': activeAt, ...pendingOf(name) }),
+    );
+  return giveFields(to, { name: group.name, ...progressOf(group), ...pendingOf(), consumers });
 }
 
-function describeConsumers(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
+function describeGroups(words: Command, keyspace: Keyspace, to: Receiver): Replied {
+  return giveEach(to, Group.allOf(streamOf(words, keyspace)), (list, group) => {
+    const { name, consumerCount: consumers } = group;
+    return giveFields(list, {
+      name,
+      consumers,
+      pending: group.pendingCount(),
+      ...progressOf(group),
+    });
+  });
+}
+
+function describeConsumers(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const group = groupOf(streamOf(words, keyspace), words);
-  return replyOf(
-    listText(group.consumers(), ({ name, seenAt, activeAt }) => {
-      const pending = integerText(group.pendingCount(name));
-      const idle = integerText(Math.max(0, keyspace.now - seenAt));
-      const inactive = integerText(
-        activeAt === UNKNOWN ? UNKNOWN : Math.max(0, keyspace.now - activeAt),
-      );
-      return mapText({ name: bulkText(name), pending, idle, inactive }, protocol);
-    }),
-  );
+  return giveEach(to, group.consumers(), (list, { name, seenAt, activeAt }) => {
+    const idle = Math.max(0, keyspace.now - seenAt);
+    const inactive = activeAt === UNKNOWN ? UNKNOWN : Math.max(0, keyspace.now - activeAt);
+    return giveFields(list, { name, pending: group.pendingCount(name), idle, inactive });
+  });
 }
 
-function progressOf({ lastId, entriesRead, lag }: Group, protocol: Protocol): Fields {
-  return {
-    'last-delivered-id': bulkId(lastId),
-    'entries-read': entriesRead === UNKNOWN ? nullText(protocol) : integerText(entriesRead),
-    lag: lag === undefined ? nullText(protocol) : integerText(lag),
-  };
+function progressOf({ lastId, entriesRead, lag }: Group): Fields {
+  const read = entriesRead === UNKNOWN ? undefined : entriesRead;
+  return { 'last-delivered-id': printId(lastId), 'entries-read': read, lag };
 }
 
-function mapText(fields: Fields, protocol: Protocol): string {
-  const list = new ReplyList();
+function giveFields(to: Receiver, fields: Fields): Replied {
+  to.map(Object.keys(fields).length);
   for (const [name, value] of Object.entries(fields)) {
-    list.add(name);
-    list.addEncoded(value);
+    to.text(name);
+    if (typeof value === 'function') value(to);
+    else if (typeof value === 'number') to.integer(value);
+    else giveTextOrNull(to, value);
   }
-  return list.map(protocol);
+  return REPLIED;
 }
 
-function listText<T>(
+/** Gives an array of the first `count` items. */
+function giveEach<T>(
+  to: Receiver,
   items: Iterable<T>,
-  encode: (item: T) => string,
+  give: (list: Receiver, item: T) => Replied,
   count: number = Number.POSITIVE_INFINITY,
-): string {
-  const list = new ReplyList();
+): Replied {
+  const list = to.newList();
   for (const item of items) {
-    list.addEncoded(encode(item));
+    give(list, item);
     if (list.count >= count) break;
   }
-  return list.array();
+  return giveArray(to, list);
 }

@@ -1,17 +1,17 @@
 import { latin1 } from '@dle/common/internal';
-import type { Command, Protocol } from '../../backend.js';
+import type { Command } from '../../backend.js';
 import type { Keyspace } from '../../keyspace.js';
-import { SYNTAX_ERROR } from '../../protocol/errors.js';
-import { integerReply } from '../../protocol/replies.js';
-import { bulkText, ReplyList, replyOf } from '../../protocol/reply-list.js';
+import { BAD_SYNTAX, refusal } from '../../protocol/errors.js';
+import type { Receiver, Replied } from '../../protocol/receiver.js';
+import { giveArray } from '../../protocol/receiver.js';
 import { isWord } from '../../protocol/words.js';
-import { integerIn, refusal } from '../arguments.js';
+import { integerIn } from '../arguments.js';
 import { type KeyCommand, ONE_KEY, read, write } from '../command.js';
-import { entryText } from './entries.js';
+import { giveEntry } from './entries.js';
 import { Group, type Pending } from './group.js';
-import { bulkId, endIn, type Id, idIn, MIN_ID, parseId, startIn } from './ids.js';
+import { endIn, giveId, type Id, idIn, MIN_ID, parseId, startIn } from './ids.js';
 import { Stream } from './stream.js';
-import { arrayText, integerText, noGroup, nullArrayText, nullText, shown } from './words.js';
+import { noGroup, shown } from './words.js';
 
 /** `XAUTOCLAIM` looks at this many pending entries for each one that it may claim. */
 const LOOKS_PER_CLAIM = 10;
@@ -38,58 +38,68 @@ function idleMs({ deliveredAt }: Pending, keyspace: Keyspace): number {
   return Math.max(0, keyspace.now - deliveredAt);
 }
 
-function acknowledge(words: Command, keyspace: Keyspace): Uint8Array {
+function acknowledge(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const group = Group.find(Stream.find(keyspace, words[1]!), words[2]!);
-  if (group === undefined) return integerReply(0);
+  if (group === undefined) return to.integer(0);
   let count = 0;
   for (const id of words.slice(3).map((word) => idIn(word))) if (group.acknowledge(id)) count++;
   if (count > 0) group.stream.save();
-  return integerReply(count);
+  return to.integer(count);
 }
 
-function listPending(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
-  if (words.length === 3) return replyOf(summaryOf(groupOf(words, keyspace), protocol));
-  if (words.length < 6 || words.length > 9) return SYNTAX_ERROR;
+function listPending(words: Command, keyspace: Keyspace, to: Receiver): Replied {
+  if (words.length === 3) return giveSummary(to, groupOf(words, keyspace));
+  if (words.length < 6 || words.length > 9) throw BAD_SYNTAX;
   const hasIdle = isWord(words[3]!, 'idle');
   const minIdleMs = hasIdle ? integerIn(words[4]!) : 0;
-  if (hasIdle && words.length < 8) return SYNTAX_ERROR;
-  const [from, to, most, owner] = words.slice(hasIdle ? 5 : 3);
+  if (hasIdle && words.length < 8) throw BAD_SYNTAX;
+  const [first, last, most, owner] = words.slice(hasIdle ? 5 : 3);
   const count = integerIn(most!);
-  const start = startIn(from!);
-  const end = endIn(to!);
-  const list = new ReplyList();
+  const start = startIn(first!);
+  const end = endIn(last!);
+  const list = to.newList();
   for (const pending of groupOf(words, keyspace).pendingFrom(start, owner && latin1(owner))) {
     const { id, consumer, deliveries } = pending;
     if (list.count >= count || id > end) break;
     const idle = idleMs(pending, keyspace);
     if (idle < minIdleMs) continue;
-    list.addEncoded(
-      arrayText(bulkId(id), bulkText(consumer), integerText(idle), integerText(deliveries)),
-    );
+    list.array(4);
+    giveId(list, id);
+    list.text(consumer);
+    list.integer(idle);
+    list.integer(deliveries);
   }
-  return replyOf(list.array());
+  return giveArray(to, list);
 }
 
-function summaryOf(group: Group, protocol: Protocol): string {
+function giveSummary(to: Receiver, group: Group): Replied {
   const [first] = group.pendingFrom(MIN_ID);
+  to.array(4);
   if (first === undefined) {
-    const none = nullText(protocol);
-    return arrayText(integerText(0), none, none, nullArrayText(protocol));
+    to.integer(0);
+    to.null();
+    to.null();
+    return to.nullArray();
   }
-  const owners = new ReplyList();
+  to.integer(group.pendingCount());
+  giveId(to, first.id);
+  giveId(to, group.lastPendingId);
+  const owners = to.newList();
   for (const { name: consumer } of group.consumers()) {
     const count = group.pendingCount(consumer);
-    if (count > 0) owners.addEncoded(arrayText(bulkText(consumer), bulkText(`${count}`)));
+    if (count === 0) continue;
+    owners.array(2);
+    owners.text(consumer);
+    owners.text(`${count}`);
   }
-  const total = integerText(group.pendingCount());
-  return arrayText(total, bulkId(first.id), bulkId(group.lastPendingId), owners.array());
+  return giveArray(to, owners);
 }
 
 /** One command that moves pending entries to a consumer. */
 class Claim {
-  readonly claimed = new ReplyList();
+  readonly claimed: Receiver;
   /** The ids of pending entries that the stream no longer has. */
-  readonly dropped = new ReplyList();
+  readonly dropped: Receiver;
   minIdleMs = 0;
   deliveredAt: number;
   /** If negative, a claim counts as a delivery, unless it asks only for ids. */
@@ -98,7 +108,9 @@ class Claim {
   isOnlyIds = false;
   readonly #consumer: string;
 
-  constructor(words: Command, keyspace: Keyspace) {
+  constructor(words: Command, keyspace: Keyspace, to: Receiver) {
+    this.claimed = to.newList();
+    this.dropped = to.newList();
     this.#consumer = latin1(words[3]!);
     this.deliveredAt = keyspace.now;
   }
@@ -117,7 +129,7 @@ class Claim {
     const { entries, keyspace } = group.stream;
     const fields = entries.get(id);
     if (fields === undefined) {
-      if (group.acknowledge(id)) this.dropped.addEncoded(bulkId(id));
+      if (group.acknowledge(id)) giveId(this.dropped, id);
       return;
     }
     if (pending === undefined ? !this.isForced : idleMs(pending, keyspace) < this.minIdleMs) return;
@@ -125,14 +137,15 @@ class Claim {
     const counted = (pending?.deliveries ?? 1) + (this.isOnlyIds ? 0 : 1);
     const deliveries = this.deliveries < 0 ? counted : this.deliveries;
     group.assign({ id, consumer, deliveredAt: this.deliveredAt, deliveries });
-    this.claimed.addEncoded(this.isOnlyIds ? bulkId(id) : entryText(id, fields));
+    if (this.isOnlyIds) giveId(this.claimed, id);
+    else giveEntry(this.claimed, id, fields);
   }
 }
 
-function claim(words: Command, keyspace: Keyspace): Uint8Array {
+function claim(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const group = groupOf(words, keyspace);
   const { now } = keyspace;
-  const claiming = new Claim(words, keyspace);
+  const claiming = new Claim(words, keyspace, to);
   claiming.minIdleMs = integerIn(words[4]!, BAD_CLAIM_TIME);
   const ids: Id[] = [];
   let at = 5;
@@ -162,11 +175,11 @@ function claim(words: Command, keyspace: Keyspace): Uint8Array {
   if (moves) group.moveTo(lastId, group.entriesRead);
   for (const id of ids) claiming.take(group, id, group.pending(id));
   claiming.finish(group, moves);
-  return replyOf(claiming.claimed.array());
+  return giveArray(to, claiming.claimed);
 }
 
-function claimIdle(words: Command, keyspace: Keyspace): Uint8Array {
-  const claiming = new Claim(words, keyspace);
+function claimIdle(words: Command, keyspace: Keyspace, to: Receiver): Replied {
+  const claiming = new Claim(words, keyspace, to);
   claiming.minIdleMs = integerIn(words[4]!, BAD_AUTOCLAIM_TIME);
   const start = startIn(words[5]!);
   let count = 100;
@@ -175,7 +188,7 @@ function claimIdle(words: Command, keyspace: Keyspace): Uint8Array {
     else if (isWord(words[at]!, 'count') && at + 1 < words.length) {
       count = integerIn(words[++at]!, BAD_COUNT);
       if (count < 1 || count >= 2 ** 59) throw BAD_COUNT;
-    } else return SYNTAX_ERROR;
+    } else throw BAD_SYNTAX;
   }
   const group = groupOf(words, keyspace);
   let [next] = group.pendingFrom(start);
@@ -186,6 +199,8 @@ function claimIdle(words: Command, keyspace: Keyspace): Uint8Array {
     next = following;
   }
   claiming.finish(group, false);
-  const { claimed, dropped } = claiming;
-  return replyOf(arrayText(bulkId(next?.id ?? MIN_ID), claimed.array(), dropped.array()));
+  to.array(3);
+  giveId(to, next?.id ?? MIN_ID);
+  giveArray(to, claiming.claimed);
+  return giveArray(to, claiming.dropped);
 }

@@ -1,18 +1,19 @@
 import { latin1 } from '@dle/common/internal';
-import type { Command, Protocol } from '../../backend.js';
+import type { Command } from '../../backend.js';
 import type { Keyspace } from '../../keyspace.js';
-import { nullArrayReply } from '../../protocol/replies.js';
-import { bulkText, ReplyList, replyOf } from '../../protocol/reply-list.js';
+import { refusal } from '../../protocol/errors.js';
+import type { Receiver, Replied } from '../../protocol/receiver.js';
+import { giveArray } from '../../protocol/receiver.js';
 import { stringsIn } from '../../protocol/split-array.js';
-import { blocking, refusal } from '../arguments.js';
+import { blocking } from '../arguments.js';
 import { type KeyCommand, NO_KEYS, type Wait, write } from '../command.js';
 import { type Slices, sliced } from '../slices.js';
-import { entryText } from './entries.js';
+import { giveEntry } from './entries.js';
 import { Group, type Pending } from './group.js';
-import { bulkId, type Id, idIn, isSign, MAX_ID, nextId } from './ids.js';
+import { giveId, type Id, idIn, isSign, MAX_ID, nextId } from './ids.js';
 import { readWordsOf } from './read-words.js';
 import { Stream, UNKNOWN } from './stream.js';
-import { arrayText, noGroup, nullArrayText, shown } from './words.js';
+import { noGroup, shown } from './words.js';
 
 /** Without `COUNT`, a reply ends above this size. Otherwise a long backlog could never be read. */
 const DEFAULT_BYTES = 32 * 1024 * 1024;
@@ -20,7 +21,7 @@ const DEFAULT_BYTES = 32 * 1024 * 1024;
 const OLD_DEFAULT_COUNT = 10_000;
 
 /** Returns whether a stream has delivered enough. */
-type IsFull = (entries: ReplyList) => boolean;
+type IsFull = (entries: Receiver) => boolean;
 
 const ONLY_FOR_GROUPS = refusal(
   'The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.',
@@ -40,7 +41,7 @@ export const READ_COMMANDS: readonly KeyCommand[] = [
   blocking(write('xreadgroup', -7, NO_KEYS, readAsMember), (words) => waitOf(words, true)),
 ];
 
-function* readStreams(words: Command, keyspace: Keyspace, protocol: Protocol): Slices {
+function* readStreams(words: Command, keyspace: Keyspace, to: Receiver): Slices {
   const { keys, ids, count = Number.POSITIVE_INFINITY } = readWordsOf(words, false);
   const reads = keys.map((key, at) => {
     const stream = Stream.find(keyspace, key);
@@ -48,15 +49,14 @@ function* readStreams(words: Command, keyspace: Keyspace, protocol: Protocol): S
     return { stream, after: isSign(ids[at]!, '$') ? MAX_ID : idIn(ids[at]!) };
   });
   const found = reads.filter(({ stream, after }) => stream?.hasEntryAfter(after));
-  if (found.length === 0) yield nullArrayText(protocol);
-  else yield `${protocol === 2 ? '*' : '%'}${found.length}\r\n`;
+  beginStreams(to, found.length);
   for (const { stream, after } of found) {
-    yield nameText(stream!, protocol);
-    yield* stream!.range(nextId(after)!, MAX_ID, count);
+    giveName(to, stream!);
+    yield* stream!.range(to, nextId(after)!, MAX_ID, count);
   }
 }
 
-function readAsMember(words: Command, keyspace: Keyspace, protocol: Protocol): Uint8Array {
+function readAsMember(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const { keys, ids, count, member, needsAck } = readWordsOf(words, true);
   const [name, reader] = member!;
   const afters = keys.map((key, at) => {
@@ -68,11 +68,12 @@ function readAsMember(words: Command, keyspace: Keyspace, protocol: Protocol): U
     return isSign(ids[at]!, '>') ? MAX_ID : idIn(ids[at]!);
   });
   const consumer = latin1(reader);
-  const found = new ReplyList();
+  const found = to.newList();
+  let streams = 0;
   const isFull: IsFull = (entries) => {
     if (count !== undefined) return entries.count >= count;
     if (keyspace.keepsOldFormats && entries.count >= OLD_DEFAULT_COUNT) return true;
-    return found.bytes + entries.bytes >= DEFAULT_BYTES;
+    return found.length + entries.length >= DEFAULT_BYTES;
   };
   for (const [at, after] of afters.entries()) {
     // Found anew, because a key may be named twice.
@@ -82,21 +83,22 @@ function readAsMember(words: Command, keyspace: Keyspace, protocol: Protocol): U
       if (group.see(consumer, false)) stream.save();
       continue;
     }
-    const entries =
-      after === MAX_ID
-        ? deliver(group, needsAck ? consumer : undefined, isFull)
-        : redeliver(group, consumer, after, isFull, protocol);
+    const entries = to.newList();
+    if (after === MAX_ID) deliver(entries, group, needsAck ? consumer : undefined, isFull);
+    else redeliver(entries, group, consumer, after, isFull);
     if (group.see(consumer, after === MAX_ID && needsAck) || entries.count > 0) stream.save();
-    found.addEncoded(nameText(stream, protocol) + entries.array());
+    giveName(found, stream);
+    giveArray(found, entries);
+    streams++;
   }
-  return streamsReply(found, protocol);
+  beginStreams(to, streams);
+  return to.items(found);
 }
 
-/** Returns the next entries of the group. With a consumer, they become pending. */
-function deliver(group: Group, consumer: string | undefined, isFull: IsFull): ReplyList {
+/** Gives the next entries of the group. With a consumer, they become pending. */
+function deliver(list: Receiver, group: Group, consumer: string | undefined, isFull: IsFull): void {
   const { stream } = group;
   const deliveredAt = stream.keyspace.now;
-  const list = new ReplyList();
   const { firstId } = stream;
   let { lastId, entriesRead } = group;
   for (const at = stream.entries.seek(nextId(lastId)!); at.isItem; at.next()) {
@@ -105,49 +107,50 @@ function deliver(group: Group, consumer: string | undefined, isFull: IsFull): Re
     if (isCounted) entriesRead++;
     else if (stream.entriesAdded > 0) entriesRead = stream.addedUpTo(lastId);
     if (consumer !== undefined) group.assign({ id: lastId, consumer, deliveredAt, deliveries: 1 });
-    list.addEncoded(entryText(lastId, at.value));
+    giveEntry(list, lastId, at.value);
     if (isFull(list)) break;
   }
   group.moveTo(lastId, entriesRead);
-  return list;
 }
 
-/** Returns pending entries of the consumer. One that was deleted has no fields. */
+/** Gives pending entries of the consumer. One that was deleted has no fields. */
 function redeliver(
+  list: Receiver,
   group: Group,
   consumer: string,
   after: Id,
   isFull: IsFull,
-  protocol: Protocol,
-): ReplyList {
+): void {
   const { entries, keyspace } = group.stream;
   const delivered: Pending[] = [];
-  const list = new ReplyList();
   for (const pending of group.pendingFrom(nextId(after)!, consumer)) {
     const { id } = pending;
     const fields = entries.get(id);
-    if (fields === undefined) list.addEncoded(arrayText(bulkId(id), nullArrayText(protocol)));
-    else {
+    if (fields === undefined) {
+      list.array(2);
+      giveId(list, id);
+      list.nullArray();
+    } else {
       delivered.push(pending);
-      list.addEncoded(entryText(id, fields));
+      giveEntry(list, id, fields);
     }
     if (isFull(list)) break;
   }
   for (const { id, deliveries } of delivered) {
     group.assign({ id, consumer, deliveredAt: keyspace.now, deliveries: deliveries + 1 });
   }
-  return list;
 }
 
-/** Returns what is in front of the entries of a stream. */
-function nameText({ key }: Stream, protocol: Protocol): string {
-  return `${protocol === 2 ? '*2\r\n' : ''}${bulkText(latin1(key))}`;
+/** RESP3 has a map from keys to their entries, and RESP2 an array of such pairs. */
+function beginStreams(to: Receiver, count: number): Replied {
+  if (count === 0) return to.nullArray();
+  return to.protocol === 2 ? to.array(count) : to.map(count);
 }
 
-function streamsReply(found: ReplyList, protocol: Protocol): Uint8Array {
-  if (found.count === 0) return nullArrayReply(protocol);
-  // RESP3 has a map, in which each item is a key with its value.
-  return replyOf(protocol === 2 ? found.array() : `%${found.array().slice(1)}`);
+/** Gives what is in front of the entries of a stream. */
+function giveName(to: Receiver, { key }: Stream): void {
+  if (to.protocol === 2) to.array(2);
+  to.bytes(key);
 }
 
 function waitOf(words: Command, isGroup: boolean): Wait | undefined {

@@ -1,7 +1,7 @@
 import type { Command } from '../../backend.js';
+import { BAD_SYNTAX, type Refusal, refusal } from '../../protocol/errors.js';
 import { isWord } from '../../protocol/words.js';
-import type { Refusal } from '../access.js';
-import { BAD_SYNTAX, checkedTimeout, integerIn, refusal } from '../arguments.js';
+import { checkedTimeout, integerIn } from '../arguments.js';
 
 const BAD_TIMEOUT = refusal('timeout is not an integer or out of range');
 

@@ -1,9 +1,10 @@
 import type { Collection } from '../../collections/collection.js';
 import type { Tree } from '../../collections/tree.js';
 import type { Keyspace } from '../../keyspace.js';
+import type { Receiver } from '../../protocol/receiver.js';
 import { findCollection, newCollection, save } from '../access.js';
-import { itemSlices, type Slices } from '../slices.js';
-import { entryText } from './entries.js';
+import { itemSlices, NO_SLICES, type Slices } from '../slices.js';
+import { giveEntry } from './entries.js';
 import { ID_BYTES, type Id, MAX_ID, MIN_ID } from './ids.js';
 
 /** A count of entries that cannot be known, because entries were deleted. */
@@ -71,15 +72,16 @@ export class Stream {
     save(this.keyspace, this.key, this.collection, event);
   }
 
-  /** Yields the array of at most `most` entries from `start` to `end`, or from `end` down. */
-  range(start: Id, end: Id, most: number, isReversed: boolean = false): Slices {
+  /** Gives the array of at most `most` entries from `start` to `end`, or from `end` down. */
+  range(to: Receiver, start: Id, end: Id, most: number, isReversed: boolean = false): Slices {
     const { entries } = this;
     const first = start === MIN_ID ? 0 : entries.rankOf(start);
     const behind = end === MAX_ID ? entries.size : entries.rankOf(`${end}\0`);
     const count = Math.min(behind - first, most);
-    if (count <= 0) return ['*0\r\n'];
+    to.array(Math.max(count, 0));
+    if (count <= 0) return NO_SLICES;
     const at = entries.seekRank(isReversed ? behind - 1 : first);
-    return itemSlices(`*${count}\r\n`, at, count, isReversed, entryText);
+    return itemSlices(to, at, count, isReversed, giveEntry);
   }
 
   /** Whether `XDEL` has left a gap at `id` or behind it. */

@@ -1,7 +1,8 @@
 import type { Command } from '../../backend.js';
 import type { Tree } from '../../collections/tree.js';
+import { refusal } from '../../protocol/errors.js';
 import { isWord } from '../../protocol/words.js';
-import { integerIn, refusal } from '../arguments.js';
+import { integerIn } from '../arguments.js';
 import { type Id, idIn, isSign } from './ids.js';
 import { fillNode, nodeStartAtLeast, wholeNodes } from './redis-nodes.js';
 import type { Stream } from './stream.js';
