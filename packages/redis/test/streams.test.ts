@@ -106,6 +106,16 @@ describe('a trim with ~', () => {
     expect([Math.min(...lengths), Math.max(...lengths)]).toEqual([least, most]);
   });
 
+  test('after each entry of a long stream, XTRIM seldom has anything to do', () => {
+    const store = new Store().fill(3_000);
+    const lengths = Array.from({ length: 510 }, () => {
+      store.run('XADD s * f v', 'XTRIM s MAXLEN ~ 2900');
+      return store.length;
+    });
+    expect([Math.min(...lengths), Math.max(...lengths)]).toEqual([2_999, 3_049]);
+    expect(lengths.filter((length) => length === 2_999)).toHaveLength(10);
+  });
+
   test('removes no entry from MINID on, and no more than its LIMIT', () => {
     const store = new Store().fill(1_000);
     expect(store.run('XTRIM s MINID ~ 451 LIMIT 30')).toBe(':0');

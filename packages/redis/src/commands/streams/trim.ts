@@ -9,6 +9,8 @@ import type { Stream } from './stream.js';
 
 /** `XADD` with `~` trims when the excess fills so many nodes. One of them stays. */
 const EXCESS_NODES = 1.5;
+/** `XTRIM` with `~` waits as long, while the excess is below this share of the stream. */
+const SMALL_SHARE = 0.1;
 /** Up to this `LIMIT`, a trim removes the very nodes that Redis removes. */
 const SMALL_LIMIT = 1_000;
 /** A trim with `~` ends after so many entries, unless it has a `LIMIT`. */
@@ -74,8 +76,9 @@ export class Trim {
 
   /** Returns how many entries Redis certainly removes. It keeps each node with one that stays. */
   #approximate(entries: Tree, excess: number, added: string | undefined): number {
-    const mayWait = added !== undefined && excess < entries.size;
-    if (mayWait && !fillNode(excess / EXCESS_NODES, added)) return 0;
+    // Finding the start of a node reads all its entries, and job queues trim after each job.
+    const mayWait = excess < entries.size * (added === undefined ? SMALL_SHARE : 1);
+    if (mayWait && !fillNode(excess / EXCESS_NODES, added ?? entries.first().value)) return 0;
     const count = nodeStartAtLeast(entries, excess);
     const limit = this.#limit ?? DEFAULT_LIMIT;
     if (limit === 0 || limit >= excess) return count;
