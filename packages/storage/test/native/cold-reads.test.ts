@@ -161,12 +161,12 @@ describe.runIf(canDrop).each([
       if (++batches > 3) await held.promise;
       return load.apply(lookup, batch);
     };
-    const large = store.getMany(COLD.slice(1).map(keyOf));
+    const large = store.getMany(COLD.slice(0, 280).map(keyOf));
     try {
       const small = vi.fn();
-      void store.get(keyOf(0)).then(small);
+      void store.get(keyOf(295)).then(small);
       await vi.waitFor(() => expect(small).toHaveBeenCalled(), 20_000);
-      expect(valueFor(0).equals(small.mock.calls[0]![0])).toBe(true);
+      expect(valueFor(295).equals(small.mock.calls[0]![0])).toBe(true);
       expect(store.cold.loadedRecords).toBeLessThanOrEqual(3 * 32);
     } finally {
       held.resolve();
