@@ -56,6 +56,14 @@ test.each([
   ['return ("x"):rep({})', "1: bad argument #1 to 'rep' (number expected, got table)"],
   ['if true then\nreturn 1', "2: 'end' expected (to close 'if' at line 1) near '<eof>'"],
   ['break', "1: no loop to break near '<eof>'"],
+  ['x = 1 "a\\tb"', `1: unexpected symbol near '"a\tb"'`],
+  ['x = 1 [=[a]=]', "1: unexpected symbol near '[=[a]=]'"],
+  ['x = 1 .5e+1', "1: unexpected symbol near '.5e+1'"],
+  ['x = "a\\', "1: unfinished string near '<eof>'"],
+  ['x = 1e+', "1: malformed number near '1e+'"],
+  ['x = a ~ b', "1: unexpected symbol near '~'"],
+  ['x = a .... b', "1: unexpected symbol near '...'"],
+  [`--${'-'.repeat(2_048)}\r\n${' '.repeat(1_025)}\t\v\fx = <=`, "2: unexpected symbol near '<='"],
   [`local a${', a'.repeat(200)}`, '1: main function has more than 200 local variables'],
 ])('%s fails', (source, message) => {
   expect(run(source)).toBe(`error: test:${message}`);

@@ -95,15 +95,17 @@ export abstract class ExpressionParser {
   protected suffixed(): Expression {
     const { lexer } = this;
     for (let found = this.#prefix(); ; ) {
-      if (this.accept('.')) {
+      const { token } = lexer;
+      if (token === '.' || token === '[' || token === ':') lexer.next();
+      if (token === '.') {
         found = this.field(found);
-      } else if (this.accept('[')) {
+      } else if (token === '[') {
         const key = this.expression();
         this.expect(']');
         found = { kind: 'index', object: found, key, line: lexer.lastLine };
-      } else if (this.accept(':')) {
+      } else if (token === ':') {
         found = this.#call(found, this.name());
-      } else if (lexer.token === '(' || lexer.token === '{' || lexer.token === '<string>') {
+      } else if (token === '(' || token === '{' || token === '<string>') {
         found = this.#call(found, undefined);
       } else {
         return found;

@@ -2,7 +2,7 @@ import { allocate, settle, work } from '../runtime/budget.js';
 import type { Chunk } from '../runtime/instruction.js';
 import { isDigit, isSpace, parseNumber } from '../runtime/numbers.js';
 import { LuaError } from '../runtime/stack.js';
-import { type ByteSet, byteSet, skip, untilZero } from '../runtime/text.js';
+import { untilZero } from '../runtime/text.js';
 import { TextBuilder } from '../runtime/text-builder.js';
 
 const KEYWORDS = new Set(
@@ -14,14 +14,21 @@ const KEYWORDS = new Set(
 const ESCAPES = new Map(
   Object.entries({ a: '\x07', b: '\b', f: '\f', n: '\n', r: '\r', t: '\t', v: '\v' }),
 );
-const NAME = byteSet(/\w/);
-const MANTISSA = byteSet(/[\d.]/);
-const EXPONENT = /[eE][-+]?/y;
-const SYMBOL = /\.\.\.?|[=<>~]=|./sy;
-const REST_OF_LINE = byteSet(/[^\r\n]/);
-const EQUAL_SIGNS = byteSet(/=/);
-const PLAIN_TEXT = byteSet(/[^\\\r\n'"]/);
-const PLAIN_LONG_TEXT = byteSet(/[^\]\r\n]/);
+/** A pattern takes at most so many characters at once, so that the work is reported in between. */
+const RUN = 1_024;
+/*
+ * A script is compiled once, mostly before V8 has optimized this file. A regular expression is
+ * machine code from the start, and then takes a run of characters much faster than a loop.
+ */
+const runOf = (characters: string): RegExp => new RegExp(`[${characters}]{0,${RUN}}`, 'y');
+const NAME = runOf('\\w');
+const MANTISSA = runOf('\\d.');
+const SPACES = runOf(' \t\v\f');
+const REST_OF_LINE = runOf('^\r\n');
+const EQUAL_SIGNS = runOf('=');
+const PLAIN_TEXT = runOf('^\\\\\r\n\'"');
+const PLAIN_LONG_TEXT = runOf('^\\]\r\n');
+const EXPONENT = /(?:[eE][-+]?)?/y;
 /** The memory of a token in the tree. */
 const TOKEN_BYTES = 100;
 
@@ -37,8 +44,8 @@ export class Lexer {
   readonly #source: string;
   readonly #chunk: Chunk;
   #at = 0;
-  /** What messages show of the token. */
-  #shown = '';
+  /** The quote of a string, or the equal signs between its brackets. */
+  #delimiter = '';
 
   constructor(source: string, chunk: Chunk) {
     allocate(source.length);
@@ -66,7 +73,7 @@ export class Lexer {
   }
 
   /** Fails with a message that names the current token. */
-  failNear(message: string, shown: string = this.#shown): never {
+  failNear(message: string, shown: string = this.#shown()): never {
     this.fail(shown === '' ? message : `${message} near '${untilZero(settle(shown))}'`);
   }
 
@@ -74,72 +81,92 @@ export class Lexer {
     throw new LuaError(`${this.#chunk.label}:${this.line}: ${message}`);
   }
 
-  #read(): string {
-    this.#skipBlanks();
-    const source = this.#source;
-    if (this.#at >= source.length) return this.#symbol('<eof>');
-    const code = source.charCodeAt(this.#at);
-    if (isDigit(code) || (code === 46 && isDigit(source.charCodeAt(this.#at + 1)))) {
-      const start = this.#at;
-      this.#take(MANTISSA);
-      this.#match(EXPONENT);
-      this.#take(NAME);
-      this.text = this.#shown = source.slice(start, this.#at);
-      if (parseNumber(this.text) === undefined) this.failNear('malformed number');
-      return '<number>';
+  /** What messages show of the token. */
+  #shown(): string {
+    const { token, text } = this;
+    const delimiter = this.#delimiter;
+    if (token === '<name>' || token === '<number>') return text;
+    if (token === '<string>') {
+      const isQuote = delimiter === '"' || delimiter === "'";
+      return isQuote ? delimiter + text + delimiter : `[${delimiter}[${text}]${delimiter}]`;
     }
+    const code = token.charCodeAt(0);
+    if (code === 0) return '';
+    return code < 32 || code === 127 ? `char(${code})` : token;
+  }
+
+  #read(): string {
+    const code = this.#skipBlanks();
+    const source = this.#source;
+    const start = this.#at;
+    if (start >= source.length) return '<eof>';
     if (code === 95 || ((code | 32) >= 97 && (code | 32) <= 122)) {
-      this.text = this.#shown = this.#take(NAME);
+      this.text = this.#take(NAME);
       return KEYWORDS.has(this.text) ? this.text : '<name>';
     }
     if (code === 34 || code === 39) return this.#quoted(source[this.#at++]!);
-    if (code !== 91) return this.#symbol(this.#match(SYMBOL));
+    if (code === 91) return this.#openingBracket();
+    if (code >= 48 && code <= 57) return this.#number();
+    let end = start + 1;
+    if (code === 46) {
+      if (isDigit(source.charCodeAt(end))) return this.#number();
+      while (end < start + 3 && source[end] === '.') end++;
+    } else if (((code >= 60 && code <= 62) || code === 126) && source[end] === '=') {
+      end++;
+    }
+    this.#at = end;
+    return source.slice(start, end);
+  }
+
+  #number(): string {
+    const start = this.#at;
+    this.#take(MANTISSA);
+    this.#take(EXPONENT);
+    this.#take(NAME);
+    this.text = this.#source.slice(start, this.#at);
+    if (parseNumber(this.text) === undefined) this.failNear('malformed number', this.text);
+    return '<number>';
+  }
+
+  #openingBracket(): string {
     const level = this.#bracket();
-    if (source[this.#at] === '[') {
+    if (this.#source[this.#at] === '[') {
       this.text = this.#long(level, 'string');
-      this.#shown = `[${level}[${this.text}]${level}]`;
+      this.#delimiter = level;
       return '<string>';
     }
     if (level !== '') this.failNear('invalid long string delimiter', `[${level}`);
-    return this.#symbol('[');
+    return '[';
   }
 
-  #symbol(symbol: string): string {
-    const code = symbol.charCodeAt(0);
-    if (code === 0) this.#shown = '';
-    else this.#shown = code < 32 || code === 127 ? `char(${code})` : symbol;
-    return symbol;
-  }
-
-  #take(set: ByteSet): string {
+  /** `pattern` matches everywhere up to the end of the source, if only the empty string. */
+  #take(pattern: RegExp): string {
     const start = this.#at;
-    work(50);
-    this.#at = skip(this.#source, start, set);
+    for (let length = RUN; length === RUN; this.#at += length) {
+      pattern.lastIndex = this.#at;
+      pattern.test(this.#source);
+      length = pattern.lastIndex - this.#at;
+      work(50 + 4 * length);
+    }
     return this.#source.slice(start, this.#at);
   }
 
-  /** `pattern` matches only a few characters. */
-  #match(pattern: RegExp): string {
-    const start = this.#at;
-    pattern.lastIndex = start;
-    if (pattern.test(this.#source)) this.#at = pattern.lastIndex;
-    return this.#source.slice(start, this.#at);
-  }
-
-  #skipBlanks(): void {
-    const source = this.#source;
-    while (this.#at < source.length) {
-      work(10);
-      if (this.#skipLineBreak()) continue;
-      if (isSpace(source.charCodeAt(this.#at))) {
-        this.#at++;
-      } else if (source.startsWith('--', this.#at)) {
+  /** Returns the code of the character behind the spaces and comments. */
+  #skipBlanks(): number {
+    for (const source = this.#source; ; work(10)) {
+      const code = source.charCodeAt(this.#at);
+      if (code > 45) return code;
+      if (code === 10 || code === 13) {
+        this.#skipLineBreak();
+      } else if (code <= 32 && isSpace(code)) {
+        if (source[++this.#at] === ' ') this.#take(SPACES);
+      } else if (code === 45 && source[this.#at + 1] === '-') {
         this.#at += 2;
         const level = source[this.#at] === '[' ? this.#bracket() : undefined;
         if (level !== undefined && source[this.#at] === '[') this.#long(level, 'comment');
         else this.#take(REST_OF_LINE);
       } else {
-        return;
+        return code;
       }
     }
   }
@@ -188,7 +215,7 @@ export class Lexer {
         this.failNear('unfinished string', quote + text.finish());
       if (found === quote) {
         this.text = text.finish();
-        this.#shown = quote + this.text + quote;
+        this.#delimiter = quote;
         return '<string>';
       }
       text.add(found === '\\' ? this.#escape(quote, text) : found);
@@ -199,7 +226,8 @@ export class Lexer {
     const source = this.#source;
     if (this.#skipLineBreak()) return '\n';
     if (!isDigit(source.charCodeAt(this.#at))) {
-      const found = source[this.#at++] ?? '';
+      const found = source[this.#at] ?? '';
+      this.#at += found.length;
       return ESCAPES.get(found) ?? found;
     }
     let code = 0;

@@ -88,6 +88,7 @@ class Parser extends ExpressionParser {
   #statement(): Statement {
     const { lexer } = this;
     const { line } = lexer;
+    if (lexer.token === '<name>') return this.#callOrAssignment();
     if (this.accept('local')) return this.#local();
     if (this.accept('if')) return this.#if(line);
     if (this.accept('for')) return this.#for(line);
@@ -109,12 +110,16 @@ class Parser extends ExpressionParser {
       if (this.scope.loops === 0) lexer.failNear('no loop to break');
       return { kind: 'break' };
     }
+    return this.#callOrAssignment();
+  }
+
+  #callOrAssignment(): Statement {
     const start = this.suffixed();
     if (start.kind === 'call') return start;
     const targets = [this.#target(start)];
     while (this.accept(',')) targets.push(this.#target(this.suffixed()));
     this.expect('=');
-    return { kind: 'assign', targets, values: this.expressions(), line: lexer.lastLine };
+    return { kind: 'assign', targets, values: this.expressions(), line: this.lexer.lastLine };
   }
 
   #target(found: Expression): Target {
