@@ -140,6 +140,7 @@ function witnessesOf(modules) {
     `${PACKAGES}/console/dist/site.js`,
     'bundle/build.mjs',
     'bundle/server-script.mjs',
+    'bundle/write-code-cache.mjs',
     '../../scripts/bundling.mjs',
     '../../pnpm-lock.yaml',
   ];

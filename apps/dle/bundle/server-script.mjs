@@ -3,13 +3,15 @@
  * has no such cache for ES modules.
  */
 import { execFileSync } from 'node:child_process';
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
+import { fileURLToPath } from 'node:url';
 import { asAscii, READABLE_OUTPUT } from '../../../scripts/bundling.mjs';
 
 const PROGRAM = 'program.part.js';
 const SCRIPT = 'server-script.cjs';
+const TRAINING_MS = 30_000;
 
 /** @type {import('rolldown').Plugin} */
 const asScript = {
@@ -48,7 +50,22 @@ export async function buildServerScript(dist, installed) {
   const load = `(await import("./code-cache.js")).runWithCache(${path})`;
   writeFileSync(main, readFileSync(main, 'utf8').replace(`await import("./${PROGRAM}")`, load));
   // This process may have other flags of V8 than a node.
-  const write = 'import(process.argv[1]).then(({ writeCache }) => writeCache(process.argv[2]))';
-  const cacheModule = pathToFileURL(join(dist, 'code-cache.js')).href;
-  execFileSync(process.execPath, ['--eval', write, cacheModule, join(dist, SCRIPT)]);
+  const writer = [
+    fileURLToPath(new URL('write-code-cache.mjs', import.meta.url)),
+    join(dist, SCRIPT),
+  ];
+  const dataDir = mkdtempSync(join(tmpdir(), 'dle-code-cache-'));
+  try {
+    execFileSync(process.execPath, [...writer, dataDir], {
+      timeout: TRAINING_MS,
+      killSignal: 'SIGKILL',
+    });
+  } catch {
+    console.warn(
+      'No cluster could run on 127.0.0.1, so the code cache of dle-server is incomplete.',
+    );
+    execFileSync(process.execPath, writer);
+  } finally {
+    rmSync(dataDir, { recursive: true, force: true });
+  }
 }

@@ -20,11 +20,18 @@ export function compileWithCache(file: string): Script {
   return compile(file, source, readCache(file, source));
 }
 
-/** Runs the file. The cache has only the functions that have run: all would take longer to load. */
-export function writeCache(file: string): void {
+/**
+ * Runs the file, and lets `train` use its exports. The cache has only the functions that have run:
+ * all would take longer to load.
+ */
+export async function writeCache(
+  file: string,
+  train?: (exports: unknown) => Promise<void>,
+): Promise<void> {
   const source = readFileSync(file);
   const script = compile(file, source, undefined);
-  run(file, script);
+  const exports = run(file, script);
+  await train?.(exports);
   const bytecode = script.createCachedData();
   const checksum = Buffer.alloc(CHECKSUM_BYTES);
   checksum.writeUInt32LE(checksumOf(source, bytecode));

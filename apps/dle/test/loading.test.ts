@@ -85,6 +85,12 @@ describe('the code cache', () => {
     );
   });
 
+  it('has the functions that the first script needs', () => {
+    // A text is in the cache only with the bytecode of its function, here one of the lexer.
+    const cache = readFileSync(join(PACKAGE, 'dist/server-script.cjs.cache'));
+    expect(cache.includes('malformed number')).toBe(true);
+  });
+
   it('needs no import(), which fails in a script', () => {
     expect(/\bimport\(/.test(readFileSync(join(PACKAGE, 'dist/server-script.cjs'), 'utf8'))).toBe(
       false,

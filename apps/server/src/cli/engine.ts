@@ -45,6 +45,13 @@ const MS_PER_TICK = 10;
 const BYTES_BEFORE_OPTIMIZING = 10_000;
 const CALLS_BEFORE_OPTIMIZING = 450;
 
+/**
+ * The first scripts make the compiler of Lua look hot. Optimizing it takes the processors that their
+ * clients wait for, and 6 MB. So the optimizer starts after so many requests and entries.
+ */
+const FIRST_REQUESTS = 200;
+const FIRST_REQUESTS_CHECK_MS = 50;
+
 /** What Maglev compiles while the optimizer is off never reaches the optimizer afterwards. */
 const FIRST_NODE_WITH_MAGLEV = 23;
 const WITHOUT_OPTIMIZER = /--(?:jitless|lite.mode|no.?opt\b|no.?turbofan)/;
@@ -55,13 +62,13 @@ const NEWEST_KNOWN_NODE = 26;
 /**
  * Sets flags of V8 that suit a process that runs only a node, unless `DLE_V8_FLAGS` is 0. Returns
  * a function to call when long work begins, during which no timer can notice the load. `handled`
- * counts the requests and entries of the node.
+ * counts the requests and entries of the node. `hasScripts`: whether it has a Redis port.
  */
 export function tuneEngine(
   handled: () => number = () => 0,
-  nodeVersion: string = process.versions.node,
+  hasScripts: boolean = false,
 ): () => void {
-  const major = Number.parseInt(nodeVersion, 10);
+  const major = Number.parseInt(process.versions.node, 10);
   if (major > NEWEST_KNOWN_NODE || process.env.DLE_V8_FLAGS === '0') return () => {};
   // Requests that wait for a flush survive a collection. In some runs, V8 concludes that all later
   // ones live long, and then needs full collections for them: a third of the time of a busy node.
@@ -80,13 +87,50 @@ export function tuneEngine(
   const mayPause =
     major < FIRST_NODE_WITH_MAGLEV &&
     !WITHOUT_OPTIMIZER.test(`${process.execArgv} ${process.env.NODE_OPTIONS}`);
-  return followLoad(systemClock, workMeter(handled), (load) => {
-    const isLight = rest(load === 'resting');
-    const optimizer = mayPause ? ` --${isLight ? 'no-' : ''}turbofan` : '';
-    const flags = heapFlags(load, youngBytes) + optimizer;
+  let [isNew, isLight, heap] = [hasScripts && mayPause, false, ''];
+  const setFlags = (isPaused: boolean = isNew || isLight): void => {
+    const flags = heap + (mayPause ? ` --${isPaused ? 'no-' : ''}turbofan` : '');
     if (flags !== present) setFlagsFromString(flags);
     present = flags;
+  };
+  const endStart = (): void => {
+    isNew = false;
+    setFlags();
+  };
+  const cancel = isNew ? afterFirstRequests(systemClock, handled, endStart) : undefined;
+  return followLoad(systemClock, workMeter(handled), (load) => {
+    isLight = rest(load === 'resting');
+    heap = heapFlags(load, youngBytes);
+    if (load === 'busy' || load === 'resting') {
+      isNew = false;
+      cancel?.();
+    }
+    setFlags(load !== 'long step' && (isNew || isLight));
+    // The entry that begins a term also counts as long work, just before the first scripts.
+    if (isNew && load === 'long step') systemClock.defer(() => setFlags());
   });
+}
+
+/**
+ * Calls `then` once, unless the result is called before. The entries that a node finds at its start
+ * count as half of the requests.
+ */
+export function afterFirstRequests(
+  clock: Clock,
+  handled: () => number,
+  then: () => void,
+): () => void {
+  let [left, before] = [FIRST_REQUESTS, handled()];
+  let cancel: () => void;
+  const check = (): void => {
+    const count = handled();
+    left -= Math.min(Math.abs(count - before), FIRST_REQUESTS / 2);
+    before = count;
+    if (left > 0) cancel = clock.setTimer(check, FIRST_REQUESTS_CHECK_MS);
+    else then();
+  };
+  check();
+  return () => cancel();
 }
 
 /**

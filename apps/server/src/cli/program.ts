@@ -118,7 +118,7 @@ async function runNode(
     newest = running;
     clearInterval(starting);
     // Not earlier: with other flags, Node compiles its own modules again as it loads them.
-    endRest ??= tuneEngine(() => newest.internals.handled);
+    endRest ??= tuneEngine(() => newest.internals.handled, options.redisPort !== undefined);
     running.internals.busy.onLong(endRest);
     const present = { ...settings, id };
     if (isTerminal('stderr')) errorOutput.write(`${greeting(running.address, present)}\n`);

@@ -393,6 +393,7 @@ export class DleNode {
     life.enter({ name: 'starting', member, ...(formation && { formation }) });
     await member.start();
     if (this.#stopping.signal.aborted) return member.close();
+    if (member.consensus !== undefined) this.#redis?.warmUp(member.consensus.coordinator);
     formation?.end();
     const { members } = roster;
     member.transport.setMembers(members);

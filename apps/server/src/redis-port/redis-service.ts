@@ -1,11 +1,14 @@
 import type { Clock, Random } from '@dle/common';
 import { type Address, formatAddress, type Listening, parseAddress } from '@dle/net';
 import { RedisPort, type SlowLog } from '@dle/redis';
+import type { Coordinator } from '../coordination/coordinator.js';
 import type { Sentinel } from '../shared/named-master.js';
 import type { Waits } from '../shared/waits.js';
+import { KeptScripts } from './kept-scripts.js';
 import { keySpaceEvents } from './key-space-events.js';
 import { NodeBackend, type NodeBackendComponents } from './node-backend.js';
 import { listenForRedis, type RedisListenerComponents } from './redis-listener.js';
+import { WarmUp } from './warm-up.js';
 
 /**
  * A degraded node closes its connections at this review, when sentinels and load balancers have
@@ -37,6 +40,8 @@ export class RedisService {
   readonly #clock: Clock;
   readonly #backend: NodeBackend;
   readonly #waits: Waits;
+  readonly #warmUp: WarmUp;
+  readonly #scripts: KeptScripts;
   #finishing: Promise<void> | undefined;
   /** Resolves when the port does not listen, and has no connections. */
   #closed: Promise<void> | undefined;
@@ -60,6 +65,9 @@ export class RedisService {
     this.#clock = clock;
     this.#waits = components.waits;
     this.#listening = listening;
+    this.#warmUp = new WarmUp(components, redisVersion);
+    this.#warmUp.compile();
+    this.#scripts = new KeptScripts(components, redisVersion);
     const own =
       redisAdvertise === undefined
         ? { host: parseAddress(advertised).host, port: listening.port }
@@ -85,6 +93,8 @@ export class RedisService {
       if (degradedReviews === HANG_UP_REVIEW) port.hangUp();
       // A refusal that needs no wait, such as that of `SELECT`, needs the cluster version.
       if (backend.isStarting) backend.catchUp().catch(() => {});
+      const replica = components.consensus()?.replica;
+      if (replica !== undefined) this.#scripts.review(replica);
       port.reviewWaits();
       port.reviewNodes().catch((err) => logger.error({ err }, 'cannot review the other nodes'));
     };
@@ -93,6 +103,11 @@ export class RedisService {
 
   get sentinel(): Sentinel {
     return this.#port;
+  }
+
+  /** To be called when Raft has started, and before the node serves. */
+  warmUp(coordinator: Coordinator): void {
+    this.#warmUp.run(coordinator);
   }
 
   /**
@@ -118,6 +133,8 @@ export class RedisService {
     const port = this.#port;
     const { maxBusyMs, leaderMs, answerMs } = this.#waits;
     this.#closed = this.#listening.close();
+    this.#warmUp.close();
+    this.#scripts.close();
     // Some clients drop their connections when they hear of a new master, so that comes second.
     await this.#within(maxBusyMs + leaderMs, port.finish());
     await this.#within(answerMs, port.handOver());

@@ -21,6 +21,8 @@ const LOOK_WORK = 64 * KEY_WORK;
 const CALL_SHARE = 1 / 5;
 /** Even if other clients have used up the turn, steps go on for this time, in milliseconds. */
 const MIN_SLICE_MS = 1;
+/** Work is long for certain after so many milliseconds. Compiling a script on cold code takes less. */
+const CERTAIN_MS = 50;
 /** `SCRIPT KILL` spares the ordinary scripts of a loaded node: those below so many milliseconds. */
 const KILLABLE_MS = 100;
 
@@ -48,6 +50,7 @@ export class WorkMeter {
   /** `spend` reads the clock when this much work is done. */
   #looksAt = FREE_WORK;
   #beganAt: number | undefined;
+  #isCertain = false;
   /** `isTurnOver` reads the clock when this much work is done. */
   #turnLooksAt = LOOK_WORK;
   #sliceEndsAt: number | undefined;
@@ -115,6 +118,10 @@ export class WorkMeter {
     if (this.#beganAt === undefined) {
       this.whenLong?.();
       this.#beganAt = now;
+      this.#isCertain = false;
+      busy.renew(false);
+    } else if (!this.#isCertain && now - this.#beganAt > CERTAIN_MS) {
+      this.#isCertain = true;
       busy.renew();
     }
     if (this.#script !== 'none' && now - this.#beganAt > KILLABLE_MS) {

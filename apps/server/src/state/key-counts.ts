@@ -30,6 +30,7 @@ class Tally {
   all = 0;
   /** By `kindOf` the key. */
   readonly kinds = new Float64Array(256);
+  scriptChanges = 0;
   deadlines = 0;
   /** By Redis database: the numbers of deadlines, and the sums of their times. */
   readonly expiring: Record<'deadlines' | 'dues', Record<ClockName, number>>[] = Array.from(
@@ -39,7 +40,9 @@ class Tally {
 
   add(key: Uint8Array, by: 1 | -1): void {
     this.all += by;
-    this.kinds[kindOf(key)]! += by;
+    const kind = kindOf(key);
+    this.kinds[kind]! += by;
+    if (kind === KINDS.script) this.scriptChanges++;
     if (!isDeadlineKey(key)) return;
     const { clock, due, key: stored } = deadlineIn(key);
     const { deadlines, dues } = this.expiring[databaseOf(stored) ?? 0]!;
@@ -93,6 +96,11 @@ export class KeyCounts {
   /** Number of Lua scripts. */
   get scripts(): number {
     return this.#tally.kinds[KINDS.script]!;
+  }
+
+  /** Rises with each script that is counted, added or deleted. */
+  get scriptChanges(): number {
+    return this.#tally.scriptChanges;
   }
 
   /** Number of deleted collections that still have pages. */

@@ -1,7 +1,14 @@
 import { spawnSync } from 'node:child_process';
 import { ManualClock } from '@dle/common/testing';
 import { expect, it } from 'vitest';
-import { followLoad, followRest, heapFlags, type Load, workMeter } from '../../src/cli/engine.js';
+import {
+  afterFirstRequests,
+  followLoad,
+  followRest,
+  heapFlags,
+  type Load,
+  workMeter,
+} from '../../src/cli/engine.js';
 
 const MODULE = new URL('../../dist/cli/engine.js', import.meta.url);
 
@@ -180,4 +187,46 @@ it('optimizes code that has become hot during a rest, at the latest after it', (
   const optimized = /completed (?:compiling|optimizing) .*JSFunction hot .*TURBOFAN/;
   const waits = Number.parseInt(process.versions.node, 10) <= 22;
   expect(stdout.split('afterwards').map((part) => optimized.test(part))).toEqual([!waits, waits]);
+});
+
+it('takes neither a first job nor the entries of an earlier run as load', () => {
+  const clock = new ManualClock();
+  let [handled, calls] = [0, 0];
+  afterFirstRequests(
+    clock,
+    () => handled,
+    () => calls++,
+  );
+  const after = (more: number): number => {
+    handled += more;
+    clock.pass(50);
+    return calls;
+  };
+  expect([1e6, 40, 0, 60, 1_000].map(after)).toEqual([0, 0, 0, 1, 1]);
+});
+
+it('optimizes at a new node with a Redis port during long work, and after its first requests', () => {
+  const program = `
+    import { systemClock } from '@dle/common';
+    import { tuneEngine } from '${MODULE}';
+    let [handled, due] = [0, []];
+    systemClock.setTimer = (callback, ms) => ms < 1_000 && due.push(callback);
+    systemClock.defer = (callback) => due.push(callback);
+    const turn = () => due.splice(0).forEach((callback) => callback());
+    const beginLongWork = tuneEngine(() => handled, true);
+    const load = () => [1, 2].forEach(() => turn((handled += 1_000)));
+    for (const [number, event] of [turn, beginLongWork, turn, load].entries()) {
+      event();
+      %GlobalPrint('next phase');
+      const hot = new Function(\`return function hot(n) { return [n, \${number}].join().length }\`)();
+      for (let at = 0; at < 2e5; at++) Reflect.apply(hot, undefined, [at]);
+    }`;
+  const flags = ['--trace-opt', '--no-concurrent-recompilation', '--no-turbo-inlining'];
+  const options = { encoding: 'utf8', cwd: import.meta.dirname } as const;
+  const words = [...flags, '--input-type=module', '-e', program];
+  const { stdout } = spawnSync(process.execPath, ['--allow-natives-syntax', ...words], options);
+  const optimized = /completed (?:compiling|optimizing) .*JSFunction hot .*TURBOFAN/;
+  const waits = Number.parseInt(process.versions.node, 10) <= 22;
+  const phases = stdout.split('next phase').slice(1);
+  expect(phases.map((part) => optimized.test(part))).toEqual([!waits, true, !waits, true]);
 });

@@ -35,13 +35,18 @@ export class BoundedCache<Value> {
   set(key: string, value: Value, size: number, now: number = 0): void {
     // The time of day can also go back.
     if (Math.abs(now - this.#sweptAt) >= this.#unusedMs) this.#sweep(now);
-    this.#delete(key);
+    this.delete(key);
     this.#size += size;
     for (const oldest of this.#entries.keys()) {
       if (this.#size <= this.#maxSize) break;
-      this.#delete(oldest);
+      this.delete(oldest);
     }
     this.#entries.set(key, { value, size, usedAt: now });
+  }
+
+  delete(key: string): void {
+    this.#size -= this.#entries.get(key)?.size ?? 0;
+    this.#entries.delete(key);
   }
 
   clear(): void {
@@ -52,12 +57,7 @@ export class BoundedCache<Value> {
   #sweep(now: number): void {
     this.#sweptAt = now;
     for (const [key, { usedAt }] of this.#entries) {
-      if (Math.abs(now - usedAt) >= this.#unusedMs) this.#delete(key);
+      if (Math.abs(now - usedAt) >= this.#unusedMs) this.delete(key);
     }
-  }
-
-  #delete(key: string): void {
-    this.#size -= this.#entries.get(key)?.size ?? 0;
-    this.#entries.delete(key);
   }
 }

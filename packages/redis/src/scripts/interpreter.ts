@@ -34,11 +34,14 @@ export interface ScriptCall {
   readonly to: Receiver;
 }
 
+/** What the engine needs of a keyspace, apart from the commands of a script. */
+type Setting = Pick<Keyspace, 'redisVersion' | 'spend' | 'random'>;
+
 /** By the version of Redis that they report, which is compiled into scripts. */
 const interpreters = new Map<string, Lua>();
 let runningHost: ScriptHost | undefined;
 
-function interpreterFor({ redisVersion = VERSION }: Keyspace): Lua {
+function interpreterFor({ redisVersion = VERSION }: Setting): Lua {
   let lua = interpreters.get(redisVersion);
   if (lua === undefined) {
     lua = new (engine().Lua)(redisGlobals(() => runningHost!, redisVersion));
@@ -51,9 +54,9 @@ function interpreterFor({ redisVersion = VERSION }: Keyspace): Lua {
 class Meter implements Limits {
   readonly random: (() => number) | undefined;
   bytes = 0;
-  readonly #keyspace: Keyspace;
+  readonly #keyspace: Setting;
 
-  constructor(keyspace: Keyspace) {
+  constructor(keyspace: Setting) {
     this.#keyspace = keyspace;
     this.random = keyspace.random && (() => keyspace.random!());
   }
@@ -65,7 +68,7 @@ class Meter implements Limits {
 }
 
 /** @throws Refusal if the source is wrong, or DleError `DLE_LIMIT` */
-export function compileScript(sha: string, source: Uint8Array, keyspace: Keyspace): Script {
+export function compileScript(sha: string, source: Uint8Array, keyspace: Setting): Script {
   const shebang = readShebang(latin1(source));
   const lua = interpreterFor(keyspace);
   const meter = new Meter(keyspace);
