@@ -14,9 +14,6 @@ importers:
       msgpackr:
         specifier: 2.1.3
         version: 2.1.3
-      pino:
-        specifier: 10.4.0
-        version: 10.4.0
     devDependencies:
       '@arethetypeswrong/cli':
         specifier: 0.18.5
@@ -42,6 +39,9 @@ importers:
       node-api-headers:
         specifier: 1.9.0
         version: 1.9.0
+      pino:
+        specifier: 10.4.0
+        version: 10.4.0
       pnpm:
         specifier: 10.34.8
         version: 10.34.8
