@@ -46,8 +46,8 @@ const BYTES_BEFORE_OPTIMIZING = 10_000;
 const CALLS_BEFORE_OPTIMIZING = 450;
 
 /**
- * The first scripts make the compiler of Lua look hot. Optimizing it takes the processors that their
- * clients wait for, and 6 MB. So the optimizer starts after so many requests and entries.
+ * The first scripts make the compiler of Lua look hot. Optimizing it takes the processors that
+ * their clients wait for, and 6 MB. So the optimizer starts after so many requests and entries.
  */
 const FIRST_REQUESTS = 200;
 const FIRST_REQUESTS_CHECK_MS = 50;

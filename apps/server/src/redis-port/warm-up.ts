@@ -1,6 +1,6 @@
 import { type Clock, DleError, type Logger, SeededRandom } from '@dle/common';
 import { latin1, timeOfDayOn } from '@dle/common/internal';
-import { compileAhead, isError } from '@dle/redis/internal';
+import { compileAhead, compiled, isError } from '@dle/redis/internal';
 import type { Coordinator } from '../coordination/coordinator.js';
 import type { KeyState } from '../keyspace/request-keys.js';
 import { RedisKeyspace } from '../redis-steps/redis-keyspace.js';
@@ -92,9 +92,12 @@ export class WarmUp {
     const runs = [...RUNS];
     const next = (): void => this.#attempt(() => this.#runOnce(coordinator, runs.shift()!));
     while (runs.length > 0 && this.#leftMs > 0) next();
+    const { size } = compiled;
     const later = (ms: number): void => {
       if (runs.length === 0) return;
       this.#cancelTimer = this.#components.clock.setTimer(() => {
+        // The scripts of clients have begun, and would only have to wait.
+        if (compiled.size !== size) return;
         next();
         later(1);
       }, ms);

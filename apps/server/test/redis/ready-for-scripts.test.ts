@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { timeOfDayOn } from '@dle/common/internal';
-import { compiled } from '@dle/redis/internal';
+import { compileAhead, compiled } from '@dle/redis/internal';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { RedisKeyspace } from '../../src/redis-steps/redis-keyspace.js';
@@ -45,9 +45,14 @@ describe('the warm-up', () => {
   });
 
   it.each([
-    ['ends later', false, 6],
-    ['ends with the node', true, 2],
-  ])('does not hold up the start of a slow node, and %s', async (_, stops, expected) => {
+    ['ends later', () => {}, 6],
+    ['ends with the node', (cluster: VirtualCluster) => cluster.stopNode(1), 2],
+    [
+      'ends with the first script',
+      () => compileAhead(Buffer.from('return'), '7.2.0', timeOfDayOn(world.clock)),
+      2,
+    ],
+  ])('does not hold up the start of a slow node, and %s', async (_, act, expected) => {
     const cluster = new VirtualCluster(1, { redisPort: 6379 });
     onTestFinished(() => cluster.close());
     const runs = countRuns();
@@ -61,7 +66,7 @@ describe('the warm-up', () => {
     await cluster.startNode(1, {}, { clock });
     await cluster.leader();
     expect(runs).toHaveBeenCalledTimes(2);
-    if (stops) await cluster.stopNode(1);
+    await act(cluster);
     await world.sleep(1_000);
     expect(runs).toHaveBeenCalledTimes(expected);
   });
