@@ -1,7 +1,7 @@
 /** Tools for the other packages of this repository. They may change in any release. */
 export type { TopicKind } from './backend.js';
+export { type KeptPages, PageImages } from './collections/page-images.js';
 export type { ReadAhead, Subtree } from './collections/pages.js';
-export { type InnerPages, MAX_INNER_PAGES } from './collections/pages.js';
 export { keysOf } from './commands/command-keys.js';
 export { isPop } from './commands/give-back.js';
 export { matchesGlob } from './commands/glob.js';

@@ -21,7 +21,6 @@ import { type StepLimits, tooManyBytes, tooManyKeys } from '../shared/step-limit
 import { thresholds } from '../shared/thresholds.js';
 import { KEY_WORK, LIST_WORK, type WorkComponents, WorkMeter } from '../shared/work-meter.js';
 import { type Batch, EntryDraft, tooManyChanges } from '../state/batch.js';
-import type { InnerPageCache } from '../state/inner-page-cache.js';
 import { addEvents, eventFlagsIn, type KeyEvent } from '../state/key-events.js';
 import { LargeDraft } from '../state/large-draft.js';
 import { isWithin, type LatestState, successor } from '../state/latest-state.js';
@@ -35,6 +34,7 @@ import {
   type StoredLifetime,
   stringIn,
 } from '../state/lifetime-records.js';
+import type { PageCache } from '../state/page-cache.js';
 import { STRING_LABEL } from '../state/string-records.js';
 import {
   type Deadline,
@@ -63,8 +63,8 @@ export interface KeyState {
   isDeleted(key: Uint8Array): boolean;
   /** Number of keys in a Redis database. @throws DleError `DLE_UNAVAILABLE` */
   keyCount(database: number): number;
-  /** Only the state of the leader's writes has them. */
-  readonly innerPages?: InnerPageCache;
+  /** Only the state of the leader's writes has one. */
+  readonly pageCache?: PageCache;
   /** Set for a rehearsal or a read in slices. See `ColdReads.expect`. */
   expect?(key: Uint8Array, isWhole: boolean): boolean;
   /** Set for a read in slices. See `ReadAhead`. */
@@ -568,7 +568,7 @@ export class RequestKeys {
   }
 
   #openCollections(): Collections {
-    this.#collections ??= new Collections(this.#pagesHost(), this.#state.innerPages);
+    this.#collections ??= new Collections(this.#pagesHost(), this.#state.pageCache);
     return this.#collections;
   }
 

@@ -1,11 +1,12 @@
 import { EMPTY_BYTES, equalBytes } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
+import { MAX_CALL_BYTES } from '@dle/protocol';
 import { Collection, type CollectionHost, type CollectionType } from '@dle/redis';
-import type { InnerPages, ReadAhead } from '@dle/redis/internal';
+import type { KeptPages, ReadAhead } from '@dle/redis/internal';
 import { thresholds } from '../shared/thresholds.js';
 import type { Batch, EntryDraft } from '../state/batch.js';
-import type { InnerPageCache } from '../state/inner-page-cache.js';
 import type { StoredCollection } from '../state/lifetime-records.js';
+import type { PageCache } from '../state/page-cache.js';
 import { collectionId, droppedKey, ID_BYTES, lookupKey, pageKey } from '../state/system-keys.js';
 import { abandonedKey, encodeSubtrees } from './abandoned-pages.js';
 
@@ -33,13 +34,13 @@ export interface CollectionsHost extends Pick<CollectionHost, 'spend' | 'changin
  */
 export class Collections {
   readonly #host: CollectionsHost;
-  readonly #cache: InnerPageCache | undefined;
+  readonly #cache: PageCache | undefined;
   /** By `latin1` the id. */
   readonly #open = new Map<string, Collection>();
   #moved: Set<string> | undefined;
   #writes = 0;
 
-  constructor(host: CollectionsHost, cache: InnerPageCache | undefined) {
+  constructor(host: CollectionsHost, cache: PageCache | undefined) {
     this.#host = host;
     this.#cache = cache;
   }
@@ -58,8 +59,9 @@ export class Collections {
     if (collection === undefined) {
       const host = new PagesHost(this.#host, id);
       collection = Collection.open(head, host);
-      if (this.#cache && host.takesPatches && collection.pageCount >= thresholds.cachedFromPages) {
-        host.innerPages = this.#cache.take(name, index) ?? new Map();
+      if (host.takesPatches && collection.pageCount >= thresholds.cachedFromPages) {
+        host.cached = this.#cache && { name, index };
+        host.keptPages = this.#cache?.get(name, index);
       }
       this.#open.set(name, collection);
     }
@@ -91,9 +93,13 @@ export class Collections {
       if (page === undefined) draft.delete(pageKey(id, number));
       else draft.putFreeing(pageKey(id, number), page);
     });
-    const { innerPages } = collection.host;
-    if (innerPages?.size)
-      draft.whenPending((index) => this.#cache!.put(latin1(id), index, innerPages));
+    const { cached } = collection.host as PagesHost;
+    // A large step must not hold its pages until its end.
+    if (cached !== undefined && draft.bytes <= MAX_CALL_BYTES) {
+      draft.whenPending((index) =>
+        collection.keepPages(this.#cache!.advance(cached.name, cached.index, index)),
+      );
+    }
     const { abandoned } = collection;
     if (abandoned !== undefined) {
       draft.putFreeing(abandonedKey(id, batch.index), encodeSubtrees(abandoned));
@@ -124,7 +130,9 @@ class PagesHost implements CollectionHost {
   /** Undefined until the collection is stored. */
   readonly id: Uint8Array | undefined;
   readonly readAhead: ReadAhead | undefined;
-  innerPages: InnerPages | undefined;
+  keptPages: KeptPages | undefined;
+  /** Set if its pages go into the cache: its name there, and the entry that has written its head. */
+  cached: { readonly name: string; readonly index: number } | undefined;
   readonly #view: CollectionsHost['view'];
 
   constructor(host: CollectionsHost, id: Uint8Array | undefined) {

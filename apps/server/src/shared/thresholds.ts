@@ -54,8 +54,10 @@ export class Thresholds {
   fewPages = 32;
   /** An entry with so many records leaves all further pages to `PageSweeper`. */
   manyRecords = 10_000;
-  /** The leader caches the inner pages of a collection with so many pages. */
+  /** The leader caches the pages of a collection with so many pages. */
   cachedFromPages = 64;
+  /** The size of that cache at a node with enough memory. A page takes a kilobyte. */
+  pageCacheBytes: number = 24 * 1024 * 1024;
   /** One entry of `PageSweeper` deletes at most so many records. */
   sweptRecords = 1_000;
 

@@ -5,7 +5,7 @@ import { NOT_IN_MEMORY, RecordKind } from '@dle/storage/internal';
 import { unavailable } from '../shared/errors.js';
 import { thresholds } from '../shared/thresholds.js';
 import { FirstKeys } from './first-keys.js';
-import { InnerPageCache } from './inner-page-cache.js';
+import { PageCache } from './page-cache.js';
 import { PendingWrites } from './pending-writes.js';
 import { RecentDeletes } from './recent-deletes.js';
 import { databaseOf, isLifetimeKey, isSystemKey } from './system-keys.js';
@@ -26,7 +26,7 @@ export interface AppliedCounts {
  * log before a write is evaluated.
  */
 export class LatestState {
-  readonly innerPages: InnerPageCache = new InnerPageCache();
+  readonly pageCache: PageCache = new PageCache();
   readonly #store: LogStore;
   readonly #counts: AppliedCounts;
   /** Index of the last entry with a lifetime that was added as pending. */
@@ -103,7 +103,7 @@ export class LatestState {
   /** Forgets all pending records, because the log did not accept them. */
   reset(): void {
     this.#pending.clear();
-    this.innerPages.clear();
+    this.pageCache.clear();
     this.#firstKeys.clear();
     this.#deletes = undefined;
     this.#deletesAfter = undefined;
@@ -203,6 +203,7 @@ export class LatestState {
   /** To be called regularly. */
   review(): void {
     this.#firstKeys.review();
+    this.pageCache.review();
   }
 
   /** Returns the first key of a range. */

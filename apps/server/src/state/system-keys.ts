@@ -189,8 +189,8 @@ export function pageKey(
   for (let at = 0; at < TAG_BYTES; at++) key[at] = PAGE[at]!;
   for (let at = 0; at < ID_BYTES; at++) key[TAG_BYTES + at] = id[at]!;
   for (let at = TAG_BYTES + ID_BYTES, rest = Math.abs(number); at < end; at++) {
-    key[at] = rest % 128;
-    rest = Math.floor(rest / 128);
+    key[at] = rest & 127;
+    rest = (rest - key[at]!) / 128;
   }
   if (number < 0) key[end] = 128;
   return key;

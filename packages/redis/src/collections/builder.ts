@@ -53,11 +53,11 @@ export class Builder {
   }
 
   #levelAbove(level: Page): Page {
-    const { children, counts, length } = level;
+    const { length } = level;
     const above = new Page(false);
     for (let at = 0; at < length; ) {
       const page = new Page(false);
-      do page.insertChild(page.length, level.keyAt(at)!, children[at]!, counts[at]!);
+      do page.insertChild(page.length, level.keyAt(at)!, level.childAt(at), level.countAt(at));
       while (++at < length && this.#takes(page, level.bytesAt(at)));
       this.#addTo(above, page.keyAt(0)!, page);
     }

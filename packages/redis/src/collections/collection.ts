@@ -1,5 +1,6 @@
 import { damaged, Reader, Writer } from './encoding.js';
 import { Page } from './page.js';
+import type { KeptPages } from './page-images.js';
 import { type CollectionHost, Pages, type Subtree } from './pages.js';
 import { Tree } from './tree.js';
 
@@ -98,7 +99,7 @@ export class Collection {
 
   /** Returns the subtrees below a stored page of this height. @throws DleError `DLE_INTERNAL` */
   static subtreesOf(page: Uint8Array, height: number, patch?: Uint8Array): Subtree[] {
-    const { children } = Page.read(new Reader(page), patch && new Reader(patch));
+    const { children } = Page.read(page, patch);
     return children.map((number) => ({ number, height: height - 1 }));
   }
 
@@ -175,6 +176,14 @@ export class Collection {
   /** Calls `store` for each page or patch that has changed, and with undefined for each freed one. */
   writePages(store: (number: number, page: Uint8Array | undefined) => void): void {
     this.#pages.write(store);
+  }
+
+  /**
+   * To be called when the records from `writePages` are stored. `kept` must be empty, or belong to
+   * the head from which the collection was opened. It then belongs to the new head.
+   */
+  keepPages(kept: KeptPages): void {
+    this.#pages.keep(kept);
   }
 
   /** Adds everything to `empty`, a new collection of the same type. */

@@ -18,13 +18,15 @@ export interface Branches {
  */
 export class Cursor {
   /** The path from the root to a leaf, and the slot in each of its pages. */
-  readonly pages: Page[] = [];
-  readonly slots: number[] = [];
+  readonly pages: Page[];
+  readonly slots: number[];
   /** How many leaves it has left. */
   leaves = 0;
   readonly #branches: Branches;
 
-  constructor(branches: Branches) {
+  constructor(branches: Branches, pages: Page[], slots: number[]) {
+    this.pages = pages;
+    this.slots = slots;
     this.#branches = branches;
   }
 
@@ -131,7 +133,7 @@ export class Cursor {
   #enterLeaf(by: 1 | -1): void {
     const { pages, slots } = this;
     let depth = pages.length - 2;
-    while (depth >= 0 && pages[depth]!.children[slots[depth]! + by] === undefined) depth--;
+    while (depth >= 0 && slots[depth] === (by > 0 ? pages[depth]!.length - 1 : 0)) depth--;
     if (depth < 0) return;
     this.#branches.leaving(this, by);
     slots[depth]! += by;

@@ -12,10 +12,31 @@ const LOOP_BYTES = 48;
 const MAX_NUMBER_BYTES = 8;
 const SCRATCH_BYTES = 16 * 1024;
 
+/* Most numbers have one byte. The functions for those are short, so that V8 inlines them. */
+
 export function numberBytes(value: number): number {
-  let bytes = 1;
-  for (let limit = 128; value >= limit; limit *= 128) bytes++;
+  return value < 128 ? 1 : longNumberBytes(value);
+}
+
+function longNumberBytes(value: number): number {
+  let bytes = 2;
+  for (let limit = 16_384; value >= limit; limit *= 128) bytes++;
   return bytes;
+}
+
+/** Returns NaN behind the end of `bytes`. */
+export function numberAt(bytes: Uint8Array, start: number): number {
+  const byte = bytes[start]!;
+  return byte < 128 ? byte : longNumberAt(bytes, start);
+}
+
+function longNumberAt(bytes: Uint8Array, start: number): number {
+  let value = 0;
+  for (let at = start, scale = 1; ; scale *= 128) {
+    const byte = bytes[at++]!;
+    if (!(byte >= 128)) return value + byte * scale;
+    value += (byte - 128) * scale;
+  }
 }
 
 export function stringBytes({ length }: string): number {
@@ -24,9 +45,15 @@ export function stringBytes({ length }: string): number {
 
 /** Returns the position behind the number. */
 export function putNumber(bytes: Uint8Array, start: number, value: number): number {
+  if (value >= 128) return putLongNumber(bytes, start, value);
+  bytes[start] = value;
+  return start + 1;
+}
+
+function putLongNumber(bytes: Uint8Array, start: number, value: number): number {
   let at = start;
   let rest = value;
-  for (; rest >= 128; rest = Math.floor(rest / 128)) bytes[at++] = 128 + (rest % 128);
+  for (; rest >= 128; rest = Math.floor(rest / 128)) bytes[at++] = rest | 128;
   bytes[at] = rest;
   return at + 1;
 }

@@ -1,8 +1,9 @@
-import { DleError, EMPTY_BYTES, MAX_VALUE_BYTES, StoredBytes } from '@dle/common';
+import { DleError, EMPTY_BYTES, MAX_VALUE_BYTES } from '@dle/common';
 import { latin1Between, pooledBytes } from '@dle/common/internal';
 import {
   copyBetween,
   damaged,
+  numberAt,
   numberBytes,
   putNumber,
   putString,
@@ -10,138 +11,180 @@ import {
   stringBytes,
   type Writer,
 } from './encoding.js';
+import type { ImageMemory } from './page-images.js';
 import { Patch } from './patch.js';
 
 /** The key and the value of an item together. Its page must be the value of a record. */
 const MAX_ITEM_BYTES: number = MAX_VALUE_BYTES - 1024;
 /** About the bytes of an item beside its strings. */
 const ITEM_BYTES = 2;
-/** A page has room for so many more bytes, or it has to move. */
+/** A page has room for so many more bytes and items, or it has to move. */
 const SPARE_BYTES = 64;
+const SPARE_ITEMS = 2;
+/** The numbers of an image in front of its starts. */
+const IMAGE_NUMBERS = 3;
 /** A string up to this length is made faster in a loop. */
 const SHORT_BYTES = 3;
-const NONE: number[] = [];
 
 export type ItemTest = (key: string, value: string) => boolean;
 
-/** Where the number ends that `numberAt` has read last. */
-let behind = 0;
-
-/** Returns NaN behind the end of `bytes`. */
-function numberAt(bytes: Uint8Array, start: number): number {
-  let byte = bytes[start]!;
-  behind = start + 1;
-  if (byte < 128) return byte;
-  let value = 0;
-  let scale = 1;
-  for (; byte >= 128; scale *= 128) {
-    value += (byte - 128) * scale;
-    byte = bytes[behind++]!;
-  }
-  return value + byte * scale;
-}
-
 /** Returns where the string ends that is encoded at `start`. */
 function endOfString(bytes: Uint8Array, start: number): number {
-  return numberAt(bytes, start) + behind;
+  const length = numberAt(bytes, start);
+  return start + numberBytes(length) + length;
 }
 
 /**
- * A node of a `Tree`. A leaf has items: keys and values. An inner page has `children`, with the
+ * A node of a `Tree`. A leaf has items: keys and values. An inner page has children, with the
  * number of items below each. No key below a child is less than the key of that child, except
  * below the first one.
  *
- * Keys and values stay encoded, because most commands need only one of them.
+ * A page is searched and changed as bytes, because most commands need only one item or child.
  */
 export class Page {
   /** 0 for the root, which is a part of the head. */
   number = 0;
   isDirty = false;
+  /** Whether it was read from an image, and that is still up to date. */
+  isKept = false;
   /** Whether it was read with a patch. */
   isPatched = false;
   /** Undefined if the page has to be written whole. */
   patch: Patch | undefined;
   readonly isLeaf: boolean;
-  children: number[];
-  /** Only a tree with ranks keeps them up to date. They get into `#bytes` when those are written. */
-  counts: number[];
+  /** The number of items or children, and their size. */
+  length = 0;
+  bytes = 0;
   /** The encoded items or children, and room for more. */
   #bytes: Uint8Array = EMPTY_BYTES;
-  #isPooled = true;
-  /** Where each of them begins, and where the last one ends. */
-  #starts: number[] = [0];
+  /** Where each of them begins, and where the last one ends. Further numbers mean nothing. */
+  #starts: number[];
   /** `#bytes` as a string, of which keys and values are slices. */
   #text: string | undefined;
 
-  constructor(isLeaf: boolean) {
+  constructor(isLeaf: boolean, starts: number[] = [0]) {
     this.isLeaf = isLeaf;
-    this.children = isLeaf ? NONE : [];
-    this.counts = isLeaf ? NONE : [];
+    this.#starts = starts;
   }
 
   /** Reads the root in a head. @throws DleError `DLE_INTERNAL` */
   static readRoot(reader: Reader): Page {
     const first = reader.number();
-    const page = new Page(first % 2 === 0);
-    if (first < 2) return page;
-    page.#scan(reader.bytes, reader.at, Math.floor(first / 2));
+    if (first < 2) return new Page(first === 0);
+    const page = Page.#scan(reader.bytes, reader.at, first);
     page.#bytes = pooledBytes(page.bytes + SPARE_BYTES);
     copyBetween(reader.bytes, reader.at, reader.at + page.bytes, page.#bytes, 0);
     reader.at += page.bytes;
     return page;
   }
 
-  /** `patch`: the record of its patch, if it has one. @throws DleError `DLE_INTERNAL` */
-  static read(reader: Reader, patch?: Reader): Page {
-    const stored = reader.number();
-    const first = patch === undefined ? stored : patch.number();
-    const page = new Page(first % 2 === 0);
-    let length = reader.bytes.length - reader.at;
-    const bytes = pooledBytes(reader.bytes.length + (patch?.bytes.length ?? 0) + SPARE_BYTES);
-    bytes.set(reader.bytes);
-    bytes.copyWithin(0, reader.at, reader.bytes.length);
-    if (patch !== undefined) {
-      page.isPatched = true;
-      page.patch = new Patch(length);
-      length = page.patch.read(patch, bytes);
+  /** `patchRecord`: the record of its patch, if it has one. @throws DleError `DLE_INTERNAL` */
+  static read(record: Uint8Array, patchRecord?: Uint8Array): Page {
+    let first = numberAt(record, 0);
+    let length = record.length - numberBytes(first);
+    const bytes = pooledBytes(record.length + (patchRecord?.length ?? 0) + SPARE_BYTES);
+    bytes.set(record);
+    bytes.copyWithin(0, numberBytes(first), record.length);
+    let patch: Patch | undefined;
+    if (patchRecord !== undefined) {
+      first = numberAt(patchRecord, 0);
+      patch = new Patch(length);
+      length = patch.read(patchRecord, numberBytes(first), bytes);
     }
-    page.#bytes = bytes;
-    page.#scan(bytes, 0, Math.floor(first / 2));
+    const page = Page.#scan(bytes, 0, first);
     if (page.bytes !== length) throw damaged('a page has the wrong length');
+    page.#bytes = bytes;
+    page.patch = patch;
+    page.isPatched = patch !== undefined;
     return page;
   }
 
+  /** Finds the items or children that begin at `start`. `first`: the first number of the page. */
+  static #scan(bytes: Uint8Array, start: number, first: number): Page {
+    if (!(first <= 2 * bytes.length)) throw damaged('a record is too short');
+    const isLeaf = first % 2 === 0;
+    const length = first >>> 1;
+    const starts: number[] = new Array(length + 1 + SPARE_ITEMS);
+    let at = start;
+    for (let item = 0; item < length; item++) {
+      starts[item] = at - start;
+      at = endOfString(bytes, at);
+      if (isLeaf) at = endOfString(bytes, at);
+      else {
+        while (bytes[at++]! >= 128);
+        while (bytes[at++]! >= 128);
+      }
+    }
+    if (!(at <= bytes.length)) throw damaged('a record is too short');
+    const page = new Page(isLeaf, starts);
+    page.length = length;
+    page.bytes = starts[length] = at - start;
+    return page;
+  }
+
+  /** Returns a copy of the page that `writeImage` has written at `start`. */
+  static readImage({ buffer, numbers }: ImageMemory, start: number): Page {
+    let at = start / 2;
+    const first = numbers[at++]!;
+    const patchLength = numbers[at++]!;
+    const isPatched = numbers[at++] === 1;
+    const length = first >>> 1;
+    const starts: number[] = new Array(length + 1 + SPARE_ITEMS);
+    for (let item = 0; item <= length; item++) starts[item] = numbers[at++]!;
+    const page = new Page(first % 2 === 0, starts);
+    page.length = length;
+    page.bytes = starts[length]!;
+    page.isKept = true;
+    page.isPatched = isPatched;
+    if (patchLength > 0) page.patch = Patch.readImage(numbers, at, patchLength);
+    page.#bytes = pooledBytes(page.bytes + SPARE_BYTES);
+    page.#bytes.set(new Uint8Array(buffer, 2 * (at + patchLength), page.bytes));
+    return page;
+  }
+
+  /** Writes the page as it is decoded, and returns true, if that takes at most `room` bytes. */
+  writeImage({ bytes, numbers }: ImageMemory, start: number, room: number): boolean {
+    const { length, patch } = this;
+    const patchLength = patch?.imageLength ?? 0;
+    const numberBytes = 2 * (IMAGE_NUMBERS + length + 1 + patchLength);
+    if (numberBytes + this.bytes > room) return false;
+    let at = start / 2;
+    numbers[at++] = this.#first();
+    numbers[at++] = patchLength;
+    numbers[at++] = Number(this.isPatched);
+    for (let item = 0; item <= length; item++) numbers[at++] = this.#starts[item]!;
+    patch?.writeImage(numbers, at);
+    // Copying the spare bytes too is faster than making a view without them.
+    if (numberBytes + this.#bytes.length <= room) bytes.set(this.#bytes, start + numberBytes);
+    else copyBetween(this.#bytes, 0, this.bytes, bytes, start + numberBytes);
+    return true;
+  }
+
+  /** Writes the root into a head. */
   write(writer: Writer): void {
-    this.#writeCounts();
     writer.number(this.#first());
     writer.bytes(this.#bytes, 0, this.bytes);
   }
 
-  /** Writes the patch and returns true, unless it is better to write the page. */
-  writePatch(writer: Writer): boolean {
-    if (this.patch === undefined) return false;
-    this.#writeCounts();
-    if (!this.isWorthPatching) return false;
-    writer.number(this.#first());
-    this.patch.write(writer, this.#bytes);
-    return true;
+  /** Returns the record of the whole page. */
+  encode(): Uint8Array {
+    const record = pooledBytes(numberBytes(this.#first()) + this.bytes);
+    copyBetween(this.#bytes, 0, this.bytes, record, putNumber(record, 0, this.#first()));
+    return record;
+  }
+
+  /** Returns the record of the patch, unless it is better to write the page. */
+  encodePatch(): Uint8Array | undefined {
+    return this.isWorthPatching ? this.patch!.encode(this.#first(), this.#bytes) : undefined;
   }
 
   get isWorthPatching(): boolean {
     return this.patch?.isWorthIt(this.bytes) === true;
   }
 
-  get length(): number {
-    return this.#starts.length - 1;
-  }
-
   /** The number of items in or below the page. */
   get size(): number {
     return this.countBefore(this.length);
-  }
-
-  get bytes(): number {
-    return this.#starts[this.length]!;
   }
 
   bytesAt(at: number): number {
@@ -167,17 +210,41 @@ export class Page {
   hasKeyAt(at: number, key: string): boolean {
     const bytes = this.#bytes;
     if (at >= this.length || numberAt(bytes, this.#starts[at]!) !== key.length) return false;
+    const start = this.#starts[at]! + numberBytes(key.length);
     // Neighbours differ at their ends.
     let left = key.length - 1;
-    while (left >= 0 && bytes[behind + left] === key.charCodeAt(left)) left--;
+    while (left >= 0 && bytes[start + left] === key.charCodeAt(left)) left--;
     return left < 0;
+  }
+
+  /** Returns the number of the page of a child. */
+  childAt(at: number): number {
+    return numberAt(this.#bytes, endOfString(this.#bytes, this.#starts[at]!));
+  }
+
+  get children(): number[] {
+    return Array.from({ length: this.isLeaf ? 0 : this.length }, (_, at) => this.childAt(at));
+  }
+
+  /** Returns the number of items below a child. Only a tree with ranks keeps it up to date. */
+  countAt(at: number): number {
+    return numberAt(this.#bytes, this.#startOfCount(at));
+  }
+
+  setCount(at: number, count: number): void {
+    const start = this.#startOfCount(at);
+    const old = numberAt(this.#bytes, start);
+    if (old === count) return;
+    if (Math.floor(old / 128) === Math.floor(count / 128)) this.#splice(start, start + 1, 1);
+    else this.#resizeEnd(at, start, numberBytes(count));
+    putNumber(this.#bytes, start, count);
   }
 
   /** Returns the number of items in front of the item or child `slot`. */
   countBefore(slot: number): number {
     if (this.isLeaf) return slot;
     let count = 0;
-    for (let at = 0; at < slot; at++) count += this.counts[at]!;
+    for (let at = 0; at < slot; at++) count += this.countAt(at);
     return count;
   }
 
@@ -185,6 +252,8 @@ export class Page {
   slotOf(key: string): number {
     const { isLeaf } = this;
     const bytes = this.#bytes;
+    const starts = this.#starts;
+    const keyLength = key.length;
     let low = isLeaf ? 0 : 1;
     let high = this.length;
     // The keys between two others begin with what both have in common with `key`.
@@ -192,16 +261,16 @@ export class Page {
     let commonAbove = 0;
     while (low < high) {
       const middle = (low + high) >> 1;
-      const length = numberAt(bytes, this.#starts[middle]!);
-      const start = behind;
-      const shorter = Math.min(length, key.length);
+      const length = numberAt(bytes, starts[middle]!);
+      const start = starts[middle]! + numberBytes(length);
+      const shorter = Math.min(length, keyLength);
       let common = Math.min(commonBelow, commonAbove);
       let order = 0;
       for (; common < shorter; common++) {
         order = bytes[start + common]! - key.charCodeAt(common);
         if (order !== 0) break;
       }
-      if (order === 0) order = length - key.length;
+      if (order === 0) order = length - keyLength;
       if (isLeaf ? order < 0 : order <= 0) {
         low = middle + 1;
         commonBelow = common;
@@ -228,7 +297,7 @@ export class Page {
     }
     // Of a score or a time, few bytes change.
     const bytes = this.#bytes;
-    const from = behind;
+    const from = start + numberBytes(length);
     let first = 0;
     let end = length;
     while (first < end && bytes[from + first] === value.charCodeAt(first)) first++;
@@ -262,26 +331,16 @@ export class Page {
     const start = this.#insert(at, stringBytes(key) + numberBytes(number) + numberBytes(count));
     const bytes = this.#bytes;
     putNumber(bytes, putNumber(bytes, putString(bytes, start, key), number), count);
-    insert(this.children, at, number);
-    insert(this.counts, at, count);
   }
 
   setChildKey(at: number, key: string): void {
-    const [number, count] = [this.children[at]!, this.counts[at]!];
+    const [number, count] = [this.childAt(at), this.countAt(at)];
     this.removeChild(at);
     this.insertChild(at, key, number, count);
   }
 
   removeChild(at: number): void {
     this.#remove(at, 1);
-    this.children.splice(at, 1);
-    this.counts.splice(at, 1);
-  }
-
-  /** For a page that lives long, and would keep all bytes of its pool in memory. */
-  leavePool(): void {
-    if (this.#isPooled) this.#bytes = new StoredBytes(this.#bytes);
-    this.#isPooled = false;
   }
 
   copy(): Page {
@@ -293,8 +352,6 @@ export class Page {
     const right = this.#from(at);
     this.patch = undefined;
     this.#remove(at, this.length - at);
-    this.children.splice(at);
-    this.counts.splice(at);
     return right;
   }
 
@@ -302,77 +359,43 @@ export class Page {
     return this.length * 2 + (this.isLeaf ? 0 : 1);
   }
 
-  #stringAt(start: number): string {
-    const end = endOfString(this.#bytes, start);
-    if (end - behind <= SHORT_BYTES) {
+  #startOfCount(at: number): number {
+    let start = this.#starts[at + 1]! - 1;
+    while (this.#bytes[start - 1]! >= 128) start--;
+    return start;
+  }
+
+  #stringAt(at: number): string {
+    const length = numberAt(this.#bytes, at);
+    const start = at + numberBytes(length);
+    if (length <= SHORT_BYTES) {
       let text = '';
-      for (let at = behind; at < end; at++) text += String.fromCharCode(this.#bytes[at]!);
+      for (let next = 0; next < length; next++) {
+        text += String.fromCharCode(this.#bytes[start + next]!);
+      }
       return text;
     }
     this.#text ??= latin1Between(this.#bytes, 0, this.bytes);
-    return this.#text.slice(behind, end);
+    return this.#text.slice(start, start + length);
   }
 
   #from(at: number): Page {
-    const page = new Page(this.isLeaf);
     const start = this.#starts[at]!;
-    page.#bytes = pooledBytes(this.bytes - start + SPARE_BYTES);
+    const page = new Page(this.isLeaf, this.#starts.slice(at, this.length + 1));
+    page.length = this.length - at;
+    page.bytes = this.bytes - start;
+    page.#bytes = pooledBytes(page.bytes + SPARE_BYTES);
     copyBetween(this.#bytes, start, this.bytes, page.#bytes, 0);
-    page.#starts = this.#starts.slice(at);
     page.#shift(0, -start);
-    page.children = this.children.slice(at);
-    page.counts = this.counts.slice(at);
     return page;
-  }
-
-  /** Finds the `length` items that begin at `first`. */
-  #scan(bytes: Uint8Array, first: number, length: number): void {
-    if (length > bytes.length) throw damaged('a record is too short');
-    const starts: number[] = new Array(length + 1);
-    let at = first;
-    if (this.isLeaf) {
-      for (let item = 0; item < length; item++) {
-        starts[item] = at - first;
-        at = endOfString(bytes, endOfString(bytes, at));
-      }
-    } else {
-      const children: number[] = new Array(length);
-      const counts: number[] = new Array(length);
-      for (let child = 0; child < length; child++) {
-        starts[child] = at - first;
-        children[child] = numberAt(bytes, endOfString(bytes, at));
-        counts[child] = numberAt(bytes, behind);
-        at = behind;
-      }
-      this.children = children;
-      this.counts = counts;
-    }
-    if (!(at <= bytes.length)) throw damaged('a record is too short');
-    starts[length] = at - first;
-    this.#starts = starts;
-  }
-
-  #writeCounts(): void {
-    const { counts } = this;
-    for (let at = 0; at < counts.length; at++) {
-      const count = counts[at]!;
-      const end = this.#starts[at + 1]!;
-      let start = end - 1;
-      while (this.#bytes[start - 1]! >= 128) start--;
-      const old = numberAt(this.#bytes, start);
-      if (old === count) continue;
-      if (Math.floor(old / 128) === Math.floor(count / 128)) this.#splice(start, start + 1, 1);
-      else this.#resizeEnd(at, start, numberBytes(count));
-      putNumber(this.#bytes, start, count);
-    }
   }
 
   /** Makes room for an item or child of `length` bytes, and returns its position. */
   #insert(at: number, length: number): number {
-    const start = this.#starts[at]!;
+    const starts = this.#starts;
+    const start = starts[at]!;
     this.#splice(start, start, length);
-    insert(this.#starts, at + 1, start);
-    this.#shift(at + 1, length);
+    for (let next = this.length++; next >= at; next--) starts[next + 1] = starts[next]! + length;
     return start;
   }
 
@@ -382,11 +405,10 @@ export class Page {
     const from = starts[at]!;
     const to = starts[at + count]!;
     this.#splice(from, to, 0);
-    for (let next = at + count; next < starts.length; next++) {
+    for (let next = at + count; next <= this.length; next++) {
       starts[next - count] = starts[next]! - (to - from);
     }
-    if (count === 1) starts.pop();
-    else starts.length -= count;
+    this.length -= count;
   }
 
   /** Gives the item or child `at` room for `length` bytes from the position `from` to its end. */
@@ -400,27 +422,21 @@ export class Page {
   #splice(from: number, to: number, length: number): void {
     const end = this.bytes;
     const size = end + length - (to - from);
+    this.bytes = size;
     this.#text = undefined;
     this.patch?.note(from, to, length);
     if (size > this.#bytes.length) {
       const larger = pooledBytes(size + Math.max(end, SPARE_BYTES));
       copyBetween(this.#bytes, 0, end, larger, 0);
       this.#bytes = larger;
-      this.#isPooled = true;
     }
     if (size !== end && to < end) this.#bytes.copyWithin(from + length, to, end);
   }
 
   #shift(from: number, by: number): void {
     const starts = this.#starts;
-    for (let at = from; at < starts.length; at++) starts[at]! += by;
+    for (let at = from; at <= this.length; at++) starts[at]! += by;
   }
-}
-
-function insert(numbers: number[], at: number, number: number): void {
-  let last = numbers.length;
-  for (; last > at; last--) numbers[last] = numbers[last - 1]!;
-  numbers[last] = number;
 }
 
 /** Returns a negative number if `left` is less, and 0 if they are equal. */

@@ -1,19 +1,14 @@
 import type { DleError } from '@dle/common';
 import { latin1, pooledCopy } from '@dle/common/internal';
 import { thresholds } from '../thresholds.js';
-import { damaged, Reader, Writer } from './encoding.js';
+import { damaged, type Reader, type Writer } from './encoding.js';
 import { Page } from './page.js';
+import type { KeptPages } from './page-images.js';
 import { Patch } from './patch.js';
 
 /** The work of reading or writing a page, without its bytes. See `Keyspace.spend`. */
 const PAGE_WORK = 3_000;
 const EXPECT_WORK = 500;
-
-/** The limit for `InnerPages`. A page takes about two kilobytes. */
-export const MAX_INNER_PAGES = 4_096;
-
-/** Decoded inner pages of one collection, by their numbers. Each path to a member has several. */
-export type InnerPages = Map<number, Page>;
 
 /** Lets a store whose pages may be on a disk read several of them at once. */
 export interface ReadAhead {
@@ -35,11 +30,8 @@ export interface CollectionHost {
   readonly sweeps?: boolean;
   /** Whether a small change may write a patch. Its record has the negative number of its page. */
   readonly takesPatches?: boolean;
-  /**
-   * Empty, or as `writePages` has left them when it wrote the present head. The collection changes
-   * them, so they are of no use unless its own changes are stored too. Needs `takesPatches`.
-   */
-  readonly innerPages?: InnerPages | undefined;
+  /** As `keepPages` has left them for the present head. Needs `takesPatches`. */
+  readonly keptPages?: KeptPages | undefined;
   readonly readAhead?: ReadAhead | undefined;
   /** Returns a stored page or patch. The bytes are not kept. @throws DleError */
   page(number: number): Uint8Array | undefined;
@@ -57,8 +49,6 @@ export interface Subtree {
   readonly number: number;
   readonly height: number;
 }
-
-const writer = new Writer();
 
 /** The pages of one collection that were read or changed since it was opened. */
 export class Pages {
@@ -105,7 +95,7 @@ export class Pages {
   find(number: number, keeps: boolean, hasRanks: boolean = true): Page | undefined {
     const decoded = this.#decoded?.get(number);
     if (decoded !== undefined) return decoded;
-    const page = this.host.innerPages?.get(number) ?? this.#read(number, hasRanks);
+    const page = this.#kept(number) ?? this.#read(number, hasRanks);
     if (page === undefined) return undefined;
     this.host.spend(PAGE_WORK + page.bytes);
     if (!keeps) return page;
@@ -130,13 +120,19 @@ export class Pages {
     return readAhead.expect(number) || isPatchCold;
   }
 
+  #kept(number: number): Page | undefined {
+    const records = this.#records;
+    if (records !== undefined && (records.has(number) || records.has(-number))) return undefined;
+    return this.host.keptPages?.get(number);
+  }
+
   #read(number: number, hasRanks: boolean): Page | undefined {
     if (this.host.readAhead !== undefined && this.isRehearsal) this.expect(number);
     const record = this.#record(number);
     if (record === undefined) return undefined;
     const isPatchable = hasRanks || record[0]! % 2 === 0;
     const patch = isPatchable ? this.#patchOf(number) : undefined;
-    const page = Page.read(new Reader(record), patch && new Reader(patch));
+    const page = Page.read(record, patch);
     page.number = number;
     const { takesPatches, pageBytes } = this.host;
     const isSmall = record.length <= thresholds.patchedPages * pageBytes + 2;
@@ -158,7 +154,7 @@ export class Pages {
 
   /** Adds a page that is complete, and returns its number. The object is not kept. */
   addComplete(page: Page): number {
-    this.#put(++this.last, encode(page));
+    this.#put(++this.last, page.encode());
     this.count++;
     return this.last;
   }
@@ -167,7 +163,7 @@ export class Pages {
   addCopy(source: Pages, number: number): void {
     const isPlain = !source.#decoded?.has(number) && source.#patchOf(number) === undefined;
     const record = isPlain ? source.#record(number) : undefined;
-    this.#put(number, record ? pooledCopy(record) : encode(source.get(number, false)));
+    this.#put(number, record ? pooledCopy(record) : source.get(number, false).encode());
     this.last = source.last;
     this.count++;
   }
@@ -189,7 +185,6 @@ export class Pages {
   /** Encodes a page if it has changed, and forgets the object. It must not change without `touch`. */
   close(page: Page): void {
     this.#decoded?.delete(page.number);
-    this.host.innerPages?.delete(page.number);
     if (page.isDirty) this.#encode(page);
   }
 
@@ -202,7 +197,6 @@ export class Pages {
 
   free(page: Page): void {
     this.#decoded?.delete(page.number);
-    this.host.innerPages?.delete(page.number);
     this.#dropPatch(page);
     if (page.number > this.#lastStored) this.#records?.delete(page.number);
     else this.#set(page.number, undefined);
@@ -223,10 +217,28 @@ export class Pages {
   write(store: (number: number, page: Uint8Array | undefined) => void): void {
     this.#decoded?.forEach((page) => {
       if (page.isDirty) this.#encode(page);
-      if (!page.isLeaf) this.#handOn(page);
     });
     this.#records?.forEach((record, number) => {
       store(number, record);
+    });
+  }
+
+  /** Brings `kept` up to date after `write`. */
+  keep(kept: KeptPages): void {
+    const decoded = this.#decoded;
+    this.#records?.forEach((record, number) => {
+      if (number > 0) {
+        // A page that is written whole is read again, which begins its next patch.
+        kept.delete(number);
+        decoded?.delete(number);
+        return;
+      }
+      const page = record && decoded?.get(-number);
+      if (page === undefined) kept.delete(-number);
+      else page.isKept = false;
+    });
+    decoded?.forEach((page) => {
+      if (!page.isKept) kept.set(page);
     });
   }
 
@@ -271,27 +283,16 @@ export class Pages {
     this.#decoded.set(page.number, page);
   }
 
-  /** A page that is written whole is read again, which begins its next patch. */
-  #handOn(page: Page): void {
-    const { innerPages, pageBytes } = this.host;
-    if (innerPages === undefined) return;
-    const { number } = page;
-    if (this.#records?.has(number) || page.bytes > 2 * pageBytes) innerPages.delete(number);
-    else if (innerPages.size < MAX_INNER_PAGES || innerPages.has(number)) {
-      page.leavePool();
-      innerPages.set(number, page);
-    }
-  }
-
   #encode(page: Page): void {
     page.isDirty = false;
-    if (page.writePatch(writer)) {
+    const patch = page.encodePatch();
+    if (patch !== undefined) {
       page.isPatched = true;
-      this.#set(-page.number, writer.finish());
+      this.#set(-page.number, patch);
       return;
     }
     this.#dropPatch(page);
-    this.#set(page.number, encode(page));
+    this.#set(page.number, page.encode());
   }
 
   #dropPatch(page: Page): void {
@@ -314,11 +315,6 @@ export class Pages {
     this.#records ??= new Map();
     this.#records.set(number, record);
   }
-}
-
-function encode(page: Page): Uint8Array {
-  page.write(writer);
-  return writer.finish();
 }
 
 function missing(number: number): DleError {

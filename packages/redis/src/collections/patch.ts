@@ -1,11 +1,14 @@
-import { copyBetween, damaged, type Reader, type Writer } from './encoding.js';
+import { pooledBytes } from '@dle/common/internal';
+import { copyBetween, damaged, numberAt, numberBytes, putNumber } from './encoding.js';
 
 /** About what a record costs beside its value, in bytes. */
 const RECORD_BYTES = 52;
 /** About the bytes of a splice beside those that it inserts. */
 const SPLICE_BYTES = 3;
 /** What a splice removes: nothing, as much as it inserts, or a number of bytes that follows. */
-const [NOTHING, AS_MUCH, NUMBER] = [0, 1, 2];
+const NOTHING = 0;
+const AS_MUCH = 1;
+const NUMBER = 2;
 const KINDS = 3;
 
 /**
@@ -19,51 +22,91 @@ export class Patch {
    * Three numbers for each splice, in rising order: where it begins and ends in the changed items,
    * and how many bytes of the record it replaces.
    */
-  readonly #splices: number[] = [];
+  readonly #splices: number[];
 
-  constructor(baseBytes: number) {
+  constructor(baseBytes: number, splices: number[] = []) {
     this.#baseBytes = baseBytes;
+    this.#splices = splices;
+  }
+
+  static readImage(numbers: Uint16Array, start: number, length: number): Patch {
+    const splices: number[] = new Array(length - 1);
+    for (let at = 1; at < length; at++) splices[at - 1] = numbers[start + at]!;
+    return new Patch(numbers[start]!, splices);
+  }
+
+  /** How many numbers `writeImage` writes. Infinite if they may be too large. */
+  get imageLength(): number {
+    return this.#baseBytes > 0xffff ? Number.POSITIVE_INFINITY : 1 + this.#splices.length;
+  }
+
+  writeImage(numbers: Uint16Array, start: number): void {
+    const splices = this.#splices;
+    numbers[start] = this.#baseBytes;
+    for (let at = 0; at < splices.length; at++) numbers[start + 1 + at] = splices[at]!;
   }
 
   /**
-   * Reads a stored patch, and applies it to the items at the beginning of `bytes`, which has room
-   * for that. Returns their new length. @throws DleError
+   * Reads the splices of a stored patch from `first` on, and applies them to the items at the
+   * beginning of `bytes`, which has room for that. Returns their new length. @throws DleError
    */
-  read(reader: Reader, bytes: Uint8Array): number {
+  read(record: Uint8Array, first: number, bytes: Uint8Array): number {
+    const splices = this.#splices;
+    const last = record.length;
     let end = this.#baseBytes;
-    for (let at = 0; !reader.isAtEnd; ) {
-      at += reader.number();
-      const sizes = reader.number();
-      const length = Math.floor(sizes / KINDS);
+    for (let from = first, at = 0; from < last; ) {
+      const kept = numberAt(record, from);
+      from += numberBytes(kept);
+      const sizes = numberAt(record, from);
+      from += numberBytes(sizes);
       const kind = sizes % KINDS;
-      const removed = kind === NUMBER ? reader.number() : kind === AS_MUCH ? length : 0;
-      if (at + removed > end || reader.at + length > reader.bytes.length) {
+      const length = (sizes - kind) / KINDS;
+      let removed = kind === AS_MUCH ? length : 0;
+      if (kind === NUMBER) {
+        removed = numberAt(record, from);
+        from += numberBytes(removed);
+      }
+      at += kept;
+      if (!(at + removed <= end && from + length <= last)) {
         throw damaged('a patch does not fit its page');
       }
       if (kind !== AS_MUCH) bytes.copyWithin(at + length, at + removed, end);
-      copyBetween(reader.bytes, reader.at, reader.at + length, bytes, at);
-      this.#splices.push(at, at + length, removed);
-      reader.at += length;
+      copyBetween(record, from, from + length, bytes, at);
+      splices.push(at, at + length, removed);
+      from += length;
       at += length;
       end += length - removed;
     }
     return end;
   }
 
-  /** `bytes`: the changed items. */
-  write(writer: Writer, bytes: Uint8Array): void {
+  /** Returns the record. `first`: its first number. `bytes`: the changed items. */
+  encode(first: number, bytes: Uint8Array): Uint8Array {
     const splices = this.#splices;
+    let size = numberBytes(first);
     for (let at = 0, before = 0; at < splices.length; at += 3) {
       const start = splices[at]!;
-      const end = splices[at + 1]!;
+      const length = splices[at + 1]! - start;
       const removed = splices[at + 2]!;
-      const kind = removed === 0 ? NOTHING : removed === end - start ? AS_MUCH : NUMBER;
-      writer.number(start - before);
-      writer.number((end - start) * KINDS + kind);
-      if (kind === NUMBER) writer.number(removed);
-      writer.bytes(bytes, start, end);
-      before = end;
+      const kind = kindOf(length, removed);
+      size += numberBytes(start - before) + numberBytes(length * KINDS + kind) + length;
+      if (kind === NUMBER) size += numberBytes(removed);
+      before = start + length;
     }
+    const record = pooledBytes(size);
+    let to = putNumber(record, 0, first);
+    for (let at = 0, before = 0; at < splices.length; at += 3) {
+      const start = splices[at]!;
+      const length = splices[at + 1]! - start;
+      const removed = splices[at + 2]!;
+      const kind = kindOf(length, removed);
+      to = putNumber(record, putNumber(record, to, start - before), length * KINDS + kind);
+      if (kind === NUMBER) to = putNumber(record, to, removed);
+      before = start + length;
+      copyBetween(bytes, start, before, record, to);
+      to += length;
+    }
+    return record;
   }
 
   /** Notes that `length` bytes have replaced those from `from` to below `to` in the changed items. */
@@ -116,4 +159,8 @@ export class Patch {
     if (2 * bytes > this.#baseBytes || 2 * pageBytes < this.#baseBytes) return false;
     return (bytes / 2) * (splices.length / 3) <= this.#baseBytes + 2 * RECORD_BYTES;
   }
+}
+
+function kindOf(length: number, removed: number): number {
+  return removed === 0 ? NOTHING : removed === length ? AS_MUCH : NUMBER;
 }

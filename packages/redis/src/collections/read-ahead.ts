@@ -13,7 +13,7 @@ const CHILDREN = 32;
 export function reaches(tree: Branches, pages: Pages, root: Page, key: string): boolean {
   for (let page = root; !page.isLeaf; ) {
     const at = page.slotOf(key);
-    if (pages.expect(page.children[at]!)) return false;
+    if (pages.expect(page.childAt(at))) return false;
     page = tree.childOf(page, at, true);
   }
   return true;
@@ -24,8 +24,8 @@ export function expectLeaves(tree: Branches, pages: Pages, cursor: Cursor, by: 1
   const expect = (count: number): void => {
     let left = count;
     const below = (parent: Page, from: number, height: number): void => {
-      for (let at = from; left > 0 && parent.children[at] !== undefined; at += by) {
-        if (pages.expect(parent.children[at]!) || height === 0) left -= CHILDREN ** height;
+      for (let at = from; left > 0 && at >= 0 && at < parent.length; at += by) {
+        if (pages.expect(parent.childAt(at)) || height === 0) left -= CHILDREN ** height;
         else {
           const child = tree.childOf(parent, at, false);
           below(child, by > 0 ? 0 : child.length - 1, height - 1);

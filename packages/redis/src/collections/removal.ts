@@ -37,19 +37,19 @@ export class Removal {
     if (page.isLeaf) return this.#inLeaf(page, from, Math.min(to, page.length));
     let removed = 0;
     for (let at = 0, start = 0; at < page.length && start < to; at++) {
-      const count = page.counts[at]!;
+      const count = page.countAt(at);
       const first = Math.max(from - start, 0);
       const end = to - start >= count ? Number.POSITIVE_INFINITY : to - start;
       start += count;
       if (first > 0 && first >= count) continue;
       if (first === 0 && end > count && this.#hasReadEnough) {
         this.#change(page);
-        this.unread.push({ number: page.children[at]!, height: height - 1 });
+        this.unread.push({ number: page.childAt(at), height: height - 1 });
         page.removeChild(at--);
         removed += count;
         continue;
       }
-      if (this.#pages.expect(page.children[at]!)) continue;
+      if (this.#pages.expect(page.childAt(at))) continue;
       const child = this.#tree.childOf(page, at, false);
       const fewer = this.run(child, height - 1, first, end);
       if (fewer === 0 && child.length > 0) continue;
@@ -59,7 +59,7 @@ export class Removal {
         page.removeChild(at--);
         this.#pages.free(child);
       } else {
-        page.counts[at] = child.size;
+        page.setCount(at, child.size);
         this.#pages.close(child);
       }
     }

@@ -36,6 +36,8 @@ export class Tree {
    * the parents, so that a push or a pop writes one leaf at any size.
    */
   #edgeCounts: Map<number, number> | undefined;
+  /** The length of the last path. An array that grows takes far more time and memory. */
+  #levels = 1;
 
   constructor(pages: Pages, hasRanks: boolean, reader?: Reader) {
     this.#pages = pages;
@@ -79,10 +81,7 @@ export class Tree {
   find(key: string): Cursor {
     if (!this.#skips(key)) return this.#find(key);
     // The rehearsal goes on to its next member, and this one goes into a leaf outside of the tree.
-    const cursor = new Cursor(this);
-    cursor.pages.push(new Page(true));
-    cursor.slots.push(0);
-    return cursor;
+    return new Cursor(this, [new Page(true)], [0]);
   }
 
   /** Returns the first item whose key is not less than `key`. */
@@ -101,10 +100,18 @@ export class Tree {
   /** Returns the item with `rank` items in front of it. `rank` is from 0 to `size`. */
   seekRank(rank: number): Cursor {
     let rest = rank;
+    let size = this.size;
     return this.#descend((page) => {
       if (page.isLeaf) return rest;
-      let at = 0;
-      while (at < page.length - 1 && rest >= page.counts[at]!) rest -= page.counts[at++]!;
+      // The counts are added up from the nearer end.
+      let at = 2 * rest < size ? 0 : page.length - 1;
+      if (at === 0) {
+        while (at < page.length - 1 && rest >= page.countAt(at)) rest -= page.countAt(at++);
+      } else {
+        rest -= size - page.countAt(at);
+        while (at > 0 && rest < 0) rest += page.countAt(--at);
+      }
+      size = page.countAt(at);
       return at;
     });
   }
@@ -295,13 +302,13 @@ export class Tree {
   }
 
   childOf(parent: Page, at: number, keeps: boolean = true): Page {
-    const page = this.#pages.get(parent.children[at]!, keeps, this.#hasRanks);
+    const page = this.#pages.get(parent.childAt(at), keeps, this.#hasRanks);
     const edges = this.#edgeCounts;
-    if (page.isLeaf || edges === undefined) return page;
-    const { children, counts } = page;
-    const last = children.length - 1;
-    counts[0] = edges.get(children[0]!) ?? counts[0]!;
-    counts[last] = edges.get(children[last]!) ?? counts[last]!;
+    if (page.isLeaf || edges === undefined || edges.size === 0) return page;
+    const first = edges.get(page.childAt(0));
+    const last = edges.get(page.childAt(page.length - 1));
+    if (first !== undefined) page.setCount(0, first);
+    if (last !== undefined) page.setCount(page.length - 1, last);
     return page;
   }
 
@@ -325,18 +332,26 @@ export class Tree {
   }
 
   #find(key: string): Cursor {
-    return this.#descend((page) => page.slotOf(key));
+    return this.#descend(key);
   }
 
-  #descend(slotIn: (page: Page) => number): Cursor {
+  /** Goes down to a key, or to the slots that a function picks. */
+  #descend(way: string | ((page: Page) => number)): Cursor {
     this.#pages.makeRoom();
     this.spend(SEEK_WORK);
-    const cursor = new Cursor(this);
-    for (let page = this.#root; ; page = this.childOf(page, cursor.slot)) {
-      cursor.pages.push(page);
-      cursor.slots.push(slotIn(page));
-      if (page.isLeaf) return cursor;
+    const pages: Page[] = new Array(this.#levels);
+    const slots: number[] = new Array(this.#levels);
+    let depth = 0;
+    for (let page = this.#root; ; ) {
+      const slot = typeof way === 'string' ? page.slotOf(way) : way(page);
+      pages[depth] = page;
+      slots[depth++] = slot;
+      if (page.isLeaf) break;
+      page = this.childOf(page, slot);
     }
+    if (depth < pages.length) pages.length = slots.length = depth;
+    this.#levels = depth;
+    return new Cursor(this, pages, slots);
   }
 
   /** Returns the size of the item. */
@@ -432,11 +447,12 @@ export class Tree {
         this.#pages.free(child);
       } else if (isGrown) this.#split(parent, at, side);
       else if (added !== 0 && this.#hasRanks) {
-        parent.counts[at]! += added;
+        const count = parent.countAt(at) + added;
+        parent.setCount(at, count);
         if (side === 0 || depth === 0 || parent.isDirty) this.#touch(parent);
         else {
           this.#edgeCounts ??= new Map();
-          this.#edgeCounts.set(child.number, parent.counts[at]!);
+          this.#edgeCounts.set(child.number, count);
         }
       }
     }
@@ -449,7 +465,7 @@ export class Tree {
     const { length, bytes } = page;
     const least = page.isLeaf ? 1 : 2;
     this.#touch(parent);
-    parent.counts[at] = page.size;
+    parent.setCount(at, page.size);
     if (bytes <= this.#pages.host.pageBytes || length < 2 * least) return;
     // The part that a queue leaves behind stays full.
     let cut = side > 0 && !page.isLeaf ? length : 0;
@@ -496,9 +512,10 @@ export class Tree {
   /** The page will be written, with the true counts of its children. */
   #touch(page: Page): void {
     this.#pages.touch(page);
-    if (page.isLeaf || this.#edgeCounts === undefined) return;
-    this.#edgeCounts.delete(page.children[0]!);
-    this.#edgeCounts.delete(page.children.at(-1)!);
+    const edges = this.#edgeCounts;
+    if (page.isLeaf || edges === undefined || edges.size === 0) return;
+    edges.delete(page.childAt(0));
+    edges.delete(page.childAt(page.length - 1));
   }
 }
 

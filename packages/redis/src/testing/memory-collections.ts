@@ -1,5 +1,9 @@
 import { Collection, type CollectionType } from '../collections/collection.js';
-import type { CollectionHost, InnerPages, Subtree } from '../collections/pages.js';
+import { type KeptPages, PageImages } from '../collections/page-images.js';
+import type { CollectionHost, Subtree } from '../collections/pages.js';
+
+/** So small that pages often replace each other. */
+const IMAGE_BYTES = 64 * 1024;
 
 /** The records of a collection. */
 export interface StoredCollection {
@@ -7,8 +11,7 @@ export interface StoredCollection {
   /** With their patches. */
   readonly pages: Map<number, Uint8Array>;
   patches: number;
-  /** As the last step has left them, if it has written the collection. */
-  innerPages?: InnerPages | undefined;
+  keptPages?: KeptPages | undefined;
   /** Whether its head may have the wrong number of pages. */
   isEstimated?: boolean;
 }
@@ -20,6 +23,7 @@ export interface StoredCollection {
 export class MemoryCollections {
   readonly #pageBytes: number;
   readonly #spend: (work: number) => void;
+  #images: PageImages | undefined;
   /** The collections of the present step. */
   #open = new Map<StoredCollection, Collection>();
   #records = new Map<Collection, StoredCollection>();
@@ -55,7 +59,9 @@ export class MemoryCollections {
         else stored.pages.set(number, page);
         if (number < 0) stored.patches += stored.pages.size - size;
       });
-      stored.innerPages = collection.host.innerPages;
+      this.#images ??= new PageImages(IMAGE_BYTES);
+      stored.keptPages ??= this.#images.newOwner();
+      collection.keepPages(stored.keptPages);
       if (collection.pageCount === 0 && stored.patches > 0 && !collection.abandoned) {
         throw new Error('a patch was left behind');
       }
@@ -81,14 +87,13 @@ export class MemoryCollections {
   }
 
   #hostOf(stored: StoredCollection): CollectionHost {
-    const { pages, innerPages = new Map() } = stored;
-    stored.innerPages = undefined;
+    const { pages, keptPages } = stored;
     const page = (number: number): Uint8Array | undefined => pages.get(number);
     return {
       pageBytes: this.#pageBytes,
       sweeps: true,
       takesPatches: true,
-      innerPages,
+      keptPages,
       page,
       spend: this.#spend,
       changing: () => {},
