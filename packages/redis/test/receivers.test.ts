@@ -141,3 +141,14 @@ test.each(Object.entries(COMMANDS_BY_TYPE))('a script gets what a client gets: %
     }
   }
 });
+
+test('a word that a script has stored and changed is whole at its next use', () => {
+  const script = `for _, change in ipairs({{'setrange', 0, 'x'}, {'setbit', 1, 0}, {'append', 'y'},
+      {'bitfield', 'set', 'u8', 0, 1}}) do
+    redis.call('set', 'changed', 'word')
+    redis.call(change[1], 'changed', unpack(change, 2))
+    redis.call('append', 'all', 'word')
+  end
+  return redis.call('get', 'all')`;
+  expect(new Store().run('EVAL', [script, '0'])).toBe('word'.repeat(4));
+});

@@ -1,7 +1,6 @@
 import { DleError } from '@dle/common';
 import type { Step } from '../backend.js';
-import type { Receiver, Replied } from '../protocol/receiver.js';
-import { giveArray } from '../protocol/receiver.js';
+import { giveArray, type Receiver, type Replied } from '../protocol/receiver.js';
 import { MAX_REPLY_BYTES, replyAdvice } from '../protocol/replies.js';
 import { ITEM_BYTES } from '../protocol/reply-limits.js';
 import { encodeReply, RespWriter } from '../protocol/resp-writer.js';

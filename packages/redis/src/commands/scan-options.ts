@@ -1,8 +1,7 @@
 import type { Command } from '../backend.js';
 import type { Keyspace } from '../keyspace.js';
 import { BAD_SYNTAX, type Refusal, refusal } from '../protocol/errors.js';
-import type { Receiver, Replied } from '../protocol/receiver.js';
-import { giveArray } from '../protocol/receiver.js';
+import { giveArray, type Receiver, type Replied } from '../protocol/receiver.js';
 import { isWord } from '../protocol/words.js';
 import { integerIn } from './arguments.js';
 import { GlobMatch } from './glob.js';

@@ -2,8 +2,7 @@ import { latin1 } from '@dle/common/internal';
 import type { Command, Protocol } from '../backend.js';
 import type { Keyspace } from '../keyspace.js';
 import { refusal, wrongArity } from '../protocol/errors.js';
-import type { Receiver, Replied } from '../protocol/receiver.js';
-import { REPLIED } from '../protocol/receiver.js';
+import { REPLIED, type Receiver, type Replied } from '../protocol/receiver.js';
 import { isWord } from '../protocol/words.js';
 import { BoundedCache } from '../scripts/bounded-cache.js';
 import type { ScriptHost } from '../scripts/redis-library.js';
@@ -106,7 +105,7 @@ export class ScriptCalls implements ScriptHost {
   }
 
   #find(words: Command): KeyCommand | undefined {
-    return PORT_COMMANDS.find(words[0]!) ?? this.#commands.find(words[0]!);
+    return this.#commands.find(words[0]!) ?? PORT_COMMANDS.find(words[0]!);
   }
 
   /** Scripts know cursors as numbers, and commands as positions. */

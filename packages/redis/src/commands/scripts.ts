@@ -10,8 +10,7 @@ import {
   wrongArity,
 } from '../protocol/errors.js';
 import { parseInteger } from '../protocol/integers.js';
-import type { Receiver, Replied } from '../protocol/receiver.js';
-import { giveLines, REPLIED } from '../protocol/receiver.js';
+import { giveLines, REPLIED, type Receiver, type Replied } from '../protocol/receiver.js';
 import { isWord } from '../protocol/words.js';
 import { compiled } from '../scripts/compiled.js';
 import { compileScript, runScript, type Script } from '../scripts/interpreter.js';

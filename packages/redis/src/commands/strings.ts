@@ -4,8 +4,7 @@ import type { Command } from '../backend.js';
 import type { Keyspace } from '../keyspace.js';
 import { BAD_INTEGER, BAD_SYNTAX, refusal, wrongArity } from '../protocol/errors.js';
 import { parseInteger } from '../protocol/integers.js';
-import type { Receiver, Replied } from '../protocol/receiver.js';
-import { REPLIED } from '../protocol/receiver.js';
+import { REPLIED, type Receiver, type Replied } from '../protocol/receiver.js';
 import { MAX_REPLY_BYTES, replyAdvice } from '../protocol/replies.js';
 import { ITEM_BYTES } from '../protocol/reply-limits.js';
 import { isWord } from '../protocol/words.js';
@@ -24,8 +23,7 @@ import {
   type TimeUnit,
 } from './expiry.js';
 import { giveValue, set } from './set.js';
-import type { Slices } from './slices.js';
-import { NO_SLICES } from './slices.js';
+import { NO_SLICES, type Slices } from './slices.js';
 import {
   bytesOf,
   contentOf,

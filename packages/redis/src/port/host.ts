@@ -1,6 +1,5 @@
 import { DleError, systemClock } from '@dle/common';
-import type { TimeBudget } from '@dle/common/internal';
-import { memoryScale } from '@dle/common/internal';
+import { memoryScale, type TimeBudget } from '@dle/common/internal';
 import type { Caller } from '../backend.js';
 
 /** Commands that read keys, those that change them, and all others. `EXEC` counts as a write. */

@@ -1,5 +1,4 @@
-import type { Protocol } from '../backend.js';
-import { type Backend, type Command, DATABASES } from '../backend.js';
+import { type Backend, type Command, DATABASES, type Protocol } from '../backend.js';
 import {
   type Facts,
   giveInfo,

@@ -1,11 +1,10 @@
-import { DleError } from '@dle/common';
-import { pooledBytes } from '@dle/common/internal';
+import { DleError, EMPTY_BYTES } from '@dle/common';
+import { isLatin1Of, pooledBytes } from '@dle/common/internal';
 import type { LuaTable, Value, Values } from '@dle/lua';
 import type { Command, Protocol } from '../backend.js';
 import { printDouble } from '../protocol/doubles.js';
 import { refusal } from '../protocol/errors.js';
-import type { Receiver, Replied } from '../protocol/receiver.js';
-import { REPLIED } from '../protocol/receiver.js';
+import { REPLIED, type Receiver, type Replied } from '../protocol/receiver.js';
 import { MAX_REPLY_BYTES, replyAdvice } from '../protocol/replies.js';
 import { ITEM_BYTES } from '../protocol/reply-limits.js';
 import { engine } from './engine.js';
@@ -18,6 +17,12 @@ const TOO_DEEP = refusal('reached lua stack limit');
 const ITEM_WORK_BYTES = 128;
 /** Up to this length, a loop copies faster than a call of Node. */
 const SHORT_WORD = 48;
+
+/**
+ * Short words that scripts have used, by a hash. Names of commands, keys and fields come again and
+ * again, and making a typed array takes longer than most commands. No command changes its words.
+ */
+const recentWords: Uint8Array[] = new Array(256).fill(EMPTY_BYTES);
 
 /** Turns the arguments of `redis.call` into words. Returns undefined if one has a wrong type. */
 export function wordsFromLua(args: Values): Command | undefined {
@@ -39,9 +44,15 @@ function digitsOf(value: number): string {
 function bytesOf(text: string): Uint8Array {
   // The keyspace may keep the bytes until the step ends.
   engine().allocate(64 + text.length);
-  if (text.length > SHORT_WORD) return Buffer.from(text, 'latin1');
-  const bytes = pooledBytes(text.length);
-  for (let at = 0; at < text.length; at++) bytes[at] = text.charCodeAt(at);
+  const { length } = text;
+  if (length > SHORT_WORD) return Buffer.from(text, 'latin1');
+  if (length === 0) return EMPTY_BYTES;
+  const ends = text.charCodeAt(0) * 7 + text.charCodeAt(length - 1) * 31;
+  const slot = (ends + text.charCodeAt(length >> 1) * 3 + length * 17) & 255;
+  if (isLatin1Of(text, recentWords[slot]!)) return recentWords[slot]!;
+  const bytes = pooledBytes(length);
+  for (let at = 0; at < length; at++) bytes[at] = text.charCodeAt(at);
+  recentWords[slot] = bytes;
   return bytes;
 }
 

@@ -1,6 +1,5 @@
 import type { Keyspace } from '../../keyspace.js';
-import type { Receiver, Replied } from '../../protocol/receiver.js';
-import { REPLIED } from '../../protocol/receiver.js';
+import { REPLIED, type Receiver, type Replied } from '../../protocol/receiver.js';
 import { thresholds } from '../../thresholds.js';
 import { HeldTexts, orderOfNumbers } from '../ordering.js';
 import { foundSlices, type Slices } from '../slices.js';

@@ -10,8 +10,7 @@ import {
   parseSmallInteger,
   smallIntegerOf,
 } from '../../protocol/integers.js';
-import type { Receiver, Replied } from '../../protocol/receiver.js';
-import { giveTextOrNull, REPLIED } from '../../protocol/receiver.js';
+import { giveTextOrNull, REPLIED, type Receiver, type Replied } from '../../protocol/receiver.js';
 import { findCollection, openCollection, save } from '../access.js';
 import { type KeyCommand, ONE_KEY, read, write } from '../command.js';
 import { isFinal } from '../compact.js';

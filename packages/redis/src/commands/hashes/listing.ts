@@ -1,8 +1,7 @@
 import type { Command } from '../../backend.js';
 import type { Keyspace } from '../../keyspace.js';
 import { BAD_SYNTAX, refusal } from '../../protocol/errors.js';
-import type { Receiver, Replied } from '../../protocol/receiver.js';
-import { giveArray } from '../../protocol/receiver.js';
+import { giveArray, type Receiver, type Replied } from '../../protocol/receiver.js';
 import { isWord } from '../../protocol/words.js';
 import { findCollection, random } from '../access.js';
 import { signedCountIn } from '../arguments.js';
@@ -10,8 +9,7 @@ import { type KeyCommand, ONE_KEY, read } from '../command.js';
 import { isListpack, itemsInOrder } from '../compact.js';
 import { type Scanned, scanMembers } from '../member-scan.js';
 import { visitRandom } from '../random-members.js';
-import type { GiveItem } from '../slices.js';
-import { itemSlices, NO_SLICES, sliced } from '../slices.js';
+import { type GiveItem, itemSlices, NO_SLICES, sliced } from '../slices.js';
 import { isSmallHash } from './hash.js';
 
 const TOO_MANY_PAIRS = refusal('value is out of range');

@@ -9,8 +9,14 @@ import { thresholds } from '../../thresholds.js';
 import { findCollection, newCollection, save } from '../access.js';
 import { choiceIn, countIn, integerIn, rankRange, signedCountIn } from '../arguments.js';
 import { type KeyCommand, ONE_KEY, read, write } from '../command.js';
-import type { GiveItem } from '../slices.js';
-import { foundSlices, itemSlices, NO_SLICES, type Slices, sliced } from '../slices.js';
+import {
+  foundSlices,
+  type GiveItem,
+  itemSlices,
+  NO_SLICES,
+  type Slices,
+  sliced,
+} from '../slices.js';
 
 const OUT_OF_RANGE = refusal('index out of range');
 const NEGATIVE_COUNT = refusal("COUNT can't be negative");

@@ -3,8 +3,7 @@ import type { Command } from '../../backend.js';
 import type { Collection } from '../../collections/collection.js';
 import type { Keyspace } from '../../keyspace.js';
 import { wrongArity } from '../../protocol/errors.js';
-import type { Receiver, Replied } from '../../protocol/receiver.js';
-import { REPLIED } from '../../protocol/receiver.js';
+import { REPLIED, type Receiver, type Replied } from '../../protocol/receiver.js';
 import { findCollection, openCollection, save } from '../access.js';
 import {
   blocking,

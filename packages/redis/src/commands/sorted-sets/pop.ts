@@ -2,8 +2,7 @@ import type { Command } from '../../backend.js';
 import type { Collection } from '../../collections/collection.js';
 import type { Keyspace } from '../../keyspace.js';
 import { BAD_SYNTAX } from '../../protocol/errors.js';
-import type { Receiver, Replied } from '../../protocol/receiver.js';
-import { REPLIED } from '../../protocol/receiver.js';
+import { REPLIED, type Receiver, type Replied } from '../../protocol/receiver.js';
 import { findCollection } from '../access.js';
 import {
   blocking,
@@ -23,8 +22,7 @@ import {
 } from '../command.js';
 import { visitSpan } from './members.js';
 import { removeSpan } from './remove.js';
-import type { Layout } from './scored-list.js';
-import { beginScored, GIVE_ENTRY, layoutOf } from './scored-list.js';
+import { beginScored, GIVE_ENTRY, type Layout, layoutOf } from './scored-list.js';
 
 const SIDES = ['min', 'max'];
 const KEYS_AND_TIMEOUT: KeyPositions = [1, -2, 1];

@@ -1,7 +1,6 @@
 import { latin1 } from '@dle/common/internal';
 import type { Command } from '../../backend.js';
-import type { Receiver, Replied } from '../../protocol/receiver.js';
-import { REPLIED } from '../../protocol/receiver.js';
+import { REPLIED, type Receiver, type Replied } from '../../protocol/receiver.js';
 import { giveId, type Id } from './ids.js';
 
 /* The value of an entry: its fields and values by turns, as the strings of `encoding.ts`. */

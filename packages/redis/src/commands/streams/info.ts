@@ -2,16 +2,20 @@ import type { Command } from '../../backend.js';
 import type { Cursor } from '../../collections/cursor.js';
 import type { Keyspace } from '../../keyspace.js';
 import { NO_SUCH_KEY } from '../../protocol/errors.js';
-import type { Receiver, Replied } from '../../protocol/receiver.js';
-import { giveArray, giveTextOrNull, REPLIED } from '../../protocol/receiver.js';
+import {
+  giveArray,
+  giveTextOrNull,
+  REPLIED,
+  type Receiver,
+  type Replied,
+} from '../../protocol/receiver.js';
 import { isWord } from '../../protocol/words.js';
 import { integerIn } from '../arguments.js';
 import { type KeyCommand, read } from '../command.js';
 import { giveAtOnce } from '../slices.js';
 import { SECOND_WORD, withSubcommands } from '../subcommands.js';
 import { giveEntry } from './entries.js';
-import type { Pending } from './group.js';
-import { Group } from './group.js';
+import { Group, type Pending } from './group.js';
 import { groupOf } from './group-commands.js';
 import { giveId, MAX_ID, MIN_ID, printId } from './ids.js';
 import { Stream, UNKNOWN } from './stream.js';
