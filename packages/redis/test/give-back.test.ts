@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { withResolvers } from '@dle/common/internal';
 import { expect, test, vi } from 'vitest';
+import { PortClient } from '../src/port/client.js';
 import { encodeCommand } from '../src/testing/raw-client.js';
 import { send, startPort, words } from './support.js';
 
@@ -28,10 +29,13 @@ async function leaveDuring(lines: string[], leave: 'destroy' | 'end', protocol =
   });
   const run = backend.run.bind(backend);
   const left = withResolvers<void>();
+  const enqueue = vi.spyOn(PortClient.prototype, 'enqueue');
   vi.spyOn(backend, 'run').mockImplementationOnce((steps, options, done) =>
     run(steps, options, async (replies) => {
       socket[leave]();
-      await vi.waitUntil(options.isGone!, { interval: 2, timeout: 20_000 });
+      const { link } = enqueue.mock.contexts.at(-1) as PortClient;
+      enqueue.mockRestore();
+      await vi.waitUntil(() => link.isGone, { interval: 2, timeout: 20_000 });
       done(replies);
       left.resolve();
     }),

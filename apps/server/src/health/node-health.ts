@@ -63,6 +63,8 @@ export interface NodeHealthComponents extends DelayMeterComponents {
   readonly peers: () => Iterable<Peer>;
   /** Undefined while Raft does not run. */
   readonly progress: () => RaftProgress | undefined;
+  /** The part of it that each tick needs. */
+  readonly log: () => LogProgress | undefined;
 }
 
 /**
@@ -161,11 +163,11 @@ export class NodeHealth {
   }
 
   tick(tick: Tick): void {
-    const progress = this.#components.progress();
-    const hasEnded = this.#meter.tick(tick, progress);
+    const hasEnded = this.#meter.tick(tick, this.#components.log());
     // The rest needs less precision, and would be a twentieth of the work of an idle node.
     if (!hasEnded && tick.now - this.#reviewedAt < this.#components.waits.cutOffMs / 15) return;
     this.#reviewedAt = tick.now;
+    const progress = this.#components.progress();
     this.#watchProgress(progress, tick.now);
     if (hasEnded) {
       this.#reported = undefined;

@@ -140,10 +140,11 @@ export class ClusterMember {
     // Work takes none of the time of another clock.
     const cpuMs = components.clock === systemClock ? processCpuMs : () => 0;
     const progress = (): RaftProgress | undefined => this.#progress();
-    const health = new NodeHealth({ ...components, cpuMs, peers, progress }, node);
+    const raft = (): Consensus['raft'] | undefined => this.consensus?.raft;
+    const log = () => (raft()?.stopped === undefined ? raft()?.core : undefined);
+    const health = new NodeHealth({ ...components, cpuMs, peers, progress, log }, node);
     this.transport.onProbed((peer) => health.probed(peer));
     this.transport.leaderWatch.onTick((tick) => health.tick(tick));
-    const raft = (): Consensus['raft'] | undefined => this.consensus?.raft;
     const leaderChoice = new LeaderChoice({
       ...components,
       health,

@@ -180,8 +180,19 @@ export class NodeState {
     const reading = this.consensus?.coordinator.clock.reading;
     const freeBytes = this.freeBytes();
     const health = this.isStopping ? undefined : this.parts.member?.health.report;
-    const ports = { redisPort, redisAddress, http, master: this.sentinel?.master };
-    return { ...ports, time, monotonic, timing, health, freeBytes, reading };
+    const master = this.sentinel?.master;
+    return {
+      redisPort,
+      redisAddress,
+      http,
+      master,
+      time,
+      monotonic,
+      timing,
+      health,
+      freeBytes,
+      reading,
+    };
   }
 
   /** For simulations and tests, which call this only while the node has a store. */

@@ -66,7 +66,7 @@ interface Run extends StepsCall {
   term: number;
   /** The term of the first leader that was lost with the steps. */
   lostTerm: number | undefined;
-  readonly done: Done;
+  readonly write: RedisWrite;
   readonly isGone: RedisWrite['isGone'];
   readonly late: RedisWrite['late'];
   /** The writes of a group. */
@@ -308,7 +308,7 @@ export class CommandRunner {
     this.#release(run);
     if (run.lostTerm !== undefined) this.#suspect(run.steps.slice(replies.length), run.lostTerm);
     if (replies.length > 0) {
-      run.done(replies, slices);
+      run.write.done(replies, slices);
       return;
     }
     this.#attempt({ ...run, from: rest, isRetry: false, failedAt: undefined, doubt: undefined });
@@ -371,7 +371,9 @@ export class CommandRunner {
     else this.#release(run, hasEnded);
     const reply = errorReply(run.doubt ?? error);
     for (const call of run.calls) call.hasFailed = isPassing(error);
-    run.done(run.doubt !== undefined || isPassing(error) ? run.steps.map(() => reply) : [reply]);
+    run.write.done(
+      run.doubt !== undefined || isPassing(error) ? run.steps.map(() => reply) : [reply],
+    );
   }
 
   /** Ends a call whose first step would go to a third leader. Its other steps are sent again. */
@@ -385,7 +387,7 @@ export class CommandRunner {
     this.#suspect(run.steps, run.lostTerm!);
     if (replies.length === 0) this.#suspect(run.steps.slice(0, 1), FATAL);
     this.#release(run);
-    run.done(replies);
+    run.write.done(replies);
   }
 
   #suspect(steps: readonly Step[], term: number): void {
@@ -452,7 +454,7 @@ export class CommandRunner {
   }
 
   #runOf(write: RedisWrite, wantsSlot: boolean, parts?: readonly Call[]): Run {
-    const { steps, protocol, caller, isGone, late, done } = write;
+    const { steps, protocol, caller, isGone, late } = write;
     return {
       steps,
       protocol,
@@ -469,7 +471,7 @@ export class CommandRunner {
       term: 0,
       lostTerm: undefined,
       countSubscribers: this.#components.commands.countSubscribers,
-      done,
+      write,
       isGone,
       late,
       parts,

@@ -61,7 +61,7 @@ export class OrderedCall<Attempt> implements RedisWrite {
     return this.earlierBytes > thresholds.earlierReplyBytes;
   }
 
-  readonly done = (replies: readonly Uint8Array[], rest?: ReplyRest): void => {
+  done(replies: readonly Uint8Array[], rest?: ReplyRest): void {
     const { steps, next } = this;
     const isWhole =
       replies.length === steps.length && rest === undefined && !hasBlocked(steps, replies);
@@ -76,5 +76,5 @@ export class OrderedCall<Attempt> implements RedisWrite {
     next.earlierBytes = this.earlierBytes;
     for (const { length } of replies) next.earlierBytes += length;
     this.#takeTurn(next, isWhole);
-  };
+  }
 }

@@ -28,7 +28,7 @@ export interface RedisWrite {
   /** See `RunOptions`. A group has neither. */
   readonly isGone?: RunOptions['isGone'];
   readonly late?: RunOptions['late'];
-  readonly done: (replies: readonly Uint8Array[], rest?: ReplyRest) => void;
+  done(replies: readonly Uint8Array[], rest?: ReplyRest): void;
 }
 
 /**

@@ -41,6 +41,7 @@ function degradations(
       cpuMs: () => cpu[id]!,
       peers: () => progress.voters.filter((other) => other !== id).map(peerOf),
       progress: () => ({ ...progress, hasLeader: true, receivesSnapshot: false, canLead: true }),
+      log: () => progress,
     };
     return new NodeHealth(components, { id, priority: 50 });
   });

@@ -224,3 +224,27 @@ describe('a waiter at the leader', () => {
     expect(await Promise.all(popped)).toEqual(popped.map((_, at) => ['q', `${at}`]));
   });
 });
+
+describe('a client that closes its side during an election', () => {
+  async function sendAndEnd(afterMs: number) {
+    const { cluster, connect } = await startRedisCluster(3);
+    const connection = await RawConnection.open(2, 'SET session open');
+    cluster.killNode(1);
+    await world.sleep(50);
+    connection.pipeline(['RPUSH l a b', 'LPOP l', 'LLEN l']);
+    await world.sleep(afterMs);
+    connection.end();
+    await world.until('the end', () => connection.isClosed);
+    await cluster.leader();
+    return { replies: connection.heard, list: await connect(2).lrange('l', 0, -1) };
+  }
+
+  it('gets its replies if it does so at once, as nc does', async () => {
+    expect(await sendAndEnd(0)).toEqual({ replies: [2, 'a', 1], list: ['b'] });
+  });
+
+  it('has given up if it has waited before, and its commands do not run', async () => {
+    const { replies, list } = await sendAndEnd(150);
+    expect([replies[0], list]).toEqual(['-LOADING the client has left', []]);
+  });
+});

@@ -66,6 +66,11 @@ export class RawConnection {
     this.#waiting.push(...commands.map(() => () => {}));
   }
 
+  /** Closes only the side of the client. */
+  end(): void {
+    this.#socket.end();
+  }
+
   close(): void {
     this.#socket.destroy();
   }

@@ -88,6 +88,8 @@ export interface Link {
   readonly isOpen: boolean;
   /** Whether the client has closed the connection, or its own side of it. */
   readonly isGone: boolean;
+  /** The same, unless it has closed only its side, and directly after its commands. */
+  readonly hasGivenUp: boolean;
   /** Whether the client has sent a command as a line of text. */
   readonly hasSentInline: boolean;
   /** Whether other commands are in front of the newest one, or have arrived behind it. */
@@ -111,14 +113,23 @@ export interface Link {
   refusalOf(bytes: number): Uint8Array | undefined;
 }
 
-/** Follows the steps of one call. */
-export interface CallListener {
+/** Follows the steps of calls. One listener serves many, so that a call needs no closures. */
+export interface CallListener<Call> {
   /** Called when the backend has answered. The replies may still have messages and notes. */
-  ran?(replies: readonly Uint8Array[], rest: ReplyRest | undefined): void;
+  ran?(call: Call, replies: readonly Uint8Array[], rest: ReplyRest | undefined): void;
   /** Called directly afterwards, whenever the messages of `count` more steps are in the outbox. */
-  passed?(count: number): void;
+  passed?(call: Call, count: number): void;
   /** Called when the replies may be sent. With `rest`, the last one is only the beginning of one. */
-  done(replies: readonly Uint8Array[], rest?: ReplyRest): void;
+  done(call: Call, replies: readonly Uint8Array[], rest?: ReplyRest): void;
+}
+
+/** A call, with the state that its client had when it began. */
+interface AnsweredCall<Call> {
+  readonly steps: readonly Step[];
+  readonly caller: Caller;
+  readonly tracker: Tracker | undefined;
+  readonly listener: CallListener<Call>;
+  readonly call: Call;
 }
 
 /** Long lists of channels, keys and clients are handled in parts of this size. */
@@ -323,95 +334,113 @@ export class PortClient implements Subscriber {
     });
 
   readonly #isGone = (): boolean => this.link.isGone;
+  readonly #hasGivenUp = (): boolean => this.link.hasGivenUp;
 
   /** Runs steps, closes their watches, and calls `done` with the replies. Some may be left. */
   run(steps: readonly Step[], done: (replies: readonly Uint8Array[]) => void): void {
-    this.enqueue(steps, undefined, {
-      done: (replies, rest) => {
+    const listener: CallListener<undefined> = {
+      done: (_, replies, rest) => {
         for (const { runMs = 0 } of steps) this.work.runMs += runMs;
-        this.#join(replies, rest, done);
+        if (rest === undefined) done(replies);
+        else void this.#join(replies, rest).then(done);
       },
-    });
+    };
+    this.enqueue(steps, undefined, listener, undefined);
   }
 
-  /** Does the same behind the call `after`: see `Backend.enqueue`. */
-  enqueue(
+  /** Does the same behind the call `after`: see `Backend.enqueue`. `listener` gets `call`. */
+  enqueue<Call>(
     steps: readonly Step[],
     after: QueuedCall | undefined,
-    listener: CallListener,
+    listener: CallListener<Call>,
+    call: Call,
   ): QueuedCall | undefined {
     const { subscriptions, backend } = this.port;
     // A subscriber that came first gets the events of this write, so its revision must be earlier.
     const { starting } = subscriptions;
     if (starting === undefined || backend.eventFlags === '' || steps.every(isReadOnly)) {
-      return this.#run(steps, after, listener);
+      return this.#run(steps, after, listener, call);
     }
-    void starting.then(() => this.#run(steps, after, listener));
+    void starting.then(this.#run.bind(this, steps, after, listener, call));
     return undefined;
   }
 
-  #join(
-    replies: readonly Uint8Array[],
-    rest: ReplyRest | undefined,
-    done: (replies: readonly Uint8Array[]) => void,
-  ): void {
-    if (rest === undefined) done(replies);
-    else void Promise.resolve(this.port.wholeReads.run(withRest(replies, rest))).then(done);
+  async #join(replies: readonly Uint8Array[], rest: ReplyRest): Promise<readonly Uint8Array[]> {
+    return this.port.wholeReads.run(withRest(replies, rest));
   }
 
-  /** A reply that the client does not want cannot be left out in slices. */
-  #end(listener: CallListener, replies: readonly Uint8Array[], rest: ReplyRest | undefined): void {
-    if (rest === undefined || this.replyMode === 'on') listener.done(replies, rest);
-    else this.#join(replies, rest, listener.done);
-  }
-
-  #run(
+  #run<Call>(
     steps: readonly Step[],
     after: QueuedCall | undefined,
-    listener: CallListener,
+    listener: CallListener<Call>,
+    call: Call,
   ): QueuedCall | undefined {
     const { protocol, caller, tracker } = this;
-    const { monitors, backend } = this.port;
+    const { monitors, backend, pause } = this.port;
+    // When the replies come, the steps have left the caches of the CPU.
+    let isPlain = tracker === undefined;
+    let isGone = this.waiter === undefined ? this.#hasGivenUp : this.#isGone;
     for (const step of steps) {
       // An older leader would not know the flags.
       if (isPop(step) && backend.hasClock) step.reports = REPORTS_EXPIRY;
       else if (monitors.isOn && backend.hasClock && hasScript(step)) step.reports = REPORTS_CALLS;
+      if (hasWatchOrFlush(step)) isPlain = false;
+      if (step.mayBlock) isGone = this.#isGone;
     }
-    const options = { protocol, caller: caller!, isGone: this.#isGone, late: this.giveBack };
-    // When the replies come, the steps have left the caches of the CPU.
-    const hasWatchesOrFlush = steps.some(hasWatchOrFlush);
-    const answered: CallListener['done'] = (replies, rest) => {
-      for (let at = 0; hasWatchesOrFlush && at < replies.length; at++) {
-        const { watches, commands } = steps[at]!;
-        for (const watch of watches) watch.close();
-        for (const words of commands) {
-          if (isFlush(words[0]!) && !hasFailed(replies[at]!)) this.#logFlush(words[0]!, caller!);
-        }
+    const options = { protocol, caller: caller!, isGone, late: this.giveBack };
+    const answered = (replies: readonly Uint8Array[], rest?: ReplyRest): void => {
+      if (!isPlain || rest !== undefined || replies.some(hasMessages)) {
+        this.#finish({ steps, caller: caller!, tracker, listener, call }, replies, rest);
+        return;
       }
-      listener.ran?.(replies, rest);
-      const isBare = !replies.some(hasMessages);
-      if (isBare) listener.passed?.(replies.length);
-      if (isBare && tracker === undefined) return this.#end(listener, replies, rest);
-      const notes: StepNote[] = [];
-      const end = (bare: readonly Uint8Array[]): void => {
-        if (tracker === undefined) this.#end(listener, bare, rest);
-        else tracker.end(notes, () => this.#end(listener, bare, rest));
-      };
-      if (isBare) return end(replies);
-      this.link.holdMessages();
-      const noted = (note: StepNote): void => {
-        if (note.kind === 'flush') this.#logFlush(note.word, caller!);
-        else if (note.kind === 'expiry') steps[note.step]!.expiresAt = note.word;
-        else if (note.kind !== 'call') notes.push(note);
-        else {
-          const [database, ...words] = decodeWords(note.word);
-          this.port.monitors.show(database![0]!, 'lua', words);
-        }
-      };
-      void publishAttached(this.outbox, replies, noted, () => listener.passed?.(1)).then(end);
+      listener.ran?.(call, replies, rest);
+      listener.passed?.(call, replies.length);
+      listener.done(call, replies);
     };
-    const call = this.port.pause.run(tracker?.begin(steps) ?? steps, options, answered, after);
-    return tracker === undefined ? call : undefined;
+    const queued = pause.run(tracker?.begin(steps) ?? steps, options, answered, after);
+    return tracker === undefined ? queued : undefined;
+  }
+
+  /** Ends a call with watches, flushes, messages, notes or slices. */
+  #finish<Call>(
+    { steps, caller, tracker, listener, call }: AnsweredCall<Call>,
+    replies: readonly Uint8Array[],
+    rest: ReplyRest | undefined,
+  ): void {
+    for (let at = 0; at < replies.length; at++) {
+      const { watches, commands } = steps[at]!;
+      for (const watch of watches) watch.close();
+      for (const words of commands) {
+        if (isFlush(words[0]!) && !hasFailed(replies[at]!)) this.#logFlush(words[0]!, caller);
+      }
+    }
+    listener.ran?.(call, replies, rest);
+    const notes: StepNote[] = [];
+    const pass = (bare: readonly Uint8Array[]): void => {
+      // A reply that the client does not want cannot be left out in slices.
+      if (rest === undefined || this.replyMode === 'on') listener.done(call, bare, rest);
+      else void this.#join(bare, rest).then((whole) => listener.done(call, whole));
+    };
+    const end = (bare: readonly Uint8Array[]): void => {
+      if (tracker === undefined) pass(bare);
+      else tracker.end(notes, () => pass(bare));
+    };
+    if (!replies.some(hasMessages)) {
+      listener.passed?.(call, replies.length);
+      end(replies);
+      return;
+    }
+    this.link.holdMessages();
+    const noted = (note: StepNote): void => {
+      if (note.kind === 'flush') this.#logFlush(note.word, caller);
+      else if (note.kind === 'expiry') steps[note.step]!.expiresAt = note.word;
+      else if (note.kind !== 'call') notes.push(note);
+      else {
+        const [database, ...words] = decodeWords(note.word);
+        this.port.monitors.show(database![0]!, 'lua', words);
+      }
+    };
+    void publishAttached(this.outbox, replies, noted, () => listener.passed?.(call, 1)).then(end);
   }
 
   #logFlush(name: Uint8Array, caller: Caller): void {
@@ -442,8 +471,22 @@ function hasFailed(reply: Uint8Array): boolean {
 
 const NO_WATCHES: readonly Watch[] = [];
 
+/** No literal: V8 may copy that in its runtime for good, once `runMs` has held a fraction. */
+class LoneStep implements Step {
+  readonly commands: readonly Command[];
+  readonly isTransaction = false;
+  readonly watches = NO_WATCHES;
+  readonly database: number;
+  runMs = 0;
+
+  constructor(words: Command, database: number) {
+    this.commands = [words];
+    this.database = database;
+  }
+}
+
 export function stepOf(words: Command, database: number): Step {
-  return { commands: [words], isTransaction: false, watches: NO_WATCHES, database, runMs: 0 };
+  return new LoneStep(words, database);
 }
 
 function hasWatchOrFlush({ watches, commands }: Step): boolean {

@@ -62,6 +62,8 @@ const LINGER_MS = 1_000;
 const MAX_LINGER_MS = 5_000;
 /** A client that has closed its socket answers data with a reset within this time, in milliseconds. */
 const RESET_MS = 50;
+/** A client that ends its side within this time after its commands, as `nc` does, still waits. */
+const PROMPT_END_MS = 100;
 
 /** The commands of the port that send messages or count subscribers, and can be `PortWork`. */
 const PUBLISHING_WORK = /^(s?publish|pubsub|exec)/;
@@ -109,10 +111,13 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
   #isPostponed = false;
   /** Whether the parser may have another command. */
   #hasInput = false;
+  /** Whether `#queued` may have changes or waits. */
+  #hasQueued = false;
   /** Whether the memory includes unsent bytes. */
   #hasUnsent = false;
   /** Whether the client has sent its last command. */
   #hasEnded = false;
+  #hasEndedLate = false;
   #isClosed = false;
   /** Set by `finish`. It is called when the commands that had begun are answered. */
   #finished: (() => void) | undefined;
@@ -151,6 +156,8 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
       this.#receive(chunk);
     });
     socket.on('end', () => {
+      const beganAt = this.#pipeline.beganAt ?? this.#workBeganAt;
+      this.#hasEndedLate = this.#isRunning() && host.now() - beganAt > PROMPT_END_MS;
       this.#hasEnded = true;
       this.client.waiter?.interrupt(EMPTY_BYTES);
       this.#advance();
@@ -187,6 +194,10 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
 
   get isGone(): boolean {
     return this.#hasEnded || this.#isClosed || !this.#socket.writable;
+  }
+
+  get hasGivenUp(): boolean {
+    return this.#hasEndedLate || this.#isClosed || !this.#socket.writable;
   }
 
   get buffers(): Buffers {
@@ -406,9 +417,10 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
   }
 
   #noteQueued(): void {
+    if (!this.#hasQueued && this.#work === undefined && this.#parser.waitingBytes === 0) return;
     const { caller, waiter, lastCommand } = this.client;
     const goesOn = (this.#isBusy || this.#isPostponed) && waiter?.isBlocked !== true;
-    this.#queued.update(
+    this.#hasQueued = this.#queued.update(
       goesOn && caller !== undefined && !this.#isClosed,
       this.#work !== undefined && lastCommand.endsWith('subscribe'),
     );

@@ -5,14 +5,15 @@ import { hasBlocked, isReadOnly } from '../commands/run-step.js';
 import { errorReply } from '../protocol/errors.js';
 import { thresholds } from '../thresholds.js';
 import { failure, isStep, Message } from './answers.js';
-import type { PortClient } from './client.js';
+import type { CallListener, PortClient } from './client.js';
 import type { Tally } from './tally.js';
 
 /** A reply of this size needs no check of the memory. */
 const SMALL_REPLY_BYTES = 4_096;
 /** Takes the place of a reply that is not known yet. */
 const PENDING = new Uint8Array(0);
-const NO_REPLIES: readonly Uint8Array[] = [];
+/** It stays empty: see `pushed`. */
+const NONE: never[] = [];
 
 /** What a pipeline needs of its connection. */
 export interface PipelineOwner {
@@ -29,11 +30,11 @@ export class Burst {
   beganAt: number;
   /** Its memory beside the received bytes. */
   bytes = 0;
-  replies: Uint8Array[] = [];
+  replies: Uint8Array[] = NONE;
   /** For each reply, what gives it. Undefined if the port has answered the command at once. */
-  sources: (Step | Message | undefined)[] = [];
+  sources: (Step | Message | undefined)[] = NONE;
   /** The steps that have not run. */
-  steps: Step[] = [];
+  steps: Step[] = NONE;
   hasMessages = false;
   /** Whether its messages may leave. */
   isStarted = false;
@@ -42,6 +43,13 @@ export class Burst {
   written = 0;
   /** The number of calls and messages among those that have run whose replies are not known yet. */
   awaited = 0;
+  /** Of its last call: the position of the first step, and how many steps have their replies. */
+  firstRun = 0;
+  finalReplies = 0;
+  /** So many of these steps still have to pass. */
+  unpassed = 0;
+  /** See `PipelineOwner.answered`. */
+  isStuck = false;
   /** The rest of a reply, and the number of replies up to that one. */
   sliced: { readonly rest: ReplyRest; readonly end: number } | undefined;
 
@@ -68,7 +76,7 @@ export class Burst {
  * If the backend leaves steps, or a blocking command finds nothing, the pipeline is **cut**: the
  * backend runs none of the later calls. They are sent again when all earlier replies are written.
  */
-export class Pipeline {
+export class Pipeline implements CallListener<Burst> {
   /** The memory of the bursts, beside the received bytes. */
   bytes = 0;
   readonly #client: PortClient;
@@ -100,6 +108,11 @@ export class Pipeline {
   /** See `Burst.from`. */
   get from(): number {
     return this.#bursts.length === 0 ? Number.POSITIVE_INFINITY : this.#bursts[0]!.from;
+  }
+
+  /** When the oldest command was taken. */
+  get beganAt(): number | undefined {
+    return this.#bursts[0]?.beganAt;
   }
 
   /** Whether calls or messages are in flight. */
@@ -147,30 +160,49 @@ export class Pipeline {
       this.#owner.answered(false);
       return;
     }
-    const after = this.#lastCall;
-    let first = 0;
-    let count = 0;
-    let unpassed = 0;
-    let isStuck = false;
     this.#calls++;
-    const call = this.#client.enqueue(steps, after, {
-      ran: (replies, rest) => {
-        first = burst.passed;
-        isStuck = replies.length === 0 && !this.#isCut;
-        count = this.#noteRun(burst, replies, rest);
-        unpassed = count;
-      },
-      passed: (most) => {
-        const passed = Math.min(most, unpassed);
-        unpassed -= passed;
-        if (passed > 0) this.#pass(passed);
-      },
-      done: (replies, rest) => {
-        this.#fill(burst, first, count, replies, rest);
-        this.#arrive(burst, isStuck);
-      },
-    });
+    const call = this.#client.enqueue(steps, this.#lastCall, this, burst);
     if (this.#calls > 0) this.#lastCall = call;
+  }
+
+  ran(burst: Burst, replies: readonly Uint8Array[], rest: ReplyRest | undefined): void {
+    const { steps } = burst;
+    const { length } = replies;
+    burst.firstRun = burst.passed;
+    burst.isStuck = length === 0 && !this.#isCut;
+    if (--this.#calls === 0) this.#lastCall = undefined;
+    this.#await(burst);
+    const isBlocked = hasBlocked(steps, replies);
+    if (isBlocked) this.#blocked = steps[length - 1];
+    if (length === steps.length && !isBlocked && rest === undefined) this.#cuts = 0;
+    else if (!this.#isCut) {
+      this.#isCut = true;
+      this.#cuts++;
+    }
+    burst.steps = length === steps.length ? NONE : steps.slice(length);
+    burst.finalReplies = isBlocked ? length - 1 : length;
+    burst.unpassed = burst.finalReplies;
+  }
+
+  passed(burst: Burst, most: number): void {
+    const passed = Math.min(most, burst.unpassed);
+    burst.unpassed -= passed;
+    if (passed > 0) this.#pass(passed);
+  }
+
+  done(burst: Burst, replies: readonly Uint8Array[], rest?: ReplyRest): void {
+    let at = burst.firstRun;
+    for (let next = 0, size = 0; next < burst.finalReplies; at++) {
+      const source = burst.sources[at];
+      if (source === undefined || (burst.hasMessages && source instanceof Message)) continue;
+      const reply = replies[next++]!;
+      size += reply.length;
+      const fits =
+        reply.length <= SMALL_REPLY_BYTES || rest !== undefined || this.#owner.hasRoomFor(size);
+      burst.replies[at] = fits ? reply : this.#inPlaceOfReply(source as Step, reply);
+    }
+    if (rest !== undefined) burst.sliced = { rest, end: at };
+    this.#arrive(burst, burst.isStuck);
   }
 
   /** Gives `blocked` its reply. An empty one ends the connection, and nothing may follow it. */
@@ -194,7 +226,7 @@ export class Pipeline {
    */
   takeReplies(takeRest: (rest: ReplyRest) => void): readonly Uint8Array[] {
     const bursts = this.#bursts;
-    let taken = NO_REPLIES;
+    let taken: readonly Uint8Array[] = NONE;
     while (bursts.length > 0 && bursts[0]!.awaited === 0) {
       const burst = bursts[0]!;
       const { replies, sliced, written } = burst;
@@ -251,32 +283,15 @@ export class Pipeline {
     this.#blocked = undefined;
   }
 
-  /** Notes the end of a call. Returns how many steps have their final replies. */
-  #noteRun(burst: Burst, replies: readonly Uint8Array[], rest: ReplyRest | undefined): number {
-    const { steps } = burst;
-    const { length } = replies;
-    if (--this.#calls === 0) this.#lastCall = undefined;
-    this.#await(burst);
-    const isBlocked = hasBlocked(steps, replies);
-    if (isBlocked) this.#blocked = steps[length - 1];
-    if (length === steps.length && !isBlocked && rest === undefined) this.#cuts = 0;
-    else if (!this.#isCut) {
-      this.#isCut = true;
-      this.#cuts++;
-    }
-    burst.steps = length === steps.length ? [] : steps.slice(length);
-    return isBlocked ? length - 1 : length;
-  }
-
   /** Passes `count` steps that have run, and all messages and replies of the port up to the next step. */
   #pass(count: number): void {
     let left = count;
     for (const burst of this.#bursts) {
-      const { sources } = burst;
+      const { sources, hasMessages } = burst;
       if (!burst.isStarted) return;
       for (; burst.passed < sources.length; burst.passed++) {
         const source = sources[burst.passed];
-        if (source instanceof Message) this.#publish(burst, burst.passed, source);
+        if (hasMessages && source instanceof Message) this.#publish(burst, burst.passed, source);
         else if (source !== undefined && left-- === 0) return;
       }
     }
@@ -289,27 +304,6 @@ export class Pipeline {
       this.#arrive(burst, false);
     };
     message.send().then(end, (error) => end(failure(error)));
-  }
-
-  /** Gives the first `count` replies to the steps from the position `first` on. */
-  #fill(
-    burst: Burst,
-    first: number,
-    count: number,
-    replies: readonly Uint8Array[],
-    rest: ReplyRest | undefined,
-  ): void {
-    let at = first;
-    for (let next = 0, size = 0; next < count; at++) {
-      const source = burst.sources[at];
-      if (source === undefined || source instanceof Message) continue;
-      const reply = replies[next++]!;
-      size += reply.length;
-      const fits =
-        reply.length <= SMALL_REPLY_BYTES || rest !== undefined || this.#owner.hasRoomFor(size);
-      burst.replies[at] = fits ? reply : this.#inPlaceOfReply(source, reply);
-    }
-    if (rest !== undefined) burst.sliced = { rest, end: at };
   }
 
   /** Returns the error for a step that has run, and for whose reply there is no memory. */

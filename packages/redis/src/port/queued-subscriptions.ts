@@ -47,9 +47,9 @@ export class QueuedSubscriptions {
   /**
    * Call it whenever the connection has stopped. `isWorking`: it goes on by itself, and waits
    * neither for its client nor for a key. `isChangeTaken`: a change has left the parser, and has
-   * not run yet.
+   * not run yet. Returns false if it needs no further call until commands wait again.
    */
-  update(isWorking: boolean, isChangeTaken: boolean): void {
+  update(isWorking: boolean, isChangeTaken: boolean): boolean {
     const { position, waitingBytes } = this.#parser;
     const isQueued = isWorking && (isChangeTaken || waitingBytes > 0);
     this.#isChangeTaken = isChangeTaken;
@@ -59,6 +59,7 @@ export class QueuedSubscriptions {
       for (const { end } of this.#waits.filter(hasRun)) end();
     }
     this.#list(isQueued);
+    return isQueued;
   }
 
   /** Resolves when the other connections have made their changes. Undefined if they have none. */

@@ -18,12 +18,13 @@ export const NOT_IN_MEMORY: DleError = new DleError(
 const LIKELY_MS = 300_000;
 /** Entries wait for about so many records at a time, so that a long backlog is applied in steps. */
 const MAX_CHANGED_RECORDS = 256;
-/** While cold records are unlikely, only one in so many small batches is looked at. */
-const SAMPLED_BATCHES = 16;
-/** The first batch after a pause of so many milliseconds always is: an idle node has the time. */
-const PAUSE_MS = 50;
+/**
+ * While cold records are unlikely, one small batch in so many milliseconds is looked at. So is each
+ * one that follows a pause, or a batch that has waited for the disk that long.
+ */
+const LOOK_MS = 50;
 const SMALL_BATCH_BYTES = 8 * 1024;
-/** In the other batches, only one in so many records is. */
+/** Such a look, and that at a larger batch, takes only one in so many records. */
 const SAMPLED_RECORDS = 8;
 /** One call looks at about so many bytes of entries. */
 const MAX_LOOKED_BYTES = 8 * 1024 * 1024;
@@ -62,8 +63,7 @@ export class ColdReads {
   #likelyUntil = Number.NEGATIVE_INFINITY;
   /** Applying the entries up to this one reads only records that were just seen in memory. */
   #readyIndex = 0;
-  #smallBatches = 0;
-  #smallBatchAt = Number.NEGATIVE_INFINITY;
+  #lookedAt = Number.NEGATIVE_INFINITY;
   #loading: Promise<void> | undefined;
   /** When entries last began to wait, and until when the last long wait counts. */
   #loadingSince = 0;
@@ -191,9 +191,9 @@ export class ColdReads {
 
   #isSampled(): boolean {
     const now = quickNow(this.#components.clock);
-    const hasPaused = now - this.#smallBatchAt >= PAUSE_MS;
-    this.#smallBatchAt = now;
-    return ++this.#smallBatches % SAMPLED_BATCHES === 0 || hasPaused;
+    if (now - this.#lookedAt < LOOK_MS) return false;
+    this.#lookedAt = now;
+    return true;
   }
 
   /** Finds the cold records that the entries from `from` up to `last` replace. */

@@ -331,11 +331,15 @@ function apply(keys: KeyState, log: Log, batch: EntryBatch): void {
 }
 
 /** Collects the values for `LogStore.stats`. */
-export function statsOf({ log, keys, ...parts }: StoreParts): LogStoreStats {
-  const { keyFiles, compactor, ordered, catalog, scrubber, damages } = parts;
+export function statsOf(parts: StoreParts): LogStoreStats {
+  const { log, keys, keyFiles, compactor, ordered, catalog, scrubber, damages } = parts;
   const sorted = catalog.files.filter(({ kind }) => kind === 'sorted');
+  const { segments, bytes, flushes, frames } = log.counters;
   return {
-    ...log.counters,
+    segments,
+    bytes,
+    flushes,
+    frames,
     keys: keys.space.size,
     indexBytes: keys.space.indexBytes,
     keyFiles: { ...keyFiles.counters },
