@@ -1,5 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { OF_REDIS } from '../checks/system-records.js';
+import type { Machine } from '../cluster/machine.js';
+import { holdFor } from '../faults/held-packets.js';
 import { brief, type RedisRun } from './caller.js';
 import type { Reply, Words } from './connection.js';
 import { leaderOf, Resident } from './resident.js';
@@ -39,19 +41,20 @@ export class SharedConnection {
     const { dice } = client;
     const { cluster } = this.#run;
     while (!this.#run.isCalm) {
-      const machine = await client.pickNode();
+      const isAny = dice.chance(0.4);
+      const machine = await client.pickNode((one) => leaderOf(cluster, one) !== one || isAny);
       const connection = await client.open(machine, [['SELECT', 0]]);
       if (connection === undefined) continue;
       const prefix = `${OF_REDIS}service/${++this.#streams}/`;
       const commands = Array.from({ length: dice.between(5, 40) }, () => this.#draw(prefix));
       const gapMs = dice.pick([0.2, 2, cluster.timeouts(0.05)]);
       const replies = connection.stream(commands.length, client.patienceMs);
-      const breaksAt = dice.chance(0.3) ? dice.between(1, commands.length) : 0;
+      const breaksAt = dice.chance(0.5) ? dice.between(1, commands.length) : 0;
       for (const [at, { words }] of commands.entries()) {
         connection.write([words]);
         if (dice.chance(0.7)) await client.sleep(dice.within(0, gapMs));
         const leader = at + 1 === breaksAt ? leaderOf(cluster, machine) : undefined;
-        if (leader !== undefined && !this.#run.isCalm) this.#loseAnswers(machine.id, leader.id);
+        if (leader !== undefined && !this.#run.isCalm) this.#loseAnswers(machine, leader, gapMs);
       }
       await replies;
       const sent = commands.map(({ words }) => brief(words)).join(' ');
@@ -65,9 +68,13 @@ export class SharedConnection {
   audit(): void {}
 
   /** The worst moment for the order: the leader has run the calls, and their node must ask again. */
-  #loseAnswers(node: number, leader: number): void {
-    const consensus = this.#run.cluster.machines[node - 1]!.node?.internals.consensus;
-    consensus?.transport.peer(leader)?.rpc('forward')?.close();
+  #loseAnswers(machine: Machine, leader: Machine, gapMs: number): void {
+    const { cluster } = this.#run;
+    const rpc = machine.node?.internals.consensus?.transport.peer(leader.id)?.rpc('forward');
+    if (rpc === undefined) return;
+    const ms = this.#client.dice.within(0, 4 * cluster.network.plan.maxLatencyMs + 8 * gapMs);
+    cluster.schedule(ms, () => rpc.close());
+    holdFor(cluster, ms, (from) => from.host === leader.id && from.remoteHost === machine.id);
   }
 
   #draw(prefix: string): Command {
