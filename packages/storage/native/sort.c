@@ -2,6 +2,9 @@
 
 #include "entry.h"
 
+/* So many keys with the same head are sorted by further heads, and not by comparisons. */
+enum { MANY_TIES = 256 };
+
 static const uint8_t *key_of(const dle_sort *sort, const dle_sortable *item) {
   return sort->bytes + item->start;
 }
@@ -70,13 +73,33 @@ static void sort_by_byte(dle_sort *sort, int shift) {
   sort->spare = from;
 }
 
+static void sort_ties(dle_sort *sort, int may_take_heads);
+
+/*
+ * Sorts keys with the same head by the bytes behind their own common prefix. The pages of a Redis
+ * collection are such keys, and a single other key leaves them no prefix in the first pass.
+ */
+static void sort_by_next_heads(const dle_sort *sort, dle_sortable *items, uint32_t count) {
+  uint64_t head = items[0].head;
+  dle_sort ties = {
+      .bytes = sort->bytes, .items = items, .count = count, .sorted = items, .spare = sort->spare};
+  take_heads(&ties);
+  for (int shift = 0; shift < 64; shift += 8) sort_by_byte(&ties, shift);
+  sort_ties(&ties, 0);
+  for (uint32_t at = 0; at < count; at++) {
+    items[at] = ties.sorted[at];
+    items[at].head = head;
+  }
+}
+
 /* Sorts the keys with equal heads. */
-static void sort_ties(dle_sort *sort) {
+static void sort_ties(dle_sort *sort, int may_take_heads) {
   dle_sortable *items = sort->sorted;
   uint32_t count = sort->count;
   for (uint32_t at = 0, end; at < count; at = end) {
     for (end = at + 1; end < count && items[end].head == items[at].head;) end++;
-    sort_keys(sort, items + at, sort->spare, end - at);
+    if (may_take_heads && end - at >= MANY_TIES) sort_by_next_heads(sort, items + at, end - at);
+    else sort_keys(sort, items + at, sort->spare, end - at);
   }
 }
 
@@ -99,7 +122,7 @@ int dle_sort_step(dle_sort *sort) {
   uint32_t step = sort->step++;
   if (step == 0) take_heads(sort);
   else if (step <= 8) sort_by_byte(sort, (int)(step - 1) * 8);
-  else if (step == 9) sort_ties(sort);
+  else if (step == 9) sort_ties(sort, 1);
   else keep_newest(sort);
   return step < 10;
 }

@@ -111,6 +111,33 @@ describe('the key file of a segment', () => {
     expect(most).toBeGreaterThan(2);
   });
 
+  it.each([1, 2, 3])('sorts many keys that differ in %i bytes behind one prefix', async (bytes) => {
+    const builder = new EntryBatchBuilder(5, 1);
+    const lengths = new Map<string, number>();
+    for (let at = 0; at < 3_000; at++) {
+      const number = `${(at * 7_919) % 1_000}`.slice(0, bytes);
+      // The keys of the third kind are still alike behind their common prefix.
+      const key = [`${at}`, `pages of one/${number}`, `pages of two/${at % 2}/and more/${number}`];
+      builder.put(Buffer.from(key[at % 3]!), new Uint8Array(at % 250));
+      lengths.set(key[at % 3]!, at % 250);
+    }
+    builder.endEntry();
+    const batch = builder.finish();
+    const keys = createSegmentKeys();
+    if (keys.addFrame(batch.bytes, 64) === undefined) {
+      batch.forEachRecord((record) => keys.add(record, 64 + record.offset));
+    }
+    await keys.sort(() => undefined);
+    const blocks: Uint8Array[] = [];
+    const generator = keys.blocks(SEGMENT, 5);
+    let next = generator.next();
+    for (; next.done !== true; next = generator.next()) blocks.push(Uint8Array.from(next.value));
+    expect(
+      entriesOf(blocks, next.value, 5).map((one) => [`${Buffer.from(one.key)}`, one.valueLength]),
+    ).toEqual([...lengths].sort(([one], [other]) => (one < other ? -1 : 1)));
+    keys.release();
+  });
+
   it('lists sorted records while they are written, however many at a time', () => {
     const property = fc.property(draws, fc.integer({ min: 1, max: 300 }), (draws, together) => {
       const newest = new Map<string, Entry>();
