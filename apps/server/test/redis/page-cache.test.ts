@@ -2,9 +2,11 @@
 
 import { Dice, rounds } from '@dle/common/testing';
 import { onVirtualTime, world } from '@dle/virtual/testing';
+import type { Redis } from 'ioredis';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { Thresholds, thresholds } from '../../src/shared/thresholds.js';
 import { PageCache } from '../../src/state/page-cache.js';
+import { startColdCluster } from '../replica/cold-cluster.js';
 import { startRedisCluster } from './redis-cluster.js';
 
 onVirtualTime();
@@ -21,6 +23,27 @@ const WITH_OTHER_COLLECTIONS = `
   for at = 1, 20 do redis.call('hset', 'h' .. at, 'field', ARGV[1]) end
   redis.call('zadd', 'z', ARGV[3], ARGV[4])`;
 
+/** The sorted set `z` as it should be. `change` returns the words of a `ZADD`. */
+function modelOf(redis: Redis, dice: Dice) {
+  const scores = new Map<string, number>();
+  const change = (): [number, string] => {
+    const [score, member] = [dice.below(2 ** 30), `member:${dice.below(MEMBERS)}`];
+    scores.set(member, score);
+    return [score, member];
+  };
+  const sorted = () => [...scores.keys()].sort((a, b) => scores.get(a)! - scores.get(b)!);
+  const fill = () => {
+    scores.clear();
+    return redis.zadd('z', ...Array.from({ length: MEMBERS }, change).flat());
+  };
+  return { scores, change, sorted, fill };
+}
+
+/** Reads the sorted set in a write, and so from the pages that the leader keeps. */
+async function membersAtLeader(redis: Redis): Promise<unknown> {
+  return (await redis.multi().incr('writes').zrange('z', 0, '-1').exec())![1]![1];
+}
+
 it.each(Array.from({ length: rounds(2) }, (_, seed) => seed))(
   'the pages that a leader keeps are those of its log, whatever happens to their key (seed %i)',
   async (seed) => {
@@ -33,17 +56,7 @@ it.each(Array.from({ length: rounds(2) }, (_, seed) => seed))(
       found.mockRestore();
     });
     const { cluster, connect, redis } = await startRedisCluster(3, { maxStepKeys: MAX_STEP_KEYS });
-    const scores = new Map<string, number>();
-    const change = (): [number, string] => {
-      const [score, member] = [dice.below(2 ** 30), `member:${dice.below(MEMBERS)}`];
-      scores.set(member, score);
-      return [score, member];
-    };
-    const sorted = () => [...scores.keys()].sort((a, b) => scores.get(a)! - scores.get(b)!);
-    const fill = () => {
-      scores.clear();
-      return redis.zadd('z', ...Array.from({ length: MEMBERS }, change).flat());
-    };
+    const { scores, change, sorted, fill } = modelOf(redis, dice);
     let leader = 0;
     const events: (() => Promise<unknown>)[] = [
       () => cluster.client.transferLeadership(1 + (++leader % 2)),
@@ -106,8 +119,7 @@ it.each(Array.from({ length: rounds(2) }, (_, seed) => seed))(
           .exec();
         expect(replies![1]![1]).toBe(sorted().indexOf(member));
       }
-      const replies = await redis.multi().incr('writes').zrange('z', 0, '-1').exec();
-      expect(replies![1]![1]).toEqual(sorted());
+      expect(await membersAtLeader(redis)).toEqual(sorted());
       expect(await redis.zrange('z', 0, '-1')).toEqual(sorted());
     }
     expect(found.mock.results.filter(({ value }) => value).length).toBeGreaterThan(400);
@@ -117,6 +129,52 @@ it.each(Array.from({ length: rounds(2) }, (_, seed) => seed))(
     expect(ranks).toEqual([...members.keys()]);
   },
 );
+
+it('a leader that was cut off, and got a snapshot, keeps no page of its lost entry', async () => {
+  const sizes = { segmentSize: 256 * 1024, logRetentionBytes: 64 * 1024, maxLogBytes: 512 * 1024 };
+  const { cluster, connect, redis } = await startRedisCluster(3, sizes);
+  const other = connect(2);
+  const { change, sorted, fill } = modelOf(other, new Dice(1));
+  await fill();
+  for (let count = 0; count < 50; count++) await other.zadd('z', ...change());
+  const { lastIndex } = cluster.node(1).status();
+  cluster.partition(1);
+  const lost = redis.zadd('z', 1, 'lost').catch(() => {});
+  await world.sleep(60_000);
+  await lost;
+  for (let count = 0; count < 50; count++) await other.zadd('z', ...change());
+  const logs = [2, 3].map((id) => cluster.node(id).internals.store.log);
+  while (logs.some(({ firstIndex }) => firstIndex <= lastIndex + 10)) {
+    await other.set('filler', 'x'.repeat(50_000));
+  }
+  cluster.heal();
+  await cluster.converged();
+  await cluster.client.transferLeadership(1);
+  for (let count = 0; count < 20; count++) await other.zadd('z', ...change());
+  expect(await membersAtLeader(other)).toEqual(sorted());
+});
+
+it('writes use kept pages beside cold ones, and a read in slices sees its own moment', async () => {
+  const { redis, connect, disk, cool } = await startColdCluster();
+  const { change, sorted, fill } = modelOf(redis, new Dice(2));
+  await fill();
+  const reader = connect(1);
+  thresholds.untimedWork = 20_000;
+  onTestFinished(() => void Object.assign(thresholds, new Thresholds()));
+  for (let round = 0; round < 3; round++) {
+    await cool();
+    const moments = [sorted()];
+    const read = reader.zrange('z', 0, '-1');
+    for (let count = 0; count < 15; count++) {
+      await redis.zadd('z', ...change());
+      moments.push(sorted());
+    }
+    expect(moments).toContainEqual(await read);
+    // Until a follower has met a cold record, it looks only at a sample of those that it replaces.
+    expect(disk.blockedNodes).not.toContain(1);
+  }
+  expect(await membersAtLeader(redis)).toEqual(sorted());
+});
 
 it('keeps pages only for the head that they belong to', () => {
   const cache = new PageCache();

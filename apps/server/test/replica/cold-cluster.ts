@@ -17,7 +17,7 @@ export const MEMBER_NAMES = numbers(MEMBERS).map((at) => `member ${at}`.padEnd(4
 /** Starts three nodes whose disks take `READ_MS` for a record that is not in the page cache. */
 export async function startColdCluster(tuning: { readonly pieceBytes?: number } = {}) {
   /** `blocked`: the reads for which the thread of a node has waited. */
-  const disk = { blocked: 0, readMs: [READ_MS, READ_MS, READ_MS] };
+  const disk = { blocked: 0, blockedNodes: [] as number[], readMs: [READ_MS, READ_MS, READ_MS] };
   const started = await startRedisCluster(3, {}, (cluster, id) => {
     const slow = (file: VfsFile): VfsFile => {
       if (!file.path.endsWith('.segment')) return file;
@@ -27,7 +27,10 @@ export async function startColdCluster(tuning: { readonly pieceBytes?: number } 
         return read.call(file, target, position);
       };
       file.readSync = (target, position) => {
-        if (!file.isCached!(position)) disk.blocked++;
+        if (!file.isCached!(position)) {
+          disk.blocked++;
+          disk.blockedNodes.push(id);
+        }
         return readSync.call(file, target, position);
       };
       return file;
@@ -51,6 +54,7 @@ export async function startColdCluster(tuning: { readonly pieceBytes?: number } 
     await Promise.all([reader.get('warm'), cluster.client.put('warm', 'value')]);
     await world.sleep(5 * READ_MS);
     disk.blocked = 0;
+    disk.blockedNodes = [];
   };
   /** Returns the result of `call`, its time, and the longest call on a warm key meanwhile. */
   const beside = async <T>(call: () => Promise<T>) => {

@@ -47,6 +47,8 @@ export class Page {
   isDirty = false;
   /** Whether it was read from an image, and that is still up to date. */
   isKept = false;
+  /** Whether its tree has given it the counts from the head. */
+  hasEdgeCounts = false;
   /** Whether it was read with a patch. */
   isPatched = false;
   /** Undefined if the page has to be written whole. */
@@ -235,7 +237,7 @@ export class Page {
     const start = this.#startOfCount(at);
     const old = numberAt(this.#bytes, start);
     if (old === count) return;
-    if (Math.floor(old / 128) === Math.floor(count / 128)) this.#splice(start, start + 1, 1);
+    if (old - (old & 127) === count - (count & 127)) this.#splice(start, start + 1, 1);
     else this.#resizeEnd(at, start, numberBytes(count));
     putNumber(this.#bytes, start, count);
   }

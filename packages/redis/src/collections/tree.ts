@@ -30,7 +30,7 @@ export class Tree {
   size = 0;
   readonly #pages: Pages;
   readonly #hasRanks: boolean;
-  #root = new Page(true);
+  #root: Page;
   /**
    * The counts of pages at the two ends, by page. They are in the head and overrule the counts in
    * the parents, so that a push or a pop writes one leaf at any size.
@@ -42,7 +42,10 @@ export class Tree {
   constructor(pages: Pages, hasRanks: boolean, reader?: Reader) {
     this.#pages = pages;
     this.#hasRanks = hasRanks;
-    if (reader === undefined) return;
+    if (reader === undefined) {
+      this.#root = new Page(true);
+      return;
+    }
     this.size = reader.number();
     pages.items += this.size;
     for (let left = reader.number(); left > 0; left--) {
@@ -90,7 +93,7 @@ export class Tree {
   }
 
   first(): Cursor {
-    return this.#descend(() => 0);
+    return this.#descend(firstSlot);
   }
 
   last(): Cursor {
@@ -99,6 +102,8 @@ export class Tree {
 
   /** Returns the item with `rank` items in front of it. `rank` is from 0 to `size`. */
   seekRank(rank: number): Cursor {
+    if (rank === 0) return this.first();
+    if (rank === this.size) return this.#descend(slotBehindAll);
     let rest = rank;
     let size = this.size;
     return this.#descend((page) => {
@@ -197,6 +202,15 @@ export class Tree {
       }
       if (tooLarge !== undefined) this.set(...tooLarge);
     }
+  }
+
+  /** Does the same as `set` for a key that is greater than all others, without a search. */
+  append(key: string, value: string): void {
+    this.insert(
+      this.#pages.isRehearsal ? this.find(key) : this.#descend(slotBehindAll),
+      key,
+      value,
+    );
   }
 
   /** Adds an item to a tree without keys. @throws DleError `DLE_VALUE_TOO_LARGE` */
@@ -303,8 +317,10 @@ export class Tree {
 
   childOf(parent: Page, at: number, keeps: boolean = true): Page {
     const page = this.#pages.get(parent.childAt(at), keeps, this.#hasRanks);
+    if (page.isLeaf || page.hasEdgeCounts) return page;
+    page.hasEdgeCounts = true;
     const edges = this.#edgeCounts;
-    if (page.isLeaf || edges === undefined || edges.size === 0) return page;
+    if (edges === undefined) return page;
     const first = edges.get(page.childAt(0));
     const last = edges.get(page.childAt(page.length - 1));
     if (first !== undefined) page.setCount(0, first);
@@ -517,6 +533,14 @@ export class Tree {
     edges.delete(page.childAt(0));
     edges.delete(page.childAt(page.length - 1));
   }
+}
+
+function firstSlot(): number {
+  return 0;
+}
+
+function slotBehindAll({ isLeaf, length }: Page): number {
+  return isLeaf ? length : length - 1;
 }
 
 function sideOf({ pages, slots }: Cursor): Side {

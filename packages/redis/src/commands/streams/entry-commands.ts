@@ -92,7 +92,7 @@ function add(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   }
   const stream = found ?? Stream.create(keyspace, words[1]!);
   const packed = packFields(words, at + 1);
-  stream.entries.set(id, packed);
+  stream.entries.append(id, packed);
   stream.lastId = id;
   stream.entriesAdded = counterOf(stream.entriesAdded + 1);
   const removed = trim.apply(stream, packed);
