@@ -25,6 +25,7 @@ const OF_SERVER: TinyValues<server.Thresholds> = {
   untimedWork: [1_000, 20_000],
   largeValueBytes: [2, 100],
   openCollections: [1, 2],
+  foundKeys: [1, 2],
   changeObjects: [1, 3],
   removedChangeBytes: [1],
   plainStringBytes: [30, 300],

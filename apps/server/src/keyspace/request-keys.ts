@@ -50,6 +50,8 @@ import { Changes, type Packing } from './changes.js';
 
 /** What the objects of a changed paged string take in memory. It counts against the limit. */
 const STRING_BYTES = 4_096;
+/** A longer value is not remembered: without the addon, it is a copy. */
+const MAX_FOUND_BYTES = 1_024;
 export const ABSENT: FoundEntry = { value: undefined, revision: 0, ttlMs: undefined };
 
 /** The applied state, or the state after the last entry of the log. */
@@ -106,6 +108,12 @@ interface Put extends KeyEntry {
   collection: Collection | undefined;
   /** Stands for `collection` while that is not in use. */
   parked: Uint8Array | undefined;
+}
+
+/** What a request has found under a key without pages. */
+interface Found {
+  readonly entry: KeyEntry | undefined;
+  readonly record: StoredValue | undefined;
 }
 
 /** A put, or a delete without a value. */
@@ -192,6 +200,8 @@ export class RequestKeys {
   #leftToExpiry: KeyEvent[] | undefined;
   /** The stored collections and paged strings that it has read, with their lifetime records. */
   #opened: Map<string, KeyEntry & { readonly record: StoredValue }> | undefined;
+  /** The same for other keys, also absent ones. Undefined unless `rememberKeys` was called. */
+  #found: Map<string, Found> | undefined;
   #collections: Collections | undefined;
   /** About how many changes have a collection as an object. */
   #unparked = 0;
@@ -248,6 +258,14 @@ export class RequestKeys {
     this.#maxBytes = this.#valueBytes + this.#otherBytes / 2 + this.stepLimits.maxStepBytes;
   }
 
+  /**
+   * Lets `get` look up each key once. That pays if keys are read again, or written. Only for a
+   * request during which the state stands still until `deleteExpired`.
+   */
+  rememberKeys(): void {
+    this.#found ??= new Map();
+  }
+
   /** Returns the draft for the changes of Redis steps. */
   draftOfSteps(batch: Batch): EntryDraft {
     return this.keepsOldFormats
@@ -291,13 +309,21 @@ export class RequestKeys {
     if (this.#isHidden(key)) return undefined;
     const opened = this.#opened?.get(this.#latin1(key));
     if (opened !== undefined) return opened;
+    const all = this.#found;
+    if (all === undefined) return this.#lookUp(key, this.#record(key));
+    const found = all.get(this.#latin1(key));
+    if (found !== undefined) {
+      this.work.spendOnValue(found.entry?.value);
+      return found.entry;
+    }
     const record = this.#record(key);
-    if (record !== undefined || this.#large !== undefined) return this.#stored(key, record);
-    const value = this.#state.view(key);
-    this.work.spendOnValue(value);
-    if (value === undefined) return undefined;
-    if (value.length > thresholds.largeValueBytes) this.#large = new Map();
-    return { value, index: 0, lifetime: undefined, collection: undefined };
+    const entry = this.#lookUp(key, record);
+    // An absent key with a record may have expired, which `deleteExpired` must notice.
+    if (entry === undefined ? record === undefined : isSmallAndPlain(entry)) {
+      if (all.size === thresholds.foundKeys) all.clear();
+      all.set(this.#latin1(key), { entry, record });
+    }
+    return entry;
   }
 
   /** Whether the stored key has expired. Reads its value only if its deadline is over. */
@@ -490,15 +516,16 @@ export class RequestKeys {
       };
       for (const { key, isStored } of this.#changes.packed()) if (!isStored) note(key);
       for (const [text, change] of this.#changes.objects) {
-        const opened = this.#opened?.get(text);
-        change.record = opened?.record ?? this.#record(change.key) ?? null;
-        if (opened === undefined && change.record) note(change.key, change.record);
+        const found = this.#opened?.get(text) ?? this.#found?.get(text);
+        change.record = (found === undefined ? this.#record(change.key) : found.record) ?? null;
+        if (found === undefined && change.record) note(change.key, change.record);
       }
     }
     if (this.#expired === undefined) return false;
     const keys = [...this.#expired.values()];
     this.#expired = undefined;
     this.#large = undefined;
+    this.#found = undefined;
     for (const change of this.#changes?.objects.values() ?? []) change.record = undefined;
     for (let at = 0; at < keys.length; at += thresholds.expiredKeys) {
       const draft = new EntryDraft();
@@ -699,6 +726,15 @@ export class RequestKeys {
     return this.#state.mayHaveLifetimes ? lifetimeRecord(this.#state, key) : undefined;
   }
 
+  #lookUp(key: Uint8Array, record: StoredValue | undefined): KeyEntry | undefined {
+    if (record !== undefined || this.#large !== undefined) return this.#stored(key, record);
+    const value = this.#state.view(key);
+    this.work.spendOnValue(value);
+    if (value === undefined) return undefined;
+    if (value.length > thresholds.largeValueBytes) this.#large = new Map();
+    return { value, index: 0, lifetime: undefined, collection: undefined };
+  }
+
   #stored(key: Uint8Array, record: StoredValue | undefined): KeyEntry | undefined {
     const found = this.#large?.get(this.#latin1(key)) ?? this.#state.read(key);
     this.work.spendOnValue(found?.value);
@@ -744,6 +780,10 @@ export class RequestKeys {
     else if (this.#isStep()) this.#leftToExpiry ??= [];
     else throw stillExpiring();
   }
+}
+
+function isSmallAndPlain(entry: KeyEntry): boolean {
+  return (entry.collection ?? entry.paged) === undefined && entry.value.length <= MAX_FOUND_BYTES;
 }
 
 function stillExpiring(): DleError {

@@ -114,6 +114,7 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
     this.#role = permissions;
     this.#components = components;
     keys.hasDatabases = true;
+    if (leader !== undefined) keys.rememberKeys();
   }
 
   get now(): number {
@@ -259,6 +260,7 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
   }
 
   beginScript(): void {
+    this.keys.rememberKeys();
     this.keys.work.beginScript();
   }
 

@@ -37,6 +37,8 @@ export class StoredScripts {
   readonly #changes = new Map<string, { key: Uint8Array; value: Uint8Array | undefined }>();
   /** The change of the number of scripts. */
   #added = 0;
+  /** Steps often run the same script, and each read verifies the whole source. */
+  #last: { readonly sha: string; readonly source: Uint8Array | undefined } | undefined;
 
   /** `hasRing`: whether all nodes that can lead keep the ring. */
   constructor(state: State, hasRing: boolean) {
@@ -45,7 +47,8 @@ export class StoredScripts {
   }
 
   get(sha: string): Uint8Array | undefined {
-    return this.#read(scriptKey(sha));
+    if (this.#last?.sha !== sha) this.#last = { sha, source: this.#read(scriptKey(sha)) };
+    return this.#last.source;
   }
 
   /** Whether `put` would change something for a script of `EVAL`. */
@@ -71,6 +74,7 @@ export class StoredScripts {
 
   clear(): void {
     this.#changes.clear();
+    this.#last = undefined;
     this.#added = -this.#state.scriptCount;
     for (const range of [SCRIPTS, SCRIPT_AGES]) {
       for (const key of this.#state.keysInOrder(range, LISTED_AT_MOST))
@@ -122,6 +126,7 @@ export class StoredScripts {
   }
 
   #change(key: Uint8Array, value: Uint8Array | undefined): void {
+    this.#last = undefined;
     this.#changes.set(latin1(key), { key, value });
   }
 }

@@ -37,6 +37,8 @@ export class Thresholds {
   largeValueBytes: number = 16 * 1024;
   /** A request keeps about so many collections as objects. Each takes more than a kilobyte. */
   openCollections = 4_096;
+  /** A request remembers so many other keys that it has looked up. */
+  foundKeys = 1_024;
   /** So many changes of a request stay objects, and further ones are packed. */
   changeObjects = 4_096;
   /** Removed changes are dropped when they take more than this, and more than the others. */

@@ -1,4 +1,4 @@
-import { readUint64, writeUint64 } from '@dle/common';
+import { readUint64, StoredBytes, writeUint64 } from '@dle/common';
 import { pooledBytes } from '@dle/common/internal';
 import { SESSION_ID_BYTES } from '@dle/protocol';
 import { decodeHead, encodeHead, type StringHead } from '@dle/redis/internal';
@@ -96,8 +96,13 @@ export function encodeCollection(
 /** Returns the collection in a lifetime record, if it has one. */
 export function collectionIn(value: Uint8Array): StoredCollection | undefined {
   if (kindOfLifetime(value) !== 'collection') return undefined;
-  const start = endOfLifetime(value);
-  return { id: value.subarray(start, start + ID_BYTES), head: value.subarray(start + ID_BYTES) };
+  // `subarray` takes several times as long.
+  const { buffer, byteOffset, length } = value;
+  const headStart = endOfLifetime(value) + ID_BYTES;
+  return {
+    id: new StoredBytes(buffer, byteOffset + headStart - ID_BYTES, ID_BYTES),
+    head: new StoredBytes(buffer, byteOffset + headStart, length - headStart),
+  };
 }
 
 /** The part of a lifetime record that makes its key a paged string. */
