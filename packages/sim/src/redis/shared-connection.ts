@@ -8,6 +8,8 @@ import { leaderOf, Resident } from './resident.js';
 
 /** Each command of unknown outcome doubles the states. With more, the stream is not checked further. */
 const MOST_STATES = 2_000;
+/** The faults leave time for about one stream on each. */
+const CONNECTIONS = 4;
 
 /** What the three keys of one stream hold. */
 interface State {
@@ -37,11 +39,17 @@ export class SharedConnection {
   }
 
   async work(): Promise<void> {
+    await Promise.all(Array.from({ length: CONNECTIONS }, () => this.#stream()));
+  }
+
+  audit(): void {}
+
+  async #stream(): Promise<void> {
     const client = this.#client;
     const { dice } = client;
     const { cluster } = this.#run;
     while (!this.#run.isCalm) {
-      const isAny = dice.chance(0.4);
+      const isAny = dice.chance(0.25);
       const machine = await client.pickNode((one) => leaderOf(cluster, one) !== one || isAny);
       const connection = await client.open(machine, [['SELECT', 0]]);
       if (connection === undefined) continue;
@@ -49,7 +57,7 @@ export class SharedConnection {
       const commands = Array.from({ length: dice.between(5, 40) }, () => this.#draw(prefix));
       const gapMs = dice.pick([0.2, 2, cluster.timeouts(0.05)]);
       const replies = connection.stream(commands.length, client.patienceMs);
-      const breaksAt = dice.chance(0.5) ? dice.between(1, commands.length) : 0;
+      const breaksAt = dice.chance(0.5) ? dice.between(1, 5) : 0;
       for (const [at, { words }] of commands.entries()) {
         connection.write([words]);
         if (dice.chance(0.7)) await client.sleep(dice.within(0, gapMs));
@@ -65,14 +73,13 @@ export class SharedConnection {
     }
   }
 
-  audit(): void {}
-
   /** The worst moment for the order: the leader has run the calls, and their node must ask again. */
   #loseAnswers(machine: Machine, leader: Machine, gapMs: number): void {
     const { cluster } = this.#run;
     const rpc = machine.node?.internals.consensus?.transport.peer(leader.id)?.rpc('forward');
     if (rpc === undefined) return;
-    const ms = this.#client.dice.within(0, 4 * cluster.network.plan.maxLatencyMs + 8 * gapMs);
+    const mostMs = 4 * cluster.network.plan.maxLatencyMs + 10 * gapMs;
+    const ms = this.#client.dice.within(mostMs / 4, mostMs);
     cluster.schedule(ms, () => rpc.close());
     holdFor(cluster, ms, (from) => from.host === leader.id && from.remoteHost === machine.id);
   }
