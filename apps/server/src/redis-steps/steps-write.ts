@@ -21,8 +21,8 @@ import {
   keepOverflow,
   overflowOf,
   type Slot,
+  slotLacking,
   slotOf,
-  slotUnlessReused,
 } from '../sessions/slots.js';
 import { unavailable } from '../shared/errors.js';
 import { thresholds } from '../shared/thresholds.js';
@@ -339,8 +339,9 @@ class StepsWrite implements Write {
 
   #keepEarlierCalls(draft: EntryDraft, state: LatestState): void {
     for (const { call, replies } of this.#link!.unkeptCalls()) {
-      const slot = slotUnlessReused(state, call);
-      if (slot) keepBytes(this.#components.sessions, draft, slot, call, joinReplies(replies));
+      const bytes = joinReplies(replies);
+      const slot = slotLacking(state, call, bytes.length);
+      if (slot) keepBytes(this.#components.sessions, draft, slot, call, bytes);
     }
   }
 

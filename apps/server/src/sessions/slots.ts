@@ -46,12 +46,21 @@ export function slotOf(state: LatestState, call: SessionCall): Slot {
   return { key, isNew: false, kept: { revision: index, outcome: value.subarray(HEADER_BYTES) } };
 }
 
-/** Returns the slot of a call whose session lives. Undefined if a later call has used it. */
-export function slotUnlessReused(state: LatestState, call: SessionCall): Slot | undefined {
+/**
+ * Returns the slot of a call whose session lives. Undefined if a later call has used it, or if it
+ * has `bytes` of this call already: several connections can follow one group.
+ */
+export function slotLacking(
+  state: LatestState,
+  call: SessionCall,
+  bytes: number,
+): Slot | undefined {
   const key = slotKey(call.session, call.slot);
   const found = state.read(key);
-  if (found !== undefined && decodeNumber(found.value) > call.sequence) return undefined;
-  return { key, isNew: found === undefined, kept: undefined };
+  if (found === undefined) return { key, isNew: true, kept: undefined };
+  const sequence = decodeNumber(found.value);
+  const isKept = sequence === call.sequence && found.value.length >= HEADER_BYTES + bytes;
+  return isKept || sequence > call.sequence ? undefined : { key, isNew: false, kept: undefined };
 }
 
 /** In a rehearsal: expects what `slotOf` reads. */

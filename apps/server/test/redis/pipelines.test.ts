@@ -1,7 +1,8 @@
 /** A connection has many commands in flight. They take effect in their order, once. */
 import { DleError } from '@dle/common';
 import { onVirtualTime, world } from '@dle/virtual/testing';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { EntryDraft } from '../../src/state/batch.js';
 import { startCountingCluster } from '../support/call-costs.js';
 import { RawConnection, type Value } from './raw-connection.js';
 import { interceptSteps, startRedisCluster } from './redis-cluster.js';
@@ -247,4 +248,19 @@ describe('a client that closes its side during an election', () => {
     const { replies, list } = await sendAndEnd(150);
     expect([replies[0], list]).toEqual(['-LOADING the client has left', []]);
   });
+});
+
+it('the replies of a group are stored once, although each connection sends a write behind it', async () => {
+  const { cluster, connection } = await startDistant(2);
+  const other = await RawConnection.open(2, 'PING');
+  const putBeside = vi.spyOn(EntryDraft.prototype, 'putBeside');
+  onTestFinished(() => putBeside.mockRestore());
+  // Both packets arrive in one turn.
+  cluster.processOf(2).block(5);
+  const replies = [connection.send('DEL absent1'), other.send('DEL absent2')];
+  await world.sleep(12);
+  replies.push(connection.send('INCR a'), other.send('INCR b'));
+  expect(await Promise.all(replies)).toEqual([0, 0, 1, 1]);
+  const slots = putBeside.mock.calls.map(([key, value]) => `${[...key]} ${[...value!]}`);
+  expect([slots.length, new Set(slots).size]).toEqual([3, 3]);
 });
