@@ -1,4 +1,4 @@
-import { Page } from './page.js';
+import { type ImageMemory, Page } from './page.js';
 
 /** The decoded pages of one collection that a store keeps between its requests. */
 export interface KeptPages {
@@ -40,13 +40,6 @@ export class PageImages {
     const first = Math.floor(((owner * SPREAD) % 1) * this.#blocks);
     return new OwnedPages(this.#tags, this.#memory, owner, first);
   }
-}
-
-/** One buffer with two views. */
-export interface ImageMemory {
-  readonly buffer: ArrayBuffer;
-  readonly bytes: Uint8Array;
-  readonly numbers: Uint16Array;
 }
 
 class OwnedPages implements KeptPages {

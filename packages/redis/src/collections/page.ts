@@ -11,7 +11,6 @@ import {
   stringBytes,
   type Writer,
 } from './encoding.js';
-import type { ImageMemory } from './page-images.js';
 import { Patch } from './patch.js';
 
 /** The key and the value of an item together. Its page must be the value of a record. */
@@ -25,6 +24,13 @@ const SPARE_ITEMS = 2;
 const IMAGE_NUMBERS = 3;
 /** A string up to this length is made faster in a loop. */
 const SHORT_BYTES = 3;
+
+/** The buffer of `PageImages`, with two views. */
+export interface ImageMemory {
+  readonly buffer: ArrayBuffer;
+  readonly bytes: Uint8Array;
+  readonly numbers: Uint16Array;
+}
 
 export type ItemTest = (key: string, value: string) => boolean;
 
@@ -148,8 +154,8 @@ export class Page {
   writeImage({ bytes, numbers }: ImageMemory, start: number, room: number): boolean {
     const { length, patch } = this;
     const patchLength = patch?.imageLength ?? 0;
-    const numberBytes = 2 * (IMAGE_NUMBERS + length + 1 + patchLength);
-    if (numberBytes + this.bytes > room) return false;
+    const headBytes = 2 * (IMAGE_NUMBERS + length + 1 + patchLength);
+    if (headBytes + this.bytes > room) return false;
     let at = start / 2;
     numbers[at++] = this.#first();
     numbers[at++] = patchLength;
@@ -157,8 +163,8 @@ export class Page {
     for (let item = 0; item <= length; item++) numbers[at++] = this.#starts[item]!;
     patch?.writeImage(numbers, at);
     // Copying the spare bytes too is faster than making a view without them.
-    if (numberBytes + this.#bytes.length <= room) bytes.set(this.#bytes, start + numberBytes);
-    else copyBetween(this.#bytes, 0, this.bytes, bytes, start + numberBytes);
+    if (headBytes + this.#bytes.length <= room) bytes.set(this.#bytes, start + headBytes);
+    else copyBetween(this.#bytes, 0, this.bytes, bytes, start + headBytes);
     return true;
   }
 
