@@ -11,7 +11,7 @@ export const REPLIED: Replied = { isReplied: true };
  * Takes the reply of a command, item by item. `RespWriter` encodes it for a client, and
  * `LuaReceiver` makes the values that a script gets.
  *
- * Each character of a text is one byte. A command that fails throws a `Refusal`, and the caller then
+ * Each character of a text is one byte. A command that fails throws a `Refusal`, and the caller
  * drops what the receiver has taken. All methods can throw a `DleError` with the code `DLE_LIMIT`.
  */
 export interface Receiver {
