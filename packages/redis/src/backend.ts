@@ -244,7 +244,7 @@ export interface Backend {
   };
   /** Lets those of `stats` that only rise begin at 0. */
   resetStats?(): void;
-  /** The flags of `notify-keyspace-events`, which all nodes share. */
+  /** The flags of `notify-keyspace-events`, which all nodes share. Reading them can throw a DleError. */
   readonly eventFlags: string;
   setEventFlags(flags: string, caller: Caller): Promise<void>;
   /** Whether this node can serve nothing, so that clients have to go to another one. */

@@ -187,6 +187,29 @@ test.each(['SUBSCRIBE __keyevent@0__:set', 'PSUBSCRIBE *', 'PSUBSCRIBE __key*__:
   },
 );
 
+test('a setting of events that cannot be read does not end the node', async () => {
+  const { backend, connect } = await startPort();
+  const [subscriber, writer] = [await connect(), await connect()];
+  const run = backend.run.bind(backend);
+  // The subscription then waits behind a write that never ends.
+  const isHeld = new Promise<void>((resolve) => {
+    backend.run = () => resolve();
+  });
+  void send(subscriber, 'SET held 1', 'SUBSCRIBE news').catch(() => {});
+  await isHeld;
+  backend.run = run;
+  backend.listener = undefined;
+  let reads = 0;
+  Object.defineProperty(backend, 'eventFlags', {
+    get: () => {
+      reads++;
+      throw new DleError('DLE_IO', 'the disk has failed');
+    },
+  });
+  expect((await send(writer, 'SET k 1'))[0]).toContain('OK');
+  expect(reads).toBeGreaterThan(0);
+});
+
 test('a node that cannot catch up takes subscribers of messages, but not of events', async () => {
   const catchUp = () => Promise.reject(new DleError('DLE_UNAVAILABLE', 'no leader'));
   const subscriber = await (await startPort({ catchUp })).connect();

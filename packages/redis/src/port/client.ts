@@ -21,6 +21,7 @@ import { hasMessages, type StepNote } from '../protocol/messages.js';
 import { isError, isNull } from '../protocol/replies.js';
 import { withRest } from '../protocol/reply-rest.js';
 import { decodeWords } from '../protocol/steps.js';
+import { mayCauseEvents } from './event-flags.js';
 import type { CommandKind, ConnectionMemory, PortHost } from './host.js';
 import type { Masters } from './masters.js';
 import type { Monitors } from './monitors.js';
@@ -358,7 +359,7 @@ export class PortClient implements Subscriber {
     const { subscriptions, backend } = this.port;
     // A subscriber that came first gets the events of this write, so its revision must be earlier.
     const { starting } = subscriptions;
-    if (starting === undefined || backend.eventFlags === '' || steps.every(isReadOnly)) {
+    if (starting === undefined || !mayCauseEvents(backend) || steps.every(isReadOnly)) {
       return this.#run(steps, after, listener, call);
     }
     void starting.then(this.#run.bind(this, steps, after, listener, call));

@@ -15,6 +15,7 @@ import { answer } from './answer.js';
 import { type Answer, failure, isLater, isStep, type PortWork, workOf } from './answers.js';
 import { blockAfterAttempt } from './blocking.js';
 import type { Buffers, Link, PortClient } from './client.js';
+import { mayCauseEvents } from './event-flags.js';
 import {
   ALWAYS_ALLOWED_BYTES,
   type ConnectionMemory,
@@ -434,7 +435,7 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
       hasMessages ||
       (this.#work !== undefined && PUBLISHING_WORK.test(lastCommand)) ||
       steps.some(hasScript) ||
-      (port.backend.eventFlags !== '' && !steps.every(isReadOnly));
+      (!steps.every(isReadOnly) && mayCauseEvents(port.backend));
     const done = mayPublish ? this.#queued.ofOthers() : undefined;
     if (done !== undefined) this.#wait(done);
     return done !== undefined;
