@@ -17,6 +17,8 @@ export class RawClient {
       this.#wake();
     });
     socket.on('end', () => this.#wake());
+    // A server that is killed resets its connections.
+    socket.on('error', () => this.#wake());
   }
 
   static async connect({ host, port }: Endpoint): Promise<RawClient> {
@@ -39,7 +41,7 @@ export class RawClient {
       if (end >= 0) {
         replies.push(this.#received.subarray(0, end));
         this.#received = this.#received.subarray(end);
-      } else if (this.#socket.readableEnded) {
+      } else if (this.#socket.readableEnded || this.#socket.errored !== null) {
         throw new Error('the server has closed the connection');
       } else {
         await new Promise<void>((resolve) => {
