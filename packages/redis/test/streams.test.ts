@@ -92,10 +92,10 @@ describe('ids', () => {
 describe('a trim with ~', () => {
   test.for([
     [0, 1, 0, 0],
-    [3, 1, 102, 152],
-    [555, 1, 654, 704],
-    [10, 1_000, 13, 16],
-    [10, 5_000, 10, 11],
+    [3, 1, 3, 102],
+    [555, 1, 605, 704],
+    [10, 1_000, 10, 13],
+    [10, 5_000, 10, 10],
   ])('to %i entries of %i bytes keeps from %i to %i', ([length, bytes, least, most]) => {
     const value = 'v'.repeat(bytes!);
     const store = new Store().fill(least!, value);
@@ -112,22 +112,22 @@ describe('a trim with ~', () => {
       store.run('XADD s * f v', 'XTRIM s MAXLEN ~ 2900');
       return store.length;
     });
-    expect([Math.min(...lengths), Math.max(...lengths)]).toEqual([2_999, 3_049]);
-    expect(lengths.filter((length) => length === 2_999)).toHaveLength(10);
+    expect([Math.min(...lengths), Math.max(...lengths)]).toEqual([2_950, 3_049]);
+    expect(lengths.filter((length) => length === 2_950)).toHaveLength(5);
   });
 
   test('removes no entry from MINID on, and no more than its LIMIT', () => {
     const store = new Store().fill(1_000);
     expect(store.run('XTRIM s MINID ~ 451 LIMIT 30')).toBe(':0');
     expect(store.run('XTRIM s MINID ~ 451 LIMIT 130')).toBe(':100');
-    expect(store.run('XTRIM s MINID ~ 451')).toBe(':251');
-    expect(store.run('XRANGE s - + COUNT 1')).toBe('352-0 f v');
+    expect(store.run('XTRIM s MINID ~ 451')).toBe(':300');
+    expect(store.run('XRANGE s - + COUNT 1')).toBe('401-0 f v');
   });
 
   test('ends within 10,000 entries', () => {
     const store = new Store().fill(21_000);
-    expect(store.run('XTRIM s MAXLEN ~ 0')).toBe(':9901');
-    expect(store.run('XTRIM s MAXLEN ~ 0 LIMIT 0')).toBe(':11099');
+    expect(store.run('XTRIM s MAXLEN ~ 0')).toBe(':10000');
+    expect(store.run('XTRIM s MAXLEN ~ 0 LIMIT 0')).toBe(':11000');
   });
 });
 
@@ -172,6 +172,24 @@ describe.skipIf(!hasRedis())('a trim with ~ beside Redis (needs redis-server)', 
     const more = (await lengthsAfter(lines)).map(([own, other]) => own - other);
     expect(Math.min(...more)).toBeGreaterThanOrEqual(0);
     expect(Math.max(...more)).toBeLessThan(150);
+  });
+
+  // The tests of BullMQ count on that.
+  test.for(Object.entries(ENTRIES))('keeps no more in a short stream: %s', async ([, entry]) => {
+    const lines = Array.from({ length: 600 }, (_, at) => {
+      if (at > 300 && at % 7 === 0) return 'XTRIM s MAXLEN ~ 20';
+      return `XADD s ${at < 300 ? 'MAXLEN ~ 20 ' : ''}${3 * at + 1} ${entry(at + 1)}`;
+    });
+    const lengths = await lengthsAfter(lines);
+    expect(lengths.map(([own]) => own)).toEqual(lengths.map(([, other]) => other));
+  });
+
+  test.for(Object.entries(ENTRIES))('keeps enough after an exact trim: %s', async ([, entry]) => {
+    const lines = Array.from({ length: 600 }, (_, at) =>
+      at === 70 ? 'XTRIM s MAXLEN 13' : `XADD s MAXLEN ~ 20 ${at + 1} ${entry(at + 1)}`,
+    );
+    const more = (await lengthsAfter(lines)).map(([own, other]) => own - other);
+    expect(Math.min(...more)).toBeGreaterThanOrEqual(0);
   });
 
   test.for(Object.entries(ENTRIES))('stops at a small LIMIT as Redis: %s', async ([, entry]) => {

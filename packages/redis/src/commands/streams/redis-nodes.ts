@@ -14,6 +14,8 @@ const MAX_BYTES = 4_096;
 const NODE_BYTES = 15;
 /** The flags of an entry, the two parts of its id and its length take at least so many bytes. */
 const ENTRY_BYTES = 8;
+/** With the number of its fields, they take at most so many. */
+const MOST_ENTRY_BYTES = 26;
 /** An integer below 2 to each of these powers takes so many bytes. */
 const INTEGER_BYTES = [
   [12, 3],
@@ -21,6 +23,7 @@ const INTEGER_BYTES = [
   [23, 5],
   [31, 6],
 ] as const;
+const NINE = 57;
 const INTEGER = /^(0|-?[1-9]\d{0,18})$/;
 
 /** Whether `count` entries like this one fill a node. */
@@ -28,6 +31,17 @@ export function fillNode(count: number, packed: string): boolean {
   if (count >= MAX_ENTRIES) return true;
   // The first test needs no decoding.
   return count * packed.length >= MAX_BYTES && count * leastBytes(packed) >= MAX_BYTES;
+}
+
+/** Whether the first node can end within `count` entries. It decodes none of them. */
+export function mayFillFirstNode(entries: Tree, count: number): boolean {
+  if (count >= MAX_ENTRIES) return true;
+  let bytes = NODE_BYTES;
+  const at = entries.first();
+  // An entry does not fit if its words would fill the node. A word takes at most twice its bytes.
+  for (let rank = 0; rank <= count; rank++, at.next())
+    bytes += MOST_ENTRY_BYTES + 2 * at.value.length;
+  return bytes >= MAX_BYTES;
 }
 
 /**
@@ -85,7 +99,7 @@ function bytesOf(words: readonly string[], counts: (at: number) => boolean): num
 
 function wordBytes(word: string): number {
   const { length } = word;
-  if (INTEGER.test(word)) return integerBytes(Number(word));
+  if (word.charCodeAt(0) <= NINE && INTEGER.test(word)) return integerBytes(Number(word));
   return length + (length < 64 ? 2 : length < 126 ? 3 : 4);
 }
 

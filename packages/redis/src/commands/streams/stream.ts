@@ -12,7 +12,8 @@ export const UNKNOWN = -1;
 
 /**
  * The stream of a key during one command. The facts of its collection are the last id, the highest
- * deleted id, and the number of entries that were ever added, in decimal digits.
+ * deleted id, and the number of entries that were ever added, in decimal digits. A `+` in front of
+ * those stands for `isCut`. Older releases read the number, and drop the sign.
  */
 export class Stream {
   readonly keyspace: Keyspace;
@@ -23,6 +24,8 @@ export class Stream {
   /** Only `XDEL` counts: a trim leaves no gap. */
   maxDeletedId: Id = MIN_ID;
   entriesAdded = 0;
+  /** Whether a trim may have ended inside a node of Redis. See `redis-nodes.ts`. */
+  isCut = false;
 
   constructor(keyspace: Keyspace, key: Uint8Array, collection: Collection) {
     this.keyspace = keyspace;
@@ -33,6 +36,7 @@ export class Stream {
     this.lastId = facts.slice(0, ID_BYTES);
     this.maxDeletedId = facts.slice(ID_BYTES, 2 * ID_BYTES);
     this.entriesAdded = Number(facts.slice(2 * ID_BYTES));
+    this.isCut = facts[2 * ID_BYTES] === '+';
   }
 
   /** @throws Refusal if the key has another type */
@@ -59,12 +63,18 @@ export class Stream {
     return this.entries.size === 0 ? MIN_ID : this.entries.last().key;
   }
 
+  /** Whether the nodes of Redis can be counted off from the first entry. */
+  get hasWholeNodes(): boolean {
+    return !this.isCut && this.maxDeletedId === MIN_ID;
+  }
+
   hasEntryAfter(id: Id): boolean {
     return this.lastId > id && this.topId > id;
   }
 
   noteFacts(): void {
-    this.collection.facts = this.lastId + this.maxDeletedId + this.entriesAdded;
+    this.collection.facts =
+      this.lastId + this.maxDeletedId + (this.isCut ? '+' : '') + this.entriesAdded;
   }
 
   save(event?: string): void {

@@ -1,16 +1,17 @@
 import type { Command } from '../../backend.js';
-import type { Tree } from '../../collections/tree.js';
 import { refusal } from '../../protocol/errors.js';
 import { isWord } from '../../protocol/words.js';
 import { integerIn } from '../arguments.js';
 import { type Id, idIn, isSign } from './ids.js';
-import { fillNode, nodeStartAtLeast, wholeNodes } from './redis-nodes.js';
+import { fillNode, mayFillFirstNode, nodeStartAtLeast, wholeNodes } from './redis-nodes.js';
 import type { Stream } from './stream.js';
 
 /** `XADD` with `~` trims when the excess fills so many nodes. One of them stays. */
 const EXCESS_NODES = 1.5;
 /** `XTRIM` with `~` waits as long, while the excess is below this share of the stream. */
 const SMALL_SHARE = 0.1;
+/** A stream that keeps fewer entries does not wait: half a node more would be most of it. */
+const SHORT_LENGTH = 100;
 /** Up to this `LIMIT`, a trim removes the very nodes that Redis removes. */
 const SMALL_LIMIT = 1_000;
 /** A trim with `~` ends after so many entries, unless it has a `LIMIT`. */
@@ -69,18 +70,29 @@ export class Trim {
     const { entries } = stream;
     const excess = typeof keeps === 'number' ? entries.size - keeps : entries.rankOf(keeps);
     if (excess <= 0) return 0;
-    const count = this.#isApproximate ? this.#approximate(entries, excess, added) : excess;
+    const count = this.#isApproximate ? this.#approximate(stream, excess, added) : excess;
+    if (!this.#isApproximate) stream.isCut = true;
+    if (count === entries.size) stream.isCut = false;
     entries.removeAt(0, count);
     return count;
   }
 
-  /** Returns how many entries Redis certainly removes. It keeps each node with one that stays. */
-  #approximate(entries: Tree, excess: number, added: string | undefined): number {
-    // Finding the start of a node reads all its entries, and job queues trim after each job.
-    const mayWait = excess < entries.size * (added === undefined ? SMALL_SHARE : 1);
-    if (mayWait && !fillNode(excess / EXCESS_NODES, added ?? entries.first().value)) return 0;
-    const count = nodeStartAtLeast(entries, excess);
+  /** Returns how many entries Redis removes, or at least. It keeps each node with one that stays. */
+  #approximate(stream: Stream, excess: number, added: string | undefined): number {
+    const { entries, hasWholeNodes } = stream;
+    const { size } = entries;
+    // Finding the end of a node reads all its entries, and job queues trim after each job.
+    if (hasWholeNodes && excess < size && size - excess < SHORT_LENGTH) {
+      if (!mayFillFirstNode(entries, excess)) return 0;
+    } else if (excess < size * (added === undefined ? SMALL_SHARE : 1)) {
+      if (!fillNode(excess / EXCESS_NODES, added ?? entries.first().value)) return 0;
+    }
     const limit = this.#limit ?? DEFAULT_LIMIT;
+    const most = Math.min(excess, limit || excess);
+    if (most === size) return size;
+    if (hasWholeNodes && most <= DEFAULT_LIMIT) return wholeNodes(entries, most);
+    stream.isCut = true;
+    const count = nodeStartAtLeast(entries, excess);
     if (limit === 0 || limit >= excess) return count;
     const certain = nodeStartAtLeast(entries, limit);
     // A node less than a small limit would be next to nothing, and the stream would grow.
