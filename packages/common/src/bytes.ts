@@ -194,6 +194,15 @@ export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
   return a.length === b.length && compareBytes(a, b) === 0;
 }
 
+/** Whether all bytes are 0. */
+export function isZero(bytes: Uint8Array): boolean {
+  const { length } = bytes;
+  const first = Math.min(length, FEW_BYTES);
+  for (let at = 0; at < first; at++) if (bytes[at] !== 0) return false;
+  // Each further byte must equal the one that many places before it.
+  return length === first || equalBytes(bytes.subarray(0, -first), bytes.subarray(first));
+}
+
 /**
  * Returns the first key after all keys that start with `prefix`. Returns undefined if there is no
  * such key.

@@ -2,7 +2,7 @@
 
 export { offAbort, onAbort } from './abort-listeners.js';
 export { allowListeners, linkSignal, withSignals } from './any-signal.js';
-export { isEmpty, transientBytesOf } from './bytes.js';
+export { isEmpty, isZero, transientBytesOf } from './bytes.js';
 export { countJumps, countSleep, quickNow, timeOfDayOn } from './clock.js';
 export { closest } from './closest.js';
 export { crc32Between, useFasterCrc32 } from './crc32.js';

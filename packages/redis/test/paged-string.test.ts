@@ -9,6 +9,7 @@ class Stored {
   readonly records = new Map<number, Uint8Array>();
   string: PagedString;
   reads = 0;
+  work = 0;
   readonly #host;
 
   constructor(pageBytes: number, base: Uint8Array) {
@@ -16,7 +17,10 @@ class Stored {
       this.reads++;
       return this.records.get(number);
     };
-    this.#host = { record, base, spend: () => {}, changing: () => {} };
+    const spend = (work: number): void => {
+      this.work += work;
+    };
+    this.#host = { record, base, spend, changing: () => {} };
     this.string = PagedString.create(pageBytes, base.length, this.#host);
   }
 
@@ -93,4 +97,16 @@ test('a missing page does not look like zeros', () => {
   stored.records.delete(recordOfPage(10));
   expect(() => stored.string.byteAt(41)).toThrow('page 10 is missing');
   expect(() => stored.string.read(0, 100)).toThrow('page 10 is missing');
+});
+
+test('zeros count as work although they need no page, so that a long step is noticed', () => {
+  const zeros = Buffer.alloc(1_000_000);
+  const written = new Stored(512, Buffer.alloc(0));
+  written.string.write(0, zeros);
+  const absorbed = new Stored(512, zeros);
+  absorbed.string.absorbBase();
+  for (const { string, work } of [written, absorbed]) {
+    expect(string.pageCount).toBe(0);
+    expect(work).toBeGreaterThanOrEqual(zeros.length);
+  }
 });

@@ -143,7 +143,7 @@ export class ForwardedRequests {
   /**
    * Sends a request without effect on `connection`, for as long as its node leads. One without
    * `raw` fetches something, which a former leader can give while it answers the probe.
-   * Rejects with `DLE_UNAVAILABLE`.
+   * Rejects with `DLE_UNAVAILABLE`, or with `DLE_LIMIT` if the leader has too little memory.
    */
   async ask(
     { raft }: Consensus,
@@ -158,6 +158,7 @@ export class ForwardedRequests {
       return await this.#send(rpc, envelope, isServing, this.#timeoutMs, undefined);
     } catch (thrown) {
       const cause = DleError.from(thrown);
+      if (cause.code === 'DLE_LIMIT') throw cause;
       throw unavailable(`the leader was lost (${cause.message}); try again`, cause);
     }
   }

@@ -451,11 +451,12 @@ export class Commands implements MemberCommands {
     const isOutdated = stepsCall.from !== undefined && isLeaderOutdated(consensus, REDIS_LEVEL);
     const hasParcels = !isLeaderOutdated(consensus, LARGE_STEPS_LEVEL);
     const { forwardedRequests } = this.#components;
+    // Encoding stops the clock of the call, so a retry that finds no leader must not get so far.
+    const connection = leaderConnection(consensus);
     const isLarge = bytesOf(stepsCall) > thresholds.largeCallBytes;
     const raw = isLarge ? this.#whileBusy(() => writeSteps(steps)) : writeSteps(steps);
     if (!hasParcels && raw.length > MAX_UNPARCELED_BYTES) throw upgradeNotFinished();
     const isParcel = hasParcels && raw.length > thresholds.parcelPartBytes;
-    const connection = leaderConnection(consensus);
     const ask: AskHolder = (control, part) =>
       forwardedRequests.ask(consensus, connection, control, part);
     const sent = isParcel ? await sendParcel(ask, raw) : undefined;

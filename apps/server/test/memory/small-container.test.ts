@@ -88,7 +88,7 @@ it('a node in 512 MiB refuses what does not fit, and goes on', {
   expect([await redis.llen('list'), await redis.dbsize()]).toEqual([30_000, 2]);
 });
 
-it('a follower below a group of 512 MiB refuses a write whose reply only its leader could hold', {
+it('a node below a group of 512 MiB refuses the replies and calls that only a larger member could hold', {
   timeout: 120_000,
 }, async (test) => {
   const cgroup = createCgroup();
@@ -120,4 +120,9 @@ it('a follower below a group of 512 MiB refuses a write whose reply only its lea
   );
   expect((await small.getBuffer('key'))?.length).toBe(80 * MIB);
   expect((await large.getdelBuffer('key'))?.length).toBe(80 * MIB);
+
+  await client.transferLeadership(2);
+  await expect(large.set('key', Buffer.alloc(80 * MIB))).rejects.toThrow(
+    /DLE_LIMIT .* The leader has 512 MiB of memory, and the call needs at least 620 MiB/,
+  );
 });

@@ -3,6 +3,7 @@ import type { Control, Reply, Rpc } from '@dle/net';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Parcels } from '../../src/redis-calls/parcels.js';
+import * as encoding from '../../src/redis-steps/encoding.js';
 import { Thresholds, thresholds } from '../../src/shared/thresholds.js';
 import type { VirtualCluster } from '../support/virtual-cluster.js';
 import { RawConnection } from './raw-connection.js';
@@ -122,6 +123,19 @@ describe.each([
     fetch();
     expect([await first, await second]).toEqual([a, b]);
   });
+});
+
+it('a large command is not encoded for each retry while there is no leader', async () => {
+  const { cluster, connect } = await startRedisCluster(3);
+  const redis = connect(3);
+  await redis.set('key', 'small');
+  for (const id of [1, 2]) cluster.killNode(id);
+  const { core } = cluster.node(3).internals.consensus!.raft;
+  await world.until('a node without a leader', () => core.leader === 0 || undefined);
+  const encode = vi.spyOn(encoding, 'writeSteps');
+  onTestFinished(() => encode.mockRestore());
+  await expect(redis.set('key', 'v'.repeat(300_000))).rejects.toThrow(/no leader/);
+  expect(encode).not.toHaveBeenCalled();
 });
 
 describe('a reply that is too large for its slot', { tags: 'long' }, () => {

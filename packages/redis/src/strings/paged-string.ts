@@ -1,4 +1,5 @@
 import { DleError, EMPTY_BYTES, MAX_VALUE_BYTES } from '@dle/common';
+import { isZero } from '@dle/common/internal';
 import type { Content, Part } from './content.js';
 import type { StringHead } from './head.js';
 import { Page } from './page.js';
@@ -141,7 +142,7 @@ export class PagedString implements Content {
       const piece = count === bytes.length ? bytes : bytes.subarray(at, at + count);
       at += count;
       let page = this.#keptPage(number);
-      if (page === undefined && number * size >= this.baseBytes && isZero(piece)) continue;
+      if (page === undefined && number * size >= this.baseBytes && this.#isZero(piece)) continue;
       this.#change(page);
       page ??= this.#add(number);
       page.write(size, start, piece);
@@ -151,7 +152,7 @@ export class PagedString implements Content {
   /** Moves the base into pages. */
   absorbBase(): void {
     for (let number = 0; number * this.#pageBytes < this.baseBytes; number++) {
-      if (this.#isListed(number) || isZero(this.#baseOf(number))) continue;
+      if (this.#isListed(number) || this.#isZero(this.#baseOf(number))) continue;
       this.#change(undefined);
       this.#add(number);
     }
@@ -196,6 +197,12 @@ export class PagedString implements Content {
     const start = number * this.#pageBytes;
     if (start >= this.baseBytes) return EMPTY_BYTES;
     return this.#host.base.subarray(start, start + this.#pageBytes);
+  }
+
+  /** Zeros need no page, but finding them is work too. */
+  #isZero(bytes: Uint8Array): boolean {
+    this.#host.spend(bytes.length);
+    return isZero(bytes);
   }
 
   #zeros(length: number): Uint8Array {
@@ -258,9 +265,4 @@ export class PagedString implements Content {
     this.#host.spend(PAGE_WORK + (record?.length ?? 0));
     return record && Page.read(record);
   }
-}
-
-function isZero(bytes: Uint8Array): boolean {
-  for (let at = 0; at < bytes.length; at++) if (bytes[at] !== 0) return false;
-  return true;
 }

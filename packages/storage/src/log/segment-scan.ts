@@ -1,4 +1,5 @@
 import { isDleError } from '@dle/common';
+import { isZero } from '@dle/common/internal';
 import type { Origin } from '../shared/errors.js';
 import { MAX_BATCH_BYTES } from '../shared/limits.js';
 import type { ChunkReader } from './chunk-reader.js';
@@ -132,10 +133,4 @@ export async function searchFrames(
     }
   }
   return { empty, flushed };
-}
-
-const ZEROS: Buffer = Buffer.alloc(STEP_BYTES + FRAME_HEADER_BYTES);
-
-function isZero(bytes: Uint8Array): boolean {
-  return ZEROS.compare(bytes, 0, bytes.length, 0, bytes.length) === 0;
 }
