@@ -9,6 +9,7 @@ import { fileURLToPath } from 'node:url';
 import { inspect } from 'node:util';
 import { UsageError } from '@dle/cli-kit';
 import { DleError } from '@dle/common';
+import { HOW_TO_RENEW } from '@dle/harness';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { describeConfiguration, readConfiguration } from '../../src/cli/configuration.js';
 import { withOwner } from '../../src/cli/owner.js';
@@ -102,7 +103,7 @@ describe('a file with settings', () => {
   it('matches the schema in docs', () => {
     const text = `${JSON.stringify(configurationSchema(), undefined, 2)}\n`;
     if (process.env.DLE_UPDATE === '1') writeFileSync(SCHEMA, text);
-    expect(JSON.parse(readFileSync(SCHEMA, 'utf8'))).toEqual(JSON.parse(text));
+    expect(JSON.parse(readFileSync(SCHEMA, 'utf8')), HOW_TO_RENEW).toEqual(JSON.parse(text));
   });
 });
 
