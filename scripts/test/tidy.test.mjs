@@ -102,6 +102,16 @@ describe('layers', () => {
     ]);
   });
 
+  test.each([
+    [' compiler/  text\n syntax/  library/  text\n index.ts  text\n runtime/  text\n', 0],
+    [' compiler/\n syntax/\n runtime/\n', 1],
+    [' runtime/\n syntax/  library/\n compiler/\n', 1],
+    ['', 1],
+  ])('the map of folders in a README has the rows that are checked: %j', (map, problems) => {
+    const readme = `# Lua\n\n## Source folders\n\n\`\`\`\n${map}\`\`\`\n`;
+    expect(findings(layerProblems, { 'packages/lua/README.md': readme })).toHaveLength(problems);
+  });
+
   test('in raft, only the log imports storage', () => {
     const line = "import { Log } from '@dle/storage/internal';";
     const files = {

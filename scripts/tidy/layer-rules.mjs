@@ -46,7 +46,8 @@ const THIS_TABLE = 'ALLOWED_IMPORTS in scripts/tidy/layer-rules.mjs';
 
 /**
  * The folders of some packages, from the lowest row to the highest. A folder imports only from
- * lower rows. Files directly in `src`, and test helpers, may import everything.
+ * lower rows. Files directly in `src`, and test helpers, may import everything. The README of each
+ * package shows the same rows under "Source folders", from the highest to the lowest.
  *
  * @type {Record<string, readonly (readonly string[])[]>}
  */
@@ -144,6 +145,29 @@ export function* layerProblems(tree) {
       if (message) yield { file: path, line, message };
     }
   }
+  yield* mapProblems(tree);
+}
+
+/**
+ * Compares the maps of folders in the READMEs with `ROWS`.
+ *
+ * @param {Tree} tree
+ * @returns {Generator<Problem>}
+ */
+function* mapProblems(tree) {
+  for (const [owner, rows] of Object.entries(ROWS)) {
+    const readme = tree.files.find(({ path }) => path === `${owner}/README.md`);
+    if (readme === undefined) continue;
+    const map = /^## Source folders\n.*?^```\n(.*?)^```/ms.exec(readme.lines.join('\n'))?.[1] ?? '';
+    const shown = map.split('\n').flatMap((line) => {
+      const folders = /^(?: +[\w-]+\/)+/.exec(line)?.[0].match(/[\w-]+/g);
+      return folders ? [folders.sort().join(' ')] : [];
+    });
+    const expected = rows.map((row) => [...row].sort().join(' ')).reverse();
+    if (shown.join() === expected.join()) continue;
+    const message = `the map under "Source folders" must have the rows of ROWS: ${expected.join(', ')}`;
+    yield { file: readme.path, line: lineOf(tree, readme.path, '## Source folders'), message };
+  }
 }
 
 /**
@@ -172,11 +196,11 @@ function rowProblem(path, specifier) {
   );
   if (row === -1 || target === -1) {
     const name = row === -1 ? from : to;
-    return `the folder ${name} has no row: add it to ARCHITECTURE.md and ROWS`;
+    return `the folder ${name} has no row: add it to ${owner}/README.md and ROWS`;
   }
   return target < row
     ? undefined
-    : `${from} may not import ${to}: imports only point to lower rows of ARCHITECTURE.md`;
+    : `${from} may not import ${to}: imports only point to lower rows of ${owner}/README.md`;
 }
 
 /**
