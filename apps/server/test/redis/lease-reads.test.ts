@@ -72,6 +72,20 @@ describe.each([
     expect(await costOf(both)).toEqual({ client: 2, nodes: 1 + nodes, flushes: 1 });
   });
 
+  it('after a transfer that has failed', async () => {
+    const { cluster, costOf } = await startCountingCluster(3);
+    const redis = await RawConnection.open(id, 'SET key value');
+    const { raft } = cluster.node(1).internals.consensus!;
+    const { term } = raft.core;
+    await world.sleep(200);
+    cluster.processOf(3).pause();
+    expect(await new Promise((resolve) => raft.transfer(3, resolve))).toBeDefined();
+    await redis.send('GET key');
+    expect(await costOf(() => redis.send('GET key'))).toEqual(cost);
+    expect(raft.core.term).toBe(term);
+    cluster.processOf(3).resume();
+  });
+
   it('and one more without leaseReads', async () => {
     const { costOf } = await startCountingCluster(3, { leaseReads: false });
     const redis = await RawConnection.open(id, 'SET key value');

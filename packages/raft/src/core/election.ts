@@ -8,6 +8,7 @@ import type {
   PreVoteRequest,
   PreVoteResponse,
   RecoveredState,
+  TimeoutNow,
   VoteRequest,
   VoteResponse,
 } from './types.js';
@@ -140,7 +141,8 @@ export class Election {
   }
 
   /** Campaigns at once because the leader has asked for it (dissertation 3.10). */
-  onTimeoutNow(): void {
+  onTimeoutNow({ lastIndex = Number.POSITIVE_INFINITY }: TimeoutNow): void {
+    if (this.#state.log.lastIndex > lastIndex) return;
     if (this.#canCampaign()) this.#startVote(true);
   }
 

@@ -76,7 +76,7 @@ export class Leader {
     this.#state = state;
     this.#replication = new Replication(state);
     this.#reads = new ReadIndexRounds(state);
-    const { term, log, now, options } = state;
+    const { log, now, options } = state;
     const index = log.groups.endAtOrBefore(log.lastIndex) + 1;
     const replaces = index <= log.lastIndex;
     if (replaces) log.truncate(index);
@@ -85,10 +85,7 @@ export class Leader {
     this.#transfer = new LeadershipTransfer(state, this.#peers);
     this.#lease = new Lease(state, this.#peers);
     this.#nextHeartbeat = now + options.heartbeatIntervalMs;
-    const write = state.writeEntries(index, index);
-    log.appendOne(term, NOOP_BYTES);
-    state.emit({ type: 'appendNoop', write, index, term, ...(replaces && { replaces }) });
-    this.#sendToAll();
+    this.#appendNoop(replaces);
   }
 
   /** Whether this node must step down at the end of the step. */
@@ -258,6 +255,7 @@ export class Leader {
       return;
     }
     this.#peers.dropRemoved();
+    this.#regainLease();
     this.#nextHeartbeat = now + options.heartbeatIntervalMs;
     this.#sendHeartbeats();
   }
@@ -318,7 +316,7 @@ export class Leader {
   }
 
   read(id: number, level: ReadLevel): void {
-    if (allowsLease(level) && this.#hasLease) {
+    if (allowsLease(level) && this.hasLease(this.#state.now)) {
       this.#state.emit({ type: 'readable', ids: [id], index: this.#state.commit });
       return;
     }
@@ -328,7 +326,7 @@ export class Leader {
 
   onReadIndexRequest(message: ReadIndexRequest): void {
     if (this.#peers.get(message.from) === undefined) return;
-    if (message.byLease === true && this.#hasLease) {
+    if (message.byLease === true && this.hasLease(this.#state.now)) {
       const { id: from, term, commit: index } = this.#state;
       const { from: to, request } = message;
       const type = 'readIndexResponse';
@@ -343,11 +341,19 @@ export class Leader {
     this.#lease.end();
   }
 
-  get #hasLease(): boolean {
+  hasLease(now: number): boolean {
     // The only voter that is left elects itself at once after a restart.
     if (this.#changes.isRemoved) return false;
-    const { hasCommittedInTerm } = this.#state;
-    return hasCommittedInTerm && !this.#transfer.hasSentTimeoutNow && this.#lease.isValid;
+    const { hasCommittedInTerm, commit } = this.#state;
+    return hasCommittedInTerm && commit > this.#transfer.askedAt && this.#lease.isValidAt(now);
+  }
+
+  /** After a failed transfer, the lease needs another commit, also if no client writes. */
+  #regainLease(): void {
+    const { log, options, isFull } = this.#state;
+    const { askedAt, target } = this.#transfer;
+    if (askedAt !== log.lastIndex || target !== 0 || !options.leaseReads) return;
+    if (!isFull && !this.isClusterFull && !this.#changes.isRemoved) this.#appendNoop(false);
   }
 
   end(): void {
@@ -406,6 +412,15 @@ export class Leader {
     for (const peer of this.#peers) {
       if (this.#peers.isRemoved(peer.id)) this.#replication.probe(peer);
     }
+  }
+
+  #appendNoop(replaces: boolean): void {
+    const { term, log } = this.#state;
+    const index = log.lastIndex + 1;
+    const write = this.#state.writeEntries(index, index);
+    log.appendOne(term, NOOP_BYTES);
+    this.#state.emit({ type: 'appendNoop', write, index, term, ...(replaces && { replaces }) });
+    this.#sendToAll();
   }
 
   /** Appends a configuration. It is in force as soon as it is in the log (paper section 6). */

@@ -20,7 +20,7 @@ export class LeadershipTransfer {
   #lastTarget: NodeId = 0;
   #deadline = Number.POSITIVE_INFINITY;
   #isTargetAsked = false;
-  #hasSentTimeoutNow = false;
+  #askedAt = 0;
 
   constructor(state: CoreState, peers: Peers) {
     this.#state = state;
@@ -38,11 +38,12 @@ export class LeadershipTransfer {
   }
 
   /**
-   * Whether this leader has sent `timeoutNow` in this term. The message can arrive late, and the
-   * receiver may then replace this leader at any time.
+   * The longest log with which a receiver of `timeoutNow` may campaign, or 0. The message can arrive
+   * late, and no voter withholds its vote from that campaign. But it cannot win once a later entry
+   * is committed.
    */
-  get hasSentTimeoutNow(): boolean {
-    return this.#hasSentTimeoutNow;
+  get askedAt(): number {
+    return this.#askedAt;
   }
 
   /**
@@ -157,8 +158,12 @@ export class LeadershipTransfer {
   }
 
   #sendTimeoutNow(to: NodeId): void {
-    this.#hasSentTimeoutNow = true;
-    const { id: from, term } = this.#state;
-    this.#state.send({ type: 'timeoutNow', from, to, term });
+    const { id: from, term, log } = this.#state;
+    const { lastIndex } = log;
+    const { match, makesPromises } = this.#peers.get(to)!;
+    // A receiver that lacks entries of this leader may have more of an earlier one.
+    const isLimited = match === lastIndex && makesPromises;
+    this.#askedAt = isLimited ? Math.max(this.#askedAt, lastIndex) : Number.POSITIVE_INFINITY;
+    this.#state.send({ type: 'timeoutNow', from, to, term, ...(isLimited && { lastIndex }) });
   }
 }

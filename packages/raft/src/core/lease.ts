@@ -27,7 +27,7 @@ export function promiseMsOf({ electionTimeoutMs, maxLeaseMs }: CoreOptions): num
  * Each answer says how long that is, because the timeouts of members may differ. The lease lasts
  * as long as the promises of a quorum, minus the allowed clock drift. Restarted voters withhold
  * their votes too (see `Election`). A leader that has asked another node to campaign has no lease
- * for the rest of its term.
+ * while that node could win: see `LeadershipTransfer.askedAt`.
  */
 export class Lease {
   readonly #state: CoreState;
@@ -57,6 +57,7 @@ export class Lease {
   }
 
   onResponse(peer: Progress, { round, promiseMs }: HeartbeatResponse): void {
+    peer.makesPromises = promiseMs !== undefined;
     const known = this.#rounds.findLast((one) => one.round === round);
     if (known === undefined || promiseMs === undefined) return;
     const share = (100 - this.#state.options.maxClockDriftPercent) / 100;
@@ -69,10 +70,8 @@ export class Lease {
     for (const peer of this.#peers) peer.leaseEnd = Number.NEGATIVE_INFINITY;
   }
 
-  /** Whether the lease is valid at the time of the current step. */
-  get isValid(): boolean {
-    const { now, options } = this.#state;
-    if (!options.leaseReads) return false;
+  isValidAt(now: number): boolean {
+    if (!this.#state.options.leaseReads) return false;
     return now < this.#peers.reachedByQuorum((peer) => peer.leaseEnd, Number.POSITIVE_INFINITY);
   }
 }

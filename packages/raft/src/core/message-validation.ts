@@ -75,6 +75,7 @@ export function isValidMessage(message: Message, entries: EntryBatch | undefined
   for (const name of FIELDS[type].numbers) if (!isWholeNumber(fields[name])) return false;
   if (type === 'heartbeat' && !isWholeNumber(message.pauseMs ?? 0)) return false;
   if (type === 'heartbeatResponse' && !isWholeNumber(message.promiseMs ?? 0)) return false;
+  if (type === 'timeoutNow' && !isWholeNumber(message.lastIndex ?? 0)) return false;
   return type === 'appendRequest' ? hasValidEntries(message, entries) : entries === undefined;
 }
 

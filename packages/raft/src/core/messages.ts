@@ -107,6 +107,11 @@ export interface HeartbeatResponse extends MessageBase {
 /** TimeoutNow (dissertation 3.10): the leader asks the receiver to campaign at once. */
 export interface TimeoutNow extends MessageBase {
   readonly type: 'timeoutNow';
+  /**
+   * The receiver ignores the message if its log goes beyond this index: the leader has given up the
+   * transfer. Every release that sends `promiseMs` does so.
+   */
+  readonly lastIndex?: number;
 }
 
 /** A follower asks the leader for a read index (dissertation 6.4). */

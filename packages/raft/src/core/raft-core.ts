@@ -107,6 +107,11 @@ export class RaftCore {
     return this.#leader?.transferTarget ?? 0;
   }
 
+  /** Whether this node leads, and no other node can have been elected at the time `now`. */
+  hasLease(now: number): boolean {
+    return this.#leader?.hasLease(now) ?? false;
+  }
+
   get lastIndex(): number {
     return this.#state.log.lastIndex;
   }
@@ -376,7 +381,7 @@ export class RaftCore {
         this.#followerReads.onResponse(message);
         break;
       case 'timeoutNow':
-        if (this.#heardFromLeader(message.from)) this.#election.onTimeoutNow();
+        if (this.#heardFromLeader(message.from)) this.#election.onTimeoutNow(message);
         break;
       case 'appendResponse':
         this.#leader?.onAppendResponse(message);

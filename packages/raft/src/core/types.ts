@@ -209,8 +209,8 @@ export type CoreEffect =
       readonly term: number;
     }
   /**
-   * Appends the empty entry of a new leader (paper section 8). With `replaces`, it replaces the
-   * entries of an unfinished group.
+   * Appends the empty entry of a new leader (paper section 8), or of one whose transfer has failed.
+   * With `replaces`, it replaces the entries of an unfinished group.
    */
   | {
       readonly type: 'appendNoop';

@@ -52,6 +52,17 @@ export class CoreRunner {
     return this.#clock.now() - this.#busyTime.heldUpMs;
   }
 
+  /** See `RaftNode.hasLease`. */
+  hasLease(): boolean {
+    if (!this.#core.hasLease(this.#clock.now())) return false;
+    if (this.#clock.jumps?.() === this.#jumps) return true;
+    this.runSoon(() => {
+      this.#jumps = this.#clock.jumps?.();
+      this.step({ type: 'clockJump', now: this.#clock.now() });
+    });
+    return false;
+  }
+
   get isStepping(): boolean {
     return this.#isStepping;
   }

@@ -149,6 +149,11 @@ export class RaftNode<P extends Proposal> {
     return this.#core.role === 'leader';
   }
 
+  /** Whether this node leads, and knows without a message that no other node has been elected. */
+  hasLease(): boolean {
+    return this.#stopped === undefined && this.#runner.hasLease();
+  }
+
   /** Why the node has stopped. Undefined while it runs. */
   get stopped(): DleError | undefined {
     return this.#stopped;

@@ -75,8 +75,9 @@ export class HistoryHash {
 
   #message(message: Message): void {
     this.#mix(MESSAGE_TYPES.indexOf(message.type));
-    // The promise only repeats an option. Without it, links to the playground outlast releases.
-    this.#fields('promiseMs' in message ? { ...message, promiseMs: undefined } : message);
+    // These fields only repeat the state. Without them, links to the playground outlast releases.
+    if (message.type === 'timeoutNow') this.#fields({ ...message, lastIndex: undefined });
+    else this.#fields('promiseMs' in message ? { ...message, promiseMs: undefined } : message);
   }
 
   /** Adds all numbers and flags of a plain object, in the order of its fields. */

@@ -15,6 +15,30 @@ describe('3.10 Leadership transfer extension', () => {
     expect(cluster.now).toBe(0);
   });
 
+  it.each([true, false])('a failed transfer ends the lease until a commit: %s', (isCurrent) => {
+    const [electionTimeoutMs, heartbeatIntervalMs] = [100, 20];
+    const options = { leaseReads: true, electionTimeoutMs, heartbeatIntervalMs };
+    const cluster = new ManualCluster([1, 2, 3], options);
+    cluster.campaign(1);
+    cluster.stabilize();
+    const { core } = cluster.node(1);
+    cluster.run(2 * heartbeatIntervalMs);
+    const answer = { from: 3, to: 1, term: core.term, round: 0, lostData: false, isFull: false };
+    // An earlier release makes no promise, and campaigns with any log.
+    if (!isCurrent) cluster.inject({ type: 'heartbeatResponse', ...answer });
+    cluster.stabilize();
+    expect(core.hasLease(cluster.now)).toBe(true);
+    cluster.transfer(1, 3);
+    const [late] = cluster.drop();
+    cluster.run(electionTimeoutMs - 1);
+    expect(core.hasLease(cluster.now)).toBe(false);
+    cluster.run(3 * heartbeatIntervalMs);
+    expect(core.hasLease(cluster.now)).toBe(isCurrent);
+    cluster.inject(late!);
+    cluster.stabilize();
+    expect(core.leader).toBe(isCurrent ? 1 : 3);
+  });
+
   it('a timeoutNow of an older term is ignored', () => {
     const cluster = electedCluster(1);
     cluster.transfer(1, 3);
