@@ -171,6 +171,11 @@ export interface Backend {
    */
   ask(request: Command, node?: number): Promise<readonly Command[]>;
   /**
+   * Does the same as `ask` for a message. It may leave out nodes that have confirmed no subscription
+   * to which the message would go. Default: `ask`.
+   */
+  publish?(request: Command, channel: Uint8Array, isSharded: boolean): Promise<readonly Command[]>;
+  /**
    * For a node whose ids of clients begin at 1 again after each restart: stands for the present
    * connection to it. Its ids are valid only as long as this stays the same.
    */
@@ -190,7 +195,7 @@ export interface Backend {
   readonly isStarting?: boolean;
   /** Notes a subscription (1) or its end (-1), for `Keyspace.publish`. */
   countSubscriber?(kind: TopicKind, name: string, by: number): void;
-  /** Resolves when later steps count the subscriptions so far. Undefined if they do already. */
+  /** Resolves when later steps and messages count the subscriptions so far. Undefined if they do already. */
   whenCounted?(): Promise<void> | undefined;
   /** Returns the caller with this password. @throws DleError if there is none */
   authenticate(user: string, password: string): Promise<Caller>;

@@ -180,7 +180,7 @@ export class Commands implements MemberCommands {
 
   hear(control: Control, raw: Uint8Array, rpc: Rpc): Answer | undefined {
     if (control.op === RUNNING) return this.running.hear(control);
-    if (control.op === SUBSCRIBERS) return this.subscribers.hear(raw, rpc);
+    if (control.op === SUBSCRIBERS) return this.subscribers.hear(control, raw, rpc);
     return this.#parcels.answer(control, raw, rpc);
   }
 
@@ -191,6 +191,7 @@ export class Commands implements MemberCommands {
       raw: encodeWords(words),
     });
     const request = decodeWords(raw);
+    this.subscribers.start();
     const words = this.port?.answerInTurns(request) ?? this.#answerWithoutPort(request);
     return words instanceof Promise ? words.then(answerOf) : answerOf(words);
   }

@@ -1,5 +1,5 @@
 import type { Clock } from '@dle/common';
-import type { Answer, Rpc } from '@dle/net';
+import type { Answer, Control, Rpc } from '@dle/net';
 import { decodeWords, encodeWords } from '@dle/redis';
 import { SubscriberCounts, type TopicKind } from '@dle/redis/internal';
 import type { Consensus } from '../consensus/raft-runner.js';
@@ -29,18 +29,37 @@ interface Feed {
   /** The calls that wait for the changes so far, and those that wait for the last part. */
   waiting: (() => void)[];
   readonly sent: Set<() => void>;
+  /** The last term in which this node has told the member, as its leader, that it has all counts. */
+  completeIn: number;
+}
+
+/** What one connection has heard of its member. */
+interface Heard {
+  readonly rpc: Rpc;
+  readonly counts: SubscriberCounts;
+  /** See `Feed.completeIn`. */
+  completeIn: number;
 }
 
 /**
  * Lets each member know the subscribers of all members, so that `PUBLISH` in a script can count
  * them at once. A new connection gets all counts, and then the changes. They end with it.
+ *
+ * A follower confirms a subscription when its leader has counted it, and tells each new leader when
+ * that has all earlier counts. So a leader with a lease knows which members need no message.
  */
 export class SharedSubscribers {
   readonly #components: SharedSubscribersComponents;
   readonly #own = new SubscriberCounts();
-  readonly #others = new Map<number, { readonly rpc: Rpc; readonly counts: SubscriberCounts }>();
+  readonly #others = new Map<number, Heard>();
   readonly #feeds = new Map<Peer, Feed>();
+  /** The last leader that has heard from this node that it has all counts. */
+  #promised: { readonly leader: Peer; readonly term: number } | undefined;
+  /** The calls of `whenShared` that wait for a new connection to that leader. */
+  readonly #unconnected: (() => void)[] = [];
   #isScheduled = false;
+  /** The run of Raft whose probes cause reviews. */
+  #reviewed: Consensus | undefined;
 
   constructor(components: SharedSubscribersComponents) {
     this.#components = components;
@@ -54,49 +73,97 @@ export class SharedSubscribers {
     return count;
   }
 
+  /** Returns those of `peers` that may have confirmed a subscription to which a message would go. */
+  receiversAmong(peers: readonly Peer[], channel: Uint8Array, isSharded: boolean): readonly Peer[] {
+    const raft = this.#components.consensus()?.raft;
+    if (peers.length === 0 || raft?.hasLease() !== true) return peers;
+    return peers.filter(({ member, isAnswering }) => {
+      const heard = this.#others.get(member.id);
+      const isKnown = isAnswering && heard?.completeIn === raft.core.term;
+      return !isKnown || heard.counts.mayReach(channel, isSharded);
+    });
+  }
+
+  /** Begins to tell the other members. To be called when one of them turns out to have a Redis port. */
+  start(): void {
+    if (this.#reviewed !== this.#components.consensus()) this.#reviewSoon();
+  }
+
   /** Notes that a client of this node subscribes (1) or unsubscribes (-1). */
   change(kind: TopicKind, name: string, by: number): void {
     const topic = this.#own.add(kind, name, by);
     for (const { changed } of this.#feeds.values()) changed.add(topic);
+    this.#reviewSoon();
+  }
+
+  /** Resolves when the leader has all changes so far, or is lost. Undefined if there is no need. */
+  whenShared(): Promise<void> | undefined {
+    return this.#isShared() ? undefined : new Promise((resolve) => this.#await(resolve));
+  }
+
+  /** Takes a request of another member. */
+  hear({ term }: Control, raw: Uint8Array, rpc: Rpc): Answer {
+    const node = rpc.hello.node!;
+    if (this.#others.get(node)?.rpc !== rpc) {
+      this.#others.set(node, { rpc, counts: new SubscriberCounts(), completeIn: 0 });
+      void rpc.gone.then(() => this.#others.get(node)?.rpc === rpc && this.#others.delete(node));
+    }
+    const heard = this.#others.get(node)!;
+    heard.counts.update(decodeWords(raw));
+    if (typeof term === 'number') heard.completeIn = term;
+    return { control: {} };
+  }
+
+  #isShared(): boolean {
+    const leader = this.#leader();
+    const feed = leader && this.#feedOf(leader);
+    if (feed === undefined) return this.#relyingLeader() === undefined;
+    return feed.changed.size + feed.sentBytes === 0;
+  }
+
+  #await(resolve: () => void): void {
+    const leader = this.#leader();
+    const feed = leader && this.#feedOf(leader);
+    if (this.#isShared()) resolve();
+    else if (feed === undefined) this.#unconnected.push(resolve);
+    else {
+      feed.waiting.push(resolve);
+      this.#send(leader!, feed);
+    }
+  }
+
+  #leader(): Peer | undefined {
+    const { raft, transport } = this.#components.consensus() ?? {};
+    return transport?.peer(raft!.core.leader) ?? this.#relyingLeader();
+  }
+
+  /** A leader may have its lease although this node has missed heartbeats or lost a connection. */
+  #relyingLeader(): Peer | undefined {
+    const { leader, term } = this.#promised ?? {};
+    const isCurrent = term === this.#components.consensus()?.raft.core.term;
+    return isCurrent && leader?.isAnswering ? leader : undefined;
+  }
+
+  #reviewSoon(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
     this.#components.clock.defer(this.#review);
   }
 
-  /** Resolves when the leader has all changes so far, or is lost. Undefined if there is no need. */
-  whenShared(): Promise<void> | undefined {
-    const { raft, transport } = this.#components.consensus() ?? {};
-    const leader = transport?.peer(raft!.core.leader);
-    const feed = leader && this.#feedOf(leader);
-    if (feed === undefined || feed.changed.size + feed.sentBytes === 0) return undefined;
-    return new Promise((resolve) => {
-      feed.waiting.push(resolve);
-      this.#send(feed);
-    });
-  }
-
-  /** Takes a request of another member. */
-  hear(raw: Uint8Array, rpc: Rpc): Answer {
-    const node = rpc.hello.node!;
-    if (this.#others.get(node)?.rpc !== rpc) {
-      this.#others.set(node, { rpc, counts: new SubscriberCounts() });
-      void rpc.gone.then(() => this.#others.get(node)?.rpc === rpc && this.#others.delete(node));
-    }
-    this.#others.get(node)!.counts.update(decodeWords(raw));
-    return { control: {} };
-  }
-
   readonly #review = (): void => {
     this.#isScheduled = false;
-    const { raft, transport } = this.#components.consensus() ?? {};
+    this.#reviewed = this.#components.consensus();
+    const transport = this.#reviewed?.transport;
     // The probe notices new connections and a new leader.
     transport?.onProbed(this.#review);
-    for (const [peer, feed] of this.#feeds) {
-      if (peer.member.id !== raft?.core.leader) release(feed);
-    }
+    const leader = this.#leader();
+    const waiting = [...this.#feeds].flatMap(([peer, feed]) =>
+      peer === leader ? [] : takeWaits(feed),
+    );
+    for (const resolve of [...this.#unconnected.splice(0), ...waiting]) this.#await(resolve);
     for (const peer of transport?.peers ?? []) {
       const feed = this.#feedOf(peer);
-      if (feed !== undefined) this.#send(feed);
+      if (feed !== undefined) this.#send(peer, feed);
     }
   };
 
@@ -106,18 +173,23 @@ export class SharedSubscribers {
     const known = this.#feeds.get(peer);
     if (known?.rpc === rpc) return known;
     const changed = new Set(this.#own.topics);
-    const feed: Feed = { rpc, changed, sentBytes: 0, waiting: [], sent: new Set() };
+    const feed: Feed = { rpc, changed, sentBytes: 0, waiting: [], sent: new Set(), completeIn: 0 };
     this.#feeds.set(peer, feed);
     void rpc.gone.then(() => {
-      release(feed);
+      for (const resolve of takeWaits(feed)) this.#unconnected.push(resolve);
       if (this.#feeds.get(peer) === feed) this.#feeds.delete(peer);
+      if (this.#unconnected.length > 0) this.#reviewSoon();
     });
     return feed;
   }
 
-  #send(feed: Feed): void {
+  #send(peer: Peer, feed: Feed): void {
     const { rpc, changed, sent } = feed;
-    while (changed.size + feed.waiting.length > 0 && feed.sentBytes < MAX_SENT_BYTES) {
+    const core = this.#components.consensus()?.raft.core;
+    const isNewLeader = (): boolean =>
+      core?.leader === peer.member.id && feed.completeIn < core.term;
+    const isDue = (): boolean => changed.size + feed.waiting.length > 0 || isNewLeader();
+    while (isDue() && feed.sentBytes < MAX_SENT_BYTES) {
       const topics: string[] = [];
       let bytes = REQUEST_BYTES;
       for (const topic of changed) {
@@ -128,28 +200,36 @@ export class SharedSubscribers {
       }
       const waiting = changed.size === 0 ? feed.waiting.splice(0) : [];
       for (const resolve of waiting) sent.add(resolve);
-      const end = (): void => {
+      const term = changed.size === 0 && isNewLeader() ? core!.term : undefined;
+      if (term !== undefined) {
+        feed.completeIn = term;
+        this.#promised = { leader: peer, term };
+      }
+      const succeed = (): void => {
         feed.sentBytes -= bytes;
         for (const resolve of waiting) if (sent.delete(resolve)) resolve();
-      };
-      const succeed = (): void => {
-        end();
-        this.#send(feed);
+        this.#send(peer, feed);
       };
       // The next review tries again.
       const fail = (): void => {
         for (const topic of topics) changed.add(topic);
-        end();
+        if (term !== undefined) feed.completeIn = 0;
+        feed.sentBytes -= bytes;
+        for (const resolve of waiting) if (sent.delete(resolve)) feed.waiting.push(resolve);
       };
       const { sentBytes } = feed;
       feed.sentBytes += bytes;
-      rpc.ask({ op: SUBSCRIBERS }, encodeWords(this.#own.describe(topics)), { succeed, fail });
+      rpc.ask({ op: SUBSCRIBERS, term }, encodeWords(this.#own.describe(topics)), {
+        succeed,
+        fail,
+      });
       if (feed.sentBytes === sentBytes) return;
     }
   }
 }
 
-function release({ waiting, sent }: Feed): void {
-  for (const resolve of [...waiting.splice(0), ...sent]) resolve();
+function takeWaits({ waiting, sent }: Feed): readonly (() => void)[] {
+  const waits = [...waiting.splice(0), ...sent];
   sent.clear();
+  return waits;
 }

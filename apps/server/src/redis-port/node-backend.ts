@@ -246,6 +246,13 @@ export class NodeBackend implements Backend {
     return this.#questions.ask(question, node);
   }
 
+  publish(request: Command, channel: Uint8Array, isSharded: boolean): Promise<readonly Command[]> {
+    const { subscribers } = this.#components.commands;
+    return this.#questions.askSome(request, (peers) =>
+      subscribers.receiversAmong(peers, channel, isSharded),
+    );
+  }
+
   scopeOfIds(node: number): object | undefined {
     const peer = this.#components.consensus()?.transport.peer(node);
     // The releases that count their clients from 1 report no health.

@@ -23,13 +23,23 @@ export class PeerQuestions {
   }
 
   /** Asks all members, or `node` alone. Members that do not answer are left out. */
-  async ask(question: Command, node?: number): Promise<readonly Command[]> {
+  ask(question: Command, node?: number): Promise<readonly Command[]> {
+    return this.askSome(question, (peers) =>
+      node === undefined ? peers : peersNamed(peers, node),
+    );
+  }
+
+  /** Does the same with the members that `choose` returns. */
+  async askSome(
+    question: Command,
+    choose: (peers: readonly Peer[]) => readonly Peer[],
+  ): Promise<readonly Command[]> {
     const transport = this.#transport();
     if (transport === undefined) return [];
+    const asked = choose([...transport.peers]);
+    if (asked.length === 0) return [];
     transport.onProbed(this.#probed);
     const request = questionRequest(encodeWords(question));
-    const peers = [...transport.peers];
-    const asked = node === undefined ? peers : peersNamed(peers, node);
     const answers = await Promise.all(asked.map((peer) => this.#askOne(peer, request)));
     return answers.filter((answer) => answer !== undefined).map(decodeWords);
   }

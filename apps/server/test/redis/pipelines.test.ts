@@ -57,12 +57,15 @@ describe.each([
     ];
     expect(await costOfAll(times(10, mix))).toEqual(commit);
     expect(await costOfAll(times(600, (at) => `SET k${at} 2`))).toEqual(commit);
-    // The reply of PUBLISH has the number of subscribers, which all nodes report.
     const publishing = (at: number) => [
       ...[`SET k ${at}`, `PUBLISH c ${at}`, `EVAL ${PUBLISHES} 0 ${at}`],
       ...['MULTI', `SET k ${at}`, `PUBLISH c ${at}`, 'EXEC'],
     ];
-    expect(await costOfAll(times(20, publishing))).toEqual({ ...commit, nodes: nodes + 1 });
+    // Only the leader knows which nodes have no subscribers.
+    const asking = { ...commit, nodes: nodes + 1 };
+    expect(await costOfAll(times(20, publishing))).toEqual(id === 1 ? commit : asking);
+    await RawConnection.open(3, 'SUBSCRIBE c');
+    expect(await costOfAll(times(20, publishing))).toEqual(asking);
     // Each node then asks for a read index, and the leader may be in a round of heartbeats.
     const waiting = await costOfAll(times(20, (at) => [`SET k ${at}`, 'WAIT 2 0']));
     expect(waiting.flushes).toBe(1);

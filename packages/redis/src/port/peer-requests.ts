@@ -6,6 +6,14 @@ import { packTopics } from './packed-topics.js';
 import { numberIn, numberWord, type PeerRequestName } from './peer-request-words.js';
 import { redirectTo } from './tracker.js';
 
+const ABOUT_SUBSCRIPTIONS: ReadonlySet<string> = new Set<PeerRequestName>([
+  'subscribers',
+  'shardSubscribers',
+  'channels',
+  'shardChannels',
+  'patterns',
+]);
+
 /** Answers a request. `run` says whether long work may continue in later turns. */
 export function answerRequest(
   request: Command,
@@ -83,7 +91,13 @@ export function answerRequest(
 
 /** Answers within the time budget. */
 export function answerInTurns(request: Command, state: PortState): Command | Promise<Command> {
-  return answerRequest(request, state, (work) => inTurns(state, work));
+  const answer = answerRequest(request, state, (work) => inTurns(state, work));
+  if (!ABOUT_SUBSCRIPTIONS.has(latin1(request[0]!))) return answer;
+  // A client that has seen a subscription in `PUBSUB` relies on it as on a confirmed one.
+  return Promise.resolve(answer).then(async (words) => {
+    await state.backend.whenCounted?.();
+    return words;
+  });
 }
 
 /** Asks all ports, this one first. */

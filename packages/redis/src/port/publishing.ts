@@ -75,9 +75,8 @@ async function publishEverywhere(
   { channel, message, isSharded }: StepMessage,
 ): Promise<number> {
   const own = subscriptions.publish(channel, message, isSharded);
-  const others = await backend.ask(
-    peerRequest(isSharded ? 'spublish' : 'publish', [channel, message]),
-  );
+  const request = peerRequest(isSharded ? 'spublish' : 'publish', [channel, message]);
+  const others = await (backend.publish?.(request, channel, isSharded) ?? backend.ask(request));
   return others.reduce((sum, [count]) => sum + numberIn(count), await own);
 }
 

@@ -1,6 +1,6 @@
 import { latin1 } from '@dle/common/internal';
 import type { Command, TopicKind } from '../backend.js';
-import { GlobMatch } from '../commands/glob.js';
+import { GlobMatch, matchesGlob, STEPS_PER_SLICE } from '../commands/glob.js';
 import { bytesOf, numberIn, numberWord } from './peer-request-words.js';
 
 /** A topic is the name of a channel or pattern behind this letter. */
@@ -60,6 +60,18 @@ export class SubscriberCounts {
       if (isMatch) count += this.#counts.get(topic)!;
     }
     return count;
+  }
+
+  /** Whether a message would reach a subscription. True also if that takes long to find out. */
+  mayReach(channel: Uint8Array, isSharded: boolean): boolean {
+    if (this.count(channel, isSharded) > 0) return true;
+    if (isSharded) return false;
+    let steps = 0;
+    for (const pattern of this.#patterns.values()) {
+      steps += (pattern.length + 1) * (channel.length + 1);
+      if (steps > STEPS_PER_SLICE || matchesGlob(pattern, channel)) return true;
+    }
+    return false;
   }
 
   #set(topic: string, count: number): void {
