@@ -61,6 +61,9 @@ export class Leader {
   /** The commit index at the last check, and the time since when it has not changed. */
   #stalledCommit = 0;
   #stalledSince = 0;
+  /** The last entry at an earlier heartbeat, and since when its commit is awaited. */
+  #awaitedIndex = 0;
+  #awaitedSince = 0;
   /** The end of the last announced pause. Members do not count as silent before it. */
   #pausedUntil = Number.NEGATIVE_INFINITY;
   #mustStepDown = false;
@@ -254,6 +257,9 @@ export class Leader {
       this.#mustStepDown = true;
       return;
     }
+    if (this.#isCommitOverdue()) {
+      for (const peer of this.#peers) this.#replication.allowBacklog(peer);
+    }
     this.#peers.dropRemoved();
     this.#regainLease();
     this.#nextHeartbeat = now + options.heartbeatIntervalMs;
@@ -271,6 +277,16 @@ export class Leader {
       this.#stalledSince = now;
     }
     return now - this.#stalledSince >= options.diskTimeoutMs;
+  }
+
+  /** Whether an entry has waited for its commit for an election timeout. */
+  #isCommitOverdue(): boolean {
+    const { now, commit, log, options } = this.#state;
+    if (commit >= this.#awaitedIndex) {
+      this.#awaitedIndex = log.lastIndex;
+      this.#awaitedSince = now;
+    }
+    return now - this.#awaitedSince >= options.electionTimeoutMs;
   }
 
   onAppendResponse(message: AppendResponse): void {
@@ -365,6 +381,7 @@ export class Leader {
     // This leader has not sent that round yet, so the message is invalid.
     if (peer === undefined || message.round > this.#state.round) return undefined;
     peer.lastHeard = this.#state.now;
+    this.#replication.onBacklog(peer, message.backlog ?? 0);
     if (message.round > peer.ackedRound) {
       peer.ackedRound = message.round;
       this.#confirmReads();

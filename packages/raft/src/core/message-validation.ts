@@ -76,6 +76,7 @@ export function isValidMessage(message: Message, entries: EntryBatch | undefined
   if (type === 'heartbeat' && !isWholeNumber(message.pauseMs ?? 0)) return false;
   if (type === 'heartbeatResponse' && !isWholeNumber(message.promiseMs ?? 0)) return false;
   if (type === 'timeoutNow' && !isWholeNumber(message.lastIndex ?? 0)) return false;
+  if (!isWholeNumber(fields.backlog ?? 0)) return false;
   return type === 'appendRequest' ? hasValidEntries(message, entries) : entries === undefined;
 }
 

@@ -73,6 +73,8 @@ export interface AppendResponse extends MessageBase {
   readonly round: number;
   /** Something waits at the follower, so a commit should not wait for the next heartbeat. */
   readonly awaitsCommit?: boolean;
+  /** The size of the committed entries that the follower has not applied, if it is large. */
+  readonly backlog?: number;
 }
 
 export interface Heartbeat extends MessageBase {
@@ -102,6 +104,8 @@ export interface HeartbeatResponse extends MessageBase {
    * it, the answer does not count for a lease.
    */
   readonly promiseMs?: number;
+  /** See `AppendResponse`. */
+  readonly backlog?: number;
 }
 
 /** TimeoutNow (dissertation 3.10): the leader asks the receiver to campaign at once. */

@@ -1,4 +1,5 @@
 import { assert } from '@dle/common';
+import { Backlog } from './backlog.js';
 import { Inflights } from './inflights.js';
 import type { NodeId } from './types.js';
 
@@ -24,6 +25,7 @@ const MAX_PAUSE_DOUBLINGS = 4;
 export class Progress {
   readonly id: NodeId;
   readonly inflights: Inflights;
+  readonly backlog: Backlog = new Backlog();
   /** The highest heartbeat round that the follower has answered. */
   ackedRound = 0;
   /** Until this time of the leader, the follower votes for no other node; see `Lease`. */

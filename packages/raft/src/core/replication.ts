@@ -33,6 +33,22 @@ export class Replication {
     if (!this.#needsSnapshot(peer)) this.#append(peer, peer.next - 1);
   }
 
+  /** Takes note of the backlog in a response, and goes on sending if it has shrunk enough. */
+  onBacklog(peer: Progress, bytes: number): void {
+    const wasTooLarge = peer.backlog.isTooLarge;
+    peer.backlog.onReport(bytes);
+    if (wasTooLarge && !peer.backlog.isTooLarge) this.send(peer);
+  }
+
+  /** Sends to a follower in spite of its backlog; see `Backlog.allow`. */
+  allowBacklog(peer: Progress): void {
+    if (!peer.backlog.isTooLarge) return;
+    const { log, commit } = this.#state;
+    const lacking = log.bytesBetween(Math.max(peer.match, log.baseIndex) + 1, log.lastIndex);
+    peer.backlog.allow(lacking, peer.match < commit);
+    this.send(peer);
+  }
+
   /** Handles a response. Returns whether it changed what the leader knows. */
   onResponse(peer: Progress, message: AppendResponse): boolean {
     const { log, now } = this.#state;
@@ -71,7 +87,9 @@ export class Replication {
    */
   #lastToSend(peer: Progress): number {
     const { log, options } = this.#state;
-    if (peer.next > log.lastIndex || peer.inflights.isFull) return peer.next - 1;
+    if (peer.next > log.lastIndex || peer.inflights.isFull || peer.backlog.isTooLarge) {
+      return peer.next - 1;
+    }
     const window = options.maxInflightBytes - peer.inflights.bytes;
     const lastIndex = log.lastWithin(peer.next, Math.min(window, options.maxAppendBytes));
     if (lastIndex >= peer.next) return lastIndex;

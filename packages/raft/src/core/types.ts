@@ -354,7 +354,10 @@ export interface CoreOptions {
   readonly maxAppendBytes: number;
   /** Maximum number of unanswered append requests per follower. Default 64. */
   readonly maxInflightAppends: number;
-  /** Maximum size of the unanswered entries per follower. Default 16 MiB. */
+  /**
+   * Maximum size of the unanswered entries per follower. Default 16 MiB. A follower also gets no
+   * entries while it has a quarter of this size left to apply.
+   */
   readonly maxInflightBytes: number;
   /**
    * Maximum size of the entries that wait for a majority, including those of earlier leaders. The

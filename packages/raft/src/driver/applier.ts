@@ -8,7 +8,7 @@ const MAX_ENTRIES_PER_TURN = 4_096;
 export interface ApplierComponents {
   readonly stateMachine: StateMachine;
   readonly clock: Clock;
-  readonly core: Pick<RaftCore, 'groups'>;
+  readonly core: Pick<RaftCore, 'groups' | 'bytesBetween'>;
 }
 
 /**
@@ -21,6 +21,8 @@ export class Applier {
   readonly #failed: (error: DleError) => void;
   #commit = 0;
   #isDeferred = false;
+  /** Whether the last attempt has left committed entries unapplied. */
+  #isBehind = false;
   #isStopped = false;
 
   /** @param failed called if the state machine throws in a later event-loop turn. */
@@ -32,6 +34,17 @@ export class Applier {
     this.#components = components;
     this.#applied = applied;
     this.#failed = failed;
+  }
+
+  /**
+   * The size of the committed entries that wait for the state machine, behind the next entry or
+   * group. That one does not count, because it can have any size.
+   */
+  get backlogBytes(): number {
+    if (!this.#isBehind) return 0;
+    const { stateMachine, core } = this.#components;
+    const next = core.groups.endAtOrAfter(stateMachine.appliedIndex + 1);
+    return next < this.#commit ? core.bytesBetween(next + 1, this.#commit) : 0;
   }
 
   /** Applies the committed entries up to `index`. Errors of the state machine are thrown. */
@@ -61,6 +74,7 @@ export class Applier {
     const ready = stateMachine.readyUpTo?.(wanted, this.#applyDeferred) ?? wanted;
     this.#isDeferred = ready < wanted;
     const index = this.#isDeferred ? core.groups.endAtOrBefore(ready) : wanted;
+    this.#isBehind = index < this.#commit;
     if (index <= stateMachine.appliedIndex) return;
     stateMachine.apply(index);
     this.#applied(stateMachine.appliedIndex);

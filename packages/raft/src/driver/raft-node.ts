@@ -25,6 +25,7 @@ import { PendingCalls } from './pending-calls.js';
 import { unknownFieldError } from './pending-change.js';
 import type { Proposal, RaftNodeComponents, RoleChange } from './ports.js';
 import { type RaftConfig, validateRaftConfig } from './raft-config.js';
+import { Responder } from './responder.js';
 import { SnapshotSender } from './snapshot-sender.js';
 import { SpareFollowers } from './spare-followers.js';
 import type { Settle } from './waiting-calls.js';
@@ -44,6 +45,7 @@ export class RaftNode<P extends Proposal> {
   readonly #space: LogSpace<P>;
   readonly #fullLog: FullLogPolicy;
   readonly #applier: Applier;
+  readonly #responder: Responder;
   /** Undefined without a `SnapshotTransfer`. The log is then never purged. */
   readonly #snapshots: SnapshotSender | undefined;
   readonly #purger: LogPurger | undefined;
@@ -128,9 +130,13 @@ export class RaftNode<P extends Proposal> {
     this.#submitter = new BatchSubmitter({ ...parts, calls: this.#calls, fullLog: this.#fullLog });
     this.#applier = new Applier(
       { stateMachine, clock, core },
-      (index) => this.#calls.applied(index),
+      (index) => {
+        this.#calls.applied(index);
+        this.#responder.applied();
+      },
       (error) => this.#fail(error),
     );
+    this.#responder = new Responder({ transport, applier: this.#applier }, config.maxInflightBytes);
     log.listen(
       (ticket) => this.#onFlushed(ticket),
       (error) => this.#fail(error),
@@ -416,7 +422,9 @@ export class RaftNode<P extends Proposal> {
       else this.#gatherer.add(message, bytes, this.#writer.isFlushing, now);
     } else if (message.type === 'heartbeat') this.#gatherer.addHeartbeat(message, now);
     else if (message.type === 'appendResponse' && this.#awaitsCommit()) {
-      this.#components.transport.send({ ...message, awaitsCommit: true });
+      this.#responder.send({ ...message, awaitsCommit: true });
+    } else if (message.type === 'appendResponse' || message.type === 'heartbeatResponse') {
+      this.#responder.send(message);
     } else this.#components.transport.send(message);
   }
 

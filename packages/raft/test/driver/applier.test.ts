@@ -19,7 +19,7 @@ function setUp(brokenAt = Number.POSITIVE_INFINITY) {
   };
   const groups = new EntryGroups();
   const applier = new Applier(
-    { stateMachine, clock, core: { groups } },
+    { stateMachine, clock, core: { groups, bytesBetween: (first, last) => last - first + 1 } },
     (index) => calls.push(index),
     (error) => failures.push(error),
   );
@@ -50,6 +50,16 @@ it('applies what the state machine has in memory, up to a group, and the rest at
   ready = 100;
   retries[0]!();
   expect([calls, retries.length]).toEqual([[19, 50], 1]);
+});
+
+it('counts the entries that wait as its backlog, but not the group that comes next', () => {
+  const { applier, groups, stateMachine } = setUp();
+  Object.assign(stateMachine, { readyUpTo: () => 25 });
+  for (let index = 20; index < 30; index++) groups.continueAfter(index);
+  applier.applyUpTo(30);
+  expect(applier.backlogBytes).toBe(0);
+  applier.applyUpTo(37);
+  expect(applier.backlogBytes).toBe(7);
 });
 
 it('applies many entries over several event-loop turns', async () => {

@@ -32,6 +32,8 @@ export class TestNode {
   flushDelayMs = 0;
   /** See `StateMachine`. */
   isAwaited = false;
+  /** The state machine takes so long for each entry, as if it read a disk. */
+  applyMs = 0;
   store!: LogStore;
   log!: RaftLog;
   raft!: RaftNode<LogProposal>;
@@ -55,12 +57,25 @@ export class TestNode {
     }
     const { store } = this;
     const isAwaited = (): boolean => this.isAwaited;
+    let readIndex = 0;
     const stateMachine = {
       get isAwaited() {
         return isAwaited();
       },
       get appliedIndex() {
         return store.appliedIndex;
+      },
+      readyUpTo: (index: number, retry: () => void): number => {
+        if (this.applyMs === 0) return index;
+        const next = store.appliedIndex + 1;
+        if (next < index || readIndex < next) {
+          const coming = readIndex < next ? next : next + 1;
+          clock.setTimer(() => {
+            readIndex = coming;
+            retry();
+          }, this.applyMs);
+        }
+        return Math.max(readIndex, store.appliedIndex);
       },
       apply: (index: number) => store.apply(index),
     };
