@@ -34,19 +34,23 @@ export function nextTurn(turns: TimeBudget): Promise<void> {
 
 /**
  * Runs `work` to its end. Returns a promise only if it continues in later turns. In each turn it
- * goes on for `minMs`, even if requests have used up the time.
+ * goes on for `minMs`, even if requests have used up the time. If it yields a promise, which must
+ * not reject, it continues after that.
  */
 export function inTurns<T>(
   { clock, turns }: TurnComponents,
-  work: Sliced<T>,
+  work: Sliced<T, Promise<void>>,
   minMs: number = 0,
 ): T | Promise<T> {
+  let awaited: Promise<void> | undefined;
   const runSome = (isResumed: boolean): { readonly value: T } | undefined => {
     const began = clock.now();
     // Work that has waited always makes progress.
     for (let now = began; isResumed || turns.hasTime(now) || now < began + minMs; ) {
       const slice = work.next();
       if (slice.done) return slice;
+      awaited = slice.value;
+      if (awaited !== undefined) break;
       [now, isResumed] = [clock.now(), false];
     }
     return undefined;
@@ -57,13 +61,17 @@ export function inTurns<T>(
     const resume = (): void => {
       try {
         const end = runSome(true);
-        if (end === undefined) turns.postpone(resume);
+        if (end === undefined) pause();
         else resolve(end.value);
       } catch (thrown) {
         reject(thrown);
       }
     };
-    turns.postpone(resume);
+    const pause = (): void => {
+      if (awaited === undefined) turns.postpone(resume);
+      else void awaited.then(() => turns.postpone(resume));
+    };
+    pause();
   });
 }
 

@@ -83,30 +83,25 @@ napi_value dle_touch_records(napi_env env, napi_callback_info info) {
   }
 }
 
-/* findColdChange(bytes, from, to, stride), see src/native/lookup.ts. */
+/* findColdChange(bytes, from, to), see src/native/lookup.ts. */
 napi_value dle_find_cold_change(napi_env env, napi_callback_info info) {
-  napi_value arguments[4];
-  dle_lookup *self = dle_begin(env, info, 4, arguments);
+  napi_value arguments[3];
+  dle_lookup *self = dle_begin(env, info, 3, arguments);
   uint8_t *bytes;
   size_t length;
-  uint32_t from, to, stride;
+  uint32_t from, to;
   if (self == NULL || !dle_bytes_of(env, arguments[0], &bytes, &length)) return NULL;
   if (!dle_number_of(env, arguments[1], &from)) return NULL;
   if (!dle_number_of(env, arguments[2], &to)) return NULL;
-  if (!dle_number_of(env, arguments[3], &stride)) return NULL;
-  if (stride == 0 || stride > GROUP) stride = 1;
   const dle_index *index = &self->index;
   if (to > length || from > to || index->page_table == NULL) to = from;
   dle_look look = dle_look_now(index);
-  for (int count = GROUP, group = 0; count == GROUP; group++) {
+  for (int count = GROUP; count == GROUP;) {
     change changes[GROUP];
     count = read_group(bytes, from, to, changes);
     if (count > 0) from = changes[count - 1].offset + changes[count - 1].bytes;
-    /* Each group begins its sample at another place, so that no regular pattern of keys escapes. */
-    int sampled = 0;
-    for (int at = group % stride; at < count; at += stride) changes[sampled++] = changes[at];
-    hash_group(index, changes, sampled);
-    for (const change *one = changes; one < changes + sampled; one++) {
+    hash_group(index, changes, count);
+    for (const change *one = changes; one < changes + count; one++) {
       if (dle_has_heads(index, one->hash, one->key_length, look)) continue;
       return dle_integer(env, (int32_t)one->offset);
     }

@@ -190,24 +190,26 @@ static napi_value leads_to(napi_env env, napi_callback_info info) {
 }
 
 /*
- * Reads as many bytes as the page cache has. Uses the number of the system call, because musl has
- * preadv2 only since 1.2.5. The kernel takes the position in two halves, and a 64-bit kernel
- * ignores the second.
+ * Reads as many bytes as the page cache has. Returns -1 if the system cannot read in that way. Uses
+ * the number of the system call, because musl has preadv2 only since 1.2.5. The kernel takes the
+ * position in two halves, and a 64-bit kernel ignores the second.
  */
-static size_t read_cached(int fd, uint8_t *target, size_t length, off_t position) {
-  size_t done = 0;
+static int32_t read_cached(int fd, uint8_t *target, size_t length, off_t position) {
 #ifdef __linux__
+  size_t done = 0;
   while (done < length) {
     struct iovec rest = {target + done, length - done};
     int64_t at = position + (off_t)done;
     long count = syscall(SYS_preadv2, (long)fd, &rest, 1L, (long)at, (long)(at >> 32), RWF_NOWAIT);
+    if (count < 0 && errno != EAGAIN) return -1;
     if (count <= 0) break;
     done += (size_t)count;
   }
+  return (int32_t)done;
 #else
   (void)fd, (void)target, (void)length, (void)position;
+  return -1;
 #endif
-  return done;
 }
 
 /* readCached(fd, target, position), see src/native/lookup.ts. */
@@ -221,7 +223,7 @@ napi_value dle_read_cached(napi_env env, napi_callback_info info) {
   if (!dle_number_of(env, arguments[0], &fd)) return NULL;
   if (!dle_bytes_of(env, arguments[1], &target, &length)) return NULL;
   if (napi_get_value_int64(env, arguments[2], &position) != napi_ok) return NULL;
-  return dle_integer(env, (int32_t)read_cached((int)fd, target, length, (off_t)position));
+  return dle_integer(env, read_cached((int)fd, target, length, (off_t)position));
 }
 
 /*

@@ -12,14 +12,14 @@
 #endif
 
 /* The fields of a record in the argument `records` of `load`. */
-enum { LOAD_SLOT, LOAD_OFFSET, LOAD_IS_WHOLE, LOAD_BLOCK, LOAD_WORDS };
+enum { LOAD_SLOT, LOAD_OFFSET, LOAD_PART, LOAD_BLOCK, LOAD_WORDS };
 
 typedef struct {
   dle_map *map;
   size_t offset;
   /* The end of what is requested so far. */
   size_t end;
-  int is_whole;
+  uint32_t part;
   size_t block;
 } wanted;
 
@@ -60,13 +60,15 @@ static void load_records(napi_env env, void *data) {
   wanted *first = job->records, *end = first + job->count;
   for (wanted *one = first; one < end; one++) request_blocks(one, one->offset, one->end);
   for (wanted *one = first; one < end; one++) {
+    if (one->part > DLE_PART_RECORD) continue;
     const dle_map *map = one->map;
     size_t requested = one->end;
     dle_record record;
     one->end = 0;
     if (!wait_for(map, one->offset, one->offset + RECORD_HEADER)) continue;
     if (!dle_read_header(map->base + one->offset, map->size - one->offset, &record)) continue;
-    one->end = (size_t)(record.value - map->base) + (one->is_whole ? record.value_length : 0);
+    one->end = (size_t)(record.value - map->base);
+    one->end += one->part == DLE_PART_KEY ? 0 : record.value_length;
     if (one->end > requested) request_blocks(one, requested, one->end);
   }
   for (wanted *one = first; one < end; one++) {
@@ -106,8 +108,9 @@ napi_value dle_load(napi_env env, napi_callback_info info) {
     size_t offset = one[LOAD_OFFSET];
     if (map == NULL || offset >= map->size || one[LOAD_BLOCK] == 0) continue;
     map->holders++;
-    job->records[job->count++] =
-        (wanted){map, offset, offset + usual_bytes, one[LOAD_IS_WHOLE] != 0, one[LOAD_BLOCK]};
+    uint32_t part = one[LOAD_PART];
+    size_t end = offset + (part > DLE_PART_RECORD ? part : usual_bytes);
+    job->records[job->count++] = (wanted){map, offset, end, part, one[LOAD_BLOCK]};
   }
   napi_create_promise(env, &job->promise, &promise);
   napi_queue_async_work(env, job->work);

@@ -29,6 +29,7 @@ static dle_map *map_file(int fd, size_t size) {
   map->is_random = 0;
   map->cached = NULL;
   map->cached_until_ms = 0;
+  map->cold_until_ms = 0;
   map->page_shift = __builtin_ctzl((unsigned long)sysconf(_SC_PAGESIZE));
   return map;
 }

@@ -25,6 +25,8 @@ typedef struct dle_map {
   /* A bit for each page that the page cache has (page-cache.h). NULL until the first look. */
   uint64_t *cached;
   int64_t cached_until_ms;
+  /* Until this time, the map counts as partly cold, because a page was missing. */
+  int64_t cold_until_ms;
   /* A page has two to the power of this many bytes. */
   int page_shift;
   /* The next map in the list of maps to unmap. */

@@ -9,18 +9,19 @@ napi_value dle_check_page_cache(napi_env env, napi_callback_info info) {
   return NULL;
 }
 
-/* isCached(slot, offset, isWhole) */
+/* isCached(slot, offset, part) */
 napi_value dle_is_cached(napi_env env, napi_callback_info info) {
   napi_value arguments[3];
   dle_lookup *self = dle_begin(env, info, 3, arguments);
-  uint32_t slot, offset;
-  bool is_whole;
+  uint32_t slot, offset, part;
   if (self == NULL || !dle_number_of(env, arguments[0], &slot)) return NULL;
   if (!dle_number_of(env, arguments[1], &offset)) return NULL;
-  if (napi_get_value_bool(env, arguments[2], &is_whole) != napi_ok) return NULL;
+  if (!dle_number_of(env, arguments[2], &part)) return NULL;
   dle_map *map = dle_map_at(&self->index, slot);
   if (map == NULL || offset >= map->size) return dle_integer(env, DLE_ASK);
-  return dle_integer(env, dle_has_record(map, offset, is_whole, dle_look_now(&self->index)));
+  dle_look look = dle_look_now(&self->index);
+  if (part > DLE_PART_RECORD) return dle_integer(env, dle_has_bytes(map, offset, part, look));
+  return dle_integer(env, dle_has_record(map, offset, part == DLE_PART_RECORD, look));
 }
 
 /* isKeyCached(key, isWhole) */

@@ -11,22 +11,29 @@
  */
 enum { RANDOM_CACHED_MS = 250, CACHED_MS = 2500, CACHED_MS_PER_SLOT = 16 };
 
+/* For so long after a page was missing, more may go, as in a store that is larger than memory. */
+enum { COLD_MS = 10000 };
+
+static int loses_pages(const dle_map *map, dle_look look) {
+  return map->is_random || look.now_ms < map->cold_until_ms;
+}
+
 static size_t words_of(const dle_map *map) { return (map->size >> map->page_shift) / 64 + 1; }
 
 void dle_forget_pages(dle_map *map, dle_look look) {
   int64_t ms = CACHED_MS + (int64_t)look.slots * CACHED_MS_PER_SLOT;
-  map->cached_until_ms = look.now_ms + (map->is_random ? RANDOM_CACHED_MS : ms);
+  map->cached_until_ms = look.now_ms + (loses_pages(map, look) ? RANDOM_CACHED_MS : ms);
   if (map->cached == NULL) map->cached = calloc(words_of(map), sizeof *map->cached);
   else memset(map->cached, 0, words_of(map) * sizeof *map->cached);
 }
 
-int dle_ask_page_cache(dle_map *map, size_t first, size_t last) {
+int dle_ask_page_cache(dle_map *map, size_t first, size_t last, dle_look look) {
   size_t pages = ((map->size - 1) >> map->page_shift) + 1;
   for (size_t word = first / 64; word <= last / 64; word++) {
     size_t from = word * 64, to = from + 64 < pages ? from + 64 : pages;
     size_t needed_from = from > first ? from : first, needed_to = to <= last ? to : last + 1;
-    /* Without random access, the neighbours will be read too. */
-    if (map->is_random) from = needed_from, to = needed_to;
+    /* The neighbours may be read too, but the system drops first what nothing has read. */
+    if (loses_pages(map, look)) from = needed_from, to = needed_to;
     unsigned char states[64];
     uint8_t *start = map->base + (from << map->page_shift);
     /* If the system does not tell, the read may wait. */
@@ -35,7 +42,11 @@ int dle_ask_page_cache(dle_map *map, size_t first, size_t last) {
       map->cached[word] |= (uint64_t)(states[page - from] & 1) << page % 64;
     }
     for (size_t page = needed_from; page < needed_to; page++) {
-      if (!(states[page - from] & 1)) return 0;
+      if (states[page - from] & 1) continue;
+      int is_first = !loses_pages(map, look);
+      map->cold_until_ms = look.now_ms + COLD_MS;
+      if (is_first) dle_forget_pages(map, look);
+      return 0;
     }
   }
   return 1;

@@ -16,8 +16,11 @@ typedef struct {
   uint32_t slots;
 } dle_look;
 
+/* How much a caller needs at an offset. A larger number is a length in bytes. */
+enum { DLE_PART_KEY, DLE_PART_RECORD };
+
 /* Asks the system for the pages from `first` to `last`. Returns whether it has them all. */
-int dle_ask_page_cache(dle_map *map, size_t first, size_t last);
+int dle_ask_page_cache(dle_map *map, size_t first, size_t last, dle_look look);
 
 /* Clears the bits of a map, and sets the time until which the next ones count. */
 void dle_forget_pages(dle_map *map, dle_look look);
@@ -43,7 +46,8 @@ static inline int dle_has_bytes(dle_map *map, size_t offset, size_t length, dle_
   if (map->cached == NULL) return 1;
   size_t last = (offset + length - 1) >> map->page_shift;
   for (size_t page = offset >> map->page_shift; page <= last; page++) {
-    if (!(map->cached[page / 64] >> page % 64 & 1)) return dle_ask_page_cache(map, page, last);
+    if (map->cached[page / 64] >> page % 64 & 1) continue;
+    return dle_ask_page_cache(map, page, last, look);
   }
   return 1;
 }

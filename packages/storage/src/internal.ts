@@ -1,8 +1,12 @@
 export { decodeManifest, isGone, MANIFEST_NAME, type Manifest } from './files/manifest.js';
-export type { Wanted } from './files/record-loader.js';
 export { isStoreName } from './files/store-names.js';
 export { sortedName } from './key-files/sorted-segment.js';
-export { type ColdReads, NOT_IN_MEMORY } from './keyspace/cold-reads.js';
+export {
+  type ColdReads,
+  type KeysRead,
+  type Missing,
+  NOT_IN_MEMORY,
+} from './keyspace/cold-reads.js';
 export { EntryBatch, type OpaqueEntry } from './log/entry-batch.js';
 export { EntryBatchBuilder } from './log/entry-batch-builder.js';
 export { decodeFlushMark, FLUSH_MARK_NAME } from './log/flush-mark.js';

@@ -454,14 +454,14 @@ export class Coordinator {
       this.#writes.expire(patientClock.now() - this.#components.waits.commitMs);
       if (!this.isEnabled) return;
       if (this.#isReady()) this.#runLeaderTasks(this.#leadership!.signal);
-      else this.clock.update();
+      else if (this.clock.mayHaveNewStamp()) this.clock.update();
     } catch (thrown) {
       this.#components.failed(DleError.from(thrown));
     }
   }
 
   #runLeaderTasks(signal: AbortSignal): void {
-    this.clock.noteOwnStamp();
+    if (this.clock.mayHaveNewStamp()) this.clock.noteOwnStamp();
     this.#locks.grantStalled();
     if (this.#sessions.hasLoadFailed) this.#loadSessions(signal);
     const overdue = this.#sessions.advance();

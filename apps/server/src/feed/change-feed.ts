@@ -6,7 +6,7 @@ import { type ChangeCursor, Changes } from './changes.js';
 
 /** The open replica of the node. */
 export interface FeedSource {
-  readonly store: Pick<LogStore, 'log' | 'appliedIndex' | 'apply'>;
+  readonly store: Pick<LogStore, 'log' | 'appliedIndex' | 'apply' | 'cold'>;
   /** Hears from the store which keys come and go. */
   readonly counts?: Pick<KeyCounts, 'count' | 'applied'> | undefined;
   /** Keeps more of the log for a subscriber that is far behind. */
@@ -84,6 +84,17 @@ export class ChangeFeed {
     const to = endOfRead(log, after + 1, last, thresholds.feedReadBytes);
     log.entries.visit(after + 1, to, (batch, ...part) => changes.add(batch.slice(...part)));
     return changes.from(after);
+  }
+
+  /**
+   * Loads the entries that `read` would wait for. Returns undefined if there are none. Afterwards,
+   * `read` must follow without another call: an entry that cannot be read stays cold.
+   */
+  load(after: number, last: number): Promise<void> | undefined {
+    const { log, cold } = this.#source!.store;
+    if (log.entries.isInMemory(after + 1)) return undefined;
+    const to = endOfRead(log, after + 1, last, thresholds.feedReadBytes);
+    return cold.loadEntries(log.entries, after + 1, to);
   }
 
   #decode(store: FeedSource['store'], index: number): void {

@@ -24,6 +24,8 @@ export class Subscription {
   #isTaking = false;
   /** The position before the changes that it is taking. */
   #taken = 0;
+  /** The position after which entries were last loaded from the disk. */
+  #loadedAfter: number | undefined;
   #waiting: { readonly revision: number; readonly resolve: () => void }[] = [];
 
   constructor(components: SubscriptionComponents, subscriber: Subscriber) {
@@ -83,6 +85,11 @@ export class Subscription {
     retention?.watched(after);
     let changes: ChangeCursor;
     try {
+      const loaded = this.#loadedAfter === after ? undefined : feed.load(after, appliedIndex);
+      if (loaded !== undefined) {
+        this.#loadedAfter = after;
+        return loaded;
+      }
       changes = feed.read(after, appliedIndex);
     } catch (err) {
       logger.warn({ err }, 'cannot read the log for the clients that follow its changes');

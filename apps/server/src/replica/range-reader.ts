@@ -91,7 +91,7 @@ export class RangeReader {
           this.#dropLarge();
           return { entries, hasMore: true };
         }
-        this.#read[0] = page.paged.assemble();
+        this.#read[0] = await page.paged.assemble();
         continue;
       }
       if (page.bytes.length > remainingBytes) {

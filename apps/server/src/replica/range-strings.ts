@@ -1,16 +1,16 @@
 import { compareBytes, MAX_VALUE_BYTES } from '@dle/common';
 import { latin1, PackedEntries, type PackedPage, PackedReader } from '@dle/common/internal';
 import type { LogStore, Snapshot, StoredValue } from '@dle/storage';
-import { keyIndexOf, stringIn } from '../state/lifetime-records.js';
-import { readString, valueOfString } from '../state/string-records.js';
-import { keyInLifetime, lifetimeKey, pagedKey } from '../state/system-keys.js';
+import { keyIndexOf, type StoredPages, stringIn } from '../state/lifetime-records.js';
+import { KEPT_BASE, readString, STRING_LABEL, valueOfString } from '../state/string-records.js';
+import { keyInLifetime, lifetimeKey, pagedKey, stringPageKey } from '../state/system-keys.js';
 
 /** Entries of a range. One that is a paged string has to be assembled first, and is alone. */
 export interface RangePage extends PackedPage {
   readonly paged?: {
     /** About the size of the assembled entry. */
     readonly bytes: number;
-    assemble(): PackedPage;
+    assemble(): Promise<PackedPage>;
   };
 }
 
@@ -54,11 +54,10 @@ export class RangeStrings {
     const key = bytes.subarray(reader.keyStart, reader.valueStart);
     const base = reader.hasValue ? bytes.subarray(reader.valueStart, reader.end) : undefined;
     const stored = stringIn(record.value)!;
-    const options = { snapshot: this.#snapshot };
-    const assemble = (): PackedPage => {
-      const string = base && readString(stored, base, (page) => this.#store.getSync(page, options));
+    const assemble = async (): Promise<PackedPage> => {
+      const value = base && (await this.#valueOf(stored, base));
       const entries = new PackedEntries();
-      entries.push({ key, value: string && valueOfString(string), index: record.index });
+      entries.push({ key, value, index: record.index });
       const [page] = entries.pages as [PackedPage];
       // A small entry must not keep the memory of a page.
       return page.bytes.length < 1_024 ? { bytes: page.bytes.slice(), count: 1 } : page;
@@ -67,6 +66,16 @@ export class RangeStrings {
     const size = key.length + (base === undefined || length > MAX_VALUE_BYTES ? 0 : length);
     const own = bytes.subarray(reader.start, reader.end);
     return { bytes: own, count: 1, paged: { bytes: size, assemble } };
+  }
+
+  /** An ordered read lets the disk load cold pages together, and does not stop the thread. */
+  async #valueOf(stored: StoredPages, base: Uint8Array): Promise<Uint8Array> {
+    const { id, head } = stored;
+    if (head.length > MAX_VALUE_BYTES) return STRING_LABEL;
+    const range = { gte: stringPageKey(id, 0), lt: stringPageKey(id, KEPT_BASE) };
+    const pairs = await this.#store.iterator({ ...range, snapshot: this.#snapshot }).all();
+    const pages = new Map(pairs.map(([key, page]) => [latin1(key), page]));
+    return valueOfString(readString(stored, base, (key) => pages.get(latin1(key))));
   }
 
   /** Returns the lifetime records of the paged strings between the first and the last key. */

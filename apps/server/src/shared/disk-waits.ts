@@ -1,6 +1,6 @@
 import type { Clock } from '@dle/common';
 import { nextTurn, type TimeBudget } from '@dle/common/internal';
-import { type ColdReads, NOT_IN_MEMORY, type Wanted } from '@dle/storage/internal';
+import { type ColdReads, type Missing, NOT_IN_MEMORY } from '@dle/storage/internal';
 import type { Busy } from './busy.js';
 import { unavailable } from './errors.js';
 import { thresholds } from './thresholds.js';
@@ -29,7 +29,7 @@ export class Rounds {
   count = 0;
   ms = 0;
   /** The positions of the records at which they have stopped. */
-  readonly stops: Set<number> = new Set();
+  readonly stops: Set<unknown> = new Set();
   /** Whether the next attempt waits for the disk on this thread, as a long step. */
   isOver = false;
 }
@@ -87,7 +87,7 @@ export class DiskWaits {
   }
 
   /** Returns the records at which the attempt has stopped, and those that `rehearse` expects. */
-  missing(rounds: Rounds, rehearse: Rehearse): Wanted {
+  missing(rounds: Rounds, rehearse: Rehearse): Missing {
     const { cold } = this;
     const { clock } = this.#components;
     // The memory may be too small for all records of the request.
@@ -109,7 +109,7 @@ export class DiskWaits {
   }
 
   /** Resolves when the records are in memory. Rejects with `DLE_UNAVAILABLE` if the disk hangs. */
-  load(wanted: Wanted): Promise<void> {
+  load(wanted: Missing): Promise<void> {
     const { cold } = this;
     const { patientClock, waits } = this.#components;
     return new Promise((resolve, reject) => {

@@ -1,5 +1,5 @@
 import { DleError } from '@dle/common';
-import { NOT_IN_MEMORY } from '@dle/storage/internal';
+import { type KeysRead, NOT_IN_MEMORY } from '@dle/storage/internal';
 import { type DiskWaits, Rounds } from '../shared/disk-waits.js';
 import type { Batch, Write } from './batch.js';
 
@@ -20,7 +20,7 @@ export class ColdWrites {
   readonly #lanes = new Map<unknown, Lane>();
   readonly #rounds = new WeakMap<Write, Rounds>();
   /** The records that the writes of each lane have asked for since the last `load`. */
-  readonly #wanted = new Map<unknown, Map<number, boolean>>();
+  readonly #wanted = new Map<unknown, Map<number | KeysRead, boolean>>();
 
   /** `resume` gets writes that go to the front of the queue. */
   constructor(disk: DiskWaits, resume: (writes: readonly Write[]) => void) {
@@ -85,10 +85,10 @@ export class ColdWrites {
     const rounds = this.#rounds.get(write) ?? new Rounds();
     this.#rounds.set(write, rounds);
     const name = write.lane ?? write;
-    const wanted = this.#wanted.get(name) ?? new Map<number, boolean>();
+    const wanted = this.#wanted.get(name) ?? new Map<number | KeysRead, boolean>();
     this.#wanted.set(name, wanted);
-    for (const [position, isWhole] of this.#disk.missing(rounds, (at) => write.rehearse!(at))) {
-      wanted.set(position, isWhole || wanted.get(position) === true);
+    for (const [one, isWhole] of this.#disk.missing(rounds, (at) => write.rehearse!(at))) {
+      wanted.set(one, isWhole || wanted.get(one) === true);
     }
   }
 

@@ -54,6 +54,8 @@ export class ClusterClock {
   /** Slow time of the last stamp that this node wrote as the leader. */
   #stampedAt = Number.NEGATIVE_INFINITY;
   #stampedReal = 0;
+  /** The applied index at which `mayHaveNewStamp` has last returned true. */
+  #reviewedIndex = 0;
 
   /** `maxDriftPercent`: how much the clocks of members may differ in speed. */
   constructor(
@@ -132,6 +134,21 @@ export class ClusterClock {
       this.#stampedAt = Math.floor(slow);
       this.#stampedReal = Math.floor(real);
     });
+  }
+
+  /**
+   * Whether a regular review should read the stamp now. A new one is in memory, so an old one that
+   * has become cold can wait for the next review, while the disk reads it.
+   */
+  mayHaveNewStamp(): boolean {
+    const { appliedIndex, cold } = this.#store;
+    if (appliedIndex === this.#reviewedIndex) return false;
+    if (cold.expect(CLOCK_KEY, true)) {
+      cold.loadMissing();
+      return false;
+    }
+    this.#reviewedIndex = appliedIndex;
+    return true;
   }
 
   /** Adopts a newer stamp of the leader, on a follower. @throws DleError `DLE_CORRUPT` */

@@ -1,11 +1,10 @@
 import { DleError, MAX_VALUE_BYTES, type Random } from '@dle/common';
-import type { Sliced } from '@dle/common/internal';
 import { ByteWriter, writeChange } from '@dle/protocol';
 import { type ChangeCursor, ChangeKind } from '../feed/changes.js';
 import { RangeIndex, type RangeNode } from '../feed/range-index.js';
 import { stringIn } from '../state/lifetime-records.js';
 import type { Poll } from './poll.js';
-import type { StringHistory } from './string-history.js';
+import type { Reading, StringHistory } from './string-history.js';
 
 /** A scan can pause after it has compared so many changes and polls. */
 const STEP_WORK = 20_000;
@@ -16,6 +15,8 @@ const MAX_BYTES = 16 * 1024 * 1024;
 
 /** Polls that are answered from the same scan of the log. */
 export class PollGroup {
+  /** Set from when the disk begins to read entries for the group until its next scan. */
+  load: { readonly from: number; isDone: boolean } | undefined;
   readonly #ranges: RangeIndex<Poll>;
   readonly #nodes = new Map<Poll, RangeNode<Poll>>();
 
@@ -53,7 +54,7 @@ export class PollGroup {
    * Scans changes, and answers the polls that have changes there. Returns the revision
    * at which it has ended. While it pauses, polls may be removed, but none may be added.
    */
-  *scan(change: ChangeCursor, history: StringHistory): Sliced<number> {
+  *scan(change: ChangeCursor, history: StringHistory): Reading<number> {
     // Polls with overlapping ranges share the changes.
     const changes = new ByteWriter();
     const changed: Poll[] = [];
@@ -101,7 +102,7 @@ export class PollGroup {
     history: StringHistory,
     changes: ByteWriter,
     changed: Poll[],
-  ): Sliced {
+  ): Reading {
     const { key, revision, entryBytes } = change;
     const stored = stringIn(change.value)!;
     const { length } = stored.head;

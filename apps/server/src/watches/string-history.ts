@@ -2,8 +2,9 @@ import { equalBytes, MAX_VALUE_BYTES } from '@dle/common';
 import { latin1, memoryScale, type Sliced } from '@dle/common/internal';
 import { recordOfPage, StringPage } from '@dle/redis/internal';
 import type { LogStore } from '@dle/storage';
-import { RecordKind, type RecordView } from '@dle/storage/internal';
+import { NOT_IN_MEMORY, RecordKind, type RecordView } from '@dle/storage/internal';
 import { endOfRead } from '../feed/change-feed.js';
+import { thresholds } from '../shared/thresholds.js';
 import type { StoredPages } from '../state/lifetime-records.js';
 import { KEPT_BASE, readString, STRING_LABEL } from '../state/string-records.js';
 import { stringPageIn, stringPageKey } from '../state/system-keys.js';
@@ -14,7 +15,10 @@ const KEPT_BYTES: number = memoryScale.ofBuffers(32 * 1024 * 1024);
 const STEP_PAGES = 256;
 const STEP_BYTES = 256 * 1024;
 
-export type HistoryStore = Pick<LogStore, 'log' | 'getEntry' | 'getView'>;
+export type HistoryStore = Pick<LogStore, 'log' | 'getEntry' | 'getView' | 'cold'>;
+
+/** Work in slices that also pauses while the disk reads for it. */
+export type Reading<Result = void> = Sliced<Result, Promise<void>>;
 
 /** One revision of a paged string. */
 export interface StringChange {
@@ -39,7 +43,7 @@ export class StringHistory {
   }
 
   /** Returns undefined if the history is gone. The value is valid until the next call. */
-  *valueAt(change: StringChange): Sliced<Uint8Array | undefined> {
+  *valueAt(change: StringChange): Reading<Uint8Array | undefined> {
     const { id, head } = change.stored;
     if (head.length > MAX_VALUE_BYTES) return STRING_LABEL;
     const nameOf = (version: number): string => latin1(id) + (version >>> 0);
@@ -66,7 +70,7 @@ export class StringHistory {
   *#advance(
     { revision, stored }: StringChange,
     before: Uint8Array | undefined,
-  ): Sliced<Uint8Array | undefined> {
+  ): Reading<Uint8Array | undefined> {
     if (before === undefined) return undefined;
     const { length, pageBytes } = stored.head;
     const value = before.length === length ? before : withLength(before, length);
@@ -78,7 +82,7 @@ export class StringHistory {
     return isRead ? value : undefined;
   }
 
-  *#rebuild(change: StringChange): Sliced<Uint8Array | undefined> {
+  *#rebuild(change: StringChange): Reading<Uint8Array | undefined> {
     const { revision, stored } = change;
     const { length, pageBytes, pageCount } = stored.head;
     const store = this.#store;
@@ -90,16 +94,27 @@ export class StringHistory {
     const end = Math.ceil(length / pageBytes);
     const newer = new Set<number>();
     let [found, last] = [0, revision];
-    for (let at = string.nextPage(0, end); at < end; at = string.nextPage(at + 1, end)) {
-      const record = store.getEntry(stringPageKey(stored.id, recordOfPage(at)));
-      if (record === undefined) return undefined;
-      last = Math.max(last, record.index);
-      if (record.index > revision) newer.add(at);
-      else {
-        lay(value, at * pageBytes, pageBytes, StringPage.read(record.value));
-        found++;
+    for (let from = 0; from < end; ) {
+      const pages = yield* this.#read(() => {
+        const numbers: number[] = [];
+        for (let at = string.nextPage(from, end); at < end; at = string.nextPage(at + 1, end)) {
+          if (numbers.push(at) === STEP_PAGES) break;
+        }
+        const keys = numbers.map((at) => stringPageKey(stored.id, recordOfPage(at)));
+        for (const key of keys) store.cold.expect(key, true);
+        return keys.map((key, place) => [numbers[place]!, store.getEntry(key)] as const);
+      });
+      for (const [at, record] of pages) {
+        if (record === undefined) return undefined;
+        last = Math.max(last, record.index);
+        if (record.index > revision) newer.add(at);
+        else {
+          lay(value, at * pageBytes, pageBytes, StringPage.read(record.value));
+          found++;
+        }
       }
-      if ((found + newer.size) % STEP_PAGES === 0) yield;
+      from = pages.length < STEP_PAGES ? end : pages.at(-1)![0] + 1;
+      if (from < end) yield;
     }
     yield* this.#scan(revision + 1, last, (record) => {
       const number = pageIn(record, stored);
@@ -114,12 +129,14 @@ export class StringHistory {
     return found === pageCount ? value : undefined;
   }
 
-  *#baseOf({ key, stored }: StringChange): Sliced<Uint8Array | undefined> {
+  *#baseOf({ key, stored }: StringChange): Reading<Uint8Array | undefined> {
     const { id, baseIndex } = stored;
     if (baseIndex === 0) return new Uint8Array(0);
-    const present = this.#store.getEntry(key);
-    if (present?.index === baseIndex) return present.value;
-    let base: Uint8Array | undefined = this.#store.getView(stringPageKey(id, KEPT_BASE));
+    let base: Uint8Array | undefined = yield* this.#read(() => {
+      const present = this.#store.getEntry(key);
+      if (present?.index === baseIndex) return present.value;
+      return this.#store.getView(stringPageKey(id, KEPT_BASE));
+    });
     if (base !== undefined) return base;
     yield* this.#scan(baseIndex, baseIndex, (record) => {
       if (equalBytes(record.key, key)) base = record.value;
@@ -128,13 +145,34 @@ export class StringHistory {
     return base;
   }
 
+  /** Returns the result of `read`, which runs again when the disk has loaded its cold records. */
+  *#read<T>(read: () => T): Reading<T> {
+    const { cold } = this.#store;
+    for (let round = 0; ; round++) {
+      let loaded: Promise<void>;
+      cold.refuses = round < thresholds.diskRounds;
+      try {
+        return read();
+      } catch (thrown) {
+        if (thrown !== NOT_IN_MEMORY) throw thrown;
+      } finally {
+        cold.refuses = false;
+        loaded = cold.load(cold.takeMissing());
+      }
+      yield loaded;
+    }
+  }
+
   /** Visits the puts of entries for about as long as `visit` returns true. Returns false if they are gone. */
-  *#scan(first: number, last: number, visit: (record: RecordView) => boolean): Sliced<boolean> {
-    const { log } = this.#store;
+  *#scan(first: number, last: number, visit: (record: RecordView) => boolean): Reading<boolean> {
+    const { log, cold } = this.#store;
     let goesOn = true;
     for (let from = first; from <= last && goesOn; ) {
       if (from < log.firstIndex) return false;
       const to = endOfRead(log, from, last, STEP_BYTES);
+      const loaded = cold.loadEntries(log.entries, from, to);
+      if (loaded !== undefined) yield loaded;
+      if (from < log.firstIndex) return false;
       log.entries.visit(from, to, (batch, ...part) => {
         batch.slice(...part).forEachRecord((record) => {
           if (record.kind === RecordKind.put) goesOn = visit(record);

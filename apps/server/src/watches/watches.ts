@@ -1,5 +1,5 @@
 import { DleError, EMPTY_BYTES, type Random } from '@dle/common';
-import { inTurns, type Sliced } from '@dle/common/internal';
+import { inTurns } from '@dle/common/internal';
 import type { RevisionGroup, WatchRequest } from '@dle/protocol';
 import type { LogStore } from '@dle/storage';
 import { type ChangeFeed, lowest } from '../feed/change-feed.js';
@@ -8,7 +8,7 @@ import { thresholds } from '../shared/thresholds.js';
 import type { LongPolls, PollKind } from '../waiting/long-polls.js';
 import { Poll, type SettlePoll } from './poll.js';
 import { PollGroup } from './poll-group.js';
-import { type HistoryStore, StringHistory } from './string-history.js';
+import { type HistoryStore, type Reading, StringHistory } from './string-history.js';
 
 /**
  * A poll is answered without a change when the log has grown by this part of its size, and by at
@@ -22,7 +22,7 @@ export interface WatchesComponents extends NodeTurns {
   readonly random: Random;
   readonly store: Pick<LogStore, 'appliedIndex'> & HistoryStore;
   readonly polls: LongPolls;
-  readonly feed: Pick<ChangeFeed, 'awaitChanges' | 'read'>;
+  readonly feed: Pick<ChangeFeed, 'awaitChanges' | 'read' | 'load'>;
   /** The entries that take effect together. Default: none. */
   readonly groups?: { between(first: number, last: number): readonly RevisionGroup[] };
   /** Keeps more of the log for a watch that is far behind. */
@@ -140,7 +140,7 @@ export class Watches {
   }
 
   /** Scans once for each group. */
-  *#scanAll(): Sliced {
+  *#scanAll(): Reading {
     const { store } = this.#components;
     if (this.#synced.size === 0) this.#position = store.appliedIndex;
     else this.#position = yield* this.#scan(this.#synced, this.#position, store.appliedIndex);
@@ -151,14 +151,15 @@ export class Watches {
     yield* this.#advance(this.#behind);
     yield* this.#advance(this.#near);
     this.#isScanning = false;
-    const isBehind = this.#synced.size > 0 && this.#position < store.appliedIndex;
-    if (isBehind || this.size > this.#synced.size) this.#schedule();
+    const isBehind = canScan(this.#synced) && this.#position < store.appliedIndex;
+    const hasWork = this.#arrived.size > 0 || canScan(this.#near) || canScan(this.#behind);
+    if (isBehind || hasWork) this.#schedule();
     else if (this.size > 0) this.#components.feed.awaitChanges(this.#applied);
   }
 
   /** Scans once from the lowest position. Polls that the scan reaches move on with it. */
-  *#advance(group: PollGroup): Sliced {
-    if (group.size === 0) return;
+  *#advance(group: PollGroup): Reading {
+    if (!canScan(group)) return;
     const to = yield* this.#scan(group, group.lowestPosition, this.#position);
     const isMoving = this.#groupAt(to) !== group;
     for (const poll of group) {
@@ -181,13 +182,15 @@ export class Watches {
 
   /**
    * Scans some entries after `from`, at most up to `last`, and answers the polls that have changes
-   * there. Returns the revision that it has reached.
+   * there. Returns the revision that it has reached. The other groups go on while the disk reads
+   * the entries of this one.
    */
-  *#scan(group: PollGroup, from: number, last: number): Sliced<number> {
+  *#scan(group: PollGroup, from: number, last: number): Reading<number> {
     const { log } = this.#components.store;
     const start = Math.max(from + 1, log.firstIndex);
     this.#scannedGroups = this.#components.groups?.between(0, log.lastIndex);
     try {
+      if (start <= last && this.#waitsForDisk(group, start, last)) return from;
       const changes = start <= last ? this.#components.feed.read(start - 1, last) : undefined;
       // The log may have purged entries that some polls have not seen.
       for (const poll of start > from + 1 ? group : []) {
@@ -202,6 +205,21 @@ export class Watches {
       this.#scannedGroups = undefined;
     }
     return last;
+  }
+
+  #waitsForDisk(group: PollGroup, from: number, last: number): boolean {
+    if (group.load?.isDone === false) return true;
+    const isLoaded = group.load?.from === from;
+    group.load = undefined;
+    const loaded = isLoaded ? undefined : this.#components.feed.load(from - 1, last);
+    if (loaded === undefined) return false;
+    const load = { from, isDone: false };
+    group.load = load;
+    void loaded.then(() => {
+      load.isDone = true;
+      if (this.size > 0) this.#schedule();
+    });
+    return true;
   }
 
   /** Polls that ask for changes after a lower revision than this are answered without a change. */
@@ -226,6 +244,10 @@ export class Watches {
   #bytesAfter(index: number): number {
     return this.#components.store.log.bytesFrom(index + 1);
   }
+}
+
+function canScan(group: PollGroup): boolean {
+  return group.size > 0 && group.load?.isDone !== false;
 }
 
 function historyGone(after: number, firstIndex: number): DleError {

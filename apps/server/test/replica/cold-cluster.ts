@@ -2,7 +2,9 @@ import type { VfsFile } from '@dle/storage/internal';
 import { overrideVfs } from '@dle/storage/testing';
 import { world } from '@dle/virtual/testing';
 import type { Redis } from 'ioredis';
+import type { NodeComponents } from '../../src/node/options.js';
 import { startRedisCluster } from '../redis/redis-cluster.js';
+import type { ClusterOptions } from '../support/virtual-cluster.js';
 
 /** A read of the disk takes far longer than a write of the cluster. */
 export const READ_MS = 200;
@@ -15,15 +17,26 @@ export const KEY_NAMES = numbers(KEYS).map((at) => `key${at}`);
 export const MEMBER_NAMES = numbers(MEMBERS).map((at) => `member ${at}`.padEnd(40, '.'));
 
 /** Starts three nodes whose disks take `READ_MS` for a record that is not in the page cache. */
-export async function startColdCluster(tuning: { readonly pieceBytes?: number } = {}) {
+export async function startColdCluster(
+  tuning: NodeComponents['tuning'] = {},
+  options: ClusterOptions = {},
+) {
   /** `blocked`: the reads for which the thread of a node has waited. */
   const disk = { blocked: 0, blockedNodes: [] as number[], readMs: [READ_MS, READ_MS, READ_MS] };
-  const started = await startRedisCluster(3, {}, (cluster, id) => {
+  /** The reads of key files that are in progress, and the most that ever were. */
+  const keyReads = { now: 0, most: 0 };
+  const started = await startRedisCluster(3, options, (cluster, id) => {
     const slow = (file: VfsFile): VfsFile => {
-      if (!file.path.endsWith('.segment')) return file;
+      if (!/\.(segment|sorted|directory)$/.test(file.path)) return file;
+      const isKeyFile = Number(file.path.endsWith('.directory'));
       const { read, readSync } = file;
       file.read = async (target, position) => {
-        if (!file.isCached!(position)) await world.sleep(disk.readMs[id - 1]!);
+        if (!file.isCached!(position)) {
+          keyReads.now += isKeyFile;
+          keyReads.most = Math.max(keyReads.most, keyReads.now);
+          await world.sleep(disk.readMs[id - 1]!);
+          keyReads.now -= isKeyFile;
+        }
         return read.call(file, target, position);
       };
       file.readSync = (target, position) => {
@@ -72,7 +85,7 @@ export async function startColdCluster(tuning: { readonly pieceBytes?: number } 
     }
     return { result: await result, ms, warmMs };
   };
-  return { ...started, disk, cool, beside };
+  return { ...started, disk, keyReads, cool, beside };
 }
 
 export async function fill(redis: Redis): Promise<void> {

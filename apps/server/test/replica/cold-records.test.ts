@@ -43,6 +43,8 @@ const COMMANDS: readonly (readonly [rounds: number, ...words: (string | number)[
   [6, 'ZINCRBY', 'zset', 1_000, MEMBER_NAMES[200]!],
   [6, 'ZREMRANGEBYRANK', 'zset', 100, 200],
   [8, 'COPY', 'hash', 'copy'],
+  [10, 'SORT', 'set', 'ALPHA', 'LIMIT', 0, 5, 'GET', 'key*'],
+  [12, 'ZUNIONSTORE', 'union', 2, 'zset', 'set'],
 ];
 
 describe.each([

@@ -1,12 +1,25 @@
 import { withResolvers } from '@dle/common/internal';
-import { offsetOf, type Position, type SegmentSlots, slotOf } from '../key-index/position.js';
+import {
+  offsetOf,
+  type Position,
+  positionBehind,
+  positionOf,
+  type SegmentSlots,
+  slotOf,
+} from '../key-index/position.js';
+import type { Span } from '../log/log-entries.js';
 import type { SegmentFiles } from '../log/segment-files.js';
 import { ASK } from '../native/lookup.js';
+import { allocate } from '../shared/bytes.js';
+import { lacksBytes } from '../vfs/vfs.js';
 import type { Catalog } from './catalog.js';
 import type { NativeIndex } from './segment-maps.js';
 import type { SegmentReader } from './segment-reader.js';
 
-/** Each batch takes a thread of the pool. Node has four, and a flush must not wait for one. */
+/**
+ * Each batch takes a thread of the pool, and `readInTurn` a third. Node has four, and a flush must
+ * not wait for one.
+ */
 const BATCHES_AT_ONCE = 2;
 /** The disk gets the reads of a batch together. A larger batch would delay every other read. */
 const BATCH_RECORDS = 32;
@@ -21,6 +34,9 @@ const MAX_FIRST_BYTES = 32 * 1024;
 
 /** Records by their positions. `true` if the value is needed, and not only the key. */
 export type Wanted = ReadonlyMap<Position, boolean>;
+
+/** What is needed at a position: a record as in `Wanted`, or so many bytes. */
+type Part = boolean | number;
 
 export interface LoadOptions {
   /** Whether the load goes ahead of all others. */
@@ -38,7 +54,7 @@ export interface RecordLoaderComponents {
 }
 
 interface Load extends LoadOptions {
-  readonly wanted: Wanted;
+  readonly wanted: ReadonlyMap<Position, Part>;
   /** The positions that no batch has taken yet, the next one last. */
   readonly positions: Position[];
   /** The number of records that are not loaded yet. */
@@ -63,6 +79,7 @@ export class RecordLoader {
   readonly #components: RecordLoaderComponents;
   #loads: Load[] = [];
   readonly #batches = new Set<Promise<void>>();
+  #lastRead: Promise<unknown> = Promise.resolve();
   #isClosed = false;
 
   constructor(components: RecordLoaderComponents) {
@@ -74,16 +91,33 @@ export class RecordLoader {
     const { files, slots, native } = this.#components;
     const [slot, offset] = [slotOf(position), offsetOf(position)];
     native?.maps.cover(position);
-    const answer = native?.lookup.isCached(slot, offset, isWhole) ?? ASK;
+    const answer = native?.lookup.isCached(slot, offset, isWhole ? 1 : 0) ?? ASK;
     if (answer !== ASK) return answer === 1;
     return files.get(slots.segmentAt(slot)).isCached?.(offset) ?? true;
+  }
+
+  /** Whether `isCached` can tell anything about a segment. */
+  knowsPageCacheOf(segment: number): boolean {
+    const { files, native } = this.#components;
+    return native !== undefined || files.get(segment).isCached !== undefined;
+  }
+
+  /** Loads the spans that the page cache lacks, as `load` does. Undefined if it has them all. */
+  loadSpans(spans: readonly Span[], options: LoadOptions): Promise<void> | undefined {
+    if (this.#isClosed) return undefined;
+    const wanted = new Map<Position, number>();
+    for (const span of spans) {
+      const position = positionOf(this.#components.slots.slotOf(span.segment), span.offset);
+      if (!this.#hasSpan(position, span)) wanted.set(position, span.bytes);
+    }
+    return wanted.size === 0 ? undefined : this.load(wanted, options);
   }
 
   /**
    * Resolves when the records are loaded, or the store is closed. It never rejects: the read of a
    * record reports its errors. `isCached` must have looked at each position in this turn.
    */
-  load(wanted: Wanted, options: LoadOptions = {}): Promise<void> {
+  load(wanted: ReadonlyMap<Position, Part>, options: LoadOptions = {}): Promise<void> {
     if (wanted.size === 0 || this.#isClosed) return Promise.resolve();
     const { promise, resolve } = withResolvers<void>();
     const hold = this.catalog?.hold();
@@ -97,11 +131,31 @@ export class RecordLoader {
     return promise;
   }
 
+  /** Runs a read that will wait for the disk, after the earlier ones. */
+  readInTurn<T>(read: () => Promise<T>): Promise<T> {
+    const result = this.#lastRead.then(read);
+    const ended = (): number => this.loadedRecords++;
+    this.#lastRead = result.then(ended, ended);
+    return result;
+  }
+
   /** Gives up the loads, and resolves when the disk has ended their reads. */
   async close(): Promise<void> {
     this.#isClosed = true;
     for (const load of this.#loads.splice(0)) this.#finish(load, load.positions.length);
     await Promise.all(this.#batches);
+  }
+
+  #hasSpan(position: Position, { segment, offset, bytes }: Span): boolean {
+    const { files, native } = this.#components;
+    try {
+      native?.maps.cover(positionBehind(position, bytes) - 1);
+      const answer = native?.lookup.isCached(slotOf(position), offset, bytes) ?? ASK;
+      return answer === ASK ? !lacksBytes(files.get(segment), offset, bytes) : answer === 1;
+    } catch {
+      // The read of the span reports that its file cannot be opened.
+      return true;
+    }
   }
 
   #beginBatches(): void {
@@ -142,17 +196,23 @@ export class RecordLoader {
     const reads: (Promise<unknown> | undefined)[] = [];
     for (const { load, position } of taken) {
       const slot = slotOf(position);
+      const part = load.wanted.get(position)!;
       if (native?.maps.has(slot)) {
-        const isWhole = Number(load.wanted.get(position));
         const blockBytes = load.isSequential ? SEQUENTIAL_BLOCK_BYTES : block;
-        mapped.push(slot, offsetOf(position), isWhole, blockBytes);
-      } else reads.push(segments.read(position));
+        mapped.push(slot, offsetOf(position), Number(part), blockBytes);
+      } else if (typeof part === 'number') reads.push(this.#readSpan(position, part));
+      else reads.push(segments.read(position));
     }
     if (mapped.length > 0) {
       const usualBytes = Math.min(Math.ceil(1.25 * meanRecordBytes()), MAX_FIRST_BYTES);
       reads.push(native!.lookup.load(Uint32Array.from(mapped), usualBytes));
     }
     await Promise.allSettled(reads);
+  }
+
+  async #readSpan(position: Position, bytes: number): Promise<void> {
+    const { files, slots } = this.#components;
+    await files.get(slots.segmentAt(slotOf(position))).read(allocate(bytes), offsetOf(position));
   }
 
   #finish(load: Load, records: number): void {

@@ -18,14 +18,6 @@ export const NOT_IN_MEMORY: DleError = new DleError(
 const LIKELY_MS = 300_000;
 /** Entries wait for about so many records at a time, so that a long backlog is applied in steps. */
 const MAX_CHANGED_RECORDS = 256;
-/**
- * While cold records are unlikely, one small batch in so many milliseconds is looked at. So is each
- * one that follows a pause, or a batch that has waited for the disk that long.
- */
-const LOOK_MS = 50;
-const SMALL_BATCH_BYTES = 8 * 1024;
-/** Such a look, and that at a larger batch, takes only one in so many records. */
-const SAMPLED_RECORDS = 8;
 /** One call looks at about so many bytes of entries. */
 const MAX_LOOKED_BYTES = 8 * 1024 * 1024;
 /** `delaysEntries` holds for a second after entries have waited so many milliseconds. */
@@ -38,6 +30,12 @@ export interface ColdReadsComponents {
   readonly loader: RecordLoader;
   readonly native: NativeIndex | undefined;
 }
+
+/** Reads keys in order, only to bring their files into memory. */
+export type KeysRead = () => Promise<void>;
+
+/** What a synchronous read lacks: records as in `Wanted`, and the keys of ranges. */
+export type Missing = ReadonlyMap<Position | KeysRead, boolean>;
 
 /** What `ColdReads.readyUpTo` has found. */
 export interface Readiness {
@@ -59,11 +57,12 @@ export class ColdReads {
   onWait: (() => void) | undefined;
   readonly #components: ColdReadsComponents;
   #isOn = false;
-  #missing = new Map<Position, boolean>();
+  #missing = new Map<Position | KeysRead, boolean>();
   #likelyUntil = Number.NEGATIVE_INFINITY;
   /** Applying the entries up to this one reads only records that were just seen in memory. */
   #readyIndex = 0;
-  #lookedAt = Number.NEGATIVE_INFINITY;
+  /** The entries up to this one were just loaded from their files. */
+  #loadedIndex = 0;
   #loading: Promise<void> | undefined;
   /** When entries last began to wait, and until when the last long wait counts. */
   #loadingSince = 0;
@@ -78,6 +77,10 @@ export class ColdReads {
     this.#isOn = true;
     this.#components.native?.lookup.checkPageCache();
     if (this.#components.index.size > 0) this.#noteCold();
+  }
+
+  get isOn(): boolean {
+    return this.#isOn;
   }
 
   /** Whether it pays to look for cold records that only a later step will read. */
@@ -101,13 +104,20 @@ export class ColdReads {
   /** To be called before a synchronous read of the record. @throws DleError `NOT_IN_MEMORY` */
   beforeRead(position: Position): void {
     if (!this.#isOn || this.#components.loader.isCached(position, true)) return;
+    if (this.refuses) this.#missing.set(position, true);
+    this.beforeWait();
+  }
+
+  /** To be called before a synchronous read of cold bytes. @throws DleError `NOT_IN_MEMORY` */
+  beforeWait(): void {
     this.#noteCold();
-    if (!this.refuses) {
-      this.onWait?.();
-      return;
-    }
-    this.#missing.set(position, true);
-    throw NOT_IN_MEMORY;
+    if (this.refuses) throw NOT_IN_MEMORY;
+    this.onWait?.();
+  }
+
+  /** Adds a read of keys to `missing`. */
+  expectKeys(read: KeysRead): void {
+    this.#missing.set(read, true);
   }
 
   /** Whether a read of `key`, or without `isWhole` a change of it, would wait for the disk. */
@@ -121,11 +131,11 @@ export class ColdReads {
   }
 
   /** The records that were noted. They must be taken in the same turn: compaction moves them. */
-  get missing(): Wanted {
+  get missing(): Missing {
     return this.#missing;
   }
 
-  takeMissing(): Wanted {
+  takeMissing(): Missing {
     const missing = this.#missing;
     if (missing.size === 0) return NONE;
     this.#missing = new Map();
@@ -133,8 +143,15 @@ export class ColdReads {
   }
 
   /** Resolves when the records are in the page cache. It never rejects. */
-  load(wanted: Wanted): Promise<void> {
-    return this.#components.loader.load(wanted);
+  load(missing: Missing): Promise<void> {
+    const wanted = new Map<Position, boolean>();
+    const reads: Promise<void>[] = [];
+    for (const [one, isWhole] of missing) {
+      if (typeof one === 'number') wanted.set(one, isWhole);
+      else reads.push(one());
+    }
+    const loaded = this.#components.loader.load(wanted);
+    return reads.length === 0 ? loaded : Promise.allSettled(reads).then(() => loaded);
   }
 
   /** Begins to load the records that were noted, if there are any. */
@@ -148,23 +165,25 @@ export class ColdReads {
   }
 
   /**
-   * Looks at the entries after `appliedIndex` up to `index`, and loads the old records of their
-   * keys. Throws `DLE_CORRUPT`, `DLE_IO`.
+   * Loads the entries from `from` to `to`, which are written to their files. Returns undefined if
+   * they can be read without waiting for the disk. An entry that cannot be read stays cold.
+   */
+  loadEntries(entries: LogEntries, from: number, to: number): Promise<void> | undefined {
+    if (!this.#isOn || entries.isInMemory(from)) return undefined;
+    return this.#components.loader.loadSpans(entries.spansOf(from, to), { isSequential: true });
+  }
+
+  /**
+   * Looks at the entries after `appliedIndex` up to `index`, and loads them and the old records of
+   * their keys. Throws `DLE_CORRUPT`, `DLE_IO`.
    */
   readyUpTo(entries: LogEntries, appliedIndex: number, index: number): Readiness {
+    const { loader } = this.#components;
     const from = Math.max(appliedIndex, this.#readyIndex) + 1;
     if (this.#loading !== undefined) return { index: from - 1, loaded: this.#loading };
-    if (from > index) return { index };
+    if (from > index || !loader.knowsPageCacheOf(entries.segmentAt(from))) return { index };
+    let to = from <= this.#loadedIndex ? Math.min(index, this.#loadedIndex) : index;
     const bytes = entries.bytesFrom(from);
-    if (!this.isLikely) {
-      // A small batch cannot block for long, and a large step would be read twice.
-      if (bytes <= SMALL_BATCH_BYTES && !this.#isSampled()) return { index };
-      if (bytes - entries.bytesFrom(index + 1) > MAX_LOOKED_BYTES) return { index };
-      if (this.#findChanged(entries, from, index, SAMPLED_RECORDS).wanted === undefined) {
-        return { index };
-      }
-    }
-    let to = index;
     while (
       bytes > MAX_LOOKED_BYTES &&
       to > from &&
@@ -172,47 +191,57 @@ export class ColdReads {
     ) {
       to = Math.floor((from + to) / 2);
     }
-    const { wanted, firstCold, last } = this.#findChanged(entries, from, to, 1);
-    if (wanted === undefined) {
+    // Entries that wait can leave the page cache. The next change of a key reads its entry there.
+    if (from > this.#loadedIndex && (!entries.isInMemory(from) || this.delaysEntries)) {
+      const loaded = loader.loadSpans(entries.spansOf(from, to), { isUrgent: true });
+      if (loaded !== undefined) {
+        this.#loadedIndex = to;
+        return this.#waitAfter(from - 1, loaded, from - 1);
+      }
+    }
+    const cold = this.#findChanged(entries, from, to);
+    if (cold === undefined) {
       this.#readyIndex = to;
       return { index: to };
     }
-    this.#readyIndex = firstCold - 1;
-    const { clock, loader } = this.#components;
+    const spans = entries.spansOf(cold.first, cold.last);
+    const loaded = loader
+      .load(cold.wanted, { isUrgent: true })
+      .then(() => loader.loadSpans(spans, { isUrgent: true }));
+    return this.#waitAfter(cold.first - 1, loaded, cold.last);
+  }
+
+  /** The entries up to `index` are ready now, and those up to `last` when `loaded` has resolved. */
+  #waitAfter(index: number, loaded: Promise<void>, last: number): Readiness {
+    const { clock } = this.#components;
+    this.#readyIndex = index;
     this.#loadingSince = quickNow(clock);
-    this.#loading = loader.load(wanted, { isUrgent: true }).then(() => {
+    this.#loading = loaded.then(() => {
       const now = quickNow(clock);
       if (now - this.#loadingSince > SLOW_LOAD_MS) this.#delaysUntil = now + DELAYING_MS;
       this.#loading = undefined;
       this.#readyIndex = last;
     });
-    return { index: firstCold - 1, loaded: this.#loading };
+    return { index, loaded: this.#loading };
   }
 
-  #isSampled(): boolean {
-    const now = quickNow(this.#components.clock);
-    if (now - this.#lookedAt < LOOK_MS) return false;
-    this.#lookedAt = now;
-    return true;
-  }
-
-  /** Finds the cold records that the entries from `from` up to `last` replace. */
+  /** Finds the cold records that the entries from `first` to `last` replace, if there are any. */
   #findChanged(
     entries: LogEntries,
     from: number,
     to: number,
-    stride: number,
-  ): { wanted: Wanted | undefined; firstCold: number; last: number } {
+  ): { wanted: Wanted; first: number; last: number } | undefined {
     const lookup = this.#components.native?.lookup;
     let wanted: Map<Position, boolean> | undefined;
-    let [firstCold, last] = [0, to];
+    let firstCold = 0;
+    let last = to;
     entries.visit(from, to, (batch, first, final) => {
       if (first > last) return;
       const { bytes } = batch;
       const end = batch.offsetAt(final + 1);
       let record: RecordView | undefined;
       for (let at = batch.offsetAt(first); at < end; at = record.end) {
-        at = lookup?.findColdChange(bytes, at, end, stride) ?? at;
+        at = lookup?.findColdChange(bytes, at, end) ?? at;
         if (at === end) return;
         record ??= new RecordView(bytes);
         record.moveTo(at);
@@ -225,10 +254,10 @@ export class ColdReads {
         if (wanted.size >= MAX_CHANGED_RECORDS) last = record.index;
       }
     });
-    return { wanted, firstCold, last };
+    return wanted && { wanted, first: firstCold, last };
   }
 
-  #find(key: Uint8Array, isWhole: boolean, missing: Map<Position, boolean> | undefined): boolean {
+  #find(key: Uint8Array, isWhole: boolean, missing: Map<unknown, boolean> | undefined): boolean {
     const { index, loader, native } = this.#components;
     if (native?.lookup.isKeyCached(key, isWhole) === 1) return false;
     let isCold = false;
@@ -246,4 +275,4 @@ export class ColdReads {
   }
 }
 
-const NONE: Wanted = new Map();
+const NONE: Missing = new Map();

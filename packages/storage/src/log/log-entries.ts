@@ -6,6 +6,13 @@ import { LogReader } from './log-reader.js';
 import type { SegmentFiles } from './segment-files.js';
 import { TailCache, withoutWaste } from './tail-cache.js';
 
+/** A part of a segment. */
+export interface Span {
+  readonly segment: number;
+  readonly offset: number;
+  bytes: number;
+}
+
 /** The entries of a log: their positions and terms, and the newest entries in memory. */
 export class LogEntries {
   /** Positions of replaced entries. */
@@ -62,6 +69,26 @@ export class LogEntries {
   /** Returns the offset of the first record of the entry at `index` in its segment. */
   offsetAt(index: number): number {
     return this.#table.offsetAt(index);
+  }
+
+  /** Whether the entries from `index` on can be read without their files. */
+  isInMemory(index: number): boolean {
+    return index >= this.#cache.firstIndex;
+  }
+
+  /** Returns for each segment the part that holds entries from `from` to `to`. */
+  spansOf(from: number, to: number): Span[] {
+    this.#checkRange(from, to, this.firstIndex);
+    const table = this.#table;
+    const spans: Span[] = [];
+    for (let index = from; index <= to; index++) {
+      const segment = table.segmentAt(index);
+      const offset = table.offsetAt(index);
+      if (spans.at(-1)?.segment !== segment) spans.push({ segment, offset, bytes: 0 });
+      const span = spans.at(-1)!;
+      span.bytes = offset + table.bytesAt(index) - span.offset;
+    }
+    return spans;
   }
 
   /** Continues after the entry `index`. The entries up to there were restored from checkpoints. */

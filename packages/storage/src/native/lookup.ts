@@ -188,28 +188,27 @@ export interface Lookup extends PageListener {
    */
   stepRunMerge(memory: Uint8Array, most: number): number;
   /**
-   * Reads from an open file as far as the page cache has the data. Returns the number of bytes; 0
+   * Reads from an open file as far as the page cache has the data. Returns the number of bytes; -1
    * if the system does not support such reads.
    */
   readCached(descriptor: number, target: Uint8Array, position: number): number;
   /** From now on, the lookups of keys return `ASK` for a record that the page cache lacks. */
   checkPageCache(): void;
   /**
-   * Returns 1 if the page cache has the header and the key of a record, and with `isWhole` its
-   * value. Returns 0 if not, and `ASK` without a map.
+   * Returns 1 if the page cache has a part of a segment, 0 if not, and `ASK` without a map. `part`
+   * is 0 for the header and the key of a record, 1 for the whole record, or a length in bytes.
    */
-  isCached(slot: number, offset: number, isWhole: boolean): number;
-  /** Returns 1 if the same holds for all candidates of `key`, and 0 if not or without a map. */
+  isCached(slot: number, offset: number, part: number): number;
+  /** Returns 1 if it has all candidates of `key`, and 0 if not or without a map. */
   isKeyCached(key: Uint8Array, isWhole: boolean): number;
   /**
    * Returns `to` if the page cache has all that `applyRecords` reads for the records between `from`
    * and `to`. Otherwise returns the offset of the first record that TypeScript has to look at.
-   * It looks at one in `stride` records.
    */
-  findColdChange(bytes: Uint8Array, from: number, to: number, stride: number): number;
+  findColdChange(bytes: Uint8Array, from: number, to: number): number;
   /**
    * Loads mapped records into the page cache, in the thread pool. Each has four numbers: slot,
-   * offset, 1 if its value is needed, and the size of the aligned blocks that are read for it. The
+   * offset, `part` as for `isCached`, and the size of the aligned blocks that are read for it. The
    * first read of each takes `usualBytes`. A record that cannot be read is left out.
    */
   load(records: Uint32Array, usualBytes: number): Promise<void> | undefined;

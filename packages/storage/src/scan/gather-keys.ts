@@ -2,7 +2,7 @@ import { DONE, FOUND, KeyMerge } from '../key-files/key-merge.js';
 import { TypescriptSegmentKeys } from '../key-files/typescript-segment-keys.js';
 import { RecordView } from '../log/record.js';
 import { allocate } from '../shared/bytes.js';
-import type { VfsFile } from '../vfs/vfs.js';
+import { lacksBytes, type VfsFile } from '../vfs/vfs.js';
 import { type FoundStarts, findStarts, mostRecords, type RecordPiece } from './find-starts.js';
 import { type MemoryRun, RunBuilder } from './memory-run.js';
 import type { ScanTask, ScanWait } from './task.js';
@@ -59,7 +59,7 @@ export const typescriptGatherer: KeyGatherer = {
   },
   merge: mergeRuns,
   readCached(file, length, position) {
-    if (length > MAX_CACHED_BYTES) return undefined;
+    if (length > MAX_CACHED_BYTES || lacksBytes(file, position, length)) return undefined;
     const bytes = allocate(length);
     return file.readSync(bytes, position) === length ? bytes : undefined;
   },

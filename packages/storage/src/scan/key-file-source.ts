@@ -10,7 +10,7 @@ import type { VfsFile } from '../vfs/vfs.js';
 import type { BlockCache } from './block-cache.js';
 import { KeyExtent } from './key-extent.js';
 import type { KeySource, SealedSource } from './key-source.js';
-import { readFrom, type ScanTask } from './task.js';
+import type { ReadFrom, ScanTask } from './task.js';
 
 /** Largest number of blocks in one read. */
 const MAX_AHEAD = 16;
@@ -26,6 +26,7 @@ export interface KeyFileSourceComponents {
    * call.
    */
   readonly readCached: (file: VfsFile, length: number, position: number) => Uint8Array | undefined;
+  readonly readFrom: ReadFrom;
   /** Reads the keys of a segment from its records, because its key file is damaged. */
   readonly rebuild: (file: SealedFile, damage: Error) => ScanTask<KeySource>;
 }
@@ -132,7 +133,7 @@ export class KeyFileSource implements SealedSource {
 
   /** Reads the block `number` and some of the blocks up to `last`. */
   *#read(number: number, last: number): ScanTask<readonly KeyBlock[]> {
-    const { cache, keyFiles, readCached: readNow, slots } = this.#components;
+    const { cache, keyFiles, readCached: readNow, readFrom, slots } = this.#components;
     const { id, header } = this.file;
     const count = Math.min(Math.abs(last - number) + 1, MAX_AHEAD);
     const first = last < number ? number - count + 1 : number;

@@ -21,6 +21,7 @@ import type { StoredBytes } from '../shared/types.js';
 import type { Vfs } from '../vfs/vfs.js';
 import { clearedAt } from './cleared-parts.js';
 import { EmptySpans } from './empty-spans.js';
+import { fileReads } from './file-reads.js';
 import { typescriptGatherer } from './gather-keys.js';
 import { type FoundEntry, lookUp } from './key-source.js';
 import { nativeGatherer } from './native-gatherer.js';
@@ -125,6 +126,7 @@ export class OrderedReads implements IteratorHost {
       files,
       slots,
       gatherer,
+      readFrom: fileReads(components),
       dead: (file: number) => dead.of(file),
       pause: this.slices.pause,
       unpaused: { bytes: 0 },
@@ -139,10 +141,7 @@ export class OrderedReads implements IteratorHost {
         // A read in the thread pool would take longer than the rest of a short range.
         readCached: (file, length, position) => {
           if (native === undefined || file.descriptor === undefined) return undefined;
-          const bytes = gatherer.readCached(file, length, position);
-          // A synchronous read waits for the disk next.
-          if (bytes === undefined) components.cold.onWait?.();
-          return bytes;
+          return gatherer.readCached(file, length, position);
         },
       },
       options.directory,
@@ -348,6 +347,18 @@ export class OrderedReads implements IteratorHost {
     const isSequential = isNear(last) && isNear(this.#lastCold);
     this.#lastCold = last;
     return { runSync: () => cold.onWait?.(), run: () => loader.load(wanted, { isSequential }) };
+  }
+
+  expectKeys(range: Range): void {
+    this.#components.cold.expectKeys(async () => {
+      this.checkOpen();
+      const keys = this.#iterate(range, 'keys', {});
+      try {
+        while ((await keys.nextv(KEYS_AT_ONCE)).length > 0);
+      } finally {
+        await keys.close();
+      }
+    });
   }
 
   run<T>(task: ScanTask<T>): T | Promise<T> {

@@ -48,6 +48,7 @@ export class SealedSources {
       slots: unindexed.slots,
       cache: this.#cache,
       readCached,
+      readFrom: unindexed.readFrom,
       hasLiveRecords,
       rebuild: (file, damage) => this.#rebuild(file, damage),
     };

@@ -1,5 +1,6 @@
 import { DleError } from '@dle/common';
 import { PackedEntries } from '@dle/common/internal';
+import { NOT_IN_MEMORY } from '../keyspace/cold-reads.js';
 import { ownBytesOf } from '../shared/bytes.js';
 import type { BytesLike, StoredKey } from '../shared/types.js';
 import { partFrom } from './cleared-parts.js';
@@ -32,6 +33,8 @@ export interface IteratorHost extends GapHost {
   run<T>(work: ScanTask<T>): T | Promise<T>;
   /** Returns the wait for the records that have stopped `scan`. */
   loadFor(scan: Scan): ScanWait;
+  /** Notes that a synchronous read needs the keys of `range`, which are cold. */
+  expectKeys(range: Range): void;
   /** Counts an ordered read. Compaction merges files that are often read in order. */
   countRead(view: View): void;
   readonly isClosed: boolean;
@@ -139,7 +142,15 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
   nextvSync(count: number): T[] {
     this.#check();
     this.#refuseOverlap('nextvSync');
-    return runSync(this.#take(count));
+    try {
+      return runSync(this.#take(count));
+    } catch (thrown) {
+      if (thrown !== NOT_IN_MEMORY) throw thrown;
+      const { range } = this.#parts;
+      // The next attempt begins again, so a long read must get much further each time.
+      this.#host.expectKeys({ ...range, limit: Math.min(range.limit, 2 * this.#given + count) });
+      throw thrown;
+    }
   }
 
   /** Returns all remaining results and closes the iterator. */

@@ -60,22 +60,11 @@ async function finish<T>(work: ScanTask<T>, first: ScanWait): Promise<T> {
  * Reads from a file into `target` and returns the number of bytes. Calls `open` for each read,
  * because the store may close files to limit the number of open ones.
  */
-export function* readFrom(
+export type ReadFrom = (
   open: () => VfsFile,
   target: Uint8Array,
   position: number,
-): ScanTask<number> {
-  let count = 0;
-  yield {
-    runSync: () => {
-      count = open().readSync(target, position);
-    },
-    run: async () => {
-      count = await open().read(target, position);
-    },
-  };
-  return count;
-}
+) => ScanTask<number>;
 
 /** Highest number of tasks that wait at the same time. */
 const TOGETHER = 32;

@@ -7,7 +7,7 @@ import { allocate } from '../shared/bytes.js';
 import { corrupt } from '../shared/errors.js';
 import type { KeyGatherer } from './gather-keys.js';
 import type { MemoryRun } from './memory-run.js';
-import { readFrom, type ScanTask, type ScanWait } from './task.js';
+import type { ReadFrom, ScanTask, ScanWait } from './task.js';
 
 /** Number of runs that are merged if they are together about as large as the run before them. */
 const MERGED_RUNS = 8;
@@ -19,6 +19,7 @@ export interface UnindexedFileComponents {
   readonly files: SegmentFiles;
   readonly slots: SegmentSlots;
   readonly gatherer: KeyGatherer;
+  readonly readFrom: ReadFrom;
   /** Returns the positions of replaced entries in a segment. */
   readonly dead: (file: number) => readonly Extent[];
   /** Lets other work of the thread run. */
@@ -119,7 +120,7 @@ export class UnindexedFile {
 
   /** Reads the next piece. Does nothing if another task has read it in the meantime. */
   *#readOn({ end: prefixEnd, lastIndex }: FilePrefix): ScanTask<void> {
-    const { files, slots, gatherer, dead, pause, unpaused } = this.#components;
+    const { files, slots, gatherer, readFrom, dead, pause, unpaused } = this.#components;
     const { id } = this;
     const [offset, frameEnd] = [this.#offset, this.#frameEnd];
     const replaced = dead(id).find(({ to }) => to > offset);

@@ -127,6 +127,18 @@ export interface VfsFile {
   close(): Promise<void>;
 }
 
+/** `lacksBytes` asks for each part of this size. */
+const SECTOR_BYTES = 512;
+
+/** Whether `VfsFile.isCached` denies a part of the `length` bytes at `position`. */
+export function lacksBytes(file: VfsFile, position: number, length: number): boolean {
+  if (file.isCached === undefined) return false;
+  for (let at = position - (position % SECTOR_BYTES); at < position + length; at += SECTOR_BYTES) {
+    if (!file.isCached(at)) return true;
+  }
+  return false;
+}
+
 /** Opens a file for reading while `work` uses it. Rejects with `DLE_IO`, or as `work` does. */
 export async function withFile<T>(
   vfs: Vfs,

@@ -50,6 +50,12 @@ function segments(): string[] {
   return names.sort().map((name) => join(directory, name));
 }
 
+function dropCaches(): void {
+  for (const path of segments()) {
+    execFileSync('dd', [`if=${path}`, 'iflag=nocache', 'count=0', 'status=none']);
+  }
+}
+
 /** Returns how often this thread has waited for the disk in a memory map. */
 function majorFaults(): number {
   return Number(readFileSync('/proc/thread-self/stat', 'utf8').split(') ')[1]!.split(' ')[9]);
@@ -74,9 +80,7 @@ describe.runIf(canDrop).each([
     lookup = createIndex.mock.results.at(-1)!.value.lookup;
     store.apply(KEYS);
     await store.keys().all();
-    for (const path of segments()) {
-      execFileSync('dd', [`if=${path}`, 'iflag=nocache', 'count=0', 'status=none']);
-    }
+    dropCaches();
     waits = 0;
     store.cold.onWait = () => waits++;
   });
@@ -131,6 +135,20 @@ describe.runIf(canDrop).each([
     expect(ready.index).toBe(KEYS + warm.length);
     await ready.loaded;
     expect(changed.filter((n) => cold.isCold(keyOf(n), false))).toEqual([]);
+  });
+
+  it('loads entries that have left the memory before they are read or applied', async () => {
+    append(numbers.map((n) => [KEYS + n, valueFor(n)]));
+    await store.close();
+    store = await LogStore.open(directory, { ...OPTIONS, tailCacheBytes: 0 });
+    const { entries } = store.log;
+    dropCaches();
+    const loaded = store.cold.loadEntries(entries, KEYS + 200, KEYS + 300);
+    const ready = store.cold.readyUpTo(entries, KEYS, KEYS + 100);
+    expect([loaded !== undefined, ready.index]).toEqual([true, KEYS]);
+    await Promise.all([loaded, ready.loaded]);
+    expect(store.cold.loadEntries(entries, KEYS + 200, KEYS + 300)).toBeUndefined();
+    expect(store.cold.loadEntries(entries, KEYS + 1, KEYS + 100)).toBeUndefined();
   });
 
   it.each<[string, () => Promise<(Uint8Array | undefined)[]>]>([
