@@ -142,7 +142,8 @@ describe('cold key files', () => {
   });
 
   it('leave a thread of the pool to the flushes', async () => {
-    const { redis, disk, keyReads } = await start();
+    const { cluster, redis, disk, keyReads } = await start();
+    cluster.disks[0]!.vfs.dropCaches();
     keyReads.most = 0;
     expect(await redis.keys('key*')).toHaveLength(KEYS);
     expect([keyReads.most, disk.blocked]).toEqual([1, 0]);
