@@ -26,6 +26,8 @@ export interface Step {
   reports?: number | undefined;
   /** The port sets it to what a pop has reported for `REPORTS_EXPIRY`. */
   expiresAt?: Uint8Array | undefined;
+  /** The port numbers the pops of a connection, so that it can put them back in their order. */
+  popNumber?: number | undefined;
   /** Set for a step that puts back what a pop has taken. `RunOptions.late` treats it as a pop. */
   readonly isReturn?: boolean | undefined;
   /** The backend sets it to the milliseconds for which the step has run, without waiting. */
@@ -195,6 +197,8 @@ export interface Backend {
   readonly isStarting?: boolean;
   /** Notes a subscription (1) or its end (-1), for `Keyspace.publish`. */
   countSubscriber?(kind: TopicKind, name: string, by: number): void;
+  /** Whether a node has subscribers of both this channel and key-space events. Default: true. */
+  isHeardWithEvents?(channel: Uint8Array, isSharded: boolean): boolean;
   /** Resolves when later steps and messages count the subscriptions so far. Undefined if they do already. */
   whenCounted?(): Promise<void> | undefined;
   /** Returns the caller with this password. @throws DleError if there is none */

@@ -24,7 +24,6 @@ export { isNativeKey } from './native-keys.js';
 export { nodeInNumbers } from './port/node-numbers.js';
 export type { PeerRequestName } from './port/peer-request-words.js';
 export { SubscriberCounts } from './port/subscriber-counts.js';
-export { hasEvents } from './port/subscriptions.js';
 export { MAX_COMMAND_BYTES } from './protocol/command-limit.js';
 export { copyBytes } from './protocol/copy-bytes.js';
 export { failureOf, isPassing } from './protocol/errors.js';

@@ -84,6 +84,20 @@ export class SharedSubscribers {
     });
   }
 
+  /** Whether clients of this node have subscribed to key-space events. */
+  get hasOwnEvents(): boolean {
+    return this.#own.hasEvents;
+  }
+
+  /** See `Backend.isHeardWithEvents`. */
+  isHeardWithEvents(channel: Uint8Array, isSharded: boolean): boolean {
+    if (this.#own.hasEvents && this.#own.mayReach(channel, isSharded)) return true;
+    for (const { counts } of this.#others.values()) {
+      if (counts.hasEvents && counts.mayReach(channel, isSharded)) return true;
+    }
+    return false;
+  }
+
   /** Begins to tell the other members. To be called when one of them turns out to have a Redis port. */
   start(): void {
     if (this.#reviewed !== this.#components.consensus()) this.#reviewSoon();

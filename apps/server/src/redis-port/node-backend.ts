@@ -10,7 +10,6 @@ import type {
   Watch,
 } from '@dle/redis';
 import { errorReply } from '@dle/redis';
-import { hasEvents } from '@dle/redis/internal';
 import type { Access, Caller, ReadableState } from '../access/access.js';
 import type { Permissions } from '../access/permissions.js';
 import { killScripts } from '../api/busy-leader.js';
@@ -63,8 +62,6 @@ export class NodeBackend implements Backend {
   readonly #options: NodeBackendOptions;
   readonly #waitMs: number;
   readonly #runner: CommandRunner;
-  /** The number of subscriptions that can get key-space events. */
-  #eventTopics = 0;
   readonly #questions: PeerQuestions;
   /** The metrics go on counting after `resetStats`. */
   #rejectedBefore = 0;
@@ -160,7 +157,7 @@ export class NodeBackend implements Backend {
   }
 
   follow(changed: Parameters<typeof followKeys>[1]): Following {
-    return followKeys(this.#components, changed, () => this.catchUp());
+    return followKeys(this.#components, changed, () => this.#catchUp(this.#waitMs, true));
   }
 
   tokenOf(caller: object): string | undefined {
@@ -226,11 +223,14 @@ export class NodeBackend implements Backend {
   }
 
   countSubscriber(kind: TopicKind, name: string, by: number): void {
-    this.#components.commands.subscribers.change(kind, name, by);
-    if (!hasEvents(kind, Buffer.from(name, 'latin1'))) return;
-    this.#eventTopics += by;
-    if (this.#eventTopics > 0) this.#options.events.start();
+    const { subscribers } = this.#components.commands;
+    subscribers.change(kind, name, by);
+    if (subscribers.hasOwnEvents) this.#options.events.start();
     else this.#options.events.stop();
+  }
+
+  isHeardWithEvents(channel: Uint8Array, isSharded: boolean): boolean {
+    return this.#components.commands.subscribers.isHeardWithEvents(channel, isSharded);
   }
 
   whenCounted(): Promise<void> | undefined {
@@ -267,14 +267,15 @@ export class NodeBackend implements Backend {
     return this.#catchUp(this.#waitMs);
   }
 
-  #catchUp(waitMs: number): Promise<number> {
+  #catchUp(waitMs: number, byLease: boolean = false): Promise<number> {
     return this.#withLeader(async () => {
       const consensus = this.#components.consensus();
       if (consensus === undefined) {
         throw unavailable('the node is starting, and has not joined its cluster; try again');
       }
       const { raft } = consensus;
-      const index = await waitForReadIndex(raft, raft.isLeader ? 'linearizable' : 'follower');
+      const level = raft.isLeader ? 'linearizable' : 'follower';
+      const index = await waitForReadIndex(raft, byLease ? 'followerLease' : level);
       this.#caughtUpOn = consensus;
       return index;
     }, waitMs);

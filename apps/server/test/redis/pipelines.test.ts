@@ -34,12 +34,13 @@ async function stream(connection: RawConnection, commands: readonly string[], ga
 }
 
 /** Starts three nodes that are far from each other, and connects to node `id`. Node 1 leads. */
-async function startDistant(id: number) {
-  const started = await startRedisCluster(3);
+async function startDistant(id: number, adminToken?: string) {
+  const started = await startRedisCluster(3, { adminToken });
   world.network.holdRules.add((_packet, { host, remoteHost }) =>
     host <= 3 && remoteHost <= 3 ? ROUND_TRIP_MS / 2 : 0,
   );
-  return { ...started, connection: await RawConnection.open(id, 'SET session open') };
+  const greeting = adminToken === undefined ? [] : [`AUTH ${adminToken}`];
+  return { ...started, connection: await RawConnection.open(id, ...greeting, 'SET session open') };
 }
 
 describe.each([
@@ -175,6 +176,170 @@ describe.each([
     expect(await redis.lrange('l', 0, -1)).toEqual(['a', 'b', 'c', 'd']);
   });
 
+  it.each([0, 1])('and if their outcome is unknown, behind %d that has a reply', async (known) => {
+    const { cluster, connection, connect } = await startDistant(id);
+    await connection.send('RPUSH l a b c d e');
+    const lost = new DleError('DLE_OUTCOME_UNKNOWN', 'the answer is lost', { effect: 'unknown' });
+    let calls = 0;
+    const spy = interceptSteps((call, settle, run) => {
+      const isKnown = calls++ < known;
+      run(call, (error, result) => {
+        if (isKnown) return settle(error, result);
+        void world.sleep(30).then(() => cluster.partition(id));
+        void world.sleep(35).then(() => settle(lost));
+      });
+    });
+    const { replies } = await stream(connection, ['LPOP l', 'LPOP l 2', 'LPOP l']);
+    for (const reply of (await replies).slice(known)) expect(reply).toMatch(/DLE_OUTCOME_UNKNOWN/);
+    spy.mockRestore();
+    cluster.heal();
+    await world.sleep(5_000);
+    expect(await connect(3).lrange('l', 0, -1)).toEqual([...'abcde'].slice(known));
+  });
+
+  it.each([['PUBLISH c m'], ['MULTI', 'GET k', 'PUBLISH c m', 'EXEC']])(
+    'the events of later writes do not pass a message: %s',
+    async (...publishing) => {
+      const { connection } = await startDistant(id);
+      await connection.send('CONFIG SET notify-keyspace-events E$');
+      const listen = (at: number) =>
+        RawConnection.open(at, 'SUBSCRIBE c', 'SUBSCRIBE __keyevent@0__:set');
+      const subscribers = [await listen(1), await listen(3)];
+      await world.sleep(ROUND_TRIP_MS);
+      const commands = times(3, (at) => [`SET k ${at}`, ...publishing, `SET later${at} 1`]);
+      await pipeline(connection, commands);
+      await (await stream(connection, commands)).replies;
+      await world.sleep(500);
+      for (const { pushes } of subscribers) {
+        const placesOf = (start: string): number[] =>
+          pushes.flatMap(([, , text], at) => (`${text}`.startsWith(start) ? at : []));
+        const messages = placesOf('m');
+        const isBehind = placesOf('later').map((place, at) => place > messages[at]!);
+        expect(isBehind).toEqual(Array(6).fill(true));
+      }
+    },
+  );
+
+  it('writes do not wait for a message if no subscriber has events too', async () => {
+    const { connection } = await startDistant(id);
+    await connection.send('CONFIG SET notify-keyspace-events KEA');
+    await RawConnection.open(1, 'SUBSCRIBE c');
+    await RawConnection.open(3, 'PSUBSCRIBE __keyevent@0__:*');
+    const beganAt = world.now;
+    await pipeline(
+      connection,
+      times(20, (at) => [`SET k ${at}`, 'PUBLISH c m']),
+    );
+    expect(world.now - beganAt).toBeLessThan((nodes + 1.4) * ROUND_TRIP_MS);
+  });
+
+  it.each(['', 'OPTOUT', 'BCAST'])('a cache has many calls in flight: %s', async (mode) => {
+    await startDistant(id);
+    const cache = await RawConnection.open(id, 'HELLO 3', `CLIENT TRACKING ON ${mode}`.trim());
+    const waits: number[] = [];
+    for (const command of times(10, (at) => [`SET k ${at}`, 'GET k'])) {
+      const sentAt = world.now;
+      void cache.send(command).then(() => waits.push(world.now - sentAt));
+      await world.sleep(7);
+    }
+    await world.until('all replies', () => waits.length === 20);
+    // A follower then waits until it has applied the write.
+    expect(Math.max(...waits)).toBeLessThan((id === 1 ? 1.4 : 3.4) * ROUND_TRIP_MS);
+  });
+
+  it.each(['', 'NOLOOP', 'BCAST'])('and keeps no old value of one of them: %s', async (mode) => {
+    const { redis } = await startDistant(id);
+    await RawConnection.open(3, 'SUBSCRIBE c');
+    const cache = await RawConnection.open(id, 'HELLO 3', `CLIENT TRACKING ON ${mode}`.trim());
+    const cached = new Map<string, Value>();
+    cache.onPush = ([, named]) => {
+      for (const key of (named as string[] | null) ?? cached.keys()) cached.delete(key);
+    };
+    const keys = times(40, (at) => `k${at}`);
+    const replies: Promise<unknown>[] = [];
+    // Each key changes at another moment of its read, whose reply waits behind a message.
+    for (const [at, key] of keys.entries()) {
+      void world.sleep(3 * (at % 20)).then(() => redis.set(key, 'new'));
+      await world.sleep(15);
+      const read = at % 2 ? `GET ${key}` : `EVAL return(redis.call('GET',ARGV[1])) 0 ${key}`;
+      if (at % 5 === 0) replies.push(cache.send('INCR own'));
+      replies.push(cache.send(read, (value) => cached.set(key, value)));
+      if (at % 3 === 0) replies.push(cache.send('PUBLISH c m'));
+    }
+    await Promise.all(replies);
+    await world.sleep(500);
+    expect(cache.heard).toContain(mode === 'NOLOOP' ? 'new' : null);
+    expect([...cached].filter(([, value]) => value !== 'new')).toEqual([]);
+  });
+
+  describe('with roles', () => {
+    async function start() {
+      const adminToken = 'a-token-of-the-administrator-for-this-test';
+      const started = await startDistant(id, adminToken);
+      const admin = started.cluster.newClient({ token: adminToken });
+      onTestFinished(() => admin.close());
+      const setRole = (name: string) => admin.access.setRole(name, { read: [name], write: [name] });
+      const tokenOf = async (role: string) => {
+        await setRole(role);
+        return admin.access.createToken({ role });
+      };
+      return { ...started, admin, a: await tokenOf('a'), b: await tokenOf('b') };
+    }
+    const codesOf = (replies: readonly Value[]): Value[] =>
+      replies.map((reply) => /^-\w+/.exec(`${reply}`)?.[0] ?? reply);
+
+    it('each command has the rights of the last AUTH in front of it', async () => {
+      const { a, b } = await start();
+      const connection = await RawConnection.open(id, `AUTH ${a.token}`);
+      const tries = ['INCR a', 'INCR b', 'GET a', 'GET b', 'BLPOP secret 0'];
+      const commands = [...tries, `AUTH ${b.token}`, ...tries, 'RESET', 'GET a'];
+      const no = '-NOPERM';
+      const expected = (n: number) => [
+        ...[n, no, `${n}`, no, no, 'OK', no, n, no, `${n}`, no],
+        ...['RESET', '-NOAUTH'],
+      ];
+      expect(codesOf(await pipeline(connection, commands))).toEqual(expected(1));
+      await connection.send(`AUTH ${a.token}`);
+      expect(codesOf(await (await stream(connection, commands)).replies)).toEqual(expected(2));
+    });
+
+    it.each(['-NOPERM', '-NOAUTH'])('rights end in the middle of a pipeline: %s', async (code) => {
+      const { admin, a, connection: other } = await start();
+      const connection = await RawConnection.open(id, `AUTH ${a.token}`);
+      let endedAt = 0;
+      void world.sleep(100).then(async () => {
+        if (code === '-NOAUTH') await admin.access.revokeToken(a.id);
+        else await admin.access.setRole('a', { read: ['b'] });
+        endedAt = world.now;
+      });
+      const beganAt = world.now;
+      const commands = times(40, () => ['INCR a', 'GET a']);
+      const replies = codesOf(await (await stream(connection, commands, 5)).replies);
+      const end = replies.indexOf(code);
+      expect(end).toBeGreaterThan(10);
+      const granted = times(40, (at) => [at + 1, `${at + 1}`] as never).slice(0, end);
+      expect(replies.slice(0, end)).toEqual(granted);
+      // The leader refuses writes as soon as the change is in its log, and reads from its commit.
+      const mayBeGranted = (at: number): boolean => at % 2 === 1 && beganAt + 5 * at < endedAt;
+      const later = replies.filter((_, at) => at >= end && !mayBeGranted(at));
+      expect(new Set(later)).toEqual(new Set([code]));
+      expect(beganAt + 5 * (end - 1)).toBeLessThan(endedAt);
+      expect(await other.send('GET a')).toBe(`${Math.ceil(end / 2)}`);
+    });
+
+    it('a read sees a change of its role that is acknowledged', async () => {
+      const { admin, a } = await start();
+      const connection = await RawConnection.open(id, `AUTH ${a.token}`, 'SET a 1');
+      for (const [read, reply] of [
+        ['b', '-NOPERM'],
+        ['a', '1'],
+      ] as const) {
+        await admin.access.setRole('a', { read: [read] });
+        expect(codesOf([await connection.send('GET a')])).toEqual([reply]);
+      }
+    });
+  });
+
   it('a WAIT in a pipeline ends at its timeout if a node has just hung', async () => {
     const { connection, cluster } = await startDistant(id);
     cluster.partition(3);
@@ -230,26 +395,26 @@ describe('a waiter at the leader', () => {
 });
 
 describe('a client that closes its side during an election', () => {
-  async function sendAndEnd(afterMs: number) {
+  async function sendAndEnd(afterMs: number, how: 'end' | 'close' = 'end') {
     const { cluster, connect } = await startRedisCluster(3);
     const connection = await RawConnection.open(2, 'SET session open');
     cluster.killNode(1);
     await world.sleep(50);
     connection.pipeline(['RPUSH l a b', 'LPOP l', 'LLEN l']);
     await world.sleep(afterMs);
-    connection.end();
+    connection[how]();
     await world.until('the end', () => connection.isClosed);
     await cluster.leader();
+    await world.sleep(1_000);
     return { replies: connection.heard, list: await connect(2).lrange('l', 0, -1) };
   }
 
-  it('gets its replies if it does so at once, as nc does', async () => {
-    expect(await sendAndEnd(0)).toEqual({ replies: [2, 'a', 1], list: ['b'] });
+  it.each([0, 150, 400])('gets its replies if it does so after %d ms', async (ms) => {
+    expect(await sendAndEnd(ms)).toEqual({ replies: [2, 'a', 1], list: ['b'] });
   });
 
-  it('has given up if it has waited before, and its commands do not run', async () => {
-    const { replies, list } = await sendAndEnd(150);
-    expect([replies[0], list]).toEqual(['-LOADING the client has left', []]);
+  it('leaves no element behind if it has closed its whole socket', async () => {
+    expect(await sendAndEnd(150, 'close')).toEqual({ replies: [], list: ['a', 'b'] });
   });
 });
 

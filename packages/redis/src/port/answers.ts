@@ -15,9 +15,12 @@ export type PortWork<Result = Uint8Array> = Sliced<Result, Promise<void>>;
  */
 export class Message {
   readonly send: () => Promise<Uint8Array>;
+  /** Whether later writes wait for its reply, so that their key-space events cannot pass it. */
+  readonly holdsWrites: boolean;
 
-  constructor(send: () => Promise<Uint8Array>) {
+  constructor(send: () => Promise<Uint8Array>, holdsWrites: boolean = false) {
     this.send = send;
+    this.holdsWrites = holdsWrites;
   }
 }
 

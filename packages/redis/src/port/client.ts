@@ -29,13 +29,13 @@ import { Names } from './names.js';
 import type { Pause } from './pause.js';
 import { Outbox, publishAttached } from './publishing.js';
 import type { QueuedSubscriptions } from './queued-subscriptions.js';
-import type { Returns } from './returns.js';
+import type { FailedPops, Popper, Returns } from './returns.js';
 import type { ScanCursors } from './scan-cursors.js';
 import type { SlicedQueue } from './sliced-queue.js';
 import type { CallSource, SlowLog } from './slow-log.js';
 import type { Subscriber, Subscriptions } from './subscriptions.js';
 import type { CommandStats, Totals } from './totals.js';
-import type { Tracker } from './tracker.js';
+import type { Flight, Tracker } from './tracker.js';
 import type { TrackingTable } from './tracking-table.js';
 import type { TransactionQueue } from './transaction-queue.js';
 import type { Waiter, Waiters } from './waiters.js';
@@ -89,8 +89,6 @@ export interface Link {
   readonly isOpen: boolean;
   /** Whether the client has closed the connection, or its own side of it. */
   readonly isGone: boolean;
-  /** The same, unless it has closed only its side, and directly after its commands. */
-  readonly hasGivenUp: boolean;
   /** Whether the client has sent a command as a line of text. */
   readonly hasSentInline: boolean;
   /** Whether other commands are in front of the newest one, or have arrived behind it. */
@@ -99,6 +97,11 @@ export interface Link {
   beginWait(): void;
   /** Called whenever it goes on. The time before does not count in the metrics. */
   endWait(): void;
+  /**
+   * Resolves when the commands that are in flight now have their replies written, or wait for
+   * something else than the backend. Undefined if there are none.
+   */
+  whenAnswered(): Promise<void> | undefined;
   /** Closes the connection at once. */
   close(): void;
   /** Sends what the client has not asked for. */
@@ -120,6 +123,11 @@ export interface CallListener<Call> {
   ran?(call: Call, replies: readonly Uint8Array[], rest: ReplyRest | undefined): void;
   /** Called directly afterwards, whenever the messages of `count` more steps are in the outbox. */
   passed?(call: Call, count: number): void;
+  /**
+   * Takes what has to happen directly before the replies of `done` are written. Without this
+   * method, they must be the next replies of the connection.
+   */
+  beforeReplies?(call: Call, action: () => void): void;
   /** Called when the replies may be sent. With `rest`, the last one is only the beginning of one. */
   done(call: Call, replies: readonly Uint8Array[], rest?: ReplyRest): void;
 }
@@ -129,6 +137,7 @@ interface AnsweredCall<Call> {
   readonly steps: readonly Step[];
   readonly caller: Caller;
   readonly tracker: Tracker | undefined;
+  readonly flight: Flight | undefined;
   readonly listener: CallListener<Call>;
   readonly call: Call;
 }
@@ -139,7 +148,7 @@ export const NAMES_AT_ONCE = 256;
 export const DEFAULT_USER = 'default';
 
 /** What a port knows about the client of one connection. */
-export class PortClient implements Subscriber {
+export class PortClient implements Subscriber, Popper {
   protocol: Protocol = 2;
   name = '';
   /** The name that the client has given with its password. Only the password gives it rights. */
@@ -203,6 +212,7 @@ export class PortClient implements Subscriber {
   readonly push: (message: Uint8Array) => void;
   #watches: Watch[] = [];
   #outbox: Outbox | undefined;
+  #pops = 0;
 
   constructor(port: PortState, id: number, addresses: Addresses, link: Link) {
     this.port = port;
@@ -327,15 +337,21 @@ export class PortClient implements Subscriber {
   readonly giveBack = (
     steps: readonly Step[],
     caller: Caller,
-    outcome: Parameters<Returns['add']>[2],
-  ): Promise<void> =>
-    this.port.returns.add(steps, caller, outcome, (why) => {
-      const message = `it has not got the reply of a pop, whose elements could not be put back: ${why}`;
-      this.link.host.logClosed(this.addresses.remote, new DleError('DLE_CONNECTION_LOST', message));
-    });
+    outcome: FailedPops['outcome'],
+  ): Promise<void> => this.port.returns.add(this, { steps, caller, outcome });
+
+  whenAnswered(): Promise<void> | undefined {
+    return this.link.whenAnswered();
+  }
+
+  logLoss(why: string): void {
+    const message = `it has not got the reply of a pop, whose elements could not be put back: ${why}`;
+    this.link.host.logClosed(this.addresses.remote, new DleError('DLE_CONNECTION_LOST', message));
+  }
 
   readonly #isGone = (): boolean => this.link.isGone;
-  readonly #hasGivenUp = (): boolean => this.link.hasGivenUp;
+  /** A client that has closed only its side may still wait for its replies, as `nc` does. */
+  readonly #isLost = (): boolean => !this.link.isOpen;
 
   /** Runs steps, closes their watches, and calls `done` with the replies. Some may be left. */
   run(steps: readonly Step[], done: (replies: readonly Uint8Array[]) => void): void {
@@ -380,31 +396,33 @@ export class PortClient implements Subscriber {
     const { monitors, backend, pause } = this.port;
     // When the replies come, the steps have left the caches of the CPU.
     let isPlain = tracker === undefined;
-    let isGone = this.waiter === undefined ? this.#hasGivenUp : this.#isGone;
+    let isGone = this.waiter === undefined ? this.#isLost : this.#isGone;
     for (const step of steps) {
+      const pops = isPop(step);
+      if (pops) step.popNumber = ++this.#pops;
       // An older leader would not know the flags.
-      if (isPop(step) && backend.hasClock) step.reports = REPORTS_EXPIRY;
+      if (pops && backend.hasClock) step.reports = REPORTS_EXPIRY;
       else if (monitors.isOn && backend.hasClock && hasScript(step)) step.reports = REPORTS_CALLS;
       if (hasWatchOrFlush(step)) isPlain = false;
       if (step.mayBlock) isGone = this.#isGone;
     }
     const options = { protocol, caller: caller!, isGone, late: this.giveBack };
+    const flight = tracker?.begin(steps);
     const answered = (replies: readonly Uint8Array[], rest?: ReplyRest): void => {
       if (!isPlain || rest !== undefined || replies.some(hasMessages)) {
-        this.#finish({ steps, caller: caller!, tracker, listener, call }, replies, rest);
+        this.#finish({ steps, caller: caller!, tracker, flight, listener, call }, replies, rest);
         return;
       }
       listener.ran?.(call, replies, rest);
       listener.passed?.(call, replies.length);
       listener.done(call, replies);
     };
-    const queued = pause.run(tracker?.begin(steps) ?? steps, options, answered, after);
-    return tracker === undefined ? queued : undefined;
+    return pause.run(flight?.steps ?? steps, options, answered, after);
   }
 
   /** Ends a call with watches, flushes, messages, notes or slices. */
   #finish<Call>(
-    { steps, caller, tracker, listener, call }: AnsweredCall<Call>,
+    { steps, caller, tracker, flight, listener, call }: AnsweredCall<Call>,
     replies: readonly Uint8Array[],
     rest: ReplyRest | undefined,
   ): void {
@@ -423,8 +441,16 @@ export class PortClient implements Subscriber {
       else void this.#join(bare, rest).then((whole) => listener.done(call, whole));
     };
     const end = (bare: readonly Uint8Array[]): void => {
-      if (tracker === undefined) pass(bare);
-      else tracker.end(notes, () => pass(bare));
+      if (tracker === undefined) {
+        pass(bare);
+        return;
+      }
+      const land = (): void => tracker.land(flight!);
+      tracker.end(flight!, notes, () => {
+        if (bare.length === 0 || listener.beforeReplies === undefined) land();
+        else listener.beforeReplies(call, land);
+        pass(bare);
+      });
     };
     if (!replies.some(hasMessages)) {
       listener.passed?.(call, replies.length);

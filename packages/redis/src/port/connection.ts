@@ -63,8 +63,6 @@ const LINGER_MS = 1_000;
 const MAX_LINGER_MS = 5_000;
 /** A client that has closed its socket answers data with a reset within this time, in milliseconds. */
 const RESET_MS = 50;
-/** A client that ends its side within this time after its commands, as `nc` does, still waits. */
-const PROMPT_END_MS = 100;
 
 /** The commands of the port that send messages or count subscribers, and can be `PortWork`. */
 const PUBLISHING_WORK = /^(s?publish|pubsub|exec)/;
@@ -118,7 +116,6 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
   #hasUnsent = false;
   /** Whether the client has sent its last command. */
   #hasEnded = false;
-  #hasEndedLate = false;
   #isClosed = false;
   /** Set by `finish`. It is called when the commands that had begun are answered. */
   #finished: (() => void) | undefined;
@@ -157,8 +154,6 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
       this.#receive(chunk);
     });
     socket.on('end', () => {
-      const beganAt = this.#pipeline.beganAt ?? this.#workBeganAt;
-      this.#hasEndedLate = this.#isRunning() && host.now() - beganAt > PROMPT_END_MS;
       this.#hasEnded = true;
       this.client.waiter?.interrupt(EMPTY_BYTES);
       this.#advance();
@@ -197,10 +192,6 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
     return this.#hasEnded || this.#isClosed || !this.#socket.writable;
   }
 
-  get hasGivenUp(): boolean {
-    return this.#hasEndedLate || this.#isClosed || !this.#socket.writable;
-  }
-
   get buffers(): Buffers {
     return {
       receivedBytes: this.#parser.waitingBytes,
@@ -220,6 +211,10 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
   endWait(): void {
     this.#workBeganAt = this.host.now();
     this.#pipeline.restart(this.#workBeganAt);
+  }
+
+  whenAnswered(): Promise<void> | undefined {
+    return this.#pipeline.whenAnswered();
   }
 
   hasRoomFor(bytes: number): boolean {
@@ -430,7 +425,7 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
   /** Lets commands that can publish wait for the subscriptions that have arrived before them. */
   #waitForSubscriptions(): boolean {
     const { lastCommand, port } = this.client;
-    const { steps = [], hasMessages = false } = this.#pipeline.next ?? {};
+    const { steps = [], hasMessages = false } = this.#pipeline.unsent ?? {};
     const mayPublish =
       hasMessages ||
       (this.#work !== undefined && PUBLISHING_WORK.test(lastCommand)) ||
@@ -561,7 +556,7 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
     try {
       // Port commands that take long either have long words or give long replies.
       let checkAt = parser.position + BYTES_BETWEEN_CHECKS;
-      while (this.#work === undefined && burst.replies.length < thresholds.stepsAtOnce) {
+      while (this.#work === undefined && burst.isOpen) {
         const words = parser.next();
         if (words === undefined) this.#hasInput = false;
         if (words === undefined || words === UNFINISHED) return;

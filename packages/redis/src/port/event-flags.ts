@@ -59,3 +59,8 @@ export function mayCauseEvents(backend: Pick<Backend, 'eventFlags'>): boolean {
     throw thrown;
   }
 }
+
+/** Whether a subscriber could get the events of later writes before a message on this channel. */
+export function mayMeetEvents(backend: Backend, channel: Uint8Array, isSharded: boolean): boolean {
+  return (backend.isHeardWithEvents?.(channel, isSharded) ?? true) && mayCauseEvents(backend);
+}

@@ -1,4 +1,5 @@
 import { DleError } from '@dle/common';
+import { type Resolvers, withResolvers } from '@dle/common/internal';
 import type { QueuedCall, ReplyRest, Step } from '../backend.js';
 import { isPop } from '../commands/give-back.js';
 import { hasBlocked, isReadOnly } from '../commands/run-step.js';
@@ -36,6 +37,8 @@ export class Burst {
   /** The steps that have not run. */
   steps: Step[] = NONE;
   hasMessages = false;
+  /** Whether it ends with a message that has `Message.holdsWrites`. */
+  holdsWrites = false;
   /** Whether its messages may leave. */
   isStarted = false;
   /** So many of its commands have run, and so many have their replies written. */
@@ -52,10 +55,19 @@ export class Burst {
   isStuck = false;
   /** The rest of a reply, and the number of replies up to that one. */
   sliced: { readonly rest: ReplyRest; readonly end: number } | undefined;
+  /** See `CallListener.beforeReplies`. */
+  beforeReplies: (() => void) | undefined;
+  /** See `Pipeline.whenAnswered`. */
+  answered: Resolvers<void> | undefined;
 
   constructor(from: number, now: number) {
     this.from = from;
     this.beganAt = now;
+  }
+
+  /** Whether it takes another command. */
+  get isOpen(): boolean {
+    return this.replies.length < thresholds.stepsAtOnce && !this.holdsWrites;
   }
 
   add(answer: Uint8Array | Step | Message): void {
@@ -64,14 +76,18 @@ export class Burst {
     this.sources = pushed(this.sources, isReply ? undefined : answer);
     if (isReply) return;
     if (isStep(answer)) this.steps = pushed(this.steps, answer);
-    else this.hasMessages = true;
+    else {
+      this.hasMessages = true;
+      this.holdsWrites = answer.holdsWrites;
+    }
   }
 }
 
 /**
  * The commands of a connection, from the parser until their replies are written. A burst goes to
  * the backend while earlier ones are in flight, if the backend keeps their order. A message leaves
- * when the steps in front of it have run, and the steps behind it do not wait for it.
+ * when the steps in front of it have run, and the steps behind it do not wait for it. Only writes
+ * whose events a subscriber could get before the message do.
  *
  * If the backend leaves steps, or a blocking command finds nothing, the pipeline is **cut**: the
  * backend runs none of the later calls. They are sent again when all earlier replies are written.
@@ -90,6 +106,8 @@ export class Pipeline implements CallListener<Burst> {
   #lastCall: QueuedCall | undefined;
   /** The sum of `Burst.awaited`. */
   #awaited = 0;
+  /** The number of bursts with `holdsWrites`. */
+  #holders = 0;
   #isCut = false;
   /** How often it was cut since a call has run whole. Calls behind one that is cut are wasted. */
   #cuts = 0;
@@ -110,28 +128,29 @@ export class Pipeline implements CallListener<Burst> {
     return this.#bursts.length === 0 ? Number.POSITIVE_INFINITY : this.#bursts[0]!.from;
   }
 
-  /** When the oldest command was taken. */
-  get beganAt(): number | undefined {
-    return this.#bursts[0]?.beganAt;
-  }
-
   /** Whether calls or messages are in flight. */
   get isBusy(): boolean {
     return this.#calls + this.#awaited > 0;
   }
 
-  /** Whether a further burst could go to the backend at once. A tracker follows one call at a time. */
+  /** Whether a further burst could go to the backend at once. */
   get hasRoom(): boolean {
     const { length } = this.#bursts;
     if (length === 0) return true;
     if (length >= thresholds.burstsInFlight || this.#sent < length) return false;
-    return this.#client.tracker === undefined && this.#takesCall;
+    return this.#takesCall;
+  }
+
+  /** The oldest burst that has not gone to the backend. */
+  get unsent(): Burst | undefined {
+    return this.#bursts.at(this.#sent);
   }
 
   /** The burst that `start` would send. Undefined if there is none, or if it has to wait. */
   get next(): Burst | undefined {
-    const isDue = this.#sent < this.#bursts.length && this.#takesCall;
-    return isDue && !(this.isBusy && this.#client.tracker) ? this.#bursts[this.#sent] : undefined;
+    if (this.#sent >= this.#bursts.length || !this.#takesCall) return undefined;
+    const burst = this.#bursts[this.#sent]!;
+    return this.isBusy && this.#isHeld(burst) ? undefined : burst;
   }
 
   /** A blocking command that has found nothing, when it is the oldest command. See `unblock`. */
@@ -145,9 +164,25 @@ export class Pipeline implements CallListener<Burst> {
     return this.#lastCall !== undefined && this.#cuts < 2 && this.#client.passesCallsAtOnce;
   }
 
+  /** Whether the next burst has to wait for the replies of those that are in flight. */
+  #isHeld({ steps }: Burst): boolean {
+    if (this.#client.tracker?.mayOverlap(steps) === false) return true;
+    if (this.#holders === 0 || steps.every(isReadOnly)) return false;
+    return this.#bursts.findIndex(({ holdsWrites }) => holdsWrites) < this.#sent;
+  }
+
+  /** See `Link.whenAnswered`. */
+  whenAnswered(): Promise<void> | undefined {
+    if (!this.isBusy) return undefined;
+    const last = this.#bursts.at(-1)!;
+    last.answered ??= withResolvers();
+    return last.answered.promise;
+  }
+
   add(burst: Burst): void {
     this.#bursts.push(burst);
     this.bytes += burst.bytes;
+    if (burst.holdsWrites) this.#holders++;
   }
 
   /** Sends the messages of `next` that are due, and its steps. */
@@ -190,6 +225,10 @@ export class Pipeline implements CallListener<Burst> {
     if (passed > 0) this.#pass(passed);
   }
 
+  beforeReplies(burst: Burst, action: () => void): void {
+    burst.beforeReplies = action;
+  }
+
   done(burst: Burst, replies: readonly Uint8Array[], rest?: ReplyRest): void {
     let at = burst.firstRun;
     for (let next = 0, size = 0; next < burst.finalReplies; at++) {
@@ -229,7 +268,9 @@ export class Pipeline implements CallListener<Burst> {
     let taken: readonly Uint8Array[] = NONE;
     while (bursts.length > 0 && bursts[0]!.awaited === 0) {
       const burst = bursts[0]!;
-      const { replies, sliced, written } = burst;
+      const { replies, sliced, written, beforeReplies } = burst;
+      burst.beforeReplies = undefined;
+      beforeReplies?.();
       const end = sliced?.end ?? burst.passed;
       const part = end - written === replies.length ? replies : replies.slice(written, end);
       burst.written = end;
@@ -238,17 +279,21 @@ export class Pipeline implements CallListener<Burst> {
       if (sliced !== undefined) {
         burst.sliced = undefined;
         takeRest(sliced.rest);
+        this.#endWaits();
         return taken;
       }
       if (end < replies.length) break;
       bursts.shift();
+      burst.answered?.resolve();
       this.bytes -= burst.bytes;
+      if (burst.holdsWrites) this.#holders--;
       if (this.#sent > 0) this.#sent--;
     }
     if (this.#isCut && !this.isBusy && this.#blocked === undefined) {
       this.#isCut = false;
       this.#sent = 0;
     }
+    if (!this.isBusy) this.#endWaits();
     return taken;
   }
 
@@ -274,6 +319,7 @@ export class Pipeline implements CallListener<Burst> {
 
   /** Drops all commands. Nothing may be in flight. */
   close(): void {
+    this.#endWaits();
     for (const { steps, sliced } of this.#bursts.splice(0)) {
       for (const { watches } of steps) for (const watch of watches) watch.close();
       sliced?.rest.close();
@@ -281,6 +327,14 @@ export class Pipeline implements CallListener<Burst> {
     this.bytes = 0;
     this.#sent = 0;
     this.#blocked = undefined;
+  }
+
+  /** The commands that are left may wait for long: for their client, or for an element. */
+  #endWaits(): void {
+    for (const burst of this.#bursts) {
+      burst.answered?.resolve();
+      burst.answered = undefined;
+    }
   }
 
   /** Passes `count` steps that have run, and all messages and replies of the port up to the next step. */

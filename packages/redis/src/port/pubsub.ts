@@ -17,6 +17,7 @@ import {
 } from '../protocol/replies.js';
 import { type Answer, Message, type PortWork, waitFor } from './answers.js';
 import { NAMES_AT_ONCE, type PortClient } from './client.js';
+import { mayMeetEvents } from './event-flags.js';
 import { unpackTopics } from './packed-topics.js';
 import { bytesOf, numberIn, peerRequest } from './peer-request-words.js';
 import { askAll } from './peer-requests.js';
@@ -160,7 +161,9 @@ function publish(words: Command, client: PortClient, isSharded: boolean): Answer
   if (channel.length > MAX_BYTES.channels) return refuseLong('channels', [channel])!;
   const send = async (): Promise<Uint8Array> =>
     integerReply(await client.outbox.send([{ channel, message, isSharded }]));
-  if (client.subscriptionCount === 0) return new Message(send);
+  if (client.subscriptionCount === 0) {
+    return new Message(send, mayMeetEvents(client.port.backend, channel, isSharded));
+  }
   return () => {
     // A client gets its own message after the reply.
     client.link.holdMessages();

@@ -7,32 +7,61 @@ import { isError } from '../protocol/replies.js';
 
 /** The backoff after an attempt that the cluster could not serve, in milliseconds. */
 export const BACKOFF_MS = 250;
+/** A `WAIT` behind a pop can take forever. The pop waits at most so many milliseconds. */
+const MAX_ORDER_WAIT_MS = 30_000;
 
 type Replies = readonly Uint8Array[];
 
-/** Puts back the elements of pops whose replies reach no client. */
+/** Steps with pops whose replies reach no client. */
+export interface FailedPops {
+  readonly steps: readonly Step[];
+  readonly caller: Caller;
+  /** The replies of the first steps. Undefined if it stays unknown whether they have run. */
+  readonly outcome: Replies | Promise<Replies | undefined>;
+}
+
+/** The client whose pops have failed. */
+export interface Popper {
+  /** See `Link.whenAnswered`. */
+  whenAnswered(): Promise<void> | undefined;
+  logLoss(why: string): void;
+}
+
+interface Pop {
+  readonly step: Step;
+  readonly caller: Caller;
+  readonly reply: Uint8Array;
+}
+
+/**
+ * Puts back the elements of pops whose replies reach no client. The last pop of a client goes back
+ * first, so that a list has its order again. So a failed pop waits for the calls that were in
+ * flight behind it, which may fail as well.
+ */
 export class Returns {
   /** Set when the backend has stopped. */
   isClosed = false;
   readonly #backend: Backend;
   readonly #clock: Clock;
   readonly #pending = new Set<Promise<void>>();
+  /** The pops of each client that have not begun to go back. */
+  readonly #open = new Map<Popper, { readonly all: FailedPops[]; readonly done: Promise<void> }>();
 
   constructor(backend: Backend, clock: Clock) {
     this.#backend = backend;
     this.#clock = clock;
   }
 
-  /** `outcome`: the replies of the first steps. `lost` is called with the reason for a failure. */
-  add(
-    steps: readonly Step[],
-    caller: Caller,
-    outcome: Replies | Promise<Replies | undefined>,
-    lost: (why: string) => void,
-  ): Promise<void> {
-    const done = this.#giveBack(steps, caller, outcome, lost).finally(() =>
-      this.#pending.delete(done),
-    );
+  /** Resolves when the elements are back, or lost. */
+  add(client: Popper, pops: FailedPops): Promise<void> {
+    const open = this.#open.get(client);
+    if (open !== undefined) {
+      open.all.push(pops);
+      return open.done;
+    }
+    const all = [pops];
+    const done = this.#giveBackAll(client, all).finally(() => this.#pending.delete(done));
+    this.#open.set(client, { all, done });
     this.#pending.add(done);
     return done;
   }
@@ -41,27 +70,42 @@ export class Returns {
     while (this.#pending.size > 0) await Promise.all(this.#pending);
   }
 
-  async #giveBack(...[steps, caller, outcome, lost]: Parameters<Returns['add']>): Promise<void> {
-    const replies = await outcome;
-    if (replies === undefined) lost('no leader has told in time whether the pop has run');
-    // The last pop first, so that a list has its order again.
-    for (let at = (replies?.length ?? 0) - 1; at >= 0; at--) {
-      const { database } = steps[at]!;
-      const words = giveBackOf(steps[at]!, replies![at]!);
-      if (words === undefined) continue;
-      const step = {
-        commands: [words],
-        isTransaction: false,
-        watches: [],
-        database,
-        isReturn: true,
-      };
-      let reply = await this.#run(step, caller);
-      // The client's own caller comes first, because an older leader knows no other.
-      const { ownCaller } = this.#backend;
-      if (ownCaller !== undefined && isDenial(reply)) reply = await this.#run(step, ownCaller);
-      if (isError(reply)) lost(latin1(reply.subarray(1, -2)));
+  /** `all` can grow until the last outcome is known. */
+  async #giveBackAll(client: Popper, all: readonly FailedPops[]): Promise<void> {
+    await this.#whenAnswered(client);
+    const pops: Pop[] = [];
+    for (const { steps, caller, outcome } of all) {
+      const replies = await outcome;
+      if (replies === undefined)
+        client.logLoss('no leader has told in time whether the pop has run');
+      for (const [at, reply] of replies?.entries() ?? []) {
+        pops.push({ step: steps[at]!, caller, reply });
+      }
     }
+    this.#open.delete(client);
+    pops.sort((one, other) => (other.step.popNumber ?? 0) - (one.step.popNumber ?? 0));
+    for (const pop of pops) await this.#giveBack(client, pop);
+  }
+
+  #whenAnswered(client: Popper): Promise<void> | undefined {
+    const answered = client.whenAnswered();
+    if (answered === undefined) return undefined;
+    return new Promise((resolve) => {
+      const cancel = this.#clock.setTimer(resolve, MAX_ORDER_WAIT_MS);
+      void answered.then(cancel).then(resolve);
+    });
+  }
+
+  async #giveBack(client: Popper, { step: pop, caller, reply: taken }: Pop): Promise<void> {
+    const words = giveBackOf(pop, taken);
+    if (words === undefined) return;
+    const { database } = pop;
+    const step = { commands: [words], isTransaction: false, watches: [], database, isReturn: true };
+    let reply = await this.#run(step, caller);
+    // The client's own caller comes first, because an older leader knows no other.
+    const { ownCaller } = this.#backend;
+    if (ownCaller !== undefined && isDenial(reply)) reply = await this.#run(step, ownCaller);
+    if (isError(reply)) client.logLoss(latin1(reply.subarray(1, -2)));
   }
 
   async #run(step: Step, caller: Caller): Promise<Uint8Array> {

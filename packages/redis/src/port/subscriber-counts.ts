@@ -2,6 +2,7 @@ import { latin1 } from '@dle/common/internal';
 import type { Command, TopicKind } from '../backend.js';
 import { GlobMatch, matchesGlob, STEPS_PER_SLICE } from '../commands/glob.js';
 import { bytesOf, numberIn, numberWord } from './peer-request-words.js';
+import { hasEvents } from './subscriptions.js';
 
 /** A topic is the name of a channel or pattern behind this letter. */
 const LETTERS: Readonly<Record<TopicKind, string>> = {
@@ -17,6 +18,12 @@ export class SubscriberCounts {
   readonly #counts = new Map<string, number>();
   /** By topic. */
   readonly #patterns = new Map<string, Uint8Array>();
+  /** The topics that can get key-space events. */
+  readonly #ofEvents = new Set<string>();
+
+  get hasEvents(): boolean {
+    return this.#ofEvents.size > 0;
+  }
 
   get topics(): Iterable<string> {
     return this.#counts.keys();
@@ -78,9 +85,13 @@ export class SubscriberCounts {
     if (count <= 0) {
       this.#counts.delete(topic);
       this.#patterns.delete(topic);
+      this.#ofEvents.delete(topic);
       return;
     }
     this.#counts.set(topic, count);
-    if (topic[0] === LETTERS.patterns) this.#patterns.set(topic, bytesOf(topic.slice(1)));
+    if (topic[0] === LETTERS.shardChannels) return;
+    const [name, isPattern] = [bytesOf(topic.slice(1)), topic[0] === LETTERS.patterns];
+    if (isPattern) this.#patterns.set(topic, name);
+    if (hasEvents(isPattern ? 'patterns' : 'channels', name)) this.#ofEvents.add(topic);
   }
 }

@@ -38,11 +38,15 @@ interface CachingClient extends Subscriber {
   };
 }
 
-/** The steps of a client, from when they go to the backend until they have their replies. */
-interface Flight {
+/** The steps of a client, from when they go to the backend until their replies are written. */
+export interface Flight {
   readonly steps: readonly Step[];
-  /** The keys that they name in reads. */
-  readonly reads: readonly string[];
+  /** Whether no other call of the client may be in flight beside it. */
+  readonly isAlone: boolean;
+  /** The keys that they name in reads, and at their end also those that scripts have read. */
+  readonly reads: Set<string>;
+  /** Whether they have a script whose keys stay unknown, and may be cached: with `BCAST`. */
+  readonly readsAny: boolean;
   /** The invalidations, which must follow the replies. Undefined for all keys. */
   held: (readonly string[])[] | undefined;
   heldKeys: number;
@@ -71,7 +75,8 @@ export class Tracker implements Cache {
   #client: CachingClient | undefined;
   /** The same as `tracksReads`, for the earlier commands of a pipeline. */
   readonly #choices = new WeakMap<Step, boolean>();
-  #flight: Flight | undefined;
+  /** The oldest one first. */
+  readonly #flights: Flight[] = [];
   #unsentKeys = 0;
 
   constructor(client: CachingClient) {
@@ -94,42 +99,49 @@ export class Tracker implements Cache {
     if (transaction === undefined && !lastCommand.startsWith('client|')) this.isException = false;
   }
 
-  /** Tracks the keys before they are read, so that no change is missed. Returns the steps to run. */
-  begin(all: readonly Step[]): readonly Step[] {
+  /** Whether a call with these steps can begin while others are in flight. */
+  mayOverlap(steps: readonly Step[]): boolean {
+    return !this.#flights[0]?.isAlone && !this.#goesAlone(steps);
+  }
+
+  /** Only a write with an entry of its own can be told from those of other clients. */
+  #goesAlone(steps: readonly Step[]): boolean {
+    return this.noLoop && !steps.every(isReadOnly);
+  }
+
+  /** Tracks the keys before they are read, so that no change is missed. */
+  begin(all: readonly Step[]): Flight {
     const client = this.#client!;
-    // Only a write with an entry of its own can be told from those of other clients.
-    const steps = this.noLoop && !all.every(isReadOnly) ? all.slice(0, 1) : all;
-    const reads: string[] = [];
+    const isAlone = this.#goesAlone(all);
+    const steps = isAlone ? all.slice(0, 1) : all;
+    const reads = new Set<string>();
+    const isBroadcast = this.mode === 'bcast';
     let reports = false;
     for (const step of steps) {
       const isTracked = this.#choices.get(step) ?? this.tracksReads;
-      for (const words of isTracked ? step.commands : []) {
-        for (const key of keysReadBy(words)) if (client.mayRead(key)) reads.push(latin1(key));
+      for (const words of isTracked || isBroadcast ? step.commands : []) {
+        for (const key of keysReadBy(words)) if (client.mayRead(key)) reads.add(latin1(key));
       }
       if (!(isTracked && hasScript(step)) && (!this.noLoop || isReadOnly(step))) continue;
       step.reports = (step.reports ?? 0) | REPORTS_KEYS;
       reports = true;
     }
-    this.#flight = {
-      steps,
-      reads,
-      held: [],
-      heldKeys: 0,
-      changes: reports ? new Map() : undefined,
-    };
+    const changes = reports ? new Map<string, number>() : undefined;
+    const readsAny = isBroadcast && steps.some(hasScript);
+    const flight: Flight = { steps, isAlone, reads, readsAny, held: [], heldKeys: 0, changes };
+    this.#flights.push(flight);
     if (reports) client.port.tracking.witnesses.add(this.#witness);
     this.#track(reads);
-    return steps;
+    return flight;
   }
 
   /**
    * Calls `reply` when the steps can be answered. A client that has written must find its own cache
    * invalidated when it has the reply, also at a node that applies the write later.
    */
-  end(notes: readonly StepNote[], reply: () => void): void {
-    const flight = this.#flight!;
+  end(flight: Flight, notes: readonly StepNote[], reply: () => void): void {
     const finish = (): void => {
-      this.#finish(flight, notes);
+      this.#takeNotes(flight, notes);
       reply();
     };
     if (this.#client === undefined || flight.steps.every(isReadOnly)) finish();
@@ -139,32 +151,50 @@ export class Tracker implements Cache {
     }
   }
 
+  /** To be called after `end`, directly before the replies are written. The invalidations follow. */
+  land(flight: Flight): void {
+    const client = this.#client;
+    const flights = this.#flights;
+    flights.splice(flights.indexOf(flight), 1);
+    if (client === undefined) return;
+    if (flights.every(({ changes }) => changes === undefined)) {
+      client.port.tracking.witnesses.delete(this.#witness);
+    }
+    // A change just before a read has taken its key from the table. The client may keep the value.
+    if (flight.held?.length !== 0) this.#track(flight.reads);
+    client.link.holdMessages();
+    for (const keys of flight.held ?? [undefined]) this.#send(keys);
+  }
+
   invalidate(keys?: readonly string[], database?: number): void {
-    const flight = this.#flight;
     const client = this.#client;
     // The keys of that name in its own databases have not changed. A revoked token gets a flush.
     if (client?.mayRead(undefined, database) === false && client.mayRead()) {
-      if (this.mode !== 'bcast') this.#track(keys!);
+      this.#track(keys!);
       return;
     }
-    if (flight === undefined) this.#send(keys);
-    else if (keys === undefined || flight.heldKeys > thresholds.heldKeys) flight.held = undefined;
-    else {
-      flight.held?.push(keys);
-      flight.heldKeys += keys.length;
+    const flights = this.#flights;
+    if (flights.length === 0) this.#send(keys);
+    else hold(flights[0]!, keys);
+    // The reply of a later call may have an old value too, so the client hears of the key again.
+    for (let at = 1; at < flights.length; at++) {
+      const { reads, readsAny, changes } = flights[at]!;
+      if (reads.size === 0 && !readsAny && changes === undefined) continue;
+      const read = readsAny ? keys : keys?.filter((key) => reads.has(key));
+      if (read?.length !== 0) hold(flights[at]!, read);
     }
   }
 
   readonly #witness = (key: string): void => {
-    const changes = this.#flight!.changes!;
-    if (changes.size <= thresholds.heldKeys) changes.set(key, (changes.get(key) ?? 0) + 1);
+    for (const { changes } of this.#flights) {
+      if (changes === undefined || changes.size > thresholds.heldKeys) continue;
+      changes.set(key, (changes.get(key) ?? 0) + 1);
+    }
   };
 
-  #finish(flight: Flight, notes: readonly StepNote[]): void {
-    const client = this.#client;
-    if (client === undefined) return;
-    client.port.tracking.witnesses.delete(this.#witness);
-    const { changes, steps } = flight;
+  /** Tracks the keys that scripts have read. With `NOLOOP`, drops the own changes. */
+  #takeNotes(flight: Flight, notes: readonly StepNote[]): void {
+    const { changes, steps, reads } = flight;
     const isComplete = changes !== undefined && changes.size <= thresholds.heldKeys;
     const own = new Set<string>();
     for (const { kind, word, step } of notes) {
@@ -172,21 +202,19 @@ export class Tracker implements Cache {
       const key = latin1(word);
       // A second change is that of another client.
       if (kind === 'written' && this.noLoop && isComplete && changes.get(key) === 1) own.add(key);
-      if (kind === 'tooManyKeys' && isTracked) this.invalidate();
+      if (kind === 'tooManyKeys' && isTracked) hold(flight, undefined);
       if (kind !== 'read' || !isTracked) continue;
-      if (!isComplete || changes.has(key)) this.invalidate([key]);
+      if (!isComplete || changes.has(key)) hold(flight, [key]);
+      reads.add(key);
       this.#track([key]);
     }
-    // A change just before a read has taken its key from the table. The client may keep the value.
-    if (flight.held?.length !== 0) this.#track(flight.reads);
-    if (this.mode !== 'bcast') this.#track(flight.held?.flat().filter((key) => own.has(key)) ?? []);
-    this.#flight = undefined;
-    client.link.holdMessages();
-    if (flight.held === undefined) this.#send(undefined);
-    for (const keys of flight.held ?? []) this.#send(keys.filter((key) => !own.has(key)));
+    if (own.size === 0) return;
+    this.#track(flight.held?.flat().filter((key) => own.has(key)) ?? []);
+    flight.held = flight.held?.map((keys) => keys.filter((key) => !own.has(key)));
   }
 
-  #track(keys: readonly string[]): void {
+  #track(keys: Iterable<string>): void {
+    if (this.mode === 'bcast') return;
     for (const key of keys) this.#client?.port.tracking.addKey(key, this);
   }
 
@@ -221,6 +249,14 @@ export class Tracker implements Cache {
   #break(client: CachingClient): void {
     this.isBroken = true;
     if (client.protocol === 3) client.push(pushReply([BROKEN, integerReply(this.redirect)], 3));
+  }
+}
+
+function hold(flight: Flight, keys: readonly string[] | undefined): void {
+  if (keys === undefined || flight.heldKeys > thresholds.heldKeys) flight.held = undefined;
+  else {
+    flight.held?.push(keys);
+    flight.heldKeys += keys.length;
   }
 }
 

@@ -14,6 +14,7 @@ import { splitArray } from '../protocol/split-array.js';
 import { isWord } from '../protocol/words.js';
 import { type Answer, type PortWork, waitFor, workOf } from './answers.js';
 import type { PortClient } from './client.js';
+import { mayMeetEvents } from './event-flags.js';
 import { NAME_OVERHEAD } from './names.js';
 import { NOT_IN_TRANSACTION, type PortCommand, portCommand } from './port-command.js';
 import { withCursor, withPosition } from './scan-positions.js';
@@ -126,17 +127,20 @@ function execute(_words: Command, client: PortClient): Answer {
 /**
  * Makes messages a part of the step, so that the transaction can share a commit with the commands
  * around it. Long ones stay out of the log, unless they would then follow those of a later script.
+ * So do those that the events of later commands could pass.
  */
 function withMessagesInOrder(queued: readonly Queued[], { port }: PortClient): readonly Queued[] {
   const isMessage = ({ words, answer }: Queued): boolean =>
     answer !== undefined && PUBLISH_COMMANDS.some(({ name }) => isWord(words[0]!, name));
   const isScript = ({ words }: Queued): boolean => isWord(words[0]!.subarray(0, 4), 'eval');
-  const isLong = (one: Queued): boolean =>
-    isMessage(one) && one.words[1]!.length + one.words[2]!.length > MAX_LOGGED_MESSAGE_BYTES;
+  const staysOut = ({ words: [name, channel, message] }: Queued): boolean =>
+    channel!.length + message!.length > MAX_LOGGED_MESSAGE_BYTES ||
+    mayMeetEvents(port.backend, channel!, isWord(name!, 'spublish'));
   // A leader of 0.2.0 knows `PUBLISH` only in scripts.
   if (!queued.some(isMessage) || !port.backend.hasClock) return queued;
   const hasKeys = queued.some(({ answer }) => answer === undefined);
-  if (!queued.some(isScript) && (!hasKeys || queued.some(isLong))) return queued;
+  if (!queued.some(isScript) && (!hasKeys || queued.filter(isMessage).some(staysOut)))
+    return queued;
   return queued.map((one) => (isMessage(one) ? { ...one, answer: undefined } : one));
 }
 
