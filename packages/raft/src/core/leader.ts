@@ -194,7 +194,7 @@ export class Leader {
     const count = sizes.length;
     if (isGroup) {
       for (let index = firstIndex; index < log.lastIndex; index++) log.groups.continueAfter(index);
-      this.#state.writes.allowUntil(this.#state.now + groupMs(proposed));
+      this.#state.writes.allow(groupMs(proposed));
     }
     this.#state.emit({ type: 'appendProposed', write, firstIndex, count, term });
     this.#sendToAll();

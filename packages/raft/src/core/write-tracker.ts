@@ -14,7 +14,6 @@ interface EntryWrite {
 export class WriteTracker {
   #last = 0;
   #flushed = 0;
-  #allowedUntil = Number.NEGATIVE_INFINITY;
   #durableIndex: number;
   /** Unflushed writes of entries, in order. Their last indexes never fall. */
   #pending: EntryWrite[] = [];
@@ -33,23 +32,26 @@ export class WriteTracker {
   /** The time of the oldest unflushed write, or `Infinity` if there is none. */
   get pendingSince(): number {
     if (this.#flushed === this.#last) return Number.POSITIVE_INFINITY;
-    return Math.max(this.#times[0]!.at, this.#allowedUntil);
+    return this.#times[0]!.at;
   }
 
-  /** No write counts as pending before `time`, because a large one has to be flushed first. */
-  allowUntil(time: number): void {
-    this.#allowedUntil = time;
+  /** Gives the unflushed writes `ms` longer, because the last one is large and shares their flush. */
+  allow(ms: number): void {
+    this.#times = this.#times.map(({ write, at }) => ({ write, at: at + ms }));
   }
 
   /** Makes the unflushed writes `ms` younger: this node could not hear of their flush. */
   excuse(ms: number, now: number): void {
-    this.#times = this.#times.map(({ write, at }) => ({ write, at: Math.min(at + ms, now) }));
+    const excused = (at: number): number => Math.max(at, Math.min(at + ms, now));
+    this.#times = this.#times.map(({ write, at }) => ({ write, at: excused(at) }));
   }
 
   /** Returns the number of a new write that contains no entries. */
   add(now: number): number {
     const write = ++this.#last;
-    if (this.#times.at(-1)?.at !== now) this.#times.push({ write, at: now });
+    // A write behind a large one shares its later time.
+    const last = this.#times.at(-1);
+    if (last === undefined || last.at < now) this.#times.push({ write, at: now });
     return write;
   }
 
@@ -91,10 +93,7 @@ export class WriteTracker {
   /** Keeps the time of the oldest unflushed write and of later ones. */
   #dropFlushedTimes(): void {
     const oldest = this.#flushed + 1;
-    if (oldest > this.#last) {
-      this.#times = [];
-      this.#allowedUntil = Number.NEGATIVE_INFINITY;
-    }
+    if (oldest > this.#last) this.#times = [];
     while (this.#times.length > 1 && this.#times[1]!.write <= oldest) this.#times.shift();
   }
 

@@ -4,7 +4,7 @@ import type { TestNode } from './test-node.js';
 
 /**
  * Checks that a leader respects its limits for uncommitted entries and for unanswered requests. A
- * single entry may exceed a limit.
+ * single entry may exceed a limit, and an atomic group that for uncommitted entries.
  */
 export function checkBounds(
   node: TestNode,
@@ -25,7 +25,8 @@ function checkUncommitted(
   { maxUncommittedBytes }: Omit<CoreOptions, 'id'>,
 ): void {
   const { commit, lastIndex } = node.core;
-  const bytes = bytesBetween(node, commit + 1, lastIndex);
+  const isGroup = node.log.entries[firstIndex - 1]!.isContinued;
+  const bytes = bytesBetween(node, commit + 1, isGroup ? firstIndex - 1 : lastIndex);
   check(
     bytes <= maxUncommittedBytes || firstIndex <= commit + 1,
     `node ${node.id} has ${bytes} uncommitted bytes`,

@@ -23,6 +23,8 @@ const RARE_EVENTS = [
   'empty append sent after a heartbeat',
   'committed before own flush',
   'entries of an older term committed',
+  'unfinished group replaced',
+  'group committed',
   'proposal refused: notLeader',
   'proposal refused: transferring',
   'proposal refused: overloaded',
@@ -157,6 +159,7 @@ export class Coverage {
   #countCommit(node: TestNode, before: Before): void {
     const { durable, entries } = node.log;
     if (durable.entries.length < node.core.commit) this.#count('committed before own flush');
+    if (entries[before.commit]!.isContinued) this.#count('group committed');
     if (entries[before.commit]!.term < node.core.term)
       this.#count('entries of an older term committed');
   }
@@ -193,6 +196,9 @@ export class Coverage {
         break;
       case 'saveVote':
         if (before.lostData && !effect.lostData) this.#count('mark of lost data cleared');
+        break;
+      case 'appendNoop':
+        if (effect.replaces) this.#count('unfinished group replaced');
         break;
       case 'appendReceived':
         if (!effect.replaces) break;

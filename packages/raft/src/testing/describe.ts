@@ -78,7 +78,7 @@ export function describeEvent(event: Event): string {
     case 'message':
       return `receives ${describeMessage(event.message)}`;
     case 'propose':
-      return `proposes ${event.sizes.length}`;
+      return `proposes ${event.sizes.length}${event.isGroup ? ' as a group' : ''}`;
     case 'read':
       return `is asked for ${event.level === undefined ? '' : `${event.level} `}read ${event.id}`;
     case 'flushed':

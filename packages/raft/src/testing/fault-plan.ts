@@ -23,6 +23,8 @@ export interface FaultPlan {
   readonly slowDisk: NodeId;
   /** Probability that a flush hangs for up to three election timeouts. */
   readonly hangRate: number;
+  /** Whether some proposals are atomic groups of entries. */
+  readonly hasGroups: boolean;
   readonly msBetweenProposals: number;
   readonly msBetweenPurges: number;
   readonly msBetweenReads: number;
@@ -113,6 +115,7 @@ export function drawFaultPlan(dice: Dice): FaultPlan {
     maxFlushMs: dice.pick([0, 5, 20, Math.floor(electionTimeoutMs / 2)]),
     slowDisk: dice.pick([0, 0, 1, 2]),
     hangRate: dice.pick([0, 0, 0.01, 0.1]),
+    hasGroups: electionTimeoutMs % 4 === 0,
     msBetweenProposals: Math.ceil(electionTimeoutMs / dice.pick([0.2, 2, 5, 20])),
     msBetweenPurges: Math.ceil(electionTimeoutMs * dice.pick([0.2, 1, 5])),
     msBetweenReads: Math.ceil(electionTimeoutMs / dice.pick([2, 5, 20])),

@@ -154,7 +154,12 @@ export class Invariants {
       purgeableIndex <= node.applied,
       `node ${node.id} may purge entries that it has not applied`,
     );
-    const kept = node.log.entries.slice(purgeableIndex).reduce((sum, { bytes }) => sum + bytes, 0);
+    const { entries } = node.log;
+    check(!entries[purgeableIndex - 1]?.isContinued, `node ${node.id} may purge a part of a group`);
+    // A group stays as long as its last entry is needed.
+    let first = purgeableIndex;
+    while (entries[first]?.isContinued) first++;
+    const kept = entries.slice(first).reduce((sum, { bytes }) => sum + bytes, 0);
     const { logRetentionBytes, maxLogBytes } = this.#options;
     const most = node.leads ? maxLogBytes : logRetentionBytes;
     const isBounded = kept <= most || purgeableIndex === node.applied;
@@ -242,6 +247,7 @@ export class Invariants {
   #checkApplied(node: TestNode, index: number): void {
     const { entries, durable } = node.log;
     check(index <= node.core.commit, `node ${node.id} applies ${index} before it is committed`);
+    check(!entries[index - 1]?.isContinued, `node ${node.id} applies ${index}, within a group`);
     check(
       durable.entries[index - 1] === entries[index - 1] && durable.entries.length >= index,
       `node ${node.id} applies ${index} before its own flush`,

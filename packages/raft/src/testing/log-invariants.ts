@@ -12,6 +12,7 @@ import type { TestNode } from './test-node.js';
  * - State machine safety: all nodes commit the same entry at an index.
  * - Only a leader commits a new entry. The entry is of its own term, and a majority has it on disk
  *   from then on.
+ * - An atomic group is committed as a whole, and no entry of another term follows a part of it.
  */
 export class LogInvariants {
   readonly #nodes: readonly TestNode[];
@@ -55,7 +56,11 @@ export class LogInvariants {
     const first = this.#entries.get(key);
     if (first === undefined) this.#entries.set(key, entry);
     else check(first === entry, `node ${node.id} has a different entry ${key}`);
-    const before = node.log.entries[index - 2]?.term ?? 0;
+    const { term: before = 0, isContinued } = node.log.entries[index - 2] ?? {};
+    check(
+      !isContinued || before === term,
+      `on node ${node.id}, entry ${key} follows an unfinished group`,
+    );
     check(
       before === previousTerm,
       `on node ${node.id}, entry ${key} follows term ${before}; on another node, term ${previousTerm}`,
@@ -83,6 +88,7 @@ export class LogInvariants {
   commitAdvanced(node: TestNode, from: number, to: number, leader: NodeId | undefined): void {
     const { entries } = node.log;
     check(to <= entries.length, `node ${node.id} commits ${to}, which is not in its log`);
+    check(!entries[to - 1]?.isContinued, `node ${node.id} commits ${to}, within a group`);
     const isNew = to > this.#committed.length;
     for (let index = from + 1; index <= to; index++) {
       const entry = entries[index - 1]!;

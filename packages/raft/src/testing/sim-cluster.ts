@@ -185,12 +185,12 @@ export class SimCluster implements TestEnvironment {
     node.step({ type: 'transfer', now: this.#clock(node), target });
   }
 
-  propose(node: TestNode, count: number): void {
+  propose(node: TestNode, count: number, isGroup: boolean = false): void {
     const proposals = Array.from({ length: count }, () => ({
       value: `v${++this.#lastValue}`,
       bytes: this.#dice.between(1, 60),
     }));
-    node.propose(this.#clock(node), proposals);
+    node.propose(this.#clock(node), proposals, isGroup);
   }
 
   changeMembers(node: TestNode, change: MembershipChange): void {

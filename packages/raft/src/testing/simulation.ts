@@ -206,7 +206,13 @@ class Simulation {
   #propose(): void {
     if (this.#cluster.now < this.#faults.noProposalsUntil) return;
     const node = this.#picker.likelyLeader();
-    if (node !== undefined) this.#cluster.propose(node, this.#dice.between(1, 3));
+    if (node === undefined) return;
+    const isGroup = this.#plan.hasGroups && this.#dice.chance(0.5);
+    this.#cluster.propose(
+      node,
+      isGroup ? this.#dice.between(2, 6) : this.#dice.between(1, 3),
+      isGroup,
+    );
   }
 
   #purge(): void {

@@ -15,6 +15,8 @@ export interface TestEntry {
   readonly bytes: number;
   readonly value: string;
   readonly configuration?: Configuration;
+  /** Whether more entries of its atomic group follow. */
+  readonly isContinued?: boolean;
 }
 
 /** Returns the first entry of a cluster, which contains its configuration. */
@@ -30,6 +32,7 @@ export class TestBatch implements EntryBatch {
   readonly firstIndex: number;
   readonly count: number;
   readonly configurations: readonly IndexedConfiguration[];
+  readonly continued: readonly number[];
 
   /** @param entries at least one, with consecutive indexes. */
   constructor(entries: readonly TestEntry[]) {
@@ -37,6 +40,7 @@ export class TestBatch implements EntryBatch {
     this.firstIndex = entries[0]!.index;
     this.count = entries.length;
     this.configurations = configurationsOf(entries);
+    this.continued = entries.filter(({ isContinued }) => isContinued).map(({ index }) => index);
   }
 
   termAt(index: number): number {

@@ -31,7 +31,7 @@ export class TestNode {
   #core: RaftCore | undefined;
   #incarnation = 0;
   #applied = 0;
-  #proposing: readonly { value: string; bytes: number }[] = [];
+  #proposing: readonly Pick<TestEntry, 'value' | 'bytes' | 'isContinued'>[] = [];
 
   /** `world` is the deprecated name of `environment`. */
   constructor(
@@ -105,9 +105,16 @@ export class TestNode {
     this.log.install(entries);
   }
 
-  propose(now: number, proposals: readonly { value: string; bytes: number }[]): void {
-    this.#proposing = proposals;
-    this.step({ type: 'propose', now, sizes: proposals.map(({ bytes }) => bytes) });
+  /** `isGroup`: whether the entries must be committed together. */
+  propose(
+    now: number,
+    proposals: readonly { value: string; bytes: number }[],
+    isGroup: boolean = false,
+  ): void {
+    this.#proposing = proposals.map((proposal, at) =>
+      isGroup && at < proposals.length - 1 ? { ...proposal, isContinued: true } : proposal,
+    );
+    this.step({ type: 'propose', now, sizes: proposals.map(({ bytes }) => bytes), isGroup });
   }
 
   /** The disk reports that all writes up to `write` are flushed. */
@@ -176,8 +183,8 @@ export class TestNode {
   #proposedEntries(firstIndex: number, term: number): readonly TestEntry[] {
     const entries: TestEntry[] = [];
     let previousTerm = this.#termBefore(firstIndex);
-    for (const { value, bytes } of this.#proposing) {
-      entries.push({ index: firstIndex + entries.length, term, previousTerm, value, bytes });
+    for (const content of this.#proposing) {
+      entries.push({ index: firstIndex + entries.length, term, previousTerm, ...content });
       previousTerm = term;
     }
     return entries;
