@@ -13,6 +13,8 @@ export class CommandHistory {
   /** Each command at the position at which a copy has applied it first. */
   readonly items: string[] = [];
   restores = 0;
+  /** Number of snapshots that copies have begun. */
+  snapshots = 0;
   /** Number of calls that have ended without a result. */
   failures = 0;
   /** Commands that have certainly taken effect. */

@@ -36,6 +36,7 @@ class List implements StateMachine<string, number> {
   }
 
   async *snapshot({ resume, revision }: SnapshotContext): AsyncGenerator<string> {
+    this.#history.snapshots++;
     const isView = revision % 2 === 0;
     const items = isView ? [...this.items] : this.items;
     if (isView) resume();

@@ -15,6 +15,8 @@ import { drawThresholds, withThresholds } from '../thresholds.js';
 const HOSTS = [400, 401, 402];
 const OPERATOR_HOST = 509;
 const EVENTS_WITH_FAULTS = 20_000;
+/** A pause of this length outlasts the session of a copy. */
+const LONG_PAUSE_MS = 35_000;
 const LONGEST_MS = 240_000;
 
 /** Three copies, two of them on disk, under the faults that the seed chooses for the cluster. */
@@ -57,6 +59,7 @@ class ReplicateRun {
     operator.hold();
     const { length } = this.history.items;
     await this.#until('more commands', () => this.history.items.length > length + 10);
+    await this.#leaveCopyBehind();
     // A further copy comes late. Each one checks that its last sync has all commands so far.
     this.#processes.push(this.#process(HOSTS[0]!, undefined));
     for (const process of this.#processes) process.finish();
@@ -66,6 +69,19 @@ class ReplicateRun {
       if (wrong !== undefined) throw new Error(`a copy has ${wrong} at another position`);
     }
     this.history.audit();
+  }
+
+  /** Keeps a copy on disk down until snapshots have replaced commands that it lacks. */
+  async #leaveCopyBehind(): Promise<void> {
+    const at = HOSTS.length - 1;
+    this.#processes[at]!.kill();
+    // A killed copy may hold the lock for snapshots. The others need not work until it ends.
+    for (const { life } of this.#processes)
+      life.pausedUntil = this.#cluster.time.now + LONG_PAUSE_MS;
+    const { snapshots } = this.history;
+    // A snapshot deletes the commands of the one before, which may have begun before the kill.
+    await this.#until('snapshots', () => this.history.snapshots > snapshots + 3);
+    this.#start(at);
   }
 
   #process(host: number, disk: Disk | undefined): ReplicatingProcess {
@@ -89,7 +105,7 @@ class ReplicateRun {
         process.kill();
         this.#start(at);
       } else {
-        const ms = dice.chance(0.1) ? 35_000 : dice.between(1, cluster.timeouts(10));
+        const ms = dice.chance(0.1) ? LONG_PAUSE_MS : dice.between(1, cluster.timeouts(10));
         process.life.pausedUntil = Math.max(process.life.pausedUntil, time.now + ms);
       }
       this.#disturbLater();
