@@ -24,10 +24,16 @@ const LONG = `// @module${'-tag'} long\n`;
  * @param {'quick' | 'all'} tier
  * @param {Record<string, string>} tests the content of each test file, by name
  * @param {string[]} failedSteps
+ * @param {Record<string, string>} others further files, by path
  */
-async function run(tier, tests, failedSteps = []) {
+async function run(tier, tests, failedSteps = [], others = {}) {
   const files = Object.entries(tests).map(([name, code]) => [`a/${name}.test.mjs`, code]);
-  const root = makeFolder({ 'vitest.config.mjs': CONFIG, 'a/x': '', ...Object.fromEntries(files) });
+  const root = makeFolder({
+    'vitest.config.mjs': CONFIG,
+    'a/x': '',
+    ...Object.fromEntries(files),
+    ...others,
+  });
   symlinkSync(join(REPOSITORY, 'node_modules'), join(root, 'node_modules'));
   const code = `const { runTier } = await import('${RUN_TIER}');
     process.exitCode = await runTier(...${JSON.stringify([root, tier, failedSteps])});`;
@@ -94,6 +100,27 @@ test('each kind of failure is counted, and shown in full', async () => {
     expect(error).toContain(part);
   }
 });
+
+test.for(/** @type {const} */ (['quick', 'all']))(
+  'a promise without a quick test is a failure of the run "%s"',
+  async (tier) => {
+    const cite = (/** @type {string} */ file, /** @type {string} */ title) =>
+      `| It holds. | \`packages/${file}.test.ts\`: "${title}" |`;
+    const held = [cite('p', 'store > keeps'), cite('p', 'opens')];
+    const broken = [cite('p', 'slow'), cite('p', 'renamed'), cite('long', 'a'), '| It holds. | |'];
+    const { lines } = await run(tier, {}, [], {
+      'vitest.config.mjs': `export default { test: { globals: true, tags: [{ name: 'long' }] } };`,
+      'packages/p.test.ts': `
+        describe('a store', () => test('keeps its data', () => {}));
+        test.skip('opens (needs chromium)', () => {});
+        test('slow', { tags: 'long' }, () => {});`,
+      'packages/long.test.ts': `${LONG}test('a', () => {});`,
+      'docs/guarantees.md': ['| promise | test |', '| - | - |', ...held, ...broken, ''].join('\n'),
+    });
+    const failures = lines.filter((line) => line.startsWith('failed: '));
+    expect(failures.map((line) => line.slice(line.indexOf('|')))).toEqual(broken);
+  },
+);
 
 test('a worker that dies is a failure', { tags: 'long' }, async () => {
   const { lines, failed } = await run('all', {

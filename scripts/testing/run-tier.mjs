@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { createVitest } from 'vitest/node';
 import { PackageReporter } from './package-reporter.mjs';
+import { promisesWithoutQuickTest } from './promises.mjs';
 import { count } from './results.mjs';
 
 /** Vitest would import such a file only to skip its tests. */
@@ -50,6 +51,7 @@ async function runTests(root, tier) {
     const { testModules, unhandledErrors } = await vitest.runTestSpecifications(chosen, true);
     const { passed, failures, skipped, long } = count(testModules, root, isQuick);
     failures.push(...unhandledErrors.map((error) => `outside of a test: ${messageOf(error)}`));
+    failures.push(...promisesWithoutQuickTest(testModules, root));
     const notes = [...skipped].map(([reason, tests]) => `${tests} skipped: ${reason}`);
     if (isQuick) {
       const longFiles = new Set(files.map(({ moduleId }) => moduleId).filter(isLong)).size;

@@ -177,14 +177,3 @@ describe('the settings in commands.md', () => {
     expect(without(...namesIn(except))).toEqual(await optionsOf(createNode));
   });
 });
-
-it('each promise in guarantees.md names a test that exists', () => {
-  for (const [promise, test] of rowsOf('guarantees.md', 'promise')) {
-    const [, file = '', title = ''] = /^`(.+\.test\.ts)`: "(.+)"$/.exec(test!) ?? [];
-    expect(file, promise).not.toBe('');
-    const source = read(file.startsWith('packages/') ? file : `apps/server/test/${file}`);
-    const titles =
-      source.match(/^\s*(?:(?:it(?:\.each\(.*?\))?|\](?: as const)?\))\(\s*)['`].*/gm) ?? [];
-    expect(titles.join('\n'), file).toContain(title);
-  }
-});

@@ -1,5 +1,3 @@
-// @module-tag long
-
 /** The promises of docs/guarantees.md as a client sees them, each at its worst moment. */
 import type { Client } from '@dle/client';
 import { type Clock, type DleError, timeOfDay } from '@dle/common';

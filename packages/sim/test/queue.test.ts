@@ -1,5 +1,3 @@
-// @module-tag long
-
 import { rounds } from '@dle/common/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { runQueue } from '../src/workloads/queue-run.js';

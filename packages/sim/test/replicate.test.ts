@@ -1,5 +1,3 @@
-// @module-tag long
-
 import { rounds } from '@dle/common/testing';
 import { expect, it } from 'vitest';
 import { runReplicate } from '../src/workloads/replicate-run.js';

@@ -1,5 +1,3 @@
-// @module-tag long
-
 import type { Client } from '@dle/client';
 import { DleError, isDleError } from '@dle/common';
 import { Dice, rounds } from '@dle/common/testing';

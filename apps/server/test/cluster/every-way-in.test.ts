@@ -1,5 +1,3 @@
-// @module-tag long
-
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { request } from 'node:https';
 import { tmpdir } from 'node:os';

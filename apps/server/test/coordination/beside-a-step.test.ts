@@ -1,11 +1,11 @@
-// @module-tag long
-
 import type { Client } from '@dle/client';
 import { keepAliveRequest } from '@dle/protocol';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { startRedisCluster } from '../redis/redis-cluster.js';
 import { endpointOf, type VirtualCluster } from '../support/virtual-cluster.js';
+
+const LONG = { tags: 'long' };
 
 onVirtualTime();
 
@@ -72,7 +72,7 @@ describe.each(CLIENTS)('a client with %s', (_, size, ids) => {
     await expect(cluster.client.lock('lock', { timeoutMs: 0 })).rejects.toThrow();
   });
 
-  it('waits for a step of a minute if its timeout allows it', async () => {
+  it('waits for a step of a minute if its timeout allows it', LONG, async () => {
     const cluster = await start(size, { stepTimeoutMs: 60_000 });
     await using client = clientOf(cluster, ids);
     await client.put('old', 'value');
@@ -80,7 +80,7 @@ describe.each(CLIENTS)('a client with %s', (_, size, ids) => {
   });
 });
 
-it('a write waits for a follower that is busy', async () => {
+it('a write waits for a follower that is busy', LONG, async () => {
   const cluster = await start();
   // It never learns the address of the leader.
   await using client = clientOf(cluster, [2, 3]);
@@ -90,7 +90,7 @@ it('a write waits for a follower that is busy', async () => {
   await Promise.all([...over, client.put('key', 'value')]);
 });
 
-it('a client leaves a leader that freezes in a step', async () => {
+it('a client leaves a leader that freezes in a step', LONG, async () => {
   const cluster = await start();
   await using client = clientOf(cluster, [1, 2, 3]);
   const { lock } = await holdLock(client);
@@ -105,7 +105,7 @@ it('a client leaves a leader that freezes in a step', async () => {
   expect(lock.signal.aborted).toBe(false);
 });
 
-it('a client of 0.2.0 gets the status too late to give up on a busy leader', async () => {
+it('a client of 0.2.0 gets the status too late to give up on a busy leader', LONG, async () => {
   const cluster = await start();
   const rpc = await cluster.connect(2);
   const over = cluster.step(1, STEP_MS);
@@ -116,7 +116,7 @@ it('a client of 0.2.0 gets the status too late to give up on a busy leader', asy
   await over;
 });
 
-it('steady steps do not keep the lock of a dead client', async () => {
+it('steady steps do not keep the lock of a dead client', LONG, async () => {
   const cluster = await start();
   const process = world.process();
   await holdLock(clientOf(cluster, [1, 2, 3], process));
@@ -130,7 +130,7 @@ it('steady steps do not keep the lock of a dead client', async () => {
   expect(isTaken).toBe(true);
 });
 
-describe('the thread of a busy leader', () => {
+describe('the thread of a busy leader', LONG, () => {
   /** Returns a function that sends a keep-alive of a new session to node 2. */
   async function openSession(cluster: VirtualCluster) {
     const process = world.process();

@@ -1,5 +1,3 @@
-// @module-tag long
-
 /** Runs deploy/haproxy.cfg in front of three nodes, with a name server of the test. */
 import { spawn, spawnSync } from 'node:child_process';
 import { createSocket } from 'node:dgram';
@@ -44,6 +42,8 @@ async function startNameServer(): Promise<{ port: number; knows: boolean }> {
 const SLOW_DISK = `data:text/javascript,${encodeURIComponent(`
   import fs from 'node:fs';
   import { syncBuiltinESMExports } from 'node:module';
+
+const LONG = { tags: 'long' };
   const { fdatasync } = fs;
   let isSlow = false;
   process.once('SIGUSR2', () => (isSlow = true));
@@ -98,7 +98,7 @@ async function start(host: string, edit = (text: string): string => text) {
 }
 
 describe.skipIf(!hasHaproxy)('deploy/haproxy.cfg (needs haproxy)', { timeout: 120_000 }, () => {
-  it('serves names from /etc/hosts, also after all periods of DNS have ended', async () => {
+  it('serves names from /etc/hosts, also after all periods of DNS have ended', LONG, async () => {
     const { isServing, connectToAll } = await start('localhost', (text) =>
       text.replaceAll(/(hold \w+) \w+/g, '$1 100ms'),
     );
@@ -107,7 +107,7 @@ describe.skipIf(!hasHaproxy)('deploy/haproxy.cfg (needs haproxy)', { timeout: 12
     await connectToAll();
   });
 
-  it('finds nodes whose names come into DNS later, and keeps them if DNS fails', async () => {
+  it('finds nodes whose names come into DNS later, and keeps them if DNS fails', LONG, async () => {
     // The name server of the system is not asked.
     const { dns, isServing, connectToAll, log } = await start('node.test', (text) =>
       text.replaceAll('init-addr libc,none', 'init-addr none'),
@@ -151,7 +151,7 @@ describe.skipIf(!hasHaproxy)('deploy/haproxy.cfg (needs haproxy)', { timeout: 12
     }
   });
 
-  it('keeps the sessions while all nodes are silent', async () => {
+  it('keeps the sessions while all nodes are silent', LONG, async () => {
     const { cluster, connectToAll, isServing, log } = await start(HOST);
     await eventually('the proxy', isServing);
     await sleep(1_000);
@@ -161,7 +161,7 @@ describe.skipIf(!hasHaproxy)('deploy/haproxy.cfg (needs haproxy)', { timeout: 12
     expect(log()).not.toMatch(/node\d is DOWN/);
   });
 
-  it('sends the clients of a degraded node to the others', async () => {
+  it('sends the clients of a degraded node to the others', LONG, async () => {
     // A node is not degraded while the others are slow too, as on a disk that all tests share.
     vi.stubEnv('TMPDIR', '/dev/shm');
     onTestFinished(() => void vi.unstubAllEnvs());

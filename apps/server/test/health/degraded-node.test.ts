@@ -106,7 +106,7 @@ describe.each(HARMS)('a node with %s', (harm) => {
   it('does so as a follower, and as one of five', { tags: 'long' }, () => expectRecovery(5, 3));
 });
 
-it('equally slow nodes move nothing', { tags: 'long' }, async () => {
+it('equally slow nodes move nothing', async () => {
   const { cluster, harm } = await startHarmedCluster(3);
   startLoad(cluster, 2);
   const terms = termsOf(cluster);
@@ -176,7 +176,6 @@ it.each([
   { size: 5, harms: ['a slow disk', 'a slow disk', 'too little CPU', 'a slow network'] },
 ] as const)(
   'at most a minority of $size is degraded for over two seconds, if $harms begin at once',
-  { tags: 'long' },
   async ({ size, harms }) => {
     const { cluster, harm } = await startHarmedCluster(size);
     startLoad(cluster, size);
@@ -273,9 +272,7 @@ it('a transfer just after another one succeeds', async () => {
   }
 });
 
-it('steps around a fault that begins when that of another node ends', {
-  tags: 'long',
-}, async () => {
+it('steps around a fault that begins when that of another node ends', async () => {
   const { cluster, harm } = await startHarmedCluster(3);
   const load = startLoad(cluster, 3);
   await world.sleep(500);

@@ -28,7 +28,7 @@ function clientsOf(cluster: VirtualCluster): Client[] {
   return clients;
 }
 
-describe.each(['follower', 'stale'] as const)('reads of level %s', { tags: 'long' }, (level) => {
+describe.each(['follower', 'stale'] as const)('reads of level %s', (level) => {
   it.each(['a slow disk', 'a disk that hangs', 'a slow network', 'a partition'] as const)(
     'leave a node with %s',
     async (fault) => {

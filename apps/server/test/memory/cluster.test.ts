@@ -1,5 +1,3 @@
-// @module-tag long
-
 import { type Client, json } from '@dle/client';
 import { silentLogger } from '@dle/common';
 import { addressOf } from '@dle/virtual';
@@ -8,7 +6,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { FORGET_EVERY } from '../../src/state/key-counts.js';
 import { RawConnection, type Value } from '../redis/raw-connection.js';
 import { endpointOf, VirtualCluster } from '../support/virtual-cluster.js';
-import { growthOf, type Round } from './growth.js';
+import { growthOf, type Round, type Size } from './growth.js';
 
 onVirtualTime();
 
@@ -376,38 +374,48 @@ const IGNORED = [
 /** A node remembers 65,536 cursors. A round leaves two, and a copy of each. */
 const ALLOWED = { 'Positions.#cursors': 4 * 24, 'Positions.#positions': 4 * 64 };
 
-for (const [name, uses, atOnce] of GROUPS) {
-  it(`nothing grows with ${name}`, async () => {
-    const cluster = new VirtualCluster(3, { redisPort: REDIS_PORT, adminToken });
-    await Promise.all([1, 2, 3].map((id) => cluster.startNode(id, {}, { logger: silentLogger })));
-    const users = [1, 2].map((id) => new Users(cluster, id));
-    onTestFinished(async () => {
-      await Promise.all(users.map(({ client }) => client.close()));
-      await cluster.close();
-    });
-    await users[0]!.client.transferLeadership(1);
-    await cluster.converged();
-    const rounds: Round[] = [];
-    for (const begin of Object.values(uses)) {
-      const atEachNode = await Promise.all(users.map(begin));
-      rounds.push((n) => Promise.all(atEachNode.map((round) => round(n))));
-    }
-    const [{ client }, admin] = [users[0]!, await users[0]!.redis()];
-    const records: number[] = [];
-    const settle = async (): Promise<void> => {
-      // Scripts and the commands of a machine stay up to limits that have their own tests.
-      await admin.run('SCRIPT FLUSH');
-      // A node looks for empty queues after so many entries.
-      const length = uses === AT_THE_OWN_PORT ? FORGET_EVERY : 0;
-      await Promise.all(Array.from({ length }, () => client.put('key', '')));
-      await world.sleep(SETTLE_MS);
-      let { keys } = cluster.node(1).internals.consensus!.replica.store.stats();
-      for await (const _ of client.range({ prefix: 'machine/' }, { keysOnly: true })) keys--;
-      records.push(keys);
-    };
-    const measuring = { settle, ignored: IGNORED, allowed: ALLOWED, atOnce };
-    expect(await growthOf(rounds, measuring)).toEqual({});
-    // A session stores the last call in each slot that it has used.
-    expect(records.at(-1)! - records[0]!).toBeLessThan(50);
+async function expectNoGrowth(
+  uses: Record<string, Use>,
+  size: Size,
+  atOnce?: number,
+): Promise<void> {
+  const cluster = new VirtualCluster(3, { redisPort: REDIS_PORT, adminToken });
+  await Promise.all([1, 2, 3].map((id) => cluster.startNode(id, {}, { logger: silentLogger })));
+  const users = [1, 2].map((id) => new Users(cluster, id));
+  onTestFinished(async () => {
+    await Promise.all(users.map(({ client }) => client.close()));
+    await cluster.close();
   });
+  await users[0]!.client.transferLeadership(1);
+  await cluster.converged();
+  const rounds: Round[] = [];
+  for (const begin of Object.values(uses)) {
+    const atEachNode = await Promise.all(users.map(begin));
+    rounds.push((n) => Promise.all(atEachNode.map((round) => round(n))));
+  }
+  const [{ client }, admin] = [users[0]!, await users[0]!.redis()];
+  const records: number[] = [];
+  const settle = async (): Promise<void> => {
+    // Scripts and the commands of a machine stay up to limits that have their own tests.
+    await admin.run('SCRIPT FLUSH');
+    // A node looks for empty queues after so many entries.
+    const length = 'queues and workers' in uses ? FORGET_EVERY : 0;
+    await Promise.all(Array.from({ length }, () => client.put('key', '')));
+    await world.sleep(SETTLE_MS);
+    let { keys } = cluster.node(1).internals.consensus!.replica.store.stats();
+    for await (const _ of client.range({ prefix: 'machine/' }, { keysOnly: true })) keys--;
+    records.push(keys);
+  };
+  const measuring = { size, settle, ignored: IGNORED, allowed: ALLOWED, atOnce };
+  expect(await growthOf(rounds, measuring)).toEqual({});
+  // A session stores the last call in each slot that it has used.
+  expect(records.at(-1)! - records[0]!).toBeLessThan(50);
+}
+
+it('nothing grows with a few rounds of each use', { timeout: 300_000 }, () =>
+  expectNoGrowth(Object.assign({}, ...GROUPS.map(([, uses]) => uses)), 'small', 1),
+);
+
+for (const [name, uses, atOnce] of GROUPS) {
+  it(`nothing grows with ${name}`, { tags: 'long' }, () => expectNoGrowth(uses, 'full', atOnce));
 }

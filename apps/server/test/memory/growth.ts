@@ -1,10 +1,15 @@
 import { getHeapSnapshot } from 'node:v8';
 
-/** Less than an entry of a `Map` takes with its key. */
-const MAX_BYTES_PER_ROUND = 25;
-const WARM_UP = 100;
+/** How closely a test looks. The warm-up and the first window have so many rounds each. */
+const SIZES = {
+  /** Finds a connection, a timer or a request that stays. */
+  small: { rounds: 10, maxBytesPerRound: 400 },
+  /** Finds less than an entry of a `Map` takes with its key. */
+  full: { rounds: 100, maxBytesPerRound: 25 },
+} as const;
+export type Size = keyof typeof SIZES;
 /** Each window has as many rounds as all before it, so that a table that leaks has to double. */
-const WINDOWS = [100, 200, 400];
+const WINDOWS = [1, 2, 4];
 /** These classes do not say what keeps their content. */
 const CONTAINERS = new Set(['Object', 'Array', 'Map', 'Set', 'OrderedMap', 'Promise']);
 /** The size of their tables depends on when garbage is collected. Their values count at the keys. */
@@ -27,6 +32,7 @@ const STORE = [
 export type Round = (n: number) => Promise<unknown>;
 
 export interface Measuring {
+  readonly size: Size;
   /** Resolves when all that may outlast a round for a while has ended. */
   readonly settle: () => Promise<unknown>;
   /** A class does not count with all that it keeps. A field, such as `Log.#tail`, only itself. */
@@ -46,7 +52,7 @@ export interface Measuring {
  */
 export async function growthOf(
   uses: readonly Round[],
-  { settle, ignored = [], allowed = {}, atOnce = 10 }: Measuring,
+  { size, settle, ignored = [], allowed = {}, atOnce = 10 }: Measuring,
 ): Promise<Record<string, number>> {
   const uncounted = new Set([ENGINE, Snapshot.name, ...WEAK, ...STORE, ...ignored]);
   let done = 0;
@@ -63,13 +69,14 @@ export async function growthOf(
     await settle();
     return new Snapshot();
   };
-  let before = await snapshotAfter(WARM_UP);
+  const { rounds: first, maxBytesPerRound } = SIZES[size];
+  let before = await snapshotAfter(first);
   let leaks: Record<string, number> | undefined;
-  for (const rounds of WINDOWS) {
+  for (const rounds of WINDOWS.map((times) => times * first)) {
     const after = await snapshotAfter(rounds);
     const growing = [...after.growthSince(before, uncounted)]
       .map(([field, bytes]) => [field, Math.round(bytes / rounds)] as const)
-      .filter(([field, bytes]) => bytes > (allowed[field] ?? MAX_BYTES_PER_ROUND))
+      .filter(([field, bytes]) => bytes > Math.max(allowed[field] ?? 0, maxBytesPerRound))
       .filter(([field]) => leaks === undefined || field in leaks);
     leaks = Object.fromEntries(growing);
     if (growing.length === 0) break;

@@ -1,5 +1,3 @@
-// @module-tag long
-
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
@@ -8,11 +6,11 @@ import { join } from 'node:path';
 import { connect as connectTls } from 'node:tls';
 import { Client } from '@dle/client';
 import { silentLogger } from '@dle/common';
-import { expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { createNode } from '../../src/index.js';
 import { Certificates, freePorts } from '../../src/testing/index.js';
 import { eventually, PATIENCE_MS } from '../support/eventually.js';
-import { growthOf, type Round } from './growth.js';
+import { growthOf, type Round, type Size } from './growth.js';
 
 const adminToken = 'the-token-of-an-administrator';
 
@@ -87,12 +85,17 @@ async function usesOfNode(hasTls: boolean): Promise<Round[]> {
   return hasTls ? [breakOff, visit] : [breakOff, visit, useConsole];
 }
 
-it('nothing grows with real connections, TLS, wrong tokens, metrics and logins', async () => {
+async function expectNoGrowth(size: Size): Promise<void> {
   const uses = [...(await usesOfNode(false)), ...(await usesOfNode(true))];
   const openSockets = (): number =>
     process.getActiveResourcesInfo().filter((kind) => kind === 'TCPSocketWrap').length;
   // The console keeps a client of its own node.
   const settle = () => eventually('the end of the connections', () => openSockets() <= 2);
   // On a busy machine, calls are slow. The slow log keeps a fixed number of them.
-  expect(await growthOf(uses, { settle, ignored: ['SlowLog'], atOnce: 4 })).toEqual({});
+  expect(await growthOf(uses, { size, settle, ignored: ['SlowLog'], atOnce: 4 })).toEqual({});
+}
+
+describe('nothing grows with real connections, TLS, wrong tokens, metrics and logins', () => {
+  it('in a few rounds', { timeout: 300_000 }, () => expectNoGrowth('small'));
+  it('in many rounds', { tags: 'long' }, () => expectNoGrowth('full'));
 });

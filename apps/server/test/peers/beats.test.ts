@@ -1,5 +1,3 @@
-// @module-tag long
-
 import { DleError } from '@dle/common';
 import { hasScript } from '@dle/redis/internal';
 import { onVirtualTime, world } from '@dle/virtual/testing';
@@ -10,6 +8,8 @@ import { waitsOf } from '../../src/shared/waits.js';
 import { virtualBeatThread } from '../../src/testing/virtual-beat-thread.js';
 import { startRedisCluster } from '../redis/redis-cluster.js';
 import { VirtualCluster } from '../support/virtual-cluster.js';
+
+const LONG = { tags: 'long' };
 
 onVirtualTime();
 
@@ -63,7 +63,7 @@ describe('a long step', () => {
     expect(news()).toEqual([]);
   });
 
-  it('of a minute, and many in a row, close no connection between members', async () => {
+  it('of a minute, and many in a row, close no connection between members', LONG, async () => {
     const { cluster, connect, news } = await start(3, { stepTimeoutMs: 60_000 });
     const redis = connect(2);
     await redis.incr('n');
@@ -95,7 +95,7 @@ describe('a long step', () => {
     await world.until('the message', () => heard.length === 1);
   });
 
-  it('is known to a member that starts meanwhile', async () => {
+  it('is known to a member that starts meanwhile', LONG, async () => {
     const { cluster, connect } = await start();
     const { term } = cluster.node(1).status();
     cluster.killNode(3);
@@ -108,7 +108,7 @@ describe('a long step', () => {
     expect(cluster.node(3).status()).toMatchObject({ leader: 1, term });
   });
 
-  it('is known to a member that was added later', async () => {
+  it('is known to a member that was added later', LONG, async () => {
     const { cluster } = await start();
     const id = await cluster.startJoiningNode();
     await cluster.client.addMember(id, cluster.node(id).address);
@@ -152,7 +152,7 @@ describe('a leader in a step is replaced as fast as any other', () => {
     expect(await failoverMs(cluster)).toBeLessThan(FAILOVER_MS);
   });
 
-  it('if the step outlasts its limit', async () => {
+  it('if the step outlasts its limit', LONG, async () => {
     const { cluster } = await start();
     void cluster.step(1, 2 * maxBusyMs);
     const ms = await failoverMs(cluster);
@@ -160,7 +160,7 @@ describe('a leader in a step is replaced as fast as any other', () => {
     expect(ms).toBeLessThan(maxBusyMs + FAILOVER_MS);
   });
 
-  it('and the limit counts anew for each phase', async () => {
+  it('and the limit counts anew for each phase', LONG, async () => {
     const { cluster, news } = await start();
     const over = cluster.step(1, 3 * STEP_MS);
     for (let phase = 1; phase < 3; phase++) {

@@ -3,6 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { RawConnection, type Value } from './raw-connection.js';
 import { interceptSteps, startRedisCluster } from './redis-cluster.js';
 
+const LONG = { tags: 'long' };
+
 onVirtualTime();
 
 const PUBLISH = "return redis.call('publish', ARGV[1], 'hello')";
@@ -88,7 +90,7 @@ describe.each([
 describe.each([
   ['the leader', 1],
   ['a follower', 3],
-])('at %s, a subscription behind other commands', { tags: 'long' }, (_name, node) => {
+])('at %s, a subscription behind other commands', (_name, node) => {
   const MESSAGE = ['message', 'a', 'hello'];
   const MANY = Array.from({ length: 5_000 }, (_, at) => `c${at}`).join(' ');
 
@@ -121,7 +123,7 @@ describe.each([
       [[['EVAL', PUBLISH, '0', 'a']], 1],
       [['MULTI', 'PUBLISH a hello', 'EXEC'], [1]],
       [['PUBSUB NUMSUB a'], ['a', 1]],
-    ])('counts for %j', async (commands, count) => {
+    ])('counts for %j', LONG, async (commands, count) => {
       const { second } = await startWith('INCR n', 'INCR n', `SUBSCRIBE ${MANY} a`);
       expect((await Promise.all(commands.map((one) => second.send(one)))).at(-1)).toEqual(count);
     });

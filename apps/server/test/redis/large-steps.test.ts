@@ -1,11 +1,11 @@
-// @module-tag long
-
 import { toText } from '@dle/common';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import type { Redis } from 'ioredis';
 import { describe, expect, it } from 'vitest';
 import type { ClusterOptions, VirtualCluster } from '../support/virtual-cluster.js';
 import { interceptSteps, type RedisCluster, startRedisCluster } from './redis-cluster.js';
+
+const LONG = { tags: 'long' };
 
 onVirtualTime();
 
@@ -49,7 +49,7 @@ async function untilHalfSent(cluster: VirtualCluster): Promise<void> {
 }
 
 describe('a step in many pieces', () => {
-  it('appears at once at every node, and its keys keep their expiry', async () => {
+  it('appears at once at every node, and its keys keep their expiry', LONG, async () => {
     const { cluster, connect } = await startWithTinyPieces();
     const filled = fill(connect(2));
     const seen = new Set<number>();
@@ -80,22 +80,26 @@ describe('a step in many pieces', () => {
     expect([1, 2, 3].map((id) => keysAt(cluster, id))).toEqual([KEYS, KEYS, KEYS]);
   });
 
-  it('leaves nothing if its leader and its client are lost, also after a restart', async () => {
-    const { cluster, redis, connect } = await startWithTinyPieces();
-    await redis.set('session', 'open');
-    void fill(redis);
-    await untilHalfSent(cluster);
-    for (const id of [1, 2, 3]) cluster.killNode(id);
-    await Promise.all([2, 3].map((id) => cluster.startNode(id)));
-    await cluster.leader();
-    expect(await connect(2).incr('runs')).toBe(1);
-    await cluster.startNode(1);
-    await cluster.converged();
-    expect([1, 2, 3].map((id) => keysAt(cluster, id))).toEqual([0, 0, 0]);
-    expect(await connect(1).exists('list')).toBe(0);
-  });
+  it(
+    'leaves nothing if its leader and its client are lost, also after a restart',
+    LONG,
+    async () => {
+      const { cluster, redis, connect } = await startWithTinyPieces();
+      await redis.set('session', 'open');
+      void fill(redis);
+      await untilHalfSent(cluster);
+      for (const id of [1, 2, 3]) cluster.killNode(id);
+      await Promise.all([2, 3].map((id) => cluster.startNode(id)));
+      await cluster.leader();
+      expect(await connect(2).incr('runs')).toBe(1);
+      await cluster.startNode(1);
+      await cluster.converged();
+      expect([1, 2, 3].map((id) => keysAt(cluster, id))).toEqual([0, 0, 0]);
+      expect(await connect(1).exists('list')).toBe(0);
+    },
+  );
 
-  it('keeps its place among the writes of other clients', async () => {
+  it('keeps its place among the writes of other clients', LONG, async () => {
     const { cluster, connect } = await startWithTinyPieces();
     const filled = fill(connect(2));
     await untilHalfSent(cluster);
@@ -107,7 +111,7 @@ describe('a step in many pieces', () => {
     expect(await connect(3).ttl('key/1')).toBe(-1);
   });
 
-  it('is one event of a watch, whatever its size', async () => {
+  it('is one event of a watch, whatever its size', LONG, async () => {
     const { cluster, redis } = await startWithTinyPieces();
     const { revision: after } = await cluster.client.put('key/0', 'before');
     await fill(redis, KEYS, 20_000);
@@ -127,7 +131,7 @@ describe('a step in many pieces', () => {
     expect(later).toEqual(['after']);
   });
 
-  it('reports each key-space event once, by its name', async () => {
+  it('reports each key-space event once, by its name', LONG, async () => {
     const { redis, connect } = await startWithTinyPieces();
     await redis.config('SET', 'notify-keyspace-events', 'EA');
     const subscriber = connect(3);
@@ -144,7 +148,7 @@ describe('a step in many pieces', () => {
     ]);
   });
 
-  it('reaches a member that was away by a snapshot, whole', async () => {
+  it('reaches a member that was away by a snapshot, whole', LONG, async () => {
     const { cluster, redis } = await startWithTinyPieces({ logRetentionBytes: 8_192 });
     cluster.killNode(3);
     await world.sleep(30_000);
@@ -155,19 +159,23 @@ describe('a step in many pieces', () => {
     expect(keysAt(cluster, 3)).toBe(KEYS);
   });
 
-  it('is refused as a whole by a disk that is too small, which still takes small writes', async () => {
-    const { cluster, redis } = await startWithTinyPieces({ segmentSize: 64 * 1024 });
-    await redis.set('session', 'open');
-    for (const { vfs } of cluster.disks) vfs.capacityBytes = vfs.usedBytes + 1_000_000;
-    const { term } = cluster.node(1).status();
-    expect(await fill(redis, KEYS, 20_000)).toMatch(/^OOM/);
-    await world.sleep(10_000);
-    expect(await redis.incr('runs')).toBe(1);
-    expect(cluster.node(1).status()).toMatchObject({ role: 'leader', term });
-    expect(keysAt(cluster, 1)).toBe(0);
-  });
+  it(
+    'is refused as a whole by a disk that is too small, which still takes small writes',
+    LONG,
+    async () => {
+      const { cluster, redis } = await startWithTinyPieces({ segmentSize: 64 * 1024 });
+      await redis.set('session', 'open');
+      for (const { vfs } of cluster.disks) vfs.capacityBytes = vfs.usedBytes + 1_000_000;
+      const { term } = cluster.node(1).status();
+      expect(await fill(redis, KEYS, 20_000)).toMatch(/^OOM/);
+      await world.sleep(10_000);
+      expect(await redis.incr('runs')).toBe(1);
+      expect(cluster.node(1).status()).toMatchObject({ role: 'leader', term });
+      expect(keysAt(cluster, 1)).toBe(0);
+    },
+  );
 
-  it('is refused before its first byte if the followers have no room for it', async () => {
+  it('is refused before its first byte if the followers have no room for it', LONG, async () => {
     const { cluster, connect } = await startWithTinyPieces({ segmentSize: 64 * 1024 });
     const redis = connect(2);
     await redis.set('session', 'open');
@@ -180,7 +188,7 @@ describe('a step in many pieces', () => {
   });
 });
 
-describe.each([0, 5])('the limits of a step in database %i', (database) => {
+describe.each([0, 5])('the limits of a step in database %i', LONG, (database) => {
   const limits = { maxStepKeys: 40_000, maxStepBytes: 32 * 1024 * 1024 };
 
   it('let it change more than one entry holds, and are named beyond that', async () => {
@@ -203,7 +211,7 @@ describe.each([0, 5])('the limits of a step in database %i', (database) => {
   });
 });
 
-describe('a step on many keys', () => {
+describe('a step on many keys', LONG, () => {
   it('creates more collections than an entry has records, each with its own pages', async () => {
     const { redis } = await startRedisCluster(1);
     const text = 'string.rep(at, at % 65536 < 3 and 2000 or 1)';
@@ -268,7 +276,7 @@ describe('a step on many keys', () => {
   });
 });
 
-describe('a large reply or command', () => {
+describe('a large reply or command', LONG, () => {
   const value = 'v'.repeat(1_000_000);
   const values = Array.from({ length: 12 }, (_, at) => `${at}${value}`);
 
@@ -323,7 +331,7 @@ describe('a large reply or command', () => {
   });
 });
 
-describe('a large read', () => {
+describe('a large read', LONG, () => {
   const FIELDS = 8_000;
   const fillHash = (redis: Redis, letter: string): Promise<unknown> =>
     redis.eval(

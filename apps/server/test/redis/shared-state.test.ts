@@ -16,7 +16,7 @@ const microsecondsOf = (reply: unknown): number => {
   return seconds! * 1e6 + microseconds!;
 };
 
-it('TIME rises strictly at all nodes, also after a leader whose clock is ahead', LONG, async () => {
+it('TIME rises strictly at all nodes, also after a leader whose clock is ahead', async () => {
   const { cluster, connect } = await startRedisCluster(3, {}, (cluster, id) => {
     const own = (): Clock => cluster.processOf(id).components.clock;
     const clock: Clock = {

@@ -36,7 +36,7 @@ const EVENTS: readonly CrashEvent[] = [
   'repair with all lost keys reported',
 ];
 
-it('a crashed store keeps its promises with a few further seeds', async () => {
+it('a crashed store has all acknowledged writes and a prefix of the others (a few further seeds)', async () => {
   let runs = 0;
   await runSeeds(FIRST_SEED + SEEDS, 6, {}, () => void runs++);
   expect(runs).toBe(6);

@@ -1,5 +1,3 @@
-// @module-tag long
-
 import { describe, expect, it } from 'vitest';
 import type { LogStore } from '../../src/index.js';
 import { flipEverything, IS_THOROUGH, STRIDE } from '../support/flips.js';

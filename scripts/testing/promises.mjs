@@ -1,0 +1,30 @@
+/** Checks that the quick tests hold each promise of docs/guarantees.md. */
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+const TABLE = /^\| promise \| test \|\n.*\n((?:\|.*\n)+)/gm;
+const CITATION = /\| `(.+\.test\.ts)`: "(.+)" \|$/;
+
+/**
+ * Returns a failure for each promise that cites no test without the tag `long`.
+ * @param {readonly import('vitest/node').TestModule[]} modules the files of a run
+ * @param {string} root
+ */
+export function promisesWithoutQuickTest(modules, root) {
+  const page = join(root, 'docs/guarantees.md');
+  const tables = existsSync(page) ? [...readFileSync(page, 'utf8').matchAll(TABLE)] : [];
+  /** @param {string} row */
+  const isHeld = (row) => {
+    const [, file, title] = CITATION.exec(row) ?? [];
+    if (file === undefined || title === undefined) return false;
+    const path = join(root, file.startsWith('packages/') ? '' : 'apps/server/test', file);
+    return modules
+      .filter(({ moduleId }) => join(moduleId) === path)
+      .flatMap((module) => [...module.children.allTests()])
+      .some(({ fullName, tags }) => fullName.includes(title) && !tags.includes('long'));
+  };
+  return tables
+    .flatMap(([, rows = '']) => rows.trimEnd().split('\n'))
+    .filter((row) => !isHeld(row))
+    .map((row) => `no quick test holds this promise of docs/guarantees.md: ${row}`);
+}
