@@ -1,10 +1,11 @@
-// @module-tag long
 import type { Client } from '@dle/client';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import type { Redis } from 'ioredis';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { VirtualCluster } from '../support/virtual-cluster.js';
 import { interceptSteps, startRedisCluster } from './redis-cluster.js';
+
+const LONG = { tags: 'long' };
 
 onVirtualTime();
 
@@ -82,7 +83,7 @@ describe('a pop that has run and failed goes back, and its key keeps the expiry'
     ['its token is revoked', (admin: Client, id: string) => admin.access.revokeToken(id)],
     ['its role may only read', (admin: Client) => admin.access.setRole('worker', { read: [''] })],
     ['its role has other keys', (admin: Client) => admin.access.setRole('worker', { read: ['x'] })],
-  ])('if %s meanwhile', (_, withdraw) => {
+  ])('if %s meanwhile', LONG, (_, withdraw) => {
     async function start() {
       const adminToken = 'a-token-of-the-administrator-for-this-test';
       const started = await startRedisCluster(3, { adminToken });
@@ -168,7 +169,7 @@ describe('a pop that has run and failed goes back, and its key keeps the expiry'
   it.each([
     ['many members', 2_501, 8],
     ['a reply that is too large for a slot', 3, 3_500_000],
-  ])('with %s', async (_, count, bytes) => {
+  ])('with %s', LONG, async (_, count, bytes) => {
     const { cluster, connect, redis } = await startRedisCluster(3);
     const worker = connect(2);
     await worker.incr('session');

@@ -1,4 +1,3 @@
-// @module-tag long
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { describe, expect, it } from 'vitest';
 import {
@@ -12,6 +11,8 @@ import {
   startColdCluster,
   VALUE,
 } from './cold-cluster.js';
+
+const LONG = { tags: 'long' };
 
 onVirtualTime();
 
@@ -115,7 +116,7 @@ describe.each([
   });
 });
 
-it('a large read in slices waits for the pages of its next slices', async () => {
+it('a large read in slices waits for the pages of its next slices', LONG, async () => {
   const { redis, disk, cool, beside } = await startColdCluster();
   const members = numbers(12_000).map((at) => `${at}`.padEnd(100));
   await redis.rpush('long', ...members);
@@ -183,7 +184,7 @@ it('a follower that applies writes to cold keys lets the leader answer its reads
   expect(disk.blocked).toBe(0);
 });
 
-it('cold keys expire, and their pages are freed, while the node serves others', async () => {
+it('cold keys expire, and their pages are freed, while the node serves others', LONG, async () => {
   const { cluster, redis, disk, cool, beside } = await startColdCluster();
   await fill(redis);
   for (const key of [...KEY_NAMES, 'hash', 'list']) await redis.pexpire(key, 10_000);
@@ -209,7 +210,7 @@ it('calls end at a disk that reads nothing', async () => {
   expect([ms < 20_000, warmMs < READ_MS / 2]).toEqual([true, true]);
 });
 
-it('a step whose records do not stay in memory ends, as a long step', async () => {
+it('a step whose records do not stay in memory ends, as a long step', LONG, async () => {
   const { cluster, redis, disk, cool } = await startColdCluster();
   await fill(redis);
   await cool(redis);
