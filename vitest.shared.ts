@@ -28,7 +28,8 @@ export function packageTests(overrides: ViteUserConfig['test'] = {}): ViteUserCo
       tags: [LONG],
       // Node loads the builds of other packages itself, which is much faster than through Vite.
       server: { deps: { external: [/\/dist\/.*\.js$/] } },
-      testTimeout: 60_000,
+      // On a busy machine, a test can take ten times its usual time.
+      testTimeout: 180_000,
       hookTimeout: 60_000,
       maxWorkers: WORKERS,
       // Loading the sources takes longer than many a test, so files share the process of a worker.

@@ -1,8 +1,12 @@
 export * from './backend.js';
 export { Collection, type CollectionType, type HeadSummary } from './collections/collection.js';
 export type { CollectionHost } from './collections/pages.js';
-export { isReadOnly, runStep } from './commands/run-step.js';
-export type * from './keyspace.js';
+export { isReadOnly } from './commands/run-step.js';
+export type { CollectionStore, StoredString, StringStore } from './keyspace.js';
+export {
+  type MinimalKeyspace as Keyspace,
+  runStepWithDefaults as runStep,
+} from './minimal-keyspace.js';
 export type {
   CommandKind,
   ConnectionMemory,

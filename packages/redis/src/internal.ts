@@ -18,8 +18,10 @@ export {
   isUnbounded,
   KEY_COMMANDS,
   keysToRead,
+  runStep,
   visitKeys,
 } from './commands/run-step.js';
+export type { Keyspace } from './keyspace.js';
 export { isNativeKey } from './native-keys.js';
 export { nodeInNumbers } from './port/node-numbers.js';
 export type { PeerRequestName } from './port/peer-request-words.js';

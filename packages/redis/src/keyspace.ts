@@ -41,18 +41,18 @@ export interface CollectionStore {
  * The keys as the commands of one step see and change them. Changes are visible at once to later
  * commands of the step. An expired key is absent.
  *
- * A method that throws a DleError ends the step: none of its changes may take effect. Commands that
- * need a missing optional member are refused.
+ * A method that throws a DleError ends the step: none of its changes may take effect.
+ * Users of this package implement `MinimalKeyspace`, and `withDefaults` adds the other members.
  */
 export interface Keyspace {
   /** Unix time in milliseconds. It stands still during a step. */
   readonly now: number;
-  /** Returns Unix time in microseconds: a later one with each call. Default: `now`. */
-  microseconds?(): number;
+  /** Returns Unix time in microseconds: a later one with each call. */
+  microseconds(): number;
   /** Set for each command: whether its calls of `get` are hits and misses in `INFO`. */
-  countsLookups?: boolean;
+  countsLookups: boolean;
   /** Set when a command that can write has run, with or without effect. A script is not one. */
-  hasRunWrite?: boolean;
+  hasRunWrite: boolean;
   /** The value is valid during the step. */
   get(key: Uint8Array): StoredString | undefined;
   /**
@@ -69,8 +69,8 @@ export interface Keyspace {
    * exists, and those after it.
    */
   keysFrom(prefix: Uint8Array, from: Uint8Array, limit: number): readonly Uint8Array[];
-  /** If a keyspace has this method, `keysFrom` may return keys for which it is false. */
-  exists?(listed: Uint8Array): boolean;
+  /** `keysFrom` may return keys for which this is false. */
+  exists(listed: Uint8Array): boolean;
   /** Returns the number of keys. */
   count(): number;
   /** Deletes all keys. @throws DleError */
@@ -83,54 +83,55 @@ export interface Keyspace {
    *
    * @throws DleError if the step takes too long
    */
-  spend?(work: number): void;
+  spend(work: number): void;
   /** Between these two calls, `SCRIPT KILL` can end the step. */
-  beginScript?(): void;
+  beginScript(): void;
   /** @throws DleError if the script was killed */
-  endScript?(): void;
+  endScript(): void;
   /** @throws DleError if the caller may not empty the database */
-  requireFlush?(): void;
+  requireFlush(): void;
   /** Whether a key belongs to a queue or a machine of dle. `SWAPDB` leaves it, as `clear` does. */
-  isNative?(key: Uint8Array): boolean;
+  isNative(key: Uint8Array): boolean;
   /** Called between the commands of a script or transaction. No collection is in use then. */
-  nextCommand?(): void;
-  readonly collections?: CollectionStore;
-  readonly strings?: StringStore;
+  nextCommand(): void;
+  readonly collections: CollectionStore;
+  readonly strings: StringStore;
   /** True while nodes of 0.2.0 may read the data or lead: nothing newer may be written. */
-  readonly keepsOldFormats?: boolean;
-  /** The database that all keys are in. `runStep` sets it. Undefined if there is only one. */
-  database?: number;
-  /** Deletes the keys of all databases. Default: `clear`. @throws DleError */
-  clearAll?(): void;
-  /** Whether the caller may use a key, or all keys if there is none. Default: true. */
-  allows?(access: 'read' | 'write', key: Uint8Array | undefined): boolean;
+  readonly keepsOldFormats: boolean;
+  /** The database that all keys are in. `runStep` sets it. */
+  database: number;
+  /** Deletes the keys of all databases. @throws DleError */
+  clearAll(): void;
+  /** Whether the caller may use a key, or all keys if there is none. */
+  allows(access: 'read' | 'write', key: Uint8Array | undefined): boolean;
   /** See `Backend.redisVersion`. Scripts get this one. */
-  readonly redisVersion?: string | undefined;
+  readonly redisVersion: string | undefined;
   /** Writes what a script says to the log of the server. */
-  log?(level: 'debug' | 'info' | 'warn', text: string): void;
+  log(level: 'debug' | 'info' | 'warn', text: string): void;
+  /** Whether `random` works. Without it, `math.random` repeats its numbers in each script. */
+  readonly hasRandom: boolean;
   /** Returns a number from 0 to below 1. */
-  random?(): number;
+  random(): number;
   /** Returns the source of a script. `sha`: its SHA-1 in lower-case hexadecimal digits. */
-  script?(sha: string): Uint8Array | undefined;
+  script(sha: string): Uint8Array | undefined;
   /**
    * Stores a script, or notes the use of one that `isStored`. Returns false if there are too many,
    * or if it is too long. `isLoaded`: by `SCRIPT LOAD`. Other scripts may be evicted.
    */
-  putScript?(sha: string, source: Uint8Array, isLoaded: boolean, isStored: boolean): boolean;
+  putScript(sha: string, source: Uint8Array, isLoaded: boolean, isStored: boolean): boolean;
   /** @throws DleError */
-  clearScripts?(): void;
+  clearScripts(): void;
   /**
    * Publishes a message when the step has taken effect: see `StepMessages`. Returns the number of
-   * subscriptions that it would reach now, if the keyspace knows them.
+   * subscriptions that it would reach now.
    *
    * @throws DleError
    */
-  // biome-ignore lint/suspicious/noConfusingVoidType: a store may return nothing
-  publish?(channel: Uint8Array, message: Uint8Array, isSharded: boolean): number | void;
+  publish(channel: Uint8Array, message: Uint8Array, isSharded: boolean): number;
   /** Returns the number of subscribers of a channel, without those of patterns. */
-  subscribersOf?(channel: Uint8Array, isSharded: boolean): number;
+  subscribersOf(channel: Uint8Array, isSharded: boolean): number;
   /** Tells the port of the client that a script has run `flushdb` or `flushall`. */
-  reportFlush?(command: string): void;
+  reportFlush(command: string): void;
   /** Does the same for each command that a script calls, if the step has `REPORTS_CALLS`. */
-  reportCall?(words: readonly Uint8Array[]): void;
+  reportCall(words: readonly Uint8Array[]): void;
 }

@@ -1,6 +1,7 @@
 // @module-tag long
 import { expect, test } from 'vitest';
 import { readInSlices } from '../src/internal.js';
+import { withDefaults } from '../src/minimal-keyspace.js';
 import { GEO_COMMANDS } from '../src/testing/random-geo.js';
 import { Store, stepOf } from './command-store.js';
 import { compareWithRedis } from './type-comparison.js';
@@ -32,7 +33,7 @@ test('a wide search pauses, and its count keeps the first of the whole order', (
   const all = store.run(line) as string[];
   expect(all).toHaveLength(20_000);
   expect(store.run(`${line} COUNT 700`)).toEqual(all.slice(0, 700));
-  const slices = [...readInSlices(stepOf(`${line} COUNT 1`), store.keyspace, 2)!];
+  const slices = [...readInSlices(stepOf(`${line} COUNT 1`), withDefaults(store.keyspace), 2)!];
   expect(slices.length).toBeGreaterThan(30);
 });
 

@@ -4,6 +4,7 @@ import { latin1 } from '@dle/common/internal';
 import { Dice, rounds } from '@dle/common/testing';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { readInSlices } from '../src/internal.js';
+import { withDefaults } from '../src/minimal-keyspace.js';
 import { Checksum } from '../src/rdb/checksum.js';
 import { Input } from '../src/rdb/input.js';
 import { lengthText, stringText } from '../src/rdb/output.js';
@@ -196,7 +197,7 @@ describe.skipIf(!hasRedis('7.2'))('large values go to Redis and back (needs Redi
     const [store, copy] = [new Store(), new Store()];
     fill(store);
     const payload = store.run('DUMP k') as string;
-    const slices = [...readInSlices(stepOf('DUMP k'), store.keyspace, 2)!];
+    const slices = [...readInSlices(stepOf('DUMP k'), withDefaults(store.keyspace), 2)!];
     expect(Math.max(...slices.map(({ length }) => length))).toBeLessThan(200_000);
     const { commands } = stepOf('RESTORE k 0', [payload]);
     const [reply, dumped] = await client.send([...commands, ...stepOf('DUMP k').commands]);

@@ -1,6 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import { Page } from '../src/collections/page.js';
 import { readInSlices } from '../src/internal.js';
+import { withDefaults } from '../src/minimal-keyspace.js';
 import { MAX_REPLY_BYTES } from '../src/protocol/replies.js';
 import { Store, stepOf } from './command-store.js';
 
@@ -27,7 +28,7 @@ test.each(LINES)('the slices of %s are small, and are its reply', (line) => {
     const whole = store.keyspace.run(stepOf(line), protocol);
     const reads = vi.spyOn(Page, 'read');
     const slices: Uint8Array[] = [];
-    for (const slice of readInSlices(stepOf(line), store.keyspace, protocol)!) {
+    for (const slice of readInSlices(stepOf(line), withDefaults(store.keyspace), protocol)!) {
       slices.push(slice);
       expect(slice.length).toBeLessThan(128 * 1024);
       if (!line.startsWith('LPOS')) expect(reads.mock.calls.length).toBeLessThan(2_000);
@@ -43,7 +44,7 @@ test('a reply in slices has no limit', () => {
   const count = Math.ceil(MAX_REPLY_BYTES / 8_000_000);
   const step = stepOf(`XREAD STREAMS${' s'.repeat(count)}${' 0'.repeat(count)}`);
   let bytes = 0;
-  for (const { length } of readInSlices(step, large.keyspace, 2)!) {
+  for (const { length } of readInSlices(step, withDefaults(large.keyspace), 2)!) {
     if (length >= 128 * 1024) expect.fail('a slice is too long');
     bytes += length;
   }
@@ -53,6 +54,6 @@ test('a reply in slices has no limit', () => {
 test.each(['STRLEN a', 'HGETALL', 'LPOP list 9', 'HGETALL hash|HKEYS hash'])(
   '%s has none',
   (line) => {
-    expect(readInSlices(stepOf(line), store.keyspace, 2)).toBeUndefined();
+    expect(readInSlices(stepOf(line), withDefaults(store.keyspace), 2)).toBeUndefined();
   },
 );

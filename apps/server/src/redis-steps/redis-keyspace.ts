@@ -12,18 +12,16 @@ import {
   type Collection,
   type CollectionStore,
   type CollectionType,
-  type Keyspace,
   type Protocol,
   REPORTS_CALLS,
   REPORTS_EXPIRY,
   REPORTS_KEYS,
-  runStep,
   type Step,
   StepMessages,
   type StoredString,
   type StringStore,
 } from '@dle/redis';
-import { isNativeKey, isPop } from '@dle/redis/internal';
+import { isNativeKey, isPop, type Keyspace, runStep } from '@dle/redis/internal';
 import type { Permissions } from '../access/permissions.js';
 import type { RequestKeys } from '../keyspace/request-keys.js';
 import { isSameCollection } from '../redis-values/collections.js';
@@ -79,6 +77,7 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
   readonly keys: RequestKeys;
   /** They name stored keys. */
   readonly events: KeyEvent[] = [];
+  readonly hasRandom = true;
   database = 0;
   countsLookups = false;
   hasRunWrite = false;

@@ -10,6 +10,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { freePorts, ProcessCluster } from '../../src/testing/index.js';
 import { eventually, PATIENCE_MS, STEADY_ELECTION_MS } from '../support/eventually.js';
 
+const LONG = { tags: 'long' };
 const HOST = '127.0.0.1';
 /** Debian has it in a folder that only root searches. */
 const env = { PATH: `${process.env.PATH}:/usr/sbin` };
@@ -42,8 +43,6 @@ async function startNameServer(): Promise<{ port: number; knows: boolean }> {
 const SLOW_DISK = `data:text/javascript,${encodeURIComponent(`
   import fs from 'node:fs';
   import { syncBuiltinESMExports } from 'node:module';
-
-const LONG = { tags: 'long' };
   const { fdatasync } = fs;
   let isSlow = false;
   process.once('SIGUSR2', () => (isSlow = true));

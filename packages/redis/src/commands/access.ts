@@ -30,7 +30,6 @@ export function findCollection(
 
 /** Returns an empty collection. It belongs to no key until it is saved. */
 export function newCollection(keyspace: Keyspace, type: CollectionType): Collection {
-  if (keyspace.collections === undefined) throw unsupported('hashes, lists, sets or streams');
   return keyspace.collections.create(type);
 }
 
@@ -54,7 +53,7 @@ export function save(
   event?: string,
 ): void {
   const isEmpty = collection.items.size === 0 && collection.type !== 'stream';
-  if (!isEmpty) keyspace.collections!.save(key, collection);
+  if (!isEmpty) keyspace.collections.save(key, collection);
   if (event !== undefined) keyspace.event(event, key);
   if (isEmpty && keyspace.delete(key)) keyspace.event('del', key);
 }
@@ -67,15 +66,9 @@ export function putStored(
   expiresAt?: number,
   like?: StoredString,
 ): void {
-  if (paged !== undefined) keyspace.strings!.put(key, paged, expiresAt, like);
+  if (paged !== undefined) keyspace.strings.put(key, paged, expiresAt, like);
   else if (collection === undefined) keyspace.set(key, value, expiresAt, like);
-  else keyspace.collections!.put(key, collection, expiresAt, like);
-}
-
-/** Returns a number from 0 to below 1. */
-export function random(keyspace: Keyspace): number {
-  if (keyspace.random === undefined) throw unsupported('random numbers');
-  return keyspace.random();
+  else keyspace.collections.put(key, collection, expiresAt, like);
 }
 
 export function unsupported(what: string): DleError {

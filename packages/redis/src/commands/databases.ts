@@ -3,7 +3,6 @@ import type { Keyspace } from '../keyspace.js';
 import { BAD_INTEGER, refusal } from '../protocol/errors.js';
 import { parseInteger } from '../protocol/integers.js';
 import type { Receiver, Replied } from '../protocol/receiver.js';
-import { unsupported } from './access.js';
 import { type KeyCommand, NO_KEYS, read } from './command.js';
 
 const NO_DATABASE = refusal('DB index is out of range');
@@ -17,25 +16,20 @@ export function databaseIn(word: Uint8Array): number {
   return database;
 }
 
-export function useDatabase(keyspace: Keyspace, database: number): void {
-  if (keyspace.database !== undefined) keyspace.database = database;
-  else if (database !== 0) throw unsupported('further databases');
-}
-
 /** Runs `work` on the keys of another database. */
 export function inDatabase<T>(keyspace: Keyspace, database: number, work: () => T): T {
-  const own = keyspace.database ?? 0;
-  useDatabase(keyspace, database);
+  const own = keyspace.database;
+  keyspace.database = database;
   try {
     return work();
   } finally {
-    useDatabase(keyspace, own);
+    keyspace.database = own;
   }
 }
 
 /** `SELECT` in a transaction or a script. It holds for the rest of the step. */
 function select(words: Command, keyspace: Keyspace, to: Receiver): Replied {
-  useDatabase(keyspace, databaseIn(words[1]!));
+  keyspace.database = databaseIn(words[1]!);
   return to.ok();
 }
 

@@ -117,7 +117,7 @@ function move(words: Command, keyspace: Keyspace): boolean {
 function moveToDatabase(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const key = words[1]!;
   const target = databaseIn(words[2]!);
-  if (target === (keyspace.database ?? 0)) throw SAME_OBJECT;
+  if (target === keyspace.database) throw SAME_OBJECT;
   const stored = keyspace.get(key);
   if (stored === undefined) return to.integer(0);
   if (inDatabase(keyspace, target, () => keyspace.get(key)) !== undefined) return to.integer(0);
@@ -138,7 +138,7 @@ export function copiesToDatabase(words: Command): boolean {
 function copy(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const from = words[1]!;
   const targetKey = words[2]!;
-  const own = keyspace.database ?? 0;
+  const own = keyspace.database;
   let target = own;
   let replaces = false;
   for (let at = 3; at < words.length; at++) {
@@ -213,7 +213,7 @@ function clear(words: Command, keyspace: Keyspace, to: Receiver, isAll: boolean)
   const [, mode] = words;
   const isKnown = mode === undefined || isWord(mode, 'sync') || isWord(mode, 'async');
   if (words.length > 2 || !isKnown) throw BAD_SYNTAX;
-  if (isAll && keyspace.clearAll !== undefined) keyspace.clearAll();
+  if (isAll) keyspace.clearAll();
   else keyspace.clear();
   return to.ok();
 }

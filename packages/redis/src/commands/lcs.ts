@@ -102,7 +102,7 @@ function chooseSkips(a: Uint8Array, b: Uint8Array, keyspace: Keyspace): Uint8Arr
   // The longest subsequences of the part of `a` so far, by the length of the part of `b`.
   const lengths = new Uint16Array(b.length + 1);
   for (let inA = 0, cell = 0; inA < a.length; inA++) {
-    keyspace.spend?.((b.length + 1) * CELL_WORK);
+    keyspace.spend((b.length + 1) * CELL_WORK);
     let withoutBoth = 0;
     for (let inB = 0; inB < b.length; inB++, cell++) {
       const withoutA = lengths[inB + 1]!;

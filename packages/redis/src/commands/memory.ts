@@ -61,7 +61,7 @@ function usage(words: Command, keyspace: Keyspace, to: Receiver): Replied {
 }
 
 function stats(_words: Command, keyspace: Keyspace, to: Receiver): Replied {
-  keyspace.spend?.(SYSTEM_CALL_WORK);
+  keyspace.spend(SYSTEM_CALL_WORK);
   return giveMemoryStats(to);
 }
 

@@ -91,7 +91,7 @@ function integerBytes(value: number | bigint): Uint8Array {
 function addFloat(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const key = words[1]!;
   const stored = findString(keyspace, key);
-  keyspace.spend?.(FLOAT_WORK);
+  keyspace.spend(FLOAT_WORK);
   const sum = addDecimals(stored === undefined ? '0' : latin1(digitsOf(stored)), latin1(words[2]!));
   if (sum === undefined) throw BAD_FLOAT;
   if (sum === 'infinite') throw NO_NUMBER;

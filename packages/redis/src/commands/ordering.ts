@@ -55,7 +55,7 @@ export function deleteAll(tree: Tree, keys: readonly string[]): void {
 /** Returns the positions of the numbers, from that of the least one. None may be NaN. */
 export function orderOfNumbers(numbers: ArrayLike<number>, work: Spender): Uint32Array {
   const { length } = numbers;
-  work.spend?.(length * ITEM_WORK);
+  work.spend(length * ITEM_WORK);
   let order = positions(length);
   if (length < FEW) return order.sort((a, b) => numbers[a]! - numbers[b]! || a - b);
   let spare: Uint32Array = new Uint32Array(length);
@@ -79,7 +79,7 @@ export function sortByText(all: Uint32Array, texts: readonly string[], work: Spe
   // The texts of a part are equal in front of its offset.
   const parts: [order: Uint32Array, offset: number][] = [[all, 0]];
   const compare = (a: number, b: number): number => {
-    work.spend?.(ITEM_WORK + Math.min(texts[a]!.length, texts[b]!.length));
+    work.spend(ITEM_WORK + Math.min(texts[a]!.length, texts[b]!.length));
     return compareKeys(texts[a]!, texts[b]!);
   };
   for (let part = parts.pop(); part !== undefined; part = parts.pop()) {

@@ -1,7 +1,6 @@
 import type { Command } from '../backend.js';
 import type { Keyspace } from '../keyspace.js';
 import type { Receiver, Replied } from '../protocol/receiver.js';
-import { unsupported } from './access.js';
 import { type KeyCommand, NO_KEYS, write } from './command.js';
 
 /** Messages of a script, or of a transaction with a script. The port sends all others itself. */
@@ -11,6 +10,5 @@ export const PUBLISH_COMMANDS: readonly KeyCommand[] = [
 ];
 
 function publish(words: Command, keyspace: Keyspace, to: Receiver, isSharded: boolean): Replied {
-  if (keyspace.publish === undefined) throw unsupported('messages from scripts');
-  return to.integer(keyspace.publish(words[1]!, words[2]!, isSharded) ?? 0);
+  return to.integer(keyspace.publish(words[1]!, words[2]!, isSharded));
 }

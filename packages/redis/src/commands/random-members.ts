@@ -2,7 +2,6 @@ import { DleError } from '@dle/common';
 import type { Collection } from '../collections/collection.js';
 import type { Keyspace } from '../keyspace.js';
 import { MAX_REPLY_BYTES } from '../protocol/replies.js';
-import { random } from './access.js';
 import { type Items, isListpack, itemsInOrder, withoutPlace } from './compact.js';
 import { HeldTexts } from './ordering.js';
 
@@ -30,7 +29,7 @@ export function visitRandom(
   if (-count > MAX_PICKS) {
     throw new DleError('DLE_LIMIT', `a reply can have at most ${MAX_PICKS} random members`);
   }
-  const next = (): number => random(keyspace);
+  const next = (): number => keyspace.random();
   const tree = collection.items;
   if (count >= tree.size && !isListpack(collection)) {
     // Redis goes through a sorted set from its highest score.

@@ -4,7 +4,6 @@ import { Refusal } from '../protocol/errors.js';
 import { RespWriter } from '../protocol/resp-writer.js';
 import { thresholds } from '../thresholds.js';
 import { hasArity } from './command.js';
-import { useDatabase } from './databases.js';
 import { KEY_COMMANDS } from './run-step.js';
 import type { Slices } from './slices.js';
 
@@ -28,7 +27,7 @@ export function readInSlices(
   if (slices === undefined || !hasArity(found!, words)) return undefined;
   const writer = new RespWriter(protocol, true);
   return encode(writer, () => {
-    useDatabase(keyspace, step.database ?? 0);
+    keyspace.database = step.database ?? 0;
     return slices(words, keyspace, writer);
   });
 }

@@ -8,7 +8,7 @@ import { isWord } from '../protocol/words.js';
 import { BIT_COMMANDS } from './bits/commands.js';
 import { hasArity, type KeyCommand, NO_KEYS, ONE_KEY } from './command.js';
 import { keysOf } from './command-keys.js';
-import { SELECT_COMMAND, useDatabase } from './databases.js';
+import { SELECT_COMMAND } from './databases.js';
 import { GEO_COMMANDS } from './geo/commands.js';
 import { FIELD_COMMANDS } from './hashes/fields.js';
 import { HASH_LISTING_COMMANDS } from './hashes/listing.js';
@@ -75,20 +75,15 @@ export const KEY_COMMANDS: CommandTable<KeyCommand> = new CommandTable([
   ...scriptCommands(() => KEY_COMMANDS),
 ]);
 
-/**
- * Runs the commands of a step, and returns the encoded reply: for a transaction, the array of the
- * replies. The caller checks the watches before.
- *
- * @throws DleError of the keyspace, or `DLE_LIMIT`
- */
+/** Does the same as the public `runStep`, on a keyspace that has all members. */
 export function runStep(step: Step, keyspace: Keyspace, protocol: Protocol): Uint8Array {
   const { commands } = step;
-  useDatabase(keyspace, step.database ?? 0);
+  keyspace.database = step.database ?? 0;
   if (step.isWoken) return runWoken(commands[0]!, keyspace, protocol);
   if (!step.isTransaction) return runCommand(commands[0]!, keyspace, protocol);
   let size = 0;
   const replies = commands.map((command) => {
-    keyspace.nextCommand?.();
+    keyspace.nextCommand();
     const reply = runCommand(command, keyspace, protocol);
     size += reply.length;
     checkReplyLength(size);

@@ -45,7 +45,7 @@ export function scanOptionsIn(words: Command, start: number): ScanOptions {
 export function matches(pattern: Uint8Array, text: Uint8Array, keyspace: Keyspace): boolean {
   const match = new GlobMatch();
   for (;;) {
-    keyspace.spend?.(pattern.length * Math.min(text.length, RETRIES) * MATCH_WORK);
+    keyspace.spend(pattern.length * Math.min(text.length, RETRIES) * MATCH_WORK);
     const isMatch = match.advance(pattern, text, RETRIES);
     if (isMatch !== undefined) return isMatch;
   }

@@ -48,7 +48,7 @@ function successor(key: Uint8Array): Uint8Array {
 }
 
 function existing(page: readonly Uint8Array[], keyspace: Keyspace): readonly Uint8Array[] {
-  return page.filter((key) => keyspace.exists?.(key) !== false);
+  return page.filter((key) => keyspace.exists(key));
 }
 
 function listKeys(words: Command, keyspace: Keyspace, to: Receiver): Replied {
@@ -58,7 +58,7 @@ function listKeys(words: Command, keyspace: Keyspace, to: Receiver): Replied {
     const page = keyspace.keysFrom(prefix, from, MAX_PAGE);
     for (const key of existing(page, keyspace)) {
       const steps = listing.add(key);
-      keyspace.spend?.(steps * MATCH_WORK);
+      keyspace.spend(steps * MATCH_WORK);
     }
     if (page.length < MAX_PAGE) return listing.giveTo(to);
     from = successor(page.at(-1)!);
@@ -89,7 +89,8 @@ export function scan(
 }
 
 function randomKey(_words: Command, keyspace: Keyspace, to: Receiver): Replied {
-  const random = (): number => keyspace.random?.() ?? systemRandom.nextUint32() / 2 ** 32;
+  const random = (): number =>
+    keyspace.hasRandom ? keyspace.random() : systemRandom.nextUint32() / 2 ** 32;
   const picked = pickKey(keyspace, random);
   const key = picked && (firstFrom(picked, keyspace) ?? firstFrom(EMPTY_BYTES, keyspace));
   return key === undefined ? to.null() : to.bytes(key);

@@ -7,7 +7,6 @@ import { isWord } from '../protocol/words.js';
 import { BoundedCache } from '../scripts/bounded-cache.js';
 import type { ScriptHost } from '../scripts/redis-library.js';
 import { sha1 } from '../scripts/sha1.js';
-import { unsupported } from './access.js';
 import { hasArity, type KeyCommand, NO_KEYS, read, refusing } from './command.js';
 import { keysOf } from './command-keys.js';
 import { giveInfo, lastSave, sectionsIn, versionFact } from './info.js';
@@ -16,7 +15,7 @@ import { SYSTEM_CALL_WORK } from './memory.js';
 import { SCAN_START, scan } from './scan.js';
 import { giveAtOnce } from './slices.js';
 import { CommandTable } from './table.js';
-import { giveTime, TIME_COMMAND, timeIn } from './time.js';
+import { giveTime, TIME_COMMAND } from './time.js';
 
 /** The flag of the commands on keys that a script must not call. */
 export const NOT_IN_SCRIPT = 'noscript';
@@ -78,17 +77,17 @@ export class ScriptCalls implements ScriptHost {
     if (command.isWrite && !this.#mayWrite) throw READ_ONLY;
     keyspace.countsLookups = !command.isWrite;
     keyspace.hasRunWrite ||= command.isWrite;
-    keyspace.nextCommand?.();
-    keyspace.reportCall?.(words);
+    keyspace.nextCommand();
+    keyspace.reportCall(words);
     // Such a reply is limited only by the memory of the script.
     if (command.slices !== undefined) return giveAtOnce(command.slices(words, keyspace, to));
     if (command === TIME_COMMAND) {
-      this.#time ??= timeIn(keyspace);
+      this.#time ??= keyspace.microseconds();
       return giveTime(to, this.#time);
     }
     if (command.hasCursor) return this.#scan(words, to);
     command.run(words, keyspace, to);
-    if (isFlush(words[0]!)) keyspace.reportFlush?.(command.name);
+    if (isFlush(words[0]!)) keyspace.reportFlush(command.name);
     return REPLIED;
   }
 
@@ -97,11 +96,11 @@ export class ScriptCalls implements ScriptHost {
     if (command === undefined) return undefined;
     const access = command.isWrite ? 'write' : 'read';
     const keys = ON_ALL_KEYS.has(command.name) ? [undefined] : (keysOf(command, words) ?? []);
-    return keys.every((key) => this.#keyspace.allows?.(access, key) ?? true);
+    return keys.every((key) => this.#keyspace.allows(access, key));
   }
 
   log(level: number, text: string): void {
-    if (++this.#logged <= MAX_LOGGED) this.#keyspace.log?.(LOG_LEVELS[level]!, text);
+    if (++this.#logged <= MAX_LOGGED) this.#keyspace.log(LOG_LEVELS[level]!, text);
   }
 
   #find(words: Command): KeyCommand | undefined {
@@ -128,14 +127,13 @@ function checkBlocking({ name, waits }: KeyCommand, words: Command): void {
 
 function info(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const sections = sectionsIn(words);
-  keyspace.spend?.(sections.length * SYSTEM_CALL_WORK);
+  keyspace.spend(sections.length * SYSTEM_CALL_WORK);
   return giveInfo(to, sections, { Server: () => versionFact(keyspace) });
 }
 
 function countSubscribers(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const isSharded = isWord(words[1]!, 'shardnumsub');
   if (!isSharded && !isWord(words[1]!, 'numsub')) throw NOT_ALLOWED;
-  if (keyspace.subscribersOf === undefined) throw unsupported('counts of subscribers in scripts');
   to.array(2 * (words.length - 2));
   for (const channel of words.slice(2)) {
     to.bytes(channel);

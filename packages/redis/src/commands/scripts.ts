@@ -15,7 +15,6 @@ import { isWord } from '../protocol/words.js';
 import { compiled } from '../scripts/compiled.js';
 import { compileScript, runScript, type Script } from '../scripts/interpreter.js';
 import { sha1, sha1Work } from '../scripts/sha1.js';
-import { unsupported } from './access.js';
 import { hasArity, type KeyCommand, NO_KEYS, read, refusing, write } from './command.js';
 import { inDatabase } from './databases.js';
 import { NOT_IN_SCRIPT, ScriptCalls } from './script-calls.js';
@@ -46,14 +45,14 @@ export function scriptCommands(commands: () => CommandTable<KeyCommand>): readon
       if (isReadOnly && script.writes === true) throw WRITES;
       const host = new ScriptCalls(commands(), keyspace, script.writes ?? !isReadOnly);
       const [keys, args] = [words.slice(3, 3 + count), words.slice(3 + count)];
-      keyspace.beginScript?.();
+      keyspace.beginScript();
       try {
         // A `SELECT` of the script ends with it.
-        return inDatabase(keyspace, keyspace.database ?? 0, () =>
+        return inDatabase(keyspace, keyspace.database, () =>
           runScript(script, { keys, args, host, keyspace, to }),
         );
       } finally {
-        keyspace.endScript?.();
+        keyspace.endScript();
       }
     };
   // A script may use keys that it has not declared.
@@ -66,20 +65,15 @@ export function scriptCommands(commands: () => CommandTable<KeyCommand>): readon
   ].map((row) => ({ ...row, flags: [NOT_IN_SCRIPT, ...(row.isWrite ? [] : row.flags)] }));
 }
 
-function stored(keyspace: Keyspace, sha: string): Uint8Array | undefined {
-  if (keyspace.script === undefined) throw unsupported('scripts');
-  return keyspace.script(sha);
-}
-
 /** Returns whether the keyspace has the script now. */
 function store(keyspace: Keyspace, sha: string, source: Uint8Array, isLoaded: boolean): boolean {
-  const isStored = stored(keyspace, sha) !== undefined;
-  return keyspace.putScript?.(sha, source, isLoaded, isStored) ?? isStored;
+  const isStored = keyspace.script(sha) !== undefined;
+  return keyspace.putScript(sha, source, isLoaded, isStored);
 }
 
 /** @throws Refusal if the source is wrong */
 function compile(source: Uint8Array, keyspace: Keyspace, knownSha?: string): Script {
-  if (knownSha === undefined) keyspace.spend?.(sha1Work(source.length));
+  if (knownSha === undefined) keyspace.spend(sha1Work(source.length));
   const sha = knownSha ?? sha1(source);
   const cached = compiled.get(sha, keyspace.now);
   if (cached !== undefined && cached.redisVersion === keyspace.redisVersion) return cached;
@@ -98,9 +92,9 @@ function bySource(source: Uint8Array, keyspace: Keyspace): Script {
 function bySha(word: Uint8Array, keyspace: Keyspace): Script {
   const sha = shaIn(word);
   if (sha === undefined) throw NO_SCRIPT;
-  const source = stored(keyspace, sha);
+  const source = keyspace.script(sha);
   if (source === undefined) throw NO_SCRIPT;
-  keyspace.putScript?.(sha, source, false, true);
+  keyspace.putScript(sha, source, false, true);
   return compile(source, keyspace, sha);
 }
 
@@ -130,7 +124,7 @@ function exists(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   to.array(words.length - 2);
   for (const word of words.slice(2)) {
     const sha = shaIn(word);
-    to.integer(sha !== undefined && stored(keyspace, sha) !== undefined ? 1 : 0);
+    to.integer(sha !== undefined && keyspace.script(sha) !== undefined ? 1 : 0);
   }
   return REPLIED;
 }
@@ -144,7 +138,6 @@ function flush(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const mode = words[2];
   const isKnown = mode === undefined || isWord(mode, 'sync') || isWord(mode, 'async');
   if (!isKnown || words.length > 3) throw WRONG_FLUSH;
-  if (keyspace.clearScripts === undefined) throw unsupported('scripts');
   keyspace.clearScripts();
   return to.ok();
 }

@@ -58,7 +58,7 @@ function sort(words: Command, keyspace: Keyspace, to: Receiver, mayStore: boolea
   const gets = options.gets.length > 0 ? options.gets : [ITSELF];
   const visitValues = (visit: (value: string | undefined) => void): void => {
     for (const element of elements) {
-      keyspace.spend?.(gets.length * (ELEMENT_WORK + element.length));
+      keyspace.spend(gets.length * (ELEMENT_WORK + element.length));
       for (const get of gets) visit(get(element));
     }
   };
@@ -122,7 +122,7 @@ function lookupOf(pattern: string, keyspace: Keyspace): Lookup {
     const { collection } = stored;
     if (field !== '') return collection?.type === 'hash' ? getField(collection, field) : undefined;
     const value = bytesOf(stored);
-    keyspace.spend?.(value.length);
+    keyspace.spend(value.length);
     return collection === undefined ? latin1(value) : undefined;
   };
 }

@@ -53,8 +53,8 @@ export function pagedForChange(
   if (paged === undefined) {
     const { strings } = keyspace;
     const isLong = length > MAX_VALUE_BYTES;
-    const isSmall = strings !== undefined && length > strings.plainBytes && 2 * changed < length;
-    if (isLong || isSmall) paged = strings?.create(key, stored?.value);
+    const isSmall = length > strings.plainBytes && 2 * changed < length;
+    if (isLong || isSmall) paged = strings.create(key, stored?.value);
     if (isLong && paged === undefined) throw TOO_MANY_BYTES;
   }
   paged?.grow(length);
@@ -101,7 +101,7 @@ export function saveString(
   like: StoredString | undefined,
 ): void {
   if (string instanceof PlainString) keyspace.set(key, string.bytes, like?.expiresAt, like);
-  else keyspace.strings!.put(key, string, like?.expiresAt, like);
+  else keyspace.strings.put(key, string, like?.expiresAt, like);
 }
 
 /** Returns a copy for `key`. @throws Refusal */

@@ -71,7 +71,7 @@ function get(words: Command, keyspace: Keyspace, to: Receiver): Replied {
 
 /** Reports the work of a long reply before it is made, so that the store can ask for slices. */
 function announce(keyspace: Keyspace, length: number): void {
-  if (length > MAX_VALUE_BYTES) keyspace.spend?.(length);
+  if (length > MAX_VALUE_BYTES) keyspace.spend(length);
 }
 
 function getAll(words: Command, keyspace: Keyspace, to: Receiver): Replied {

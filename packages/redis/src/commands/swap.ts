@@ -24,14 +24,14 @@ function swap(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   if (databases[0] === databases[1]) return to.ok();
   const inBoth = <T>(work: (side: number) => T): T[] =>
     databases.map((database, side) => inDatabase(keyspace, database, () => work(side)));
-  inBoth(() => keyspace.requireFlush?.());
+  inBoth(() => keyspace.requireFlush());
   const [one, other] = inBoth(() => keyspace.count());
   if (one! + other! > MAX_KEYS) throw TOO_MANY;
   const listed = inBoth(() => keyspace.keysFrom(EMPTY_BYTES, EMPTY_BYTES, Number.MAX_SAFE_INTEGER));
   for (const key of new Map(listed.flat().map((key) => [latin1(key), key])).values()) {
-    keyspace.nextCommand?.();
+    keyspace.nextCommand();
     const values = inBoth(() => keyspace.get(key));
-    if (inBoth(() => keyspace.isNative?.(key)).includes(true)) {
+    if (inBoth(() => keyspace.isNative(key)).includes(true)) {
       if (values.includes(undefined)) continue;
       const message = `SWAPDB would replace '${latin1(key)}', a key of a queue or machine of dle: delete it in the other database`;
       throw new DleError('DLE_INVALID_ARGUMENT', message);

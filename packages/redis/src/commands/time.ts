@@ -1,16 +1,10 @@
-import type { Keyspace } from '../keyspace.js';
 import type { Receiver, Replied } from '../protocol/receiver.js';
 import { type KeyCommand, NO_KEYS, read } from './command.js';
 
 /** `TIME` as a step. The port answers it itself if its backend has no clock. */
 export const TIME_COMMAND: KeyCommand = read('time', 1, NO_KEYS, (_words, keyspace, to) =>
-  giveTime(to, timeIn(keyspace)),
+  giveTime(to, keyspace.microseconds()),
 );
-
-/** Returns Unix time in microseconds. */
-export function timeIn(keyspace: Keyspace): number {
-  return keyspace.microseconds?.() ?? Math.floor(keyspace.now * 1_000);
-}
 
 export function giveTime(to: Receiver, microseconds: number): Replied {
   to.array(2);

@@ -35,7 +35,7 @@ export interface ScriptCall {
 }
 
 /** What the engine needs of a keyspace, apart from the commands of a script. */
-type Setting = Pick<Keyspace, 'redisVersion' | 'spend' | 'random'>;
+type Setting = Pick<Keyspace, 'redisVersion' | 'spend'>;
 
 /** By the version of Redis that they report, which is compiled into scripts. */
 const interpreters = new Map<string, Lua>();
@@ -56,14 +56,14 @@ class Meter implements Limits {
   bytes = 0;
   readonly #keyspace: Setting;
 
-  constructor(keyspace: Setting) {
+  constructor(keyspace: Setting, random?: () => number) {
     this.#keyspace = keyspace;
-    this.random = keyspace.random && (() => keyspace.random!());
+    this.random = random;
   }
 
   readonly spend = (work: number, bytes: number): void => {
     this.bytes += bytes;
-    this.#keyspace.spend?.(work);
+    this.#keyspace.spend(work);
   };
 }
 
@@ -94,7 +94,8 @@ export function runScript(script: Script, request: ScriptCall): Replied {
   const lua = interpreterFor(keyspace);
   runningHost = host;
   try {
-    return lua.run(new Meter(keyspace), () => {
+    const random = keyspace.hasRandom ? () => keyspace.random() : undefined;
+    return lua.run(new Meter(keyspace, random), () => {
       lua.setInput('KEYS', listOf(request.keys));
       lua.setInput('ARGV', listOf(request.args));
       let result: Value;

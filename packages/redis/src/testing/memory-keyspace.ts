@@ -1,8 +1,8 @@
 import { DleError, EMPTY_BYTES, MAX_KEY_BYTES, SeededRandom } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
 import type { Protocol, Step, Watch } from '../backend.js';
-import { runStep } from '../commands/run-step.js';
-import type { CollectionStore, Keyspace, StoredString, StringStore } from '../keyspace.js';
+import type { CollectionStore, StoredString, StringStore } from '../keyspace.js';
+import { type MinimalKeyspace, runStepWithDefaults } from '../minimal-keyspace.js';
 import { StepMessages } from '../protocol/messages.js';
 import { MemoryCollections, type StoredCollection } from './memory-collections.js';
 import { MemoryStrings, type StringRecords } from './memory-strings.js';
@@ -22,7 +22,7 @@ interface Value {
 }
 
 /** Keys in the memory of this process. */
-export class MemoryKeyspace implements Keyspace {
+export class MemoryKeyspace implements MinimalKeyspace {
   now = 0;
   database = 0;
   countsLookups = false;
@@ -90,7 +90,7 @@ export class MemoryKeyspace implements Keyspace {
     this.#changes = [];
     this.#work = 0;
     try {
-      const reply = runStep(step, this, protocol);
+      const reply = runStepWithDefaults(step, this, protocol);
       this.#collections.write(this.#changes.map(([name]) => this.#values.get(name)?.stored));
       this.#strings.write(this.#changes.map(([name]) => this.#values.get(name)?.records));
       return this.#messages?.attachTo(reply) ?? reply;

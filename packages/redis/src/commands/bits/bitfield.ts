@@ -63,12 +63,12 @@ function run(
   const end = Math.ceil(writtenBits / 8);
   const opened = end === 0 ? undefined : openString(keyspace, key, stored, end, 1);
   const value = opened ?? old;
-  if (opened instanceof PlainString) keyspace.spend?.(opened.length);
+  if (opened instanceof PlainString) keyspace.spend(opened.length);
   const hasGrown = value.length > length;
   let hasChanged = false;
   to.array(operations.length);
   const apply = (operation: Operation): Replied => {
-    keyspace.spend?.(operation.width * BIT_WORK);
+    keyspace.spend(operation.width * BIT_WORK);
     const before = readField(value, operation);
     if (operation.action === 'get') return to.integer(before);
     const after = resultOf(operation, before);
@@ -114,7 +114,7 @@ function readOperations(words: Command, keyspace: Keyspace): Operation[] {
   const operations: Operation[] = [];
   let overflow: Operation['overflow'] | undefined = 'wrap';
   for (let at = 2; at < words.length; ) {
-    keyspace.spend?.(BIT_WORK);
+    keyspace.spend(BIT_WORK);
     const name = words[at++]!;
     if (isWord(name, 'overflow') && at < words.length) {
       const mode = words[at++]!;

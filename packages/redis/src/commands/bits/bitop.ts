@@ -36,14 +36,14 @@ function combine(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const result = newString(keyspace, key, length, operator === 'not' ? length : filled);
   const block = Buffer.allocUnsafe(Math.min(length, BLOCK_BYTES));
   const apply = (source: Content, start: number, end: number, first: Uint8Array): void => {
-    keyspace.spend?.((end - start) * BYTE_WORK);
+    keyspace.spend((end - start) * BYTE_WORK);
     const bytes = block.subarray(0, end - start);
     bytes.set(first);
     if (operator === 'not') for (let at = 0; at < bytes.length; at++) bytes[at]! ^= 255;
     else if (operator !== 'and') merge(operator, bytes, result, start);
     else {
       for (const other of sources) {
-        keyspace.spend?.(bytes.length * BYTE_WORK);
+        keyspace.spend(bytes.length * BYTE_WORK);
         if (other !== source) merge(operator, bytes, other, start);
       }
     }

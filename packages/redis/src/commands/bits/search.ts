@@ -107,7 +107,7 @@ function* visitParts(
         bytes.length <= thresholds.sliceBytes
           ? bytes
           : bytes.subarray(at, at + thresholds.sliceBytes);
-      keyspace.spend?.(piece.length * BYTE_WORK);
+      keyspace.spend(piece.length * BYTE_WORK);
       if (!visit(start + at, piece)) return false;
       sincePause += PART_BYTES + piece.length;
       if (sincePause < thresholds.sliceBytes) continue;

@@ -96,7 +96,7 @@ function* search(query: Query, keyspace: Keyspace): Generator<Found | undefined>
       const entry = at.key;
       const score = scoreIn(entry);
       if (score >= to) break;
-      keyspace.spend?.(POINT_WORK);
+      keyspace.spend(POINT_WORK);
       const meters = distanceWithin(center, shape, pointOf(score));
       yield meters === undefined ? undefined : { entry, meters };
       if (meters !== undefined && --left === 0) return;

@@ -111,7 +111,7 @@ function addInteger(words: Command, keyspace: Keyspace, to: Receiver): Replied {
 }
 
 function addFloat(words: Command, keyspace: Keyspace, to: Receiver): Replied {
-  keyspace.spend?.(2 * FLOAT_WORK);
+  keyspace.spend(2 * FLOAT_WORK);
   const increment = latin1(words[3]!);
   const alone = addDecimals('0', increment);
   if (alone === undefined) throw BAD_FLOAT;

@@ -3,7 +3,7 @@ import type { Keyspace } from '../../keyspace.js';
 import { BAD_SYNTAX, refusal } from '../../protocol/errors.js';
 import { giveArray, type Receiver, type Replied } from '../../protocol/receiver.js';
 import { isWord } from '../../protocol/words.js';
-import { findCollection, random } from '../access.js';
+import { findCollection } from '../access.js';
 import { signedCountIn } from '../arguments.js';
 import { type KeyCommand, ONE_KEY, read } from '../command.js';
 import { isListpack, itemsInOrder } from '../compact.js';
@@ -58,7 +58,7 @@ function listing(name: string, kind: 'array' | 'map', give: GiveItem): KeyComman
 }
 
 function randomField(words: Command, keyspace: Keyspace, to: Receiver): Replied {
-  const at = findCollection(keyspace, words[1]!, 'hash')?.items.pick(() => random(keyspace));
+  const at = findCollection(keyspace, words[1]!, 'hash')?.items.pick(() => keyspace.random());
   return at === undefined ? to.null() : to.text(at.key);
 }
 

@@ -74,7 +74,7 @@ class Counter {
   }
 
   mergeInto(registers: Uint8Array): void {
-    this.#keyspace.spend?.(REGISTERS_WORK);
+    this.#keyspace.spend(REGISTERS_WORK);
     mergeInto(registers, this.#bytes);
   }
 
@@ -87,7 +87,7 @@ class Counter {
   raise(index: number, value: number): boolean {
     if (!this.isDense) {
       const sparse = this.#bytes;
-      this.#keyspace.spend?.(sparse.length);
+      this.#keyspace.spend(sparse.length);
       const raised = raiseSparse(sparse, index, value);
       if (raised === sparse) return false;
       if (raised !== undefined) {
@@ -128,7 +128,7 @@ class Counter {
   #open(): Changeable {
     if (this.#changed !== undefined) return this.#changed;
     let paged = this.#stored?.paged;
-    if (this.isDense) paged ??= this.#keyspace.strings?.create(this.#key, this.#bytes);
+    if (this.isDense) paged ??= this.#keyspace.strings.create(this.#key, this.#bytes);
     return this.#change(paged ?? new PlainString(Buffer.from(this.#bytes)));
   }
 }
@@ -137,7 +137,7 @@ function add(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const counter = new Counter(keyspace, words[1]!);
   let hasChanged = !counter.exists;
   for (let at = 2; at < words.length; at++) {
-    keyspace.spend?.(ELEMENT_WORK + 4 * words[at]!.length);
+    keyspace.spend(ELEMENT_WORK + 4 * words[at]!.length);
     const place = placeOf(words[at]!);
     if (counter.raise(place % REGISTERS, Math.floor(place / REGISTERS))) hasChanged = true;
   }

@@ -68,7 +68,7 @@ function* dump(words: Command, keyspace: Keyspace, to: Receiver): Slices {
   const checksum = new Checksum();
   to.beginText(length + FOOTER_BYTES);
   for (const slice of length <= thresholds.keptSearchBytes ? [kept] : slices()) {
-    keyspace.spend?.(CHECKSUM_WORK * slice.length);
+    keyspace.spend(CHECKSUM_WORK * slice.length);
     checksum.add(Buffer.from(slice, 'latin1'));
     if (slice !== '') to.piece(slice);
     if (length > thresholds.keptSearchBytes) yield;

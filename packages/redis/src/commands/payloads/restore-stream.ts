@@ -68,7 +68,7 @@ function groupVisitor(
   let groupName = '';
   let topId = '';
   const hold = (name: string): void => {
-    keyspace.spend?.(ITEM_WORK);
+    keyspace.spend(ITEM_WORK);
     grow(groupName + name);
     held.add(name, groupName.length);
   };

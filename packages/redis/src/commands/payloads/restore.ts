@@ -86,10 +86,10 @@ function valueIn(payload: Uint8Array, keyspace: Keyspace): Value {
   const end = payload.length - FOOTER_BYTES;
   const version = end < 0 ? Number.POSITIVE_INFINITY : payload[end]! + 256 * payload[end + 1]!;
   if (version > MAX_VERSION) throw BAD_FOOTER;
-  keyspace.spend?.(CHECKSUM_WORK * payload.length);
+  keyspace.spend(CHECKSUM_WORK * payload.length);
   const checksum = new Checksum().add(payload.subarray(0, end + 2));
   if (!equalBytes(checksum.bytes, payload.subarray(end + 2))) throw BAD_FOOTER;
-  const input = new Input((work) => keyspace.spend?.(work));
+  const input = new Input((work) => keyspace.spend(work));
   input.feed(payload.subarray(0, end), true);
   const encoding = encodingOf(input.byte(), version);
   const read: Read = (visitor) => {
@@ -121,7 +121,7 @@ function fillMembers(keyspace: Keyspace, collection: Collection, read: Read, byt
   const hold = (key: string, value: string): void => {
     // Members that differ take a byte each, however they are compressed.
     if (keys.length >= bytes) throw repeated();
-    keyspace.spend?.(MEMBER_WORK + key.length + value.length);
+    keyspace.spend(MEMBER_WORK + key.length + value.length);
     held.add(key, value.length);
   };
   read({

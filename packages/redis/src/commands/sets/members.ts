@@ -3,7 +3,7 @@ import type { Collection } from '../../collections/collection.js';
 import type { Keyspace } from '../../keyspace.js';
 import { BAD_SYNTAX } from '../../protocol/errors.js';
 import { giveArray, REPLIED, type Receiver, type Replied } from '../../protocol/receiver.js';
-import { findCollection, newCollection, openCollection, random, save } from '../access.js';
+import { findCollection, newCollection, openCollection, save } from '../access.js';
 import { countIn, signedCountIn } from '../arguments.js';
 import { type KeyCommand, ONE_KEY, read, TWO_KEYS, write } from '../command.js';
 import { isFinal, isListpack, itemsInOrder } from '../compact.js';
@@ -90,7 +90,7 @@ function pick(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const count = words[2] && signedCountIn(words[2]);
   const set = findCollection(keyspace, words[1]!, 'set');
   if (count === undefined) {
-    const at = set?.items.pick(() => random(keyspace));
+    const at = set?.items.pick(() => keyspace.random());
     return at === undefined ? to.null() : to.text(memberOf(at.key));
   }
   const list = to.newList();
@@ -103,7 +103,7 @@ function pop(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   if (words.length === 3) return popSeveral(words, keyspace, to);
   const set = findCollection(keyspace, words[1]!, 'set');
   if (set === undefined) return to.null();
-  const { key } = set.items.pick(() => random(keyspace));
+  const { key } = set.items.pick(() => keyspace.random());
   set.items.delete(key);
   save(keyspace, words[1]!, set, 'spop');
   return to.text(memberOf(key));

@@ -71,7 +71,7 @@ function listingAndStoring(name: string, combine: Combine, options: Option[]): K
       const layout = layoutOf(request.withScores, to);
       beginScored(to, layout, members.length);
       for (const at of orderOfNumbers(scores, keyspace)) {
-        keyspace.spend?.(MEMBER_WORK + members[at]!.length);
+        keyspace.spend(MEMBER_WORK + members[at]!.length);
         giveScored(to, layout, members[at]!, scores[at]!);
       }
       return REPLIED;

@@ -6,7 +6,7 @@ import { printDouble } from '../../protocol/doubles.js';
 import { BAD_SYNTAX, refusal, wrongArity } from '../../protocol/errors.js';
 import { giveArray, REPLIED, type Receiver, type Replied } from '../../protocol/receiver.js';
 import { isWord } from '../../protocol/words.js';
-import { findCollection, random } from '../access.js';
+import { findCollection } from '../access.js';
 import { signedCountIn } from '../arguments.js';
 import { type KeyCommand, ONE_KEY, read } from '../command.js';
 import { type Items, itemsInOrder } from '../compact.js';
@@ -82,7 +82,7 @@ function ranking(name: string, isReversed: boolean): KeyCommand {
 function randomMember(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const set = findCollection(keyspace, words[1]!, 'zset');
   if (set === undefined) return to.null();
-  return to.text(memberIn(set.items.pick(() => random(keyspace)).key));
+  return to.text(memberIn(set.items.pick(() => keyspace.random()).key));
 }
 
 function randomMembers(words: Command, keyspace: Keyspace, to: Receiver): Replied {
