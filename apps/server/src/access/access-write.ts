@@ -27,7 +27,10 @@ import { readRole, readToken, writeRole, writeToken } from './records.js';
 const MAX_TOKENS = 10_000;
 const SAME_USE_MS = 60_000;
 const MAX_ROLES = 1_000;
-/** Maximum size of the records in a page, in bytes. A page must fit into a control part. */
+/**
+ * Maximum size of the records in a page, in bytes. A page of roles and tokens must fit into the
+ * control part of a message.
+ */
 const PAGE_BYTES: number = 128 * 1024;
 
 export interface AccessWriteOptions {
@@ -65,7 +68,7 @@ export class AccessWrite implements Write {
     }
     const draft = new EntryDraft(false);
     if (change.action === 'logOut') {
-      // A leader that needs no tokens has not checked the caller.
+      // If the leader requires no tokens, it has not authenticated the caller, and must refuse.
       if (!isOn || caller.hash === undefined)
         throw conflict('this cluster does not require tokens');
       draft.put(logoutsKey(caller.hash), withLogout(state, caller.hash, change.login));
@@ -79,8 +82,8 @@ export class AccessWrite implements Write {
     this.#apply(change, state, draft);
     if (draft.isEmpty) return;
     if (this.#options.isFull) draft.delete(ACCESS_KEY);
-    // A random value differs from all earlier ones, including those of entries that were never
-    // committed.
+    // The new version of the access records is random, so it differs from all earlier versions,
+    // including those in entries that were never committed.
     else draft.put(ACCESS_KEY, toBytes(randomId(this.#options.random)));
     batch.add(draft);
   }
@@ -140,7 +143,7 @@ export class AccessWrite implements Write {
     const { role, hash } = change;
     const { hasOtherAdmin, isOn } = this.#options;
     const key = tokenKey(hashFrom(hash));
-    // A retry: the token exists already.
+    // If the token exists already, this request is a retry.
     if (state.read(key) !== undefined) return;
     if (role !== ADMIN_ROLE && state.read(roleKey(role)) === undefined) {
       throw new DleError('DLE_INVALID_ARGUMENT', `there is no role ${role}: create it first`);
@@ -172,7 +175,10 @@ export class AccessWrite implements Write {
   }
 }
 
-/** Several nodes report the same use, and one entry is enough. */
+/**
+ * Stores when a token was last used. Several nodes may report the same use, so a report within
+ * `SAME_USE_MS` of the stored time writes nothing.
+ */
 function noteUse(batch: Batch, hash: Uint8Array, now: number): void {
   const found = batch.state.read(tokenKey(hash));
   const token = found && readToken(found.value);

@@ -36,14 +36,17 @@ export interface AccessComponents {
  * that it reads or builds on. A change therefore applies to every later entry of the log.
  */
 export class Access {
-  /** The caller with which this node finishes what a client has begun and may not do any more. */
+  /**
+   * The caller under which this node finishes work that a client has begun, even if the client has
+   * lost the permission for it.
+   */
   readonly member: Caller = new Caller(this, MEMBER_HASH);
   /** Changes of roles and tokens that this node is making as the leader. */
   readonly pendingActions: AccessChange['action'][] = [];
   /** Called for each check of a stored token, with `latin1` of its hash. */
   onUse: ((text: string, hash: Uint8Array) => void) | undefined;
   readonly #components: AccessComponents;
-  /** By `latin1` the hash of the token. */
+  /** The cached permissions, keyed by the hash of the token as Latin-1 text. */
   readonly #cache = new Map<string, CachedPermissions>();
   /** Hashes of the administrator tokens in the settings of this node. */
   #adminTokens: ReadonlySet<string> = new Set();
@@ -129,7 +132,8 @@ export class Access {
     const cached = this.#cache.get(text);
     if (cached !== undefined && equalBytes(cached.version, version)) return cached.permissions;
     const permissions = readPermissions(state, hash);
-    // Entries of other versions are useless, and those of revoked tokens are never replaced.
+    // The cache is cleared when the version changes: older entries are useless, and those of
+    // revoked tokens would otherwise stay forever.
     const [oldest] = this.#cache.values();
     const isOutdated = oldest !== undefined && !equalBytes(oldest.version, version);
     if (isOutdated || this.#cache.size >= MAX_CACHED) this.#cache.clear();
@@ -138,7 +142,7 @@ export class Access {
   }
 }
 
-/** The place of a request among the writes of its client. See `WriteOrders`. */
+/** Checks that a request keeps its place among the writes of its client. See `WriteOrders`. */
 export interface Turn {
   /** See `OrderMark`. */
   readonly keepsOutcomes: boolean;
@@ -153,14 +157,14 @@ export interface Turn {
 export class Caller {
   /** SHA-256 of the token. */
   readonly hash: Uint8Array | undefined;
-  /** Set for the caller of one write with an order mark. */
+  /** The order check of the request. It is set only for a write that carries an order mark. */
   readonly turn: Turn | undefined;
-  /** `host:port` of a client of the node's own port. */
+  /** The `host:port` of the client, if it is connected to the native port of this node. */
   address = '';
   readonly #access: Access;
   readonly #hasLease: (() => boolean) | undefined;
 
-  /** `hasLease`: for a forwarded request, see `MemberLeases`. */
+  /** `hasLease` tells whether the lease of a forwarded request is valid: see `MemberLeases`. */
   constructor(access: Access, hash: Uint8Array | undefined, hasLease?: () => boolean, turn?: Turn) {
     this.turn = turn;
     this.#access = access;
@@ -174,17 +178,20 @@ export class Caller {
     return caller;
   }
 
-  /** The id of its token is the beginning of the hash. Undefined if clients need no token. */
+  /** The id of the caller's token: the start of its hash. Undefined if clients need no token. */
   get tokenId(): string | undefined {
     return this.isChecked ? this.hash && Buffer.from(this.hash).toString('hex', 0, 6) : undefined;
   }
 
-  /** False if the node that has forwarded the request may have reported a failure. */
+  /**
+   * Whether the sender still waits for the outcome. It is false once the lease of a forwarded
+   * request has ended, because the follower may then have reported a failure.
+   */
   get isWaiting(): boolean {
     return this.#hasLease?.() !== false;
   }
 
-  /** Call it when a write begins. @throws DleError `DLE_UNAVAILABLE` */
+  /** Checks the lease and the order mark when a write begins. @throws DleError `DLE_UNAVAILABLE` */
   requireWaiting(): void {
     if (!this.isWaiting) throw unavailable('the write has reached the leader too late; try again');
     this.turn?.begin();

@@ -16,7 +16,7 @@ export function isLoggedOut(state: ReadableState, hash: Uint8Array, login: strin
   return ended.includes(login) || (ended.length >= MAX_LOGOUTS && login < ended[0]!);
 }
 
-/** Returns the record of the token after the logout. */
+/** Returns the new value of the token's record of logouts, with `login` added. */
 export function withLogout(state: ReadableState, hash: Uint8Array, login: string): Uint8Array {
   const ended = new Set([...endedLogins(state, hash), login]);
   return toBytes(JSON.stringify([...ended].sort().slice(-MAX_LOGOUTS)));

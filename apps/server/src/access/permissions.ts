@@ -29,11 +29,11 @@ export class Permissions {
   readonly #grants: Grants;
   readonly #prefixes: Readonly<Record<KeyVerb, readonly Uint8Array[]>>;
 
-  /** The same grants where the role may use the database, and where it may not. */
+  /** Two cached variants of these permissions: for an allowed database, and for a forbidden one. */
   #variants: readonly [Permissions, Permissions] | undefined;
   readonly #isShutOut: boolean;
 
-  /** `isShutOut`: the role may not use the database. Default: whether that holds for database 0. */
+  /** `isShutOut` says that the role may not use the database, by default database 0. */
   constructor(grants: Grants, isShutOut: boolean = !usesDatabase(grants, 0)) {
     this.#grants = grants;
     this.#isShutOut = isShutOut;
@@ -43,7 +43,10 @@ export class Permissions {
     this.#prefixes = { read: prefixesOf('read'), write: prefixesOf('write') };
   }
 
-  /** Returns what the caller may do in a Redis database. Without one: in any that it may use. */
+  /**
+   * Returns the permissions of the caller in a Redis database. If `database` is undefined, it
+   * returns those for a database that the caller may use.
+   */
   in(database: number | undefined): Permissions {
     const grants = this.#grants;
     if (grants.databases === undefined) return this;
@@ -55,7 +58,11 @@ export class Permissions {
     return !this.#isShutOut;
   }
 
-  /** `isOfAll`: the flush concerns all databases. @throws DleError `DLE_FORBIDDEN` */
+  /**
+   * Checks the permission for `FLUSHDB`, or for `FLUSHALL` if `isOfAll` is set.
+   *
+   * @throws DleError `DLE_FORBIDDEN`
+   */
   requireFlush(isOfAll: boolean): void {
     const { admin, noFlush, databases } = this.#grants;
     if (admin === true) return;
@@ -196,7 +203,7 @@ export function authorizeLock(permissions: Permissions, { key }: Pick<LockCall, 
   permissions.requireKey('write', key);
 }
 
-/** Creates no object per put, because a request can have thousands of puts. */
+/** Checks the keys of all puts without allocating, because a request can have thousands. */
 function authorizePuts(permissions: Permissions, puts: Puts): void {
   for (let place = 0; place < puts.count; place++) {
     const start = puts.payloadAt(place);
@@ -210,7 +217,7 @@ function isAt(bytes: Uint8Array, start: number, part: Uint8Array): boolean {
   return true;
 }
 
-/** A condition reveals something about its value, so it needs the permission to read it. */
+/** A condition reveals something about a value, so it needs the permission to read the key. */
 function authorizeCondition(permissions: Permissions, condition: Condition): void {
   if ('range' in condition) permissions.requireRange('read', condition.range);
   else permissions.requireKey(condition.type === 'held' ? 'write' : 'read', condition.key);
@@ -249,7 +256,7 @@ function authorizeOperation(permissions: Permissions, operation: Operation): voi
     }
     case 'openSession':
     case 'closeSession':
-    // A session can only release its own locks.
+    // These operations need no permission. A session can release only its own locks.
     case 'release':
       return;
   }

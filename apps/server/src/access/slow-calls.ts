@@ -3,10 +3,10 @@ import type { ClientRequest, Transaction } from '@dle/protocol';
 import type { SlowLog } from '@dle/redis';
 import type { Caller } from './access.js';
 
-/** A call shows so many of its operations. */
+/** The slow log shows at most this many operations of a transaction. */
 const MAX_OPERATIONS = 15;
 
-/** Adds a call of a client of dle to the slow log, if it has run for long. It shows no values. */
+/** Adds a call of a native client to the slow log if it was slow. Values are left out. */
 export function noteIfSlow(
   slowLog: SlowLog,
   ms: number,

@@ -5,20 +5,24 @@ import type { Consensus } from '../consensus/raft-runner.js';
 import { KILL, RENEW } from '../peers/beats/beat-requests.js';
 import { unavailable } from '../shared/errors.js';
 
-/* What a follower does for clients while a step blocks its leader. */
+/* A follower uses these functions to serve clients while a long step blocks its leader. */
 
-/** The thread of the leader needs one round trip to the other members, in milliseconds. */
+/**
+ * The timeout of a request to the heartbeat thread of another member, in milliseconds. The thread
+ * may need one round trip to the other members.
+ */
 const THREAD_MS = 2_000;
 
 /**
- * Clients of 0.2.0 give up their writes at a silent leader if another node sends its status within
- * half a second. While the leader is busy, they get it after this time, in milliseconds.
+ * While the leader is busy, a status request of a client of 0.2.0 is delayed by this time, in
+ * milliseconds. Such a client gives up its writes at a silent leader if another node answers within
+ * half a second.
  */
 export const STATUS_DELAY_MS = 750;
 
 /**
- * Has the thread of the leader renew a session. The answer names no leader, so that the client does
- * not return to it. Rejects with `DLE_UNAVAILABLE`.
+ * Asks the heartbeat thread of the busy leader to renew a session. The answer names no leader, so
+ * that the client does not go back to the busy node. Rejects with `DLE_UNAVAILABLE`.
  */
 export async function renewAtBusyLeader(
   { raft, transport, replica }: Consensus,
@@ -37,8 +41,9 @@ export async function renewAtBusyLeader(
 }
 
 /**
- * Has the threads of the other members end their scripts: a script that only reads can block any
- * of them. Resolves with whether there was one. Rejects if a busy member does not answer.
+ * Asks the heartbeat threads of all other members to kill their running scripts, because a
+ * read-only script can run at any member. Resolves with whether a script was killed. Rejects if
+ * none was and a busy member has not answered.
  */
 export async function killScripts({ transport }: Consensus): Promise<boolean> {
   const peers = [...transport.peers].filter((peer) => peer.isAnswering);

@@ -24,7 +24,8 @@ export async function changeAccess(
 ): Promise<Answer> {
   const { pendingActions } = components.access;
   const { action } = change;
-  // Together they could leave a cluster that requires tokens and has none.
+  // If `addToken` and `off` ran concurrently, the cluster could end up requiring tokens while it
+  // has none.
   if (pendingActions.includes(action === 'off' ? 'addToken' : 'off')) {
     throw unavailable('another call is creating a token or revoking all tokens; try again');
   }
@@ -52,8 +53,8 @@ async function applyChange(
       });
     });
   if (change.action === 'off') {
-    // Checks the permission of the caller now. It cannot be checked after the cluster has stopped
-    // requiring tokens.
+    // This read checks the permission of the caller, which is impossible once the cluster has
+    // stopped requiring tokens.
     await evaluate({ action: 'list' });
     await changes.wantTokens(false);
   }

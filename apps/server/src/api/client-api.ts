@@ -63,26 +63,26 @@ export interface ClientApiComponents {
   /** The replica if its store is open, even if it is incomplete. */
   readonly openReplica: () => Replica | undefined;
   /**
-   * Undefined while the cluster is being formed.
+   * Returns undefined while the cluster is being formed.
    *
    * @throws DleError `DLE_MEMBER_REMOVED`, `DLE_UNAVAILABLE`
    */
   readonly consensus: () => Consensus | undefined;
-  /** The same for work that no client waits for. It never throws. */
+  /** Like `consensus`, but never throws. It is meant for work that no client waits for. */
   readonly runningConsensus: () => Consensus | undefined;
   readonly status: () => Control;
   readonly usage: () => Control;
   readonly errorMapper: Pick<ErrorMapper, 'toClientError'>;
   readonly access: Access;
   readonly random: Random;
-  /** For `redis.log`. */
+  /** The logger to which Lua scripts write with `redis.log`. */
   readonly logger?: Logger | undefined;
   readonly redisVersion?: string | undefined;
   readonly turns: FairTurns;
   readonly busy: Busy;
   /** See `PatientClock`. */
   readonly patientClock: Clock;
-  /** Whether another node leads, and a step blocks it. */
+  /** Whether another node is the leader and is blocked by a long step. */
   readonly isLeaderBusy: () => boolean;
   readonly electionTimeoutMs: number;
   readonly stepTimeoutMs: number;
@@ -90,7 +90,7 @@ export interface ClientApiComponents {
   readonly slowLog: SlowLog;
 }
 
-/** What the calls of Redis clients share with those of other clients. */
+/** The parts of `ClientApi` that the commands of Redis clients use too. */
 export interface ApiParts extends ClientApiComponents {
   readonly forwardedRequests: ForwardedRequests;
   readonly largeWrites: LargeWrites;
@@ -105,7 +105,7 @@ export interface ApiParts extends ClientApiComponents {
 /** Answers the requests that other members send for their Redis clients. */
 export interface MemberCommands {
   answer(request: CommandsRequest, caller: Caller, rpc: Rpc): DeferredAnswer;
-  /** Handles a request that only members know. Undefined if it is none of these. */
+  /** Handles the Redis requests that only members send. Returns undefined for other requests. */
   hear(control: Control, raw: Uint8Array, rpc: Rpc): Answer | undefined;
   answerMember(request: QuestionRequest): Answer | Promise<Answer>;
 }
@@ -174,13 +174,14 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
     return isLed && checksOrder(consensus) ? this.#orders.era : 0;
   }
 
-  /** Throws, or fails later, with the error that the client gets. */
+  /** Handles a request of a client. Any error, thrown or deferred, is ready to be sent to it. */
   handle(control: Control, raw: Uint8Array, rpc: Rpc, caller: Caller): Answer | DeferredAnswer {
     const { metrics, clock, slowLog } = this.#components;
     const startedAt = quickNow(clock);
     const request = parseRequest(control, raw);
     try {
-      // The flag `forwarded` proves nothing: a client can set it.
+      // A client may not send a `question`, even with the flag `forwarded`, which any sender can
+      // set.
       if (request.op === 'question') throw forMembersOnly();
       const answer = this.#paced.concerns(request, raw.length, rpc)
         ? this.#answerPaced(request, raw.length, rpc, caller)
@@ -229,7 +230,10 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
     return this.#paced.answer(bytes, rpc, () => this.#answer(request, rpc, caller));
   }
 
-  /** Throws unmapped errors. A deferred answer fails with the error that the client gets. */
+  /**
+   * Errors that this method throws still need `#toClientError`. Those of a deferred answer have
+   * passed through it.
+   */
   #answer(request: ClientRequest, rpc: Rpc, caller: Caller): Answer | DeferredAnswer {
     const answer = this.#dispatch(request, rpc, caller);
     return answer instanceof Promise ? this.#responder.promised(answer) : answer;
@@ -240,9 +244,10 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
     rpc: Rpc,
     caller: Caller,
   ): Answer | DeferredAnswer | Promise<Answer> {
-    // Only members get here with a question. They ask for themselves, and have no token.
+    // A `question` needs no token, because only members get here with one, and they ask for
+    // themselves.
     if (request.op !== 'question') caller.requireToken();
-    // Throws at a removed member. It gets no new data, so its answers would be outdated.
+    // This call throws if the node was removed from the cluster, because its data is outdated.
     if (request.op !== 'status' && request.op !== 'release') this.#components.consensus();
     switch (request.op) {
       case 'put':
@@ -403,13 +408,14 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
       return this.#responder.defer((settle) => coordinator.delete(request, caller, settle));
     }
     coordinator.checkKeys(request.puts);
-    // After a long step, the renewal of a lease may still be in a socket.
+    // A forwarded write whose lease looks expired is queued too: after a long step, the renewal of
+    // the lease may still be unread in a socket.
     if (caller.isChecked || !caller.isWaiting || !coordinator.arePlain(request.puts)) {
       return this.#responder.defer((settle) => coordinator.put(request, caller, settle));
     }
     caller.turn?.begin();
     const later = new DeferredAnswer();
-    // The callback must not hold the keys and values in memory until the answer.
+    // The callback captures only the count, so that the keys and values can be freed early.
     const { count } = request.puts;
     raft.propose(new PutEntries(request.puts), (error, index) => {
       if (error !== undefined) caller.turn?.failed(error);
@@ -472,7 +478,7 @@ function forMembersOnly(): DleError {
   return new DleError('DLE_INVALID_ARGUMENT', 'this request is for members of the cluster only');
 }
 
-/** @throws the error that stopped consensus, so that the client asks another node */
+/** @throws the error that stopped Raft on this node, so that the client asks another node */
 function isLeader({ raft }: Consensus): boolean {
   if (raft.stopped !== undefined) throw raft.stopped;
   return raft.isLeader;

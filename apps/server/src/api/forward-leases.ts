@@ -6,9 +6,10 @@ import { LEASE_LEVEL } from '../shared/level.js';
 import { type WaitSettings, waitsOf } from '../shared/waits.js';
 
 /*
- * A network can deliver a forwarded write long after its node has reported a failure. So the leader
- * begins such a write only under a lease, which the node renews while it waits for the answer. The
- * end of a lease is a time on the monotonic clock of the leader, which the probe has read.
+ * The network can deliver a forwarded write long after the follower has told its client that the
+ * write failed. So the leader begins a forwarded write only under a lease, which the follower
+ * renews while it waits for the answer. A lease ends at a time on the monotonic clock of the
+ * leader, which the follower knows from its probes.
  */
 
 /** The message that begins or renews a lease. */
@@ -28,13 +29,13 @@ export class OwnLease {
   readonly #raft: Consensus['raft'];
   readonly #leader: Peer;
   readonly #id: number;
-  /** The speed of the leader's clock, at the least. */
+  /** The lowest possible speed of the leader's clock, relative to the clock of this node. */
   readonly #slowest: number;
   #renewedAt = Number.NEGATIVE_INFINITY;
-  /** By the clock of this node. */
+  /** The latest time at which the lease can end, on the clock of this node. */
   #endsAt = Number.NEGATIVE_INFINITY;
 
-  /** The probe must have read the clock of the process at the end of `rpc`. */
+  /** The last probe of `leader` must have reached the same process that `rpc` is connected to. */
   constructor(components: LeaseComponents, { raft, drift }: Consensus, leader: Peer, rpc: Rpc) {
     this.rpc = rpc;
     this.term = raft.core.term;
@@ -45,19 +46,25 @@ export class OwnLease {
     this.#id = components.random.nextUint32();
   }
 
-  /** Whether no write under this lease can be ordered after a write that begins now. */
+  /**
+   * Whether the lease has ended for certain. A write under it can then no longer be ordered after a
+   * write that begins now.
+   */
   get isOver(): boolean {
     const { term, leader } = this.#raft.core;
     return this.#components.clock.now() > this.#endsAt || (term > this.term && leader !== 0);
   }
 
-  /** Call it before each write. The message tells the leader whose lease the next requests have. */
+  /**
+   * Call this before each write. It sends the lease on the connection of the writes from time to
+   * time, which also tells the leader which lease covers the requests that follow.
+   */
   begin(): void {
     const { clock, leaseMs } = this.#components;
     if (clock.now() - this.#renewedAt > leaseMs / 4) this.#send(this.rpc);
   }
 
-  /** The lane of the writes may be full of large ones. */
+  /** Renews the lease on the control lane, because large writes may congest the forward lane. */
   renew(): void {
     const rpc = this.#leader.rpc('control');
     if (rpc !== undefined) this.#send(rpc);
@@ -103,8 +110,9 @@ export class MemberLeases {
   }
 
   /**
-   * Returns the test for the request that has just arrived. Nodes of 0.2.0 have no leases. A later
-   * one may send a write before it can ask for a lease, and then retries it.
+   * Returns a function that tells whether the lease of the request that has just arrived on `rpc`
+   * is valid. Returns undefined for a node of 0.2.0, which has no leases. The write of a newer node
+   * that has no lease yet is refused, and that node retries it.
    */
   of(rpc: Rpc): (() => boolean) | undefined {
     const isValid = this.#byConnection.get(rpc)?.isValid;
@@ -118,7 +126,8 @@ export class MemberLeases {
       this.#clock.now() <= lease.until && this.#consensus()?.raft.core.term === term;
     const isKnown = known !== undefined && known.id === id && known.term === term;
     const lease: Lease = isKnown ? known : { id, term, until: Number.NEGATIVE_INFINITY, isValid };
-    // The member may have read the clock of an earlier process, or this one may have slept since.
+    // The end of the lease is capped, because the member may have read the clock of an earlier
+    // process of this node, or this process may have been suspended since.
     const latest = this.#clock.now() + this.#leaseMsOf(node);
     lease.until = Math.max(lease.until, Math.min(Number(until), latest));
     this.#byMember.set(node, lease);

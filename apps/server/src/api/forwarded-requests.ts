@@ -26,7 +26,7 @@ import { type LeaseComponents, OwnLease } from './forward-leases.js';
  */
 const CHECK_MS = 200;
 
-/** Time between two looks whether the lease of a failed write is over, in milliseconds. */
+/** The interval for checking whether the lease of a failed write has ended, in milliseconds. */
 const LEASE_CHECK_MS = 20;
 
 /** Requests that change nothing. The client can retry them if the answer is lost. */
@@ -38,7 +38,7 @@ const READS: ReadonlySet<ClientRequest['op']> = new Set([
   'locks',
 ]);
 
-/** One connection to the node that led when it was chosen. */
+/** A connection to the node that was the leader when the connection was picked. */
 export interface LeaderConnection {
   readonly peer: Peer;
   readonly rpc: Rpc;
@@ -48,13 +48,14 @@ interface PendingRequest {
   readonly isLeading: () => boolean;
   readonly fail: (error: DleError) => void;
   readonly lease: OwnLease | undefined;
-  /** The last check has found another leader. */
+  /** Whether the last check found that the node to which the request went no longer leads. */
   isReplaced: boolean;
 }
 
 /**
  * Forwards requests to the leader. A leader that hangs never answers, so pending requests fail when
- * another node leads. A write fails only when the leader cannot begin it any more.
+ * another node takes over. The failure of a write is reported only after its lease has ended, when
+ * the old leader can no longer begin it.
  */
 export class ForwardedRequests {
   readonly #clock: Clock;
@@ -62,10 +63,10 @@ export class ForwardedRequests {
   readonly #pending = new Set<PendingRequest>();
   readonly #remoteErrors = new WeakSet<DleError>();
   readonly #leaseParts: LeaseComponents;
-  /** The lease of the next writes. Others are not renewed. */
+  /** The lease under which new writes are forwarded. Earlier leases are not renewed. */
   #lease: OwnLease | undefined;
   #isCheckScheduled = false;
-  /** The writes that have no outcome yet, without long polls. */
+  /** The number of forwarded writes that have no outcome yet, not counting long polls. */
   #writes = 0;
   #finished: Resolvers<void> | undefined;
 
@@ -90,8 +91,8 @@ export class ForwardedRequests {
 
   /**
    * Sends `request` to the leader, unless another node has already forwarded it. Rejects with
-   * `DLE_UNSUPPORTED` if the release of the leader does not know the request. `waitMs`: how long the
-   * leader may take beside the usual time.
+   * `DLE_UNSUPPORTED` if the release of the leader does not know the request. `waitMs` is added to
+   * the usual timeout.
    *
    * @throws DleError `DLE_NOT_LEADER`, `DLE_UNAVAILABLE`
    */
@@ -108,12 +109,13 @@ export class ForwardedRequests {
     if (this.#finished !== undefined) throw notLeader(address);
     const rpc = rpcTo(peer);
     const isWrite = needsLease(request);
-    // A lease needs the clock of this very process of the leader. That takes one round trip.
+    // A write needs a lease, and a lease needs a clock reading from the current process of the
+    // leader. That reading arrives one round trip after connecting.
     if (isWrite && !peer.isReportCurrent) throw unreachable(peer);
     const { level = FIRST_LEVEL } = rpc.welcome;
     const order = level >= ORDER_LEVEL && 'order' in request ? request.order : undefined;
-    // Sent even if this node needs no token: while nodes restart with an administrator token, the
-    // leader may need it already.
+    // The hash of the caller's token is sent even if this node requires no tokens: during a rolling
+    // restart that adds an administrator token, the leader may already require them.
     const envelope = forwardRequest(
       request,
       level >= ACCESS_LEVEL ? caller.hash : undefined,
@@ -141,9 +143,10 @@ export class ForwardedRequests {
   }
 
   /**
-   * Sends a request without effect on `connection`, for as long as its node leads. One without
-   * `raw` fetches something, which a former leader can give while it answers the probe.
-   * Rejects with `DLE_UNAVAILABLE`, or with `DLE_LIMIT` if the leader has too little memory.
+   * Sends a request without side effects on the given connection, and waits for as long as its node
+   * leads. A request without `raw` only fetches data, so a former leader may answer it too while it
+   * responds to probes. Rejects with `DLE_UNAVAILABLE`, or with `DLE_LIMIT` if the leader has too
+   * little memory.
    */
   async ask(
     { raft }: Consensus,
@@ -167,7 +170,7 @@ export class ForwardedRequests {
     if (--this.#writes === 0) this.#finished?.resolve();
   }
 
-  /** Undefined if the release of the leader has no leases. @throws DleError of `Rpc.send` */
+  /** Returns undefined if the leader's release has no leases. @throws DleError of `Rpc.send` */
   #leaseFor(consensus: Consensus, leader: Peer, rpc: Rpc): OwnLease | undefined {
     if (leader.report?.monotonic === undefined) return undefined;
     if (this.#lease?.rpc !== rpc || this.#lease.term !== consensus.raft.core.term) {
@@ -234,7 +237,7 @@ export class ForwardedRequests {
     try {
       if (isAwaited) this.#lease?.renew();
     } catch {
-      // The leader then refuses the writes, and they are sent again.
+      // Without the renewal, the leader refuses the writes, and they are retried.
     }
   }
 }
@@ -265,7 +268,10 @@ function unreachable({ member: { id, address } }: Peer): DleError {
   return unavailable(`the leader, node ${id}, cannot be reached at ${address}; try again`);
 }
 
-/** A long poll needs no lease: it is meant to take effect later, and ends through its slot. */
+/**
+ * Whether a forwarded request needs a lease. A long poll needs none: it is meant to take effect
+ * later, and is cancelled through its session slot.
+ */
 export function needsLease(request: ClientRequest): boolean {
   return !READS.has(request.op) && waitMsOf(request) === 0;
 }
@@ -295,7 +301,10 @@ function isUnanswered({ code, effect }: DleError): boolean {
   return effect === 'unknown' && (code === 'DLE_CONNECTION_LOST' || code === 'DLE_TIMEOUT');
 }
 
-/** A lost write may have taken effect. Errors of the leader itself are returned unchanged. */
+/**
+ * Maps a lost connection or a timeout to the error for the client. The outcome of a write is then
+ * unknown. Errors that the leader itself has sent are returned unchanged.
+ */
 function forwardFailure(error: DleError, isWrite: boolean): DleError {
   if (error.code !== 'DLE_CONNECTION_LOST' && error.code !== 'DLE_TIMEOUT') return error;
   if (isWrite && error.effect === 'unknown') {

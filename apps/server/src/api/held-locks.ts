@@ -32,7 +32,10 @@ export async function listHeldLocks(
   return locksResult(locks);
 }
 
-/** No name is longer than `MAX_OWNED_KEY_BYTES`, so further bytes of a bound change nothing. */
+/**
+ * Returns the stored key for a bound of a range of lock names. The bound can be truncated, because
+ * no name is longer than `MAX_OWNED_KEY_BYTES`.
+ */
 function boundOf(name: Uint8Array): Uint8Array {
   return lockKey(name.subarray(0, MAX_OWNED_KEY_BYTES + 1));
 }

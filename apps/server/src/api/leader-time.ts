@@ -14,7 +14,7 @@ import type { Seen } from '../time/cluster-clock.js';
 import type { SettledTime } from '../time/expiry.js';
 import { type ForwardedRequests, isLeaderOutdated } from './forwarded-requests.js';
 
-/** A follower asks again when the answer of the leader is older than this, in milliseconds. */
+/** A follower asks the leader for the time again after this many milliseconds. */
 const MAX_AGE_MS = 10_000;
 const END_OF_TIME: Moment = { slow: Number.POSITIVE_INFINITY, real: Number.POSITIVE_INFINITY };
 
@@ -24,13 +24,17 @@ export interface LeaderTimeComponents {
 }
 
 /**
- * Lets every node read keys by the time of the leader. Only the leader can declare that a key has
- * expired, and it does so in the log. A read that meets a key at its deadline therefore asks the
- * leader first, and no later read finds the key again. A read index brings the time along.
+ * Lets every node judge the expiry of keys by the time of the leader. Only the leader can declare
+ * that a key has expired, and it does so in the log. So a read that finds a key at its deadline
+ * asks the leader first, and no later read sees the key again. The answer to a read index request
+ * also carries the leader's time.
  */
 export class LeaderTime {
   readonly #components: LeaderTimeComponents;
-  /** The last answer of the leader of `term`, for one that sends no time with a read index. */
+  /**
+   * The time that the leader of `term` last reported when asked. It is used if that leader sends no
+   * time with its read indexes.
+   */
   #known: (Seen & { readonly askedAt: number; readonly term: number }) | undefined;
 
   constructor(components: LeaderTimeComponents) {
@@ -38,9 +42,10 @@ export class LeaderTime {
   }
 
   /**
-   * Returns what `read` returns for the applied keys. It may be called twice. The caller must have
-   * waited for a read index, and `level` says how a further one is confirmed. `stateOf` returns
-   * another view of the applied state, for each call.
+   * Calls `read` with the applied keys, and returns its result. If a key may have expired, this
+   * method asks the leader and calls `read` again. The caller must have waited for a read index,
+   * and `level` says how a second one is confirmed. `stateOf` can supply another view of the
+   * applied state for each call of `read`.
    */
   read<T>(
     consensus: Consensus,
@@ -59,7 +64,7 @@ export class LeaderTime {
       if (!keys.hasExpired || thrown === NOT_IN_MEMORY) throw thrown;
     }
     return this.settle(consensus, caller, level).then(({ time }) => {
-      // Keys that were written meanwhile count from a later time.
+      // Keys written in the meantime have deadlines based on a later time, so `now` advances too.
       const { clock, isLeading } = coordinator;
       const now = isLeading ? clock.now() : clock.notBeforeStamp(time);
       return read(coordinator.appliedKeys({ now, latest: time, isSettled: true }, stateOf?.()));
@@ -71,7 +76,7 @@ export class LeaderTime {
     return replica.counts.mayHaveDeadlines && coordinator.mayHaveExpired;
   }
 
-  /** The same for a caller that has waited for a read index. */
+  /** Like `mayHaveExpired`, but more precise, for a caller that has waited for a read index. */
   mayStillHaveExpired(consensus: Consensus): boolean {
     const { raft, readIndexTime, replica } = consensus;
     const cleanAt = readIndexTime.in(raft.core.term)?.cleanAt;
@@ -79,7 +84,10 @@ export class LeaderTime {
     return !isClean && this.mayHaveExpired(consensus);
   }
 
-  /** Asks the leader for its time, and waits until this node has applied what the leader has done. */
+  /**
+   * Asks the leader for its time, and waits until this node has applied the leader's deletes of
+   * expired keys.
+   */
   async settle(consensus: Consensus, caller: Caller, level: AnyMemberLevel): Promise<SettledTime> {
     const { raft, coordinator } = consensus;
     const { term } = raft.core;
@@ -90,7 +98,7 @@ export class LeaderTime {
     return settled ?? { time: coordinator.ownTime().now, hasBacklog: true };
   }
 
-  /** Answers a member that asks this one, as the leader. */
+  /** Answers another member that asks this node, the leader, for the time. */
   async answer(consensus: Consensus): Promise<Answer> {
     const { time, hasBacklog } = await settleHere(consensus).catch(asRead);
     return timeResult({ ...time, hasBacklog });
@@ -112,7 +120,7 @@ export class LeaderTime {
     const { raft, coordinator, replica } = consensus;
     if (raft.isLeader) return coordinator.leaderTime();
     const own = coordinator.ownTime();
-    // An older leader cannot be asked.
+    // A leader below `REDIS_LEVEL` cannot be asked for its time.
     if (!replica.counts.mayHaveDeadlines || isLeaderOutdated(consensus, REDIS_LEVEL)) return own;
     const { clock } = coordinator;
     const told = consensus.readIndexTime.in(raft.core.term);
@@ -137,7 +145,10 @@ async function settleHere({ raft, coordinator }: Consensus): Promise<SettledTime
   return coordinator.settleTime();
 }
 
-/** Whatever has become of the deletes of expired keys, the read has changed nothing. */
+/**
+ * Rethrows an error as a retryable failure of a read. The read itself has changed nothing, even if
+ * the outcome of the deletes of expired keys is unknown.
+ */
 function asRead(thrown: unknown): never {
   const error = DleError.from(thrown);
   if (isUnreadable(error) || error.code === 'DLE_UNAUTHENTICATED') throw error;

@@ -3,7 +3,7 @@ import type { ClientRequest } from '@dle/protocol';
 import type { LargeWrites, Leave } from '../waiting/large-writes.js';
 import type { Responder } from './responder.js';
 
-/** The requests that change keys, and so keep their order on a connection. */
+/** The requests that change keys, and so must keep their order on a connection. */
 const WRITES: ReadonlySet<ClientRequest['op']> = new Set([
   'put',
   'del',
@@ -18,7 +18,7 @@ export interface PacedRequestsComponents {
   readonly responder: Responder;
 }
 
-/** Takes the writes of the node's own port through `LargeWrites`. */
+/** Applies the pacing of `LargeWrites` to the writes that arrive at the native port. */
 export class PacedRequests {
   readonly #components: PacedRequestsComponents;
 
@@ -26,12 +26,12 @@ export class PacedRequests {
     this.#components = components;
   }
 
-  /** Whether a request of this size needs `answer`. */
+  /** Whether the request must go through `answer`: it is a large write, or a write behind one. */
   concerns({ op }: ClientRequest, bytes: number, rpc: Rpc): boolean {
     return this.#components.largeWrites.concerns(bytes, rpc) && WRITES.has(op);
   }
 
-  /** Calls `serve` when the request has its turn. */
+  /** Calls `serve` when `LargeWrites` lets the request start. */
   answer(bytes: number, rpc: Rpc, serve: () => Answer | DeferredAnswer): DeferredAnswer {
     const { largeWrites, responder } = this.#components;
     const later = new DeferredAnswer();
@@ -49,7 +49,10 @@ export class PacedRequests {
   }
 }
 
-/** Passes `served` on to `later`. A long poll leaves the window when it begins to wait. */
+/**
+ * Passes the outcome of `served` on to `later`, and then frees the request's place in the window of
+ * large writes. A long poll frees its place as soon as it begins to wait.
+ */
 function follow(later: DeferredAnswer, served: Answer | DeferredAnswer, leave: Leave): void {
   if (!(served instanceof DeferredAnswer)) {
     leave(true);

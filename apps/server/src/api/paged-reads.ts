@@ -30,7 +30,7 @@ export interface PagedReadsComponents {
 }
 
 /**
- * Answers requests for ranges, dumps and backups. All pages of one come from the same node. A
+ * Answers requests for ranges, dumps and backups. All pages of a request come from the same node. A
  * follower answers as well, after it has asked the leader for the read index.
  */
 export class PagedReads {
@@ -45,8 +45,9 @@ export class PagedReads {
   }
 
   /**
-   * Returns the first page. The range ends soon after `rpc` has closed. With a Redis `database`,
-   * only the keys are right: paged strings lack their values and revisions.
+   * Returns the first page of a range, whose cursor is released soon after `rpc` has closed. If a
+   * Redis `database` is given, only the keys are reliable: paged strings lack their values and
+   * revisions.
    */
   async open(
     request: RangeRequest,
@@ -71,8 +72,8 @@ export class PagedReads {
       const { time, hasBacklog } = await leaderTime.settle(consensus, caller, atAnyMember(level));
       return read(hasBacklog ? time : undefined);
     }
-    // A leader reads while a majority confirms its role. The page is valid if it shows the read
-    // index or a later one.
+    // The leader reads the page while a majority is still confirming its role. The page is valid if
+    // it reflects the read index or a later index.
     const confirming = waitForReadIndex(raft, level);
     const reading = endOfTurn(this.#components.clock).then(() => read());
     const [confirmed, page] = await Promise.allSettled([confirming, reading]);
@@ -119,7 +120,8 @@ export class PagedReads {
 
   readonly #facts: PageFacts = {
     otherKeys: () => {
-      // Below this cluster version, such keys belong to clients, and the dump has them.
+      // Below `COORDINATION_LEVEL`, keys with the system prefix belong to clients, and the dump
+      // includes them.
       if (!this.#components.consensus().coordinator.isEnabled) return 0;
       return this.#components.replica().counts.otherKeys;
     },

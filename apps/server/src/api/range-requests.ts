@@ -16,7 +16,7 @@ export function pagedRangeOf(request: RangeRequest, level: number): PagedRange {
   return { range, reverse, keysOnly, limit, hasSystemKeys: level >= COORDINATION_LEVEL, maxMs };
 }
 
-/** What an answer needs to know beside its page. */
+/** The facts that the answer to a dump needs in addition to its page. */
 export interface PageFacts {
   /** Returns the number of keys in the Redis databases 1 to 15. */
   readonly otherKeys: () => number;
@@ -44,7 +44,10 @@ export function pageAnswer(
   return { ...dumpResult({ ...page, count, pairs: bytes, omitted, expiry }), undo };
 }
 
-/** Tells the client to start again. `clientError` is the mapped form of `error`. */
+/**
+ * Returns the error that tells the client to restart its range or dump. `clientError` is `error` as
+ * mapped for clients.
+ */
 export function rangeLost(
   op: RangeRequest['op'],
   clientError: DleError,

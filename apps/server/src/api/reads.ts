@@ -45,12 +45,12 @@ import type { Responder } from './responder.js';
 type IndexedLevel = Exclude<ReadLevel, 'stale'>;
 
 /**
- * Keys that the store reads together. More would gain little, and a call that asks for too many
- * large values would take longer until it is refused.
+ * The number of keys in one read of the store. A larger number would gain little, and would delay
+ * the refusal of a call that asks for too many large values.
  */
 const READ_AT_ONCE = 16;
 
-/** The waiting time with which clients of earlier releases begin a watch, in milliseconds. */
+/** Clients of earlier releases send this `waitMs` in the first poll of a watch. */
 const EARLIER_FIRST_WAIT_MS = 1_000;
 
 export interface ReadsComponents extends TurnComponents {
@@ -90,7 +90,7 @@ export class Reads {
   ): Answer | DeferredAnswer | Promise<Answer> {
     const { consensus, atLeader } = this.#components;
     if (level === 'stale') {
-      // The node may not have found its cluster yet.
+      // There is no coordinator if the node has not joined its cluster yet.
       const coordinator = this.#components.coordinator();
       const read = (): Answer => this.#readStale(request, caller);
       return coordinator?.read(rehearsalOf(request), (disk) => disk.attempt(read)) ?? read();
@@ -101,7 +101,8 @@ export class Reads {
     const servedLevel = isUnknown ? 'follower' : level;
     const serve = (serving: Consensus): DeferredAnswer =>
       this.#read(serving, request, servedLevel, caller);
-    // This node would wait for the old records of keys that others have written.
+    // While this node applies entries late because it waits for cold records, a read here would be
+    // late too, so the leader serves it.
     const isDelayed =
       !isUnknown && !request.forwarded && consensus().replica.store.cold.delaysEntries;
     if (!isLeadersRead(servedLevel) && !isDelayed) return serve(consensus());
@@ -129,7 +130,8 @@ export class Reads {
         return;
       }
       this.#watching.add(rpc);
-      // The client may send its next poll to the leader, if the leader knows watches.
+      // The answer names the leader, so that the client can send its next poll there, unless the
+      // leader is too old to serve watches.
       const staysHere = raft.isLeader || isLeaderOutdated(consensus, COORDINATION_LEVEL);
       const leader = staysHere ? undefined : transport.peer(raft.core.leader)?.member.address;
       later.answer(watchResult({ leader, ...found }));
@@ -161,9 +163,11 @@ export class Reads {
   }
 
   /**
-   * The limit of a node refuses new watches, and never ends one that runs: a new watch may take its
-   * place between two polls. Clients of earlier releases bring all watches to the leader, so it
-   * takes as many of those as all members together.
+   * Returns how many waiting polls this node allows when it admits this poll. A `waitMs` of 0 or
+   * `FIRST_WAIT_MS` marks a new watch, which gets the plain limit and can go to another member.
+   * Other polls get a higher limit, so that a new watch cannot displace a running one between two
+   * of its polls. Clients of earlier releases bring all watches to the leader, so their limit is
+   * that of all members together.
    */
   #watchLimit({ waitMs }: WatchRequest, rpc: Rpc, { transport }: Consensus): number {
     if (waitMs === 0 || waitMs === FIRST_WAIT_MS) return MAX_POLLS;
@@ -202,8 +206,8 @@ export class Reads {
   }
 
   /**
-   * Reads from this node if the leader cannot read its own data. The leader still confirms the read
-   * index, so the result is the same.
+   * Serves a read at this node if the leader has failed to read its own data. The leader still
+   * confirms the read index, so the read stays linearizable.
    */
   async #readHere(
     request: GetRequest | ReadRequest,
@@ -216,7 +220,7 @@ export class Reads {
     return this.#answer(consensus, request, caller);
   }
 
-  /** The caller has waited for a read index. */
+  /** Reads the keys from the applied state. The caller must have waited for a read index. */
   #answer(
     consensus: Consensus,
     request: GetRequest | ReadRequest,
@@ -272,7 +276,7 @@ function rehearsalOf(request: GetRequest | ReadRequest): (keys: RequestKeys) => 
   return (keys) => {
     const asked = request.op === 'get' ? [request.key] : readKeys(request.raw);
     for (const key of asked) keys.expect(key, true);
-    // The value of a paged string is in further records.
+    // The value of a paged string is in further records, which must be prefetched too.
     for (const key of asked) keys.describe(keys.stored(key));
   };
 }
@@ -283,9 +287,9 @@ function isReserved(key: Uint8Array, consensus: () => Consensus): boolean {
 }
 
 /**
- * A watch that starts now asks for the current revision with a `read` without keys. It must get all
- * writes that are acknowledged after the request has arrived. Returns the revision for the answer
- * if this node leads and knows every write that was acknowledged so far.
+ * Returns the revision from which a new watch starts; the client asks for it with a `read` without
+ * keys. The watch must see all writes that are acknowledged after that request has arrived. Returns
+ * undefined unless this node leads and has applied every write that was acknowledged so far.
  */
 function watchStart({ raft, replica }: Consensus): number | undefined {
   const { appliedIndex, log } = replica.store;

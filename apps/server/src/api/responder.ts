@@ -15,7 +15,7 @@ export class Responder {
     this.#components = components;
   }
 
-  /** Calls `begin`, and returns the answer that `settle` gets later. */
+  /** Calls `begin` with a callback, and returns a deferred answer that the callback settles. */
   defer(begin: (settle: Settle) => void): DeferredAnswer {
     const later = new DeferredAnswer();
     const settle: Settle = (error, answer) => {
@@ -27,7 +27,7 @@ export class Responder {
     return later;
   }
 
-  /** Returns the same answer without a promise. */
+  /** Converts a promise of an answer into a `DeferredAnswer`. */
   promised(answer: Promise<Answer>): DeferredAnswer {
     const later = new DeferredAnswer();
     this.#follow(later, answer);
@@ -53,8 +53,8 @@ export class Responder {
   }
 
   /**
-   * Fails `later` in a microtask. The caller may be in the middle of a step of consensus, and
-   * `toClientError` may stop consensus.
+   * Fails `later` in a microtask, because the caller may be in the middle of handling a Raft event,
+   * and `toClientError` may stop Raft.
    */
   fail(later: DeferredAnswer, thrown: unknown): void {
     queueMicrotask(() => later.fail(this.#components.toClientError(thrown)));

@@ -1,10 +1,13 @@
 import type { Clock } from '@dle/common';
 
-/** A token in use is reported once in this time, in milliseconds. */
+/** The use of a token is reported to the leader at most once in this many milliseconds. */
 const REPORT_MS = 9 * 60_000;
 /** The backoff after a report that has failed. */
 const RETRY_MS = 30_000;
-/** Revoked tokens are forgotten when the list has doubled, and has at least this length. */
+/**
+ * Revoked tokens are removed from the map of report times whenever the map has doubled, and has at
+ * least this size.
+ */
 const FIRST_SWEEP = 16;
 
 /** Returns `Access.onUse`. It lets `report` tell the leader now and then that a token is in use. */
@@ -24,7 +27,7 @@ export function reportUses(
     if (now < (dueAt.get(text) ?? Number.NEGATIVE_INFINITY)) return;
     dueAt.set(text, now + REPORT_MS);
     const copy = Uint8Array.from(hash);
-    // The check may be a part of a write that is being evaluated.
+    // The report is deferred, because the token may be checked while a write is being evaluated.
     clock.defer(() => {
       report(copy).catch(() => dueAt.set(text, clock.now() + RETRY_MS));
       if (dueAt.size >= sweepAt) sweep();

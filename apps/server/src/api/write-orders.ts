@@ -4,22 +4,23 @@ import type { Turn } from '../access/access.js';
 import { thresholds } from '../shared/thresholds.js';
 
 const ERAS_PER_TERM = 65_536;
-/** The leader keeps so many of the newest writers, even if it may forget them. */
+/** The leader always remembers this many of the newest writers, even if it could forget them. */
 const NEW_WRITERS = 128;
 
-/** The attempts that a client has sent one behind the other, without waiting for answers. */
+/** A series of attempts that a client has pipelined, without waiting for answers in between. */
 interface Run {
-  /** The last attempt that has begun. */
+  /** The sequence number of the last attempt that has begun. */
   sequence: number;
-  /** An attempt was refused, and its client will send it again. Later ones must not pass it. */
+  /** Whether an attempt was refused and will be retried. Later attempts must not overtake it. */
   isBroken: boolean;
-  /** All attempts of the writer up to `sequence` have begun, so none of them can come late. */
+  /** Whether all attempts of the writer up to `sequence` have begun, so none can arrive late. */
   readonly isComplete: boolean;
 }
 
 /**
- * Lets the writes of each client begin only in the order of their marks. This needs no record in
- * the log: a mark names an era of one leader, and the entries of later leaders follow its own.
+ * Lets the writes of each client begin only in the order of their order marks. The order needs no
+ * record in the log: a mark is valid only in one era of one leader, and the entries of later
+ * leaders follow that leader's entries.
  */
 export class WriteOrders {
   readonly #term: () => number;
@@ -34,7 +35,7 @@ export class WriteOrders {
     this.#maxWriters = maxWriters;
   }
 
-  /** At a follower, this is the first era of the leader. */
+  /** The current era, which order marks must name. A follower returns the leader's first era. */
   get era(): number {
     const first = this.#term() * ERAS_PER_TERM;
     if (this.#era < first) this.#beginEra(first);
@@ -56,7 +57,8 @@ export class WriteOrders {
       return run;
     }
     if (run === undefined && this.#runs.size >= this.#maxWriters) {
-      // To forget a single writer with a gap would let its late writes in.
+      // The table of writers is full. Forgetting a single writer with a gap in its attempts would
+      // admit its late writes, so a new era begins, which invalidates the marks of all writers.
       this.#beginEra(this.#era + ((this.#era + 1) % ERAS_PER_TERM === 0 ? 0 : 1));
       throw this.refusal(undefined);
     }
@@ -72,8 +74,9 @@ export class WriteOrders {
   }
 
   /**
-   * Most clients that come and go have no late writes, and leave nothing behind. One that is
-   * forgotten and writes again has a gap in its attempts, and so stays.
+   * Records a new writer, and forgets an older one if none of its writes can arrive late. So
+   * short-lived clients leave nothing behind. If a forgotten writer writes again, its attempts
+   * appear to have a gap, and it is remembered from then on.
    */
   #noteNew(writer: number): void {
     if (this.#newWriters.push(writer) <= Math.min(NEW_WRITERS, this.#maxWriters - 1)) return;
@@ -111,7 +114,8 @@ class MarkedTurn implements Turn {
   }
 
   failed({ code, retryable }: DleError): void {
-    // On a full disk, the deletes behind a put must go on. The client then gives up the put.
+    // A write that the client retries blocks the later ones. `DLE_DISK_FULL` is an exception: the
+    // deletes behind a refused put must proceed, and the client then gives up the put.
     const isSentAgain = code === 'DLE_UNAVAILABLE' || (retryable && code !== 'DLE_DISK_FULL');
     if (isSentAgain && this.#run !== undefined) this.#run.isBroken = true;
   }

@@ -25,12 +25,18 @@ type Problem = string | undefined;
  */
 export class Availability {
   readonly #components: AvailabilityComponents;
-  /** When this node last had a leader. */
+  /** The time at which this node last had a leader. */
   #ledAt: number;
-  /** Whether it has applied a read index since it started, was cut off or replaced its data. */
+  /**
+   * The `Consensus` on which this node has caught up to a read index. It is unset after a start or
+   * a time without a leader, and outdated once the replica is replaced.
+   */
   #caughtUpOn: Consensus | undefined;
   #check: Promise<Problem> | undefined;
-  /** The clients that have had a notice since the last review. Undefined while none needs one. */
+  /**
+   * The connections that were told to prefer other nodes since the last review. Undefined while
+   * this node is neither degraded nor cut off.
+   */
   #notified: WeakSet<Rpc> | undefined;
   #cancelTimer: () => void = () => {};
 
@@ -45,18 +51,23 @@ export class Availability {
     return raft?.stopped === undefined && (raft?.core.leader ?? 0) !== 0;
   }
 
-  /** Whether its clients have to go to another node. */
+  /** Whether this node lacks a leader or applies no entries, so its clients must go elsewhere. */
   get isCutOff(): boolean {
     const { consensus, waits } = this.#components;
     return this.#leaderlessMs() > waits.cutOffMs || consensus()?.health.isStuck === true;
   }
 
-  /** Why clients are better off at another node, if they are. */
+  /**
+   * Why this node is degraded, so that clients are better off elsewhere. Undefined if it is not.
+   */
   get degradation(): Degradation | undefined {
     return this.#components.consensus()?.health.degradation;
   }
 
-  /** Waits only while the node has not caught up, and for `answerMs` at most. */
+  /**
+   * Returns why this node cannot serve clients, or undefined if it can. If the node has not caught
+   * up yet, the result is a promise that resolves within `answerMs`.
+   */
   problem(): Problem | Promise<Problem> {
     const { consensus, waits } = this.#components;
     if (this.#leaderlessMs() > waits.leaderMs) return 'it has no contact with a leader';
@@ -69,8 +80,9 @@ export class Availability {
   }
 
   /**
-   * To be called with each request of a native client. A node that is degraded or cut off asks it
-   * to prefer other nodes. The request is still served, because the client may know no other node.
+   * To be called with each request of a native client. A node that is degraded or cut off asks the
+   * client to prefer other nodes. The request is still served, because the client may know no other
+   * node.
    */
   notifyIfUnfit(rpc: Rpc): void {
     if (this.#notified === undefined || this.#notified.has(rpc)) return;
@@ -78,7 +90,7 @@ export class Availability {
     try {
       rpc.send({ op: DEGRADED_NOTICE });
     } catch {
-      // The connection is closed or full. That must not fail the request.
+      // The connection is closed or full, but a lost notice must not fail the request.
     }
   }
 

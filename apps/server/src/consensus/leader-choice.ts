@@ -10,28 +10,33 @@ import type { Member } from '../shared/member.js';
 import type { Sentinel } from '../shared/named-master.js';
 import type { Waits } from '../shared/waits.js';
 
-/** The request in which a leader says that an operator chooses its successor. */
+/** The request by which a leader announces that an operator is choosing the next leader. */
 export const CHOSEN = 'chosen';
 const ANNOUNCE_RETRY_MS = 50;
 
-/** A member gets the leadership for its priority when it has been healthy for so many periods. */
+/** A member with a higher priority gets the leadership after this many healthy periods. */
 const STEADY_PERIODS = 5;
-/** The master gets it sooner, because each of its writes takes a second hop meanwhile. */
+/**
+ * The master of the sentinels gets the leadership after fewer periods, because it has to forward
+ * each of its writes until then.
+ */
 const MASTER_STEADY_PERIODS = 2;
-/** A degraded leader resigns after so many transfers have failed. */
+/** A degraded leader resigns after this many failed transfers. */
 const MAX_TRANSFERS = 2;
 /**
- * Writes wait during a transfer, so one for a priority is tried again after so many periods. For
- * the master, the backoff begins with one period and doubles up to this.
+ * Writes wait during a transfer, so a failed transfer to a member with a higher priority is retried
+ * only after this many periods. For the master, the backoff begins with one period and doubles up
+ * to this number.
  */
 const RETRY_PERIODS = 30;
 /**
- * A node that has led for fewer periods backs off for so many, and twice as long each further time.
- * So the leadership does not go back and forth if it cannot keep it.
+ * A node that loses the leadership within this many periods does not ask for it again for as many
+ * periods, and for twice as long after each further loss. This backoff keeps the leadership from
+ * flapping.
  */
 const BRIEF_PERIODS = 30;
 const MAX_BACKOFF_PERIODS = 120;
-/** The master backs off only when it has lost so many brief leaderships in a row against its will. */
+/** The master backs off only after this many involuntary losses of a brief leadership in a row. */
 const MASTER_LOSSES = 6;
 
 export interface LeaderChoiceComponents {
@@ -48,14 +53,14 @@ export interface LeaderChoiceComponents {
 
 interface Candidate extends HealthReport {
   readonly id: number;
-  /** Whether it is the master of the sentinels, and can lead. */
+  /** Whether the member is the master of the sentinels, and can lead. */
   readonly isMaster: boolean;
 }
 
 /** What this node has done in the term in which it leads. */
 interface Leadership {
   readonly term: number;
-  /** Whether an operator has chosen this node. That ends when the node becomes degraded. */
+  /** Whether an operator has chosen this node as leader. The choice ends if it becomes degraded. */
   isChosen: boolean;
   wasDegraded: boolean;
   /** The longest round trip to a member when the term began. */
@@ -64,13 +69,13 @@ interface Leadership {
   isGivenUp?: boolean;
   failures: number;
   periods: number;
-  /** So many periods pass before a transfer for a priority or to the master. */
+  /** The number of periods left before a transfer to a higher priority or to the master. */
   waitPeriods: number;
 }
 
 /**
- * Moves the leadership from a degraded node, and to the master of the sentinels. Without a master
- * that can lead, it goes to a healthy voter with a higher priority.
+ * Moves the leadership away from a degraded node, and to the master of the sentinels. If there is
+ * no master that can lead, the leadership goes to a healthy voter with a higher priority.
  */
 export class LeaderChoice {
   readonly #components: LeaderChoiceComponents;
@@ -120,14 +125,18 @@ export class LeaderChoice {
     return best !== undefined && byPreference(best, worst!) < 0 ? best.id : undefined;
   }
 
-  /** Runs a transfer that an operator has asked for, so that it is not undone. */
+  /**
+   * Runs a transfer that an operator has asked for, and announces it, so that the new leader does
+   * not undo it.
+   */
   async choose(
     term: number,
     target: number | undefined,
     transfer: (to: number | undefined) => Promise<Member>,
   ): Promise<Member> {
     const { clock, health, raft, transport, waits } = this.#components;
-    // This arrives before the transfer, so a degraded successor does not hand on at once.
+    // The announcement arrives before the transfer, so that a degraded successor does not pass the
+    // leadership on at once.
     for (const peer of transport.peers) {
       if (target === undefined || target === peer.member.id) void this.#announce(term, peer);
     }
@@ -139,7 +148,7 @@ export class LeaderChoice {
       this.#takeMasterAlong();
       return leader;
     }
-    // The first request may have been lost with its connection.
+    // The announcement is repeated, because the first one may have been lost with its connection.
     const peer = transport.peer(leader.id);
     const deadline = clock.now() + waits.answerMs;
     while (peer && !(await this.#announce(term, peer)) && clock.now() < deadline) {
@@ -184,7 +193,8 @@ export class LeaderChoice {
     leadership.periods++;
     const { degradation } = health;
     if (degradation !== undefined && !leadership.wasDegraded) leadership.isChosen = false;
-    // Distance degrades no node with a low priority, but the operator has chosen a nearer one.
+    // The operator's choice ends if this node has become more distant than it was when chosen.
+    // Distance alone does not degrade a node with a low priority.
     if (leadership.isChosen && health.isFartherThan(leadership.roundTripMs))
       leadership.isChosen = false;
     leadership.wasDegraded = degradation !== undefined;
@@ -213,7 +223,10 @@ export class LeaderChoice {
     }
   }
 
-  /** Returns the newest choice of the sentinels. This node may have no Redis port, or be behind. */
+  /**
+   * Returns the master with the newest epoch among all members. The reports of the others count
+   * too, because this node may have no Redis port, or may be behind.
+   */
   #master(): number | undefined {
     const { sentinel, transport } = this.#components;
     let newest = sentinel()?.master;
@@ -236,11 +249,12 @@ export class LeaderChoice {
       ...[...transport.peers].map(({ report }) => report?.roundTripMs ?? 0),
     );
     const choice = this.#choice;
-    // If the transfer has failed, a later election can have the same term.
+    // A choice expires, because after a failed transfer an ordinary election can win the same term.
     const latestAt = (choice?.at ?? 0) + waits.answerMs;
     const isChosen = choice?.term === term && clock.now() < latestAt;
     const wasDegraded = isChosen && choice.isDegraded;
-    // The last leader may be stopping. Within a period, its report says so.
+    // The first transfer waits for one period. The previous leader may be stopping, and its health
+    // report shows that by then.
     this.#leadership = {
       term,
       isChosen,
@@ -279,7 +293,8 @@ export class LeaderChoice {
       const peer = transport.peer(id);
       const report = peer?.isAnswering ? peer.report?.health : undefined;
       if (report === undefined || !isCaughtUp || !voters.includes(id)) return [];
-      // A member that only this node reaches would have no leader.
+      // A member that reaches fewer members than this node would leave some of them without a
+      // leader.
       const canLead = report.canLead && (report.reaches ?? reached) >= reached;
       return { ...report, id, isMaster: id === master && canLead };
     });

@@ -23,7 +23,10 @@ import { COORDINATION_LEVEL, outdated } from '../shared/level.js';
 import type { Member } from '../shared/member.js';
 import { checkNewMember, type NewMember, refusedChange, refuseRunningCopy } from './node-checks.js';
 
-/** Reasons that often end within moments, such as a node that is starting or a new leader. */
+/**
+ * The reasons for a refused change that are retried, because they often end within moments, such as
+ * when a node is starting or the leader is new.
+ */
 const TEMPORARY: ReadonlySet<unknown> = new Set(['wouldLoseQuorum', 'unreachable']);
 
 /** Delay between two attempts to start a change, in milliseconds. */
@@ -324,7 +327,7 @@ function replacement({ configuration, membership }: Present, id: number, by: num
     throw refusedChange('invalid', `node ${by} is already a voter: just remove node ${id}`);
   }
   const remove = { remove: [id], members: withRetired(membership, id) };
-  // Only a voter is replaced by a voter.
+  // The new node is promoted only if the node that it replaces is a voter.
   return voters.includes(id) ? { ...remove, promote: [by] } : remove;
 }
 

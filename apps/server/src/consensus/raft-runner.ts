@@ -26,11 +26,11 @@ import type { LeaderChoice } from './leader-choice.js';
 import { MemberChanges } from './member-changes.js';
 
 const MAX_PROPOSAL_BYTES = 64 * 1024 ** 2;
-/** A lost leader is then replaced after 1.15 election timeouts (median) instead of 1.3. */
+/** With this spread, a lost leader is replaced after 1.15 election timeouts (median), not 1.3. */
 const FAILOVER_SPREAD_PERCENT = 50;
 /** See `RaftConfig`. A longer interval saves little more. */
 const SPARE_INTERVAL_MS = 10;
-/** See `CoreOptions`. It is the default election timeout, and no later release may lower it. */
+/** See `CoreOptions`. This value is the default election timeout. No later release may lower it. */
 const MAX_LEASE_MS = 500;
 
 export type CoreTuning = Partial<
@@ -54,16 +54,16 @@ export interface Consensus {
   readonly drift: number;
 }
 
-/** What a running member does, with what exists meanwhile. */
+/** The state of a running member, with the components that exist in that state. */
 export type MemberState =
-  /** It follows a leader, or looks for one. */
+  /** The member follows a leader, or looks for one. */
   | { readonly name: 'following'; readonly consensus: Consensus }
   | { readonly name: 'leading'; readonly consensus: Consensus }
-  /** Its log or its state machine has failed. The replica is still open. */
+  /** The log or the state machine has failed. The replica is still open. */
   | { readonly name: 'halted'; readonly consensus: Consensus }
-  /** It replaces its replica. Requests get `refusal`. */
+  /** The member is replacing its replica. Requests fail with `refusal`. */
   | { readonly name: Replacement; readonly refusal: DleError }
-  /** Its last replacement has failed with `error`. */
+  /** The last replacement of the replica has failed with `error`. */
   | { readonly name: 'failed'; readonly error: DleError; readonly refusal: DleError };
 
 /** Why a member replaces its replica. */
@@ -175,7 +175,7 @@ export class RaftRunner {
     const drift = core?.maxClockDriftPercent ?? DEFAULT_RAFT_CONFIG.maxClockDriftPercent;
     const { store, counts } = replica;
     const { feed, observed, slowLog, health, leaderChoice } = this.#components;
-    // A node that applies no entries learns of no change, as one without a leader.
+    // A node that applies no entries misses changes, so it counts as having no leader.
     const hasLeader = (): boolean => raft.core.leader !== 0 && !health.isStuck;
     const polls = new LongPolls({ clock, turns, hasLeader });
     const parts = { clock, turns, busy, store, polls, stepLimits };

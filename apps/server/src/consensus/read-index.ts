@@ -1,6 +1,8 @@
 import type { LogProposal, RaftNode, ReadLevel } from '@dle/raft';
 
-/** The levels that each member serves. At the leader they are `linearizable` and `lease`. */
+/**
+ * The read levels that any member can serve. At the leader, they mean `linearizable` and `lease`.
+ */
 export type AnyMemberLevel = 'follower' | 'followerLease';
 
 /** Returns the level on which any member can confirm a read of `level`. */

@@ -3,42 +3,52 @@ import { Listeners } from '@dle/common/internal';
 import type { Waits } from './waits.js';
 
 /**
- * Marks work that may block the event loop for longer than an election timeout. Meanwhile the other
- * members hear that this node is busy, and wait for it, up to `Waits.maxBusyMs`.
+ * Marks sections of work that may block the event loop for longer than an election timeout. During
+ * such a section, the other members get busy heartbeats from this node, and wait for it for up to
+ * `Waits.maxBusyMs`.
  */
 export interface Busy {
   /**
-   * Begins work that may turn out long. It costs nothing until `renew`. Sections can be nested, and
-   * can last for several turns of the event loop.
+   * Begins a section of work that may turn out long. A section costs nothing until `renew` is
+   * called. Sections can be nested, and can last for several turns of the event loop.
    */
   begin(): void;
-  /** To be called once for each `begin`, also after an error. */
+  /** Ends a section. It must be called once for each `begin`, also after an error. */
   end(): void;
   /**
-   * Says that the work of the section is long, or with `isCertain` false that it may be. Each step
-   * or phase counts the limit anew.
+   * Declares that the current section is long, or, if `isCertain` is false, that it may be. Each
+   * call restarts the time limit, so each step or phase gets the full limit.
    */
   renew(isCertain?: boolean): void;
-  /** Says that a long script runs, which the other thread may kill. Returns whether it has. */
+  /** Lets the heartbeat thread kill the running script. Returns whether it has been killed. */
   offerScript(): boolean;
-  /** To be called at the end of a script that was offered. Returns whether it was killed. */
+  /** Ends a script for which `offerScript` was called. Returns whether the script was killed. */
   endScript(): boolean;
 }
 
 const [NO_SCRIPT, RUNNING, KILLED] = [0, 1, 2];
 
-/** For the other thread. If it returns true, the running script is certain to change nothing. */
+/**
+ * Kills the running script, from the heartbeat thread. If this function returns true, the script is
+ * certain to change nothing.
+ */
 export function killScript({ script }: BusyCounters): boolean {
   return Atomics.compareExchange(script, 0, RUNNING, KILLED) !== NO_SCRIPT;
 }
 
-/** What another thread sees of the sections. Each array has one counter, in shared memory. */
+/**
+ * The state of the busy sections as the heartbeat thread sees it. Each array is one counter in
+ * shared memory.
+ */
 export interface BusyCounters {
-  /** Odd within a long section. It changes whenever the limit is counted anew. */
+  /** This counter is odd during a long section, and changes whenever the time limit restarts. */
   readonly mark: Int32Array;
-  /** Within a section, it changes twice between two beats unless the event loop is blocked. */
+  /**
+   * During a long section, this counter rises twice per interval of the busy heartbeats, unless the
+   * event loop is blocked.
+   */
   readonly turns: Int32Array;
-  /** 1 while the other thread does not look at the counters. The next section then wakes it. */
+  /** This flag is 1 while the heartbeat thread sleeps. The next long section then wakes it. */
   readonly asleep: Int32Array;
   /** Whether a long script runs, and whether it was killed. */
   readonly script: Int32Array;
@@ -60,7 +70,7 @@ export class BusySections implements Busy {
   readonly #long = new Listeners<void>();
   #depth = 0;
   #isLong = false;
-  /** The event loop is blocked if the timer is late. Undefined while no timer is set. */
+  /** When the timer is due; a late timer means a blocked event loop. Undefined without a timer. */
   #dueAt: number | undefined;
   #cancelTimer: (() => void) | undefined;
   #countedAt = 0;
@@ -120,7 +130,7 @@ export class BusySections implements Busy {
 
   close(): void {
     this.#cancelTimer?.();
-    // No timer is late from now on, and none is set.
+    // An infinite due time means that no timer counts as late, and that no new timer is set.
     this.#dueAt = Number.POSITIVE_INFINITY;
   }
 

@@ -6,12 +6,12 @@ import { unavailable } from './errors.js';
 import { thresholds } from './thresholds.js';
 import type { Waits } from './waits.js';
 
-/** Attempts and rehearsals of one request may take this much time in all, in milliseconds. */
+/** The total time that the retries and rehearsals of one request may take, in milliseconds. */
 const MAX_REPEATED_MS = 500;
 
 /**
- * Lets the store expect the further records that a request needs. `round` is the number of its
- * earlier rehearsals.
+ * Rehearses a request: tells the store which further records the request will need. `round` is the
+ * number of earlier rehearsals of the request.
  */
 export type Rehearse = (round: number) => void;
 
@@ -28,9 +28,9 @@ export interface DiskWaitsComponents {
 export class Rounds {
   count = 0;
   ms = 0;
-  /** The positions of the records at which they have stopped. */
+  /** The positions of the cold records at which the attempts have stopped. */
   readonly stops: Set<unknown> = new Set();
-  /** Whether the next attempt waits for the disk on this thread, as a long step. */
+  /** Whether the retries are used up. The next attempt then blocks on the disk, as a long step. */
   isOver = false;
 }
 
@@ -42,13 +42,15 @@ export class Rounds {
 export class DiskWaits {
   readonly cold: ColdReads;
   readonly #components: DiskWaitsComponents;
-  /** All reads share it, so that one of warm records allocates nothing here. */
+  /**
+   * The first attempts of all reads share this object, so a read of warm records allocates nothing.
+   */
   readonly #firstAttempt: DiskRead = {
     attempt: (work) => {
       try {
         return this.attempt(work, undefined);
       } catch (thrown) {
-        // The rehearsal finds these records again.
+        // The list of missing records is dropped, because the rehearsal finds them again.
         this.cold.takeMissing();
         throw thrown;
       }
@@ -61,9 +63,10 @@ export class DiskWaits {
   }
 
   /**
-   * Returns the result of `work`. `rounds`: of the earlier attempts of the request.
+   * Runs `work` as one attempt of a request, and returns its result. `rounds` describes the earlier
+   * attempts.
    *
-   * @throws DleError `NOT_IN_MEMORY`; `missing` must follow at once
+   * @throws DleError `NOT_IN_MEMORY` at a cold record; the caller must then call `missing` at once
    */
   attempt<T>(work: () => T, rounds: Rounds | undefined): T {
     const { cold } = this;
@@ -81,7 +84,8 @@ export class DiskWaits {
       busy.end();
       cold.refuses = false;
       if (rounds !== undefined) rounds.ms += clock.now() - beganAt;
-      // A call may end in front of a cold step, which its client sends again.
+      // A call may have ended just before a step with cold records. These are prefetched, because
+      // the step will be sent again.
       if (!isCold) cold.loadMissing();
     }
   }
@@ -90,7 +94,8 @@ export class DiskWaits {
   missing(rounds: Rounds, rehearse: Rehearse): Missing {
     const { cold } = this;
     const { clock } = this.#components;
-    // The memory may be too small for all records of the request.
+    // Stopping at the same record twice suggests that the page cache is too small for all records
+    // of the request.
     const isRepeat = [...cold.missing.keys()].some((position) => rounds.stops.has(position));
     for (const position of cold.missing.keys()) rounds.stops.add(position);
     const beganAt = clock.now();
@@ -98,7 +103,7 @@ export class DiskWaits {
     try {
       rehearse(rounds.count++);
     } catch {
-      // The next attempt reports an error that lasts.
+      // An error of the rehearsal is ignored. If it persists, the next attempt reports it.
     } finally {
       cold.refuses = false;
     }
@@ -129,7 +134,7 @@ export class DiskWaits {
     });
   }
 
-  /** Does the same for the records that were expected in this turn, if there are any. */
+  /** Like `load`, for the records expected in this turn. Returns undefined if there are none. */
   loadMissing(): Promise<void> | undefined {
     const wanted = this.cold.takeMissing();
     return wanted.size === 0 ? undefined : this.load(wanted);

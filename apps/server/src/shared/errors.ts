@@ -1,6 +1,6 @@
 import { DleError } from '@dle/common';
 
-/** A failure that may be over soon: the client tries again, at this node or at another one. */
+/** Returns the error for a transient failure, which the client retries here or at another node. */
 export function unavailable(message: string, cause?: unknown): DleError {
   return new DleError('DLE_UNAVAILABLE', message, { retryable: true, cause });
 }

@@ -7,17 +7,17 @@ export type Delays = Readonly<Record<DelayCause, number>>;
 
 /** What a member tells the others about its health, with each answer to their probes. */
 export interface HealthReport {
-  /** Its delays of the last seconds, and of the last minutes. See `Measure`. */
+  /** The member's delays in the last seconds (`recent`) and minutes (`rare`). See `Measure`. */
   readonly recent: Delays;
   readonly rare: Delays;
   readonly priority: number;
   readonly applied: number;
   readonly isDegraded: boolean;
-  /** Whether its fault has ended, so that it is degraded only for fear of a relapse. */
+  /** Whether the member's fault has ended, and it stays degraded only in case the fault returns. */
   readonly isRecovering: boolean;
-  /** False if it would soon give the leadership up again. */
+  /** False if the member, once elected, would soon give up the leadership again. */
   readonly canLead: boolean;
-  /** How many other members answer it. Earlier releases do not say that. */
+  /** The number of other members that answer this member. Earlier releases do not send it. */
   readonly reaches?: number | undefined;
 }
 

@@ -10,9 +10,9 @@ import type { Configuration } from '@dle/raft';
  *   2  Transactions, sessions, locks and times to live. Keys that begin with ff 'dle' are reserved
  *      for the cluster.
  *   3  Roles and tokens of clients. A member without this level would serve every client.
- *   4  Redis commands run exactly once, their keys expire by the real hand of the cluster's clock,
+ *   4  Redis commands run exactly once, their keys expire by the cluster's real-time clock,
  *      and a member can ask the leader for its time.
- *   5  A Redis step has any size, and a busy leader says so from a thread. Collections and large
+ *   5  A Redis step has any size, and a busy leader sends busy heartbeats. Collections and large
  *      strings have their newer formats. The leader keeps the order of each client's writes.
  */
 
@@ -39,7 +39,7 @@ export function levelOf(configuration: Configuration | undefined): number {
 }
 
 /**
- * Returns why a node that supports levels up to `spoken` cannot connect, or undefined if it can.
+ * Returns why a node that supports levels up to `newest` cannot connect, or undefined if it can.
  */
 export function outdated(
   node: number,

@@ -1,7 +1,7 @@
 /** The node that a sentinel names as the master. */
 export interface NamedMaster {
   readonly node: number;
-  /** Rises with each change of the master. */
+  /** This counter rises with each change of the master. */
   readonly epoch: number;
 }
 
@@ -9,7 +9,7 @@ export interface NamedMaster {
 export interface Sentinel {
   /** Undefined until a client has asked a sentinel. */
   readonly master: NamedMaster | undefined;
-  /** Makes this node the master, if there is one and this node can serve. */
+  /** Makes this node the master, if the sentinels name a master at all and this node can serve. */
   claimMaster(): void;
 }
 

@@ -4,9 +4,9 @@ import type { BusySections } from './busy.js';
 const LEAST_TIMER_MS = 1;
 
 /**
- * The clock for the timeouts of calls. It stands still while steps hold up the cluster: at this
- * node, at the leader, or at so many members that the others are no majority. It must not decide
- * anything that safety depends on, such as a lease or a time to live.
+ * The clock for the timeouts of calls. It stands still while long steps hold up the cluster: at
+ * this node, at the leader, or at so many members that the rest are no majority. Safety must not
+ * depend on this clock, so leases and times to live do not use it.
  */
 export class PatientClock implements Clock {
   readonly #clock: Clock;
@@ -28,12 +28,12 @@ export class PatientClock implements Clock {
     return this.#busy.blockedMs + this.#othersMs;
   }
 
-  /** Steps of other members have held up the cluster for the last `ms`. */
+  /** Records that long steps of other members have held up the cluster for the last `ms`. */
   holdUp(ms: number): void {
     this.#othersMs += ms;
   }
 
-  /** It can go back by the time between two beats. */
+  /** This time is not monotonic: it can go back by the interval between two busy heartbeats. */
   now(): number {
     return this.#clock.now() - this.heldUpMs;
   }

@@ -2,8 +2,8 @@ import { DleError } from '@dle/common';
 import { memoryScale } from '@dle/common/internal';
 
 /**
- * The limits of a step: one Redis command, transaction or script. They are the same for each, and
- * in each database. A step that passes one is stopped, and changes nothing.
+ * The limits of a step: one Redis command, transaction or script. They are the same for every kind
+ * of step and in every database. A step that exceeds a limit is stopped, and changes nothing.
  */
 export interface StepLimits {
   readonly stepTimeoutMs: number;
@@ -35,13 +35,15 @@ export function tooManyKeys(keys: number): DleError {
   );
 }
 
-/** `needed` is what the step has written when it is stopped. */
+/**
+ * Returns the error for a step above the limit `bytes`. `needed` is its size when it was stopped.
+ */
 export function tooManyBytes(bytes: number, needed: number): DleError {
   const advice = adviceFor('maxStepBytes', bytes, needed);
   return stopped(`writes more than ${bytes} bytes`, 'maxStepBytes', advice);
 }
 
-/** More memory raises only a default. */
+/** Returns advice to add memory, but only if the limit is the default, which grows with memory. */
 function adviceFor(setting: keyof typeof FULL, limit: number, needed: number): string {
   if (limit !== DEFAULT_STEP_LIMITS[setting]) return '';
   return memoryScale.advice(limit, FULL[setting], needed, 'The leader');

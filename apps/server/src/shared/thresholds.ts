@@ -8,64 +8,77 @@ import { MAX_CALL_KEYS } from '@dle/protocol';
 export class Thresholds {
   // Redis calls between members
 
-  /** Larger commands and replies travel as a parcel, in parts of this size. */
+  /** Larger commands and replies travel as a chunked transfer, in chunks of this size. */
   parcelPartBytes: number = 4 * 1024 * 1024;
   /** Encoding a call of this size can take long, if its words are short. */
   largeCallBytes: number = 256 * 1024;
-  /** A group of writes gets no further write when it has so many steps. */
+  /** Group commit adds no further write to a batch that has this many steps. */
   groupSteps = 256;
-  /** The same for its size. */
+  /** Group commit adds no further write to a batch of this size. */
   groupBytes: number = 256 * 1024;
-  /** The next group waits for one with so many writes: for its replies, and then for its clients. */
+  /**
+   * After a batch of at least this many writes, group commit delays the next batch until the
+   * replies have arrived and those clients can write again.
+   */
   crowdWrites = 4;
   /** `KEYS` reads pages of this size. A page has at most 4,700 keys. */
   listingPageBytes: number = 64 * 1024;
-  /** A request with numbers of subscribers has names of about this size. */
+  /** A message with subscriber counts holds about this many bytes of channel names. */
   subscriberPartBytes: number = 64 * 1024;
 
   // Redis steps
 
-  /** An entry gets no further step when it changes so many bytes. */
+  /** No further step joins an entry that already changes this many bytes. */
   entryBytes: number = 1024 * 1024;
-  /** The same for its keys. */
+  /** No further step joins an entry that already changes this many keys. */
   entryKeys: number = MAX_CALL_KEYS / 2;
-  /** No further write joins replies of this size, because the slot would have to store them. */
+  /**
+   * No further write joins a call whose replies have this size, because its slot must store them.
+   */
   earlierReplyBytes: number = 1024 * 1024;
-  /** From this much work on, the time of a step counts, and a read continues in slices. */
+  /** After this much work (see `WorkMeter`), a step is timed, and a read continues in slices. */
   untimedWork: number = 2 * 1024 * 1024;
   /** A request reads a larger value only once, because each read verifies its checksum. */
   largeValueBytes: number = 16 * 1024;
-  /** A request keeps about so many collections as objects. Each takes more than a kilobyte. */
+  /** A request keeps about this many collections as objects. Each takes more than a kilobyte. */
   openCollections = 4_096;
-  /** A request remembers so many other keys that it has looked up. */
+  /** A request caches this many keys that it has looked up and not changed. */
   foundKeys = 1_024;
-  /** So many changes of a request stay objects, and further ones are packed. */
+  /** A request keeps this many changes as objects, and packs further ones into a buffer. */
   changeObjects = 4_096;
-  /** Removed changes are dropped when they take more than this, and more than the others. */
+  /**
+   * The buffer of packed changes is compacted when its removed changes take more than this size,
+   * and more than the remaining changes.
+   */
   removedChangeBytes: number = 32 * 1024 * 1024;
 
   // Pages
 
-  /** A string up to this size is written whole for each change. Only a longer one can be a base. */
+  /**
+   * A string up to this size is rewritten whole for each change. A longer one can become the base
+   * of a paged string.
+   */
   plainStringBytes: number = 16 * 1024;
   /** The page size of a new string. Smaller pages save bytes in the log, and cost more records. */
   stringPageBytes = 512;
-  /** The same for collections. */
+  /** The page size of a new collection. */
   collectionPageBytes = 512;
-  /** The entry that deletes a collection deletes its pages too if it has never had more. */
+  /**
+   * A collection that has never had more pages than this is deleted with its pages in one entry.
+   */
   fewPages = 32;
-  /** An entry with so many records leaves all further pages to `PageSweeper`. */
+  /** An entry with this many records leaves the deletion of further pages to `PageSweeper`. */
   manyRecords = 10_000;
-  /** The leader caches the pages of a collection with so many pages. */
+  /** The leader caches the pages of collections that have at least this many pages. */
   cachedFromPages = 64;
-  /** The size of that cache at a node with enough memory. A page takes a kilobyte. */
+  /** The size of the leader's cache of pages, given enough memory. A page takes a kilobyte. */
   pageCacheBytes: number = 24 * 1024 * 1024;
-  /** One entry of `PageSweeper` deletes at most so many records. */
+  /** One entry of `PageSweeper` deletes at most this many records. */
   sweptRecords = 1_000;
 
   // All writes
 
-  /** A write of this size waits for the window. A client's batch of small puts stays below it. */
+  /** From this size on, `LargeWrites` paces a write. A client's batch of small puts is smaller. */
   largeWriteBytes: number = 20 * 1024;
   /** The smallest window keeps a slow machine busy: one write of 1 MiB, or 22 of 64 KiB. */
   minWindowBytes: number = 1_408 * 1024;
@@ -75,27 +88,32 @@ export class Thresholds {
   orderedWriters = 65_536;
   /** A batch with this many entries accepts no further write. */
   batchEntries = 2_048;
-  /** The same for its size. */
+  /** A batch of this size accepts no further write. */
   batchBytes: number = 1024 * 1024;
-  /** It is faster to read the first keys again than to look for them in more bytes of the log. */
+  /**
+   * Above this many bytes of new log entries, `FirstKeys` is cleared and read from the store again,
+   * which is faster than scanning the entries for new keys.
+   */
   notedLogBytes: number = 4 * 1024 * 1024;
-  /** The leader lists so many keys of the store at a time. */
+  /** The leader lists this many keys of the store at a time. */
   listedKeys = 1_024;
-  /** One entry deletes at most so many expired keys. Millions may expire in the same second. */
+  /** One entry deletes at most this many expired keys. Millions may expire in the same second. */
   expiredKeys = 500;
-  /** One entry moves at most so many jobs. */
+  /** One entry moves at most this many jobs. */
   movedJobs = 500;
 
   // Cold records
 
-  /** After so many waits for the disk, a request reads on the thread of the node. */
+  /**
+   * After this many waits for cold records, a request reads them on the main thread, and blocks.
+   */
   diskRounds = 200;
   /** The first rehearsal of a request ends after this much work. */
   rehearsalWork: number = 4 * 1024 * 1024;
 
   // Changes
 
-  /** The feed reads about so many bytes of entries at once. This takes a few milliseconds. */
+  /** The feed reads about this many bytes of entries at once. This takes a few milliseconds. */
   feedReadBytes: number = 512 * 1024;
   /** The answer to a watch has at most this size. A single larger revision is sent whole. */
   watchAnswerBytes: number = 1024 * 1024;

@@ -1,4 +1,4 @@
-/** The settings from which all waits follow. */
+/** The settings from which all timeouts in `Waits` are derived. */
 export interface WaitSettings {
   readonly electionTimeoutMs: number;
   readonly stepTimeoutMs: number;
@@ -9,35 +9,35 @@ export interface WaitSettings {
  * cluster does not count: see `PatientClock`.
  */
 export interface Waits {
-  /** From one beat of a busy node to the next. The first one leaves after at most three of these. */
+  /** The interval of busy heartbeats. The first one is sent after at most three intervals. */
   readonly beatMs: number;
-  /** A step that may be long waits for the thread for beats to start and to connect. */
+  /** How long a step that may be long waits for the heartbeat thread to start and to connect. */
   readonly threadMs: number;
-  /** A member counts as busy for this time after its last beat. */
+  /** A member counts as busy for this time after its last busy heartbeat. */
   readonly beatValidMs: number;
   /**
-   * A node is excused for this time from the beginning of a step, or of a phase of it. Beyond the
-   * limit of the step, that leaves time for a native call that cannot be stopped.
+   * How long the other members wait for a busy node, from the start of a step or of a phase of it.
+   * The margin above `stepTimeoutMs` allows for a native call that cannot be interrupted.
    */
   readonly maxBusyMs: number;
   /**
-   * A Redis command waits for a leader. That outlasts a split vote, and is less than the three
-   * seconds after which many clients give up.
+   * How long a Redis command waits for a leader. The default outlasts a split vote, and is below
+   * the three seconds after which many clients give up.
    */
   readonly leaderMs: number;
-  /** While there is a leader, a Redis write of unknown outcome is retried. */
+  /** How long a Redis write of unknown outcome is retried while there is a leader. */
   readonly unknownOutcomeMs: number;
-  /** A node without a leader counts as cut off. An election takes less. */
+  /** After this time without a leader, a node counts as cut off. An election takes less time. */
   readonly cutOffMs: number;
-  /** A node waits to catch up, or for the answer to a question to another member. */
+  /** How long a node waits to catch up, or for the answer to a question to another member. */
   readonly answerMs: number;
-  /** A forwarded request waits for its answer. An election or a flush takes less. */
+  /** How long a forwarded request waits for its answer. An election or a flush takes less time. */
   readonly forwardMs: number;
-  /** The leader may begin a forwarded write after its node has last said that it waits for it. */
+  /** How long the leader may still begin a forwarded write after the follower's last renewal. */
   readonly leaseMs: number;
   /** A Redis command waits this much longer for a leader of 0.2.0, which queues its long steps. */
   readonly oldLeaderMs: number;
-  /** A write waits for a leader that cannot commit anything. */
+  /** How long a write waits at a leader that cannot commit anything. */
   readonly commitMs: number;
   /** A node judges its health at this interval. */
   readonly healthPeriodMs: number;

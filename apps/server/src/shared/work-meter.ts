@@ -13,17 +13,26 @@ export const KEY_WORK = 1_024;
 /** The work of beginning an ordered read. */
 export const LIST_WORK: number = 64 * KEY_WORK;
 
-/** A call is never refused for so much work: the largest reply, and as many keys as a call has. */
+/**
+ * Every call may do this much work without a time limit. It is enough for the largest reply and for
+ * the maximum number of keys.
+ */
 const FREE_WORK = 64 * 1024 * 1024;
-/** The clock is read once in so much work. */
+/** The meter reads the clock once per this much work. */
 const LOOK_WORK = 64 * KEY_WORK;
-/** After its free work, a call may go on for this part of the election timeout. */
+/** After `FREE_WORK`, a call may continue for this fraction of the election timeout. */
 const CALL_SHARE = 1 / 5;
 /** Even if other clients have used up the turn, steps go on for this time, in milliseconds. */
 const MIN_SLICE_MS = 1;
-/** Work is long for certain after so many milliseconds. Compiling a script on cold code takes less. */
+/**
+ * After this many milliseconds, work counts as long for certain. Compiling a script takes less,
+ * even before V8 has optimized the compiler.
+ */
 const CERTAIN_MS = 50;
-/** `SCRIPT KILL` spares the ordinary scripts of a loaded node: those below so many milliseconds. */
+/**
+ * `SCRIPT KILL` can stop a script only after this many milliseconds, so that it spares the ordinary
+ * scripts of a loaded node.
+ */
 const KILLABLE_MS = 100;
 
 export interface WorkComponents {
@@ -35,9 +44,9 @@ export interface WorkComponents {
 }
 
 /**
- * Measures the work for one request, which takes effect as a whole and cannot pause. A call of a
- * client of dle is refused before it delays the heartbeats. A Redis step may take `stepTimeoutMs`.
- * Between steps, the request can go on in the next turn of the event loop.
+ * Measures the work of one request, which takes effect as a whole and cannot pause. A call of a
+ * native client is refused before it can delay the heartbeats. A Redis step may run for
+ * `stepTimeoutMs`. Between two steps, a request can continue in the next turn of the event loop.
  */
 export class WorkMeter {
   /** Called when a step turns out to be long. It may end the step with an error. */
@@ -77,7 +86,7 @@ export class WorkMeter {
     this.#beganAt = undefined;
   }
 
-  /** Lets `spend` throw `error` after so much further work. */
+  /** Makes `spend` throw `error` after `work` further units of work. */
   endAfter(work: number, error: DleError): void {
     this.#looksAt = this.#done + work;
     this.whenLong = () => {
@@ -96,12 +105,12 @@ export class WorkMeter {
     if (wasOffered && this.#components.busy.endScript()) throw killed();
   }
 
-  /** Says that work without a limit for time, such as encoding a large step, makes progress. */
+  /** Reports progress of work that has no time limit, such as encoding a large step. */
   renew(isCertain: boolean = true): void {
     this.#components.busy.renew(isCertain);
   }
 
-  /** Whether the step has used up a part of its time. Work that can end anywhere should end then. */
+  /** Whether the step has used half of its time limit. Work that can stop anywhere should stop. */
   get isLate(): boolean {
     const { clock, stepLimits } = this.#components;
     const beganAt = this.#beganAt;
@@ -132,7 +141,10 @@ export class WorkMeter {
     if (now - this.#beganAt > maxMs) throw this.#isStep ? tooSlow(maxMs) : tooLong(maxMs);
   }
 
-  /** Spends the work of reading a key. One large value makes no step long: it cannot be sliced. */
+  /**
+   * Counts the work of reading a key. The first large value of a step does not make the step long,
+   * because reading one value cannot be split into slices anyway.
+   */
   spendOnValue(value: Uint8Array | undefined): void {
     const bytes = value?.length ?? 0;
     if (bytes > LOOK_WORK && this.#hasFreeValue) {
@@ -148,13 +160,13 @@ export class WorkMeter {
     this.#turnLooksAt = this.#done + LOOK_WORK;
     const { clock, turns } = this.#components;
     const now = clock.now();
-    // A step that was long enough to be timed has had its slice.
+    // A step that was long enough to be timed has already used up the minimum slice.
     this.#sliceEndsAt ??= this.#beganAt === undefined ? now + MIN_SLICE_MS : now;
     return now >= this.#sliceEndsAt && !turns.hasTime(now);
   }
 }
 
-/** Clients look for the words of Redis at its beginning. */
+/** The message begins with the same words as in Redis, because clients match them. */
 function killed(): DleError {
   const message = 'Script killed by user with SCRIPT KILL. It has changed nothing';
   return new DleError('DLE_ABORTED', message);

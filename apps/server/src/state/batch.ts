@@ -7,7 +7,7 @@ import type { LatestState } from './latest-state.js';
 import { type ClockName, type Deadline, isSystemKey } from './system-keys.js';
 
 const NONE: readonly never[] = [];
-/** The records of one call. The outcome in its slot needs one more. */
+/** The maximum number of records of one call. One more is reserved for the outcome in its slot. */
 const MAX_CALL_RECORDS = MAX_ENTRY_RECORDS - 1;
 
 /** Called once, with the answer to the client or with an error. */
@@ -31,17 +31,21 @@ export interface Write {
    */
   settle(error: DleError | undefined): void;
   /**
-   * Set for a write that waits for cold records while others go on: see `DiskWaits`. `evaluate` may
-   * then throw `NOT_IN_MEMORY`, before it has added an entry that must not come twice.
+   * Finds the cold records that the write needs: see `DiskWaits`. A write with this method waits
+   * for them while other writes proceed. Its `evaluate` may throw `NOT_IN_MEMORY`, but only before
+   * it has added an entry that must not be repeated.
    */
   rehearse?(round: number): void;
-  /** Set by `evaluate` if it has not tried to change anything. A lease can then confirm it. */
+  /** Set by `evaluate` if the write only reads. The leader's lease is then enough to confirm it. */
   readonly isRead?: boolean;
-  /** Later writes with the same lane do not pass it meanwhile. They must have `rehearse` too. */
+  /**
+   * While this write waits for the disk, later writes with the same lane wait behind it. They must
+   * have `rehearse` too.
+   */
   readonly lane?: number | string | undefined;
 }
 
-/** Resolves when a write of the leader itself is applied. */
+/** Queues a write of the leader itself with `push`, and resolves when the write is applied. */
 export function evaluated(
   push: (write: Write) => void,
   evaluate: Write['evaluate'],
@@ -71,7 +75,7 @@ export class EntryDraft {
   readonly owned = { keys: 0, bytes: 0 };
   /** Whether the entry contains the time of the cluster. */
   isStamped = false;
-  /** The limit for the keys of clients. */
+  /** The maximum number of client keys that the entry may change. */
   maxKeys: number = MAX_CALL_KEYS;
   /** The records that are not encoded yet. */
   readonly open: DraftRecord[] = [];
@@ -100,7 +104,7 @@ export class EntryDraft {
     return this.#next ?? NONE;
   }
 
-  /** The records of an entry that is no group. */
+  /** The records of the draft, provided that it is a single entry and no atomic entry group. */
   get changes(): readonly DraftRecord[] {
     return this.open;
   }
@@ -117,7 +121,7 @@ export class EntryDraft {
     return this.#records;
   }
 
-  /** Whether the entry only deletes keys or members, or frees more than it adds: see `weigh`. */
+  /** Whether the entry frees disk space: it only deletes, or frees more than it adds (`weigh`). */
   get givesBack(): boolean {
     return this.#givesBack;
   }
@@ -128,7 +132,10 @@ export class EntryDraft {
     this.#accepted.push(callback);
   }
 
-  /** Calls `callback` when later writes see the records. Never for a group of entries. */
+  /**
+   * Calls `callback` as soon as later writes can see the records. It is never called for an atomic
+   * entry group.
+   */
   whenPending(callback: (index: number) => void): void {
     this.#pending ??= [];
     this.#pending.push(callback);
@@ -149,18 +156,18 @@ export class EntryDraft {
     this.#next.push(write);
   }
 
-  /** To be called once for each key. @throws DleError `DLE_LIMIT` */
+  /** Adds a put. Each key may be added only once. @throws DleError `DLE_LIMIT` */
   put(key: Uint8Array, value: Uint8Array, checksum?: number): void {
     this.#givesBack = false;
     this.#add({ key, value, checksum });
   }
 
-  /** Does the same as `put` for a record that a delete has to write. A full disk takes it. */
+  /** Like `put`, for a record that is written as part of a delete. A full disk accepts it. */
   putFreeing(key: Uint8Array, value: Uint8Array): void {
     this.#add({ key, value, checksum: undefined });
   }
 
-  /** To be called once for each key. @throws DleError `DLE_LIMIT` */
+  /** Adds a delete. Each key may be added only once. @throws DleError `DLE_LIMIT` */
   delete(key: Uint8Array): void {
     this.#add({ key, value: undefined, checksum: undefined });
   }
@@ -172,11 +179,11 @@ export class EntryDraft {
   }
 
   /**
-   * Lets a full disk take the records so far if they replace and delete more bytes than they put.
-   * `freed`: further bytes that are freed in the background.
+   * Sets `givesBack`, so that a full disk accepts the entry, if the records so far replace or
+   * delete more bytes than they add. `freed` counts further bytes that are freed in the background.
    */
   weigh(state: LatestState, freed: number): void {
-    // The first pieces of a large step are encoded already.
+    // A large step whose first pieces are already encoded cannot be weighed.
     if (this.#givesBack || this.open.length < this.#records) return;
     let gain = freed;
     for (const { key, value } of this.open) {
@@ -188,7 +195,8 @@ export class EntryDraft {
   }
 
   /**
-   * Applying the entry reads the old records of its keys, and every read waits for that.
+   * Checks that the old records of the changed keys are in memory. Applying the entry reads them,
+   * and a wait for the disk there would delay every read.
    *
    * @throws DleError `NOT_IN_MEMORY`
    */
@@ -206,15 +214,19 @@ export class EntryDraft {
     writeRecords(builder, this.open);
   }
 
-  /** Puts the further records into another entry. @throws DleError `DLE_LIMIT` if there is only one */
+  /**
+   * Puts the following records into a new entry. Only a `LargeDraft` can have several entries.
+   *
+   * @throws DleError `DLE_LIMIT` for any other draft
+   */
   endEntry(): void {
     throw tooManyChanges(this.maxKeys);
   }
 
-  /** Notes that watches get `bytes` more than the next records have: the value of a paged string. */
+  /** Notes that the next records produce `bytes` more in watches: the value of a paged string. */
   noteWatched(_bytes: number): void {}
 
-  /** Returns the entries, if the records need several. To be called after the last record. */
+  /** Returns the atomic entry group if the records need several entries. Call it at the end. */
   finishGroup(): GroupProposal | undefined {
     return undefined;
   }
@@ -257,9 +269,9 @@ export class Batch implements LogProposal {
   /** Whether the log is known to take only entries that delete. */
   readonly isDiskFull: boolean;
   readonly term: number;
-  /** The entries of a large step, which are proposed after the others. They end the batch. */
+  /** The atomic entry group of a large step. It ends the batch, and is proposed after the rest. */
   group: { readonly proposal: GroupProposal; readonly draft: EntryDraft } | undefined;
-  /** Called with each entry that is no group, when later writes see it. */
+  /** Called for each added single entry, as soon as later writes can see it. */
   onAdded: ((draft: EntryDraft) => void) | undefined;
   readonly #firstIndex: number;
   readonly #parts: Pick<LogProposal, 'write'>[] = [];

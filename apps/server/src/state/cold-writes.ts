@@ -10,13 +10,13 @@ interface Lane {
 }
 
 /**
- * Keeps the writes that have met cold records at the leader, until the disk has read these. Other
- * writes pass them, except those of the same lane.
+ * Parks the writes that have met cold records at the leader, until the disk has read those records.
+ * Other writes overtake a parked write, unless they have the same lane.
  */
 export class ColdWrites {
   readonly #disk: DiskWaits;
   readonly #resume: (writes: readonly Write[]) => void;
-  /** By `Write.lane`, or by the write if it has none. */
+  /** The parked writes, keyed by `Write.lane`, or by the write itself if it has no lane. */
   readonly #lanes = new Map<unknown, Lane>();
   readonly #rounds = new WeakMap<Write, Rounds>();
   /** The records that the writes of each lane have asked for since the last `load`. */
@@ -32,7 +32,7 @@ export class ColdWrites {
     return this.#lanes.size === 0;
   }
 
-  /** Evaluates a write, or keeps it and returns false. Throws what `Write.evaluate` throws. */
+  /** Evaluates a write, or parks it and returns false. Throws what `Write.evaluate` throws. */
   evaluate(write: Write, batch: Batch): boolean {
     if (write.rehearse === undefined) {
       write.evaluate(batch);
@@ -41,7 +41,7 @@ export class ColdWrites {
     const lane = this.isEmpty ? undefined : this.#lanes.get(write.lane ?? write);
     if (lane !== undefined) {
       lane.writes.push(write);
-      // The disk reads its records together with those of the writes in front of it.
+      // The write is rehearsed now, so the disk reads its records along with the earlier writes'.
       if (!this.#rounds.has(write)) this.#rehearse(write);
       return false;
     }

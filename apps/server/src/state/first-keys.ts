@@ -4,11 +4,11 @@ import type { KeyBounds } from '@dle/protocol';
 /** Number of keys in one read of the store. It doubles each time a range has used them up. */
 const FIRST_READ = 4;
 const MAX_READ = 1_024;
-/** Memory for all fronts. */
+/** The memory limit for all cached fronts of ranges. */
 const MAX_BYTES: number = 8 * 1024 * 1024;
-/** Memory of a key without its bytes. */
+/** The estimated memory overhead of one cached key. */
 const KEY_BYTES = 128;
-/** A front goes if it is not used for so many reviews, or at most twice as many. */
+/** A front is dropped if it is unused for this many reviews, or at most twice as many. */
 const UNUSED_REVIEWS = 20;
 
 export interface FirstKeysSource {
@@ -17,26 +17,27 @@ export interface FirstKeysSource {
   readonly exists: (key: Uint8Array) => boolean;
 }
 
-/** The beginning of a range. */
+/** The cached first keys of a range. */
 interface Front {
   readonly gte: Uint8Array;
   lt: Uint8Array | undefined;
-  /** In order. All keys between the bounds that exist, and perhaps some that do not. */
+  /** All existing keys between the bounds, in order, and perhaps some that were deleted. */
   readonly keys: Uint8Array[];
   /** Number of keys that were requested from the store. */
   readonly limit: number;
-  /** Whether it was used since the last look for unused ones. */
+  /** Whether the front was used since unused fronts were last dropped. */
   isUsed: boolean;
 }
 
 /**
- * Reads ahead in ranges that are used as queues, whose first key is taken again and again. Each
- * read of the store would have to be merged with all writes that are not applied yet.
+ * Caches the first keys of ranges that are used as queues, whose first key is taken again and
+ * again. Without the cache, each read of the store would have to be merged with all writes that are
+ * not applied yet.
  */
 export class FirstKeys {
   readonly #source: FirstKeysSource;
   readonly #maxBytes: number;
-  /** In key order. They do not overlap, so a key belongs to at most one. */
+  /** The fronts in key order. They do not overlap, so a key belongs to at most one front. */
   #fronts: Front[] = [];
   #bytes = 0;
   #reviews = 0;
@@ -123,9 +124,12 @@ export class FirstKeys {
     return keys[first];
   }
 
-  /** Reads the front of a range that has no key below `from`. It replaces those that it overlaps. */
+  /**
+   * Reads and caches the front of a range that has no key below `from`. The new front replaces the
+   * fronts that it overlaps.
+   */
   #read({ gte, lt }: KeyBounds, from: Uint8Array, limit: number): Front {
-    // The keys and the bounds may be parts of large buffers.
+    // Keys and bounds are copied, because they may be views that keep large buffers alive.
     const keys = this.#source.list({ gte: from, lt }, limit + 1).map((key) => new Uint8Array(key));
     const end = keys.length > limit ? keys.pop() : lt;
     const front = {
@@ -146,8 +150,8 @@ export class FirstKeys {
   }
 
   /**
-   * Drops every fourth front while memory is short. Dropping the least recently used ones would
-   * leave none to find for queues that are used in turn.
+   * Drops every fourth front until the cache is within its limit. LRU eviction would never give a
+   * hit when many queues are used in turn.
    */
   #limitMemory(): void {
     while (this.#bytes > this.#maxBytes) {

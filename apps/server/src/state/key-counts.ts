@@ -20,15 +20,15 @@ import {
 
 const LISTED_AT_ONCE = 1_024;
 const QUEUE_KEYS = { gte: toBytes(QUEUES), lt: prefixEnd(toBytes(QUEUES))! };
-/** Empty queues are forgotten once in so many entries. */
+/** Empty queues are dropped from the index once per this many entries. */
 export const FORGET_EVERY = 10_000;
 /** After an error of the store, counting begins again after this time, in milliseconds. */
 const RETRY_MS = 5_000;
 
-/** Numbers of records of the cluster. */
+/** Counts the records that the cluster stores for itself, under system keys. */
 class Tally {
   all = 0;
-  /** By `kindOf` the key. */
+  /** The number of records of each kind, indexed by `kindOf(key)`. */
   readonly kinds = new Float64Array(256);
   scriptChanges = 0;
   deadlines = 0;
@@ -54,8 +54,8 @@ class Tally {
 
 /**
  * Counts the keys of clients in the applied state. The store counts all records, so this class
- * counts those of the cluster: once when the store has opened, and then with each applied entry.
- * It keeps the index of the queues in the same way.
+ * counts the cluster's own records and subtracts them. It does so once when the store has opened,
+ * and then with each applied entry. It keeps the index of the queues in the same way.
  */
 export class KeyCounts {
   readonly #store: LogStore;
@@ -87,7 +87,7 @@ export class KeyCounts {
     return database === 0 ? this.keys : this.#tally.kinds[database]!;
   }
 
-  /** The same, exactly. @throws DleError `DLE_UNAVAILABLE` */
+  /** Like `keysIn`, but exact. @throws DleError `DLE_UNAVAILABLE` while the first count runs */
   keyCount(database: number): number {
     if (this.#isComplete) return this.keysIn(database);
     throw stillCounting();
@@ -177,13 +177,13 @@ export class KeyCounts {
     });
   }
 
-  /** The iterators show the state of this moment. `count` adds the later changes. */
+  /** Counts the existing records. The iterators see a snapshot, and `count` adds later changes. */
   async #count(signal: AbortSignal): Promise<void> {
     const store = this.#store;
     const [tally, queues] = [new Tally(), new QueueIndex()];
     this.#tally = tally;
     this.#queues = queues;
-    // An ordered read is not free: it sorts the keys of the newest segments.
+    // An empty store is skipped, because an ordered read first sorts the newest segments' keys.
     if (store.stats().keys > 0) {
       await Promise.all([
         this.#visit({ ...SYSTEM_KEYS, signal }, (key) => tally.add(key, 1)),

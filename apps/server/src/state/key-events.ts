@@ -4,13 +4,13 @@ import type { Batch, EntryDraft } from './batch.js';
 import type { LatestState } from './latest-state.js';
 import { EVENT_FLAGS_KEY, EVENTS_KEY } from './system-keys.js';
 
-/** What a Redis client hears of a change, such as `incrby` and the key. */
+/** A keyspace event for Redis clients: its name, such as `incrby`, and the changed key. */
 export interface KeyEvent {
   readonly name: string;
   readonly key: Uint8Array;
 }
 
-/** An event takes so many bytes beside its name and its key. */
+/** The bytes that an encoded event takes in addition to its name and its key. */
 const EVENT_BYTES = 3;
 
 /** Returns which changes of keys a Redis client has asked the cluster to report. Empty for none. */
@@ -20,9 +20,10 @@ export function eventFlagsIn(state: Pick<LatestState, 'read'>): string {
 }
 
 /**
- * Stores the events of an entry in the entry, if clients want them: puts and deletes alone do not
- * tell them. Call it after the other records. Many events take several entries. A full disk
- * takes deletes only without events.
+ * Adds the keyspace events of an entry to that entry, if clients have enabled them, because the
+ * events cannot be derived from puts and deletes. Call it after adding the other records. Many
+ * events need several entries. On a full disk, deletes get no events, so that the disk accepts
+ * them.
  *
  * @throws DleError `DLE_LIMIT`
  */

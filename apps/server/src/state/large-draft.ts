@@ -7,20 +7,28 @@ import { type Batch, type DraftRecord, EntryDraft, writeRecords } from './batch.
 import type { LatestState } from './latest-state.js';
 import { isDeadlineKey, isLifetimeKey, isSystemKey } from './system-keys.js';
 
-/** A piece fills one append request. */
+/** The size of one entry (a piece) of an atomic entry group. It fills one append request. */
 const PIECE_BYTES = 1024 * 1024;
-/** Leaves room for the records that must stay with the last one. */
+/**
+ * An entry is split at this many records, which leaves room for a few records that must stay in the
+ * same entry as the last one.
+ */
 const MAX_WHOLE_RECORDS = MAX_ENTRY_RECORDS - 8;
-/** Pages and the keys of databases take more bytes than the step has given them. */
+/**
+ * Stored keys and values may exceed `maxStepBytes` by this factor, because pages and database
+ * prefixes add bytes.
+ */
 const PAYLOAD_FACTOR = 1.125;
-/** Headers, lifetimes and deadlines may take so much in all. */
+/** All records, with headers, lifetimes and deadlines, may exceed `maxStepBytes` by this factor. */
 const RECORD_FACTOR = 2;
-/** A step may always have records of this size, whatever its limit for bytes. */
+/**
+ * A step whose records total at most this size is never refused here, whatever `maxStepBytes` is.
+ */
 const MIN_RECORD_BYTES = 16 * 1024 * 1024;
 
 /**
  * The records of a Redis step, of any size. They are one entry if they fit. Otherwise they become
- * a group of entries, which is committed and applied as a whole.
+ * an atomic entry group, which is committed and applied as a whole.
  */
 export class LargeDraft extends EntryDraft {
   readonly #batch: Batch;
@@ -29,7 +37,10 @@ export class LargeDraft extends EntryDraft {
   #group: GroupProposal | undefined;
   /** The size of the records that are in no piece yet. */
   #openBytes = 0;
-  /** What watches get beside these records. An answer cannot end within an entry. */
+  /**
+   * The bytes that watches get in addition to the open records. They count toward the size of the
+   * entry, because the answer to a watch cannot end within an entry.
+   */
   #watchedBytes = 0;
   #keepsNext = false;
   #payloadBytes = 0;
@@ -85,7 +96,10 @@ export class LargeDraft extends EntryDraft {
     this.#openBytes += bytes;
   }
 
-  /** A lifetime counts only if one entry has written it and its key, so no piece begins with one. */
+  /**
+   * Encodes the open records as pieces of the atomic entry group. No piece begins with a lifetime
+   * record, because a lifetime is valid only in the same entry as its key.
+   */
   #addPieces(): void {
     const { pieceBytes = PIECE_BYTES } = this.#limits;
     const records = this.open.splice(0);

@@ -22,8 +22,8 @@ export interface AppliedCounts {
 
 /**
  * The state after the last entry of the leader's log. It combines the applied state with the
- * entries that are not applied yet. Plain puts do not update it. Instead, it reads the end of the
- * log before a write is evaluated.
+ * entries that are not applied yet. Plain puts bypass this class, so it reads the end of the log
+ * before a write is evaluated.
  */
 export class LatestState {
   readonly pageCache: PageCache = new PageCache();
@@ -35,7 +35,7 @@ export class LatestState {
   /** All entries up to this index are applied, or in `#pending`. */
   #index = 0;
   readonly #firstKeys: FirstKeys;
-  /** The deletes after this index are noted. Undefined until the log was read. */
+  /** `#deletes` covers the entries after this index. Undefined until the log has been read. */
   #deletesAfter: number | undefined;
   #deletes: RecentDeletes | undefined;
 
@@ -88,8 +88,8 @@ export class LatestState {
   }
 
   /**
-   * Notes that the last entries are too many to keep as pending. No write may be evaluated until
-   * they are applied.
+   * Notes that an atomic entry group was appended, whose records are too many to keep as pending.
+   * No write may be evaluated until the group is applied.
    */
   skipGroup(): void {
     this.#firstKeys.clear();
@@ -156,7 +156,7 @@ export class LatestState {
   /** Whether `key` may have been deleted after the entry `index`. Certain for recent entries. */
   mayBeDeletedSince(key: Uint8Array, index: number): boolean {
     if (this.#deletesAfter === undefined || index < this.#deletesAfter) return true;
-    // A write may have noted a delete, and then got no entry.
+    // A delete after `#index` does not count: a write may have noted it and then got no entry.
     return index < this.#index && this.#deletes?.mayInclude(key, index) === true;
   }
 
@@ -171,13 +171,15 @@ export class LatestState {
     return pending === undefined ? this.#store.has(key) : pending.value !== undefined;
   }
 
-  /** Whether a write should look for cold records that only applying it will read. */
+  /** Whether a write should check for cold records that will be read only when it is applied. */
   get looksAhead(): boolean {
     const { cold } = this.#store;
     return cold.refuses && cold.isLikely;
   }
 
-  /** Expects the records that the changes replace. Returns whether one of them is cold. */
+  /**
+   * Asks the store to prefetch the records that the changes replace. Returns whether one is cold.
+   */
   expectOldRecords(changes: Iterable<{ readonly key: Uint8Array }>): boolean {
     let isCold = false;
     for (const { key } of changes) isCold = this.#store.cold.expect(key, false) || isCold;
@@ -231,7 +233,7 @@ export class LatestState {
     return found.slice(0, limit + 1);
   }
 
-  /** Tells `#firstKeys` the puts that were applied before this state has read them from the log. */
+  /** Passes to `#firstKeys` the puts that were applied before this state read them from the log. */
   #noteApplied(appliedIndex: number): void {
     if (this.#firstKeys.isEmpty || appliedIndex <= this.#index) return;
     const { log } = this.#store;
@@ -267,7 +269,7 @@ export function firstKeysIn(store: LogStore, { gte, lt }: KeyBounds, limit: numb
   const iterator = store.keys(lt === undefined ? { gte } : { gte, lt });
   try {
     let found: Uint8Array[] = [];
-    // A call also returns fewer keys before an error, which the next call throws.
+    // `nextvSync` may return too few keys because of an error, which its next call then throws.
     while (found.length < limit) {
       const some = iterator.nextvSync(limit - found.length);
       if (some.length === 0) break;
@@ -286,7 +288,7 @@ export function successor(key: Uint8Array): Uint8Array {
   return next;
 }
 
-/** Whether the store could not be read. The key may or may not exist. */
+/** Whether `error` says that the store could not be read, so the key may or may not exist. */
 export function isUnreadable(error: DleError): boolean {
   return isDleError(error, 'DLE_CORRUPT', 'DLE_FORMAT', 'DLE_IO', 'DLE_CLOSED');
 }

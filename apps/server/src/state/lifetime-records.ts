@@ -13,17 +13,21 @@ import {
 
 /* The value under `lifetimeKey`: how long a key lives, and the head of its pages if it has any. */
 
-/** A record with a head is longer than all others. */
+/**
+ * A record with the head of a collection or paged string has at least this size, and all other
+ * lifetime records are shorter.
+ */
 const MIN_HEAD_RECORD_BYTES = 18;
-/** In the first byte of a record with the head of a paged string. */
+/** This bit is set in the first byte of a record with the head of a paged string. */
 const STRING_FLAG = 128;
 const INDEX_BYTES = 6;
 
 type LifetimeKind = 'session' | 'ttl' | 'slowExpiry' | 'realExpiry' | 'collection' | 'string';
 
 /**
- * Tells the kinds of a record apart. `ttl` is the deadline of the option `ttlMs`. An expiry is that
- * of a Redis key, on the slow or the real hand. The last two begin with one of the others, or none.
+ * Returns the kind of a lifetime record. `ttl` is a deadline from the option `ttlMs`. `slowExpiry`
+ * and `realExpiry` are the expiry of a Redis key, on the conservative or the real-time clock. A
+ * `collection` or `string` record may begin with a lifetime of one of the other kinds.
  */
 export function kindOfLifetime(value: Uint8Array): LifetimeKind {
   const { length } = value;
@@ -33,7 +37,7 @@ export function kindOfLifetime(value: Uint8Array): LifetimeKind {
   return length === 16 ? 'slowExpiry' : 'realExpiry';
 }
 
-/** Returns where a record with a head goes on after its lifetime. */
+/** Returns the offset at which the embedded lifetime ends in a record with a head. */
 function endOfLifetime(value: Uint8Array): number {
   return 1 + (value[0]! % STRING_FLAG);
 }
@@ -57,7 +61,7 @@ export function encodeLifetime(lifetime: StoredLifetime): Uint8Array {
   return value;
 }
 
-/** Undefined for the record of a collection or a paged string that does not expire. */
+/** Returns undefined for the record of a collection or a paged string that does not expire. */
 export function decodeLifetime(value: Uint8Array): StoredLifetime | undefined {
   const kind = kindOfLifetime(value);
   if (kind === 'collection' || kind === 'string') {
@@ -77,7 +81,10 @@ export interface StoredCollection {
   readonly head: Uint8Array;
 }
 
-/** The length of the lifetime, the lifetime, the id, the head, and zeros up to the least length. */
+/**
+ * Encodes the length of the lifetime, the lifetime, the id and the head, and pads the record with
+ * zeros to `MIN_HEAD_RECORD_BYTES`.
+ */
 export function encodeCollection(
   lifetime: StoredLifetime | undefined,
   { id, head }: StoredCollection,
@@ -96,7 +103,7 @@ export function encodeCollection(
 /** Returns the collection in a lifetime record, if it has one. */
 export function collectionIn(value: Uint8Array): StoredCollection | undefined {
   if (kindOfLifetime(value) !== 'collection') return undefined;
-  // `subarray` takes several times as long.
+  // The views are constructed directly, because `subarray` takes several times as long.
   const { buffer, byteOffset, length } = value;
   const headStart = endOfLifetime(value) + ID_BYTES;
   return {
@@ -108,9 +115,11 @@ export function collectionIn(value: Uint8Array): StoredCollection | undefined {
 /** The part of a lifetime record that makes its key a paged string. */
 export interface StoredPages {
   readonly id: Uint8Array;
-  /** The index of the record of the key, if that is the base. Otherwise 0. */
+  /**
+   * The index of the key's own record if that record is the base of the string, and otherwise 0.
+   */
   readonly baseIndex: number;
-  /** The pages that were written with this head are in the entries from this one on. */
+  /** The index of the first entry that holds pages which were written together with this head. */
   readonly firstIndex: number;
   readonly head: StringHead;
 }
@@ -144,7 +153,7 @@ export function stringIn(value: Uint8Array): StoredPages | undefined {
   };
 }
 
-/** A lifetime record counts only if the record of its key has this index. */
+/** Returns the index that the record of the key must have for this lifetime record to be valid. */
 export function keyIndexOf({ value, index }: StoredValue): number {
   return (kindOfLifetime(value) === 'string' && indexAt(value, endOfLifetime(value))) || index;
 }

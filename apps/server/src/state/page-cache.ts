@@ -2,18 +2,22 @@ import { memoryScale } from '@dle/common/internal';
 import { type KeptPages, PageImages } from '@dle/redis/internal';
 import { thresholds } from '../shared/thresholds.js';
 
-/** The cache knows at most so many collections. */
+/** The cache holds pages of at most this many collections. */
 const MAX_COLLECTIONS = 1_024;
-/** It gives its memory back after so many reviews without a write. */
+/** The cache is cleared after this many reviews without a write. */
 const IDLE_REVIEWS = 30;
 
 /**
- * The decoded pages of the collections that the leader has written last. They change only when
- * later writes see an entry, so a write that fails leaves nothing here. They count only with the
- * head of that entry, so any other change of the collection or its key ends them.
+ * Caches the decoded pages of the collections that the leader has written most recently. The cache
+ * changes only once later writes can see an entry, so a failed write leaves nothing here. Cached
+ * pages are valid only with the head that this entry wrote, so any other change of the collection
+ * or its key invalidates them.
  */
 export class PageCache {
-  /** By `latin1` the id, the oldest first. `index`: of the entry that has written the head. */
+  /**
+   * The cached collections by id (as Latin-1 text), oldest first. `index` is the entry that wrote
+   * the head.
+   */
   readonly #collections = new Map<string, { readonly index: number; readonly pages: KeptPages }>();
   #images: PageImages | undefined;
   #idleReviews = 0;

@@ -18,7 +18,7 @@ interface Link extends PendingWrite {
 /** A power of two. */
 const FIRST_BUCKETS = 1_024;
 
-/** Keeps clients from choosing keys with equal hashes. No result depends on it. */
+/** A random seed keeps clients from choosing keys with equal hashes. No result depends on it. */
 const SEED: number = systemRandom.nextUint32() | 0;
 
 /**

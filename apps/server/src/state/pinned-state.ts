@@ -2,7 +2,7 @@ import type { LogStore, Snapshot, StoredValue } from '@dle/storage';
 import { AppliedState } from './applied-state.js';
 import type { AppliedCounts } from './latest-state.js';
 
-/** The keys of the applied state as they are now, for a read that takes many turns. */
+/** A snapshot of the applied state, for a read that takes many turns of the event loop. */
 export class PinnedState extends AppliedState {
   readonly #store: LogStore;
   readonly #snapshot: Snapshot;
@@ -22,13 +22,15 @@ export class PinnedState extends AppliedState {
     return this.#mayHaveLifetimes;
   }
 
-  /** The key index is much faster than the snapshot, and most records have not changed. */
+  /**
+   * Tries the key index first: it is much faster than the snapshot, and most records are unchanged.
+   */
   override read(key: Uint8Array): StoredValue | undefined {
     const store = this.#store;
     const snapshot = this.#snapshot;
     const found = store.getEntry(key);
     if ((found?.index ?? store.appliedIndex) <= snapshot.index) return found;
-    // The key may be a `lookupKey`.
+    // The key is copied, because it may be in the reused memory of `lookupKey`.
     const bound = Uint8Array.from(key);
     const entries = store.entries({ gte: bound, lte: bound, snapshot });
     try {
@@ -50,14 +52,14 @@ export class PinnedState extends AppliedState {
     this.#walks.set(walk, lookAhead);
   }
 
-  /** Returns for each walk a function that expects its next pages. */
+  /** Returns, for each walk through a collection, a function that prefetches its next pages. */
   takeWalks(): (() => void)[] {
     const walks = [...this.#walks.values()];
     this.#walks = new Map();
     return walks;
   }
 
-  /** Lets the store sort its newest keys in slices. The first read would do it in one piece. */
+  /** Lets the store sort its newest keys in time slices, so that the first read does not block. */
   async prepare(): Promise<void> {
     await this.#store.keys({ limit: 1, snapshot: this.#snapshot }).all();
   }

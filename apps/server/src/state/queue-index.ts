@@ -3,7 +3,9 @@ import { isPosition, QUEUES, type QueueCounts, QueueKeys, WORKER } from '@dle/pr
 
 const PREFIX = toBytes(QUEUES);
 const NOT_ASCII = /[\x80-\xff]/;
-/** Only the names that clients generate, because applications may have similar keys of their own. */
+/**
+ * Matches only the owner names that clients generate, because applications may have similar keys.
+ */
 const OWNER = 'worker-(?:2-)?[0-9a-f]{24}|timer-[0-9a-z]{2,14}';
 /** The parts of a key: queue, state, time of a delay, owner, position. */
 const JOB_KEY = new RegExp(
@@ -12,7 +14,7 @@ const JOB_KEY = new RegExp(
 /** The parts of a key: queue, owner. */
 const OTHER_KEY = new RegExp(`^queue/([^/]+)/(?:paused|owner/(${OWNER}))$`);
 
-/** A worker, or a timer of an earlier release. */
+/** The owner of held jobs: a worker, or a timer of an earlier release. */
 export interface Owner {
   readonly name: string;
   /** The positions of the jobs that it holds. */
@@ -29,7 +31,7 @@ export class IndexedQueue {
   /** No delayed job is due before this time. */
   nextDueAt: number = Number.POSITIVE_INFINITY;
   readonly owners: Map<string, Owner> = new Map();
-  /** The owners that have changed since the leader has found them alive. */
+  /** The owners that have changed since the leader last found them alive. */
   readonly unchecked: Set<Owner> = new Set();
   /** The owner of each held job, by its serial number. */
   readonly holders: Map<string, Owner> = new Map();
@@ -46,7 +48,10 @@ export class IndexedQueue {
     return { name: this.keys.name, ...this.counts, paused: this.counts.paused > 0 };
   }
 
-  /** Notes whether the owner holds the job. Without a position: whether its own key exists. */
+  /**
+   * Notes whether the owner holds the job at `position`. Without a position, it notes whether the
+   * owner's own key exists.
+   */
   setOwned(name: string, position: string | undefined, exists: boolean): void {
     const owner = this.owners.get(name) ?? { name, jobs: new Set(), hasKey: false };
     const isWorker = name.startsWith(WORKER);
@@ -82,8 +87,9 @@ export class IndexedQueue {
 }
 
 /**
- * The queues in the applied state. Jobs that are ready, delayed or failed are only counted, so its
- * size follows the number of jobs that are running. `KeyCounts` keeps it up to date.
+ * The index of the job queues in the applied state. Ready, delayed and failed jobs are only
+ * counted, so the size of the index depends on the number of running jobs. `KeyCounts` keeps it up
+ * to date.
  */
 export class QueueIndex {
   readonly #queues = new Map<string, IndexedQueue>();
@@ -112,8 +118,8 @@ export class QueueIndex {
   }
 
   /**
-   * Notes that a key was added or deleted. `key` is its `latin1` text. The first count runs beside
-   * later changes, so it passes `exists`: the key may be gone by now.
+   * Notes that a key was added or deleted. `key` is its `latin1` text. The initial count runs
+   * concurrently with later changes, so it passes `exists` to check that the key is still there.
    */
   add(key: string, by: 1 | -1, exists?: () => boolean): void {
     const text = NOT_ASCII.test(key) ? (toText(Buffer.from(key, 'latin1')) ?? '') : key;

@@ -1,16 +1,16 @@
 import { hashOf } from './pending-writes.js';
 
-/** So many deletes are remembered. Each takes 16 bytes. */
+/** The number of deletes that the ring remembers. Each takes 16 bytes. */
 export const RECENT_DELETES = 250_000;
-/** The ring starts small, because each new leader makes one, and most never fill it. */
+/** The ring starts small, because each new leader creates a ring, and most never fill it. */
 const FIRST_PLACES = 4_096;
 /** A power of two. */
 const BUCKETS = 16_384;
 const SECOND_SEED = 0x2545_f491;
 
 /**
- * Remembers the last deletes in the log, in a ring. A key is known by two hashes. One chooses its
- * bucket, in which each delete leads to the one before it.
+ * Remembers the most recent deletes of the log in a ring buffer, for `WATCH`. A key is identified
+ * by two hashes. The first selects a bucket, in which each delete links to the previous one.
  */
 export class RecentDeletes {
   /** Deletes are numbered from 1. */

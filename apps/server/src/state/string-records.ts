@@ -7,16 +7,20 @@ import { keyIndexOf, type StoredPages, stringIn } from './lifetime-records.js';
 import { lifetimeKey, stringPageKey } from './system-keys.js';
 
 /*
- * A paged string has its head in the lifetime record of its key, and the index of that record is
- * its revision. The record of the key is its base, which changes leave as it is, or else a label.
+ * The head of a paged string is in the lifetime record of its key, and the index of that record is
+ * the string's revision. The key's own record holds either the base (the value before the string
+ * was paged, which changes leave untouched) or a label.
  */
 
-/** The value of a paged string without a base, and what clients of dle see of a long one. */
+/**
+ * The label: the key's own value for a paged string without a base. Native clients also get it in
+ * place of a string that is too long for them.
+ */
 export const STRING_LABEL: Uint8Array = Buffer.from('(Redis long string)');
 /** The number of the record that keeps the base of a string whose key was replaced. */
 export const KEPT_BASE = 0xff_ffff;
 
-/** Returns what clients of dle see of a string. */
+/** Returns the value of a paged string as native clients see it. */
 export function valueOfString(string: PagedString): Uint8Array {
   return string.length > MAX_VALUE_BYTES ? STRING_LABEL : string.read(0, string.length);
 }
@@ -37,7 +41,7 @@ export function mayHavePages(value: Uint8Array): boolean {
   return value.length > thresholds.plainStringBytes;
 }
 
-/** Returns what clients of dle see of `key` if it is a paged string, whether or not it has expired. */
+/** Returns `key` as native clients see it, if it is a paged string. Expiry is not checked. */
 export function pagedValueOf(store: LogStore, key: Uint8Array): StoredValue | undefined {
   const record = key.length > MAX_OWNED_KEY_BYTES ? undefined : store.getEntry(lifetimeKey(key));
   const stored = record && stringIn(record.value);

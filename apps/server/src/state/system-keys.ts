@@ -35,7 +35,7 @@ export function clientKeysIn({ gte, lt }: KeyBounds): KeyBounds[] {
   ];
 }
 
-/** The key begins at `start`. */
+/** Whether the key that begins at `start` in `bytes` belongs to the cluster itself. */
 export function isSystemKey(bytes: Uint8Array, start: number = 0): boolean {
   return (
     bytes[start] === PREFIX[0] &&
@@ -137,7 +137,8 @@ export const KINDS: Readonly<
 
 /**
  * Returns the key under which a Redis database stores `key`. Database 0 has the keys of all other
- * clients. A key of the cluster becomes one that is absent and cannot be written.
+ * clients. There, a key with the cluster's own prefix maps to `NOOP_KEY`, which is absent and
+ * cannot be written.
  */
 export function databaseKey(database: number, key: Uint8Array): Uint8Array {
   if (database !== 0) return joinKey(DATABASE_TAGS[database]!, key);
@@ -164,8 +165,9 @@ export function databaseRanges(database: number, range: KeyBounds): KeyBounds[] 
 }
 
 /**
- * Returns the id of the collection that a step from the entry `index` on writes after `place`
- * others. An entry has fewer than 2^16 records, so the index in the id is one of this step.
+ * Returns the id of a new collection. `index` is the first entry of the step, and `place` counts
+ * the collections that the step has written before. An entry has fewer than 2^16 records, so the
+ * index in the id belongs to this step, and the id is unique.
  */
 export function collectionId(index: number, place: number): Uint8Array {
   const id = Buffer.allocUnsafe(ID_BYTES);
@@ -175,8 +177,9 @@ export function collectionId(index: number, place: number): Uint8Array {
 }
 
 /**
- * The number follows the id with seven bits in each byte, the lowest first. A negative one names
- * the patch of a page, whose key ends with the byte 128.
+ * Returns the key of a page of a collection. The page number follows the id with seven bits in each
+ * byte, the lowest first. A negative number names the patch of a page, whose key ends with the byte
+ * 128.
  */
 export function pageKey(
   id: Uint8Array,
@@ -205,7 +208,9 @@ export function pagesOfDropped(key: Uint8Array): { gte: Uint8Array; lt: Uint8Arr
   return prefixRange(joinKey(PAGE, key.subarray(TAG_BYTES)));
 }
 
-/** Returns the id of the paged string that the entry `index` writes after `place` others. */
+/**
+ * Returns the id of a new paged string, from the index of its entry and its `place` in the entry.
+ */
 export function stringId(index: number, place: number): Uint8Array {
   const id = Buffer.allocUnsafe(STRING_ID_BYTES);
   id.writeUIntBE(index, 0, 6);
@@ -248,7 +253,10 @@ export function pagedKey(key: Uint8Array): Uint8Array {
   return joinKey(PAGED_STRING, key);
 }
 
-/** `revision`: the last one that a watch can ask for. The keys are ordered by it. */
+/**
+ * Returns the key that marks a deleted paged string. `revision` is the last revision at which a
+ * watch can ask for its value, and these keys are sorted by it.
+ */
 export function endedStringKey(revision: number, id: Uint8Array): Uint8Array {
   return joinKey(ENDED_STRING, bigEndian(revision), id);
 }
@@ -312,15 +320,15 @@ export function ownershipIn(key: Uint8Array): { session: Uint8Array; owned: Uint
   return { session: key.subarray(TAG_BYTES, end), owned: key.subarray(end) };
 }
 
-/** By their lengths. */
+/** The reused buffers of `lookupKey`, indexed by their length. */
 const lookupKeys = Array.from({ length: 128 }, (_, length) => pooledBytes(length));
 
-/** Returns memory for a key that is only looked up. The next call may return the same. */
+/** Returns a buffer for a key that is only looked up. The next call may reuse the buffer. */
 export function lookupKey(length: number): Uint8Array {
   return length < lookupKeys.length ? lookupKeys[length]! : pooledBytes(length);
 }
 
-/** Does the same as `lifetimeKey` in a `lookupKey`. */
+/** Like `lifetimeKey`, but the result is in the reused buffer of `lookupKey`. */
 export function lifetimeLookupKey(key: Uint8Array): Uint8Array {
   const joined = lookupKey(TAG_BYTES + key.length);
   for (let at = 0; at < TAG_BYTES; at++) joined[at] = LIFETIME[at]!;
@@ -338,7 +346,7 @@ export function keyInLifetime(key: Uint8Array): Uint8Array {
   return key.subarray(TAG_BYTES);
 }
 
-/** `key` must be a key of the cluster. */
+/** Whether `key`, which must be a system key, is the key of a lifetime record. */
 export function isLifetimeKey(key: Uint8Array): boolean {
   return key[TAG_BYTES - 1] === LIFETIME[TAG_BYTES - 1];
 }
@@ -348,7 +356,7 @@ export function deadlineKey({ clock, due }: Deadline, key: Uint8Array): Uint8Arr
   return joinKey(DEADLINES[clock], bigEndian(due), key);
 }
 
-/** `key` must be a key of the cluster. */
+/** Whether `key`, which must be a system key, is the key of a deadline record. */
 export function isDeadlineKey(key: Uint8Array): boolean {
   const letter = key[TAG_BYTES - 1];
   const isTagged =
@@ -409,13 +417,13 @@ export function lockNameIn(key: Uint8Array): Uint8Array | undefined {
   return isLock ? key.subarray(TAG_BYTES) : undefined;
 }
 
-/** The two hands of the clock of the cluster. See `ClusterClock`. */
+/** The conservative clock (`slow`) and the real-time clock (`real`). See `ClusterClock`. */
 export const CLOCK_NAMES = ['slow', 'real'] as const;
 export type ClockName = (typeof CLOCK_NAMES)[number];
 
 /** A time of the cluster, in milliseconds. */
 export interface Moment extends Readonly<Record<ClockName, number>> {
-  /** The time of day at the leader. Undefined as long as no key has used the real hand. */
+  /** The time of day at the leader. Undefined as long as no key has used the real-time clock. */
   readonly day?: number | undefined;
 }
 
@@ -467,7 +475,7 @@ export function decodeNumber(value: Uint8Array): number {
 
 function bigEndian(number: number): Uint8Array {
   const bytes = new Uint8Array(8);
-  // A `DataView` would move the array out of the heap, which takes ten times as long.
+  // A loop is used because a `DataView` moves the array off the heap, which is ten times slower.
   for (let at = 7, rest = number; rest > 0; at--, rest = Math.floor(rest / 256)) bytes[at] = rest;
   return bytes;
 }

@@ -15,14 +15,15 @@ import type { LatestState } from './latest-state.js';
  */
 const MIN_SLICE_MS = 10;
 /**
- * A batch that took this long is answered before the next one is evaluated, in milliseconds. Its
- * commit takes several turns, and each could otherwise have another long step.
+ * If evaluating a batch takes this many milliseconds, its writes are answered before the next batch
+ * is evaluated. A commit takes several turns, and another long step could otherwise delay each of
+ * them.
  */
 const LONG_BATCH_MS = 100;
 
 export interface WriteQueueComponents {
   readonly clock: Clock;
-  /** The clock of `expire`. */
+  /** The clock on which `expire` measures how long writes have waited. */
   readonly patientClock: Clock;
   readonly turns: Pick<FairTurns, 'hasTime'>;
   readonly busy: Busy;
@@ -33,7 +34,7 @@ export interface WriteQueueComponents {
   readonly freeBytesAt?: (node: number) => number | undefined;
   /** Whether this leader has applied an entry of its own term. Writes wait until then. */
   readonly isReady: () => boolean;
-  /** See `Batch.onAdded`. A write that it pushes can join the same batch. */
+  /** See `Batch.onAdded`. A write that this callback pushes can join the same batch. */
   readonly added?: Batch['onAdded'];
 }
 
@@ -65,11 +66,13 @@ export class WriteQueue {
   #readOnly: ReadOnlyWrites[] = [];
   #isScheduled = false;
   #isEvaluating = false;
-  /** Until this time, the present run goes on without a look at the time budget. */
+  /** Until this time, `run` continues without checking the time budget of the turn. */
   #sliceEndsAt = 0;
   /** No write is evaluated until the entry at this index is applied. */
   #heldUntil = 0;
-  /** Whether a group of entries waits for its answer. Raft has a timeout for that. */
+  /**
+   * Whether an atomic entry group is waiting for its outcome. Raft applies its own timeout to it.
+   */
   #hasGroup = false;
   /** Why the queue accepts no more writes. */
   #closed: DleError | undefined;
@@ -161,7 +164,8 @@ export class WriteQueue {
     this.#sliceEndsAt = clock.now() + MIN_SLICE_MS;
     try {
       while (!this.isEmpty) {
-        // Appends the plain puts that were proposed earlier.
+        // Plain puts that were proposed earlier are appended first, so that the state includes
+        // them.
         raft.submit();
         const end = this.#closed ?? raft.stopped ?? (raft.isLeader ? undefined : leaderChanged());
         if (end !== undefined) {
@@ -244,7 +248,8 @@ export class WriteQueue {
       if (refusal !== undefined) {
         state.reset();
         const goesAlone = isDleError(refusal, 'DLE_DISK_FULL') && writes.length > 1;
-        // A write that waits for the disk may belong behind one of these.
+        // The writes are retried one by one. Parked writes are queued again behind them, because a
+        // parked write may have to follow one of them.
         if (goesAlone) this.#queue = writes.concat(this.#cold.takeAll(), this.#queue);
         else for (const write of writes) write.settle(refusal);
         return;
@@ -255,7 +260,9 @@ export class WriteQueue {
     if (group !== undefined) this.#proposeGroup(group, writes.at(-1)!);
   }
 
-  /** Writing and applying a group block the event loop for some time. */
+  /**
+   * Proposes an atomic entry group in a busy section: writing and applying it block the event loop.
+   */
   #proposeGroup({ proposal, draft }: NonNullable<Batch['group']>, write: Write): void {
     const { raft, state, busy } = this.#components;
     const settle = (error: DleError | undefined): void => {
@@ -279,7 +286,10 @@ export class WriteQueue {
     for (const callback of draft.accepted) callback();
   }
 
-  /** The pieces would fill the disks of the followers, and could then not be committed. */
+  /**
+   * Returns `DLE_DISK_FULL` if at least half of the voters lack the space for an atomic entry
+   * group. Its entries would fill their disks, and could still not be committed.
+   */
   #lackOfRoom({ bytes }: LogProposal): DleError | undefined {
     const { raft, freeBytesAt } = this.#components;
     const { voters = [] } = raft.core.configuration?.configuration ?? {};
@@ -289,7 +299,10 @@ export class WriteQueue {
     return new DleError('DLE_DISK_FULL', message, { retryable: true });
   }
 
-  /** Returns why the log has refused the entries. Otherwise `settle` is called later. */
+  /**
+   * Proposes the entries, and returns the error if the log refuses them at once. Otherwise `settle`
+   * is called later.
+   */
   #submit(
     proposal: LogProposal,
     settle: (error: DleError | undefined) => void,
@@ -335,7 +348,10 @@ export class WriteQueue {
   }
 }
 
-/** For writes that have changed nothing, even if others of their batch may have taken effect. */
+/**
+ * Returns the retryable error for a write that has changed nothing, even if other writes of its
+ * batch may have taken effect.
+ */
 function leaderChanged(cause?: DleError): DleError {
   return unavailable('the leader has changed; try again', cause);
 }

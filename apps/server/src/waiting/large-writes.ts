@@ -6,7 +6,7 @@ import { MIN_SLICE_MS, type NodeTurns } from '../shared/node-turns.js';
 import { thresholds } from '../shared/thresholds.js';
 import { WriteWindow } from './write-window.js';
 
-/** The limit for all large writes, in progress or waiting: that of the log for its own writes. */
+/** The limit for the bytes of all large writes, running or waiting. It equals Raft's own limit. */
 const MAX_BYTES = DEFAULT_RAFT_CONFIG.maxProposalBytes;
 /** Waiting writes fail if no large write succeeds for this time, in milliseconds. */
 const STALL_MS = 5_000;
@@ -34,25 +34,28 @@ export interface PacedWrite {
 interface Line {
   readonly connection: object;
   readonly writes: PacedWrite[];
-  /** The value of `#served` at which the first write has its turn. */
+  /** The value of `#served` at which the first write of this line is due. */
   due: number;
 }
 
 /**
  * Keeps small requests from waiting behind large writes. The log is one queue, from the leader's
- * disk to those of the followers, and nothing can overtake in it. So only a window of large writes
- * is in progress, and the others wait here, at the node of their client.
+ * disk to the followers' disks, in which no write can overtake another. So only a window of large
+ * writes is in progress, and the others wait here, at the node of their client.
  *
  * The writes of one connection start in their order. Connections get equal shares of the bytes
- * (fair queueing), so a write of 50 KiB does not wait for all those of 8 MiB either.
+ * (fair queueing), so a write of 50 KiB does not wait for all writes of 8 MiB either.
  */
 export class LargeWrites {
   readonly #components: LargeWritesComponents;
   readonly #window = new WriteWindow();
   readonly #lines = new Map<object, Line>();
-  /** The same lines. The last one is due first. */
+  /** The lines of `#lines`, sorted so that the last one is due first. */
   readonly #byDue: Line[] = [];
-  /** The bytes that a connection would have got if it had always been waiting. */
+  /**
+   * The virtual time of fair queueing: the bytes that a connection would have been served if it had
+   * always been waiting.
+   */
   #served = 0;
   #runningBytes = 0;
   #waitingBytes = 0;
@@ -64,7 +67,7 @@ export class LargeWrites {
     this.#components = components;
   }
 
-  /** Whether a write needs `add`: it is large, or it must not overtake one that waits. */
+  /** Whether a write must go through `add`: it is large, or its connection has waiting writes. */
   concerns(bytes: number, connection: object): boolean {
     return (
       bytes >= thresholds.largeWriteBytes || (this.#lines.size > 0 && this.#lines.has(connection))
@@ -120,7 +123,7 @@ export class LargeWrites {
     });
   }
 
-  /** Sorts the line in by its first write, behind those that are due at the same time. */
+  /** Inserts the line into `#byDue` by the size of its first write. Ties keep their order. */
   #enqueue(line: Line): void {
     const bytes = weightOf(line.writes[0]!);
     line.due = bytes === 0 ? 0 : this.#served + bytes;
@@ -128,7 +131,7 @@ export class LargeWrites {
     this.#byDue.splice(ahead < 0 ? this.#byDue.length : ahead, 0, line);
   }
 
-  /** Not at once: a write ends in the middle of a step of consensus. */
+  /** Starts waiting writes later in this turn, because a write ends while Raft handles an event. */
   #schedule(): void {
     if (this.#isStarting || this.#lines.size === 0) return;
     this.#isStarting = true;
@@ -149,7 +152,8 @@ export class LargeWrites {
       if (line.writes.length > 0) this.#enqueue(line);
       else this.#lines.delete(line.connection);
       if (this.#lines.size === 0) this.#cancelCheck?.();
-      // The client may have written the key again through a new connection.
+      // A write whose client has disconnected is refused, because the client may since have written
+      // the key again through a new connection.
       if (write.isGone?.() === true) write.refuse(overloaded('the client has stopped waiting'));
       else this.#start(write);
       yield;

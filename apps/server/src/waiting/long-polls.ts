@@ -9,7 +9,7 @@ export const MAX_POLLS = 10_000;
 const MAX_BYTES: number = 64 * 1024 * 1024;
 /** Time between two sweeps, in milliseconds. */
 export const SWEEP_MS = 500;
-/** The sweep reads the clock once for so many polls that go on waiting. */
+/** The sweep reads the clock once for this many polls that keep waiting. */
 const POLLS_PER_STEP = 256;
 
 /** A request that waits on this node for a change. */
@@ -22,15 +22,21 @@ export interface LongPoll {
   readonly isGone?: () => boolean;
 }
 
-/** What locks, transactions and watches do differently. Each kind has limits of its own. */
+/**
+ * The behaviour of one kind of long poll: locks, transactions or watches. Each kind has its own
+ * limits.
+ */
 export interface PollKind<Poll extends LongPoll> {
-  /** What waits, in the plural. */
+  /** The name of these polls in error messages, in the plural. */
   readonly name: string;
-  /** How to do with fewer. */
+  /** Advice on how to need fewer polls, for the error at the limit. */
   readonly advice?: string;
-  /** Whether the polls end when this node stops leading. Others end when it hears no leader. */
+  /**
+   * Whether the polls fail when this node stops leading. Polls of other kinds fail when the node
+   * has no leader.
+   */
   readonly isLeadersOnly: boolean;
-  /** Called in each sweep after the deadline, until the poll is removed or has a later one. */
+  /** Called in each sweep after the poll's deadline, until the poll is removed or prolonged. */
   expire(poll: Poll): void;
   /** Removes the poll, and answers it with `error`. */
   fail(poll: Poll, error: DleError): void;
@@ -42,16 +48,17 @@ export interface LongPollsComponents extends NodeTurns {
 }
 
 /**
- * All long polls of a node. It limits them, and ends them at their deadline, when their client or
- * the leader is lost, and when the node stops. Their owners decide when a change answers them.
+ * Holds all long polls of a node and limits their number. A poll ends at its deadline, when its
+ * client or the leader is lost, or when the node stops. The component that has added a poll decides
+ * when a change answers it.
  */
 export class LongPolls {
   readonly #components: LongPollsComponents;
   readonly #polls = new Map<LongPoll, PollKind<LongPoll>>();
   readonly #usage = new Map<PollKind<LongPoll>, { count: number; bytes: number }>();
-  /** Set from the first poll to the end of a sweep that leaves none. */
+  /** Cancels the next sweep. It is set from the first poll until a sweep leaves no polls. */
   #cancelSweep: (() => void) | undefined;
-  /** The last sweep has found no leader. */
+  /** Whether the last sweep found that this node has no leader. */
   #hadNoLeader = false;
   #closed: DleError | undefined;
 
@@ -131,7 +138,7 @@ export class LongPolls {
     const isOver = (poll: LongPoll): boolean =>
       failure !== undefined || poll.until <= now || poll.isGone?.() === true;
     let gone: DleError | undefined;
-    // An answer may start the next poll at once. That one waits for the next sweep.
+    // The sweep works on a copy, because an answer may add the next poll at once.
     const polls = [...this.#polls.keys()];
     for (let at = 0; at < polls.length && this.#closed === undefined; at += POLLS_PER_STEP) {
       for (const poll of polls.slice(at, at + POLLS_PER_STEP).filter(isOver)) {

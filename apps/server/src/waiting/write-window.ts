@@ -1,11 +1,11 @@
 import { thresholds } from '../shared/thresholds.js';
 
 /**
- * A write should take at most so many times as long as the fastest one. Even without a queue, it
- * may arrive during a flush and wait for the next one.
+ * A write should take at most this many times as long as the fastest write. The factor is 2 because
+ * even without a queue, a write may arrive during a flush and wait for the next flush.
  */
 const TARGET_FACTOR = 2;
-/** It may always take this long, in milliseconds. */
+/** The target duration of a write is never below this many milliseconds. */
 const MIN_TARGET_MS = 10;
 /**
  * After this time the window begins again at its minimum, in milliseconds. The network may have
@@ -14,9 +14,10 @@ const MIN_TARGET_MS = 10;
 const PERIOD_MS = 30_000;
 
 /**
- * How many bytes of large writes may be in progress. A small write waits for about that many, so
- * the window is as small as the throughput allows. It grows while more bytes hardly delay a write,
- * as between distant nodes, and shrinks otherwise, like the window of delay-based TCP.
+ * The congestion window for large writes: how many of their bytes may be in progress. A small write
+ * waits behind about that many bytes, so the window is as small as the throughput allows. As in
+ * delay-based TCP, it grows while more bytes hardly delay a write (between distant nodes, for
+ * example), and shrinks otherwise.
  */
 export class WriteWindow {
   #bytes = thresholds.minWindowBytes;
@@ -28,7 +29,7 @@ export class WriteWindow {
     return runningBytes === 0 || runningBytes + bytes / 2 <= this.#bytes;
   }
 
-  /** Notes a write that has succeeded. `runningBytes` were in progress when it had started. */
+  /** Adapts the window to a successful write. `runningBytes` were in progress when it started. */
   note(runningBytes: number, startedAt: number, now: number): void {
     if (now >= this.#periodBeganAt + PERIOD_MS) {
       this.#bytes = thresholds.minWindowBytes;
@@ -39,9 +40,9 @@ export class WriteWindow {
     const ms = now - startedAt;
     this.#fastestMs = Math.min(this.#fastestMs, ms);
     const targetMs = Math.max(MIN_TARGET_MS, this.#fastestMs * TARGET_FACTOR);
-    // The duration grows at most in proportion to the bytes, so this many meet the target.
+    // The duration grows at most in proportion to the bytes, so this window meets the target.
     const bytes = (runningBytes * targetMs) / ms;
-    // A write that was in time may have started in a window that was not full.
+    // A write that met the target never shrinks the window, which may not have been full.
     const wanted = ms <= targetMs ? Math.max(bytes, this.#bytes) : bytes;
     this.#bytes = Math.min(thresholds.maxWindowBytes, Math.max(thresholds.minWindowBytes, wanted));
   }

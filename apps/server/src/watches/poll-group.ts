@@ -6,16 +6,16 @@ import { stringIn } from '../state/lifetime-records.js';
 import type { Poll } from './poll.js';
 import type { Reading, StringHistory } from './string-history.js';
 
-/** A scan can pause after it has compared so many changes and polls. */
+/** A scan can yield to the event loop after this many comparisons of changes with polls. */
 const STEP_WORK = 20_000;
-/** A scan ends with the entry in which it has found so many changes for all its polls together. */
+/** A scan stops at the end of an entry once it has found this many changes for all its polls. */
 const MAX_CHANGES = 1_000_000;
-/** The same for their size. A small entry can change large strings. */
+/** A scan also stops once its changes have this size. A small entry can change large strings. */
 const MAX_BYTES = 16 * 1024 * 1024;
 
 /** Polls that are answered from the same scan of the log. */
 export class PollGroup {
-  /** Set from when the disk begins to read entries for the group until its next scan. */
+  /** The disk read of the entries that these polls need next. It stays set until the next scan. */
   load: { readonly from: number; isDone: boolean } | undefined;
   readonly #ranges: RangeIndex<Poll>;
   readonly #nodes = new Map<Poll, RangeNode<Poll>>();
@@ -51,15 +51,15 @@ export class PollGroup {
   }
 
   /**
-   * Scans changes, and answers the polls that have changes there. Returns the revision
-   * at which it has ended. While it pauses, polls may be removed, but none may be added.
+   * Scans the changes, and answers each poll that has changes among them. Returns the last revision
+   * that was scanned. While the scan is paused, polls may be removed, but none may be added.
    */
   *scan(change: ChangeCursor, history: StringHistory): Reading<number> {
-    // Polls with overlapping ranges share the changes.
+    // Each change is encoded once into this buffer, which polls with overlapping ranges share.
     const changes = new ByteWriter();
     const changed: Poll[] = [];
     let [work, found, through] = [0, 0, 0];
-    /** Where the change begins in `changes`; -1 until a poll accepts it. */
+    /** The offset of the current change in `changes`, or -1 until a poll accepts the change. */
     let start = -1;
     const offer = (poll: Poll): void => {
       const { revision, kind } = change;
@@ -96,7 +96,10 @@ export class PollGroup {
     return through;
   }
 
-  /** Adds a change of a paged string to its polls. Its value is built only if one accepts it. */
+  /**
+   * Adds a change of a paged string to the polls that watch its key. The value of the string is
+   * rebuilt only if a poll accepts the change.
+   */
   *#offerString(
     change: ChangeCursor,
     history: StringHistory,

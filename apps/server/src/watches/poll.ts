@@ -12,10 +12,13 @@ export type SettlePoll = (
 export interface PollOptions {
   readonly range: KeyBounds;
   readonly after: number;
-  /** When the poll is answered without a change, in monotonic milliseconds. */
+  /** The time at which the poll is answered even without a change, in monotonic milliseconds. */
   readonly deadline: number;
   readonly isGone: () => boolean;
-  /** Whether the client should continue from a later revision than `after`, even without a change. */
+  /**
+   * Whether the revision `after` is so old that the log may soon purge it. The poll is then
+   * answered without a change, so that the client continues from a later revision.
+   */
   readonly isOutdated: (after: number) => boolean;
   readonly settle: SettlePoll;
 }
@@ -31,7 +34,7 @@ export class Poll implements LongPoll {
   readonly #after: number;
   readonly #isOutdated: PollOptions['isOutdated'];
   readonly #settle: SettlePoll;
-  /** The changes for this poll, as pairs of start and end in the changes of the scan. */
+  /** The changes for this poll, as pairs of start and end offsets in the buffer of the scan. */
   #places: number[] = [];
   #bytes = 0;
   /** Revision of the last change for this poll. */
@@ -71,7 +74,7 @@ export class Poll implements LongPoll {
     return true;
   }
 
-  /** Adds the change between `start` and `end` in the changes of the scan. */
+  /** Adds the change between the offsets `start` and `end` in the buffer of the scan. */
   add(start: number, end: number): void {
     const places = this.#places;
     this.#bytes += end - start;
@@ -84,7 +87,7 @@ export class Poll implements LongPoll {
     const parts: Uint8Array[] = [];
     for (let at = 0; at < this.#places.length; at += 2) {
       const [start, end] = [this.#places[at]!, this.#places[at + 1]!];
-      // A small part is copied. Otherwise a slow client would keep all changes in memory.
+      // A small part is copied, so that a slow client does not keep the whole buffer in memory.
       if (end - start === changes.length) parts.push(changes);
       else if ((end - start) * 2 < changes.buffer.byteLength) parts.push(changes.slice(start, end));
       else parts.push(changes.subarray(start, end));

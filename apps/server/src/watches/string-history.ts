@@ -9,15 +9,15 @@ import type { StoredPages } from '../state/lifetime-records.js';
 import { KEPT_BASE, readString, STRING_LABEL } from '../state/string-records.js';
 import { stringPageIn, stringPageKey } from '../state/system-keys.js';
 
-/** The newest values that were rebuilt stay in memory, up to this size in all. */
+/** The size of the cache of recently rebuilt string values. */
 const KEPT_BYTES: number = memoryScale.ofBuffers(32 * 1024 * 1024);
-/** The work can pause after so many pages, or so many bytes of the log. */
+/** Rebuilding a value can yield after this many pages, or this many bytes of the log. */
 const STEP_PAGES = 256;
 const STEP_BYTES = 256 * 1024;
 
 export type HistoryStore = Pick<LogStore, 'log' | 'getEntry' | 'getView' | 'cold'>;
 
-/** Work in slices that also pauses while the disk reads for it. */
+/** Work that is done in time slices, and that also pauses while it waits for the disk. */
 export type Reading<Result = void> = Sliced<Result, Promise<void>>;
 
 /** One revision of a paged string. */
@@ -28,13 +28,16 @@ export interface StringChange {
 }
 
 /**
- * Finds the value that a paged string had at an applied revision, whatever has happened since.
- * A page that is not newer than the revision is in the store. For a newer one, the first record
- * after the revision is in the log, and has the bytes that it has replaced.
+ * Rebuilds the value that a paged string had at an applied revision, even if it has changed since.
+ * A page that has not changed since that revision is read from the store. For any other page, the
+ * first later record in the log contains the bytes that it replaced.
  */
 export class StringHistory {
   readonly #store: HistoryStore;
-  /** By id and version, the oldest first. The next version needs only the pages of its entries. */
+  /**
+   * Cached values by string id and version, oldest first. The next version of a cached value is
+   * built by applying only the pages that its entries have written.
+   */
   readonly #values = new Map<string, Uint8Array>();
   #bytes = 0;
 
@@ -89,7 +92,7 @@ export class StringHistory {
     const base = yield* this.#baseOf(change);
     if (base === undefined) return undefined;
     const value = withLength(base, length);
-    // The directory only grows, so today's has all pages of the revision.
+    // The page directory only grows, so the current one lists all pages of the old revision.
     const string = readString(stored, base, (key) => store.getView(key));
     const end = Math.ceil(length / pageBytes);
     const newer = new Set<number>();
@@ -125,7 +128,7 @@ export class StringHistory {
       }
       return newer.size > 0;
     });
-    // The pages of a deleted string may be swept already.
+    // If pages are missing, the string was deleted and its pages have been swept.
     return found === pageCount ? value : undefined;
   }
 
@@ -163,7 +166,10 @@ export class StringHistory {
     }
   }
 
-  /** Visits the puts of entries for about as long as `visit` returns true. Returns false if they are gone. */
+  /**
+   * Calls `visit` for the puts in the entries `first` to `last`, and stops soon after it returns
+   * false. Returns false if the log has purged the entries.
+   */
   *#scan(first: number, last: number, visit: (record: RecordView) => boolean): Reading<boolean> {
     const { log, cold } = this.#store;
     let goesOn = true;

@@ -11,8 +11,8 @@ import { PollGroup } from './poll-group.js';
 import { type HistoryStore, type Reading, StringHistory } from './string-history.js';
 
 /**
- * A poll is answered without a change when the log has grown by this part of its size, and by at
- * least this number of bytes. The client then continues from a revision that will not be purged
+ * A poll is answered without a change when the log has grown by this fraction of its size, and by
+ * at least this number of bytes. The client then continues from a revision that will not be purged
  * soon.
  */
 const OUTDATED_PART = 1 / 4;
@@ -23,7 +23,7 @@ export interface WatchesComponents extends NodeTurns {
   readonly store: Pick<LogStore, 'appliedIndex'> & HistoryStore;
   readonly polls: LongPolls;
   readonly feed: Pick<ChangeFeed, 'awaitChanges' | 'read' | 'load'>;
-  /** The entries that take effect together. Default: none. */
+  /** Finds the atomic entry groups in a range of the log. By default there are none. */
   readonly groups?: { between(first: number, last: number): readonly RevisionGroup[] };
   /** Keeps more of the log for a watch that is far behind. */
   readonly retention?:
@@ -54,7 +54,7 @@ export class Watches {
     advice: 'watch one larger range instead of many small ones',
     isLeadersOnly: false,
     expire: (poll) => {
-      // A scan that has paused is about to answer it.
+      // A poll that already has changes belongs to a paused scan, which is about to answer it.
       if (poll.hasChanges) return;
       if (this.#synced.remove(poll)) poll.position = Math.max(poll.position, this.#position);
       poll.answer(poll.position, EMPTY_BYTES);
@@ -62,7 +62,7 @@ export class Watches {
     fail: (poll, error) => poll.fail(error),
   };
   readonly #history: StringHistory;
-  /** The groups at the beginning of a scan. The log may purge them while it pauses. */
+  /** The atomic entry groups when the running scan began. The log may purge them during a pause. */
   #scannedGroups: readonly RevisionGroup[] | undefined;
   /** Whether a round of scans is scheduled or running. */
   #isScanning = false;
@@ -139,7 +139,7 @@ export class Watches {
     void inTurns(this.#components, this.#scanAll(), MIN_SLICE_MS);
   }
 
-  /** Scans once for each group. */
+  /** Runs one round of scans: one for the synced polls, then one for each set of lagging polls. */
   *#scanAll(): Reading {
     const { store } = this.#components;
     if (this.#synced.size === 0) this.#position = store.appliedIndex;
@@ -157,7 +157,9 @@ export class Watches {
     else if (this.size > 0) this.#components.feed.awaitChanges(this.#applied);
   }
 
-  /** Scans once from the lowest position. Polls that the scan reaches move on with it. */
+  /**
+   * Scans once from the lowest position of these polls, and advances those that the scan reaches.
+   */
   *#advance(group: PollGroup): Reading {
     if (!canScan(group)) return;
     const to = yield* this.#scan(group, group.lowestPosition, this.#position);
@@ -182,8 +184,8 @@ export class Watches {
 
   /**
    * Scans some entries after `from`, at most up to `last`, and answers the polls that have changes
-   * there. Returns the revision that it has reached. The other groups go on while the disk reads
-   * the entries of this one.
+   * there. Returns the revision that the scan has reached. If the entries must first be read from
+   * the disk, it returns `from`, so that the other sets of polls need not wait.
    */
   *#scan(group: PollGroup, from: number, last: number): Reading<number> {
     const { log } = this.#components.store;
@@ -222,11 +224,11 @@ export class Watches {
     return true;
   }
 
-  /** Polls that ask for changes after a lower revision than this are answered without a change. */
+  /** Returns the revision below which a poll is outdated, and is answered even without a change. */
   #outdatedRevision(): number {
     const { log } = this.#components.store;
     const first = log.firstIndex - 1;
-    // The watch may have to continue at a member with a shorter log.
+    // Only the log that all members keep counts, because the watch may move to another member.
     const { commonBytes = Number.POSITIVE_INFINITY } = this.#components.retention ?? {};
     const kept = Math.min(this.#bytesAfter(first), commonBytes);
     const bytes = Math.max(MIN_OUTDATED_BYTES, kept * OUTDATED_PART);
